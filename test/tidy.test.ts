@@ -195,6 +195,17 @@ test('folders of src depend on each other in one direction, types included', () 
   )
 })
 
+test('only the storage layer and the repair use the internal state of a log', () => {
+  const use =
+    /\b\w*([lL]og|future)[!?]?\.state\b|\bstate\b[^}]*\}(: PartitionLog| = [\w.#]*log$)|\blog: \{[^}]*\bstate\b/
+  // In the last three folders, `log.state` is the state of the schema registry.
+  const exempt = /^src\/((replication|raft)\/repair|tools\/(mirror|transfer)|services\/registry)\//
+  const problems = layers
+    .filter(({ path }) => path.startsWith('src/') && !exempt.test(path))
+    .flatMap(({ path, lines }) => lines.flatMap((line, index) => (use.test(line) ? `${path}:${index + 1}` : [])))
+  expectNone(problems, 'Use a method of PartitionLog.')
+})
+
 /** Cycles of imports, each as the list of its files. Every knot of files has at least one in the result. */
 function importCycles(sources: readonly Source[], listImports = valueImportsOf): string[][] {
   const byStem = new Map(sources.map(source => [source.path.replace(/\.tsx?$/, ''), source]))

@@ -1,7 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeQuorumRequest, DescribeQuorumResponse } from '#protocol/messages/describe-quorum.js'
 import type { Pace } from '#storage/integrity/segment-reading.js'
-import { setAllAside } from '#storage/set-aside/dropped-records.js'
 import { readBootstrapRecords } from '../metadata/format/bootstrap-records.js'
 import {
   type AppendedRange,
@@ -123,7 +122,7 @@ export class RaftDriver implements MetadataLog {
 
     const { snapshots, newest, start, history } = recoverMetadata(log, logger)
     this.#snapshots = snapshots
-    const lastSegment = log.state.segments.findLast(({ size }) => size > 0)
+    const lastSegment = log.segments.findLast(({ size }) => size > 0)
     this.lastRunMs = lastSegment?.maxTimestamp ?? newest?.lastContainedLogTimestamp ?? null
     this.#raft = new Raft(config, logQueries(log, snapshots), start, bound => random.below(bound))
 
@@ -683,7 +682,7 @@ export class RaftDriver implements MetadataLog {
     const snapshot = this.#receiver.install(id, checked => {
       const { log, clock } = this.#options
       const cause = causeToKeepLog(this.#history.current, this.guard.leader)
-      if (cause !== null) setAllAside(log.state, { ...cause, timeMs: clock.wallTime() })
+      if (cause !== null) log.setAllAside({ ...cause, timeMs: clock.wallTime() })
       this.#history.installing(checked, this.guard.leader)
     })
     // Put the result at the front of the event queue, so that the machine does not continue with the old log.

@@ -34,7 +34,7 @@ export function findDamagedReplicas(broker: StartingBroker, image: MetadataImage
           // A clean shutdown checkpoints the high watermark of every log. If the checkpoint has no entry for this log,
           // we cannot tell whether the log has lost its last records. To be safe, we treat it as having lost them.
           const isUnvouched = directory.wasCleanShutdown && !directory.checkpointedHighWatermarks.has(name)
-          hasLostTail ||= (log.state.integrity.hasLostTail || isUnvouched) && replicas.length > 1
+          hasLostTail ||= (log.integrity.hasLostTail || isUnvouched) && replicas.length > 1
         }
         highWatermark = Math.max(highWatermark, directory.checkpointedHighWatermarks.get(name) ?? 0)
       }

@@ -78,7 +78,7 @@ export class DirectoryChooser {
         const partition = topic?.partitions[log.partition]
         const isPlacedHere = partition?.replicas.includes(nodeId) === true
         if (isPlacedHere && topic?.id === log.topicId) continue
-        if (isPlacedHere && isDamagedId(log.topicId, topic!.id)) log.state.folder.forgetTopicId()
+        if (isPlacedHere && isDamagedId(log.topicId, topic!.id)) log.forgetTopicId()
         if (isPlacedHere && log.topicId === null && this.#isLostReplica(log, partition)) {
           const fields = { folder: log.directoryPath, topicId: topic!.id, logEndOffset: log.logEndOffset }
           logger.warn(fields, 'a log has no topic id: it gets the id from the metadata and keeps its records')

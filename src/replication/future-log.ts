@@ -63,6 +63,6 @@ export function hasOtherRecords(future: PartitionLog, log: PartitionLog): boolea
  * move, the remote segments below that offset would be deleted.
  */
 export function missesRemotePart(future: PartitionLog, log: PartitionLog): boolean {
-  if (!log.state.hasRemotePart) return false
+  if (!log.hasRemotePart) return false
   return future.logEndOffset < log.localStartOffset || future.logStartOffset > log.logStartOffset
 }

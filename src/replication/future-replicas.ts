@@ -6,7 +6,6 @@ import { readGeneration, writeGeneration } from '#storage/log/log-generation.js'
 import type { ReadResult } from '#storage/log/log-types.js'
 import { NOWHERE, readMoveTarget, writeMoveTarget } from '#storage/log/move-target.js'
 import type { LocalBeginning } from '#storage/log/tiering-types.js'
-import { knownDamage } from '#storage/segment/segment.js'
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import { backOffMs, doubling } from '../base/back-off.js'
 import { DirectoryId } from '../metadata/directory-id.js'
@@ -312,8 +311,7 @@ export class FutureReplicas {
       return false
     }
     // Do not copy from a damaged log. The move to the other directory starts again when the repair is done.
-    const [damage] = log.state.damagedSegments[0]?.damage ?? []
-    if (damage !== undefined) throw knownDamage(damage)
+    log.requireUndamaged()
     log.writeGathered()
     alignFutureLog(future.log, log)
     if (missesRemotePart(future.log, log)) {
@@ -330,10 +328,10 @@ export class FutureReplicas {
   /** Restarts the copy of a tiered log at the first local segment. This needs no access to the object store. */
   #skipRemotePart(partition: Partition, future: Future): void {
     const { log } = partition
-    const { truncations } = log.state
+    const { truncations } = log
     const restartIfCurrent = (beginning: LocalBeginning): void => {
       const isOver = this.#isClosed || partition.future !== future || partition.isRemoved
-      if (isOver || log.state.truncations !== truncations || !missesRemotePart(future.log, log)) return
+      if (isOver || log.truncations !== truncations || !missesRemotePart(future.log, log)) return
       this.#isSynced.delete(future)
       future.log.restartAt(beginning)
     }

@@ -6,7 +6,7 @@ import type { PartitionImage } from '../metadata/image.js'
 
 /** Asserts that a directory move truncates only the future replica, never the current log. */
 export function expectFutureLog(future: PartitionLog): void {
-  if (future.state.hasPlainName) assert.fail(`moves complete: ${future.directoryPath} is a replica, and not a copy`)
+  if (future.hasPlainName) assert.fail(`moves complete: ${future.directoryPath} is a replica, and not a copy`)
 }
 
 /** Asserts that a future replica has the same topic id, partition and end offset as the log that it replaces. */

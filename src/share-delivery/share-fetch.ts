@@ -150,7 +150,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
         if (location === null) continue
         missing -= location.length
         // A read stops at the end of its segment. If the segment is closed, waiting cannot add more records.
-        if (missing <= 0 || location.segment !== share.partition.log.state.active) return true
+        if (missing <= 0 || location.segment?.baseOffset !== share.partition.log.activeBaseOffset) return true
       } catch (error) {
         // After a ColdRead, do not wait for `minBytes`: uncached records mean that the group has a backlog.
         if (!(error instanceof ColdRead)) this.#fail(fetched, error)

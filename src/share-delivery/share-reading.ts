@@ -41,7 +41,7 @@ export function locateAvailable(share: SharePartition, config: DeliveryConfig, b
 }
 
 function skipDeleted({ inFlight, partition: { log } }: SharePartition): void {
-  const isDeleted = inFlight!.fetchOffset < log.logStartOffset && !log.state.integrity.mayStartEarlier
+  const isDeleted = inFlight!.fetchOffset < log.logStartOffset && !log.integrity.mayStartEarlier
   if (isDeleted) inFlight!.startAt(log.logStartOffset)
 }
 

@@ -7,6 +7,14 @@ const NOTHING_HELD = { from: 0, to: 0 }
 const FACTS = ['deletedBelow', 'purgedBelow', 'compactedBelow', 'gapsBelow'] as const
 const GAP_RESERVE_MAX = 2 ** 24
 
+/** What code outside the storage layer and the repair may know about the integrity of a log. */
+export type IntegrityView = Readonly<
+  Pick<
+    IntegrityRecord,
+    'isEnabled' | 'isThinned' | 'isStartDoubted' | 'mayStartEarlier' | 'hasLostTail' | 'deletedBelow'
+  >
+>
+
 /**
  * Records which segments and gaps a log should have, in the file `integrity-checkpoint`. At startup, this lets us tell
  * a lost file from one that retention deleted, and missing batches from a gap that compaction left.
@@ -88,6 +96,11 @@ export class IntegrityRecord {
   get trustsGaps(): boolean {
     const { config, environment, folder, partition } = this.#log
     return config.cleanupPolicy.compact && environment.lineage?.isOnlyReplica?.(folder.topicId, partition) === true
+  }
+
+  /** Whether the compaction of any replica may have removed records from the log. */
+  get isThinned(): boolean {
+    return this.purgedBelow + this.compactedBelow + this.thinnedBelow > 0
   }
 
   get isDirty(): boolean {

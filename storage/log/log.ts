@@ -1,10 +1,20 @@
 import type { RunBatchJob } from '#protocol/records/jobs.js'
+import {
+  type CompactionOptions,
+  type CompactionPlan,
+  type CompactionResult,
+  compact,
+  planCompaction,
+} from '../compaction/compaction.js'
+import type { Removals } from '../directory/removals.js'
 import type { DirectoryIo } from '../directory-io.js'
 import { isMissing } from '../disk.js'
 import { logSuffix } from '../file-names.js'
 import { type Damage, wholeDamage } from '../integrity/damage.js'
+import type { IntegrityView } from '../integrity/record.js'
 import type { VerificationGuard, VerificationRequest } from '../producers/verification-guards.js'
 import { knownDamage, type Segment } from '../segment/segment.js'
+import { setAllAside } from '../set-aside/dropped-records.js'
 import type { SetAsideCause } from '../set-aside/entry.js'
 import { Appender } from './appender.js'
 import type { EpochEntry } from './epoch-history.js'
@@ -26,8 +36,8 @@ import type {
 import { Preparer } from './preparer.js'
 import { LogReader, outOfRange } from './reader.js'
 import { type ResumePoint, takeResumePoint } from './resume-point.js'
-import { deleteOldSegments, moveStart, noteRaisedRetention } from './retention.js'
-import { closedSegments, copyOf, readLocalBeginning } from './segment-copy.js'
+import { deleteOldSegments, moveStart, noteRaisedRetention, planRetention, type RetentionPlan } from './retention.js'
+import { closedSegments, copyOf, readLocalBeginning, repairSnapshots } from './segment-copy.js'
 import { Syncer } from './syncer.js'
 import type { ClosedSegment, LocalBeginning, SegmentUpload } from './tiering-types.js'
 import { offsetForTime, offsetOfMaxTimestamp } from './time-lookup.js'
@@ -40,7 +50,7 @@ import { truncateFullyAndStartAt, truncateTo } from './truncation.js'
  * Created by LogDirectory (`create`, `load`, `openMetadataLog`).
  */
 export class PartitionLog {
-  /** The internal state, which only the storage layer may use. */
+  /** The internal state, which only the storage layer and the repair folders may use. `tidy.test.ts` checks that. */
   readonly state: LogState
   readonly #appender: Appender
   readonly #syncer: Syncer
@@ -70,6 +80,25 @@ export class PartitionLog {
 
   get directoryPath(): string {
     return this.state.place.path
+  }
+
+  /** Whether the folder is named `topic-partition`, unlike that of a future replica. */
+  get hasPlainName(): boolean {
+    return this.state.hasPlainName
+  }
+
+  /** Ignores a damaged topic id, so that the log can be given the right one. */
+  forgetTopicId(): void {
+    this.state.folder.forgetTopicId()
+  }
+
+  get integrity(): IntegrityView {
+    return this.state.integrity
+  }
+
+  /** The delayed removals of the log's directory. */
+  get removals(): Pick<Removals, 'nextDueMs' | 'removeDue'> {
+    return this.state.environment.removals
   }
 
   get io(): DirectoryIo {
@@ -133,6 +162,16 @@ export class PartitionLog {
     return this.state.localStartOffset
   }
 
+  /** Whether the log start offset must be checkpointed, because the segments do not show it. */
+  get hasOwnStart(): boolean {
+    return this.state.hasOwnStart
+  }
+
+  /** Whether some records exist only in the object store. */
+  get hasRemotePart(): boolean {
+    return this.state.hasRemotePart
+  }
+
   get isTiered(): boolean {
     return this.state.isTiered
   }
@@ -168,6 +207,20 @@ export class PartitionLog {
   /** The total size of all segments, in bytes. */
   get size(): number {
     return this.state.size
+  }
+
+  get segments(): readonly Readonly<Pick<Segment, 'baseOffset' | 'size' | 'largestTimestamp'>>[] {
+    return this.state.segments
+  }
+
+  /** The base offset of the segment that contains `offset`, or of the first segment if `offset` is before it. */
+  baseOffsetOf(offset: number): number {
+    return this.state.segments[Math.max(0, this.state.segmentIndexOf(offset))]!.baseOffset
+  }
+
+  /** Counts truncations. Asynchronous code compares it before and after waiting. */
+  get truncations(): number {
+    return this.state.truncations
   }
 
   get segmentCount(): number {
@@ -433,6 +486,37 @@ export class PartitionLog {
     return deleteOldSegments(this.state, this.#appender, nowMs, highWatermark, expiryMs)
   }
 
+  /** Returns what `deleteOldSegments` would do. May throw ColdRead. */
+  planRetention(expiryMs: number, highWatermark: number): RetentionPlan {
+    return planRetention(this.state, expiryMs, highWatermark)
+  }
+
+  /** Rebuilds the producer snapshots of uploaded segments. Resolves with whether the lost first one is back. */
+  async repairSnapshots(readUploaded: (offset: number) => Promise<Buffer | null>): Promise<boolean> {
+    const wasFirstLost = this.state.snapshots.isFirstLost
+    await repairSnapshots(this.state, readUploaded)
+    return wasFirstLost && !this.state.snapshots.isFirstLost
+  }
+
+  planCompaction(checkpoint: number | undefined, lastStableOffset: number, nowMs: number): CompactionPlan {
+    return planCompaction(this.state, checkpoint, lastStableOffset, nowMs)
+  }
+
+  compact(plan: CompactionPlan, options: CompactionOptions): Promise<CompactionResult> {
+    return compact(this.state, plan, options)
+  }
+
+  /** Sets all records aside. The caller must then delete all segments. */
+  setAllAside(cause: SetAsideCause): void {
+    setAllAside(this.state, cause)
+  }
+
+  /** Throws LogError CORRUPT_MESSAGE if the log has known damage. */
+  requireUndamaged(): void {
+    const [damage] = this.state.damagedSegments[0]?.damage ?? []
+    if (damage !== undefined) throw knownDamage(damage)
+  }
+
   /** Records durably what is wrong with a segment, and asks for its repair. Throws LogError. */
   markDamaged(segment: Segment, damage: readonly Damage[]): void {
     const { state } = this
@@ -599,6 +683,23 @@ export class PartitionLog {
     if (!other.state.areProducersLoaded) return
     this.state.producers.adoptGuards(other.state.producers)
     this.state.producers.adoptBatches(other.state.producers)
+  }
+
+  /** Takes over what `other`, the log being replaced, knows beyond its batches. */
+  takeOver(other: PartitionLog): void {
+    this.adoptProducers(other)
+    this.highestRemoteOffset = other.highestRemoteOffset
+    this.state.integrity.copyFacts(other.state.integrity)
+  }
+
+  /** Frees the producer state. It is loaded again when needed. */
+  forgetProducers(): void {
+    this.state.forgetProducers()
+  }
+
+  /** Removes all producers that have no open transaction, even if their state must be loaded first. */
+  expireAllProducers(): void {
+    this.state.producers.expire(Infinity, 0)
   }
 
   /** Removes producers that were inactive for `expirationMs` or longer, and returns their number. */

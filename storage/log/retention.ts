@@ -3,6 +3,7 @@ import type { Segment } from '../segment/segment.js'
 import { setSegmentsAside } from '../set-aside/dropped-records.js'
 import type { Appender } from './appender.js'
 import { expectOrderedBounds } from './invariants.js'
+import type { PartitionLog } from './log.js'
 import type { LogConfig } from './log-config.js'
 import type { LogState } from './log-state.js'
 import type { DeletedSegment } from './log-types.js'
@@ -158,6 +159,17 @@ function isDoubted(state: LogState, segment: Segment, bytesLeft: number, nowMs: 
   if (!integrity.isEnabled || segment.size === 0 || segment.needsRewrite) return false
   if (state.endOffsetOf(segment) <= integrity.deletedBelow || bytesLeft >= lowestRetention.bytes) return false
   return lowestRetention.ms === Infinity || nowMs - segment.largestTimestamp <= lowestRetention.ms
+}
+
+/**
+ * Returns the offset below which the caller must remove segments from the log's `integrity-checkpoint`, or 0 if the
+ * caller has nothing to remove. That file lists the segments that should exist, so it must be updated before retention
+ * deletes a segment. The caller updates it in the background, so that appends do not wait for its sync.
+ */
+export function releasedOffset({ state, io, config }: PartitionLog, { count, doubted }: RetentionPlan): number {
+  if (io.mode === 'inline' || config.cleanupPolicy.compact || doubted.length > 0) return 0
+  const { baseOffset } = state.segments[Math.min(count, state.segments.length - 1)]!
+  return state.integrity.listsBelow(baseOffset) ? baseOffset : 0
 }
 
 function endOfUploadedDamage(state: LogState): number {

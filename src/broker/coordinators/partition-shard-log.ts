@@ -35,7 +35,7 @@ export function createShardLog(partition: Partition, wallTime: () => number): Sh
       return partition.log.logStartOffset
     },
     get mayStartEarlier() {
-      return partition.log.state.integrity.mayStartEarlier
+      return partition.log.integrity.mayStartEarlier
     },
     get endOffset() {
       return partition.log.logEndOffset

@@ -261,7 +261,7 @@ export class SnapshotGenerator {
    */
   #removeSegmentsIn(delayMs: Millis): void {
     const { clock, log, logger } = this.#options
-    const { removals } = log.state.environment
+    const { removals } = log
     const dueMs = clock.wallTime() + delayMs
     if (removals.nextDueMs > dueMs) return
     clock.at(clock.now() + delayMs, () => {

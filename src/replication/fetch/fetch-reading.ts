@@ -49,7 +49,7 @@ export function readOffsets(asked: FetchPartition, partition: Partition, paramet
   const bound = readBound(partition, parameters)
   if (asked.lastFetchedEpoch !== -1) compareHistories(asked, partition)
   const isDiverging = asked.divergingEpoch !== -1
-  const { mayStartEarlier } = log.state.integrity
+  const { mayStartEarlier } = log.integrity
   if (mayStartEarlier && fetchOffset < logStartOffset) throw apiError('KAFKA_STORAGE_ERROR')
   if (fetchOffset < logStartOffset || (fetchOffset > log.logEndOffset && !isDiverging)) {
     throw apiError('OFFSET_OUT_OF_RANGE', `offset ${fetchOffset} is not in ${partition.name}`)
@@ -103,9 +103,8 @@ export function locateRecords(
  * waiting, because a read stops at the end of its segment. As in Kafka, a fetch at the log end counts as reading the
  * segment that was active when the fetch arrived.
  */
-export function isOnOlderSegment(asked: FetchPartition, { state }: PartitionLog, bound: number): boolean {
-  const { baseOffset } = state.segments[Math.max(0, state.segmentIndexOf(bound))]!
-  return baseOffset > Math.min(asked.fetchOffset, asked.activeBaseOffset)
+export function isOnOlderSegment(asked: FetchPartition, log: PartitionLog, bound: number): boolean {
+  return log.baseOffsetOf(bound) > Math.min(asked.fetchOffset, asked.activeBaseOffset)
 }
 
 /** Whether all located records are known to lie before `offset`. May throw ColdRead. */
@@ -168,6 +167,6 @@ export interface FetchParameters {
  */
 export function readErrorCode(error: unknown, partition: Partition | undefined): ErrorCode {
   const code = errorCodeOf(error)
-  const isRepairable = partition?.log.state.integrity.isEnabled === true && !partition.isBeyondRepair
+  const isRepairable = partition?.log.integrity.isEnabled === true && !partition.isBeyondRepair
   return code === ErrorCode.CORRUPT_MESSAGE && isRepairable ? ErrorCode.KAFKA_STORAGE_ERROR : code
 }

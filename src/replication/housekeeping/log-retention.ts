@@ -2,8 +2,7 @@ import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { ColdRead } from '#storage/directory-io.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { LogError } from '#storage/log/log-error.js'
-import { planRetention, type RetentionPlan } from '#storage/log/retention.js'
-import { repairSnapshots } from '#storage/log/segment-copy.js'
+import { type RetentionPlan, releasedOffset } from '#storage/log/retention.js'
 import { readInSteps } from '#storage/log/unblocked-read.js'
 import type { Logger } from '../../runtime/ports.js'
 import type { Partition } from '../partition/partition.js'
@@ -48,7 +47,7 @@ export class LogRetention {
     const preparing = plan.rolls ? log.prepare() : null
     // Ignore a failure here. `#enforceCold` prepares the log again and gets the same error.
     preparing?.catch(() => {})
-    const mustWait = log.io.isFull || preparing !== null || plan.needsSync || releasedOffset(partition, plan) > 0
+    const mustWait = log.io.isFull || preparing !== null || plan.needsSync || releasedOffset(log, plan) > 0
     if (mustWait) this.#postpone(partition, directory)
     else this.#delete(partition)
   }
@@ -58,7 +57,7 @@ export class LogRetention {
   }
 
   #plan({ highWatermark }: Partition, log: PartitionLog): RetentionPlan {
-    return planRetention(log.state, this.#replicas.expiryTime(), highWatermark)
+    return log.planRetention(this.#replicas.expiryTime(), highWatermark)
   }
 
   #delete(partition: Partition): void {
@@ -102,14 +101,13 @@ export class LogRetention {
     const planNow = () => readInSteps(log, () => (isGone() ? null : this.#plan(partition, log)))
     let plan = await planNow()
     if (plan?.needsSync === true) {
-      const wasFirstLost = log.state.snapshots.isFirstLost
-      await repairSnapshots(log.state, offset => this.#readUploadedSnapshot(partition, offset, isGone))
-      // A repair may be waiting for that snapshot.
-      if (wasFirstLost && !log.state.snapshots.isFirstLost) this.#replicas.repairs.retry()
+      const isFirstBack = await log.repairSnapshots(offset => this.#readUploadedSnapshot(partition, offset, isGone))
+      // A repair may be waiting for the first snapshot.
+      if (isFirstBack) this.#replicas.repairs.retry()
       plan = await log.sync().then(planNow)
     }
     if (plan === null || isIdle(plan)) return
-    const released = releasedOffset(partition, plan)
+    const released = releasedOffset(log, plan)
     if (released > 0 && !isGone()) await log.recordIntegrity(released)
     await log.io.whenRoom()
 
@@ -128,7 +126,7 @@ export class LogRetention {
   async #readUploadedSnapshot(partition: Partition, offset: number, isGone: () => boolean): Promise<Buffer | null> {
     const { log, name } = partition
     await log.prepareEpochs()
-    const epoch = log.state.epochs.epochOf(offset - 1)
+    const epoch = log.epochOf(offset - 1)
     // We need the producer state at exactly `offset`, which may lie inside a remote segment. `findBeginning` never
     // reads past the end of the leader epoch, so we tell it that the epoch ends at `offset`.
     const target = { offset, epoch, epochEndOffset: offset, logStartOffset: log.logStartOffset }
@@ -140,17 +138,6 @@ export class LogRetention {
       return null
     }
   }
-}
-
-/**
- * Returns the offset below which the caller must remove segments from the log's `integrity-checkpoint`, or 0 if the
- * caller has nothing to remove. That file lists the segments that should exist, so it must be updated before retention
- * deletes a segment. The caller updates it in the background, so that appends do not wait for its sync.
- */
-function releasedOffset({ log: { state, io }, config }: Partition, { count, doubted }: RetentionPlan): number {
-  if (io.mode === 'inline' || config.cleanupPolicy.compact || doubted.length > 0) return 0
-  const { baseOffset } = state.segments[Math.min(count, state.segments.length - 1)]!
-  return state.integrity.listsBelow(baseOffset) ? baseOffset : 0
 }
 
 function isIdle({ count, rolls, needsSync }: RetentionPlan): boolean {

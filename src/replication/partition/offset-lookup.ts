@@ -87,7 +87,7 @@ function answerAtOnce(partition: Partition, query: OffsetQuery): FoundOffset | S
 
   // A new leader's high watermark may be stale until it reaches the start offset of the current epoch.
   const mayLag = reader !== 'replica' && partition.leaderEpochStartOffset > highWatermark
-  if (timestamp !== LATEST && log.state.integrity.mayStartEarlier) {
+  if (timestamp !== LATEST && log.integrity.mayStartEarlier) {
     throw apiError(
       'OFFSET_NOT_AVAILABLE',
       `${partition.name} may have lost its first segments, and waits for a replica`,

@@ -407,9 +407,7 @@ export class Partition {
 
   /** Switches to the log's copy in another directory. The copy must be complete, and synced if that is required. */
   replaceLog(log: PartitionLog, directory: LogDirectory): void {
-    log.adoptProducers(this.log)
-    log.highestRemoteOffset = this.log.highestRemoteOffset
-    log.state.integrity.copyFacts(this.log.state.integrity)
+    log.takeOver(this.log)
     this.log = log
     this.directory = directory
     this.future = null
@@ -419,7 +417,7 @@ export class Partition {
     const syncName = (): void => {
       // Sync the rename. Until then, a power failure would restore the old log, which may lack the latest records.
       directory.syncNames()
-      if (log.state.integrity.purgedBelow + log.state.integrity.compactedBelow > 0) log.storeIntegrity()
+      if (log.integrity.isThinned) log.storeIntegrity()
       this.durability.onRenamed()
     }
     ignoreLogError(syncName)

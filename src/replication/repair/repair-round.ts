@@ -52,7 +52,7 @@ export class RepairRound {
     const { log } = partition
     await this.#skipLostStart()
     if (partition.replicas.length === 1) await this.#unlessBlocked(() => this.#salvage(null))
-    if (findings.obstacle !== null) return 'done'
+    if (this.findings.obstacle !== null) return 'done'
 
     for (const segment of log.state.damagedSegments) {
       if (segment.isRemoved || !segment.needsRewrite || segment.damage[0]!.kind === 'unexamined') continue

@@ -170,7 +170,7 @@ export class LeaderTask {
     if (!this.isCurrent || tiering === null) return []
     noteRemoteOffset(this.#context, this.#partition)
     const closed = log.closedSegments(Math.max(log.highestRemoteOffset + 1, log.logStartOffset))
-    const due = dueSegments(closed, log.state.active.size, tiering, replicas.wallTime())
+    const due = dueSegments(closed, log.activeSegmentBytes, tiering, replicas.wallTime())
     this.#backlog.update(tiering.isCopyDisabled ? [] : closed, due, clock.now())
     if (this.#backlog.waitedMs(clock.now()) >= LATE_MS) {
       const { copyLagBytes, copyLagMs, failure } = this.status
@@ -191,7 +191,7 @@ export class LeaderTask {
         const [first] = this.#measure()
         // Upload nothing while this replica may have lost its first segments. Uploads only move forward, so those
         // segments would never be uploaded after their repair.
-        if (first === undefined || this.#log.state.integrity.isStartDoubted) return null
+        if (first === undefined || this.#log.integrity.isStartDoubted) return null
         return first.nextOffset <= this.#partition.lastStableOffset ? first : null
       })
       if (next === null) return false
@@ -217,7 +217,7 @@ export class LeaderTask {
     const { metadata, store, count, random, clock, nodeId, logger } = context
     const log = this.#log
     const isWanted = (): boolean =>
-      log.config.tiering?.isCopyDisabled === false && log.state.segments[0]!.baseOffset <= baseOffset
+      log.config.tiering?.isCopyDisabled === false && log.segments[0]!.baseOffset <= baseOffset
     if (!(await this.#withLog(isWanted))) return
 
     const copy = await log.copyOf(baseOffset)
@@ -289,8 +289,7 @@ export class LeaderTask {
   /** The first readable offset: in a remote segment that the metadata lists, or in the local log. */
   #listedStart(): number {
     const log = this.#log
-    if (!log.isTiered || !this.#context.metadata.isComplete || log.state.integrity.isStartDoubted)
-      return log.logStartOffset
+    if (!log.isTiered || !this.#context.metadata.isComplete || log.integrity.isStartDoubted) return log.logStartOffset
     const first = this.#segments?.rangesFrom(lineageOf(log), 0).next().value
     return Math.min(first?.fromOffset ?? Infinity, log.localStartOffset, this.#partition.highWatermark)
   }
@@ -301,7 +300,7 @@ export class LeaderTask {
     const { retentionMs, retentionBytes, cleanupPolicy } = log.config
     if (!log.isTiered || segments === undefined || !cleanupPolicy.delete) return log.logStartOffset
     noteRemoteOffset(this.#context, this.#partition)
-    const onlyLocal = log.state.segments.filter(({ baseOffset }) => baseOffset > log.highestRemoteOffset)
+    const onlyLocal = log.segments.filter(({ baseOffset }) => baseOffset > log.highestRemoteOffset)
     const lineage = lineageOf(log)
     const nowMs = this.#context.replicas.expiryTime()
     const start = retainedStart(segments, lineage, {

@@ -55,7 +55,7 @@ export class Continuity {
       if (controller !== null) controller.driver.uncleanElections = 0
       if (broker === null) continue
       // Forget all producer state, so that running producers can continue with any sequence number.
-      for (const { log } of broker.replicas.onlinePartitions()) log.state.producers.expire(Number.POSITIVE_INFINITY, 0)
+      for (const { log } of broker.replicas.onlinePartitions()) log.expireAllProducers()
       // Remove the snapshot's group members. Otherwise new consumers would wait for their sessions to expire.
       await until('the group coordinator', () => broker.groups.removeMembers('a snapshot was restored'))
     }

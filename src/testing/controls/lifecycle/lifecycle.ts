@@ -232,7 +232,7 @@ export class Lifecycle implements LifecycleControls {
     if (image === undefined) throw new RefusedError('no node is running')
     for (const directory of this.#serving.flatMap(({ directories }) => directories.data)) {
       // Checkpoint the log start offsets, because one that DeleteRecords has moved may not be on disk yet.
-      if ([...directory.logs()].some(log => log.state.hasOwnStart)) directory.checkpoint()
+      if ([...directory.logs()].some(log => log.hasOwnStart)) directory.checkpoint()
     }
     const open = this.#serving.flatMap(({ directories }) => directories.all)
     const files = saveFiles(withQueuedWrites(disk, open), nodes.directories())

@@ -58,7 +58,7 @@ export class LogAges {
    */
   segmentsOf(log: PartitionLog, remote: readonly UndatedSegment[] = []): DatedSegment[] {
     const marks = this.#marks.get(logKey(log)) ?? []
-    const { segments } = log.state
+    const { segments } = log
     const local = segments.slice(0, -1).map(({ baseOffset, largestTimestamp }, index) => {
       return { baseOffset, endOffset: segments[index + 1]!.baseOffset, largestTimestamp }
     })

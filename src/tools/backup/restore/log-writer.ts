@@ -80,7 +80,7 @@ export class RestoredLogWriter {
     for (const log of this.#logs) log.advanceStart(startOffset)
     await Promise.all(this.#logs.map(log => log.close()))
     // Free the producer state to save memory. The directory holds on to closed logs until it writes its checkpoints.
-    for (const log of this.#logs) log.state.forgetProducers()
+    for (const log of this.#logs) log.forgetProducers()
   }
 
   get #first(): PartitionLog {
