@@ -1,3 +1,5 @@
+import { strict as assert } from 'node:assert'
+
 /**
  * The ways in which a segment can be damaged:
  *
@@ -25,6 +27,44 @@ export interface Damage {
 }
 
 export const NO_DAMAGE: readonly Damage[] = []
+
+/** A segment's state is the kind of its first damage. */
+type State = DamageKind | 'intact'
+
+const ANY: readonly State[] = ['intact', 'unexamined', 'batches', 'outdated', 'file', 'derived']
+
+/**
+ * The events that change a segment's damage, with the states before and after. A repaired segment becomes intact only
+ * by way of `derived`, so no reader sees its batches before their aborted transactions are indexed.
+ */
+const TRANSITIONS = {
+  /** The integrity record lists the segment as damaged, or with another size. */
+  load: { from: ['intact'], to: ['unexamined', 'outdated', 'derived'] },
+  /** The start or an index rebuild has met bytes that cannot be right. */
+  notice: { from: ANY, to: ['unexamined', 'derived'] },
+  /** All batches were read. That cannot overrule other replicas. */
+  examine: { from: ANY.filter(state => state !== 'outdated'), to: ['batches', 'file', 'derived'] },
+  /** Other replicas have shown that the batches are wrong or incomplete. */
+  contradict: { from: ANY, to: ['outdated'] },
+  /** No replica has better batches. */
+  salvage: { from: ANY.filter(state => state !== 'intact'), to: ['derived'] },
+  /** A repair has written the segment, or its aborts were indexed with an incomplete producer state. */
+  unindex: { from: ['intact'], to: ['derived'] },
+  rebuild: { from: ['derived'], to: ['intact'] },
+  /** Recovery is about to check the active segment itself. */
+  recover: { from: ANY, to: ['intact'] },
+  /** The end of the log was cut off, perhaps with the damage. */
+  truncate: { from: ANY, to: ANY },
+} satisfies Record<string, { from: readonly State[]; to: readonly State[] }>
+
+export type DamageEvent = keyof typeof TRANSITIONS
+
+export function expectTransition(event: DamageEvent, before: readonly Damage[], after: readonly Damage[]): void {
+  const [from, to]: [State, State] = [before[0]?.kind ?? 'intact', after[0]?.kind ?? 'intact']
+  const allowed: { from: readonly State[]; to: readonly State[] } = TRANSITIONS[event]
+  if (allowed.from.includes(from) && allowed.to.includes(to)) return
+  assert.fail(`damage is repaired: '${event}' cannot take a segment from ${from} to ${to}`)
+}
 
 /** Thrown if a file of a segment has content that cannot be right. The log directory stays online. */
 export class DamageError extends Error {

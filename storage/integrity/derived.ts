@@ -31,7 +31,7 @@ export async function rebuildDerived(log: PartitionLog, first: Segment): Promise
     const next = isReadable ? await replay(log, reading, producers) : null
     if (next === null) return segment.baseOffset > first.baseOffset
     const isSettled = next === undefined || (await updateSnapshot(reading, producers))
-    if (segment.damage[0]?.kind === 'derived') segment.damage = NO_DAMAGE
+    if (segment.damage[0]?.kind === 'derived') segment.changeDamage('rebuild', NO_DAMAGE)
     state.integrity.noteChange()
     if (state.abortedCheckpoint.hasAborted) state.abortedCheckpoint.noteChange()
     if (next === undefined || next.isRemoved) return true

@@ -59,7 +59,7 @@ export async function examineSegment(
   // The segment may have been marked as outdated during the scan.
   if (isOutdated()) return []
   if (damage.length > 0) {
-    log.markDamaged(segment, damage)
+    log.markDamaged(segment, 'examine', damage)
     return []
   }
 

@@ -71,7 +71,10 @@ export function applyRecord(state: LogState, content: RecordContent): void {
 
     const [, isOutdated, reason = describeSize(segment, size)] = damaged.get(baseOffset) ?? []
     if (isOutdated === undefined && size === segment.size) continue
-    segment.damage = wholeDamage(segment, toOffset, isOutdated === true ? 'outdated' : 'unexamined', reason)
+    segment.changeDamage(
+      'load',
+      wholeDamage(segment, toOffset, isOutdated === true ? 'outdated' : 'unexamined', reason),
+    )
   }
   if (state.integrity.isStale && !state.integrity.isDoubted) state.integrity.doubtStart(0)
 }
@@ -147,7 +150,7 @@ export function markOverlaps(state: LogState, create: (baseOffset: number) => Se
   if (segments.length === 1 || !state.integrity.trustsGaps) return
   const mark = (segment: Segment): void => {
     const reason = `${offsetName(segment.baseOffset)}${logSuffix} overlaps another segment`
-    segment.damage = wholeDamage(segment, state.endOffsetOf(segment), 'unexamined', reason)
+    segment.changeDamage('notice', wholeDamage(segment, state.endOffsetOf(segment), 'unexamined', reason))
   }
 
   let mergedEnd = 0
@@ -189,7 +192,7 @@ export function recallLastSegment({ active }: LogState, content: RecordContent):
 export function resumeRebuild({ active, logEndOffset }: LogState, content: RecordContent): void {
   const [, , reason] = content.damaged.find(([baseOffset]) => baseOffset === active.baseOffset) ?? []
   if (reason !== undefined && active.damage.length === 0)
-    active.damage = wholeDamage(active, logEndOffset, 'derived', reason)
+    active.changeDamage('load', wholeDamage(active, logEndOffset, 'derived', reason))
 }
 
 export function describeSize({ baseOffset, size }: { baseOffset: number; size: number }, expected: number): string {

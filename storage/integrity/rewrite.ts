@@ -77,7 +77,10 @@ export class SegmentRewrite {
       const added = this.#writers.splice(0).map(({ segment }) => segment)
       // Mark the new segments before the swap, so that it keeps them in `txnindex-checkpoint`.
       for (const [index, segment] of added.entries())
-        segment.damage = wholeDamage(segment, added[index + 1]?.baseOffset ?? toOffset, 'derived', cause.reason)
+        segment.changeDamage(
+          'unindex',
+          wholeDamage(segment, added[index + 1]?.baseOffset ?? toOffset, 'derived', cause.reason),
+        )
       swapSegments(state, old, added, this.#nowMs)
       state.integrity.resume()
     })

@@ -103,7 +103,7 @@ export async function salvage(log: PartitionLog, plan: Salvage, timeMs: number):
     // The file may be older than the cleaner's checkpoint, so the cleaner must visit it again.
     state.environment.guarded(`repairing ${state.place.path}`, () => state.noteTruncation(segment.baseOffset))
     segment.recorded = { size: segment.size, maxTimestamp: null, digest: null }
-    log.markDamaged(segment, wholeDamage(segment, toOffset, 'derived', reason))
+    log.markDamaged(segment, 'salvage', wholeDamage(segment, toOffset, 'derived', reason))
     // The indexes may belong to another version of the file. An examination rebuilds them.
     await examineSegment(log, segment)
     return

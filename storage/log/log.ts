@@ -10,7 +10,7 @@ import type { Removals } from '../directory/removals.js'
 import type { DirectoryIo } from '../directory-io.js'
 import { isMissing } from '../disk.js'
 import { logSuffix } from '../file-names.js'
-import { type Damage, wholeDamage } from '../integrity/damage.js'
+import { type Damage, type DamageEvent, wholeDamage } from '../integrity/damage.js'
 import type { IntegrityView } from '../integrity/record.js'
 import type { VerificationGuard, VerificationRequest } from '../producers/verification-guards.js'
 import { knownDamage, type Segment } from '../segment/segment.js'
@@ -518,10 +518,10 @@ export class PartitionLog {
   }
 
   /** Records durably what is wrong with a segment, and asks for its repair. Throws LogError. */
-  markDamaged(segment: Segment, damage: readonly Damage[]): void {
+  markDamaged(segment: Segment, event: DamageEvent, damage: readonly Damage[]): void {
     const { state } = this
     const isKnown = segment.damage[0]?.reason === damage[0]!.reason && segment.damage[0].kind === damage[0]!.kind
-    segment.damage = damage
+    segment.changeDamage(event, damage)
     // Only a closed segment can be rewritten.
     if (segment === state.active && segment.needsRewrite) this.roll(segment.createdMs)
     if (!isKnown) this.storeIntegrity()
@@ -535,7 +535,8 @@ export class PartitionLog {
     const { state } = this
     if (segments.includes(state.active)) this.roll(nowMs)
     const closed = segments.filter(segment => segment !== state.active)
-    for (const segment of closed) segment.damage = wholeDamage(segment, state.endOffsetOf(segment), 'outdated', reason)
+    for (const segment of closed)
+      segment.changeDamage('contradict', wholeDamage(segment, state.endOffsetOf(segment), 'outdated', reason))
     this.storeIntegrity()
     for (const segment of closed) state.environment.suspect(segment.pathOf(logSuffix), true)
   }
@@ -557,6 +558,7 @@ export class PartitionLog {
       state.logStartOffset = logStartOffset
       this.markDamaged(
         segment,
+        'contradict',
         wholeDamage(segment, toOffset, 'outdated', `the segments before offset ${toOffset} are missing`),
       )
     })

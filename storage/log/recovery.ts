@@ -151,7 +151,7 @@ export class LogRecovery {
   /** Skips a closed segment that is already marked for repair. Returns whether it did. */
   #skipsKnownDamage(segment: Segment): boolean {
     const state = this.#state
-    if (segment === state.active) segment.damage = NO_DAMAGE
+    if (segment === state.active) segment.changeDamage('recover', NO_DAMAGE)
     if (segment.damage.length === 0) return false
     this.#skipTo(state.endOffsetOf(segment))
     return true
@@ -182,7 +182,7 @@ export class LogRecovery {
     const { position: endPosition, offset: toOffset } = intact ?? { position: segment.size, offset: nextBase }
     const text = `${offsetName(segment.baseOffset)}${logSuffix} is damaged at byte ${position}: ${reason}`
     const damage = { kind: 'unexamined', fromOffset: state.logEndOffset, toOffset, position, endPosition } as const
-    segment.damage = [...segment.damage, { ...damage, reason: text }]
+    segment.changeDamage('notice', [...segment.damage, { ...damage, reason: text }])
     this.#skipTo(toOffset)
     return endPosition
   }

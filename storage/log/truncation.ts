@@ -117,7 +117,7 @@ function truncateDamaged(
     expectReadyToTruncate(state, offset, appender.bytes)
 
     const { kind, reason } = damaged.damage[0]!
-    damaged.damage = wholeDamage(damaged, offset, kind === 'outdated' ? kind : 'unexamined', reason)
+    damaged.changeDamage('truncate', wholeDamage(damaged, offset, kind === 'outdated' ? kind : 'unexamined', reason))
     state.integrity.noteTruncation(damaged.baseOffset, offset)
     state.integrity.store(damaged.baseOffset)
 

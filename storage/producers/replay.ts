@@ -66,7 +66,8 @@ export function markUnindexed(log: LogState, offset: number): void {
   const reason = `${offsetName(log.segments[0]!.baseOffset)}${snapshotSuffix} is damaged or missing`
   const unmarked = log.segments.slice(Math.max(0, log.segmentIndexOf(offset))).filter(one => one.damage.length === 0)
   if (unmarked.length === 0) return
-  for (const segment of unmarked) segment.damage = wholeDamage(segment, log.endOffsetOf(segment), 'derived', reason)
+  for (const segment of unmarked)
+    segment.changeDamage('unindex', wholeDamage(segment, log.endOffsetOf(segment), 'derived', reason))
   log.environment.guarded(`writing ${log.place.path}`, () => log.integrity.store())
   log.environment.suspect(unmarked[0]!.pathOf(logSuffix), true)
 }

@@ -1,6 +1,6 @@
 import { type Disk, type File, isMissing } from '../disk.js'
 import { deletedSuffix, indexSuffix, logSuffix, offsetName, timeIndexSuffix, txnIndexSuffix } from '../file-names.js'
-import { type Damage, DamageError, NO_DAMAGE } from '../integrity/damage.js'
+import { type Damage, DamageError, type DamageEvent, expectTransition, NO_DAMAGE } from '../integrity/damage.js'
 import type { RecordedSegment } from '../integrity/record-format.js'
 import type { LogEnvironment } from '../log/log-environment.js'
 import { LogError } from '../log/log-error.js'
@@ -61,8 +61,6 @@ export class Segment implements IndexOwner {
   appendedBytes = 0
   /** Whether the segment was removed from the log. Reads already under way still work until `giveUpFiles`. */
   isRemoved = false
-  /** The parts that are known to be damaged, in order. Reads of them fail until the segment is repaired. */
-  damage = NO_DAMAGE
   /** Whether another program has removed the log file. */
   isLost = false
   /**
@@ -72,6 +70,7 @@ export class Segment implements IndexOwner {
   recorded: RecordedSegment | null = null
   readonly #environment: LogEnvironment
   readonly #place: LogPlace
+  #damage = NO_DAMAGE
   #suffix: string
   #hasFiles = true
   #file: File | null = null
@@ -131,6 +130,16 @@ export class Segment implements IndexOwner {
     for (const path of this.paths()) this.disk.remove(path)
     this.#hasAbortedIndex = false
     this.createFiles()
+  }
+
+  /** The parts that are known to be damaged, in order. Reads of them fail until the segment is repaired. */
+  get damage(): readonly Damage[] {
+    return this.#damage
+  }
+
+  changeDamage(event: DamageEvent, damage: readonly Damage[]): void {
+    expectTransition(event, this.#damage, damage)
+    this.#damage = damage
   }
 
   /** Whether the `.log` file itself is damaged. False if only the transaction index or the producer state is wrong. */
@@ -289,7 +298,10 @@ export class Segment implements IndexOwner {
     if (this.#hasAbortedIndex) this.aborted.truncateTo(offset)
     this.#truncations++
     this.recorded = null
-    this.damage = this.damage.filter(damage => damage.endPosition <= position && damage.toOffset <= offset)
+    this.changeDamage(
+      'truncate',
+      this.damage.filter(damage => damage.endPosition <= position && damage.toOffset <= offset),
+    )
     if (position < this.file.size) this.file.truncate(position)
     this.size = position
     // Keep `syncedSize` below the new size, so that the next sync does not skip the truncated file.

@@ -269,7 +269,7 @@ export class SparseIndexes {
       this.#segment.damage.length === 0
     ) {
       const { message, path } = this.#segment.damaged(end)
-      this.#segment.damage = wholeDamage(this.#segment, Infinity, 'unexamined', message)
+      this.#segment.changeDamage('notice', wholeDamage(this.#segment, Infinity, 'unexamined', message))
       this.#environment.suspect(path)
     }
     this.#environment.onRestored(this.#segment.pathOf(suffix), 'it does not match the batches')

@@ -47,7 +47,7 @@ export async function settleDoubt(parts: SourceParts, partition: Partition, nowM
       position: segment.size,
       endPosition: segment.size,
     }
-    log.markDamaged(segment, [
+    log.markDamaged(segment, 'contradict', [
       { ...range, kind: 'outdated', reason: 'the integrity record is lost, and the log has gaps' },
     ])
   }

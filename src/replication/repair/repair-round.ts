@@ -160,8 +160,8 @@ export class RepairRound {
   }
 
   /**
-   * Whether we may settle for the valid batches. If the batches themselves show a loss, an operator must agree. The same
-   * holds if other replicas may have more: they have supplied a part, or we have nothing at all.
+   * Whether we may settle for the valid batches. If the batches themselves show a loss, an operator must agree. The
+   * same holds if other replicas may have more: they have supplied a part, or we have nothing at all.
    */
   #maySalvage({ isValid, gaps, segments }: Salvage): boolean {
     const { log, replicas } = this.#partition

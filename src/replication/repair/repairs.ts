@@ -280,8 +280,8 @@ export class Repairs {
     assert.ok(!partition.isr.includes(nodeId), `the ISR has all committed records: ${partition.name} is in sync`)
     // The leader has not verified the records below the log start. Retention decides whether they are set aside.
     this.#replicas.retention.enforce(partition)
-    cluster!.fetchers.stop(partition)
     partition.restartAt(partition.log.logStartOffset, restartCause(partition, this.#options.clock.wallTime()))
+    cluster!.fetchers.stop(partition)
     cluster!.follow([partition], image!)
   }
 

@@ -37,7 +37,7 @@ async function transactions() {
 
 function mark(log: PartitionLog, index: number, kind: 'derived' | 'batches' = 'derived') {
   const segment = log.state.segments[index]!
-  segment.damage = wholeDamage(segment, log.state.endOffsetOf(segment), kind, 'test')
+  segment.changeDamage('examine', wholeDamage(segment, log.state.endOffsetOf(segment), kind, 'test'))
   return segment
 }
 

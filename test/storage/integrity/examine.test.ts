@@ -143,7 +143,8 @@ test('a closed segment that ends early is damaged even if no record lists it, un
     [{ isComplete: false }, []],
   ] as const) {
     const { log } = await reopen(await filled(), disk => disk.open(LOG).truncate(2 * BATCH_BYTES))
-    Object.assign(log.state.segments[1]!, { recorded: null, damage: [] })
+    log.state.segments[1]!.recorded = null
+    log.state.segments[1]!.changeDamage('recover', [])
     Object.assign(log.state.integrity, facts)
     assert.deepEqual(await examineAll(log), expected)
   }

@@ -185,7 +185,7 @@ test('the snapshot after a damaged segment comes from the object store, and the 
   })
   const first = log.state.segments[0]!
   log.highestRemoteOffset = 1
-  log.markDamaged(first, wholeDamage(first, 1, 'batches', 'a flipped bit'))
+  log.markDamaged(first, 'examine', wholeDamage(first, 1, 'batches', 'a flipped bit'))
   const snapshots = () => filesIn(disk).filter(name => name.endsWith('snapshot'))
   const retain = async () => log.sync().then(() => log.deleteOldSegments(startMs, 3).length)
 

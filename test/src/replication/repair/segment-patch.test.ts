@@ -202,7 +202,7 @@ test('if all replicas are damaged, they are mixed only where no deleted key can 
 
 test('a hole among the batches of this replica is not copied into the new segment', async () => {
   const prepare = ({ segments: [, segment] }: LogState) => {
-    segment!.damage = [{ ...segment!.damage[0]!, endPosition: 4 * BATCH_BYTES }]
+    segment!.changeDamage('examine', [{ ...segment!.damage[0]!, endPosition: 4 * BATCH_BYTES }])
   }
   assert.equal(await resultOf({ sources: [{}], prepare }), '.....222........')
 })
@@ -210,7 +210,7 @@ test('a hole among the batches of this replica is not copied into the new segmen
 test('a segment whose batches are all readable needs no other replica, even after compaction', async () => {
   const prepare = (state: LogState) => {
     state.integrity.notePurged(7)
-    state.segments[1]!.damage = wholeDamage(state.segments[1]!, 8, 'file', 'it is deleted')
+    state.segments[1]!.changeDamage('examine', wholeDamage(state.segments[1]!, 8, 'file', 'it is deleted'))
   }
   const { result, asked } = await repair({ sources: [{}], damaged: [], prepare })
   assert.deepEqual([result, asked], ['................', []])
