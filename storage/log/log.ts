@@ -209,7 +209,7 @@ export class PartitionLog {
     return this.state.size
   }
 
-  get segments(): readonly Readonly<Pick<Segment, 'baseOffset' | 'size' | 'largestTimestamp'>>[] {
+  get segments(): readonly Readonly<Pick<Segment, 'baseOffset' | 'size' | 'maxTimestamp' | 'largestTimestamp'>>[] {
     return this.state.segments
   }
 
