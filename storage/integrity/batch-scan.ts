@@ -8,7 +8,7 @@ import {
   leaderEpochAt,
 } from '../segment/any-batch.js'
 import type { ScannedBatch } from '../segment/header-scan.js'
-import type { Damage } from './damage.js'
+import { claimedOffsetCounts, type Damage } from './damage.js'
 
 export const SCAN_BYTES = 1024 * 1024
 /** A batch whose header claims more bytes than this counts as damaged. */
@@ -24,6 +24,8 @@ export interface ScanRange {
   /** The range of offsets in which all batches must lie. */
   readonly fromOffset: number
   readonly toOffset: number
+  /** The highest offset at which a gap may end. By default, gaps may be anywhere. */
+  readonly gapsEnd?: number
   /** Fills `target` from `position` on. Bytes that cannot be read must become zeros. */
   read(target: Buffer, position: number): Promise<void>
   /** The leader epoch that the batch with this offset must have; -1 if it is unknown. */
@@ -47,7 +49,7 @@ export class BatchScan {
   /** The position in the file at which `#batch.buffer` begins. */
   #bufferPosition = 0
   /** The start of the damaged range that the scan is passing through; null while the batches are intact. */
-  #open: { readonly position: number; readonly reason: string } | null = null
+  #open: { readonly position: number; readonly reason: string; readonly counts: number[] } | null = null
   /** The position of a batch that counts as damaged because its offsets overlap those of the batch before it. */
   #doubtedPosition = -1
   #wasEpochWrong = false
@@ -66,7 +68,7 @@ export class BatchScan {
       const size = this.#sizeAt(position)
       // After damage, we search byte by byte. Skip a header with impossible offsets without computing its checksum.
       if (size === 0 || (this.#open !== null && !this.#isInRange(position))) {
-        this.#open ??= { position, reason: 'there is no valid batch header' }
+        this.#open ??= this.#openDamage(position, 'there is no valid batch header')
         position++
         continue
       }
@@ -74,7 +76,7 @@ export class BatchScan {
       if (!this.#isBuffered(position, size + HEADER_BYTES_MAX)) await this.#fill(position, size + HEADER_BYTES_MAX)
       const problem = this.#findProblem(position, size)
       if (problem !== null) {
-        this.#open ??= { position, reason: problem }
+        this.#open ??= this.#openDamage(position, problem)
         // If the bad batch's size is plausible, skip the whole batch. A search inside it could mistake the bytes of a
         // record's value for a batch.
         position += this.#isFollowed(position, size) ? size : 1
@@ -91,6 +93,22 @@ export class BatchScan {
     }
     this.#closeDamage(endPosition, this.#range.toOffset)
     return true
+  }
+
+  #openDamage(position: number, reason: string) {
+    return { position, reason, counts: claimedOffsetCounts(this.#batch.buffer, position - this.#bufferPosition) }
+  }
+
+  /**
+   * Whether the offsets of the first batch after damage are wrong. `following` is the offset that comes after it in the
+   * file, or Infinity if that is unknown. If neither neighbour confirms the offsets, they must at least leave an offset
+   * for the damaged bytes, and leave no gap where the log has none.
+   */
+  #isMisplaced(first: number, last: number, following: number): boolean {
+    const skipped = first - this.nextOffset
+    if (this.#open === null || following === last + 1 || this.#open.counts.includes(skipped)) return false
+    const { gapsEnd = Infinity, toOffset } = this.#range
+    return skipped === 0 || (first > gapsEnd && following <= toOffset)
   }
 
   #closeDamage(endPosition: number, toOffset: number): void {
@@ -141,6 +159,8 @@ export class BatchScan {
 
     const hasNext = this.#sizeAt(position + size) > 0
     const nextFirst = hasNext ? baseOffsetAt(buffer, at + size) : Infinity
+    const following = position + size === this.#range.endPosition ? this.#range.toOffset : nextFirst
+    if (this.#isMisplaced(first, last, following)) return wrongOffset
     if (first > this.nextOffset && nextFirst <= last && nextFirst >= this.nextOffset) {
       if (nextFirst !== this.nextOffset + last + 1 - first) this.#doubtedPosition = position + size
       return wrongOffset

@@ -1,4 +1,5 @@
 import { strict as assert } from 'node:assert'
+import { BATCH_HEADER_BYTES, lastOffsetDelta, magic, recordsCount } from '#protocol/records/batch.js'
 
 /**
  * The ways in which a segment can be damaged:
@@ -90,4 +91,15 @@ export function wholeDamage(
   const isReadable = kind === 'file' || kind === 'derived'
   const [fromOffset, position] = isReadable ? [toOffset, size] : [baseOffset, 0]
   return [{ kind, fromOffset, toOffset, position, endPosition: size, reason }]
+}
+
+/**
+ * Returns how many offsets a damaged batch may have had. Its header tells that in two fields, so one of them survives
+ * a flipped bit. This can confirm the base offset of the next batch, which no checksum covers.
+ */
+export function claimedOffsetCounts(buffer: Buffer, at: number): number[] {
+  if (at + BATCH_HEADER_BYTES > buffer.length) return []
+  // Zeros would claim one offset.
+  if (magic(buffer, at) === 0 && recordsCount(buffer, at) === 0) return []
+  return [lastOffsetDelta(buffer, at) + 1, recordsCount(buffer, at)].filter(count => count > 0)
 }

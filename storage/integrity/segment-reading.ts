@@ -103,6 +103,7 @@ export class SegmentReading {
       endPosition,
       fromOffset,
       toOffset,
+      gapsEnd: toOffset === this.toOffset && endPosition === this.size ? this.state.integrity.gapsEnd : Infinity,
       read: (target, from) => this.#read(target, from),
       epochOf: offset => epochs?.epochOf(offset) ?? -1,
     })

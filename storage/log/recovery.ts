@@ -1,7 +1,7 @@
-import { CURRENT_MAGIC, hasProducerId, isControl, magic, sizeInBytes } from '#protocol/records/batch.js'
+import { BATCH_HEADER_BYTES, CURRENT_MAGIC, hasProducerId, isControl, magic, sizeInBytes } from '#protocol/records/batch.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { logSuffix, offsetName } from '../file-names.js'
-import { NO_DAMAGE } from '../integrity/damage.js'
+import { claimedOffsetCounts, NO_DAMAGE } from '../integrity/damage.js'
 import { ProducerState } from '../producers/producer-state.js'
 import { replayChecked } from '../producers/replay.js'
 import {
@@ -27,11 +27,6 @@ const CHUNK_BYTES = 1024 * 1024
 const BATCH_BYTES_MAX = 256 * 1024 * 1024
 /** How many bytes after a corrupt batch are searched for an intact batch. */
 const SEARCHED_BYTES_MAX = 64 * 1024 * 1024
-/**
- * An upper bound for the number of records per byte of a batch. No codec can compress better than this, because each
- * record has a different offset delta.
- */
-const OFFSETS_PER_BYTE_MAX = 64
 /** A gap counts as real if the offsets of this many later batches ascend, even if each follows another gap. */
 const WITNESSES_MAX = 4
 /** How many bytes are checked before other work may run. */
@@ -170,13 +165,9 @@ export class LogRecovery {
       state.environment.lineage?.wasKilled === true ? Infinity : Math.max(state.checkpointedRecoveryPoint, listedEnd)
     if (!state.integrity.isEnabled || state.logEndOffset >= syncedEnd) return null
     const offsetMax = Math.min(syncedEnd, nextBase - 1)
-    // The next intact batch could have a damaged base offset, which no checksum covers. So accept that offset only up
-    // to `offsetMax`. If `offsetMax` is unknown, estimate a limit from how many records fit into the skipped bytes.
-    const explained = Math.max(state.logEndOffset, state.integrity.gapsEnd, state.checkpointedRecoveryPoint)
-    const intact = this.#findIntact(segment, position, found => {
-      const estimate = explained + (found.position - position) * OFFSETS_PER_BYTE_MAX
-      return found.offset <= (offsetMax < Infinity ? offsetMax : estimate) && this.#mayResumeAt(segment, found)
-    })
+    const counts = claimedOffsetCounts(segment.file.read(position, BATCH_HEADER_BYTES), 0)
+    const fits = (found: Extent) => found.offset <= offsetMax && this.#mayResumeAt(segment, found, counts)
+    const intact = this.#findIntact(segment, position, fits)
     if (intact === null && (nextBase > syncedEnd || segment === state.active)) return null
 
     const { position: endPosition, offset: toOffset } = intact ?? { position: segment.size, offset: nextBase }
@@ -200,12 +191,14 @@ export class LogRecovery {
     state.logEndOffset = offset
   }
 
-  /** Whether the first intact batch after damage has credible offsets. Only what follows it can confirm them. */
-  #mayResumeAt(segment: Segment, { offset, endOffset, endPosition }: Extent): boolean {
+  /**
+   * Whether the first intact batch after damage has credible offsets. One of its neighbours must confirm them, unless
+   * the log may have gaps here. `counts` are the numbers of offsets that the damaged batch claims.
+   */
+  #mayResumeAt(segment: Segment, { offset, endOffset, endPosition }: Extent, counts: readonly number[]): boolean {
+    const skipped = offset - this.#state.logEndOffset
     const following = extentAt(segment, endPosition)?.offset ?? this.#knownEndAt(segment, endPosition)
-    if (following === endOffset) return true
-    // The damaged bytes held at least one offset, and this batch must leave no new gap behind it.
-    return offset > this.#state.logEndOffset && (following < endOffset || this.#mayHaveGap(segment, following))
+    return following === endOffset || counts.includes(skipped) || (skipped > 0 && this.#mayHaveGap(segment, offset))
   }
 
   /**

@@ -84,7 +84,7 @@ test('a batch inside the value of a damaged batch is not taken for a batch of th
 test('a wrong length that ends at an older batch skips nothing', async () => {
   const file = Buffer.concat([fileOf(0, 1, 2), batchAt(0), batchAt(3)])
   file.writeInt32BE(2 * BATCH_BYTES - 12, BATCH_BYTES + 8)
-  assert.equal(await scanned(file), '0,2,3 / 1-2,3-3')
+  assert.equal(await scanned(file, { toOffset: 4 }), '0,2,3 / 1-2,3-3')
 })
 
 test('the file is read in large pieces, and a larger batch in one', async () => {
@@ -100,4 +100,16 @@ test('the file is read in large pieces, and a larger batch in one', async () => 
 test('the visitor can end the scan', async () => {
   const scan = scanOf(Buffer.concat([batchAt(0), batchOf({ baseOffset: 1, partitionLeaderEpoch: 0 })]))
   assert.deepEqual([await scan.run(({ position }) => position === 0), scan.nextOffset], [false, 1])
+})
+
+test('a batch after damage does not take the offsets of the damaged batches', async () => {
+  const file = fileOf(0, 1, 2, 3).fill(0, 0, 2 * BATCH_BYTES + 8)
+  assert.equal(await scanned(file), '3 / 0-3')
+})
+
+test('in a log without gaps, a batch after damage must fit one of its neighbours', async () => {
+  const range = { toOffset: 6, gapsEnd: 0 }
+  const lowered = fileOf(0, 1, 2, 2, 4, 5).fill(0, 0, 3 * BATCH_BYTES)
+  assert.equal(await scanned(lowered, range), '4,5 / 0-4')
+  assert.equal(await scanned(fileOf(0, 65, 2, 67, 4, 5), range), '0,2,4,5 / 1-2,3-4')
 })

@@ -54,3 +54,13 @@ test('real gaps stay although the integrity record is lost', async () => {
   const { log } = await recover(made, disk => [disk.remove(recordPath), disk.remove(fileOf(0, '.index'))])
   assert.equal(values(log).length, offsets.length)
 })
+
+for (const { lastOffset, endOffset } of [{ lastOffset: 2, endOffset: 3 }, { lastOffset: 6, endOffset: 1 }]) {
+  test(`only the damaged batch before it can confirm the unsynced last batch (offset ${lastOffset})`, async () => {
+    const made = open()
+    follow(made.log, batchAt(0), batchAt(1), batchAt(2))
+    const edit = (disk: SimDisk) => [moveBatch(disk, 1, 0), moveBatch(disk, 2, lastOffset)]
+    const { log } = await recover(made, edit, { wasKilled: true })
+    assert.equal(log.logEndOffset, endOffset)
+  })
+}
