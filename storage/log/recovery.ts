@@ -1,4 +1,11 @@
-import { BATCH_HEADER_BYTES, CURRENT_MAGIC, hasProducerId, isControl, magic, sizeInBytes } from '#protocol/records/batch.js'
+import {
+  BATCH_HEADER_BYTES,
+  CURRENT_MAGIC,
+  hasProducerId,
+  isControl,
+  magic,
+  sizeInBytes,
+} from '#protocol/records/batch.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { logSuffix, offsetName } from '../file-names.js'
 import { claimedOffsetCounts, NO_DAMAGE } from '../integrity/damage.js'

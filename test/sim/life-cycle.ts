@@ -26,7 +26,11 @@ export async function runWorld(
   options: WorldOptions,
 ): Promise<void> {
   worldNow = world
-  const restorers = [simulateTimeAndRandomness(world, options.timerOwner), world.losses.watchLeaders(), world.boundary.watchRefetches()]
+  const restorers = [
+    simulateTimeAndRandomness(world, options.timerOwner),
+    world.losses.watchLeaders(),
+    world.boundary.watchRefetches(),
+  ]
   try {
     let isDone = false
     const phases = createPhases()

@@ -17,6 +17,7 @@ import { readAll, SimReader } from './client/reader.js'
 import { VoterKeeper } from './client/voters.js'
 import type { Coverage } from './coverage.js'
 import type { Faulty } from './damage/plan.js'
+import { TABLE } from './damage/table.js'
 import { FaultInjector } from './faults.js'
 import { DEAD_LETTER_TOPIC, type GroupKind } from './group-plan.js'
 import { GroupRun } from './groups.js'
@@ -151,6 +152,10 @@ class Phases {
         const configs = [{ name: 'errors.deadletterqueue.group.enable', value: 'true' }]
         await this.#createTopic({ ...plan.topics[0]!, name: DEAD_LETTER_TOPIC, partitions: 1, configs })
       }
+      if (plan.damage?.hasTable) {
+        world.logs.compactedTopics.add(TABLE.name)
+        await this.#createTopic(TABLE)
+      }
       await this.#groups?.configure(director)
       if (plan.tiered !== null) this.#tiered = new TieredRun(world, plan.tiered, world.bucket!)
       const hosts = this.#startClients()
@@ -274,6 +279,7 @@ class Phases {
     }
     this.#transactions?.start(add, isOver)
     this.#tiered?.start(add, isOver)
+    if (plan.damage?.hasTable) add('table', client => () => world.damage.table.write(client, () => world.isHealed))
     if (plan.hasAdmin) {
       add('admin', client => {
         const admin = new SimAdmin(world, client)

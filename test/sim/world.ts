@@ -20,6 +20,7 @@ import { Coverage } from './coverage.js'
 import { BoundaryChecker } from './damage/boundary.js'
 import { DamageChecker } from './damage/checker.js'
 import { RetentionChecker } from './damage/retention.js'
+import { TABLE_PARTITION } from './damage/table.js'
 import type { SlowName } from './names.js'
 import { SimNetwork } from './network.js'
 import { describe, type SimNode } from './node.js'
@@ -288,6 +289,7 @@ export class World {
     this.note('sim', `records of ${partition} from offset ${offset} on may be lost`)
     const [topic] = splitPartition(partition)
     this.onDisaster(partition)
+    if (partition === TABLE_PARTITION) this.damage.table.isVoid = true
     if (TRANSACTION_TOPICS.includes(topic)) this.transactions.excuseLoss()
     if (topic === SEGMENTS_TOPIC) this.#loseSegments()
     if (topic === '__consumer_offsets') {

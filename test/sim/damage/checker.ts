@@ -10,6 +10,7 @@ import type { SimNode } from '../node.js'
 import type { World } from '../world.js'
 import { isOffsetIndexOf, isTimeIndexOf, liveOffsets } from './file-contents.js'
 import { isIntactIn } from './scars.js'
+import { TABLE_PARTITION, Table } from './table.js'
 
 /** The most leader elections that we expect between a fault and the damaged node's next start. */
 const LATER_EPOCHS = 8
@@ -25,6 +26,7 @@ const POWER_FAULTS = ['power', 'power after a kill', 'crash during a stall', 'cr
  * stop expecting those records once the process that wrote them has ended.
  */
 export class DamageChecker {
+  readonly table = new Table()
   readonly #world: World
   /** How many damaged files and injected I/O errors each replica has had, by `<node> <partition>`. */
   readonly #harmed = new Map<string, number>()
@@ -64,7 +66,9 @@ export class DamageChecker {
    * given, only that partition counts.
    */
   isNeeded(nodeId: number, only?: string): boolean {
-    return [...this.damagedReplicas()].some(([partition, nodes]) => (only ?? partition) === partition && nodes.some(({ id }) => id !== nodeId))
+    return [...this.damagedReplicas()].some(
+      ([partition, nodes]) => (only ?? partition) === partition && nodes.some(({ id }) => id !== nodeId),
+    )
   }
 
   /**
@@ -154,9 +158,9 @@ export class DamageChecker {
     const { truth, nodes, plan, logs } = this.#world
     if (partition === METADATA_PARTITION) return nodes.filter(node => truth.isVoter(node))
     const image = truth.image.topics.partition(...splitPartition(partition))
-    const staying = image?.replicas.filter(
-      id => !image.removingReplicas.includes(id) && !image.addingReplicas.includes(id),
-    ).filter(id => !logs.isCompacted(partition) || this.isEligible(id, partition))
+    const staying = image?.replicas
+      .filter(id => !image.removingReplicas.includes(id) && !image.addingReplicas.includes(id))
+      .filter(id => !logs.isCompacted(partition) || this.isEligible(id, partition))
     return nodes.filter(({ id, isAway }) => staying?.includes(id) && !isAway && id !== plan.balance?.doomedNode)
   }
 
@@ -343,6 +347,8 @@ export class DamageChecker {
       if (isHit('index') && !isOffsetIndexOf(file, read('index'))) return `${file.path} has a wrong index`
       if (isHit('timeindex') && !isTimeIndexOf(file, read('timeindex'))) return `${file.path} has a wrong time index`
     }
+    if (partition === TABLE_PARTITION)
+      return this.table.findDifference(liveOffsets(log.inOrder().map(file => contentOf(node, file))))
     if (logs.isCompacted(partition)) return null
 
     let next = running.localStartOffset

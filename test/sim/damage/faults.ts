@@ -5,6 +5,7 @@ import { METADATA_PARTITION } from '../checkers/metadata.js'
 import type { SimNode } from '../node.js'
 import type { World } from '../world.js'
 import type { DamagePlan, FileKind, Harm } from './plan.js'
+import { TABLE_PARTITION } from './table.js'
 
 const YEAR_MS = 365 * 86_400_000
 const ATTEMPTS = 5
@@ -110,7 +111,10 @@ export class DamageFaults {
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       const kind = random.pick(this.#plan.kinds)
       const harm = random.pick(this.#plan.harms)
-      const paths = this.#filesOf(node, kind)
+      const all = this.#filesOf(node, kind)
+      // Prefer the compacted topic, whose repair has the most cases.
+      const isAimed = this.#plan.hasTable && random.below(4) === 0
+      const paths = isAimed ? all.filter(path => path.includes(TABLE_PARTITION)) : all
       const changes = paths.length === 0 ? [] : this.#draw(node, harm, random.pick(paths), paths)
       if (changes.length === 0 || !changes.every(({ path, content }) => damage.isSurvivable(node, path, content)))
         continue

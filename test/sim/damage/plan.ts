@@ -35,6 +35,8 @@ export interface DamagePlan {
   readonly movesClocks: boolean
   /** Whether the disks of `metadataNode` are nearly full until the faults end. */
   readonly isCramped: boolean
+  /** Whether the cleaner runs often, and a client writes to the compacted topic of table.ts. */
+  readonly hasTable: boolean
 }
 
 interface DrawnDamage {
@@ -60,7 +62,7 @@ export function drawDamage(seed: number, nodes: number, wanted: boolean | Faulty
   }
 
   const weighted = <T>(all: readonly T[]): T[] => all.flatMap(one => Array<T>(random.below(3)).fill(one))
-  const damage: Omit<DamagePlan, 'faulty' | 'isCramped'> = {
+  const damage: Omit<DamagePlan, 'faulty' | 'isCramped' | 'hasTable'> = {
     intervalMs: random.pick([150, 500, 1500]),
     kinds: ['segment', 'segment', 'segment', ...weighted(FILE_KINDS)],
     harms: ['bit flipped', ...weighted(HARMS)],
@@ -82,7 +84,7 @@ export function drawDamage(seed: number, nodes: number, wanted: boolean | Faulty
   const holding = random.below(2) === 0 ? ([['log.cleaner.tombstone.hold.ms', '0']] as const) : []
   const isCramped = random.below(6) === 0
   return {
-    damage: { ...damage, faulty, isCramped },
+    damage: { ...damage, faulty, isCramped, hasTable: cleaning.length > 0 },
     options: [...scrubbing, ...rolling, ...cleaning, ...holding, ['log.retention.check.interval.ms', '1000']],
   }
 }

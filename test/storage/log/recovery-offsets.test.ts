@@ -55,7 +55,10 @@ test('real gaps stay although the integrity record is lost', async () => {
   assert.equal(values(log).length, offsets.length)
 })
 
-for (const { lastOffset, endOffset } of [{ lastOffset: 2, endOffset: 3 }, { lastOffset: 6, endOffset: 1 }]) {
+for (const { lastOffset, endOffset } of [
+  { lastOffset: 2, endOffset: 3 },
+  { lastOffset: 6, endOffset: 1 },
+]) {
   test(`only the damaged batch before it can confirm the unsynced last batch (offset ${lastOffset})`, async () => {
     const made = open()
     follow(made.log, batchAt(0), batchAt(1), batchAt(2))
