@@ -21,7 +21,7 @@ export class BoundaryChecker {
     const { restartAt } = Partition.prototype
     const dropping = (partition: Partition, offset: number): void => this.#dropping(partition, offset)
     Partition.prototype.restartAt = function (...args) {
-      dropping(this, args[0])
+      dropping(this, typeof args[0] === 'number' ? args[0] : args[0].offset)
       restartAt.apply(this, args)
     }
     return () => {

@@ -64,7 +64,7 @@ export const DAMAGE_MUTANTS: readonly Mutant[] = [
     seed: 18,
     file: 'src/replication/repair/segment-patch.js',
     find: 'await rewrite.finish(',
-    put: 'damaged.damage = []; void (',
+    put: "damaged.changeDamage('recover', []); void (",
     breaks: 'no repair repeats',
   },
   {
