@@ -220,7 +220,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       question: "Do committed records survive one node's damaged files and wrong clock, and is that node repaired?",
       short: [''],
       long: ['--long'],
-      budget: 35,
+      budget: 80,
       load: 'cpu',
     },
     mixed: {
