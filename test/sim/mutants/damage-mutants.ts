@@ -33,6 +33,7 @@ export const DAMAGE_MUTANTS: readonly Mutant[] = [
   {
     ...DAMAGE,
     name: 'stops because it has left an undamaged segment too long',
+    seed: 8,
     file: 'storage/queue/file-state.js',
     find: "this.#change('write', () => this.#useForWrite(file => this.#context.threads.truncate(file, size)));",
     put: '',
