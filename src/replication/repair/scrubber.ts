@@ -53,6 +53,8 @@ export class Scrubber {
   readonly #timers = new Set<Timer>()
   /** The time until which reads must pause to stay within the rate limit. */
   #busyUntil: Millis = 0
+  /** The log directories in which the current pass has had to skip a segment. */
+  readonly #incomplete = new Set<LogDirectory>()
   #isMetadataWanted = false
   #isClosed = false
 
@@ -125,7 +127,7 @@ export class Scrubber {
       await this.#pass(directory, position)
       const isFirstOnline = directory === replicas.directories.find(({ offline }) => offline === null)
       if (isFirstOnline) await this.#guarded(() => quorum?.scrub(this.#pace))
-      this.#passEndedAt.set(directory, clock.wallTime())
+      if (!this.#incomplete.delete(directory)) this.#passEndedAt.set(directory, clock.wallTime())
       position = null
       await this.#sleepUntil(beganAt + config.scrubIntervalMs)
     }
@@ -170,7 +172,10 @@ export class Scrubber {
       const endOffset = segment === state.active ? Infinity : state.endOffsetOf(segment)
       const isChecked = await this.#guarded(() => this.#scrubSegment(partition, segment, pace))
       if (isChecked === undefined && attempts < ATTEMPTS_MAX) continue
-      if (isChecked === undefined) this.#doubt(`could not check ${partition.name} from offset ${offset}`)
+      if (isChecked === undefined) {
+        this.#doubt(`could not check ${partition.name} from offset ${offset}`)
+        this.#incomplete.add(partition.directory)
+      }
       offset = endOffset
       attempts = 0
     }

@@ -127,3 +127,20 @@ test('a scrub that keeps failing ends, names at most ten doubts, and logs only u
   await c.cluster.clock.advance(1000)
   assert.equal(c.lines(1, /repair of a replica was interrupted/).at(-1)?.level, 'debug')
 })
+
+test('a pass that could not check a segment does not count as a full scrub', async t => {
+  const examine = t.mock.method(Examiner.prototype, 'examine')
+  const c = await DamagedCluster.start(
+    t,
+    {},
+    { 'log.scrub.bytes.per.second': '40000000', 'log.scrub.interval.ms': '500' },
+  )
+  examine.mock.mockImplementation(() => Promise.reject(new Error('unreadable')))
+  await c.cluster.clock.advance(500)
+  const { lastPassMs } = c.status(1)
+  await c.cluster.clock.advance(2000)
+  assert.equal(c.status(1).lastPassMs, lastPassMs)
+
+  examine.mock.restore()
+  await c.cluster.until(() => c.status(1).lastPassMs > lastPassMs)
+})
