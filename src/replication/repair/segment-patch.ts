@@ -227,6 +227,10 @@ export class SegmentPatch {
     const nextEpoch = this.#log.epochOf(this.#doubted.toOffset)
     const isOfNextEpoch = batches.every(batch => leaderEpochAt(batch, 0) === nextEpoch)
     const hasNext = this.#doubted.toOffset < this.#log.logEndOffset
+    // If we have lost the epochs of these offsets too, take committed batches that can precede our later ones.
+    const isUnknown = this.#log.epochOf(nextOffset - 1) < 0
+    const mayPrecede = !hasNext || leaderEpochAt(batches.at(-1)!, 0) <= nextEpoch
+    if (isUnknown && mayPrecede && nextOffset <= piece.committedBelow) return true
     return nodeId === this.#parts.nodeId || isOfOurHistory(this.#partition, piece) || (hasNext && isOfNextEpoch)
   }
 

@@ -145,6 +145,17 @@ test('batches of another leader epoch are taken only if they are committed on bo
   assert.equal((await repair({ sources: [{ epoch: 3, committedBelow: 6 }] })).findings.areEpochsWrong, true)
 })
 
+test('a log that has lost the epochs of its first records takes the committed batches of another replica', async () => {
+  const lost = {
+    partition: { isPassedOver: true },
+    prepare: ({ epochs }: LogState) => [epochs.clear(), epochs.assign(4, 6)],
+  }
+  const result = (epoch: number, committedBelow: number) => resultOf({ ...lost, sources: [{ epoch, committedBelow }] })
+  assert.equal(await result(3, 5), 'false, missing 5', 'it is not committed')
+  assert.equal(await result(5, 6), 'false, missing 5', 'it is newer than our next batch')
+  assert.doesNotMatch(await result(3, 6), /missing/)
+})
+
 test('a source with a hole is the last choice, and is taken only if the log may have gaps', async () => {
   const holed = { has: except(5) }
   assert.equal(await resultOf({ sources: [holed, {}] }), '.....3..........')
