@@ -208,7 +208,9 @@ class FolderCheck {
       if (timeMs === null) return this.#noteVoters(buffer, at, id.endOffset - 1)
       const isOthers =
         this.#timesBefore.get(id.endOffset) !== timeMs && [...this.#timesBefore.values()].includes(timeMs)
-      isMisplaced = id.endOffset > 0 && (isOthers || batch.partitionLeaderEpoch(buffer, at) !== id.epoch)
+      const hasOtherEpoch = batch.partitionLeaderEpoch(buffer, at) !== id.epoch
+      // The bootstrap snapshot follows no batch, so one sign alone proves nothing there.
+      isMisplaced = id.endOffset > 0 ? isOthers || hasOtherEpoch : isOthers && hasOtherEpoch
       return isMisplaced ? null : this.#noteVoters(buffer, at, id.endOffset - 1)
     })
     return isMisplaced ? `${this.#options.folder}/${name} has the content of another snapshot` : null

@@ -49,6 +49,8 @@ for (const [what, damage] of Object.entries({
   'a lower epoch in quorum-state': setField('leaderEpoch', '0'),
   'another leader in quorum-state': setField('leaderId', '7'),
   'swapped snapshots': (disk: SimDisk) => swap(disk, fileOf(disk, '.checkpoint', -1), fileOf(disk, '.checkpoint', -2)),
+  'a later snapshot in place of the bootstrap snapshot': (disk: SimDisk) =>
+    disk.writeFile(fileOf(disk, '.checkpoint', 0), disk.readFile(fileOf(disk, '.checkpoint', -1))),
   'a snapshot of another epoch': (disk: SimDisk) =>
     swap(disk, fileOf(disk, '.checkpoint', -1), fileOf(disk, '.checkpoint', 0)),
 })) {
