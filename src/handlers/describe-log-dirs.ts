@@ -107,7 +107,8 @@ function buildResponse(
   const results = replicas.directories.map(directory => {
     const result = describe(replicas, directory, isWanted, TIER_TAG.isIn(request))
     if (!HEALTH_TAG.isIn(request)) return result
-    const handedOver = replicas.cluster?.handOver?.countIn(directory) ?? 0
+    // A damaged replica says nothing about the speed of its disk, and the scrub status reports it.
+    const handedOver = replicas.cluster?.handOver?.countIn(directory, false) ?? 0
     const health = watches && HEALTH_TAG.write({ state: watches.stateOf(directory), handedOver })
     const uncleanable = summarizeUncleanable(replicas.cleaner.uncleanableIn(directory))
     return { ...result, unknownTaggedFields: [health, uncleanable].flatMap(tag => tag?.unknownTaggedFields ?? []) }

@@ -174,3 +174,11 @@ async function probe(
   const again = await fetch(claimed.expectedOffset)
   return again.isSame && (first !== null || offset >= again.highWatermark) ? 'wrong' : 'unknown'
 }
+
+/**
+ * Whether a fetch at a damaged batch has brought that batch, so that it was repaired. A broker skips a batch whose base
+ * offset is too low, and the reader must not take that for a gap.
+ */
+export function isRepairedAt(offset: number, records: Uint8Array): boolean {
+  return records.length > 0 && batch.baseOffset(records, 0) <= offset
+}

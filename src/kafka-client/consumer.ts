@@ -5,7 +5,7 @@ import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { entryOf, groupBy, sortedBy } from '../base/lists.js'
 import { Deadline, type Retry } from '../base/retry.js'
-import { type TrustedBatches, trustBatches } from './batch-order.js'
+import { isRepairedAt, type TrustedBatches, trustBatches } from './batch-order.js'
 import { Failure, refusal } from './failure.js'
 import { GapFinder, type OffsetRange } from './gaps.js'
 import { type FetchPosition, fetchedBatches, fetchFromLeader, fetchOne, type LeaderFetch } from './leader-requests.js'
@@ -168,9 +168,10 @@ export class Consumer {
       const cursor = asked[at]!
       const name = nameOf(cursor)
       if (fetched.errorCode === ErrorCode.THROTTLING_QUOTA_EXCEEDED) continue
-      // The broker cannot repair the batch. Our own finding says more than its error code.
-      if (fetched.errorCode === ErrorCode.CORRUPT_MESSAGE && this.#damage.has(cursor)) throw this.#damage.get(cursor)
       const fetchOffset = cursor.offset
+      const isAnswered = fetched.errorCode === ErrorCode.NONE || fetched.errorCode === ErrorCode.CORRUPT_MESSAGE
+      if (this.#damage.has(cursor) && isAnswered && !isRepairedAt(fetchOffset, fetched.records))
+        throw this.#damage.get(cursor)
       if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) await this.#skipDeleted(cursor)
       else if (fetched.errorCode !== ErrorCode.NONE) this.#fail(cursor, refusal(fetched, name))
       else if (isEmpty && cursor.end < Infinity)

@@ -22,6 +22,8 @@ const CHUNK_BYTES = 1024 * 1024
 const BATCH_BYTES_MAX = 256 * 1024 * 1024
 /** For time slicing, opening a segment's indexes counts as much as processing this many bytes. */
 const OPENING_BYTES = 16 * 1024
+/** A round leaves segments out of the integrity record at most this often, because that rewrites the whole record. */
+const HOLDS_MAX = 32
 
 /** The work of one round of compaction. */
 export interface CompactionPlan {
@@ -254,9 +256,12 @@ class Compaction {
     this.#expect([])
     const rewrittenEnd = sources.length === 0 ? 0 : this.#endOf(sources.at(-1)!.segment)
     state.integrity.compactedBelow = Math.max(state.integrity.compactedBelow, rewrittenEnd)
-    state.integrity.hold(0, rewrittenEnd)
 
-    for (const group of groupSegments(state, sources, upperBoundOffset)) {
+    // Damage to a segment can go unnoticed while the integrity record does not list it. So leave a group out only for
+    // its swap, or a few groups together if there are many.
+    const groups = groupSegments(state, sources, upperBoundOffset)
+    const heldCount = Math.ceil(groups.length / HOLDS_MAX)
+    for (const [index, group] of groups.entries()) {
       await this.#whenRoom()
       this.#expect(group)
       const writer = new CompactionWriter(state, group[0]!.baseOffset, nowMs)
@@ -271,6 +276,9 @@ class Compaction {
           await this.#copy(segment, filter, writer)
         }
         await writer.finish(modifiedMs)
+        this.#expect(group)
+        const heldEnd = groups[index + heldCount]?.[0]?.baseOffset ?? rewrittenEnd
+        if (index % heldCount === 0) await state.integrity.holdAsync(group[0]!.baseOffset, heldEnd)
         // Open the old segments' files now: the swap needs their handles, and must not wait for the disk.
         for (const segment of group) await this.#read([segment], () => [segment.file, measureSource(segment)])
         this.#expect(group)
@@ -284,6 +292,7 @@ class Compaction {
       swapSegments(state, group, [writer.segment], nowMs)
       this.#bytesWritten += writer.size
       await this.#whenWritten()
+      if ((index + 1) % heldCount === 0) await state.integrity.holdAsync(0, 0)
     }
   }
 

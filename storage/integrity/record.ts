@@ -236,6 +236,12 @@ export class IntegrityRecord {
     this.store()
   }
 
+  /** Like `hold`, but writes the file in the background. Segments that were held before are listed again. */
+  async holdAsync(from: number, to: number): Promise<void> {
+    this.#held = { from, to }
+    if (this.isEnabled) await this.sync(() => this.#log.recoveryPoint)
+  }
+
   resume(): void {
     this.#held = NOTHING_HELD
     this.noteChange()

@@ -10,6 +10,7 @@
  */
 
 import { strict as assert } from 'node:assert'
+import { CURRENT_MAGIC, LOG_OVERHEAD_BYTES, magic } from '#protocol/records/batch.js'
 import type { PartitionLog } from '../log/log.js'
 import type { AbortedTransaction } from '../log/log-types.js'
 import { baseOffsetAt, HEADER_BYTES_MAX, lastOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
@@ -31,6 +32,7 @@ export interface Salvage extends Readonly<Range> {
   readonly segments: readonly Segment[]
   /** Whether all bytes of the files are valid batches, and no ABORT marker is known to be missing. */
   readonly isValid: boolean
+  readonly isCompacted: boolean
   /** The offsets that no batch has. It is empty for a compacted log, in which a gap proves nothing. */
   readonly gaps: readonly Range[]
   /** The size of the files that must be written; 0 if the files can stay as they are. */
@@ -44,6 +46,8 @@ interface Survey {
   readonly isValid: boolean
   /** Whether there are valid batches among the bytes that count as damaged. */
   readonly hasHidden: boolean
+  /** Whether a batch needs another leader epoch. */
+  readonly isCorrected?: boolean
 }
 
 /** A repair that keeps failing reads each file only once, until an examination replaces the segment's damage. */
@@ -71,7 +75,8 @@ export async function planSalvages(log: PartitionLog): Promise<Salvage[]> {
     for (const segment of segments) found.push(await survey(log, segment))
     const runs = joinOverlapping(found.flatMap(one => one.runs))
     const isValid = found.every(one => one.isValid)
-    const isInPlace = isValid && segments.length === 1 && runs.every(run => isWithin(run, span))
+    const isInPlace =
+      isValid && segments.length === 1 && !found[0]!.isCorrected && runs.every(run => isWithin(run, span))
     const bytes = isInPlace ? 0 : segments.reduce((sum, { size }) => sum + size, 0)
     const wanted = { fromOffset: Math.max(span.fromOffset, state.logStartOffset), toOffset: span.toOffset }
     salvages.push({
@@ -79,6 +84,7 @@ export async function planSalvages(log: PartitionLog): Promise<Salvage[]> {
       segments,
       isValid,
       bytes,
+      isCompacted: isCompacted(log, segments[0]!),
       gaps: isCompacted(log, segments[0]!) ? [] : gapsIn(wanted, runs),
     })
   }
@@ -95,7 +101,7 @@ export async function salvage(log: PartitionLog, plan: Salvage, timeMs: number):
   const files = segments.map(segment => new ValidBatches(log, segment))
   const reason = segments.flatMap(({ damage }) => damage)[0]?.reason
   if (reason === undefined) return
-  if (gaps.length > 0 || isCompacted(log, segments[0]!)) log.noteGap(toOffset)
+  if (gaps.length > 0 || plan.isCompacted) log.noteGap(toOffset)
 
   if (plan.bytes === 0) {
     const segment = segments[0]!
@@ -171,7 +177,7 @@ async function survey(log: PartitionLog, segment: Segment): Promise<Survey> {
   const found =
     strays.length === 1 && hasWrongOffset(log, segment, strays[0]!, homeDigest)
       ? { runs: runs.filter(run => isWithin(run, file.home)), isValid: false, hasHidden: false }
-      : { runs, isValid, hasHidden: bytes > readableBytes }
+      : { runs, isValid, hasHidden: bytes > readableBytes, isCorrected: file.isCorrected }
   if (damage.length > 0) surveys.set(damage, found)
   return found
 }
@@ -204,6 +210,7 @@ class ValidBatches implements Range {
   batch: Buffer | null = null
   fromOffset = 0
   toOffset = 0
+  isCorrected = false
   /** The offsets of the segment. */
   readonly home: Range
   readonly #log: PartitionLog
@@ -233,17 +240,28 @@ class ValidBatches implements Range {
   async #readAhead(): Promise<void> {
     // Keep only one batch at first, because a merge opens all files at once.
     const endPosition = this.#position === 0 ? 0 : this.#position + SCAN_BYTES / 2
-    const scan = await this.#reading.scan(this.#position, this.#reading.size, this.toOffset, Number.MAX_SAFE_INTEGER)
+    const scan = await this.#reading.scan(this.#position, this.#reading.size, this.toOffset, true)
     const isAtEnd = await scan.run(({ buffer, at, position, size }) => {
       // A truncation leaves the file of a damaged segment as it is. The truncated batches must not come back.
       const offset = baseOffsetAt(buffer, at)
       if (offset >= this.home.toOffset && leaderEpochAt(buffer, at) < this.#log.epochOf(offset)) return true
-      this.#ahead.push(Buffer.from(buffer.subarray(at, at + size)))
+      const batch = Buffer.from(buffer.subarray(at, at + size))
+      if (this.#reading.segment.damage.some(one => one.position <= position && position < one.endPosition))
+        this.#correctEpoch(batch)
+      this.#ahead.push(batch)
       this.#position = position + size
       return this.#position < endPosition
     })
     if (isAtEnd) this.#position = this.#reading.size
     this.#ahead.reverse()
+  }
+
+  /** No checksum covers a batch's leader epoch, but the log's epoch history has the right one. */
+  #correctEpoch(batch: Buffer): void {
+    const epoch = this.#log.epochOf(Math.max(lastOffsetAt(batch, 0), this.#log.logStartOffset))
+    if (magic(batch, 0) !== CURRENT_MAGIC || epoch < 0 || epoch === leaderEpochAt(batch, 0)) return
+    batch.writeInt32BE(epoch, LOG_OVERHEAD_BYTES)
+    this.isCorrected = true
   }
 }
 

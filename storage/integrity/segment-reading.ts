@@ -94,18 +94,21 @@ export class SegmentReading {
     }
   }
 
-  /** Prepares a scan of the bytes from `position` to `endPosition`, whose offsets lie in [fromOffset, toOffset). */
-  async scan(position: number, endPosition: number, fromOffset: number, toOffset = this.toOffset): Promise<BatchScan> {
+  /**
+   * Prepares a scan of the bytes from `position` to `endPosition`, which have no offset below `fromOffset`. A lenient
+   * scan also accepts batches with the offsets of later segments, or with an unexpected leader epoch.
+   */
+  async scan(position: number, endPosition: number, fromOffset: number, isLenient = false): Promise<BatchScan> {
     const epochs = await this.lookUp(() => this.state.epochs)
     return new BatchScan({
       name: this.name,
       position,
       endPosition,
       fromOffset,
-      toOffset,
-      gapsEnd: toOffset === this.toOffset && endPosition === this.size ? this.state.integrity.gapsEnd : Infinity,
+      toOffset: isLenient ? Number.MAX_SAFE_INTEGER : this.toOffset,
+      gapsEnd: !isLenient && endPosition === this.size ? this.state.integrity.gapsEnd : Infinity,
       read: (target, from) => this.#read(target, from),
-      epochOf: offset => epochs?.epochOf(offset) ?? -1,
+      epochOf: offset => (isLenient ? -1 : (epochs?.epochOf(offset) ?? -1)),
     })
   }
 

@@ -649,9 +649,9 @@ export class PartitionLog {
     const found: AbortedTransaction[] = []
     environment.reading(this.state.place.path, () => {
       for (let index = Math.max(0, this.state.segmentIndexOf(from)); index < segments.length; index++) {
-        // Fail at a damaged segment, because it may contain the marker that aborts some of the requested records.
-        const [damage] = segments[index]!.damage
-        if (damage !== undefined && (isForRemote || this.state.abortedCheckpoint.hasAborted)) throw knownDamage(damage)
+        // Fail at an incomplete index, because it may lack the marker that aborts some of the requested records.
+        const { areAbortsKnown, damage } = segments[index]!
+        if (!areAbortsKnown && (isForRemote || this.state.abortedCheckpoint.hasAborted)) throw knownDamage(damage[0]!)
         if (segments[index]!.collectAborted(from, to, found)) break
       }
     })

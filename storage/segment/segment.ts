@@ -71,6 +71,7 @@ export class Segment implements IndexOwner {
   readonly #environment: LogEnvironment
   readonly #place: LogPlace
   #damage = NO_DAMAGE
+  #areAbortsKnown = true
   #suffix: string
   #hasFiles = true
   #file: File | null = null
@@ -140,6 +141,12 @@ export class Segment implements IndexOwner {
   changeDamage(event: DamageEvent, damage: readonly Damage[]): void {
     expectTransition(event, this.#damage, damage)
     this.#damage = damage
+    this.#areAbortsKnown = damage.length === 0 || (this.#areAbortsKnown && event === 'examine' && this.needsRewrite)
+  }
+
+  /** Whether the transaction index is complete. It stays so if batches go bad after they were indexed. */
+  get areAbortsKnown(): boolean {
+    return this.#areAbortsKnown
   }
 
   /** Whether the `.log` file itself is damaged. False if only the transaction index or the producer state is wrong. */

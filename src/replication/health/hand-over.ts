@@ -118,9 +118,10 @@ export class HandOver {
   }
 
   /** Counts the replicas in a directory that are currently handed over to other brokers. */
-  countIn(directory: LogDirectory): number {
+  countIn(directory: LogDirectory, countsDamaged = true): number {
     let count = 0
     for (const [partition, { stage }] of this.#states) {
+      if (!countsDamaged && this.#parts.repairs?.isDamaged(partition) === true) continue
       if (stage === 'away' && partition.directory === directory) count++
     }
     return count

@@ -65,7 +65,7 @@ async function* readAll(
   source: number,
   range: Parameters<typeof readPiece>[3],
 ): AsyncGenerator<Piece> {
-  assert.notEqual(source, parts.nodeId, 'never destroy the last copy: a replica cannot vouch for itself')
+  assert.notEqual(source, parts.nodeId, 'the last copy is kept: a replica cannot vouch for itself')
   const { log } = partition
   for (let { fromOffset } = range; fromOffset < range.toOffset; ) {
     const piece = await readPiece(parts, partition, source, { ...range, fromOffset })

@@ -24,7 +24,7 @@ export interface RoundParts extends SourceParts {
 
 type Report = Pick<ScrubStatus['repairs'][number], 'reason' | 'sources' | 'givenUp'>
 
-const SALVAGED = '; no replica has a better copy, so all valid batches were kept, but records may be missing'
+const SALVAGED = '; no replica has a better copy, so all valid batches were kept'
 
 /** What trials have shown about a damage, so that a repair that waits does not repeat their reads. */
 const trials = new WeakMap<readonly Damage[], { bytes: number; isInexact: boolean }>()
@@ -152,9 +152,10 @@ export class RepairRound {
       await salvage(log, plan, this.#parts.wallTime())
       missing.splice(0, Infinity, ...missing.filter(range => !covers([plan], range)))
       for (const range of plan.gaps) addRange(this.#report.givenUp, range)
-      if (!this.#report.reason.endsWith(SALVAGED)) this.#report.reason += SALVAGED
+      const outcome = SALVAGED + (plan.isCompacted ? ', but records may be missing' : '')
+      if (!this.#report.reason.includes(SALVAGED)) this.#report.reason += outcome
       const fields = { partition: name, ranges: formatRanges([plan]) }
-      this.#parts.logger.error(fields, `segments differ from their integrity record${SALVAGED}`)
+      this.#parts.logger.error(fields, `segments have changed since they were written${outcome}`)
     }
     return plans.length > 0
   }

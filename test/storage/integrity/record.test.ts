@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { OffsetMap } from '#storage/compaction/offset-map.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { basesOf, fileOf, follow, settled } from '../log/support.js'
 import { put, startMs, values } from '../support.js'
 import {
+  BATCH_BYTES,
   batchAt,
   damageOf,
   examineAll,
@@ -197,4 +199,13 @@ test('a truncation below deleted offsets is stored at once, because they would h
   await log.sync()
   log.truncateTo(0)
   assert.equal(stored(disk).deletedBelow, 0)
+})
+
+test('segments stay listed while compaction reads them', async () => {
+  const { log, disk } = await filled({ config: { segmentBytes: 4 * BATCH_BYTES } })
+  const lists = new Set<string>()
+  const pace = async () => void lists.add(listed(disk).join())
+  await log.compact(log.planCompaction(0, 16, startMs), { nowMs: startMs, map: new OffsetMap(4096, 0.9), pace })
+  await pace()
+  assert.deepEqual([...lists], ['0,4,8'])
 })

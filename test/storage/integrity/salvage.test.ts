@@ -79,3 +79,12 @@ test('there is nothing to salvage after a bit has flipped in a value or in a bas
     assert.deepEqual(await planSalvages(log), [])
   }
 })
+
+test('a batch with a damaged leader epoch gets the right one back', async () => {
+  const made = await filled()
+  const intact = made.disk.readFile(fileOf(4, '.log'))
+  const { log, disk } = await reopen(made, disk => flip(disk, fileOf(4, '.log'), BATCH_BYTES + 14))
+  await salvageAll(log)
+  assert.deepEqual(await examineAll(log), [])
+  assert.deepEqual(disk.readFile(fileOf(4, '.log')), intact)
+})

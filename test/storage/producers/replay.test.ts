@@ -163,3 +163,13 @@ test('a truncation of a whole damaged first segment keeps the open remote transa
   log.truncateTo(LOCAL_START)
   assert.equal(log.lastStableOffset(LOCAL_START), 0)
 })
+
+test('a transaction index still counts when a batch of its segment goes bad', async () => {
+  const { log, disk } = open()
+  append(log, batchOf(inTransaction(PRODUCER)))
+  log.roll(startMs)
+  await abortAndRoll(log)
+  flip(disk, fileOf(1, '.log'), 70)
+  assert.deepEqual(await examineAll(log), ['batches 1-2'])
+  assert.equal(log.abortedTransactions(0, 1).length, 1)
+})

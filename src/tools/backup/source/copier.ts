@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { OFFSETS_TOPIC } from '../../../controller/internal-topics.js'
-import { trustBatches } from '../../../kafka-client/batch-order.js'
+import { isRepairedAt, trustBatches } from '../../../kafka-client/batch-order.js'
 import { checked, Failure, nullIfFailure, refusal } from '../../../kafka-client/failure.js'
 import {
   EARLIEST,
@@ -52,6 +52,8 @@ export class Copier {
   readonly #chunks: HeldChunks
   /** Counts each partition's consecutive empty fetches, but only those in which it was listed first. */
   readonly #emptyFetches = new WeakMap<SavedLog, number>()
+  /** The damage at which each log has last stopped. */
+  readonly #damage = new WeakMap<SavedLog, { readonly offset: number; readonly damage: Error }>()
   readonly #mismatches = new Map<SavedLog, number>()
   readonly #volatileTopics = new Set<string>()
   #responseBytes = MIB
@@ -251,13 +253,17 @@ export class Copier {
     if (fetched.errorCode === ErrorCode.THROTTLING_QUOTA_EXCEEDED) return
     const { position } = log
     const { records, damage } = await trustBatches(this.#parts.partitions.client, position, checked(fetched, log.name))
+    const earlier = this.#damage.get(log)
+    if (earlier?.offset === position.offset && !isRepairedAt(position.offset, records)) throw earlier.damage
     let taken = log.take(records, sentMs, this.#parts.wallTime())
     if (taken !== null || log.fetchOffset !== position.offset || log.isDone) this.#emptyFetches.delete(log)
     else if (isFirst && damage === null) taken = await this.#gotNothing(log, fetched)
     if (typeof taken === 'string') return this.#copyAnew(log, taken)
     if (log.holes.mayLackTombstones && log.holes.digest === null) return this.#restartForTombstones(log)
     if (taken !== null) all.push([log, taken])
-    if (damage !== null && !log.isDone && log.fetchOffset === position.offset) throw damage
+    if (damage === null || log.isDone) return
+    if (log.fetchOffset === position.offset) throw damage
+    this.#damage.set(log, { offset: log.fetchOffset, damage })
   }
 
   /**
