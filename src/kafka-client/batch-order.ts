@@ -180,5 +180,5 @@ async function probe(
  * offset is too low, and the reader must not take that for a gap.
  */
 export function isRepairedAt(offset: number, records: Uint8Array): boolean {
-  return records.length > 0 && batch.baseOffset(records, 0) <= offset
+  return (scan(records, offset).first?.baseOffset ?? Infinity) <= offset
 }
