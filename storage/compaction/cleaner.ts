@@ -118,7 +118,7 @@ export class LogCleaner {
       if (failure !== undefined && !isRetryDue(failure, nowMs)) continue
       // Skip a log that has damaged batches or may have lost some. Compaction needs all batches to find each key's
       // latest record and each transaction's outcome.
-      if (log.state.damagedSegments.length > 0 || log.state.integrity.isDoubted) continue
+      if (log.state.damagedSegments.length > 0 || log.state.integrity.isDoubted || log.state.isCompacting) continue
       const plan = await this.#plan(log, expiryMs)
       if (plan === null || plan.cleanableBytes === 0) {
         this.#failures.delete(log)
@@ -160,8 +160,8 @@ export class LogCleaner {
       await log.sync().catch(error => {
         throw log.isClosed && directory.offline === null ? new CompactionAbortedError('the log was closed') : error
       })
-      const holdMs = (holdMsOf?.(log) ?? 0) + nowMs - expiryMs
-      const result = await compact(log.state, plan, { nowMs, holdMs, map: createMap(), pace, runJob })
+      const holdMs = holdMsOf?.(log)
+      const result = await compact(log.state, plan, { nowMs, expiryMs, holdMs, map: createMap(), pace, runJob })
       this.#failures.delete(log)
       if (log.state.integrity.isDirty) log.syncInBackground()
       if (directory.get(log.topic, log.partition) === log) directory.checkpointCleanerOffset(log, result.endOffset)

@@ -13,8 +13,11 @@ export interface CompactionFilterOptions {
   readonly producers: ProducerState
   readonly work: CompactionWork
   readonly nowMs: number
-  /** Tombstones and markers stay for this long beyond their delete horizon. */
+  /** The time with which delete horizons are compared. */
+  readonly expiryMs: number
+  /** Up to `holdBytesMax` of tombstones and markers stay for `holdMs` beyond their delete horizon. */
   readonly holdMs: number
+  readonly holdBytesMax: number
   /** `delete.retention.ms`: how long tombstones and markers stay after the first round that finds them. */
   readonly deleteRetentionMs: number
   /** Where this compaction round ends. Its last batch is kept even if empty, so that its last offset is not lost. */
@@ -36,6 +39,7 @@ export class CompactionFilter {
   retainsLegacyTombstones = true
   /** The offset after the last tombstone or marker that was removed because its `delete.retention.ms` had passed. */
   purgedBelow = 0
+  #heldBytes = 0
 
   constructor(options: CompactionFilterOptions) {
     this.#options = options
@@ -44,11 +48,11 @@ export class CompactionFilter {
   /** Filters the complete, valid batch at `position`. */
   filter(buffer: Buffer, position: number): Filtered | Promise<Filtered> {
     if (batch.magic(buffer, position) !== batch.CURRENT_MAGIC) return this.#filterLegacy(buffer, position)
-    const { transactions, nowMs, holdMs } = this.#options
+    const { transactions } = this.#options
     const isDiscardable = transactions.isDiscardable(buffer, position)
     const isControl = batch.isControl(buffer, position)
     const horizon = batch.deleteHorizonMs(buffer, position)
-    const discards = isControl ? isDiscardable && horizon !== null && horizon + holdMs <= nowMs : isDiscardable
+    const discards = isDiscardable && !(isControl && this.#keeps(horizon, batch.sizeInBytes(buffer, position)))
     const staysEmpty = this.#staysEmpty(buffer, position)
     if (discards && isControl) this.purgedBelow = batch.lastOffset(buffer, position) + 1
     if (discards && !staysEmpty) return 'remove'
@@ -86,7 +90,8 @@ export class CompactionFilter {
       readRecord(cursor)
       if (work.count(cursor.keyLength)) await work.pause()
       const isTombstone = cursor.valueLength < 0
-      const mayHoldTombstone = horizon === null || this.#options.nowMs < horizon + this.#options.holdMs
+      const mayHoldTombstone =
+        isTombstone && this.#keeps(horizon, batch.BATCH_HEADER_BYTES + cursor.position - cursor.start)
       if (!this.#isRetained(recordKey(cursor), firstOffset + cursor.offsetDelta, isTombstone, mayHoldTombstone))
         continue
       retained[index] = 1
@@ -101,6 +106,15 @@ export class CompactionFilter {
     // Read the records a second time, and copy those that stay.
     cursor.position = first
     return this.#rewrite(buffer, position, index => retained[index] === 1, needsHorizon)
+  }
+
+  /** Whether a tombstone or marker of this size stays: it has not expired, or it fits into the budget of the hold. */
+  #keeps(horizon: number | null, bytes: number): boolean {
+    const { expiryMs, holdMs, holdBytesMax } = this.#options
+    if (horizon === null || expiryMs < horizon) return true
+    if (expiryMs >= horizon + holdMs) return false
+    this.#heldBytes += bytes
+    return this.#heldBytes <= holdBytesMax
   }
 
   #isRetained(key: Uint8Array | null, offset: number, isTombstone: boolean, mayHoldTombstone: boolean): boolean {

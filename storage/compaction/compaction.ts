@@ -24,6 +24,9 @@ const BATCH_BYTES_MAX = 256 * 1024 * 1024
 const OPENING_BYTES = 16 * 1024
 /** A round leaves segments out of the integrity record at most this often, because that rewrites the whole record. */
 const HOLDS_MAX = 32
+/** Expired tombstones and markers may take this share of a log, plus this many bytes. */
+const HELD_SHARE_MAX = 0.1
+const HELD_BYTES_MIN = 64 * 1024
 
 /** The work of one round of compaction. */
 export interface CompactionPlan {
@@ -42,7 +45,9 @@ export interface CompactionPlan {
 
 export interface CompactionOptions {
   readonly nowMs: number
-  /** Tombstones and markers stay for this long beyond their delete horizon. The default is 0. */
+  /** The time by which tombstones and markers expire. The default is `nowMs`. */
+  readonly expiryMs?: number
+  /** Tombstones and markers stay for this long after they expire, if they are a small part of the log. */
   readonly holdMs?: number | undefined
   readonly map: OffsetMap
   /**
@@ -142,6 +147,8 @@ class Compaction {
   }
 
   async run(): Promise<CompactionResult> {
+    // A repair may be using the temporary file names.
+    if (this.#state.isCompacting) throw aborted(this.#state)
     this.#state.isCompacting = true
     try {
       await this.#buildMap()
@@ -236,14 +243,18 @@ class Compaction {
 
   async #rewrite(endOffset: number): Promise<void> {
     const state = this.#state
-    const { nowMs, holdMs = 0, map } = this.#options
+    const { nowMs, expiryMs = nowMs, holdMs = 0, map } = this.#options
     const { deleteRetentionMs } = state.config
     const transactions = new CompactionTransactions()
     const producers = await this.#read([], () => state.producers)
     const upperBoundOffset = this.#plan.firstUncleanableOffset
     const work = this.#work
-    const options = { map, transactions, producers, work, nowMs, holdMs, deleteRetentionMs, upperBoundOffset }
-    const filter = new CompactionFilter(options)
+    const options = { map, transactions, producers, work, nowMs, expiryMs, deleteRetentionMs, upperBoundOffset }
+    const filter = new CompactionFilter({
+      ...options,
+      holdMs,
+      holdBytesMax: HELD_BYTES_MIN + HELD_SHARE_MAX * state.size,
+    })
     const lastClean = state.segments.findLast(segment => segment.baseOffset < this.#plan.firstDirtyOffset)
     const legacyHorizonMs = lastClean === undefined ? 0 : (await this.#modifiedMs(lastClean)) - deleteRetentionMs
 
@@ -272,7 +283,7 @@ class Compaction {
         for (const segment of group) {
           transactions.add(await this.#abortedIn(segment.baseOffset, this.#endOf(segment)))
           modifiedMs = await this.#modifiedMs(segment)
-          filter.retainsLegacyTombstones = modifiedMs + holdMs > legacyHorizonMs
+          filter.retainsLegacyTombstones = modifiedMs + nowMs - expiryMs > legacyHorizonMs
           await this.#copy(segment, filter, writer)
         }
         await writer.finish(modifiedMs)

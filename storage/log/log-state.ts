@@ -64,7 +64,7 @@ export class LogState {
   rewrites = 0
   /** The lowest offset for which `loadProducers` has returned a partial state; Infinity if there is none. */
   unindexedFrom = Infinity
-  /** Whether the cleaner is rewriting segments of this log. */
+  /** Whether the cleaner, or a copy of another replica's log, is rewriting segments of this log. */
   isCompacting = false
   /**
    * The lowest retention limits that this log has had since the process started. The leader may have deleted records

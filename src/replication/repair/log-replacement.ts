@@ -35,6 +35,8 @@ export async function copyLog(parts: SourceParts, partition: Partition, source: 
   let [bytes, cleanedBelow, purgedBelow] = [0, Infinity, integrity.purgedBelow]
   const refuse = (why: string) => new Obstacle('source', `node ${source} ${why}`)
 
+  if (log.state.isCompacting) throw new Obstacle('source', 'the log is being compacted')
+  log.state.isCompacting = true
   try {
     await requireSpace(partition, expectedBytes)
     // The source may lack values because later records replace them. So a power failure must not take those from us.
@@ -54,6 +56,7 @@ export async function copyLog(parts: SourceParts, partition: Partition, source: 
     log.noteThinned(range.toOffset)
     await rewrite.finish(cause, purgedBelow, await hasSpareSpace(partition))
   } finally {
+    log.state.isCompacting = false
     rewrite.discard()
   }
 }

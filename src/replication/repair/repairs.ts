@@ -243,7 +243,7 @@ export class Repairs {
   isOut(partition: Partition): boolean {
     const repair = this.#repairs.get(partition)
     if (repair === undefined || repair.foundAt === Infinity) return false
-    if (repair.refetchEnd > 0) return true
+    if (repair.isRefetching) return true
     const { isr, highWatermark, isLeader, leaderEpoch } = partition
     const now = this.#options.clock.now()
     const others = isr.filter(id => id !== this.#replicas.nodeId)
@@ -287,7 +287,7 @@ export class Repairs {
 
   /* ---- Other brokers and operators ---- */
 
-  /** Lets a follower that has missed tombstones fetch its log again. Returns false if it must go on as Kafka would. */
+  /** Lets a follower that has missed tombstones fetch its log again. Returns false if it must go on appending. */
   onMissedTombstones(partition: Partition): boolean {
     if (!this.#parts.isEnabled()) {
       const text = 'a follower has missed tombstones, so it may keep deleted keys: log.repair.enable is false'
@@ -298,7 +298,7 @@ export class Repairs {
     if (repair.isOutdated) return true
     repair.noteOutdated()
     this.#wakeAt(-Infinity)
-    return true
+    return repair.isOutdated
   }
 
   /** Tells the leader that it has sent damaged batches, so that it examines its log. */

@@ -1,7 +1,7 @@
 import { rebuildDerived } from '#storage/integrity/derived.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { Partition } from '../partition/partition.js'
-import { verifyLeader } from './log-replacement.js'
+import { copyLog, verifyLeader } from './log-replacement.js'
 import { settleDoubt } from './lost-record.js'
 import { countLostBytes, Obstacle, requireSpace } from './obstacles.js'
 import { addRange, formatRanges } from './offset-ranges.js'
@@ -29,6 +29,7 @@ const EXAMINE_PAUSE_MS: Millis = 2000
 const RELEASE_MS_MAX: Millis = 30_000
 /** If the leader's log is too large for our disk, the leader reads it again only after this time. */
 const REMEASURE_MS: Millis = 3_600_000
+const COPY_ATTEMPTS_MAX = 3
 
 /**
  * The repair of one replica, from the first report of possible damage until no damage is left. Each attempt checks the
@@ -45,8 +46,6 @@ export class ReplicaRepair {
   /** When damage was confirmed; Infinity while there are only suspicions. */
   foundAt: Millis = Infinity
   attempts = 0
-  /** While the replica fetches its whole log again, this is where the dropped log ended. Otherwise it is 0. */
-  refetchEnd = 0
   readonly #parts: ReplicaRepairParts
   /** The damage that was found so far, and what was done about it. */
   readonly #report: RepairReport
@@ -55,6 +54,12 @@ export class ReplicaRepair {
   #outdatedAt: { readonly leaderEpoch: number; readonly logEndOffset: number } | null = null
   /** By how much the leader's log was larger than ours, when it was last measured. */
   readonly #growth = { bytes: 0, at: -Infinity }
+  /**
+   * The stage of a refetch. It is `overtaken` if the leader has purged tombstones before the refetch reached them.
+   * Starting again would never end, so the replica catches up, and then copies the leader's log once at full speed.
+   */
+  #refetchStage: 'none' | 'fetching' | 'overtaken' = 'none'
+  #copyAttempts = 0
   #loggedMissing = ''
   #loggedObstacle: Obstacle['kind'] | null = null
   #areEpochsWrong = false
@@ -95,7 +100,15 @@ export class ReplicaRepair {
     return this.#outdatedAt?.leaderEpoch === leaderEpoch && this.#outdatedAt.logEndOffset === log.logEndOffset
   }
 
+  get isRefetching(): boolean {
+    return this.#refetchStage !== 'none'
+  }
+
   noteOutdated(): void {
+    if (this.isRefetching) {
+      this.#refetchStage = 'overtaken'
+      return
+    }
     const { leaderEpoch, log } = this.partition
     this.#outdatedAt = { leaderEpoch, logEndOffset: log.logEndOffset }
     this.#report.reason ||= 'the leader has removed tombstones or markers that this replica missed'
@@ -131,6 +144,8 @@ export class ReplicaRepair {
       this.#attempted = this.#situation
     })
     if (this.isOutdated && !(await this.#dropOutdated())) return false
+    // End a refetch here too. Otherwise new damage that has to wait would keep the replica out of the ISR.
+    if (this.#refetchStage === 'fetching') await this.#finishRefetch()
     if (log.state.damagedSegments.length > 0) {
       this.#noteDamage(onFound)
       // Try again later if a compaction is running, because it uses the same temporary file names as the repair. The
@@ -142,7 +157,7 @@ export class ReplicaRepair {
       }
     }
     if (log.state.damagedSegments.length > 0 || this.suspects.size > 0 || log.state.integrity.isDoubted) return false
-    if (this.#isCatchingUp()) return false
+    if (this.isRefetching && !(await this.#finishRefetch())) return false
     if (this.#areEpochsWrong)
       await log.state.environment.readingAsync(log.directoryPath, () => log.state.epochFile.rebuild())
     if (this.foundAt !== Infinity) await log.sync()
@@ -217,7 +232,7 @@ export class ReplicaRepair {
       return false
     }
 
-    if (this.foundAt !== Infinity) this.refetchEnd = partition.log.logEndOffset
+    this.#refetchStage = 'fetching'
     this.#report.sources = [partition.leaderId]
     this.#outdatedAt = null
     findings.missing.length = 0
@@ -240,16 +255,38 @@ export class ReplicaRepair {
     return partition.log === log && partition.leaderEpoch === leaderEpoch && !log.isClosed
   }
 
-  #isCatchingUp(): boolean {
-    const { log, isLeader, leaderId } = this.partition
-    const hasArrived = log.logEndOffset >= this.refetchEnd || this.#parts.lagOf(this.partition) === 0
-    if (hasArrived || isLeader || leaderId < 0) this.refetchEnd = 0
-    return this.refetchEnd > 0
+  /** Resolves with whether the refetch is over: the replica has caught up, or has nobody to fetch from. */
+  async #finishRefetch(): Promise<boolean> {
+    const { partition } = this
+    if (this.#parts.lagOf(partition) !== 0 && !partition.isLeader && partition.leaderId >= 0) return false
+    try {
+      if (this.#refetchStage === 'overtaken') await this.#removeDeletedKeys()
+    } catch (error) {
+      if (!(error instanceof Obstacle)) throw error
+      if (partition.log.state.isCompacting || ++this.#copyAttempts < COPY_ATTEMPTS_MAX) return false
+      const text = `a follower has missed tombstones, so it may keep deleted keys: ${error.message}`
+      this.#parts.logger.warn({ partition: partition.name }, text)
+    }
+    this.#refetchStage = 'none'
+    return true
+  }
+
+  async #removeDeletedKeys(): Promise<void> {
+    const { nodeId, wallTime } = this.#parts
+    const { log, leaderId, isr } = this.partition
+    const source = [leaderId, ...isr].find(id => id >= 0 && id !== nodeId)
+    if (source === undefined) throw new Obstacle('source', 'no other replica is in sync')
+    await log.prepare()
+    if (log.isClosed) throw log.state.closedError()
+    if (log.state.integrity.purgedBelow > log.activeBaseOffset) log.roll(wallTime())
+    if (log.segmentCount === 1) return
+    await copyLog(this.#parts, this.partition, source, { kind: 'precaution', reason: this.reason, timeMs: wallTime() })
+    await rebuildDerived(log, log.state.segments[0]!)
   }
 
   /** Whether the repair waits for the controller or for ordinary replication, which it must poll. */
   get isUnderWay(): boolean {
-    return this.refetchEnd > 0 || (this.findings.wholeLogFrom !== null && this.findings.obstacle === null)
+    return this.isRefetching || (this.findings.wholeLogFrom !== null && this.findings.obstacle === null)
   }
 
   async #replaceSegments(): Promise<void> {

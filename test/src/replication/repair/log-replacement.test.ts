@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { PartitionLog } from '#storage/log/log.js'
 import { flip } from '../../../storage/integrity/support.js'
 import { ALL, DamagedCluster } from './support.js'
 
@@ -150,4 +151,39 @@ test('a replica that has copied a compacted log is not repaired when the topic i
     [1, 2, 3].flatMap(id => c.repairs(id)),
     [],
   )
+})
+
+test('tombstones that make up most of a log are not held for a replica that is away', async t => {
+  const c = await DamagedCluster.start(t, COMPACTED, CLEANING)
+  await c.stop(2)
+  for (const letter of 'ABCDEF') await c.produce(null, letter.repeat(30_000))
+  await deleteKey(c, [1, 3])
+  assert.equal(Math.floor(c.log(1).size / 30_000), 2)
+})
+
+test('a slow refetch that a purge overtakes does not start again, and keeps no deleted key', async t => {
+  const c = await DamagedCluster.start(t, COMPACTED, {
+    ...NO_HOLD,
+    'replica.fetch.max.bytes': '1',
+    'replica.lag.time.max.ms': '3000',
+  })
+  // Let the refetch pause after offset 0, whose key is deleted next.
+  const { prepare } = PartitionLog.prototype
+  let resume = () => {}
+  const paused = new Promise<void>(resolve => (resume = resolve))
+  const pausing = t.mock.method(PartitionLog.prototype, 'prepare', function (this: PartitionLog) {
+    return this.topic === 't' && this.logEndOffset === 1 ? paused : prepare.call(this)
+  })
+  await c.restart(2, () => deleteKey(c, [1, 3]))
+  await c.cluster.until(() => c.log(2).logEndOffset === 1)
+  await c.produce(null, 'a')
+  await deleteKey(c, [1, 3])
+
+  pausing.mock.restore()
+  resume()
+  await whenInSync(c)
+  await c.cluster.clock.advance(2000)
+  assert.deepEqual(c.values(2), LEFT.slice(1))
+  assert.equal(c.lines(2, /^fetching a log again/).length, 1)
+  assert.deepEqual([...c.repairs(2), ...c.lines(2, /damage|deleted keys/), ...setAside(c, 2)], [])
 })
