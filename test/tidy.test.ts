@@ -195,6 +195,21 @@ test('folders of src depend on each other in one direction, types included', () 
   )
 })
 
+test('folders of storage depend on each other in one direction, types included', () => {
+  // Files directly in `storage/` come first.
+  const order = 'system queue segment checkpoints set-aside producers log compaction integrity directory'.split(' ')
+  const rank = (path: string) => order.indexOf(path.split('/')[1]!)
+  const sources = layers.filter(({ path }) => path.startsWith('storage/'))
+  assert.deepEqual(new Set(sources.flatMap(({ path }) => path.split('/').slice(1, -1).slice(0, 1))), new Set(order))
+  const problems = sources.flatMap(source =>
+    importsOf(source)
+      .map(path => resolveImport(source, path))
+      .filter(target => target.startsWith('storage/') && rank(target) > rank(source.path))
+      .map(target => `${source.path} imports ${target}`),
+  )
+  expectNone(problems, 'Keep the order of storage/README.md.')
+})
+
 test('only the storage layer and the repair use the internal state of a log', () => {
   const use =
     /\b\w*([lL]og|future)[!?]?\.state\b|\bstate\b[^}]*\}(: PartitionLog| = [\w.#]*log$)|\blog: \{[^}]*\bstate\b/

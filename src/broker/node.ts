@@ -1,7 +1,7 @@
 import { areCompressionsAtHand, loadCompression } from '#protocol/records/compression/compression.js'
 import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { controllerHandlers } from '../handlers/controller.js'
 import { FORWARDABLE_KEYS } from '../handlers/support/forwarded.js'

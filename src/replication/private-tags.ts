@@ -2,7 +2,7 @@
  * Private tagged fields, which give Ottla's CLI replica details that Kafka's responses lack. A broker adds such a field
  * only on request, so other clients never see one.
  */
-import type { UncleanableLog } from '#storage/compaction/cleaner.js'
+import type { UncleanableLog } from '#storage/directory/cleaner.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { privateTag, type Tagged } from '../base/private-tag.js'
 import { DIRECTORY_STATES, type DirectoryState } from './health/directory-health.js'

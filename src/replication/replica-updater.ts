@@ -1,5 +1,5 @@
 import type { LogDirectory } from '#storage/directory/log-directory.js'
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import type { MetadataDelta, TopicDelta } from '../metadata/delta.js'
 import { DirectoryId } from '../metadata/directory-id.js'

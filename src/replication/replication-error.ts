@@ -1,6 +1,6 @@
 import { ApiError, ErrorCode, type ErrorName } from '#protocol/errors.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
 
 /** Translates an error of a log, of record validation or of a handler into the error code for the client. */
 export function errorCodeOf(error: unknown): ErrorCode {

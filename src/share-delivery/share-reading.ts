@@ -1,8 +1,10 @@
 /** Finds the bytes that a fetch needs. They are read once, into a buffer that becomes part of the response. */
+
 import * as batch from '#protocol/records/batch.js'
 import type { PartitionLog } from '#storage/log/log.js'
-import type { AbortedTransaction, ReadLocation } from '#storage/log/log-types.js'
+import type { ReadLocation } from '#storage/log/log-types.js'
 import { readLocation } from '#storage/log/reader.js'
+import type { AbortedTransaction } from '#storage/segment/aborted-index.js'
 import { baseOffsetAt, lastOffsetAt } from '#storage/segment/any-batch.js'
 import type { RemoteLoad } from '../replication/tiered/reading/remote-load.js'
 import { canAcquire, type Demand, type LogBatch, lastWantedOffset, skipGap } from './partition/acquire.js'

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { deferred } from '#storage/control-flow.js'
-import { metaPropertiesName } from '#storage/directory/meta-properties.js'
+import { metaPropertiesName } from '#storage/meta-properties.js'
 import { ConfigError, OperationError, toStartError } from '../base/errors.js'
 import type { BrokerPorts } from '../broker/ports.js'
 import { type BrokerConfig, directoriesOf } from '../config/broker-config.js'

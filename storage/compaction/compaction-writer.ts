@@ -1,11 +1,11 @@
 import { sizeInBytes } from '#protocol/records/batch.js'
 import { cleanedSuffix, indexSuffix, logSuffix, swapSuffix, timeIndexSuffix } from '../file-names.js'
-import { digestBatch } from '../integrity/digest.js'
 import { expectReplaceable } from '../log/invariants.js'
 import type { LogState } from '../log/log-state.js'
-import type { AbortedTransaction } from '../log/log-types.js'
 import { discard } from '../log/retention.js'
+import type { AbortedTransaction } from '../segment/aborted-index.js'
 import { lastOffsetAt, maxTimestampAt } from '../segment/any-batch.js'
+import { digestBatch } from '../segment/digest.js'
 import { Segment } from '../segment/segment.js'
 
 /** How many batches are gathered for one write. */

@@ -5,11 +5,12 @@ import { readRecord, recordCursor, recordKey } from '#protocol/records/record.js
 import { recordTooLarge } from '#protocol/records/scanner.js'
 import { isDiskError } from '../disk.js'
 import { txnIndexSuffix } from '../file-names.js'
-import { DamageError } from '../integrity/damage.js'
-import { digestBatch } from '../integrity/digest.js'
+import type { PartitionLog } from '../log/log.js'
 import type { LogState } from '../log/log-state.js'
-import type { AbortedTransaction } from '../log/log-types.js'
+import type { AbortedTransaction } from '../segment/aborted-index.js'
 import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, isIntactAt, lastOffsetAt } from '../segment/any-batch.js'
+import { DamageError } from '../segment/damage.js'
+import { digestBatch } from '../segment/digest.js'
 import type { Segment } from '../segment/segment.js'
 import { CompactionFilter } from './compaction-filter.js'
 import { CompactionTransactions } from './compaction-transactions.js'
@@ -82,7 +83,7 @@ export class CompactionAbortedError extends Error {
  * segment timestamps and is safe to retry.
  */
 export function planCompaction(
-  state: LogState,
+  { state }: PartitionLog,
   checkpoint: number | undefined,
   lastStableOffset: number,
   nowMs: number,
@@ -122,7 +123,7 @@ export function planCompaction(
  * LogError KAFKA_STORAGE_ERROR.
  */
 export async function compact(
-  state: LogState,
+  { state }: PartitionLog,
   plan: CompactionPlan,
   options: CompactionOptions,
 ): Promise<CompactionResult> {
@@ -264,6 +265,12 @@ class Compaction {
       if (work.count(OPENING_BYTES)) await work.pause()
     }
 
+    // Replaced segments stay for `file.delete.delay.ms`, unless the disk has no room for a second copy of the log.
+    const { io, disk, path } = state.environment
+    await io.measureSpace()
+    const { totalBytes, usableBytes } = disk.space(path)
+    const discardedMs = totalBytes > 0 && usableBytes < state.size ? nowMs - state.config.fileDeleteDelayMs : nowMs
+
     this.#expect([])
     const rewrittenEnd = sources.length === 0 ? 0 : this.#endOf(sources.at(-1)!.segment)
     state.integrity.compactedBelow = Math.max(state.integrity.compactedBelow, rewrittenEnd)
@@ -300,9 +307,10 @@ class Compaction {
       }
 
       state.integrity.notePurged(filter.purgedBelow)
-      swapSegments(state, group, [writer.segment], nowMs)
+      swapSegments(state, group, [writer.segment], discardedMs)
       this.#bytesWritten += writer.size
       await this.#whenWritten()
+      await state.environment.removals.removeDue(nowMs)
       if ((index + 1) % heldCount === 0) await state.integrity.holdAsync(0, 0)
     }
   }

@@ -1,14 +1,14 @@
-import type { Disk } from '../disk.js'
-import { folderName } from '../file-names.js'
-import type { Lineage } from '../integrity/lineage.js'
-import type { PartitionLog } from '../log/log.js'
 import {
   cleanerCheckpointName,
   highWatermarkCheckpointName,
   logStartCheckpointName,
   recoveryPointCheckpointName,
-} from './checkpoint.js'
-import { CheckpointFile } from './checkpoint-file.js'
+} from '../checkpoints/checkpoint.js'
+import { CheckpointFile } from '../checkpoints/checkpoint-file.js'
+import type { Lineage } from '../checkpoints/lineage.js'
+import type { Disk } from '../disk.js'
+import { folderName } from '../file-names.js'
+import type { PartitionLog } from '../log/log.js'
 
 /** A directory's logs, keyed by folder name. Excludes future replicas and the metadata log. */
 type Logs = ReadonlyMap<string, PartitionLog>

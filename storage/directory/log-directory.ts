@@ -1,6 +1,9 @@
+import { readPartitionMetadata } from '../checkpoints/checkpoint.js'
+import type { Lineage } from '../checkpoints/lineage.js'
 import { runToEnd } from '../control-flow.js'
 import { type BufferSource, type DirectoryIo, type IoMode, inlineIo } from '../directory-io.js'
 import type { Disk, Lock } from '../disk.js'
+import { makeDurableDirectory } from '../durable-directory.js'
 import {
   type FolderMark,
   folderName,
@@ -10,26 +13,23 @@ import {
   parseFolderName,
   partitionMetadataName,
 } from '../file-names.js'
-import type { Lineage } from '../integrity/lineage.js'
+import { setAllAside } from '../log/dropped-records.js'
 import { PartitionLog } from '../log/log.js'
 import type { LogConfig } from '../log/log-config.js'
 import { LogEnvironment, type TimedFlush } from '../log/log-environment.js'
-import { LogError } from '../log/log-error.js'
 import { loadLog, newSegment } from '../log/log-loader.js'
 import { LogState } from '../log/log-state.js'
 import type { CreateLogOptions, RecoveryReport } from '../log/log-types.js'
 import type { ResumePoint } from '../log/resume-point.js'
+import { LogError } from '../log-error.js'
+import { type MetaProperties, readMetaProperties, writeMetaProperties } from '../meta-properties.js'
 import { QueuedIo } from '../queue/queued-io.js'
-import { setAllAside } from '../set-aside/dropped-records.js'
+import type { Removals } from '../removals.js'
 import { type SetAsideCause, setAsideName } from '../set-aside/entry.js'
 import type { SetAsideStore } from '../set-aside/store.js'
 import { listContent } from '../system-entries.js'
-import { readPartitionMetadata } from './checkpoint.js'
 import { type CleanShutdown, readCleanShutdown, removeCleanShutdown, writeCleanShutdown } from './clean-shutdown.js'
 import { DirectoryCheckpoints } from './directory-checkpoints.js'
-import { makeDurableDirectory } from './durable-directory.js'
-import { type MetaProperties, readMetaProperties, writeMetaProperties } from './meta-properties.js'
-import type { Removals } from './removals.js'
 import { RESUME_STEP_BYTES, ResumeCheckpoint } from './resume-checkpoint.js'
 
 export interface LogDirectoryOptions {

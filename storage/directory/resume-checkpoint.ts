@@ -1,9 +1,9 @@
+import { checksumText } from '../checkpoints/seal.js'
 import { resumeCheckpointName } from '../file-names.js'
-import { checksumText } from '../integrity/seal.js'
 import type { PartitionLog } from '../log/log.js'
 import type { LogEnvironment } from '../log/log-environment.js'
-import { LogError } from '../log/log-error.js'
 import type { ResumePoint } from '../log/resume-point.js'
+import { LogError } from '../log-error.js'
 
 const VERSION = 1
 

@@ -1,6 +1,6 @@
 import * as batch from '#protocol/records/batch.js'
 import { readControlMarker } from '#protocol/records/control.js'
-import type { AbortedTransaction } from '../log/log-types.js'
+import type { AbortedTransaction } from '../segment/aborted-index.js'
 import type { ScannedBatch } from '../segment/header-scan.js'
 import type { SegmentReading } from './segment-reading.js'
 

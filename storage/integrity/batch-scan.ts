@@ -7,8 +7,8 @@ import {
   lastOffsetAt,
   leaderEpochAt,
 } from '../segment/any-batch.js'
+import { claimedOffsetCounts, type Damage } from '../segment/damage.js'
 import type { ScannedBatch } from '../segment/header-scan.js'
-import { claimedOffsetCounts, type Damage } from './damage.js'
 
 export const SCAN_BYTES = 1024 * 1024
 /** A batch whose header claims more bytes than this counts as damaged. */

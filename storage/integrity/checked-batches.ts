@@ -2,9 +2,9 @@ import { batchSizeAt, LOG_OVERHEAD_BYTES } from '#protocol/records/batch.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { logSuffix } from '../file-names.js'
 import type { PartitionLog } from '../log/log.js'
-import { LogError } from '../log/log-error.js'
 import type { ReadResult } from '../log/log-types.js'
 import { readRecordsUnblocked } from '../log/unblocked-read.js'
+import { LogError } from '../log-error.js'
 import { baseOffsetAt, HEADER_BYTES_MAX, isIntactAt, lastOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
 
 /**

@@ -1,13 +1,13 @@
 import type { PartitionLog } from '../log/log.js'
 import type { LogState } from '../log/log-state.js'
-import type { AbortedTransaction } from '../log/log-types.js'
-import { snapshotAt } from '../producers/producer-loader.js'
+import { snapshotAt } from '../log/producers/producer-loader.js'
+import { replayBatch } from '../log/producers/replay.js'
 import { ProducerState } from '../producers/producer-state.js'
-import { replayBatch } from '../producers/replay.js'
 import { decodeSnapshot, encodeSnapshot } from '../producers/snapshot.js'
+import type { AbortedTransaction } from '../segment/aborted-index.js'
+import { NO_DAMAGE } from '../segment/damage.js'
 import { type ScannedBatch, scanHeaders, WHOLE_BATCH_BYTES_MAX } from '../segment/header-scan.js'
 import type { Segment } from '../segment/segment.js'
-import { NO_DAMAGE } from './damage.js'
 import { SegmentReading } from './segment-reading.js'
 
 /**

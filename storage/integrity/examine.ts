@@ -1,14 +1,14 @@
 import { done, type FileCalls, type FileSteps } from '../file-job.js'
 import { indexSuffix, logSuffix, offsetName, timeIndexSuffix, txnIndexSuffix } from '../file-names.js'
 import type { PartitionLog } from '../log/log.js'
+import { describeSize } from '../log/record/load-check.js'
 import { baseOffsetAt, lastOffsetAt } from '../segment/any-batch.js'
+import type { Damage } from '../segment/damage.js'
+import { addDigest, digestBatch } from '../segment/digest.js'
 import type { Segment } from '../segment/segment.js'
 import { AbortCheck } from './abort-check.js'
 import type { BatchScan } from './batch-scan.js'
-import type { Damage } from './damage.js'
-import { addDigest, digestBatch } from './digest.js'
 import { IndexCheck } from './index-check.js'
-import { describeSize } from './load-check.js'
 import { type Pace, SegmentReading } from './segment-reading.js'
 
 /** A range of offsets whose batches can be compared with another replica's. */

@@ -1,10 +1,10 @@
 import type { Disk } from '../disk.js'
 import { logSuffix, offsetName, offsetOfName, parseFolderName } from '../file-names.js'
+import { describeSize } from '../log/record/load-check.js'
+import { type RecordContent, readRecord } from '../log/record/record-format.js'
+import { digestBatch } from '../segment/digest.js'
 import { isSegmentName } from '../set-aside/entry.js'
 import { BatchScan } from './batch-scan.js'
-import { digestBatch } from './digest.js'
-import { describeSize } from './load-check.js'
-import { type RecordContent, readRecord } from './record-format.js'
 
 export interface FolderDamage {
   readonly file: string

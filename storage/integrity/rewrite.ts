@@ -1,11 +1,11 @@
 import { CompactionWriter, swapSegments } from '../compaction/compaction-writer.js'
 import { done, type FileCalls, type FileSteps } from '../file-job.js'
+import { setSegmentsAside } from '../log/dropped-records.js'
 import type { PartitionLog } from '../log/log.js'
 import { baseOffsetAt, lastOffsetAt } from '../segment/any-batch.js'
+import { wholeDamage } from '../segment/damage.js'
 import { RELATIVE_OFFSET_MAX, type Segment } from '../segment/segment.js'
-import { setSegmentsAside } from '../set-aside/dropped-records.js'
 import type { SetAsideCause } from '../set-aside/entry.js'
-import { wholeDamage } from './damage.js'
 import { SegmentReading } from './segment-reading.js'
 
 /**

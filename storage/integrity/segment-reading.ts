@@ -1,11 +1,11 @@
 import { isMissing } from '../disk.js'
 import { logSuffix, offsetName } from '../file-names.js'
-import { LogError } from '../log/log-error.js'
 import type { LogState } from '../log/log-state.js'
+import { LogError } from '../log-error.js'
+import { type Damage, type DamageKind, wholeDamage } from '../segment/damage.js'
+import type { RecordedSegment } from '../segment/digest.js'
 import type { Segment } from '../segment/segment.js'
 import { BatchScan } from './batch-scan.js'
-import { type Damage, type DamageKind, wholeDamage } from './damage.js'
-import type { RecordedSegment } from './record-format.js'
 
 /**
  * The size of the largest page (folio) in the page cache. The kernel evicts a page only if our request to drop cached

@@ -1,4 +1,4 @@
-import { formatAbortedCheckpoint, readAbortedCheckpoint } from '../directory/checkpoint.js'
+import { formatAbortedCheckpoint, readAbortedCheckpoint } from '../checkpoints/checkpoint.js'
 import { abortedCheckpointName } from '../file-names.js'
 import type { AbortedDigest } from '../segment/aborted-index.js'
 import type { LogState } from './log-state.js'

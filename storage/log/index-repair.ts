@@ -1,10 +1,10 @@
 import { logSuffix, txnIndexSuffix } from '../file-names.js'
 import type { ProducerState } from '../producers/producer-state.js'
-import { replayBatch } from '../producers/replay.js'
+import type { AbortedTransaction } from '../segment/aborted-index.js'
 import { HeaderCursor } from '../segment/header-cursor.js'
 import type { Segment } from '../segment/segment.js'
 import type { LogState } from './log-state.js'
-import type { AbortedTransaction } from './log-types.js'
+import { replayBatch } from './producers/replay.js'
 
 /** How much of a segment is read at a time. */
 const CHUNK_BYTES = 64 * 1024

@@ -1,14 +1,14 @@
-import type { CheckpointFile } from '../directory/checkpoint-file.js'
-import { Removals } from '../directory/removals.js'
+import type { CheckpointFile } from '../checkpoints/checkpoint-file.js'
+import type { Lineage } from '../checkpoints/lineage.js'
 import { ColdRead, type DirectoryIo } from '../directory-io.js'
 import { type Disk, isDiskError, isMissing } from '../disk.js'
-import { DamageError } from '../integrity/damage.js'
-import type { Lineage } from '../integrity/lineage.js'
+import { LogError } from '../log-error.js'
 import { Limiter } from '../queue/limiter.js'
+import { Removals } from '../removals.js'
+import { DamageError } from '../segment/damage.js'
 import { HeaderCursor } from '../segment/header-cursor.js'
 import { IndexPageCache } from '../segment/index-page-cache.js'
 import { SetAsideStore } from '../set-aside/store.js'
-import { LogError } from './log-error.js'
 
 export interface LogEnvironmentOptions {
   readonly io: DirectoryIo

@@ -1,4 +1,4 @@
-import { formatPartitionMetadata, readPartitionMetadata } from '../directory/checkpoint.js'
+import { formatPartitionMetadata, readPartitionMetadata } from '../checkpoints/checkpoint.js'
 import { partitionMetadataName } from '../file-names.js'
 import type { LogState } from './log-state.js'
 

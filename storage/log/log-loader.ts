@@ -10,6 +10,14 @@ import {
   timeIndexSuffix,
   txnIndexSuffix,
 } from '../file-names.js'
+import { type LogPlace, Segment } from '../segment/segment.js'
+import { setAllAside } from './dropped-records.js'
+import { repairIndexes } from './index-repair.js'
+import type { LogConfig } from './log-config.js'
+import type { LogEnvironment } from './log-environment.js'
+import { LogState } from './log-state.js'
+import type { RecoveryReport } from './log-types.js'
+import { markUnindexed } from './producers/replay.js'
 import {
   adoptLog,
   alignSegments,
@@ -20,16 +28,8 @@ import {
   recallLastSegment,
   resumeRebuild,
   unlistLastSegment,
-} from '../integrity/load-check.js'
-import { integrityName, type RecordContent } from '../integrity/record-format.js'
-import { markUnindexed } from '../producers/replay.js'
-import { type LogPlace, Segment } from '../segment/segment.js'
-import { setAllAside } from '../set-aside/dropped-records.js'
-import { repairIndexes } from './index-repair.js'
-import type { LogConfig } from './log-config.js'
-import type { LogEnvironment } from './log-environment.js'
-import { LogState } from './log-state.js'
-import type { RecoveryReport } from './log-types.js'
+} from './record/load-check.js'
+import { integrityName, type RecordContent } from './record/record-format.js'
 import { LogRecovery } from './recovery.js'
 import { fitsResumePoint, type ResumePoint } from './resume-point.js'
 import { moveStart } from './retention.js'

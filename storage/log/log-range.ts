@@ -1,5 +1,5 @@
+import { LogError } from '../log-error.js'
 import type { PartitionLog } from './log.js'
-import { LogError } from './log-error.js'
 import type { ReadLocation } from './log-types.js'
 import { isOutdated, outdatedError } from './reader.js'
 

@@ -1,16 +1,16 @@
-import { IntegrityRecord } from '../integrity/record.js'
-import { loadProducerState } from '../producers/producer-loader.js'
+import { LogError } from '../log-error.js'
 import type { ProducerState } from '../producers/producer-state.js'
-import { markUnindexed } from '../producers/replay.js'
-import { SnapshotFiles } from '../producers/snapshot-files.js'
 import type { LogPlace, Segment } from '../segment/segment.js'
 import { AbortedCheckpoint } from './aborted-checkpoint.js'
 import { EpochFile } from './epoch-file.js'
 import type { EpochHistory } from './epoch-history.js'
 import type { LogConfig } from './log-config.js'
 import type { LogEnvironment } from './log-environment.js'
-import { LogError } from './log-error.js'
 import { LogFolder } from './log-folder.js'
+import { loadProducerState } from './producers/producer-loader.js'
+import { markUnindexed } from './producers/replay.js'
+import { SnapshotFiles } from './producers/snapshot-files.js'
+import { IntegrityRecord } from './record/record.js'
 
 export interface LogStateOptions {
   readonly environment: LogEnvironment

@@ -1,19 +1,8 @@
-import type { VerificationGuard } from '../producers/verification-guards.js'
+import type { ProducerChecks } from '../producers/producer-state.js'
 import type { Segment } from '../segment/segment.js'
 import type { LogConfig } from './log-config.js'
 
-/** The origin of a batch. It decides who assigns offsets and how producers are checked. */
-export type AppendOrigin =
-  /** Sent by a producer: the log assigns offsets and checks sequences. */
-  | 'client'
-  /** Fetched from the leader: the batches are appended unchanged. */
-  | 'replication'
-  /** Written by a coordinator on this broker: the log assigns offsets and checks transaction markers. */
-  | 'coordinator'
-  /** Written by the Raft leader of the metadata log: the log assigns offsets. */
-  | 'raft'
-
-export interface AppendOptions {
+export interface AppendOptions extends ProducerChecks {
   /**
    * The current leader epoch. A leader writes it into the batches. A follower stops before the first batch with a
    * higher epoch, because it has not learned of that epoch yet (KAFKA-18723).
@@ -21,15 +10,8 @@ export interface AppendOptions {
   readonly leaderEpoch: number
   /** The broker's clock, ms since 1970. */
   readonly nowMs: number
-  readonly origin: AppendOrigin
   /** Skips the `max.message.bytes` check. Needed for a large group's assignment, which cannot be split. */
   readonly isUnlimited?: boolean
-  /** The version of the transaction protocol (0, 1 or 2, KIP-890), for transaction markers. Default: 0. */
-  readonly transactionVersion?: number
-  /** The result of `beginVerification`, for the first batch of a transaction. */
-  readonly guard?: VerificationGuard | null
-  /** Whether a transaction's first batch must come with a valid verification `guard` (KIP-890). Default: no. */
-  readonly verification?: { readonly transactionVerification: boolean }
 }
 
 /** The result of an append. The log reuses the object, so it is valid until the next append. */
@@ -82,26 +64,6 @@ export interface TimestampOffset {
   readonly offset: number
   /** The leader epoch of the batch; -1 if it has none. */
   readonly leaderEpoch: number
-}
-
-/** An aborted transaction as listed in a FetchResponse, plus the offset of its marker. */
-export interface AbortedTransaction {
-  readonly producerId: number
-  readonly firstOffset: number
-  readonly lastOffset: number
-  /** The last stable offset when the transaction was aborted. */
-  readonly lastStableOffset: number
-}
-
-/** A producer's state, as reported by DescribeProducers. */
-export interface ActiveProducer {
-  readonly producerId: number
-  readonly producerEpoch: number
-  readonly lastSequence: number
-  readonly lastTimestamp: number
-  readonly coordinatorEpoch: number
-  /** The first offset of the producer's open transaction; -1 if it has none. */
-  readonly currentTransactionStartOffset: number
 }
 
 export interface RecoveryReport {

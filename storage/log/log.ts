@@ -1,30 +1,22 @@
 import type { RunBatchJob } from '#protocol/records/jobs.js'
-import {
-  type CompactionOptions,
-  type CompactionPlan,
-  type CompactionResult,
-  compact,
-  planCompaction,
-} from '../compaction/compaction.js'
-import type { Removals } from '../directory/removals.js'
 import type { DirectoryIo } from '../directory-io.js'
 import { isMissing } from '../disk.js'
 import { logSuffix } from '../file-names.js'
-import { type Damage, type DamageEvent, wholeDamage } from '../integrity/damage.js'
-import type { IntegrityView } from '../integrity/record.js'
+import type { ActiveProducer } from '../producers/producer-state.js'
 import type { VerificationGuard, VerificationRequest } from '../producers/verification-guards.js'
+import type { Removals } from '../removals.js'
+import type { AbortedTransaction } from '../segment/aborted-index.js'
+import { type Damage, type DamageEvent, wholeDamage } from '../segment/damage.js'
 import { knownDamage, type Segment } from '../segment/segment.js'
-import { setAllAside } from '../set-aside/dropped-records.js'
 import type { SetAsideCause } from '../set-aside/entry.js'
 import { Appender } from './appender.js'
+import { setAllAside } from './dropped-records.js'
 import type { EpochEntry } from './epoch-history.js'
 import { expectOrderedBounds } from './invariants.js'
 import type { LogConfig } from './log-config.js'
 import { newSegment } from './log-loader.js'
 import type { LogState } from './log-state.js'
 import type {
-  AbortedTransaction,
-  ActiveProducer,
   AppendInfo,
   AppendOptions,
   DeletedSegment,
@@ -35,11 +27,12 @@ import type {
 } from './log-types.js'
 import { Preparer } from './preparer.js'
 import { LogReader, outOfRange } from './reader.js'
+import type { IntegrityView } from './record/record.js'
 import { type ResumePoint, takeResumePoint } from './resume-point.js'
 import { deleteOldSegments, moveStart, noteRaisedRetention, planRetention, type RetentionPlan } from './retention.js'
-import { closedSegments, copyOf, readLocalBeginning, repairSnapshots } from './segment-copy.js'
+import { closedSegments, readLocalBeginning, repairSnapshots } from './segment-copy.js'
 import { Syncer } from './syncer.js'
-import type { ClosedSegment, LocalBeginning, SegmentUpload } from './tiering-types.js'
+import type { ClosedSegment, LocalBeginning } from './tiering-types.js'
 import { offsetForTime, offsetOfMaxTimestamp } from './time-lookup.js'
 import { truncateFullyAndStartAt, truncateTo } from './truncation.js'
 
@@ -421,11 +414,6 @@ export class PartitionLog {
     return closedSegments(this.state, fromOffset)
   }
 
-  /** Prepares an inactive segment for upload, and reads its indexes. Rejects with LogError if it does not exist. */
-  copyOf(baseOffset: number): Promise<SegmentUpload> {
-    return copyOf(this, baseOffset)
-  }
-
   /** Reads the leader epochs and producer state at the first local segment, to initialize a copy of this log. */
   localBeginning(): Promise<LocalBeginning> {
     return readLocalBeginning(this.state)
@@ -496,14 +484,6 @@ export class PartitionLog {
     const wasFirstLost = this.state.snapshots.isFirstLost
     await repairSnapshots(this.state, readUploaded)
     return wasFirstLost && !this.state.snapshots.isFirstLost
-  }
-
-  planCompaction(checkpoint: number | undefined, lastStableOffset: number, nowMs: number): CompactionPlan {
-    return planCompaction(this.state, checkpoint, lastStableOffset, nowMs)
-  }
-
-  compact(plan: CompactionPlan, options: CompactionOptions): Promise<CompactionResult> {
-    return compact(this.state, plan, options)
   }
 
   /** Sets all records aside. The caller must then delete all segments. */

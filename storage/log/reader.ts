@@ -1,10 +1,10 @@
 import { ColdRead } from '../directory-io.js'
 import { type File, isMissing } from '../disk.js'
 import { logSuffix } from '../file-names.js'
+import { LogError } from '../log-error.js'
 import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, lastOffsetAt } from '../segment/any-batch.js'
 import type { FoundBatch, Segment } from '../segment/segment.js'
 import type { Appender } from './appender.js'
-import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'
 import type { ReadLocation, ReadResult } from './log-types.js'
 

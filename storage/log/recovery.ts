@@ -8,9 +8,8 @@ import {
 } from '#protocol/records/batch.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { logSuffix, offsetName } from '../file-names.js'
-import { claimedOffsetCounts, NO_DAMAGE } from '../integrity/damage.js'
+import { LogError } from '../log-error.js'
 import { ProducerState } from '../producers/producer-state.js'
-import { replayChecked } from '../producers/replay.js'
 import {
   baseOffsetAt,
   completeSizeAt,
@@ -20,12 +19,13 @@ import {
   leaderEpochAt,
   maxTimestampAt,
 } from '../segment/any-batch.js'
+import { claimedOffsetCounts, NO_DAMAGE } from '../segment/damage.js'
 import type { Segment } from '../segment/segment.js'
-import { setEndAside } from '../set-aside/dropped-records.js'
+import { setEndAside } from './dropped-records.js'
 import type { EpochEntry } from './epoch-history.js'
-import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'
 import type { RecoveryReport } from './log-types.js'
+import { replayChecked } from './producers/replay.js'
 import { firstUnsyncedIndex, type ResumePoint } from './resume-point.js'
 
 /** How many bytes are read at a time. The buffer grows for larger batches. */

@@ -1,7 +1,7 @@
 import { deletedSuffix } from '../file-names.js'
 import type { Segment } from '../segment/segment.js'
-import { setSegmentsAside } from '../set-aside/dropped-records.js'
 import type { Appender } from './appender.js'
+import { setSegmentsAside } from './dropped-records.js'
 import { expectOrderedBounds } from './invariants.js'
 import type { PartitionLog } from './log.js'
 import type { LogConfig } from './log-config.js'

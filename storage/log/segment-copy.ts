@@ -1,14 +1,13 @@
 /** Reads closed segments with their indexes, epochs and producer state, so that tiered storage can copy them. */
 import { isDeepStrictEqual } from 'node:util'
 import { readInt32, readInt64 } from '#protocol/records/batch.js'
-import { formatEpochCheckpoint } from '../directory/checkpoint.js'
+import { formatEpochCheckpoint } from '../checkpoints/checkpoint.js'
 import { indexSuffix } from '../file-names.js'
-import { examineSegment } from '../integrity/examine.js'
-import { snapshotAt } from '../producers/producer-loader.js'
+import { LogError } from '../log-error.js'
 import { knownDamage, type Segment } from '../segment/segment.js'
 import type { PartitionLog } from './log.js'
-import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'
+import { snapshotAt } from './producers/producer-loader.js'
 import type { ClosedSegment, LocalBeginning, SegmentIndexes, SegmentUpload } from './tiering-types.js'
 
 /** The largest page (folio) in the page cache. A page is evicted only if the dropped range covers all of it. */
@@ -68,7 +67,7 @@ export async function repairSnapshots(
  * copies. So the segment is examined twice: before the upload, and again before the upload is recorded as finished. The
  * upload also fails if the segment was repaired in between, because we may have uploaded the damaged bytes.
  */
-export async function copyOf(log: PartitionLog, baseOffset: number): Promise<SegmentUpload> {
+export async function copyOf(log: PartitionLog, baseOffset: number, examine: Examine): Promise<SegmentUpload> {
   const { state } = log
   const index = state.segmentIndexOf(baseOffset)
   const [segment, next] = [state.segments[index], state.segments[index + 1]]
@@ -78,7 +77,7 @@ export async function copyOf(log: PartitionLog, baseOffset: number): Promise<Seg
 
   const source = new GuardedSegment(state, segment)
   const nextOffset = next.baseOffset
-  const files = await readIntactIndexes(log, source, nextOffset)
+  const files = await readIntactIndexes(examine, source, nextOffset)
   const producerSnapshot = await source.snapshotAt(nextOffset)
   const epochs = (await source.lookUp(() => state.epochs.entries())).filter(([, start]) => start < nextOffset)
   const leaderEpochs = formatEpochCheckpoint(
@@ -130,11 +129,14 @@ export async function readLocalBeginning(state: LogState): Promise<LocalBeginnin
   return { offset, logStartOffset: Math.min(state.logStartOffset, offset), epochs, producerSnapshot }
 }
 
+/** Reads a segment, and marks any damage in it. */
+type Examine = (segment: Segment) => Promise<unknown>
+
 type IndexFiles = Pick<SegmentIndexes, 'offsetIndex' | 'timeIndex' | 'transactionIndex'>
 
-async function readIntactIndexes(log: PartitionLog, source: GuardedSegment, nextOffset: number): Promise<IndexFiles> {
+async function readIntactIndexes(examine: Examine, source: GuardedSegment, nextOffset: number): Promise<IndexFiles> {
   const { segment } = source
-  if (log.state.integrity.isEnabled) await examineSegment(log, segment)
+  await examine(segment)
   if (segment.damage[0] !== undefined) throw knownDamage(segment.damage[0])
   return readIndexFiles(source, nextOffset)
 }

@@ -1,7 +1,7 @@
 import { type Deferred, deferred } from '../control-flow.js'
 import { isMissing } from '../disk.js'
 import { partitionMetadataName } from '../file-names.js'
-import { LogError } from './log-error.js'
+import { LogError } from '../log-error.js'
 import type { LogState } from './log-state.js'
 
 const done = Promise.resolve()

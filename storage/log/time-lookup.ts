@@ -3,10 +3,10 @@ import { type FoundRecord, findTimestamp, type TimestampQuery } from '#protocol/
 import type { RunBatchJob } from '#protocol/records/jobs.js'
 import { SEARCHED_ON_LOOP_BYTES_MAX } from '#protocol/records/loop-limits.js'
 import { isMissing } from '../disk.js'
+import { LogError } from '../log-error.js'
 import { lastOffsetAt, leaderEpochAt, maxTimestampAt } from '../segment/any-batch.js'
 import { type ScannedBatch, scanHeaders } from '../segment/header-scan.js'
 import { knownDamage, type Segment } from '../segment/segment.js'
-import { LogError } from './log-error.js'
 import type { LogState } from './log-state.js'
 import type { TimestampOffset } from './log-types.js'
 

@@ -1,9 +1,42 @@
 import * as batch from '#protocol/records/batch.js'
 import { coordinatorEpochOf, readControlMarker } from '#protocol/records/control.js'
-import { LogError } from '../log/log-error.js'
-import type { AbortedTransaction, ActiveProducer, AppendOptions, AppendOrigin } from '../log/log-types.js'
+import { LogError } from '../log-error.js'
+import type { AbortedTransaction } from '../segment/aborted-index.js'
 import { ProducerEntry } from './producer-entry.js'
 import { type VerificationGuard, VerificationGuards, type VerificationRequest } from './verification-guards.js'
+
+/** The origin of a batch. It decides who assigns offsets and how producers are checked. */
+export type AppendOrigin =
+  /** Sent by a producer: the log assigns offsets and checks sequences. */
+  | 'client'
+  /** Fetched from the leader: the batches are appended unchanged. */
+  | 'replication'
+  /** Written by a coordinator on this broker: the log assigns offsets and checks transaction markers. */
+  | 'coordinator'
+  /** Written by the Raft leader of the metadata log: the log assigns offsets. */
+  | 'raft'
+
+/** The options of an append that decide how its producer is checked. */
+export interface ProducerChecks {
+  readonly origin: AppendOrigin
+  /** The version of the transaction protocol (0, 1 or 2, KIP-890), for transaction markers. Default: 0. */
+  readonly transactionVersion?: number
+  /** The result of `beginVerification`, for the first batch of a transaction. */
+  readonly guard?: VerificationGuard | null
+  /** Whether a transaction's first batch must come with a valid verification `guard` (KIP-890). Default: no. */
+  readonly verification?: { readonly transactionVerification: boolean }
+}
+
+/** A producer's state, as reported by DescribeProducers. */
+export interface ActiveProducer {
+  readonly producerId: number
+  readonly producerEpoch: number
+  readonly lastSequence: number
+  readonly lastTimestamp: number
+  readonly coordinatorEpoch: number
+  /** The first offset of the producer's open transaction; -1 if it has none. */
+  readonly currentTransactionStartOffset: number
+}
 
 /** How many producers a log remembers. Beyond that, it forgets the oldest one without an open transaction. */
 const PRODUCERS_MAX = 200_000
@@ -118,7 +151,7 @@ export class ProducerState {
    * Checks a batch against the state of its producer. Throws LogError: INVALID_PRODUCER_EPOCH,
    * OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_TXN_STATE, TRANSACTION_COORDINATOR_FENCED.
    */
-  check(buffer: Uint8Array, position: number, options: AppendOptions): void {
+  check(buffer: Uint8Array, position: number, options: ProducerChecks): void {
     const producerId = batch.producerId(buffer, position)
     const entry = this.#entries.get(producerId)
     if (batch.isControl(buffer, position)) {
@@ -305,7 +338,7 @@ function checkTransaction(
   guard: VerificationGuard | undefined,
   buffer: Uint8Array,
   position: number,
-  options: AppendOptions,
+  options: ProducerChecks,
 ): void {
   const epoch = batch.producerEpoch(buffer, position)
   if (isOpen(entry, epoch)) return

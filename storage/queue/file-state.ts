@@ -1,6 +1,6 @@
 import { strict as assert } from 'node:assert'
-import { parentOf } from '../directory/durable-directory.js'
 import { type File, type GroupWriter, isMissing } from '../disk.js'
+import { parentOf } from '../durable-directory.js'
 import { deletedSuffix } from '../file-names.js'
 import { type QueueContext, systemError } from './queue-context.js'
 import { StoredFile } from './stored-file.js'

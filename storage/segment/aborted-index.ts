@@ -2,9 +2,17 @@ import { readInt16, readInt64, writeInt16, writeInt64 } from '#protocol/records/
 import { crc32c } from '#protocol/records/checksum/crc32c.js'
 import type { File } from '../disk.js'
 import { txnIndexSuffix } from '../file-names.js'
-import { DamageError } from '../integrity/damage.js'
-import type { AbortedTransaction } from '../log/log-types.js'
+import { DamageError } from './damage.js'
 import type { IndexOwner } from './index-file.js'
+
+/** An aborted transaction as listed in a FetchResponse, plus the offset of its marker. */
+export interface AbortedTransaction {
+  readonly producerId: number
+  readonly firstOffset: number
+  readonly lastOffset: number
+  /** The last stable offset when the transaction was aborted. */
+  readonly lastStableOffset: number
+}
 
 const ENTRY_BYTES = 34
 const VERSION = 0

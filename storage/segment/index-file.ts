@@ -1,6 +1,6 @@
 import { readInt32, readInt64 } from '#protocol/records/batch.js'
 import type { Disk, File } from '../disk.js'
-import { DamageError } from '../integrity/damage.js'
+import { DamageError } from './damage.js'
 import type { IndexPageCache } from './index-page-cache.js'
 
 /** Tells an index where its file is. The segment implements this, because the path changes with each rename. */

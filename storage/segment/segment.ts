@@ -1,16 +1,15 @@
 import { type Disk, type File, isMissing } from '../disk.js'
 import { deletedSuffix, indexSuffix, logSuffix, offsetName, timeIndexSuffix, txnIndexSuffix } from '../file-names.js'
-import { type Damage, DamageError, type DamageEvent, expectTransition, NO_DAMAGE } from '../integrity/damage.js'
-import type { RecordedSegment } from '../integrity/record-format.js'
-import type { LogEnvironment } from '../log/log-environment.js'
-import { LogError } from '../log/log-error.js'
-import type { AbortedTransaction } from '../log/log-types.js'
+import { LogError } from '../log-error.js'
 import { movedError } from '../system/path-steps.js'
-import { type AbortedDigest, AbortedIndex, NO_ABORTS } from './aborted-index.js'
+import { type AbortedDigest, AbortedIndex, type AbortedTransaction, NO_ABORTS } from './aborted-index.js'
 import { baseOffsetAt, lastOffsetAt, leaderEpochAt, maxTimestampAt } from './any-batch.js'
+import { type Damage, DamageError, type DamageEvent, expectTransition, NO_DAMAGE } from './damage.js'
+import type { RecordedSegment } from './digest.js'
 import type { HeaderCursor } from './header-cursor.js'
 import type { IndexOwner } from './index-file.js'
 import type { IndexPageCache } from './index-page-cache.js'
+import type { SegmentEnvironment } from './segment-environment.js'
 import { SparseIndexes } from './sparse-indexes.js'
 
 /** The folder of a partition, which may be renamed. */
@@ -19,7 +18,7 @@ export interface LogPlace {
 }
 
 export interface SegmentOptions {
-  readonly environment: LogEnvironment
+  readonly environment: SegmentEnvironment
   readonly place: LogPlace
   readonly baseOffset: number
   /** Bytes in the segment file. */
@@ -68,7 +67,7 @@ export class Segment implements IndexOwner {
    * segment. Null while the segment can change.
    */
   recorded: RecordedSegment | null = null
-  readonly #environment: LogEnvironment
+  readonly #environment: SegmentEnvironment
   readonly #place: LogPlace
   #damage = NO_DAMAGE
   #areAbortsKnown = true

@@ -1,14 +1,14 @@
 import { runToEnd } from '../control-flow.js'
 import { ColdRead } from '../directory-io.js'
 import { indexSuffix, logSuffix, timeIndexSuffix } from '../file-names.js'
-import { wholeDamage } from '../integrity/damage.js'
-import type { LogEnvironment } from '../log/log-environment.js'
 import { lastOffsetAt, maxTimestampAt } from './any-batch.js'
+import { wholeDamage } from './damage.js'
 import { HeaderCursor } from './header-cursor.js'
 import { type ScannedBatch, scanHeaders } from './header-scan.js'
 import type { IndexFile } from './index-file.js'
 import { OffsetIndex } from './offset-index.js'
 import type { Segment } from './segment.js'
+import type { SegmentEnvironment } from './segment-environment.js'
 import { TimeIndex } from './time-index.js'
 
 /** The index interval for rebuilding an index when the options of the topic are not known. */
@@ -30,7 +30,7 @@ const DRAFT_ENTRIES_MAX = 2 ** 20
  */
 export class SparseIndexes {
   readonly #segment: Segment
-  readonly #environment: LogEnvironment
+  readonly #environment: SegmentEnvironment
   #offsets: OffsetIndex | null = null
   #times: TimeIndex | null = null
   #bytesSinceIndexEntry = 0
@@ -43,7 +43,7 @@ export class SparseIndexes {
   /** Whether this process has written all entries of the offset index. */
   #isIndexOwn: boolean
 
-  constructor(segment: Segment, environment: LogEnvironment) {
+  constructor(segment: Segment, environment: SegmentEnvironment) {
     this.#segment = segment
     this.#environment = environment
     this.#areEndsChecked = segment.size === 0

@@ -1,5 +1,5 @@
-import { parentOf } from '../directory/durable-directory.js'
 import { type Disk, isDiskError, isMissing } from '../disk.js'
+import { parentOf } from '../durable-directory.js'
 import { done, type FileCalls, type FileSteps, runJobNow } from '../file-job.js'
 import { listContent } from '../system-entries.js'
 import {

@@ -1,6 +1,6 @@
 import * as fs from 'node:fs'
-import { absolutePath, parentOf } from '../directory/durable-directory.js'
 import { type DirectoryEntry, type Disk, type DiskThreads, isMissing, type Lock, type OpenOptions } from '../disk.js'
+import { absolutePath, parentOf } from '../durable-directory.js'
 import { addLanes, allowWorkers, offLoop } from './node-calls.js'
 import { DescriptorCloser, flagsOf, isWindows, writeFully } from './node-descriptors.js'
 import { type FileTable, NodeFile } from './node-file.js'

@@ -1,6 +1,6 @@
 import * as fs from 'node:fs'
-import { parentOf } from '../directory/durable-directory.js'
 import { isMissing } from '../disk.js'
+import { parentOf } from '../durable-directory.js'
 import { offLoop } from './node-calls.js'
 
 /** Reads a whole file. Adds the path to errors that lack it. */

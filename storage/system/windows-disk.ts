@@ -1,5 +1,5 @@
-import { parentOf } from '../directory/durable-directory.js'
 import type { Disk, File, OpenOptions } from '../disk.js'
+import { parentOf } from '../durable-directory.js'
 import { linkFile } from '../file-job.js'
 
 /*

@@ -1,5 +1,5 @@
-import { parentOf } from '#storage/directory/durable-directory.js'
 import type { DirectoryEntry, Disk, DiskThreads, File, Lock, OpenOptions } from '#storage/disk.js'
+import { parentOf } from '#storage/durable-directory.js'
 import type { SimDisk } from '../support/disks/sim-disk.js'
 import { simGroupWriter, simThreads } from '../support/sim-threads.js'
 import type { IoChecker } from './checkers/io.js'

@@ -22,8 +22,8 @@ function write(log: PartitionLog, value: string): void {
 
 async function overwrite(log: PartitionLog, value: string, nowMs = startMs): Promise<void> {
   write(log, value)
-  const plan = planCompaction(log.state, undefined, log.logEndOffset, nowMs)
-  await compact(log.state, plan, { nowMs, map: new OffsetMap(1 << 16, 0.9) })
+  const plan = planCompaction(log, undefined, log.logEndOffset, nowMs)
+  await compact(log, plan, { nowMs, map: new OffsetMap(1 << 16, 0.9) })
 }
 
 function locateFirst(log: PartitionLog) {

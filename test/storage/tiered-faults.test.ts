@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { IoMode } from '#storage/directory-io.js'
+import { prepareUpload } from '#storage/integrity/upload.js'
 import type { PartitionLog } from '#storage/log/log.js'
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
 import { SimDisk } from '../support/disks/sim-disk.js'
 import { faultStep, put, type Rig, rig, startMs, values } from './support.js'
 import { tiered } from './tiered-support.js'
@@ -52,7 +53,7 @@ async function leading({ log, directory }: Rig, model: Model): Promise<void> {
   await log.sync()
   // The snapshot is written anew.
   log.state.environment.guarded('removing', () => log.state.snapshots.remove(offset => offset === 8))
-  await log.copyOf(6)
+  await prepareUpload(log, 6)
   retain(log, model, 7)
   await log.sync()
   retain(log, model, 7)

@@ -4,7 +4,7 @@ import { SimDisk } from '../support/disks/sim-disk.js'
 SimDisk.defaultSystem = 'windows'
 
 await Promise.all([
-  import('./directory/checkpoint-file.test.js'),
+  import('./checkpoints/checkpoint-file.test.js'),
   import('./compaction/compaction.test.js'),
   import('./faults.test.js'),
   import('./log/log.test.js'),

@@ -1,6 +1,6 @@
+import type { Lineage } from '#storage/checkpoints/lineage.js'
 import type { LoadReport, LogDirectory } from '#storage/directory/log-directory.js'
-import type { Lineage } from '#storage/integrity/lineage.js'
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
 import { inSlices } from '../../base/slices.js'
 import type { MetadataSubscriber } from '../../metadata/delta.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'

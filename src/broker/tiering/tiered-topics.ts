@@ -4,10 +4,10 @@
  * and the next leader would delete them from the store. So such a broker does not start while it holds a replica of a
  * tiered topic, as in Kafka.
  */
-import { logStartCheckpointName, readOffsetCheckpoint } from '#storage/directory/checkpoint.js'
+import { logStartCheckpointName, readOffsetCheckpoint } from '#storage/checkpoints/checkpoint.js'
 import type { Disk } from '#storage/disk.js'
 import { folderName, logSuffix, offsetOfName, parseFolderName } from '#storage/file-names.js'
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
 import { listContent } from '#storage/system-entries.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { tieringSettingsOf, whyNoStore } from '../../config/tiering/tiering-settings.js'

@@ -1,8 +1,8 @@
 /** Manages the data directory of `ottla cluster --nodes`. Errors thrown here are worded for the user. */
 import { join } from 'node:path'
-import { expectOwner, metaPropertiesName, readMetaProperties } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
 import { parseFolderName } from '#storage/file-names.js'
+import { expectOwner, metaPropertiesName, readMetaProperties } from '#storage/meta-properties.js'
 import { listContent } from '#storage/system-entries.js'
 import { decodeText } from '../../config/text-file.js'
 import { compareSnapshots } from '../../metadata/snapshot-file.js'

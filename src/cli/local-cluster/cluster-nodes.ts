@@ -2,8 +2,8 @@
 
 import { rmSync, writeFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
-import { makeDurableDirectory } from '#storage/directory/durable-directory.js'
 import type { Disk, Lock } from '#storage/disk.js'
+import { makeDurableDirectory } from '#storage/durable-directory.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { renderProperties } from '../../config/properties.js'
 import { usage } from '../../kafka-client/failure.js'

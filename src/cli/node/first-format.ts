@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
-import { readMetaProperties } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
+import { readMetaProperties } from '#storage/meta-properties.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { uuidOfHash } from '../../base/hashes.js'
 import type { BrokerConfig, QuorumVoter } from '../../config/broker-config.js'

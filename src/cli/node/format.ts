@@ -1,4 +1,4 @@
-import { readMetaProperties } from '#storage/directory/meta-properties.js'
+import { readMetaProperties } from '#storage/meta-properties.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { format as formatDirectories, type InitialQuorum } from '../../metadata/format/bootstrap.js'

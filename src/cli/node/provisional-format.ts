@@ -1,7 +1,7 @@
 import { lockName } from '#storage/directory/log-directory.js'
-import { metaPropertiesName, readMetaProperties } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
 import { logSuffix } from '#storage/file-names.js'
+import { metaPropertiesName, readMetaProperties } from '#storage/meta-properties.js'
 import { listContent } from '#storage/system-entries.js'
 import { withMethods } from '../../base/objects.js'
 import { directoriesOf, type NodeConfig } from '../../config/broker-config.js'

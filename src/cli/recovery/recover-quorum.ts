@@ -1,8 +1,8 @@
 /** `ottla recover-quorum`: rebuilds the quorum after most voters are lost for good. See docs/operate/quorum.md. */
 
 import { lockName } from '#storage/directory/log-directory.js'
-import { expectOwner, readMetaProperties } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
+import { expectOwner, readMetaProperties } from '#storage/meta-properties.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { ascending, unique } from '../../base/lists.js'
 import type { NodeConfig } from '../../config/broker-config.js'

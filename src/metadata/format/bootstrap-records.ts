@@ -1,7 +1,7 @@
 /** The first records of a metadata log: how formatting stores them, and how the first controller reads them. */
 
-import { parentOf } from '#storage/directory/durable-directory.js'
 import type { Disk } from '#storage/disk.js'
+import { parentOf } from '#storage/durable-directory.js'
 import { ResourceType } from '../image.js'
 import { configRecord } from '../image-to-records.js'
 import { METADATA_VERSION, METADATA_VERSION_MAX, METADATA_VERSION_MIN, metadataAllows } from '../metadata-version.js'

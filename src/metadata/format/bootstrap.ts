@@ -4,9 +4,9 @@
  */
 
 import { removeCleanShutdown } from '#storage/directory/clean-shutdown.js'
-import { makeDurableDirectory } from '#storage/directory/durable-directory.js'
-import { type MetaProperties, readMetaProperties, writeMetaProperties } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
+import { makeDurableDirectory } from '#storage/durable-directory.js'
+import { type MetaProperties, readMetaProperties, writeMetaProperties } from '#storage/meta-properties.js'
 import { commaSeparated } from '../../config/values.js'
 import { METADATA_TOPIC, type SnapshotId } from '../metadata-log.js'
 import {

@@ -1,7 +1,7 @@
 import * as batch from '#protocol/records/batch.js'
-import { LogError } from '#storage/log/log-error.js'
 import type { ReadResult } from '#storage/log/log-types.js'
 import { readRecordsUnblocked } from '#storage/log/unblocked-read.js'
+import { LogError } from '#storage/log-error.js'
 import { completeSizeAt } from '#storage/segment/any-batch.js'
 import type { Logger } from '../../runtime/ports.js'
 import type { RaftLog } from '../log/raft-log.js'

@@ -1,10 +1,11 @@
 /** Checks, divides and stamps the batches that a copy writer sends. Their records are never read. */
+
 import * as batch from '#protocol/records/batch.js'
 import { buildEndTransactionMarker, coordinatorEpochOf, readControlMarker } from '#protocol/records/control.js'
 import { InvalidRecordError, invalid } from '#protocol/records/error.js'
 import { stampForeignProducer } from '#protocol/records/foreign-producers.js'
 import type { LogConfig } from '#storage/log/log-config.js'
-import type { ActiveProducer } from '#storage/log/log-types.js'
+import type { ActiveProducer } from '#storage/producers/producer-state.js'
 import type { Steps } from '../../base/slices.js'
 
 /** The most bytes that are checked or appended in one step, unless a single batch is larger. */

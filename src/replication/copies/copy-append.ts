@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { baseOffset } from '#protocol/records/batch.js'
 import { buildFiller } from '#protocol/records/foreign-producers.js'
-import type { ActiveProducer } from '#storage/log/log-types.js'
+import type { ActiveProducer } from '#storage/producers/producer-state.js'
 import { sortedBy } from '../../base/lists.js'
 import type { Steps } from '../../base/slices.js'
 import { type CopyWriter, requireCopyWriter } from '../../config/copy-writer.js'

@@ -1,5 +1,6 @@
 import type { PartitionLog } from '#storage/log/log.js'
-import type { AbortedTransaction, ReadLocation } from '#storage/log/log-types.js'
+import type { ReadLocation } from '#storage/log/log-types.js'
+import type { AbortedTransaction } from '#storage/segment/aborted-index.js'
 import type { LeaderHint } from '../partition/leader-hint.js'
 import type { Partition } from '../partition/partition.js'
 import type { WaitingFetch } from '../partition/waiting-requests.js'

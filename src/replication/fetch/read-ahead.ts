@@ -2,8 +2,8 @@ import * as batch from '#protocol/records/batch.js'
 import { ColdRead } from '#storage/directory-io.js'
 import { HeldSlice } from '#storage/log/held-slice.js'
 import type { PartitionLog } from '#storage/log/log.js'
-import { LogError } from '#storage/log/log-error.js'
 import type { ReadLocation } from '#storage/log/log-types.js'
+import { LogError } from '#storage/log-error.js'
 import type { Clock } from '../../runtime/ports.js'
 
 /** The size of the read-ahead buffer. Responses above this size are not read ahead. */

@@ -1,6 +1,6 @@
 import { AssertionError } from 'node:assert'
 import { ErrorCode, errorName, ProtocolError } from '#protocol/errors.js'
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
 import type { PeerNetwork } from '../../peers/reachability.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
 import type { Address } from '../../runtime/host-addresses.js'

@@ -1,4 +1,4 @@
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
 import { inSlices } from '../../base/slices.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 

@@ -1,6 +1,6 @@
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { TimedFlush } from '#storage/log/log-environment.js'
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
 import type { Logger } from '../../runtime/ports.js'
 import type { Partition } from '../partition/partition.js'
 import type { ReplicaManager } from '../replica-manager.js'

@@ -2,11 +2,11 @@
 
 import { batchPositions } from '#protocol/records/batch.js'
 import { suspectOffset } from '#storage/integrity/checked-batches.js'
-import { digestBatch } from '#storage/integrity/digest.js'
 import { readIntact } from '#storage/integrity/intact-read.js'
 import { findLostEnd } from '#storage/integrity/lost-files.js'
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
 import { baseOffsetAt, lastOffsetAt } from '#storage/segment/any-batch.js'
+import { digestBatch } from '#storage/segment/digest.js'
 import type { Partition } from '../partition/partition.js'
 import type { Examiner } from './examiner.js'
 import type { AnswerFields, Question } from './peer-tag.js'

@@ -17,7 +17,7 @@ import { AssertionError } from 'node:assert'
 import { suspectOffset } from '#storage/integrity/checked-batches.js'
 import { SegmentReading } from '#storage/integrity/segment-reading.js'
 import type { PartitionLog } from '#storage/log/log.js'
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 
 /** All logs of a broker share a budget of reads, which refills at about 1 MiB/s. */

@@ -1,6 +1,6 @@
-import type { Damage } from '#storage/integrity/damage.js'
 import { lostBytesIn, lostBytesOf } from '#storage/integrity/lost-files.js'
 import { planSalvages, type Salvage, salvage } from '#storage/integrity/salvage.js'
+import type { Damage } from '#storage/segment/damage.js'
 import type { Segment } from '#storage/segment/segment.js'
 import { ascending, unique } from '../../base/lists.js'
 import type { Logger, Millis } from '../../runtime/ports.js'

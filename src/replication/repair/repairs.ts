@@ -1,6 +1,6 @@
 import { AssertionError, strict as assert } from 'node:assert'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
 import { backOffMs, doubling } from '../../base/back-off.js'
 import { entryOf } from '../../base/lists.js'
 import { METADATA_TOPIC } from '../../metadata/metadata-log.js'

@@ -1,7 +1,7 @@
 import { AssertionError } from 'node:assert'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { Pace } from '#storage/integrity/segment-reading.js'
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
 import type { Segment } from '#storage/segment/segment.js'
 import type { RaftDriver } from '../../raft/driver.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'

@@ -1,7 +1,7 @@
-import { digestBatch } from '#storage/integrity/digest.js'
 import { SegmentRewrite } from '#storage/integrity/rewrite.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { baseOffsetAt, lastOffsetAt, leaderEpochAt } from '#storage/segment/any-batch.js'
+import { digestBatch } from '#storage/segment/digest.js'
 import type { Segment } from '#storage/segment/segment.js'
 import type { Partition } from '../partition/partition.js'
 import { cleanedBelow, purgedBelow } from './answers.js'

@@ -12,7 +12,7 @@
  */
 import { hasProducerId, magic } from '#protocol/records/batch.js'
 import type { RunBatchJob } from '#protocol/records/jobs.js'
-import { parseEpochCheckpoint } from '#storage/directory/checkpoint.js'
+import { parseEpochCheckpoint } from '#storage/checkpoints/checkpoint.js'
 import { type EpochEntry, EpochHistory } from '#storage/log/epoch-history.js'
 import type { LocalBeginning } from '#storage/log/tiering-types.js'
 import { ProducerState } from '#storage/producers/producer-state.js'

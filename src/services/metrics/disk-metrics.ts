@@ -1,4 +1,4 @@
-import type { UncleanableLog } from '#storage/compaction/cleaner.js'
+import type { UncleanableLog } from '#storage/directory/cleaner.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { setAsideKinds } from '#storage/set-aside/entry.js'
 import { sum } from '../../base/lists.js'

@@ -1,8 +1,8 @@
 /** Assertions that guard each deletion by a backup, prune or restore. A violation is a bug. */
 import { strict as assert } from 'node:assert'
-import { restoringClusterId } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
 import type { PartitionLog } from '#storage/log/log.js'
+import { restoringClusterId } from '#storage/meta-properties.js'
 import { parseManifestKey, sequenceOf, writerOf } from './format/keys.js'
 
 /** The backups and objects that a prune must keep. */

@@ -1,4 +1,4 @@
-import { parentOf } from '#storage/directory/durable-directory.js'
+import { parentOf } from '#storage/durable-directory.js'
 import type { SeededRandom } from '../../support/random.js'
 import type { LoggedBatch } from '../checkers/logs.js'
 import { METADATA_PARTITION } from '../checkers/metadata.js'

@@ -86,7 +86,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   {
     ...CALM,
     name: 'guard: starts on the disk of another node',
-    file: 'storage/directory/meta-properties.js',
+    file: 'storage/meta-properties.js',
     find: 'nodeId !== null && nodeId !== owner.nodeId',
     put: 'false',
     mistake: 'swapped-disks',

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { openLogDirectory } from '#storage/directory/log-directory.js'
 import type { Disk } from '#storage/disk.js'
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
 import { configOf, load } from '../../storage/support.js'
 import { batchOf, produceTo, replicaSetting } from '../handlers/replica-support.js'
 

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { crc32 } from '#protocol/records/checksum/crc32.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
 import { shareSetting, summaryOf } from './support.js'
 
 test('only the batches that a member gets are read', async t => {

@@ -4,12 +4,12 @@ import * as batch from '#protocol/records/batch.js'
 import { type CompressionType, loadCompression } from '#protocol/records/compression/compression.js'
 import { completeJob, jobSteps, type RunBatchJob } from '#protocol/records/jobs.js'
 import { readRecords } from '#protocol/records/reader.js'
-import { LogCleaner } from '#storage/compaction/cleaner.js'
 import { compact, planCompaction, UncleanableError } from '#storage/compaction/compaction.js'
 import { OffsetMap } from '#storage/compaction/offset-map.js'
+import { LogCleaner } from '#storage/directory/cleaner.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { LogConfig } from '#storage/log/log-config.js'
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
 import { type Fault, SimDisk } from '../../support/disks/sim-disk.js'
 import { SeededRandom } from '../../support/random.js'
 import { checkLog } from '../check.js'
@@ -29,8 +29,8 @@ const compacted: Partial<LogConfig> = {
 }
 
 async function round(log: PartitionLog, nowMs = startMs, checkpoint?: number, dedupeBytes = 1 << 20): Promise<number> {
-  const plan = planCompaction(log.state, checkpoint, log.lastStableOffset(log.logEndOffset), nowMs)
-  return (await compact(log.state, plan, { nowMs, map: new OffsetMap(dedupeBytes, 0.9) })).endOffset
+  const plan = planCompaction(log, checkpoint, log.lastStableOffset(log.logEndOffset), nowMs)
+  return (await compact(log, plan, { nowMs, map: new OffsetMap(dedupeBytes, 0.9) })).endOffset
 }
 
 /** The records that are left, as key=value (nothing for a tombstone). */
@@ -58,14 +58,14 @@ for (const which of ['first', 'second'] as const) {
       const log = directory.get(topic, 0)!
       const folder = `/data/${topic}-0`
       const plan = planCompaction(
-        log.state,
+        log,
         directory.cleanerOffsets.get(`${topic}-0`),
         log.lastStableOffset(log.logEndOffset),
         startMs,
       )
       // The time of Kafka's round is in the batches that it gave a time to go.
       const nowMs = latestHorizonMs(kafka, folder) - config.deleteRetentionMs
-      const { endOffset } = await compact(log.state, plan, { nowMs, map: new OffsetMap(1 << 20, 0.9) })
+      const { endOffset } = await compact(log, plan, { nowMs, map: new OffsetMap(1 << 20, 0.9) })
       assert.equal(endOffset, log.activeBaseOffset)
       checkLog(log, { isContiguous: false })
       const expected = names(kafka, folder).filter(name => /\.(log|index|timeindex|txnindex)$/.test(name))
@@ -370,12 +370,12 @@ test('retention and truncation in the middle of a round end it', async () => {
       put(log, [`a=${index}`])
       if (index % 3 === 2) log.roll(startMs)
     }
-    const plan = planCompaction(log.state, 0, 100, startMs)
+    const plan = planCompaction(log, 0, 100, startMs)
     let calls = 0
     const pace = async () => {
       if (++calls === 5) disturb(log)
     }
-    await assert.rejects(compact(log.state, plan, { nowMs: startMs, map: new OffsetMap(1000, 0.9), pace }), {
+    await assert.rejects(compact(log, plan, { nowMs: startMs, map: new OffsetMap(1000, 0.9), pace }), {
       name: 'CompactionAbortedError',
     })
     if (!log.isClosed) checkLog(log, { isContiguous: false })
@@ -620,7 +620,7 @@ test('a large batch is compacted in slices and by jobs, with the same result', a
     const pace = async () => {
       keysSinceSlice = 0
     }
-    await compact(log.state, planCompaction(log.state, 0, 6000, startMs), { nowMs: startMs, map, pace, ...options })
+    await compact(log, planCompaction(log, 0, 6000, startMs), { nowMs: startMs, map, pace, ...options })
     assert.ok(keysPerSliceMax < 2000, `${keysPerSliceMax} keys in one slice`)
     assert.equal(records(log).length, 5000)
     results.push(log.read(0, 1 << 20, 6000, true)!.buffer)
@@ -647,11 +647,11 @@ test('a plan from before a truncation is not carried out', async () => {
     put(log, [`a=${index}`])
     log.roll(startMs)
   }
-  const plan = planCompaction(log.state, 0, 100, startMs)
+  const plan = planCompaction(log, 0, 100, startMs)
   log.truncateTo(2)
   put(log, ['a=not committed'])
   log.roll(startMs)
-  await assert.rejects(compact(log.state, plan, { nowMs: startMs, map: new OffsetMap(1000, 0.9) }), {
+  await assert.rejects(compact(log, plan, { nowMs: startMs, map: new OffsetMap(1000, 0.9) }), {
     name: 'CompactionAbortedError',
   })
 })

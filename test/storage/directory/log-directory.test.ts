@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { openLogDirectory } from '#storage/directory/log-directory.js'
-import { expectOwner } from '#storage/directory/meta-properties.js'
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
+import { expectOwner } from '#storage/meta-properties.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { append, batchOf, configOf, load, names, put, restarted, rig, startMs, topicId, values } from '../support.js'
 

@@ -2,11 +2,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { compact, planCompaction } from '#storage/compaction/compaction.js'
 import { OffsetMap } from '#storage/compaction/offset-map.js'
-import { wholeDamage } from '#storage/integrity/damage.js'
 import { rebuildDerived } from '#storage/integrity/derived.js'
+import { prepareUpload } from '#storage/integrity/upload.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { ProducerState } from '#storage/producers/producer-state.js'
 import { encodeSnapshot } from '#storage/producers/snapshot.js'
+import { wholeDamage } from '#storage/segment/damage.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { fileOf, folder, inTransaction } from '../log/support.js'
 import { append, batchOf, marker, names, put, startMs } from '../support.js'
@@ -136,16 +137,16 @@ test('a valid snapshot that contradicts the batches before it is replaced', asyn
 
 test('an upload fails if its transaction index is emptied, or if an index changes before it is confirmed', async () => {
   const { log, disk } = await transactions()
-  const copy = await log.copyOf(4)
+  const copy = await prepareUpload(log, 4)
   await copy.confirm()
-  const other = await log.copyOf(0)
+  const other = await prepareUpload(log, 0)
   other.indexes.timeIndex.fill(0)
   await assert.rejects(other.confirm(), corrupt)
 
   disk.open(fileOf(4, '.txnindex')).truncate(0)
   await assert.rejects(log.state.segments[2]!.aborted.readAll(), { name: 'DamageError' })
   await assert.rejects(copy.confirm(), corrupt)
-  await assert.rejects(log.copyOf(4), corrupt)
+  await assert.rejects(prepareUpload(log, 4), corrupt)
 })
 
 test('recovery takes the transactions after a damaged segment from its snapshot', async () => {
@@ -198,9 +199,9 @@ test('compaction stops at an abort that no index lists, instead of keeping the a
   marker(log, 'ABORT', 1)
   log.roll(startMs)
   log.state.segments[0]!.aborted.rewrite([])
-  const plan = planCompaction(log.state, undefined, 3, startMs)!
+  const plan = planCompaction(log, undefined, 3, startMs)!
   const options = { nowMs: startMs, map: new OffsetMap(1 << 16, 0.9) }
-  await assert.rejects(compact(log.state, plan, options), /lacks the abort at offset 2/)
+  await assert.rejects(compact(log, plan, options), /lacks the abort at offset 2/)
 })
 
 test('a log with one segment remembers its aborts too', async () => {

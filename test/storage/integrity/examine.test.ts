@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { digestBatch } from '#storage/integrity/digest.js'
 import { examineSegment } from '#storage/integrity/examine.js'
+import { prepareUpload } from '#storage/integrity/upload.js'
+import { digestBatch } from '#storage/segment/digest.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { batchOfSize, fileOf, folder, follow, inTransaction } from '../log/support.js'
 import { append, batchOf, marker, put, startMs, values } from '../support.js'
@@ -229,8 +230,8 @@ test('no examination clears an outdated segment, not even after a restart', asyn
 
 test('a damaged segment is not uploaded', async () => {
   const { log } = await reopen(await filled(), disk => flip(disk, LOG, BATCH_BYTES - 2))
-  await log.copyOf(0)
-  await assert.rejects(log.copyOf(4), corrupt)
+  await prepareUpload(log, 0)
+  await assert.rejects(prepareUpload(log, 4), corrupt)
 })
 
 test('a segment that grows and is rolled during its examination is not damaged, and keeps its later batches', async () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as batch from '#protocol/records/batch.js'
 import { buildControlBatch, buildEndTransactionMarker } from '#protocol/records/control.js'
-import type { LogErrorCode } from '#storage/log/log-error.js'
+import type { LogErrorCode } from '#storage/log-error.js'
 import { checkLog } from '../check.js'
 import { append, batchOf, marker, names, put, restarted, rig, startMs, values } from '../support.js'
 import {

@@ -236,8 +236,8 @@ test('an old snapshot does not reopen a transaction whose marker was compacted a
   // Shrink the segment size, so that compaction merges no segments and keeps the producer snapshots between them.
   log.updateConfig({ ...log.config, segmentBytes: 100 })
   for (const nowMs of [startMs, startMs + 1, startMs + 2]) {
-    const plan = planCompaction(log.state, undefined, log.logEndOffset, nowMs)
-    const { endOffset } = await compact(log.state, plan, { nowMs, map: new OffsetMap(1 << 16, 0.9) })
+    const plan = planCompaction(log, undefined, log.logEndOffset, nowMs)
+    const { endOffset } = await compact(log, plan, { nowMs, map: new OffsetMap(1 << 16, 0.9) })
     directory.checkpointCleanerOffset(log, endOffset)
   }
   await directory.close(1, () => log.logEndOffset)
@@ -254,8 +254,8 @@ test('the transaction index of a compacted log is rebuilt', async () => {
     put(log, ['other'], { keys: ['same'] })
     marker(log, round % 3 === 0 ? 'COMMIT' : 'ABORT', 1)
   }
-  const plan = planCompaction(log.state, undefined, 12, startMs)
-  await compact(log.state, plan, { nowMs: startMs, map: new OffsetMap(1 << 16, 0.9) })
+  const plan = planCompaction(log, undefined, 12, startMs)
+  await compact(log, plan, { nowMs: startMs, map: new OffsetMap(1 << 16, 0.9) })
   // Compare only from offset 9. Compaction has removed the earlier transactions, so they need no index entries.
   const expected = log.abortedTransactions(9, 100)
   assert.equal(expected.length, 2)

@@ -48,12 +48,12 @@ test('the removal of left-over files spares newer files with the same names', as
     const disk = await killedWith(['.log.deleted', '.log.cleaned', '.log.swap'].map(kind => offsetName(0) + kind))
     const now = rig(config, disk, startMs, mode)
     const { log, directory } = now
-    const plan = planCompaction(log.state, undefined, log.logEndOffset, startMs)
+    const plan = planCompaction(log, undefined, log.logEndOffset, startMs)
     // Remove the leftovers just when the running compaction has created its own `.cleaned` files.
     const pace = async () => {
       if (log.io.disk.exists(`${folder}/${offsetName(0)}.index.cleaned`)) await directory.removals.removeDue(startMs)
     }
-    await compact(log.state, plan, { nowMs: startMs, map: new OffsetMap(1 << 16, 0.9), pace })
+    await compact(log, plan, { nowMs: startMs, map: new OffsetMap(1 << 16, 0.9), pace })
     await directory.removals.removeDue(startMs)
     assert.ok(leftoversOf(disk).includes(`${offsetName(0)}.log.deleted`), 'readers of the old segment get their delay')
     await directory.removals.removeDue(startMs + 1000)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ColdRead } from '#storage/directory-io.js'
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
 import { rig } from '../support.js'
 import { diskError, isPending, offline, segmentsOf, takeOffline } from './support.js'
 

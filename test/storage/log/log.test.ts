@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as batch from '#protocol/records/batch.js'
+import { prepareUpload } from '#storage/integrity/upload.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { append, batchOf, configOf, marker, names, put, restarted, rig, startMs, values } from '../support.js'
 import { tiered } from '../tiered-support.js'
@@ -246,7 +247,7 @@ test('a log takes over the verification guards and the recent batches of the log
   const idempotent = (baseSequence: number) => batchOf({ producerId: 1, producerEpoch: 0, baseSequence })
   for (const sequence of [0, 1]) append(old.log, idempotent(sequence))
   old.log.roll(startMs)
-  const { producerSnapshot } = (await old.log.copyOf(0)).indexes
+  const { producerSnapshot } = (await prepareUpload(old.log, 0)).indexes
   log.restartAt({ offset: 2, logStartOffset: 0, epochs: [], producerSnapshot })
   const request = { producerId: 2, producerEpoch: 0, baseSequence: 0, addsPartition: false, leaderEpoch: 0 }
   const guard = old.log.beginVerification({ ...request, nowMs: startMs })

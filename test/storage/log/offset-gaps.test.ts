@@ -1,7 +1,7 @@
 /** Gaps that are too large for the relative offsets of one segment. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { checkLog } from '../check.js'
 import { append, batchOf, type Rig, records, rig, startMs } from '../support.js'

@@ -4,10 +4,11 @@ import { test } from 'node:test'
 import { openLogDirectory } from '#storage/directory/log-directory.js'
 import type { IoMode } from '#storage/directory-io.js'
 import { offsetName } from '#storage/file-names.js'
-import { wholeDamage } from '#storage/integrity/damage.js'
+import { prepareUpload } from '#storage/integrity/upload.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { repairSnapshots } from '#storage/log/segment-copy.js'
 import type { SegmentUpload } from '#storage/log/tiering-types.js'
+import { wholeDamage } from '#storage/segment/damage.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { SlowDisk, whyNoSlowDisk } from '../../support/slow/disk.js'
@@ -59,11 +60,11 @@ for (const mode of ['inline', 'queued'] satisfies IoMode[]) {
     const size = disk.fileSize(pathOf(4, 'log'))
     assert.deepEqual(closed[0], { baseOffset: 4, nextOffset: 8, size, largestTimestamp: startMs + 2 })
     assert.deepEqual([closed.length, log.closedSegments(12)], [2, []])
-    const copy = await log.copyOf(4)
+    const copy = await prepareUpload(log, 4)
     assert.deepEqual(copy.indexes, expectedIndexes(disk))
     assert.deepEqual(await bytesOf(copy), disk.readFile(pathOf(4, 'log')))
-    assert.equal((await log.copyOf(0)).indexes.transactionIndex, null)
-    for (const offset of [5, 12]) await assert.rejects(log.copyOf(offset), { code: 'OFFSET_OUT_OF_RANGE' })
+    assert.equal((await prepareUpload(log, 0)).indexes.transactionIndex, null)
+    for (const offset of [5, 12]) await assert.rejects(prepareUpload(log, offset), { code: 'OFFSET_OUT_OF_RANGE' })
   })
 
   const padded = (bytes: Buffer): Buffer => Buffer.concat([bytes, Buffer.alloc(48)])
@@ -81,7 +82,7 @@ for (const mode of ['inline', 'queued'] satisfies IoMode[]) {
       const expected = expectedIndexes(disk)
       damage(disk)
       const { log } = opened(disk)
-      assert.deepEqual((await log.copyOf(4)).indexes, expected)
+      assert.deepEqual((await prepareUpload(log, 4)).indexes, expected)
       await log.whenWritten()
       assert.deepEqual(disk.readFile(pathOf(8, 'snapshot')), expected.producerSnapshot)
     })
@@ -92,7 +93,7 @@ for (const mode of ['inline', 'queued'] satisfies IoMode[]) {
       const disk = await stopped()
       const { timeIndex } = expectedIndexes(disk)
       disk.writeFile(pathOf(4, suffix), Buffer.alloc(24, 0x7f))
-      const { indexes, largestTimestamp } = await opened(disk).log.copyOf(4)
+      const { indexes, largestTimestamp } = await prepareUpload(opened(disk).log, 4)
       assert.deepEqual([indexes.offsetIndex.length, indexes.timeIndex, largestTimestamp], [0, timeIndex, startMs + 2])
     }
   })
@@ -108,8 +109,8 @@ for (const mode of ['inline', 'queued'] satisfies IoMode[]) {
   for (const [what, change] of Object.entries(changes)) {
     test(`a copy fails if its segment is ${what}, and the directory stays online (${mode})`, async () => {
       const { log, failures } = opened(await stopped())
-      const copy = await log.copyOf(4)
-      const begun = [bytesOf(copy), log.copyOf(4)]
+      const copy = await prepareUpload(log, 4)
+      const begun = [bytesOf(copy), prepareUpload(log, 4)]
       change(log)
       const refused = { code: 'OFFSET_OUT_OF_RANGE' }
       await Promise.all([...begun, bytesOf(copy)].map(reading => assert.rejects(reading, refused)))
@@ -129,7 +130,7 @@ test('a copy leaves the page cache as it was', { skip: whyNoSlowDisk() ?? false 
   load(directory, configOf(config))
   const log = directory.create({ topic: 'events', partition: 0, topicId, config: configOf(config), nowMs: startMs })
   const copied = async (offset: number): Promise<number> => {
-    const copy = await log.copyOf(offset)
+    const copy = await prepareUpload(log, offset)
     const piece = Buffer.alloc(1 << 20)
     for (let at = 0; at < copy.size; at += piece.length) await copy.read(at, piece.subarray(0, copy.size - at))
     const path = `${log.directoryPath}/${offsetName(offset)}.log`
@@ -199,7 +200,7 @@ test('the snapshot after a damaged segment comes from the object store, and the 
 
 test('a read of a copy fails beyond the end of the file, after a disk error and in an offline directory', async () => {
   const { log, device } = await segmentsOf([0, 0])
-  const copy = await log.copyOf(0)
+  const copy = await prepareUpload(log, 0)
   await assert.rejects(copy.read(1, Buffer.alloc(copy.size)), { code: 'CORRUPT_MESSAGE' })
   device.fail(/read/)
   await assert.rejects(copy.read(0, Buffer.alloc(1)), offline)
@@ -209,7 +210,7 @@ test('a read of a copy fails beyond the end of the file, after a disk error and 
 test('a copy reads nothing of a closed log, and fails if the log is closed during a read', async () => {
   for (const isFailing of [false, true]) {
     const { log, device } = await segmentsOf([0, 0])
-    const copy = await log.copyOf(0)
+    const copy = await prepareUpload(log, 0)
     device.before(/read/, () => {
       log.release()
       if (isFailing) throw diskError('EBADF')
@@ -226,7 +227,7 @@ test('a copy fails if its segment has become active again, or has grown and been
     follow(log, { baseOffset: 0 }, { baseOffset: 9 })
     log.truncateTo(5)
     log.roll(startMs)
-    const copy = await log.copyOf(0)
+    const copy = await prepareUpload(log, 0)
     log.truncateTo(3)
     if (isRolled) {
       put(log, ['a'])
@@ -238,7 +239,7 @@ test('a copy fails if its segment has become active again, or has grown and been
 
 test('a copy fails if its segment was truncated and filled to the same size', async () => {
   const { log } = await segmentsOf([0, 0])
-  const copy = await log.copyOf(0)
+  const copy = await prepareUpload(log, 0)
   log.truncateTo(0)
   put(log, ['x'])
   log.roll(startMs)
@@ -274,7 +275,7 @@ test('a copy evicts what it reads only if the segment was synced and cold', asyn
     }
     file.isCached = () => (isOpen ? isCached : null)
     file.dropCached = (...range) => dropped.push(range)
-    await (await log.copyOf(0)).read(10, Buffer.alloc(20))
+    await (await prepareUpload(log, 0)).read(10, Buffer.alloc(20))
     assert.deepEqual(dropped, isEvicted ? [[0, 30]] : [])
   }
 })
@@ -300,7 +301,7 @@ test('an entry in the middle of an index that is out of order or out of range is
       content.writeInt32BE(value, at)
       disk.writeFile(pathOf(0, suffix), content)
     })
-    const { offsetIndex } = (await log.copyOf(0)).indexes
+    const { offsetIndex } = (await prepareUpload(log, 0)).indexes
     assert.deepEqual([restored.length, offsetIndex.length], isChanged ? [1, 0] : [0, 40], `${suffix} ${at} ${value}`)
   }
 })
@@ -309,7 +310,7 @@ test('an empty time index is rebuilt before the upload', async () => {
   const { log, restored } = rig()
   put(log, ['a'], { timestamp: -1 })
   log.roll(startMs)
-  assert.deepEqual([(await log.copyOf(0)).indexes.timeIndex.length, restored.length], [0, 1])
+  assert.deepEqual([(await prepareUpload(log, 0)).indexes.timeIndex.length, restored.length], [0, 1])
 })
 
 test('an empty closed segment is copied without a read of its file, and gets no transaction index', async () => {
@@ -319,7 +320,7 @@ test('an empty closed segment is copied without a read of its file, and gets no 
   log.roll(startMs)
   await settled()
   log.state.segments[0]!.file.readIntoAsync = () => assert.fail('the file was read')
-  assert.deepEqual([(await log.copyOf(0)).size, disk.exists(pathOf(0, 'txnindex'))], [0, false])
+  assert.deepEqual([(await prepareUpload(log, 0)).size, disk.exists(pathOf(0, 'txnindex'))], [0, false])
 })
 
 test('a copy fails if an earlier segment, which its snapshot is rebuilt from, is deleted meanwhile', async () => {
@@ -328,7 +329,7 @@ test('a copy fails if an earlier segment, which its snapshot is rebuilt from, is
   })
   log.closedSegments(0)
   device.before(/read 0.log/, () => log.deleteOldSegments(Infinity, 1))
-  await assert.rejects(log.copyOf(1), outdated)
+  await assert.rejects(prepareUpload(log, 1), outdated)
 })
 
 test('an index whose read ends inside an entry is rebuilt before the upload', async context => {
@@ -337,7 +338,7 @@ test('an index whose read ends inside an entry is rebuilt before the upload', as
     const { file } = log.state.segments[0]!.indexes[kind]
     const bytes = kind === 'offsets' ? Buffer.alloc(4) : (await file.readAll()).subarray(0, 8)
     context.mock.method(file, 'readAll').mock.mockImplementationOnce(async () => bytes)
-    await log.copyOf(0)
+    await prepareUpload(log, 0)
     assert.equal(restored.length, 1, kind)
   }
 })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { PartitionLog } from '#storage/log/log.js'
-import { LogError, type LogErrorCode } from '#storage/log/log-error.js'
+import { LogError, type LogErrorCode } from '#storage/log-error.js'
 import type { VerificationGuard } from '#storage/producers/verification-guards.js'
 import { append, batchOf, marker, rig, startMs } from '../support.js'
 

@@ -1,6 +1,6 @@
 import { entryOf } from '#src/base/lists.js'
-import { parentOf } from '#storage/directory/durable-directory.js'
 import type { DirectoryEntry, Disk, DiskThreads, File, Lock, OpenOptions } from '#storage/disk.js'
+import { parentOf } from '#storage/durable-directory.js'
 import { WindowsDisk } from '#storage/system/windows-disk.js'
 import { SeededRandom } from '../random.js'
 import { simThreads } from '../sim-threads.js'

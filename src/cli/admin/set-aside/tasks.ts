@@ -1,8 +1,8 @@
 import { realpathSync, statSync } from 'node:fs'
-import { metaPropertiesName } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
 import { runJobNow } from '#storage/file-job.js'
 import { metadataTopic } from '#storage/file-names.js'
+import { metaPropertiesName } from '#storage/meta-properties.js'
 import {
   listEntries,
   removeEntry,

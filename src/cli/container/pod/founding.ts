@@ -9,8 +9,8 @@
  * A voter with a new volume gets a new directory id, so it cannot vote until the leader has updated the voter set.
  */
 
-import { readMetaProperties } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
+import { readMetaProperties } from '#storage/meta-properties.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
 import { format, type InitialQuorum } from '../../../metadata/format/bootstrap.js'
 import { StorageFormatError } from '../../../metadata/format/format-error.js'

@@ -4,7 +4,7 @@
  */
 
 import { readInt16, readInt32, readInt64 } from '#protocol/records/batch.js'
-import type { AbortedTransaction } from '#storage/log/log-types.js'
+import type { AbortedTransaction } from '#storage/segment/aborted-index.js'
 import { bisect } from '../../../base/lists.js'
 import type { RemoteSegment } from '../remote-segment.js'
 import { damaged } from './damage.js'

@@ -1,4 +1,4 @@
-import type { AbortedTransaction } from '#storage/log/log-types.js'
+import type { AbortedTransaction } from '#storage/segment/aborted-index.js'
 import { lookUpIn } from '../../partition/partition-lookup.js'
 import { abortedBetween } from '../objects/indexes.js'
 import type { ReadTools } from './reader-parts.js'

@@ -1,7 +1,7 @@
 import { CURRENT_MAGIC, isTransactional, magic, sizeInBytes } from '#protocol/records/batch.js'
 import type { PartitionLog } from '#storage/log/log.js'
-import type { AbortedTransaction } from '#storage/log/log-types.js'
 import { readRecordsUnblocked } from '#storage/log/unblocked-read.js'
+import type { AbortedTransaction } from '#storage/segment/aborted-index.js'
 import { lastOffsetAt } from '#storage/segment/any-batch.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { LoadWaiter } from '../../fetch/record-load.js'

@@ -1,4 +1,5 @@
 import { AssertionError } from 'node:assert'
+import { prepareUpload } from '#storage/integrity/upload.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { ClosedSegment } from '#storage/log/tiering-types.js'
 import { batches, sum, unique } from '../../../base/lists.js'
@@ -220,7 +221,7 @@ export class LeaderTask {
       log.config.tiering?.isCopyDisabled === false && log.segments[0]!.baseOffset <= baseOffset
     if (!(await this.#withLog(isWanted))) return
 
-    const copy = await log.copyOf(baseOffset)
+    const copy = await prepareUpload(log, baseOffset)
     const epochs = await this.#withLog(() => epochsBetween(log.epochEntries(), baseOffset, copy.nextOffset))
     const segment: RemoteSegment = {
       of: this.#of,

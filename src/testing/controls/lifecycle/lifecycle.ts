@@ -1,4 +1,4 @@
-import { metaPropertiesName } from '#storage/directory/meta-properties.js'
+import { metaPropertiesName } from '#storage/meta-properties.js'
 import { OperationError, RefusedError } from '../../../base/errors.js'
 import type { Broker } from '../../../broker/create-broker.js'
 import type { NodeParts } from '../../../broker/node-parts.js'

@@ -1,4 +1,4 @@
-import { CompactionAbortedError } from '#storage/compaction/compaction.js'
+import { CompactionAbortedError, compact, planCompaction } from '#storage/compaction/compaction.js'
 import { OffsetMap } from '#storage/compaction/offset-map.js'
 import type { NodeParts } from '../../../broker/node-parts.js'
 import { OFFSETS_TOPIC, TRANSACTION_TOPIC } from '../../../controller/internal-topics.js'
@@ -78,13 +78,13 @@ async function compactAll(node: NodeParts, partition: Partition, ages: LogAges, 
   const pace = (): Promise<void> => nextTurn(node.ports.clock)
   // Compact in several passes if necessary: a pass ends early when the offset map is full.
   for (let offset = log.logStartOffset; offset < endOffset && !log.isClosed; ) {
-    const plan = log.planCompaction(offset, endOffset, Number.POSITIVE_INFINITY)
+    const plan = planCompaction(log, offset, endOffset, Number.POSITIVE_INFINITY)
     if (plan.cleanableBytes === 0) return
     const map = new OffsetMap(
       options.get('log.cleaner.dedupe.buffer.size'),
       options.get('log.cleaner.io.buffer.load.factor'),
     )
-    const result = await log.compact(plan, { nowMs: wallTime, map, pace, runJob: node.broker!.replicas.runJob })
+    const result = await compact(log, plan, { nowMs: wallTime, map, pace, runJob: node.broker!.replicas.runJob })
     if (result.endOffset <= offset || log.isClosed) return
     offset = result.endOffset
     directory.checkpointCleanerOffset(log, offset)

@@ -3,14 +3,14 @@ import {
   highWatermarkCheckpointName,
   logStartCheckpointName,
   recoveryPointCheckpointName,
-} from '#storage/directory/checkpoint.js'
+} from '#storage/checkpoints/checkpoint.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
-import { metaPropertiesName } from '#storage/directory/meta-properties.js'
 import type { Disk } from '#storage/disk.js'
 import { epochCheckpointName, parseFolderName, partitionMetadataName } from '#storage/file-names.js'
-import { integrityName } from '#storage/integrity/record-format.js'
 import { generationName } from '#storage/log/log-generation.js'
 import { moveTargetName } from '#storage/log/move-target.js'
+import { integrityName } from '#storage/log/record/record-format.js'
+import { metaPropertiesName } from '#storage/meta-properties.js'
 import { listContent } from '#storage/system-entries.js'
 import { RefusedError } from '../../../base/errors.js'
 import { COMMITTED_NAME, HISTORY_NAME, SYNCED_NAME } from '../../../raft/history/history-files.js'

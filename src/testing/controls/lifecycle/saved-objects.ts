@@ -1,5 +1,5 @@
-import { parentOf } from '#storage/directory/durable-directory.js'
 import { type Disk, isMissing } from '#storage/disk.js'
+import { parentOf } from '#storage/durable-directory.js'
 import { listContent } from '#storage/system-entries.js'
 import { folderCallsEnded } from '../../../runtime/node/folder-calls.js'
 import { expectSnapshotSize } from './saved-files.js'

@@ -13,19 +13,14 @@ import {
   highWatermarkCheckpointName,
   logStartCheckpointName,
   recoveryPointCheckpointName,
-} from '#storage/directory/checkpoint.js'
+} from '#storage/checkpoints/checkpoint.js'
 import { cleanShutdownName, readCleanShutdown } from '#storage/directory/clean-shutdown.js'
-import { makeDurableDirectory } from '#storage/directory/durable-directory.js'
 import { lockName } from '#storage/directory/log-directory.js'
-import {
-  markRestoring,
-  metaPropertiesName,
-  readMetaProperties,
-  restoringClusterId,
-} from '#storage/directory/meta-properties.js'
 import type { Disk, Lock } from '#storage/disk.js'
+import { makeDurableDirectory } from '#storage/durable-directory.js'
 import { epochCheckpointName, offsetOfName, parseFolderName, partitionMetadataName } from '#storage/file-names.js'
 import { generationName } from '#storage/log/log-generation.js'
+import { markRestoring, metaPropertiesName, readMetaProperties, restoringClusterId } from '#storage/meta-properties.js'
 import { listContent } from '#storage/system-entries.js'
 import { withMethods } from '../../../base/objects.js'
 import { Failure } from '../../../kafka-client/failure.js'

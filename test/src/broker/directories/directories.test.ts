@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { suggestRemedy } from '#src/broker/directories/directories.js'
-import { markRestoring } from '#storage/directory/meta-properties.js'
+import { markRestoring } from '#storage/meta-properties.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 import { startVirtualNode } from '../../../support/virtual-node.js'
 

@@ -9,7 +9,7 @@ import { parseDynamicVoter } from '#src/metadata/format/dynamic-voter.js'
 import { StorageFormatError } from '#src/metadata/format/format-error.js'
 import { defaultLevel, expectKnownFeatures, supportedFeatures } from '#src/metadata/supported-features.js'
 import { readCleanShutdown, writeCleanShutdown } from '#storage/directory/clean-shutdown.js'
-import { readMetaProperties } from '#storage/directory/meta-properties.js'
+import { readMetaProperties } from '#storage/meta-properties.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 
 const fixtures = fileURLToPath(new URL('../../../../../test/src/metadata/fixtures/format/', import.meta.url))

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Housekeeping } from '#src/replication/housekeeping/housekeeping.js'
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
 

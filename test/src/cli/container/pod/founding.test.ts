@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { type TestContext, test } from 'node:test'
 import { inspectVolumes, tryToFormat } from '#src/cli/container/pod/founding.js'
-import { readMetaProperties } from '#storage/directory/meta-properties.js'
+import { readMetaProperties } from '#storage/meta-properties.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { configOfPod, temporaryPod } from '../../../../support/pod-files.js'
 

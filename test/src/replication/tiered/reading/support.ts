@@ -17,6 +17,7 @@ import {
 import { keysOf, uploadSegment } from '#src/replication/tiered/segment-objects.js'
 import type { Tier } from '#src/replication/tiered/tier.js'
 import { BufferPool } from '#src/runtime/buffer-pool.js'
+import { prepareUpload } from '#storage/integrity/upload.js'
 import { SeededRandom } from '../../../../support/random.js'
 import { type MemoryBucket, MemoryStore } from '../../../../support/stores/memory-store.js'
 import type { WireClient } from '../../../../support/wire-client.js'
@@ -88,7 +89,7 @@ export function addTier(setting: Pick<ReplicaSetting, 'broker' | 'clock' | 'logg
   const copy = async (index = 0): Promise<void> => {
     const { log, topic } = replicas.partitionOf('t', index)
     for (const { baseOffset: startOffset, nextOffset } of log.closedSegments(log.highestRemoteOffset + 1)) {
-      const source = await log.copyOf(startOffset)
+      const source = await prepareUpload(log, startOffset)
       const later = log.epochEntries().filter(([, start]) => start > startOffset && start < nextOffset)
       const segment: RemoteSegment = {
         of: { topic: 't', topicId: topic.id, partition: index },

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { RestoreOptions } from '#src/tools/backup/restore/restore.js'
-import { markRestoring } from '#storage/directory/meta-properties.js'
+import { markRestoring } from '#storage/meta-properties.js'
 import { SimDisk } from '../../../../support/disks/sim-disk.js'
 import { MemoryStore } from '../../../../support/stores/memory-store.js'
 import { nodeWith, prepared } from './restoring.js'

@@ -1,4 +1,4 @@
-import type { Disk } from '../disk.js'
+import type { Disk } from './disk.js'
 
 /** The part of a log directory that `Removals` uses. */
 export interface RemovalHost {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { CheckpointFile } from '#storage/directory/checkpoint-file.js'
+import { CheckpointFile } from '#storage/checkpoints/checkpoint-file.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 
 const path = '/data/replication-offset-checkpoint'

@@ -11,16 +11,17 @@
  *    `read_committed` fetch of remote records relies on them.
  * 3. `repairSnapshots` fetches the lost snapshot from the object store. Only then can `rebuildDerived` succeed.
  */
+
 import { CURRENT_MAGIC, hasProducerId, isControl, magic } from '#protocol/records/batch.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
-import { logSuffix, offsetName, snapshotSuffix } from '../file-names.js'
-import { wholeDamage } from '../integrity/damage.js'
-import type { LogState } from '../log/log-state.js'
-import type { AbortedTransaction } from '../log/log-types.js'
-import { isIntactAt } from '../segment/any-batch.js'
-import type { ScannedBatch } from '../segment/header-scan.js'
-import type { Segment } from '../segment/segment.js'
-import { ProducerState } from './producer-state.js'
+import { logSuffix, offsetName, snapshotSuffix } from '../../file-names.js'
+import { ProducerState } from '../../producers/producer-state.js'
+import type { AbortedTransaction } from '../../segment/aborted-index.js'
+import { isIntactAt } from '../../segment/any-batch.js'
+import { wholeDamage } from '../../segment/damage.js'
+import type { ScannedBatch } from '../../segment/header-scan.js'
+import type { Segment } from '../../segment/segment.js'
+import type { LogState } from '../log-state.js'
 
 /** Returns the state with which a replay begins: `snapshot`, or else an empty state at the first local batch. */
 export function startReplay(log: LogState, snapshot: ProducerState | null): ProducerState {

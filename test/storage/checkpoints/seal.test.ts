@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { addSeal, expectSealed } from '#storage/integrity/seal.js'
+import { addSeal, expectSealed } from '#storage/checkpoints/seal.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
+import { filled, type Opening, reopen } from '../integrity/support.js'
 import { epochsOf, folder } from '../log/support.js'
 import { names } from '../support.js'
-import { filled, type Opening, reopen } from './support.js'
 
 const lineage = { id: 'a', isNew: false, leaderEpochOf: () => 0 }
 

@@ -1,9 +1,4 @@
 import type { RunBatchJob } from '#protocol/records/jobs.js'
-import type { LogDirectory } from '../directory/log-directory.js'
-import { folderName } from '../file-names.js'
-import type { PartitionLog } from '../log/log.js'
-import type { LogConfig } from '../log/log-config.js'
-import { LogError } from '../log/log-error.js'
 import {
   CompactionAbortedError,
   type CompactionPlan,
@@ -11,8 +6,13 @@ import {
   compact,
   planCompaction,
   UncleanableError,
-} from './compaction.js'
-import type { OffsetMap } from './offset-map.js'
+} from '../compaction/compaction.js'
+import type { OffsetMap } from '../compaction/offset-map.js'
+import { folderName } from '../file-names.js'
+import type { PartitionLog } from '../log/log.js'
+import type { LogConfig } from '../log/log-config.js'
+import { LogError } from '../log-error.js'
+import type { LogDirectory } from './log-directory.js'
 
 export interface LogCleanerOptions {
   readonly directory: LogDirectory
@@ -141,7 +141,7 @@ export class LogCleaner {
       return await log.readWithoutBlocking(() => {
         if (!isHere()) return null
         const checkpoint = directory.cleanerOffsets.get(folderName(log.topic, log.partition))
-        return planCompaction(log.state, checkpoint, lastStableOffsetOf(log), nowMs)
+        return planCompaction(log, checkpoint, lastStableOffsetOf(log), nowMs)
       })
     } catch (error) {
       if (isHere() && !(error instanceof LogError && error.code === 'CORRUPT_MESSAGE')) throw error
@@ -161,7 +161,7 @@ export class LogCleaner {
         throw log.isClosed && directory.offline === null ? new CompactionAbortedError('the log was closed') : error
       })
       const holdMs = holdMsOf?.(log)
-      const result = await compact(log.state, plan, { nowMs, expiryMs, holdMs, map: createMap(), pace, runJob })
+      const result = await compact(log, plan, { nowMs, expiryMs, holdMs, map: createMap(), pace, runJob })
       this.#failures.delete(log)
       if (log.state.integrity.isDirty) log.syncInBackground()
       if (directory.get(log.topic, log.partition) === log) directory.checkpointCleanerOffset(log, result.endOffset)

@@ -1,5 +1,12 @@
 import { readInt32 } from '#protocol/records/batch.js'
-import { baseOffsetAt } from '../segment/any-batch.js'
+import { baseOffsetAt } from './any-batch.js'
+
+/** What a closed segment must look like. The timestamp and the digest are null until they have been computed. */
+export interface RecordedSegment {
+  readonly size: number
+  readonly maxTimestamp: number | null
+  readonly digest: number | null
+}
 
 /**
  * Adds a batch to a digest, which starts at 0. The digest covers the batch's checksum, and the two fields that the

@@ -1,18 +1,11 @@
 /* The file `integrity-checkpoint` has two lines: a JSON object, and its CRC-32C in hexadecimal digits. */
 
-import type { Disk } from '../disk.js'
-import { checksumText } from './seal.js'
+import { checksumText } from '../../checkpoints/seal.js'
+import type { Disk } from '../../disk.js'
 
 export const integrityName = 'integrity-checkpoint'
 
 const VERSION = 1
-
-/** What a closed segment must look like. The timestamp and the digest are null until they have been computed. */
-export interface RecordedSegment {
-  readonly size: number
-  readonly maxTimestamp: number | null
-  readonly digest: number | null
-}
 
 export interface RecordContent {
   readonly lineage: string

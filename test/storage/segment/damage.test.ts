@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type DamageKind, NO_DAMAGE, wholeDamage } from '#storage/integrity/damage.js'
-import { filled } from './support.js'
+import { type DamageKind, NO_DAMAGE, wholeDamage } from '#storage/segment/damage.js'
+import { filled } from '../integrity/support.js'
 
 const damageOf = (kind: DamageKind) => wholeDamage({ baseOffset: 0, size: 1 }, 4, kind, 'test')
 

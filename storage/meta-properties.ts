@@ -1,5 +1,5 @@
-import type { Disk } from '../disk.js'
-import { LogError } from '../log/log-error.js'
+import type { Disk } from './disk.js'
+import { LogError } from './log-error.js'
 
 export const metaPropertiesName = 'meta.properties'
 /** The `version` written during a restore. It keeps Kafka and Ottla from starting on an unfinished directory. */

@@ -3,13 +3,13 @@
  * scanned.
  */
 
-import { logSuffix, offsetName } from '../file-names.js'
-import type { LogEnvironment } from '../log/log-environment.js'
-import type { LogState } from '../log/log-state.js'
-import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, lastOffsetAt } from '../segment/any-batch.js'
-import type { Segment } from '../segment/segment.js'
-import { setEndAside } from '../set-aside/dropped-records.js'
-import { wholeDamage } from './damage.js'
+import { logSuffix, offsetName } from '../../file-names.js'
+import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, lastOffsetAt } from '../../segment/any-batch.js'
+import { wholeDamage } from '../../segment/damage.js'
+import type { Segment } from '../../segment/segment.js'
+import { setEndAside } from '../dropped-records.js'
+import type { LogEnvironment } from '../log-environment.js'
+import type { LogState } from '../log-state.js'
 import { integrityName, type RecordContent, readRecord } from './record-format.js'
 
 /**

@@ -1,8 +1,8 @@
 import { logSuffix, offsetName } from '../file-names.js'
-import type { LogState } from '../log/log-state.js'
 import type { Segment } from '../segment/segment.js'
-import type { SetAsideCause } from './entry.js'
-import type { KeptFile } from './write-entry.js'
+import type { SetAsideCause } from '../set-aside/entry.js'
+import type { KeptFile } from '../set-aside/write-entry.js'
+import type { LogState } from './log-state.js'
 
 /** The point at which a log is truncated, and the offsets that it loses. */
 export interface TruncationPoint {

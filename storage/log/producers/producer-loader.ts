@@ -1,14 +1,14 @@
 import { hasProducerId, isControl, magic } from '#protocol/records/batch.js'
-import { ColdRead } from '../directory-io.js'
-import { logSuffix, metadataTopic } from '../file-names.js'
-import type { LogState } from '../log/log-state.js'
-import { lastOffsetAt } from '../segment/any-batch.js'
-import { HeaderCursor } from '../segment/header-cursor.js'
-import { type ScannedBatch, scanHeaders, WHOLE_BATCH_BYTES_MAX } from '../segment/header-scan.js'
-import type { Segment } from '../segment/segment.js'
-import { ProducerState } from './producer-state.js'
+import { ColdRead } from '../../directory-io.js'
+import { logSuffix, metadataTopic } from '../../file-names.js'
+import { ProducerState } from '../../producers/producer-state.js'
+import { encodeSnapshot } from '../../producers/snapshot.js'
+import { lastOffsetAt } from '../../segment/any-batch.js'
+import { HeaderCursor } from '../../segment/header-cursor.js'
+import { type ScannedBatch, scanHeaders, WHOLE_BATCH_BYTES_MAX } from '../../segment/header-scan.js'
+import type { Segment } from '../../segment/segment.js'
+import type { LogState } from '../log-state.js'
 import { markUnindexed, replayBatch, startReplay } from './replay.js'
-import { encodeSnapshot } from './snapshot.js'
 
 /** How much of a segment is read at a time. */
 const CHUNK_BYTES = 64 * 1024

@@ -2,14 +2,15 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { rebuildDerived } from '#storage/integrity/derived.js'
 import { SegmentRewrite } from '#storage/integrity/rewrite.js'
+import { prepareUpload } from '#storage/integrity/upload.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { planRetention } from '#storage/log/retention.js'
 import { repairSnapshots } from '#storage/log/segment-copy.js'
-import type { SimDisk } from '../../support/disks/sim-disk.js'
-import { corrupt, damageOf, examineAll, flip, open, recover, reopen } from '../integrity/support.js'
-import { fileOf, folder, inTransaction } from '../log/support.js'
-import { append, batchOf, marker, names, put, type Rig, startMs } from '../support.js'
-import { tiered } from '../tiered-support.js'
+import type { SimDisk } from '../../../support/disks/sim-disk.js'
+import { corrupt, damageOf, examineAll, flip, open, recover, reopen } from '../../integrity/support.js'
+import { append, batchOf, marker, names, put, type Rig, startMs } from '../../support.js'
+import { tiered } from '../../tiered-support.js'
+import { fileOf, folder, inTransaction } from '../support.js'
 
 const LOCAL_START = 1
 const PRODUCER = 7
@@ -78,11 +79,11 @@ test('a rewritten segment gets back the abort of a remote record, although its s
 test('a segment that has lost its transaction index and its snapshot is uploaded only with both restored', async () => {
   const { made, uploaded } = await withRemoteRecord()
   await abortAndRoll(made.log)
-  const { indexes } = await made.log.copyOf(LOCAL_START)
+  const { indexes } = await prepareUpload(made.log, LOCAL_START)
   const { log } = await reopen(made, lose(/\.snapshot|\.txnindex/))
-  await assert.rejects(log.copyOf(LOCAL_START), corrupt)
+  await assert.rejects(prepareUpload(log, LOCAL_START), corrupt)
   await expectHealedOnlyByStore(log, uploaded)
-  assert.deepEqual((await log.copyOf(LOCAL_START)).indexes, indexes)
+  assert.deepEqual((await prepareUpload(log, LOCAL_START)).indexes, indexes)
 })
 
 test('recovery with a damaged snapshot does not forget the abort of a remote record', async () => {

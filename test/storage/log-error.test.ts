@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LogError } from '#storage/log/log-error.js'
+import { LogError } from '#storage/log-error.js'
 
 test('an error has a cause only if one is given', () => {
   const cause = new Error('the cause')

@@ -1,5 +1,5 @@
 import * as systemPaths from 'node:path'
-import type { Disk } from '../disk.js'
+import type { Disk } from './disk.js'
 
 type PathRules = Pick<systemPaths.PlatformPath, 'dirname' | 'resolve' | 'sep'>
 

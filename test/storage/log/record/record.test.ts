@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { compact, planCompaction } from '#storage/compaction/compaction.js'
 import { OffsetMap } from '#storage/compaction/offset-map.js'
 import type { PartitionLog } from '#storage/log/log.js'
-import { SimDisk } from '../../support/disks/sim-disk.js'
-import { basesOf, fileOf, follow, settled } from '../log/support.js'
-import { put, startMs, values } from '../support.js'
+import { SimDisk } from '../../../support/disks/sim-disk.js'
 import {
   BATCH_BYTES,
   batchAt,
@@ -18,7 +17,9 @@ import {
   reopen,
   stored,
   suspectsOf,
-} from './support.js'
+} from '../../integrity/support.js'
+import { put, startMs, values } from '../../support.js'
+import { basesOf, fileOf, follow, settled } from '../support.js'
 
 test('a segment is listed only when it is closed and synced', async () => {
   const { log, disk } = await filled()
@@ -205,7 +206,7 @@ test('segments stay listed while compaction reads them', async () => {
   const { log, disk } = await filled({ config: { segmentBytes: 4 * BATCH_BYTES } })
   const lists = new Set<string>()
   const pace = async () => void lists.add(listed(disk).join())
-  await log.compact(log.planCompaction(0, 16, startMs), { nowMs: startMs, map: new OffsetMap(4096, 0.9), pace })
+  await compact(log, planCompaction(log, 0, 16, startMs), { nowMs: startMs, map: new OffsetMap(4096, 0.9), pace })
   await pace()
   assert.deepEqual([...lists], ['0,4,8'])
 })

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, posix, win32 } from 'node:path'
 import { test } from 'node:test'
-import { absolutePath, makeDurableDirectory, parentOf } from '#storage/directory/durable-directory.js'
 import type { Disk } from '#storage/disk.js'
+import { absolutePath, makeDurableDirectory, parentOf } from '#storage/durable-directory.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 
 test('a path lies in the folder before its last slash, a name alone in the working directory', () => {

@@ -1,6 +1,6 @@
-import { metadataTopic } from '../file-names.js'
-import type { LogState } from '../log/log-state.js'
-import type { Segment } from '../segment/segment.js'
+import { metadataTopic } from '../../file-names.js'
+import type { Segment } from '../../segment/segment.js'
+import type { LogState } from '../log-state.js'
 import { formatRecord, integrityName, type RecordContent } from './record-format.js'
 
 const NOTHING_HELD = { from: 0, to: 0 }

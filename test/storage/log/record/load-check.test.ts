@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { checksumText } from '#storage/checkpoints/seal.js'
 import { offsetName } from '#storage/file-names.js'
-import { formatRecord } from '#storage/integrity/record-format.js'
-import { checksumText } from '#storage/integrity/seal.js'
 import type { LogConfig } from '#storage/log/log-config.js'
+import { formatRecord } from '#storage/log/record/record-format.js'
 import { setAsideName } from '#storage/set-aside/entry.js'
-import { SimDisk } from '../../support/disks/sim-disk.js'
-import { basesOf, fileOf, folder, follow } from '../log/support.js'
-import { put, type Rig, rig, startMs, values } from '../support.js'
+import { SimDisk } from '../../../support/disks/sim-disk.js'
 import {
   BATCH_BYTES,
   batchAt,
@@ -25,7 +23,9 @@ import {
   reopen,
   stored,
   suspectsOf,
-} from './support.js'
+} from '../../integrity/support.js'
+import { put, type Rig, rig, startMs, values } from '../../support.js'
+import { basesOf, fileOf, folder, follow } from '../support.js'
 
 const without =
   (...bases: number[]) =>

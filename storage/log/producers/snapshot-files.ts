@@ -1,7 +1,7 @@
-import { deletedSuffix, offsetName, snapshotSuffix } from '../file-names.js'
-import type { LogState } from '../log/log-state.js'
-import type { ProducerState } from './producer-state.js'
-import { decodeSnapshot, encodeSnapshot } from './snapshot.js'
+import { deletedSuffix, offsetName, snapshotSuffix } from '../../file-names.js'
+import type { ProducerState } from '../../producers/producer-state.js'
+import { decodeSnapshot, encodeSnapshot } from '../../producers/snapshot.js'
+import type { LogState } from '../log-state.js'
 
 /** Manages a log's producer snapshot files, and tracks which of them are synced. */
 export class SnapshotFiles {

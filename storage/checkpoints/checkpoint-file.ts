@@ -1,8 +1,8 @@
 import { type Disk, isDiskError } from '../disk.js'
 import { folderName } from '../file-names.js'
-import type { Lineage } from '../integrity/lineage.js'
-import { addSeal, expectSealed } from '../integrity/seal.js'
 import { type CheckpointLine, formatOffsetCheckpoint, readOffsetCheckpoint } from './checkpoint.js'
+import type { Lineage } from './lineage.js'
+import { addSeal, expectSealed } from './seal.js'
 
 /** An offset checkpoint file. Its content is cached in memory, so that unchanged content is not rewritten. */
 export class CheckpointFile {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type RemovalHost, Removals } from '#storage/directory/removals.js'
+import { type RemovalHost, Removals } from '#storage/removals.js'
 
 test('files that wait for their removal follow each rename of their folder', async () => {
   const removed: string[] = []
