@@ -98,7 +98,7 @@ export async function copyOf(log: PartitionLog, baseOffset: number, examine: Exa
   }
 
   const confirm = async (): Promise<void> => {
-    if (isDeepStrictEqual(await readIntactIndexes(log, source, nextOffset), files)) return
+    if (isDeepStrictEqual(await readIntactIndexes(examine, source, nextOffset), files)) return
     throw new LogError('CORRUPT_MESSAGE', `An index of segment ${baseOffset} of ${state.name} has changed meanwhile`)
   }
 
