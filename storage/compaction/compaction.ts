@@ -91,7 +91,7 @@ export function planCompaction(
   const { config, segments, logStartOffset, logEndOffset } = state
   const isValid = checkpoint !== undefined && checkpoint >= logStartOffset && checkpoint <= logEndOffset
   const firstDirtyOffset = isValid ? checkpoint : logStartOffset
-  const dirty = segments.slice(Math.max(0, state.segmentIndexOf(firstDirtyOffset)), -1)
+  const dirty = state.segmentsFrom(firstDirtyOffset).slice(0, -1)
 
   const minLagMs = Math.max(0, config.minCompactionLagMs)
   const young = minLagMs > 0 ? dirty.find(segment => segment.largestTimestamp > nowMs - minLagMs) : undefined
@@ -178,7 +178,7 @@ class Compaction {
       if (offset < firstDirtyOffset || !this.#state.environment.isRepaired(path)) return
       throw new DamageError(path, `lacks the abort at offset ${offset}`)
     }
-    const dirty = this.#segmentsFrom(firstDirtyOffset).filter(segment => segment.baseOffset < firstUncleanableOffset)
+    const dirty = this.#state.segmentsFrom(firstDirtyOffset).filter(one => one.baseOffset < firstUncleanableOffset)
     transactions.add(await this.#abortedIn(firstDirtyOffset, firstUncleanableOffset))
     for (const [index, segment] of dirty.entries()) {
       const start = await this.#read([segment], () => segment.positionBefore(firstDirtyOffset))
@@ -272,7 +272,7 @@ class Compaction {
     const discardedMs = totalBytes > 0 && usableBytes < state.size ? nowMs - state.config.fileDeleteDelayMs : nowMs
 
     this.#expect([])
-    const rewrittenEnd = sources.length === 0 ? 0 : this.#endOf(sources.at(-1)!.segment)
+    const rewrittenEnd = sources.length === 0 ? 0 : state.endOffsetOf(sources.at(-1)!.segment)
     state.integrity.compactedBelow = Math.max(state.integrity.compactedBelow, rewrittenEnd)
 
     // Damage to a segment can go unnoticed while the integrity record does not list it. So leave a group out only for
@@ -288,7 +288,7 @@ class Compaction {
       try {
         let modifiedMs = 0
         for (const segment of group) {
-          transactions.add(await this.#abortedIn(segment.baseOffset, this.#endOf(segment)))
+          transactions.add(await this.#abortedIn(segment.baseOffset, state.endOffsetOf(segment)))
           modifiedMs = await this.#modifiedMs(segment)
           filter.retainsLegacyTombstones = modifiedMs + nowMs - expiryMs > legacyHorizonMs
           await this.#copy(segment, filter, writer)
@@ -357,17 +357,10 @@ class Compaction {
     this.#expect(segments)
   }
 
-  #segmentsFrom(offset: number): Segment[] {
-    return this.#state.segments.slice(Math.max(0, this.#state.segmentIndexOf(offset)))
-  }
-
-  #endOf(segment: Segment): number {
-    return this.#state.endOffsetOf(segment)
-  }
-
   async #abortedIn(from: number, to: number): Promise<AbortedTransaction[]> {
     const parts: AbortedTransaction[][] = []
-    for (const segment of this.#segmentsFrom(from).filter(each => each.hasAbortedIndex || each.damage.length > 0)) {
+    const segments = this.#state.segmentsFrom(from).filter(each => each.hasAbortedIndex || each.damage.length > 0)
+    for (const segment of segments) {
       const { found, isComplete } = await this.#read([], () => {
         if (segment.isRemoved || segment.damage.length > 0) throw aborted(this.#state)
         const found: AbortedTransaction[] = []
@@ -391,7 +384,7 @@ class Compaction {
   ): Promise<boolean> {
     const { size: end, recorded } = segment
     const isWhole = position === 0
-    const endOffset = this.#endOf(segment)
+    const endOffset = this.#state.endOffsetOf(segment)
     let nextOffset = segment.baseOffset
     let digest = 0
 

@@ -1,12 +1,12 @@
 import type { PartitionLog } from '../log/log.js'
 import type { LogState } from '../log/log-state.js'
 import { snapshotAt } from '../log/producers/producer-loader.js'
-import { replayBatch } from '../log/producers/replay.js'
+import { replayInto } from '../log/producers/replay.js'
 import { ProducerState } from '../producers/producer-state.js'
 import { decodeSnapshot, encodeSnapshot } from '../producers/snapshot.js'
 import type { AbortedTransaction } from '../segment/aborted-index.js'
 import { NO_DAMAGE } from '../segment/damage.js'
-import { type ScannedBatch, scanHeaders, WHOLE_BATCH_BYTES_MAX } from '../segment/header-scan.js'
+import { scanHeaders } from '../segment/header-scan.js'
 import type { Segment } from '../segment/segment.js'
 import { SegmentReading } from './segment-reading.js'
 
@@ -41,8 +41,8 @@ export async function rebuildDerived(log: PartitionLog, first: Segment): Promise
 }
 
 async function loadProducers(state: LogState, segment: Segment): Promise<ProducerState | null> {
-  const { truncations } = state
-  const isOver = (): boolean => state.isClosed || segment.isRemoved || state.truncations !== truncations
+  const isCut = state.watchCuts()
+  const isOver = (): boolean => isCut() || segment.isRemoved
   const snapshot = await new SegmentReading(state, segment).attempt(() => snapshotAt(state, segment.baseOffset, isOver))
   return snapshot && decodeSnapshot(snapshot, segment.baseOffset)
 }
@@ -59,11 +59,7 @@ async function replay(
 ): Promise<Segment | undefined | null> {
   const { segment, state, name } = reading
   const aborted: AbortedTransaction[] = []
-  const visit = (batch: ScannedBatch): boolean => {
-    const entry = replayBatch(producers, segment, batch, batch.size <= WHOLE_BATCH_BYTES_MAX)
-    if (entry !== null) aborted.push(entry)
-    return true
-  }
+  const visit = replayInto(producers, segment, aborted)
   log.writeGathered()
   for (let position = 0; position < segment.size; log.writeGathered()) {
     const reached = await reading.attempt(() => scanHeaders(segment, position, visit))

@@ -1,15 +1,12 @@
 import { formatEpochCheckpoint, readEpochCheckpoint } from '../checkpoints/checkpoint.js'
 import { addSeal, expectSealed } from '../checkpoints/seal.js'
+import { runToEnd } from '../control-flow.js'
 import { ColdRead } from '../directory-io.js'
 import { epochCheckpointName } from '../file-names.js'
 import { baseOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
-import { HeaderCursor } from '../segment/header-cursor.js'
-import { type ScannedBatch, scanHeaders } from '../segment/header-scan.js'
+import { scanHeaders, type Visit, walkHeaders } from '../segment/header-scan.js'
 import { type EpochEntry, EpochHistory } from './epoch-history.js'
 import type { LogState } from './log-state.js'
-
-/** How much of a segment is read at a time to find its leader epochs. */
-const REPLAY_BYTES = 64 * 1024
 
 /** The file `leader-epoch-checkpoint` of a log. It is read on first use, and rebuilt if malformed or lost. */
 export class EpochFile {
@@ -104,16 +101,10 @@ export class EpochFile {
    */
   async rebuild(): Promise<void> {
     const log = this.#log
-    const { truncations, segments } = log
-    const history = new EpochHistory(this.history.entries().filter(([, start]) => start < segments[0]!.baseOffset))
+    const history = new EpochHistory(this.history.entries().filter(([, start]) => start < log.segments[0]!.baseOffset))
     const endOffset = log.active.baseOffset
-    const isOver = (): boolean => log.isClosed || log.truncations !== truncations
-    const visit = (batch: ScannedBatch): boolean => {
-      this.#addEpoch(history, batch)
-      return true
-    }
-    for (const segment of [...segments]) if ((await scanHeaders(segment, 0, visit, isOver)) === -1) return
-    if (isOver()) return
+    const isOver = log.watchCuts()
+    if (!(await this.#scanInto(history, isOver)) || isOver()) return
     const later = this.history.entries().filter(([epoch, start]) => start >= endOffset && epoch > history.latestEpoch)
     this.history.restore([...history.entries(), ...later])
     this.store()
@@ -137,7 +128,9 @@ export class EpochFile {
       if (this.#log.environment.io.mustNotWait) {
         throw new ColdRead(path, () => this.#log.scanOnce(() => this.#rebuildOffLoop(path, (error as Error).message)))
       }
-      history = this.#rebuild()
+      // Rebuild the epochs from the local batches. `PartitionLog.prependEpochs` adds those of remote segments.
+      history = new EpochHistory()
+      for (const segment of this.#log.segments) runToEnd(walkHeaders(segment, 0, this.#addEpochsTo(history)))
       this.#log.markModified()
       this.#log.environment.onRestored(path, (error as Error).message)
     }
@@ -156,41 +149,35 @@ export class EpochFile {
     return last !== undefined && last.epochBefore(logEndOffset) >= 0
   }
 
-  /** Rebuilds the leader epochs from local batches. `PartitionLog.prependEpochs` adds those of remote segments. */
-  #rebuild(): EpochHistory {
-    const history = new EpochHistory()
-    const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(REPLAY_BYTES))
-    for (const segment of this.#log.segments) {
-      cursor.start(segment.file, 0, segment.size)
-      while (cursor.next()) this.#addEpoch(history, cursor)
-    }
-    return history
-  }
-
   /** Rebuilds the epochs off the event loop. Has no effect if the log is truncated or closed during the scan. */
   async #rebuildOffLoop(path: string, why: string): Promise<void> {
     const history = new EpochHistory()
-    const { truncations } = this.#log
-    const isOver = (): boolean => this.#log.isClosed || this.#history !== null || this.#log.truncations !== truncations
-    const visit = (batch: ScannedBatch): boolean => {
-      this.#addEpoch(history, batch)
-      return true
-    }
-    for (const segment of [...this.#log.segments]) if ((await scanHeaders(segment, 0, visit, isOver)) === -1) return
-    if (isOver()) return
+    const isCut = this.#log.watchCuts()
+    const isOver = (): boolean => isCut() || this.#history !== null
+    if (!(await this.#scanInto(history, isOver)) || isOver()) return
     history.truncateStart(this.#log.logStartOffset)
     this.#history = history
     this.#log.markModified()
     this.#log.environment.onRestored(path, why)
   }
 
-  #addEpoch(history: EpochHistory, { buffer, at }: ScannedBatch): void {
-    const epoch = leaderEpochAt(buffer, at)
+  /** Adds the epochs of all local batches to `history`, off the event loop. Returns false if the scan was given up. */
+  async #scanInto(history: EpochHistory, isOver: () => boolean): Promise<boolean> {
+    for (const segment of [...this.#log.segments]) {
+      if ((await scanHeaders(segment, 0, this.#addEpochsTo(history), isOver)) === -1) return false
+    }
+    return true
+  }
+
+  #addEpochsTo(history: EpochHistory): Visit {
     const { folder, partition } = this.#log
-    // Ignore an epoch above the partition's current leader epoch, because the batch header must be damaged. If we added
-    // that epoch to the history, it would hide all later epochs, and keep a follower from fetching.
-    if (epoch <= history.latestEpoch || epoch > (this.#lineage?.leaderEpochOf(folder.topicId, partition) ?? epoch))
-      return
-    history.assign(epoch, Math.max(this.#log.logStartOffset, baseOffsetAt(buffer, at)))
+    return ({ buffer, at }) => {
+      const epoch = leaderEpochAt(buffer, at)
+      if (epoch <= history.latestEpoch) return
+      // Ignore an epoch above the partition's current leader epoch, because the batch header must be damaged. If we
+      // added that epoch to the history, it would hide all later epochs, and keep a follower from fetching.
+      if (epoch > (this.#lineage?.leaderEpochOf(folder.topicId, partition) ?? epoch)) return
+      history.assign(epoch, Math.max(this.#log.logStartOffset, baseOffsetAt(buffer, at)))
+    }
   }
 }

@@ -1,15 +1,10 @@
 import { logSuffix, txnIndexSuffix } from '../file-names.js'
 import type { ProducerState } from '../producers/producer-state.js'
 import type { AbortedTransaction } from '../segment/aborted-index.js'
-import { HeaderCursor } from '../segment/header-cursor.js'
+import { walkHeaders } from '../segment/header-scan.js'
 import type { Segment } from '../segment/segment.js'
 import type { LogState } from './log-state.js'
-import { replayBatch } from './producers/replay.js'
-
-/** How much of a segment is read at a time. */
-const CHUNK_BYTES = 64 * 1024
-/** How many bytes are scanned before other work may run. */
-const YIELD_BYTES = 4 * 1024 * 1024
+import { replayInto } from './producers/replay.js'
 
 export interface RepairOptions {
   /** The segments that lack an offset index or a time index. */
@@ -61,7 +56,8 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
     // replay the whole log.
     if (isSuspect || (producers !== null && (suspectsUnlisted || unindexed.has(segment)))) {
       producers ??= state.loadProducers(segment.baseOffset)
-      const found = yield* findAborted(segment, producers)
+      const found: AbortedTransaction[] = []
+      yield* walkHeaders(segment, 0, replayInto(producers, segment, found))
       const isRebuilt = isSuspect && !producers.isPartial && (found.length > 0 || segment.hasAbortedIndex)
       if (isRebuilt && segment.aborted.replace(found)) {
         abortedCheckpoint.noteChange()
@@ -75,19 +71,4 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
       if (end < segment.size) notes.push(segment.damaged(end).message)
     }
   }
-}
-
-/** Applies the batches of a segment to `producers`, and returns the transactions that its markers abort. */
-function* findAborted(segment: Segment, producers: ProducerState): Generator<void, AbortedTransaction[], void> {
-  const found: AbortedTransaction[] = []
-  const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(CHUNK_BYTES))
-  cursor.start(segment.file, 0, segment.size)
-  for (let yieldAt = YIELD_BYTES; cursor.next(); ) {
-    const aborted = replayBatch(producers, segment, cursor, false)
-    if (aborted !== null) found.push(aborted)
-    if (cursor.position < yieldAt) continue
-    yieldAt = cursor.position + YIELD_BYTES
-    yield
-  }
-  return found
 }

@@ -154,6 +154,12 @@ export class LogState {
     return this.#truncations
   }
 
+  /** Returns a function that tells whether the log has been truncated or closed since this call. */
+  watchCuts(): () => boolean {
+    const truncations = this.#truncations
+    return () => this.#isClosed || this.#truncations !== truncations
+  }
+
   /** Whether the log has changed since it was opened. If so, closing it writes the indexes and a snapshot. */
   get isModified(): boolean {
     return this.#isModified
@@ -248,6 +254,11 @@ export class LogState {
       else high = middle
     }
     return low - 1
+  }
+
+  /** Returns the segments from the one that contains `offset` on; all segments if `offset` is before the first. */
+  segmentsFrom(offset: number): Segment[] {
+    return this.#segments.slice(Math.max(0, this.segmentIndexOf(offset)))
   }
 
   /** The offset at which a segment of this log ends: the base offset of the next segment, or the log end offset. */

@@ -15,13 +15,10 @@ const PAGE_BYTES_MAX = 2 * 1024 * 1024
 
 /** Lists the inactive segments, starting with the segment that contains `fromOffset`. */
 export function closedSegments(state: LogState, fromOffset: number): ClosedSegment[] {
-  const { segments, environment } = state
   // Return nothing for a closed log, because reading its timestamps would reopen its files.
   if (state.isClosed) return []
-  const first = Math.max(0, state.segmentIndexOf(fromOffset))
-  return environment.reading(state.place.path, () =>
-    segments.slice(first, -1).map((segment, index) => describe(segment, segments[first + index + 1]!.baseOffset)),
-  )
+  const closed = state.segmentsFrom(fromOffset).slice(0, -1)
+  return state.environment.reading(state.place.path, () => closed.map(one => describe(one, state.endOffsetOf(one))))
 }
 
 function describe({ baseOffset, size, largestTimestamp }: Segment, nextOffset: number): ClosedSegment {

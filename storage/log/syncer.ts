@@ -132,10 +132,9 @@ export class Syncer {
     this.#target = isWhole ? state.logEndOffset : state.active.baseOffset
 
     // Start at the segment with the last synced record, because that segment's indexes may still be unsynced.
-    const from = Math.max(0, state.segmentIndexOf(state.recoveryPoint - 1))
     const active = state.active
-    const segments = state.segments
-      .slice(from)
+    const segments = state
+      .segmentsFrom(state.recoveryPoint - 1)
       .filter(segment => isWhole || segment !== active || active.isTruncationUnsynced)
     const waiting = segments.map(segment => segment.sync(segment !== active))
     waiting.push(this.#syncSmallFiles())

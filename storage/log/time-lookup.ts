@@ -2,6 +2,7 @@ import { InvalidRecordError, LargeBatchError } from '#protocol/records/error.js'
 import { type FoundRecord, findTimestamp, type TimestampQuery } from '#protocol/records/find-timestamp.js'
 import type { RunBatchJob } from '#protocol/records/jobs.js'
 import { SEARCHED_ON_LOOP_BYTES_MAX } from '#protocol/records/loop-limits.js'
+import { runToEnd } from '../control-flow.js'
 import { isMissing } from '../disk.js'
 import { LogError } from '../log-error.js'
 import { lastOffsetAt, leaderEpochAt, maxTimestampAt } from '../segment/any-batch.js'
@@ -99,11 +100,7 @@ export async function findInBatch(
   runJob?: RunBatchJob,
 ): Promise<FoundRecord | null> {
   try {
-    const steps = findTimestamp(bytes, query, runJob === undefined ? Infinity : SEARCHED_ON_LOOP_BYTES_MAX)
-    for (;;) {
-      const step = steps.next()
-      if (step.done === true) return step.value
-    }
+    return runToEnd(findTimestamp(bytes, query, runJob === undefined ? Infinity : SEARCHED_ON_LOOP_BYTES_MAX))
   } catch (error) {
     if (!(error instanceof LargeBatchError)) throw error
     return runJob!({ kind: 'find', bytes, query })

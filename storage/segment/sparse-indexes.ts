@@ -3,8 +3,8 @@ import { ColdRead } from '../directory-io.js'
 import { indexSuffix, logSuffix, timeIndexSuffix } from '../file-names.js'
 import { lastOffsetAt, maxTimestampAt } from './any-batch.js'
 import { wholeDamage } from './damage.js'
-import { HeaderCursor } from './header-cursor.js'
-import { type ScannedBatch, scanHeaders } from './header-scan.js'
+import type { HeaderCursor } from './header-cursor.js'
+import { scanHeaders, type Visit, walkHeaders } from './header-scan.js'
 import type { IndexFile } from './index-file.js'
 import { OffsetIndex } from './offset-index.js'
 import type { Segment } from './segment.js'
@@ -13,10 +13,6 @@ import { TimeIndex } from './time-index.js'
 
 /** The index interval for rebuilding an index when the options of the topic are not known. */
 const DEFAULT_INDEX_INTERVAL_BYTES = 4096
-/** How many bytes are read at a time while an index is rebuilt. */
-const REBUILD_BYTES = 64 * 1024
-/** An index rebuild yields after scanning this many bytes. */
-const REBUILD_STEP_BYTES = 4 * 1024 * 1024
 /**
  * If a batch begins more than this many bytes after the offset index's last entry, the index must have lost entries.
  */
@@ -281,16 +277,9 @@ export class SparseIndexes {
    */
   *rebuild(intervalBytes: number): Generator<void, number, void> {
     const draft = this.#draft(intervalBytes)
-    const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(REBUILD_BYTES))
-    cursor.start(this.#segment.file, 0, this.#segment.size, this.#segment.baseOffset)
-    for (let yieldAt = REBUILD_STEP_BYTES; cursor.next(); ) {
-      draft.add(cursor)
-      if (cursor.position < yieldAt) continue
-      yieldAt = cursor.position + REBUILD_STEP_BYTES
-      yield
-    }
+    const { position } = yield* walkHeaders(this.#segment, 0, draft.add, this.#segment.baseOffset)
     draft.install()
-    return cursor.position
+    return position
   }
 
   /** Like `#repair`, but off the event loop. Has no effect if a truncation intervenes. */
@@ -325,11 +314,10 @@ export class SparseIndexes {
     next.setTimestamps(-1, this.#segment.baseOffset, 0)
     /** Four numbers per entry: a batch's last offset and position, then the max timestamp so far with its offset. */
     const entries: number[] = []
-    const add = ({ buffer, at, position, size }: ScannedBatch): boolean => {
+    const add: Visit = ({ buffer, at, position, size }) => {
       const lastOffset = lastOffsetAt(buffer, at)
       if (next.#advance(size, lastOffset, maxTimestampAt(buffer, at), interval))
         entries.push(lastOffset, position, next.#maxTimestamp, next.#maxTimestampOffset)
-      return true
     }
     const install = (): void => {
       this.clear()

@@ -1,17 +1,15 @@
 import { hasProducerId, isControl, magic } from '#protocol/records/batch.js'
+import { runToEnd } from '../../control-flow.js'
 import { ColdRead } from '../../directory-io.js'
 import { logSuffix, metadataTopic } from '../../file-names.js'
 import { ProducerState } from '../../producers/producer-state.js'
 import { encodeSnapshot } from '../../producers/snapshot.js'
 import { lastOffsetAt } from '../../segment/any-batch.js'
-import { HeaderCursor } from '../../segment/header-cursor.js'
-import { type ScannedBatch, scanHeaders, WHOLE_BATCH_BYTES_MAX } from '../../segment/header-scan.js'
+import { scanHeaders, type Visit, walkHeaders } from '../../segment/header-scan.js'
 import type { Segment } from '../../segment/segment.js'
 import type { LogState } from '../log-state.js'
-import { markUnindexed, replayBatch, startReplay } from './replay.js'
+import { markUnindexed, replayInto, startReplay } from './replay.js'
 
-/** How much of a segment is read at a time. */
-const CHUNK_BYTES = 64 * 1024
 /** `recallBatches` scans at least this many bytes before a snapshot, unless it reaches the segment's start. */
 const RECALLED_BYTES_MIN = 256 * 1024
 /** Inside `withoutWaiting`, a replay of more bytes than this runs off the event loop, even if they are cached. */
@@ -47,11 +45,7 @@ export async function snapshotAt(log: LogState, offset: number, isOver: () => bo
   for (const segment of log.segments.slice(Math.max(0, log.segmentIndexOf(from)), log.segmentIndexOf(offset))) {
     // A tiered log may drop a damaged segment instead of repairing it. Nothing would then correct this snapshot.
     if (log.isTiered && segment.needsRewrite) return null
-    const visit = (batch: ScannedBatch): boolean => {
-      apply(state, from, segment, batch, batch.size <= WHOLE_BATCH_BYTES_MAX)
-      return true
-    }
-    if ((await scanHeaders(segment, 0, visit, isOver)) === -1) return null
+    if ((await scanHeaders(segment, 0, replayBetween(state, segment, from, Infinity), isOver)) === -1) return null
   }
   if (isOver()) return null
   const content = encodeSnapshot(state)
@@ -65,27 +59,23 @@ function replay(log: LogState, state: ProducerState, endOffset: number): Produce
   if (state.endOffset >= endOffset) return state
   // Mark the log as modified, so that closing it writes a snapshot and the next start need not repeat this replay.
   log.markModified()
-  const parts = log.segments
-    .slice(Math.max(0, log.segmentIndexOf(state.endOffset)))
+  const from = state.endOffset
+  const parts = log
+    .segmentsFrom(from)
     .filter(segment => segment.baseOffset < endOffset && !segment.isLost)
     .map(segment => ({
       segment,
-      position: segment.baseOffset < state.endOffset ? segment.positionBefore(state.endOffset) : 0,
+      position: segment.baseOffset < from ? segment.positionBefore(from) : 0,
+      visit: replayBetween(state, segment, from, endOffset),
     }))
   const bytes = parts.reduce((sum, { segment, position }) => sum + segment.size - position, 0)
   if (bytes > INLINE_REPLAY_BYTES_MAX && log.environment.io.mustNotWait) {
-    const { truncations } = log
-    const isOver = () =>
-      log.isClosed || log.areProducersLoaded || log.truncations !== truncations || log.logEndOffset !== endOffset
+    const isCut = log.watchCuts()
+    const isOver = () => isCut() || log.areProducersLoaded || log.logEndOffset !== endOffset
     throw new ColdRead(log.place.path, () => log.scanOnce(() => replayOffLoop(log, state, parts, isOver)))
   }
-  const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(CHUNK_BYTES))
-  const from = state.endOffset
-  for (const { segment, position } of parts) {
-    cursor.start(segment.file, position, segment.size)
-    while (cursor.next() && lastOffsetAt(cursor.buffer, cursor.at) < endOffset)
-      apply(state, from, segment, cursor, false)
-    if (cursor.isDamaged) log.environment.suspect(segment.pathOf(logSuffix))
+  for (const { segment, position, visit } of parts) {
+    if (runToEnd(walkHeaders(segment, position, visit)).isDamaged) log.environment.suspect(segment.pathOf(logSuffix))
   }
   state.endOffset = endOffset
   return state
@@ -95,16 +85,10 @@ function replay(log: LogState, state: ProducerState, endOffset: number): Produce
 async function replayOffLoop(
   log: LogState,
   state: ProducerState,
-  parts: readonly { readonly segment: Segment; readonly position: number }[],
+  parts: readonly { readonly segment: Segment; readonly position: number; readonly visit: Visit }[],
   isOver: () => boolean,
 ): Promise<void> {
-  const from = state.endOffset
-  for (const { segment, position } of parts) {
-    const visit = (batch: ScannedBatch): boolean => {
-      if (lastOffsetAt(batch.buffer, batch.at) >= log.logEndOffset) return false
-      apply(state, from, segment, batch, batch.size <= WHOLE_BATCH_BYTES_MAX)
-      return true
-    }
+  for (const { segment, position, visit } of parts) {
     const reached = await scanHeaders(segment, position, visit, isOver)
     if (reached === -1) return
     if (reached < segment.size) log.environment.suspect(segment.pathOf(logSuffix))
@@ -115,9 +99,14 @@ async function replayOffLoop(
   if (state.isPartial) markUnindexed(log, log.logEndOffset)
 }
 
-/** Applies a batch to `state`, unless its offsets are below `from`. `isWhole` is false if only its header was read. */
-function apply(state: ProducerState, from: number, segment: Segment, batch: ScannedBatch, isWhole: boolean): void {
-  if (lastOffsetAt(batch.buffer, batch.at) >= from) replayBatch(state, segment, batch, isWhole)
+/** Like `replayInto`, but skips the batches that end below the offset `from`, and stops at the offset `to`. */
+function replayBetween(state: ProducerState, segment: Segment, from: number, to: number): Visit {
+  const apply = replayInto(state, segment)
+  return batch => {
+    const lastOffset = lastOffsetAt(batch.buffer, batch.at)
+    if (lastOffset >= from && lastOffset < to) apply(batch)
+    return lastOffset < to
+  }
 }
 
 /**
@@ -136,16 +125,15 @@ function recallBatches(log: LogState, state: ProducerState): boolean {
   for (let back = 64; endPosition - position < RECALLED_BYTES_MIN && position > 0; back *= 4) {
     position = back < end - segment.baseOffset ? segment.positionBefore(end - back) : 0
   }
-  const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(CHUNK_BYTES))
-  cursor.start(segment.file, position, segment.size)
   let firstOffset = end
-  while (cursor.next()) {
-    const { buffer, at } = cursor
-    if (lastOffsetAt(buffer, at) >= end) break
+  const recall: Visit = ({ buffer, at }) => {
+    if (lastOffsetAt(buffer, at) >= end) return false
     firstOffset = Math.min(firstOffset, lastOffsetAt(buffer, at))
     if (magic(buffer, at) === 2 && hasProducerId(buffer, at) && !isControl(buffer, at)) known.apply(buffer, at)
+    return true
   }
-  const isRight = !log.integrity.isEnabled || cursor.isDamaged || agrees(log, state, known, firstOffset)
+  const { isDamaged } = runToEnd(walkHeaders(segment, position, recall))
+  const isRight = !log.integrity.isEnabled || isDamaged || agrees(log, state, known, firstOffset)
   if (isRight) state.adoptBatches(known)
   // A damaged batch header could also cause the mismatch, so request a check of the segment.
   else log.environment.suspect(segment.pathOf(logSuffix))

@@ -1,6 +1,6 @@
 /*
  * The one way to derive producer state and transaction index entries from stored batches. Loading, recovery and repair
- * read the batches in different ways, but all begin with `startReplay` and pass each batch to `replayBatch`.
+ * read the batches in different ways, but all begin with `startReplay` and visit the batches with `replayInto`.
  *
  * In a tiered log, only a producer snapshot tells of the transactions that began in the object store. A replay without
  * one gives a *partial* state, to which the ABORT marker of such a transaction seems to abort nothing. The log can take
@@ -19,7 +19,7 @@ import { ProducerState } from '../../producers/producer-state.js'
 import type { AbortedTransaction } from '../../segment/aborted-index.js'
 import { isIntactAt } from '../../segment/any-batch.js'
 import { wholeDamage } from '../../segment/damage.js'
-import type { ScannedBatch } from '../../segment/header-scan.js'
+import type { ScannedBatch, Visit } from '../../segment/header-scan.js'
 import type { Segment } from '../../segment/segment.js'
 import type { LogState } from '../log-state.js'
 
@@ -34,17 +34,20 @@ export function startReplay(log: LogState, snapshot: ProducerState | null): Prod
 }
 
 /**
- * Applies a batch to `producers`, and returns its transaction index entry if it aborts records. If `isWhole` is false,
- * the buffer has only the batch's header.
+ * Returns a visitor that applies each batch of `segment` to `producers`, and adds the transaction index entries of its
+ * markers to `aborted`.
  *
  * A damaged marker is skipped. If it is part of a torn write, recovery removes it. Otherwise a repair replays it later.
  */
-export function replayBatch(
-  producers: ProducerState,
-  segment: Segment,
-  { buffer, at, position, size }: ScannedBatch,
-  isWhole: boolean,
-): AbortedTransaction | null {
+export function replayInto(producers: ProducerState, segment: Segment, aborted?: AbortedTransaction[]): Visit {
+  return batch => {
+    const entry = replayBatch(producers, segment, batch)
+    if (entry !== null) aborted?.push(entry)
+  }
+}
+
+function replayBatch(producers: ProducerState, segment: Segment, batch: ScannedBatch): AbortedTransaction | null {
+  const { buffer, at, position, size, isWhole } = batch
   if (magic(buffer, at) !== CURRENT_MAGIC || !hasProducerId(buffer, at)) return null
   if (!isControl(buffer, at)) return replayChecked(producers, buffer, at)
   const marker = isWhole ? buffer.subarray(at, at + size) : segment.file.read(position, size)
@@ -56,7 +59,7 @@ export function replayBatch(
   }
 }
 
-/** Like `replayBatch`, for an intact batch that has a producer id. Throws InvalidRecordError at a malformed marker. */
+/** Applies one intact batch that has a producer id. Throws InvalidRecordError at a malformed marker. */
 export function replayChecked(producers: ProducerState, buffer: Buffer, at: number): AbortedTransaction | null {
   const ended = producers.apply(buffer, at)
   return ended?.isAborted === true ? ended : null
@@ -65,7 +68,7 @@ export function replayChecked(producers: ProducerState, buffer: Buffer, at: numb
 /** Durably marks the segments from `offset` on for `rebuildDerived`, because a partial state indexes their aborts. */
 export function markUnindexed(log: LogState, offset: number): void {
   const reason = `${offsetName(log.segments[0]!.baseOffset)}${snapshotSuffix} is damaged or missing`
-  const unmarked = log.segments.slice(Math.max(0, log.segmentIndexOf(offset))).filter(one => one.damage.length === 0)
+  const unmarked = log.segmentsFrom(offset).filter(one => one.damage.length === 0)
   if (unmarked.length === 0) return
   for (const segment of unmarked)
     segment.changeDamage('unindex', wholeDamage(segment, log.endOffsetOf(segment), 'derived', reason))
