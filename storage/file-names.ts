@@ -32,6 +32,15 @@ export interface PartitionFolder {
   readonly state: FolderMark | null
 }
 
+/** Returns the folder of a path. The storage layer uses '/' as the separator on every system. */
+export function folderOf(path: string): string {
+  return path.slice(0, path.lastIndexOf('/'))
+}
+
+export function nameOf(path: string): string {
+  return path.slice(path.lastIndexOf('/') + 1)
+}
+
 export function offsetName(offset: number): string {
   return String(offset).padStart(20, '0')
 }

@@ -1,4 +1,5 @@
 import type { Disk } from './disk.js'
+import { folderOf } from './file-names.js'
 
 /** The part of a log directory that `Removals` uses. */
 export interface RemovalHost {
@@ -60,7 +61,7 @@ export class Removals {
   }
 
   #at(path: string): Removal | undefined {
-    return this.#byFolder.get(folderOf({ path }))?.get(path)
+    return this.#byFolder.get(folderOf(path))?.get(path)
   }
 
   #add(removal: Removal): void {
@@ -80,14 +81,14 @@ export class Removals {
   }
 
   #index(removal: Removal): void {
-    const folder = folderOf(removal)
+    const folder = folderOf(removal.path)
     this.#byFolder.set(folder, (this.#byFolder.get(folder) ?? new Map<string, Removal>()).set(removal.path, removal))
   }
 
   #unindex(removal: Removal): void {
-    const others = this.#byFolder.get(folderOf(removal))!
+    const others = this.#byFolder.get(folderOf(removal.path))!
     others.delete(removal.path)
-    if (others.size === 0) this.#byFolder.delete(folderOf(removal))
+    if (others.size === 0) this.#byFolder.delete(folderOf(removal.path))
   }
 
   /** When the next removal is due, ms since 1970; Infinity if there is none. */
@@ -138,8 +139,4 @@ export class Removals {
       if (this.#at(path) === undefined) this.#add({ ...removal, dueMs: nowMs + RETRY_MS, retries: retries + 1 })
     }
   }
-}
-
-function folderOf({ path }: Pick<Removal, 'path'>): string {
-  return path.slice(0, path.lastIndexOf('/'))
 }

@@ -1,13 +1,13 @@
 import { type Disk, isDiskError } from '../disk.js'
-import { folderName } from '../file-names.js'
-import { type CheckpointLine, formatOffsetCheckpoint, readOffsetCheckpoint } from './checkpoint.js'
+import { folderOf } from '../file-names.js'
+import { formatOffsetCheckpoint, type Offsets, readOffsetCheckpoint } from './checkpoint.js'
 import type { Lineage } from './lineage.js'
 import { addSeal, expectSealed } from './seal.js'
 
 /** An offset checkpoint file. Its content is cached in memory, so that unchanged content is not rewritten. */
 export class CheckpointFile {
   /**
-   * If this is set, the file is protected by a checksum (see integrity/seal.ts), and content that does not match the
+   * If this is set, the file is protected by a checksum (see seal.ts), and content that does not match the
    * checksum is ignored. Set it only for a file in which a wrong offset could cause records to be deleted.
    */
   lineage: Lineage | null = null
@@ -18,8 +18,7 @@ export class CheckpointFile {
   isUnsealed = false
   readonly #disk: Disk
   readonly #path: string
-  #lines = new Map<string, CheckpointLine>()
-  #offsets = new Map<string, number>()
+  #offsets: Offsets = new Map()
   /**
    * `#revision` counts the writes started, so that an outdated asynchronous write can be dropped. `#writtenRevision` is
    * the last successful write. If the two differ, even unchanged content is written again.
@@ -34,8 +33,7 @@ export class CheckpointFile {
     this.#path = path
   }
 
-  /** The checkpointed offsets, keyed by `topic-partition`. */
-  get offsets(): ReadonlyMap<string, number> {
+  get offsets(): Offsets {
     return this.#offsets
   }
 
@@ -48,37 +46,33 @@ export class CheckpointFile {
       if (isDiskError(error)) throw error
       notes.push(`${(error as Error).message}; ignoring the file`)
     }
-    for (const [name, offset] of this.#offsets) {
-      const dash = name.lastIndexOf('-')
-      this.#lines.set(name, { topic: name.slice(0, dash), partition: Number(name.slice(dash + 1)), offset })
-    }
   }
 
   /** Replaces the content of the file. The content is durable when this returns. */
-  write(lines: readonly CheckpointLine[]): void {
-    if (this.#isWritten(lines)) return
+  write(offsets: Offsets): void {
+    if (this.#isWritten(offsets)) return
     const revision = ++this.#revision
-    const content = formatOffsetCheckpoint(lines)
+    const content = formatOffsetCheckpoint(offsets)
     const removeEarlierSeals = addSeal(this.#disk, this.lineage, this.#path, content)
-    if (this.lineage !== null) this.#disk.syncDirectory(this.#folder)
+    if (this.lineage !== null) this.#disk.syncDirectory(folderOf(this.#path))
     this.#disk.replaceFile(this.#path, content)
     removeEarlierSeals()
     this.#writtenRevision = revision
-    this.#keep(lines)
+    this.#offsets = offsets
   }
 
   /**
-   * Like `write`, but waits for the device off the event loop. `linesNow` is called after any earlier write has
+   * Like `write`, but waits for the device off the event loop. `offsetsNow` is called after any earlier write has
    * finished.
    */
-  async writeAsync(linesNow: () => readonly CheckpointLine[]): Promise<void> {
+  async writeAsync(offsetsNow: () => Offsets): Promise<void> {
     while (this.#writing !== null) await this.#writing
-    const lines = linesNow()
-    if (this.#isWritten(lines)) return
+    const offsets = offsetsNow()
+    if (this.#isWritten(offsets)) return
     const revision = ++this.#revision
-    this.#keep(lines)
+    this.#offsets = offsets
     const isStale = (): boolean => this.#revision !== revision
-    const written = this.#replaceAsync(formatOffsetCheckpoint(lines), isStale)
+    const written = this.#replaceAsync(formatOffsetCheckpoint(offsets), isStale)
     this.#writing = written.then(
       () => {
         this.#writing = null
@@ -93,44 +87,32 @@ export class CheckpointFile {
 
   async #replaceAsync(content: Buffer, isStale: () => boolean): Promise<void> {
     const removeEarlierSeals = addSeal(this.#disk, this.lineage, this.#path, content)
-    if (this.lineage !== null) await this.#disk.syncDirectoryAsync(this.#folder)
+    if (this.lineage !== null) await this.#disk.syncDirectoryAsync(folderOf(this.#path))
     await this.#disk.replaceFileAsync(this.#path, content, isStale)
     if (!isStale()) removeEarlierSeals()
   }
 
-  get #folder(): string {
-    return this.#path.slice(0, this.#path.lastIndexOf('/'))
-  }
-
-  #isWritten(lines: readonly CheckpointLine[]): boolean {
-    const isSame =
-      lines.length === this.#lines.size &&
-      lines.every(({ topic, partition, offset }) => this.#offsets.get(folderName(topic, partition)) === offset)
+  #isWritten(offsets: Offsets): boolean {
+    const known = this.#offsets
+    const isSame = offsets.size === known.size && [...offsets].every(([name, offset]) => known.get(name) === offset)
     const isKept = this.#writtenRevision === this.#revision
-    return isSame && isKept && (lines.length === 0 || this.#disk.exists(this.#path))
-  }
-
-  #keep(lines: readonly CheckpointLine[]): void {
-    this.#lines = new Map(lines.map(line => [folderName(line.topic, line.partition), line]))
-    this.#offsets = new Map(lines.map(line => [folderName(line.topic, line.partition), line.offset]))
+    return isSame && isKept && (offsets.size === 0 || this.#disk.exists(this.#path))
   }
 
   /** Durably lowers the offset of the partition `name` to `offset`, if its stored offset is higher. */
   lower(name: string, offset: number): void {
-    const line = this.#lines.get(name)
-    if (line === undefined || line.offset <= offset) return
-    this.write([...this.#lines.values()].map(each => (each === line ? { ...line, offset } : each)))
+    if ((this.#offsets.get(name) ?? offset) > offset) this.write(new Map(this.#offsets).set(name, offset))
   }
 
-  /** The lines whose names `isKept` accepts. */
-  linesWhere(isKept: (name: string) => boolean): CheckpointLine[] {
-    return [...this.#lines].filter(([name]) => isKept(name)).map(([, line]) => line)
+  /** Returns the offsets of all logs except these. */
+  without(names: Pick<ReadonlySet<string>, 'has'>): Offsets {
+    return new Map([...this.#offsets].filter(([name]) => !names.has(name)))
   }
 
   /** Removes the lines with these names. Writes nothing if the file is known to have none of them. */
   removeAll(names: Pick<ReadonlySet<string>, 'has'>): void {
-    const kept = this.linesWhere(name => !names.has(name))
+    const kept = this.without(names)
     // Also write if the last write has not completed, because the file may then still contain these lines.
-    if (kept.length < this.#lines.size || this.#writtenRevision !== this.#revision) this.write(kept)
+    if (kept.size < this.#offsets.size || this.#writtenRevision !== this.#revision) this.write(kept)
   }
 }

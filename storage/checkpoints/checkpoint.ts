@@ -43,30 +43,26 @@ function parseLines(path: string, text: string, columns: number): string[][] {
   return rows
 }
 
+/** Reads the lines of a file with `parseLines`. A missing file has none. */
+function readLines(disk: Disk, path: string, columns: number): string[][] {
+  return disk.exists(path) ? parseLines(path, disk.readFile(path).toString('utf8'), columns) : []
+}
+
 function formatLines(lines: readonly string[]): Buffer {
   return Buffer.from(`${VERSION}\n${lines.length}\n${lines.map(line => `${line}\n`).join('')}`)
 }
 
-/** Reads offsets, keyed by `topic-partition`. Treats a missing file as empty, and throws if it is malformed. */
-export function readOffsetCheckpoint(disk: Disk, path: string): Map<string, number> {
-  const offsets = new Map<string, number>()
-  if (!disk.exists(path)) return offsets
-  for (const [topic, partition, offset] of parseLines(path, disk.readFile(path).toString('utf8'), 3)) {
-    offsets.set(`${topic}-${Number(partition)}`, Number(offset))
-  }
-  return offsets
+/** One offset per log, keyed by `topic-partition`. */
+export type Offsets = ReadonlyMap<string, number>
+
+/** Reads a checkpoint of offsets. Treats a missing file as empty, and throws if it is malformed. */
+export function readOffsetCheckpoint(disk: Disk, path: string): Offsets {
+  const rows = readLines(disk, path, 3)
+  return new Map(rows.map(([topic, partition, offset]) => [`${topic}-${Number(partition)}`, Number(offset)]))
 }
 
-/** A line of a checkpoint of offsets. */
-export interface CheckpointLine {
-  readonly topic: string
-  readonly partition: number
-  readonly offset: number
-}
-
-/** The content of a checkpoint of offsets. */
-export function formatOffsetCheckpoint(lines: readonly CheckpointLine[]): Buffer {
-  return formatLines(lines.map(line => `${line.topic} ${line.partition} ${line.offset}`))
+export function formatOffsetCheckpoint(offsets: Offsets): Buffer {
+  return formatLines(Array.from(offsets, ([name, offset]) => `${name.replace(/-(\d+)$/, ' $1')} ${offset}`))
 }
 
 /** Reads the leader epoch checkpoint. Treats a missing file as empty, and throws if it is malformed. */
@@ -80,13 +76,13 @@ export function parseEpochCheckpoint(name: string, content: Buffer): [epoch: num
   return rows.map(([epoch, startOffset]): [number, number] => [Number(epoch), Number(startOffset)])
 }
 
-export function formatEpochCheckpoint(epochs: readonly number[], startOffsets: readonly number[]): Buffer {
-  return formatLines(epochs.map((epoch, index) => `${epoch} ${startOffsets[index]}`))
+export function formatEpochCheckpoint(entries: readonly (readonly [epoch: number, startOffset: number])[]): Buffer {
+  return formatLines(entries.map(([epoch, startOffset]) => `${epoch} ${startOffset}`))
 }
 
 /** Reads `txnindex-checkpoint`. Treats a missing file as empty, and throws if it is malformed. */
 export function readAbortedCheckpoint(disk: Disk, path: string): Map<number, AbortedDigest> {
-  const rows = disk.exists(path) ? parseLines(path, disk.readFile(path).toString('utf8'), 3) : []
+  const rows = readLines(disk, path, 3)
   return new Map(
     rows.map(([base, count, checksum]) => [Number(base), { count: Number(count), checksum: Number(checksum) }]),
   )

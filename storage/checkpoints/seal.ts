@@ -10,6 +10,7 @@
 
 import { crc32c } from '#protocol/records/checksum/crc32c.js'
 import type { Disk } from '../disk.js'
+import { folderOf } from '../file-names.js'
 import type { Lineage } from './lineage.js'
 
 const SEAL_SUFFIX = '.crc'
@@ -51,7 +52,7 @@ function prefixOf({ id }: Lineage, path: string): string {
 }
 
 function listSeals(disk: Disk, path: string): string[] {
-  const folder = path.slice(0, path.lastIndexOf('/'))
+  const folder = folderOf(path)
   const paths = disk.list(folder).flatMap(({ name }) => (name.endsWith(SEAL_SUFFIX) ? [`${folder}/${name}`] : []))
   return paths.filter(seal => seal.startsWith(`${path}.`))
 }

@@ -2,12 +2,12 @@ import {
   cleanerCheckpointName,
   highWatermarkCheckpointName,
   logStartCheckpointName,
+  type Offsets,
   recoveryPointCheckpointName,
 } from '../checkpoints/checkpoint.js'
 import { CheckpointFile } from '../checkpoints/checkpoint-file.js'
 import type { Lineage } from '../checkpoints/lineage.js'
 import type { Disk } from '../disk.js'
-import { folderName } from '../file-names.js'
 import type { PartitionLog } from '../log/log.js'
 
 /** A directory's logs, keyed by folder name. Excludes future replicas and the metadata log. */
@@ -66,23 +66,22 @@ export class DirectoryCheckpoints {
   }
 
   writeRecoveryPoints(logs: Logs): void {
-    const all = [...logs.values()]
-    this.recoveryPoints.write(all.map(log => lineOf(log, log.recoveryPoint)))
-    for (const log of all) log.state.checkpointedRecoveryPoint = log.recoveryPoint
+    this.recoveryPoints.write(offsetsOf(logs, log => log.recoveryPoint))
+    for (const log of logs.values()) log.state.checkpointedRecoveryPoint = log.recoveryPoint
   }
 
   writeLogStarts(logs: Logs): void {
-    this.logStarts.write(logStartLines(logs))
+    this.logStarts.write(logStartsOf(logs))
     if (this.#staleNames.size > 0) this.#removeStaleNames(logs)
   }
 
   /** Like `writeRecoveryPoints`, but blocks neither the event loop nor writes to the logs. */
   writeRecoveryPointsAsync(logs: Logs): Promise<void> {
     return this.recoveryPoints.writeAsync(() =>
-      [...logs.values()].map(log => {
+      offsetsOf(logs, log => {
         // During the write, the file may hold the old or the new recovery point, so remember the higher value.
         log.state.checkpointedRecoveryPoint = Math.max(log.state.checkpointedRecoveryPoint, log.recoveryPoint)
-        return lineOf(log, log.recoveryPoint)
+        return log.recoveryPoint
       }),
     )
   }
@@ -90,11 +89,11 @@ export class DirectoryCheckpoints {
   /** Like `writeLogStarts`, but blocks neither the event loop nor the writes of the logs. */
   async writeLogStartsAsync(logs: Logs): Promise<void> {
     const deletions = this.#deletions
-    const writes = [this.logStarts.writeAsync(() => logStartLines(logs))]
+    const writes = [this.logStarts.writeAsync(() => logStartsOf(logs))]
     if (this.#staleNames.size > 0) {
       writes.push(this.writeRecoveryPointsAsync(logs))
       for (const file of [this.highWatermarks, this.cleanerOffsets]) {
-        writes.push(file.writeAsync(() => file.linesWhere(name => !this.#staleNames.has(name))))
+        writes.push(file.writeAsync(() => file.without(this.#staleNames)))
       }
     }
     await Promise.all(writes)
@@ -103,20 +102,13 @@ export class DirectoryCheckpoints {
 
   /** Writes the high watermarks. A log for which `highWatermarkOf` returns null keeps its stored value. */
   writeHighWatermarks(logs: Logs, highWatermarkOf: (log: PartitionLog) => number | null): Promise<void> {
-    return this.highWatermarks.writeAsync(() =>
-      [...logs].flatMap(([name, log]) => {
-        const offset = highWatermarkOf(log) ?? this.highWatermarks.offsets.get(name)
-        return offset === undefined ? [] : [lineOf(log, offset)]
-      }),
-    )
+    const file = this.highWatermarks
+    return file.writeAsync(() => offsetsOf(logs, (log, name) => highWatermarkOf(log) ?? file.offsets.get(name)))
   }
 
   writeCleanerOffset(logs: Logs, log: PartitionLog, offset: number): void {
-    const lines = [...logs.values()].flatMap(other => {
-      const known = other === log ? offset : this.cleanerOffsets.offsets.get(folderName(other.topic, other.partition))
-      return known === undefined ? [] : [lineOf(other, known)]
-    })
-    this.cleanerOffsets.write(lines)
+    const file = this.cleanerOffsets
+    file.write(offsetsOf(logs, (other, name) => (other === log ? offset : file.offsets.get(name))))
   }
 
   get #files(): readonly CheckpointFile[] {
@@ -130,10 +122,16 @@ export class DirectoryCheckpoints {
   }
 }
 
-function logStartLines(logs: Logs) {
-  return [...logs.values()].filter(log => log.state.hasOwnStart).map(log => lineOf(log, log.logStartOffset))
+function logStartsOf(logs: Logs): Offsets {
+  return offsetsOf(logs, log => (log.state.hasOwnStart ? log.logStartOffset : undefined))
 }
 
-function lineOf(log: PartitionLog, offset: number) {
-  return { topic: log.topic, partition: log.partition, offset }
+/** Collects an offset from each log. A log for which `offsetOf` returns undefined gets no line. */
+function offsetsOf(logs: Logs, offsetOf: (log: PartitionLog, name: string) => number | undefined): Offsets {
+  const offsets = new Map<string, number>()
+  for (const [name, log] of logs) {
+    const offset = offsetOf(log, name)
+    if (offset !== undefined) offsets.set(name, offset)
+  }
+  return offsets
 }

@@ -48,7 +48,7 @@ export class EpochFile {
       this.store()
       return
     }
-    const content = formatEpochCheckpoint(this.history.epochs, this.history.startOffsets)
+    const content = formatEpochCheckpoint(this.history.entries())
     // Add a checksum for the new content, but keep the old checksums: a power failure may bring the old content back.
     this.#seal(content)
     this.#log.environment.disk.writeFile(this.#log.pathOf(epochCheckpointName), content)
@@ -57,13 +57,13 @@ export class EpochFile {
 
   /** Writes and syncs the leader epoch file. It is durable before any later change to the log reaches the disk. */
   store(): void {
-    const { history } = this
-    const content = formatEpochCheckpoint(history.epochs, history.startOffsets)
+    const entries = this.history.entries()
+    const content = formatEpochCheckpoint(entries)
     this.#stores++
     const removeEarlierSeals = this.#seal(content)
     this.#log.environment.disk.replaceFile(this.#log.pathOf(epochCheckpointName), content)
     removeEarlierSeals()
-    history.markStored(history.entries())
+    this.history.markStored(entries)
     this.#isSynced = true
   }
 
@@ -72,7 +72,7 @@ export class EpochFile {
     const history = this.#history
     if (history === null || this.isDurable) return
     const entries = history.entries()
-    const content = formatEpochCheckpoint(history.epochs, history.startOffsets)
+    const content = formatEpochCheckpoint(entries)
     const { disk, io } = this.#log.environment
     const stores = this.#stores
     const isStale = (): boolean => this.#stores !== stores

@@ -13,8 +13,7 @@ const unknown: EpochEnd = { epoch: -1, endOffset: -1 }
  * ```
  */
 export class EpochHistory {
-  readonly #epochs: number[] = []
-  readonly #startOffsets: number[] = []
+  #entries: EpochEntry[] = []
   /** The entries that the checkpoint file contains. */
   #stored: readonly EpochEntry[]
 
@@ -26,10 +25,9 @@ export class EpochHistory {
 
   /** Whether the entries differ from those of the checkpoint file. */
   get isDirty(): boolean {
-    return (
-      this.#stored.length !== this.#epochs.length ||
-      this.#stored.some(([epoch, start], index) => epoch !== this.#epochs[index] || start !== this.#startOffsets[index])
-    )
+    const entries = this.#entries
+    if (this.#stored.length !== entries.length) return true
+    return this.#stored.some(([epoch, start], index) => epoch !== entries[index]![0] || start !== entries[index]![1])
   }
 
   /** Records that `entries` have been written to the checkpoint file and synced. */
@@ -38,20 +36,12 @@ export class EpochHistory {
   }
 
   get count(): number {
-    return this.#epochs.length
+    return this.#entries.length
   }
 
   /** The newest leader epoch; -1 if the history is empty. */
   get latestEpoch(): number {
-    return this.#epochs.length === 0 ? -1 : this.#epochs[this.#epochs.length - 1]!
-  }
-
-  get epochs(): readonly number[] {
-    return this.#epochs
-  }
-
-  get startOffsets(): readonly number[] {
-    return this.#startOffsets
+    return this.#entries.at(-1)?.[0] ?? -1
   }
 
   /**
@@ -60,16 +50,10 @@ export class EpochHistory {
    * history changed.
    */
   assign(epoch: number, startOffset: number): boolean {
-    const last = this.#epochs.length - 1
-    if (last >= 0 && this.#epochs[last] === epoch && startOffset >= this.#startOffsets[last]!) return false
-    while (this.#epochs.length > 0) {
-      const end = this.#epochs.length - 1
-      if (this.#epochs[end]! < epoch && this.#startOffsets[end]! < startOffset) break
-      this.#epochs.pop()
-      this.#startOffsets.pop()
-    }
-    this.#epochs.push(epoch)
-    this.#startOffsets.push(startOffset)
+    const last = this.#entries.at(-1)
+    if (last?.[0] === epoch && startOffset >= last[1]) return false
+    const before = this.#entries.findLastIndex(([other, start]) => other < epoch && start < startOffset)
+    this.#entries.splice(before + 1, Infinity, [epoch, startOffset])
     return true
   }
 
@@ -77,38 +61,25 @@ export class EpochHistory {
   endOf(epoch: number, logEndOffset: number): EpochEnd {
     if (epoch === -1 || epoch > this.latestEpoch) return unknown
     if (epoch === this.latestEpoch) return { epoch, endOffset: logEndOffset }
-    const higher = this.#epochs.findIndex(candidate => candidate > epoch)
-    const endOffset = this.#startOffsets[higher]!
-    return { epoch: higher === 0 ? epoch : this.#epochs[higher - 1]!, endOffset }
+    const higher = this.#entries.findIndex(([other]) => other > epoch)
+    return { epoch: this.#entries[higher - 1]?.[0] ?? epoch, endOffset: this.#entries[higher]![1] }
   }
 
   /** The leader epoch of the record at `offset`; -1 if it is unknown. */
   epochOf(offset: number): number {
-    for (let index = this.#epochs.length - 1; index >= 0; index--) {
-      if (this.#startOffsets[index]! <= offset) return this.#epochs[index]!
-    }
-    return -1
+    return this.#entries.findLast(([, start]) => start <= offset)?.[0] ?? -1
   }
 
   /** Removes the epochs that start at `endOffset` or later. Returns whether there were any. */
   truncateEnd(endOffset: number): boolean {
-    const before = this.#epochs.length
-    while (this.#epochs.length > 0 && this.#startOffsets[this.#epochs.length - 1]! >= endOffset) {
-      this.#epochs.pop()
-      this.#startOffsets.pop()
-    }
-    return this.#epochs.length < before
+    const lastKept = this.#entries.findLastIndex(([, start]) => start < endOffset)
+    return this.#entries.splice(lastKept + 1).length > 0
   }
 
   /** Removes the epochs that end at or before `startOffset`, and moves the start of the epoch containing it there. */
   truncateStart(startOffset: number): void {
-    let kept = this.#epochs.length
-    while (kept > 0 && this.#startOffsets[kept - 1]! > startOffset) kept--
-    // `kept` counts the entries that start at or before `startOffset`. Only the last of them is still needed.
-    if (kept === 0 || (kept === 1 && this.#startOffsets[0] === startOffset)) return
-    this.#epochs.splice(0, kept - 1)
-    this.#startOffsets.splice(0, kept - 1)
-    this.#startOffsets[0] = startOffset
+    const index = this.#entries.findLastIndex(([, start]) => start <= startOffset)
+    if (index >= 0) this.#entries.splice(0, index + 1, [this.#entries[index]![0], startOffset])
   }
 
   /** Inserts older entries at the front. Skips entries whose epoch or offset contradicts the existing history. */
@@ -121,21 +92,16 @@ export class EpochHistory {
   }
 
   clear(): void {
-    this.#epochs.length = 0
-    this.#startOffsets.length = 0
+    this.#entries = []
   }
 
   /** Returns a copy of the entries. */
   entries(): EpochEntry[] {
-    return this.#epochs.map((epoch, index): EpochEntry => [epoch, this.#startOffsets[index]!])
+    return [...this.#entries]
   }
 
   /** Replaces the history with an earlier result of `entries`. */
   restore(entries: readonly EpochEntry[]): void {
-    this.clear()
-    for (const [epoch, startOffset] of entries) {
-      this.#epochs.push(epoch)
-      this.#startOffsets.push(startOffset)
-    }
+    this.#entries = [...entries]
   }
 }

@@ -77,10 +77,7 @@ export async function copyOf(log: PartitionLog, baseOffset: number, examine: Exa
   const files = await readIntactIndexes(examine, source, nextOffset)
   const producerSnapshot = await source.snapshotAt(nextOffset)
   const epochs = (await source.lookUp(() => state.epochs.entries())).filter(([, start]) => start < nextOffset)
-  const leaderEpochs = formatEpochCheckpoint(
-    epochs.map(([epoch]) => epoch),
-    epochs.map(([, start]) => start),
-  )
+  const leaderEpochs = formatEpochCheckpoint(epochs)
 
   const isCold = await isColdSegment(source)
   const read = async (position: number, target: Buffer): Promise<void> => {

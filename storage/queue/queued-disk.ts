@@ -1,6 +1,7 @@
 import { strict as assert } from 'node:assert'
 import { ColdRead } from '../directory-io.js'
 import { type DirectoryEntry, type Disk, type File, isMissing, type Lock, type OpenOptions } from '../disk.js'
+import { folderOf, nameOf } from '../file-names.js'
 import { FileState } from './file-state.js'
 import { type FolderRules, FolderState } from './folder-state.js'
 import { missingError, type QueueContext, systemError } from './queue-context.js'
@@ -308,13 +309,4 @@ export class QueuedDisk implements Disk {
     if (entry instanceof FolderState) throw systemError('EISDIR', 'illegal operation on a directory', path)
     return entry
   }
-}
-
-/** Returns the folder of a path. The storage layer uses '/' as the separator on every system. */
-function folderOf(path: string): string {
-  return path.slice(0, path.lastIndexOf('/'))
-}
-
-function nameOf(path: string): string {
-  return path.slice(path.lastIndexOf('/') + 1)
 }

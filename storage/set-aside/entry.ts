@@ -13,7 +13,7 @@
  */
 import { isMissing } from '../disk.js'
 import { done, type FileCalls, type FileSteps } from '../file-job.js'
-import { logSuffix, offsetOfName, parseFolderName } from '../file-names.js'
+import { logSuffix, nameOf, offsetOfName, parseFolderName } from '../file-names.js'
 
 export const setAsideName = '__cluster_metadata-1.set-aside-stray'
 export const manifestName = 'set-aside.json'
@@ -115,7 +115,7 @@ export function* listEntries(
 }
 
 function* readEntry(calls: FileCalls, path: string): FileSteps<SetAsideEntry | null> {
-  const id = path.slice(path.lastIndexOf('/') + 1)
+  const id = nameOf(path)
   const folder = parseFolderName(id.replace(/\.\d+$/, ''))
   if (folder === null) return null
   const names = yield* done(calls.list(path))

@@ -11,13 +11,14 @@ function setting() {
   return { disk, file: new CheckpointFile(disk, path), text: () => disk.readFile(path).toString() }
 }
 
-const lineOf = (topic: string, offset: number) => ({ topic, partition: 0, offset })
+const offsetsOf = (byTopic: Record<string, number>) =>
+  new Map(Object.entries(byTopic).map(([topic, offset]) => [`${topic}-0`, offset]))
 
 test('what waits for the device does not replace what was written after it had begun', async () => {
   const { disk, file, text } = setting()
-  file.write([lineOf('gone', 1), lineOf('here', 1)])
+  file.write(offsetsOf({ gone: 1, here: 1 }))
   const release = disk.holdSyncs()
-  const slow = file.writeAsync(() => [lineOf('gone', 2), lineOf('here', 2)])
+  const slow = file.writeAsync(() => offsetsOf({ gone: 2, here: 2 }))
   file.removeAll(new Set(['gone-0']))
   assert.equal(text(), '0\n1\nhere 0 2\n')
   release()
@@ -28,7 +29,7 @@ test('what waits for the device does not replace what was written after it had b
     ['replication-offset-checkpoint'],
   )
   const before = disk.ioCount
-  file.write([lineOf('here', 2)])
+  file.write(offsetsOf({ here: 2 }))
   assert.equal(disk.ioCount, before, 'what has not changed is not written')
 })
 
@@ -36,10 +37,10 @@ test('writes that wait for the device go one after the other, each with what is 
   const { disk, file, text } = setting()
   const release = disk.holdSyncs()
   let offset = 1
-  const first = file.writeAsync(() => [lineOf('t', offset)])
+  const first = file.writeAsync(() => offsetsOf({ t: offset }))
   offset = 2
-  const second = file.writeAsync(() => [lineOf('t', offset)])
-  const third = file.writeAsync(() => [lineOf('t', offset)])
+  const second = file.writeAsync(() => offsetsOf({ t: offset }))
+  const third = file.writeAsync(() => offsetsOf({ t: offset }))
   offset = 3
   assert.equal(disk.exists(path), false)
   release()
@@ -48,13 +49,13 @@ test('writes that wait for the device go one after the other, each with what is 
   await Promise.all([second, third])
   assert.equal(text(), '0\n1\nt 0 3\n')
   const before = disk.ioCount
-  await file.writeAsync(() => [lineOf('t', 3)])
+  await file.writeAsync(() => offsetsOf({ t: 3 }))
   assert.equal(disk.ioCount, before, 'what has not changed is not written')
 })
 
 test('what could not be written is written the next time, though nothing has changed', async () => {
   const { disk, file, text } = setting()
-  const lines = [lineOf('t', 7)]
+  const lines = offsetsOf({ t: 7 })
   disk.failAt(1, 'EIO')
   await assert.rejects(
     file.writeAsync(() => lines),
@@ -69,15 +70,15 @@ test('what could not be written is written the next time, though nothing has cha
 
 test('what was dropped for a write that failed is written the next time', async () => {
   const { disk, file, text } = setting()
-  file.write([lineOf('gone', 1), lineOf('here', 1)])
+  file.write(offsetsOf({ gone: 1, here: 1 }))
   const release = disk.holdSyncs()
-  const slow = file.writeAsync(() => [lineOf('gone', 2), lineOf('here', 2)])
+  const slow = file.writeAsync(() => offsetsOf({ gone: 2, here: 2 }))
   disk.failAt(1, 'EIO')
   assert.throws(() => file.removeAll(new Set(['gone-0'])), { code: 'EIO' })
   disk.heal()
   release()
   await slow
   assert.equal(text(), '0\n2\ngone 0 1\nhere 0 1\n')
-  await file.writeAsync(() => [lineOf('gone', 2), lineOf('here', 2)])
+  await file.writeAsync(() => offsetsOf({ gone: 2, here: 2 }))
   assert.equal(text(), '0\n2\ngone 0 2\nhere 0 2\n')
 })
