@@ -178,7 +178,17 @@ export function isDiskError(error: unknown): boolean {
   return error instanceof Error && typeof code === 'string' && /^E[A-Z0-9]+$/.test(code)
 }
 
+/** Whether the error has one of these codes, such as 'EPERM'. */
+export function hasCode(error: unknown, ...codes: string[]): boolean {
+  return codes.includes((error as { code?: string } | null)?.code ?? '')
+}
+
 /** Whether the error says that a file does not exist. */
 export function isMissing(error: unknown): boolean {
-  return (error as { code?: unknown } | null)?.code === 'ENOENT'
+  return hasCode(error, 'ENOENT')
+}
+
+/** Rethrows the error, unless it says that a file does not exist. */
+export function ignoreMissing(error: unknown): void {
+  if (!isMissing(error)) throw error
 }

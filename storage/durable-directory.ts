@@ -1,5 +1,5 @@
 import * as systemPaths from 'node:path'
-import type { Disk } from './disk.js'
+import { type Disk, hasCode } from './disk.js'
 
 type PathRules = Pick<systemPaths.PlatformPath, 'dirname' | 'resolve' | 'sep'>
 
@@ -33,8 +33,7 @@ export function makeDurableDirectory(disk: Disk, path: string): void {
       disk.syncDirectory(parent)
     } catch (error) {
       // Ignore permission errors: the broker may be allowed to use a folder but not to open its parent.
-      const { code } = error as NodeJS.ErrnoException
-      if (code !== 'EACCES' && code !== 'EPERM') throw error
+      if (!hasCode(error, 'EACCES', 'EPERM')) throw error
     }
   }
 }

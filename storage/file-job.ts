@@ -8,7 +8,7 @@
  *
  * A job's calls bypass the write queue, so use jobs only on files that the queue is not changing.
  */
-import type { Disk, DiskThreads, File, OpenOptions } from './disk.js'
+import { type Disk, type DiskThreads, type File, hasCode, type OpenOptions } from './disk.js'
 
 type Result<T> = T | Promise<T>
 
@@ -76,8 +76,8 @@ export async function runJobOnThreads<T>(
     link: (from, to) => threads.link(from, to),
     rename: (from, to) => threads.rename(from, to),
     makeDirectory: path =>
-      threads.makeDirectory(path).catch((error: NodeJS.ErrnoException) => {
-        if (error.code !== 'EEXIST') throw error
+      threads.makeDirectory(path).catch(error => {
+        if (!hasCode(error, 'EEXIST')) throw error
       }),
     syncDirectory: path => system.syncDirectoryAsync(path),
     removeDirectory: path => system.removeDirectoryAsync(path),

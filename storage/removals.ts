@@ -1,4 +1,4 @@
-import type { Disk } from './disk.js'
+import { type Disk, hasCode } from './disk.js'
 import { folderOf } from './file-names.js'
 
 /** The part of a log directory that `Removals` uses. */
@@ -134,8 +134,7 @@ export class Removals {
       await (isFolder ? host.disk.removeDirectoryAsync(path) : host.disk.removeAsync(path))
       host.bytesRemoved += appendedBytes
     } catch (error) {
-      const isBusy = (error as NodeJS.ErrnoException).code === 'EBUSY'
-      if (!isBusy || retries === RETRIES_MAX) throw host.fail('removing deleted files', error)
+      if (!hasCode(error, 'EBUSY') || retries === RETRIES_MAX) throw host.fail('removing deleted files', error)
       if (this.#at(path) === undefined) this.#add({ ...removal, dueMs: nowMs + RETRY_MS, retries: retries + 1 })
     }
   }

@@ -1,5 +1,5 @@
 import { ColdRead } from '../directory-io.js'
-import { type File, isMissing, type OpenOptions } from '../disk.js'
+import { type File, hasCode, isMissing, type OpenOptions } from '../disk.js'
 import { missingError, type QueueContext, systemError } from './queue-context.js'
 import type { Block } from './read-cache.js'
 import { StoredName } from './stored-name.js'
@@ -131,8 +131,7 @@ export class StoredFile {
 
   /** Returns options to retry a failed open as read-only. Rethrows the error if that cannot help. */
   #optionsAfter(error: unknown): OpenOptions {
-    const { code } = error as { code?: unknown }
-    if (this.hasReader && (code === 'EACCES' || code === 'EPERM')) return { readOnly: true }
+    if (this.hasReader && hasCode(error, 'EACCES', 'EPERM')) return { readOnly: true }
     throw error
   }
 

@@ -11,7 +11,7 @@
  * The outer folder is named so that Kafka ignores it. Kafka refuses to start unless each folder is named like a
  * partition. It recovers and may truncate all partition folders, even strays, except those of `__cluster_metadata`.
  */
-import { isMissing } from '../disk.js'
+import { hasCode } from '../disk.js'
 import { done, type FileCalls, type FileSteps } from '../file-job.js'
 import { logSuffix, nameOf, offsetOfName, parseFolderName } from '../file-names.js'
 
@@ -84,7 +84,7 @@ function* unlessMissing<T>(steps: FileSteps<T>, otherwise: T): FileSteps<T> {
   try {
     return yield* steps
   } catch (error) {
-    if (isMissing(error) || (error as NodeJS.ErrnoException).code === 'ENOTDIR') return otherwise
+    if (hasCode(error, 'ENOENT', 'ENOTDIR')) return otherwise
     throw error
   }
 }

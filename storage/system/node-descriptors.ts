@@ -1,5 +1,5 @@
 import * as fs from 'node:fs'
-import type { OpenOptions } from '../disk.js'
+import { hasCode, type OpenOptions } from '../disk.js'
 import { offLoop, opened } from './node-calls.js'
 
 export const isWindows = process.platform === 'win32'
@@ -31,7 +31,7 @@ export async function openOffLoop(path: string, flags: number): Promise<number> 
 }
 
 function needsAccessTime(error: unknown): boolean {
-  return noAccessTime !== 0 && (error as NodeJS.ErrnoException).code === 'EPERM'
+  return noAccessTime !== 0 && hasCode(error, 'EPERM')
 }
 
 /** Writes `buffer[start, end)` at `position` in the file, continuing after partial writes. */

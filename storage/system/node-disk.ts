@@ -1,5 +1,13 @@
 import * as fs from 'node:fs'
-import { type DirectoryEntry, type Disk, type DiskThreads, isMissing, type Lock, type OpenOptions } from '../disk.js'
+import {
+  type DirectoryEntry,
+  type Disk,
+  type DiskThreads,
+  hasCode,
+  ignoreMissing,
+  type Lock,
+  type OpenOptions,
+} from '../disk.js'
 import { absolutePath, parentOf } from '../durable-directory.js'
 import { addLanes, allowWorkers, offLoop } from './node-calls.js'
 import { DescriptorCloser, flagsOf, isWindows, writeFully } from './node-descriptors.js'
@@ -33,8 +41,7 @@ const folderAccess = isWindows ? fs.constants.O_RDWR : fs.constants.O_RDONLY
 
 /** Whether the error only means that the file system cannot sync folders, as with network shares on Windows. */
 function lacksFolderSync(error: unknown): boolean {
-  const { code = '' } = error as NodeJS.ErrnoException
-  return isWindows && !['ENOENT', 'EIO', 'ENOSPC'].includes(code)
+  return isWindows && !hasCode(error, 'ENOENT', 'EIO', 'ENOSPC')
 }
 
 class NodeDisk implements Disk {
@@ -136,16 +143,12 @@ class NodeDisk implements Disk {
     try {
       fs.unlinkSync(path)
     } catch (error) {
-      if (!isMissing(error)) throw error
+      ignoreMissing(error)
     }
   }
 
-  async removeAsync(path: string): Promise<void> {
-    try {
-      await offLoop('unlink', path)
-    } catch (error) {
-      if (!isMissing(error)) throw error
-    }
+  removeAsync(path: string): Promise<void> {
+    return offLoop('unlink', path).catch(ignoreMissing)
   }
 
   removeDirectory(path: string): void {

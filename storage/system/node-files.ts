@@ -1,5 +1,5 @@
 import * as fs from 'node:fs'
-import { isMissing } from '../disk.js'
+import { hasCode, isMissing } from '../disk.js'
 import { parentOf } from '../durable-directory.js'
 import { offLoop } from './node-calls.js'
 
@@ -21,10 +21,9 @@ export function makeFolders(path: string): void {
   try {
     fs.mkdirSync(path, 0o755)
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
     // For the root of a drive, Windows reports EPERM instead of EEXIST.
-    if ((code === 'EEXIST' || code === 'EPERM') && fs.statSync(path, { throwIfNoEntry: false })?.isDirectory()) return
-    if (code !== 'ENOENT' || fs.existsSync(parentOf(path))) throw error
+    if (hasCode(error, 'EEXIST', 'EPERM') && fs.statSync(path, { throwIfNoEntry: false })?.isDirectory()) return
+    if (!isMissing(error) || fs.existsSync(parentOf(path))) throw error
     makeFolders(parentOf(path))
     fs.mkdirSync(path, 0o755)
   }

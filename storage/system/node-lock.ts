@@ -1,7 +1,7 @@
 import * as fs from 'node:fs'
 import { createRequire } from 'node:module'
 import { noteFallback, requireTested } from '#protocol/records/native-package.js'
-import type { Lock } from '../disk.js'
+import { hasCode, type Lock } from '../disk.js'
 
 const lockPackage = 'fs-native-extensions'
 
@@ -61,7 +61,7 @@ function lockWithNative(path: string, locks: FileLocks): NodeLock | null {
   } catch (error) {
     fs.closeSync(descriptor)
     // Windows reports the lock of another process as EBUSY.
-    if (['EAGAIN', 'EBUSY'].includes((error as NodeJS.ErrnoException).code ?? '')) return null
+    if (hasCode(error, 'EAGAIN', 'EBUSY')) return null
     throw error
   }
   const lock = { descriptor, release: () => fs.closeSync(descriptor) }
@@ -90,7 +90,7 @@ function lockWithoutNative(path: string): Lock | null {
         fs.linkSync(mine, owner) // A link is atomic, and fails if the owner file exists.
         return { release: () => fs.rmSync(owner, { force: true }) }
       } catch (error) {
-        if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
+        if (!hasCode(error, 'EEXIST')) throw error
       }
       if (isOwnerAlive(owner)) return null
       fs.rmSync(owner, { force: true })
@@ -113,7 +113,7 @@ function isOwnerAlive(owner: string): boolean {
   } catch (error) {
     // Rethrow Deno's permission error, which does not mean that the owner has exited.
     if ((error as Error).name === 'NotCapable') throw error
-    return (error as NodeJS.ErrnoException).code === 'EPERM'
+    return hasCode(error, 'EPERM')
   }
 }
 

@@ -1,6 +1,6 @@
 import { constants } from 'node:fs'
 import { release } from 'node:os'
-import { type DiskThreads, isMissing } from '../disk.js'
+import { type DiskThreads, hasCode, ignoreMissing, isMissing } from '../disk.js'
 import { offLoop } from './node-calls.js'
 import { flagsOf, openOffLoop } from './node-descriptors.js'
 import { type FileTable, NodeFile } from './node-file.js'
@@ -27,7 +27,7 @@ export function nodeThreads(table: FileTable, locks: ReadonlyMap<string, number 
     setModifiedTime: (path, timeMs) => offLoop('utimes', path, secondsOf(timeMs), secondsOf(timeMs)),
     space: readSpaceOffLoop,
     isRemote,
-    probe,
+    probe: path => probe(path).catch(ignoreMissing),
     fileSystemSync: path => findFileSystemSync(path, () => locks.get(path)),
     // The threads of Deno do not share descriptors.
     groupWriter: () => (process.versions.deno === undefined ? new NodeGroupWriter() : null),
@@ -86,11 +86,7 @@ const BLOCK_BYTES = 4096
 let block: Uint8Array | undefined
 
 async function probe(path: string): Promise<void> {
-  try {
-    if (!(await readDirectly(path))) await readStart(path, constants.O_RDONLY, new Uint8Array(1))
-  } catch (error) {
-    if (!isMissing(error)) throw error
-  }
+  if (!(await readDirectly(path))) await readStart(path, constants.O_RDONLY, new Uint8Array(1))
 }
 
 /** Reads the start of a file with O_DIRECT, bypassing the page cache. Returns false if that is not supported. */
@@ -101,7 +97,7 @@ async function readDirectly(path: string): Promise<boolean> {
     await readStart(path, constants.O_RDONLY | constants.O_DIRECT, block)
     return true
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'EINVAL') return false
+    if (hasCode(error, 'EINVAL')) return false
     throw error
   }
 }

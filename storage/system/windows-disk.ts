@@ -1,4 +1,4 @@
-import type { Disk, File, OpenOptions } from '../disk.js'
+import { type Disk, type File, hasCode, type OpenOptions } from '../disk.js'
 import { parentOf } from '../durable-directory.js'
 import { linkFile } from '../file-job.js'
 
@@ -181,8 +181,7 @@ export class WindowsDisk implements Disk {
 
 /** Whether the error may come from another program that has the file open. EPERM can also mean no permission. */
 function isBlocked(error: unknown): boolean {
-  const { code } = error as NodeJS.ErrnoException
-  return code === 'EBUSY' || code === 'EPERM' || code === 'ENOTEMPTY'
+  return hasCode(error, 'EBUSY', 'EPERM', 'ENOTEMPTY')
 }
 
 /** The open files, grouped by folder so that a rename need not scan them all. */
@@ -276,8 +275,7 @@ class WindowsFile implements File {
     } catch (error) {
       // Ignore errors caused by the handle being closed meanwhile: `release` has synced the file, or the file was
       // removed. Always report device errors.
-      const { code } = error as NodeJS.ErrnoException
-      if (handle === this.#handle || code === 'EIO' || code === 'ENOSPC') throw error
+      if (handle === this.#handle || hasCode(error, 'EIO', 'ENOSPC')) throw error
     } finally {
       this.#syncs--
       if (this.#isClosed) this.close()
