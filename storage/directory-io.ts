@@ -32,8 +32,6 @@ export interface IoLoad {
   readonly readingSince: number
   /** When the running latency probe began. */
   readonly probingSince: number
-  /** When the device last completed an operation. */
-  readonly completedAt: number
 }
 
 /**
@@ -114,7 +112,6 @@ const idle: IoLoad = {
   writingSince: Infinity,
   readingSince: Infinity,
   probingSince: Infinity,
-  completedAt: -Infinity,
 }
 
 /** Implements DirectoryIo for inline mode, in which calls go straight to the disk without a queue. */

@@ -145,7 +145,6 @@ function configOf(broker: BrokerConfig, values: TopicValues): TopicConfig {
     minCompactionLagMs: values['min.compaction.lag.ms'],
     maxCompactionLagMs: values['max.compaction.lag.ms'],
     minCleanableDirtyRatio: values['min.cleanable.dirty.ratio'],
-    preallocate: values.preallocate,
     minInsyncReplicas: values['min.insync.replicas'],
     uncleanLeaderElectionEnable: values['unclean.leader.election.enable'],
     maxDecompressedMessageBytes: values['max.decompressed.message.bytes'],

@@ -38,11 +38,7 @@ export class CompactionWriter {
     return this.segment.size + this.#bytes
   }
 
-  /** Adds a batch unchanged. Its bytes must stay valid until `write`. */
-  copy(buffer: Buffer, at: number, size: number): void {
-    this.add(buffer.subarray(at, at + size))
-  }
-
+  /** Adds a batch. Its bytes must stay valid until `write`. */
   add(piece: Buffer): void {
     const segment = this.segment
     const position = segment.size + this.#bytes

@@ -11,7 +11,7 @@ import type { AbortedTransaction } from '../segment/aborted-index.js'
 import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, isIntactAt, lastOffsetAt } from '../segment/any-batch.js'
 import { DamageError } from '../segment/damage.js'
 import { digestBatch } from '../segment/digest.js'
-import type { Segment } from '../segment/segment.js'
+import { RELATIVE_OFFSET_MAX, type Segment } from '../segment/segment.js'
 import { CompactionFilter } from './compaction-filter.js'
 import { CompactionTransactions } from './compaction-transactions.js'
 import { CompactionWork } from './compaction-work.js'
@@ -319,7 +319,7 @@ class Compaction {
   async #copy(segment: Segment, filter: CompactionFilter, writer: CompactionWriter): Promise<void> {
     const visit = async (at: number, size: number): Promise<boolean> => {
       const result = await filter.filter(this.#buffer, at)
-      if (result === 'keep') writer.copy(this.#buffer, at, size)
+      if (result === 'keep') writer.add(this.#buffer.subarray(at, at + size))
       else if (result !== 'remove') writer.add(result)
       return true
     }
@@ -349,7 +349,7 @@ class Compaction {
   }
 
   #modifiedMs(segment: Segment): Promise<number> {
-    return this.#read([segment], () => segment.disk.modifiedTime(segment.pathOf('.log')))
+    return this.#read([segment], () => segment.modifiedMs)
   }
 
   async #pause(bytes: number, segments: readonly Segment[]): Promise<void> {
@@ -488,7 +488,7 @@ function groupSegments(state: LogState, sources: readonly Source[], firstUnclean
       bytes <= segmentBytes &&
       indexBytes <= segmentIndexBytes &&
       timeIndexBytes <= segmentIndexBytes &&
-      (segment.size === 0 || lastOffset - group[0]!.baseOffset <= 0x7fff_ffff)
+      (segment.size === 0 || lastOffset - group[0]!.baseOffset <= RELATIVE_OFFSET_MAX)
     if (fits) {
       group.push(segment)
       return

@@ -32,10 +32,6 @@ export class OffsetMap {
     this.#keysMax = Math.max(1, Math.floor(this.#slotsMax * Math.min(loadFactor, LOAD_FACTOR_MAX)))
   }
 
-  get count(): number {
-    return this.#count
-  }
-
   get isFull(): boolean {
     return this.#count >= this.#keysMax
   }

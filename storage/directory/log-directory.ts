@@ -1,4 +1,4 @@
-import { readPartitionMetadata } from '../checkpoints/checkpoint.js'
+import { type Offsets, readPartitionMetadata } from '../checkpoints/checkpoint.js'
 import type { Lineage } from '../checkpoints/lineage.js'
 import { runToEnd } from '../control-flow.js'
 import { type BufferSource, type DirectoryIo, type IoMode, inlineIo } from '../directory-io.js'
@@ -17,7 +17,7 @@ import { setAllAside } from '../log/dropped-records.js'
 import { PartitionLog } from '../log/log.js'
 import type { LogConfig } from '../log/log-config.js'
 import { LogEnvironment, type TimedFlush } from '../log/log-environment.js'
-import { loadLog, newSegment } from '../log/log-loader.js'
+import { type LoadLogOptions, loadLog, newSegment } from '../log/log-loader.js'
 import { LogState } from '../log/log-state.js'
 import type { CreateLogOptions, RecoveryReport } from '../log/log-types.js'
 import type { ResumePoint } from '../log/resume-point.js'
@@ -40,8 +40,6 @@ export interface LogDirectoryOptions {
   readonly onFailure?: (directory: LogDirectory, error: Error) => void
   /** Called when a lost or damaged file is rebuilt from the log's records. `why` says what was wrong with the file. */
   readonly onRestored?: (path: string, why: string) => void
-  /** A record is assumed to stay in the page cache until this many newer bytes are appended. Default: 1 GiB. */
-  readonly recentBytesMax?: number
   /** A log saves its state for crash recovery (a ResumePoint) whenever it has grown by this much. Default: 1 MiB. */
   readonly resumeStepBytes?: number | undefined
   /** The I/O mode and its clocks (ms). If this is omitted, or the disk has no `threads`, all I/O is inline. */
@@ -66,7 +64,6 @@ export interface LoadReport {
 export const lockName = '.lock'
 /** Kafka keeps the indexes of tiered storage in this folder. */
 const remoteIndexCacheName = 'remote-log-index-cache'
-const DEFAULT_RECENT_BYTES_MAX = 1024 * 1024 * 1024
 /** How many logs are closed at the same time. */
 const CLOSING_MAX = 16
 const SHARED_CLOSING_MAX = 1000
@@ -153,7 +150,6 @@ export class LogDirectory {
       io: this.io,
       failure,
       path: options.path,
-      recentBytesMax: options.recentBytesMax ?? DEFAULT_RECENT_BYTES_MAX,
       onFailure: error => options.onFailure?.(this, error),
       onRestored: (path, why) => options.onRestored?.(path, why),
       checkpointRecoveryPoints: () => this.#checkpoints.writeRecoveryPoints(this.#logs),
@@ -403,12 +399,12 @@ export class LogDirectory {
   }
 
   /** The high watermarks in the checkpoint file, by `topic-partition`. */
-  get checkpointedHighWatermarks(): ReadonlyMap<string, number> {
+  get checkpointedHighWatermarks(): Offsets {
     return this.#checkpoints.highWatermarks.offsets
   }
 
   /** The first uncompacted offset of each log, keyed by `topic-partition`. */
-  get cleanerOffsets(): ReadonlyMap<string, number> {
+  get cleanerOffsets(): Offsets {
     return this.#checkpoints.cleanerOffsets.offsets
   }
 
@@ -524,18 +520,14 @@ export class LogDirectory {
   }
 
   *#loadOne(options: LoadOneOptions, resumePoint?: ResumePoint): Generator<void, RecoveryReport | null, void> {
-    const { topic, partition, config, nowMs, isClean, name } = options
+    const { topic, partition, nowMs, name } = options
     const plain = folderName(topic, partition)
     const path = `${this.path}/${name}`
     const { state, recovery, isResumed } = yield* loadLog({
+      ...options,
       environment: this.#environment,
       path,
-      topic,
-      partition,
       topicId: readPartitionMetadata(this.#disk, `${path}/${partitionMetadataName}`),
-      config,
-      nowMs,
-      isClean,
       resumePoint,
       // Future replicas have no lines in the checkpoint files.
       logStartOffset: name === plain ? (this.#checkpoints.logStarts.offsets.get(plain) ?? 0) : 0,
@@ -588,12 +580,9 @@ export class LogDirectory {
     const place = { path }
     const { startOffset = 0 } = options
     const state = new LogState({
+      ...options,
       environment: this.#environment,
       place,
-      topic: options.topic,
-      partition: options.partition,
-      topicId: options.topicId,
-      config: options.config,
       segments: [newSegment(this.#environment, place, startOffset, options.nowMs)],
       logStartOffset: startOffset,
       logEndOffset: startOffset,
@@ -641,11 +630,7 @@ export class LogDirectory {
 
 export type CloseProgress = (closedLogs: number, totalLogs: number) => void
 
-interface LoadOneOptions {
-  readonly topic: string
-  readonly partition: number
+interface LoadOneOptions extends Pick<LoadLogOptions, 'topic' | 'partition' | 'config' | 'nowMs' | 'isClean'> {
+  /** The name of the folder. */
   readonly name: string
-  readonly config: LogConfig
-  readonly nowMs: number
-  readonly isClean: boolean
 }

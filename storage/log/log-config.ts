@@ -35,7 +35,6 @@ export interface LogConfig {
   readonly minCompactionLagMs: number
   readonly maxCompactionLagMs: number
   readonly minCleanableDirtyRatio: number
-  readonly preallocate: boolean
   /** The options of tiered storage; null or missing if the log is not tiered. */
   readonly tiering?: LogTiering | null
 }
@@ -66,5 +65,4 @@ export const defaultLogConfig: LogConfig = {
   minCompactionLagMs: 0,
   maxCompactionLagMs: Infinity,
   minCleanableDirtyRatio: 0.5,
-  preallocate: false,
 }

@@ -14,8 +14,6 @@ export interface LogEnvironmentOptions {
   readonly io: DirectoryIo
   /** The log directory. */
   readonly path: string
-  /** A record is assumed to stay in the page cache until this many newer bytes have been appended. */
-  readonly recentBytesMax: number
   /** The error with which the directory starts offline, if it could not be opened. */
   readonly failure?: Error | null
   readonly onFailure: (error: Error) => void
@@ -54,7 +52,8 @@ export class LogEnvironment {
   readonly scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES)
   /** A shared cursor that reads batch headers into `scratch`. Only one caller may use it at a time. */
   readonly cursor = new HeaderCursor(this.scratch)
-  readonly recentBytesMax: number
+  /** A record is assumed to stay in the page cache until this many newer bytes have been appended. */
+  readonly recentBytesMax: number = 1024 * 1024 * 1024
   readonly checkpointRecoveryPoints: () => void
   readonly checkpointLogStarts: () => void
   readonly cleanerOffsets: CheckpointFile
@@ -92,7 +91,6 @@ export class LogEnvironment {
     this.disk = options.io.disk
     this.path = options.path
     this.setAside = new SetAsideStore(options.io, options.path)
-    this.recentBytesMax = options.recentBytesMax
     this.#failure = options.failure ?? null
     this.#onFailure = options.onFailure
     this.onRestored = options.onRestored

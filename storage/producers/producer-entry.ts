@@ -65,14 +65,8 @@ export class ProducerEntry {
   }
 
   /** The reverse of `dump`. */
-  static restore([
-    id,
-    epoch,
-    coordinatorEpoch,
-    timestamp,
-    transactionStart,
-    ...rows
-  ]: readonly number[]): ProducerEntry {
+  static restore(numbers: readonly number[]): ProducerEntry {
+    const [id, epoch, coordinatorEpoch, timestamp, transactionStart, ...rows] = numbers
     const entry = new ProducerEntry(id!)
     entry.epoch = epoch!
     entry.coordinatorEpoch = coordinatorEpoch!

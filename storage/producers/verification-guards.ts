@@ -57,10 +57,6 @@ export class VerificationGuard {
 export class VerificationGuards {
   readonly #guards = new Map<number, VerificationGuard>()
 
-  get count(): number {
-    return this.#guards.size
-  }
-
   get(producerId: number): VerificationGuard | undefined {
     return this.#guards.get(producerId)
   }
@@ -78,10 +74,8 @@ export class VerificationGuards {
       guard.include(known.producerEpoch, known.lowestSequence)
       this.#guards.delete(producerId)
     } else if (this.#guards.size >= GUARDS_MAX) {
-      for (const oldest of this.#guards.keys()) {
-        this.#guards.delete(oldest)
-        break
-      }
+      const [oldest] = this.#guards.keys()
+      this.#guards.delete(oldest!)
     }
     this.#guards.set(producerId, guard)
     return guard

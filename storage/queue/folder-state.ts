@@ -4,15 +4,6 @@ import type { QueueContext } from './queue-context.js'
 import { StoredName } from './stored-name.js'
 import type { FolderLane } from './write-queue.js'
 
-/** The settings that all folders of one log directory share. */
-export interface FolderRules {
-  readonly context: QueueContext
-  /** Names that differ only in case are the same file. */
-  readonly ignoresCase: boolean
-  /** Creates the lane for a folder of this name. */
-  newLane(name: string): FolderLane
-}
-
 export type FolderEntry = FileState | FolderState
 
 /**
@@ -27,15 +18,15 @@ export class FolderState {
   isBeingRemoved = false
   readonly stored: StoredName
   readonly lane: FolderLane
-  readonly #rules: FolderRules
+  readonly #context: QueueContext
   /** The folder's entries by name. To save memory, a file is stored as just its name until it is first used. */
   #entries: Map<string, FolderEntry | string> | null
 
-  constructor(rules: FolderRules, parent: StoredName | null, name: string, isStored: boolean) {
-    this.#rules = rules
+  constructor(context: QueueContext, parent: StoredName | null, name: string, isStored: boolean) {
+    this.#context = context
     this.name = name
     this.stored = new StoredName(parent, isStored ? name : null)
-    this.lane = rules.newLane(name)
+    this.lane = context.newLane(name)
     this.#entries = isStored ? null : new Map()
   }
 
@@ -46,7 +37,7 @@ export class FolderState {
   get(name: string): FolderEntry | undefined {
     const entry = this.#listed.get(this.#foldCase(name))
     if (typeof entry !== 'string') return entry
-    return this.add(new FileState(this.#rules.context, this.lane, this.stored, entry, true))
+    return this.add(new FileState(this.#context, this.lane, this.stored, entry, true))
   }
 
   /** The folder of this name; undefined if there is none. */
@@ -54,7 +45,7 @@ export class FolderState {
     const entry = this.#listed.get(this.#foldCase(name))
     if (typeof entry !== 'string') return entry instanceof FolderState ? entry : undefined
     // The entry may be a symbolic link to a folder. Try to list it, which throws if it is a file.
-    const linked = new FolderState(this.#rules, this.stored, entry, true)
+    const linked = new FolderState(this.#context, this.stored, entry, true)
     linked.list()
     linked.lane.mayShareSyncs = false
     return this.add(linked)
@@ -89,15 +80,15 @@ export class FolderState {
   get #listed(): Map<string, FolderEntry | string> {
     return (this.#entries ??= new Map(
       this.stored
-        .useNow(path => this.#rules.context.system.list(path))
+        .useNow(path => this.#context.system.list(path))
         .map(({ name, isDirectory }) => [
           this.#foldCase(name),
-          isDirectory ? new FolderState(this.#rules, this.stored, name, true) : name,
+          isDirectory ? new FolderState(this.#context, this.stored, name, true) : name,
         ]),
     ))
   }
 
   #foldCase(name: string): string {
-    return this.#rules.ignoresCase ? name.toLowerCase() : name
+    return this.#context.ignoresCase ? name.toLowerCase() : name
   }
 }

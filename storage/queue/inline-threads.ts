@@ -14,39 +14,21 @@ const SLICE_MS = 10
 export function inlineThreads(context: QueueContext): DiskThreads {
   const { threads, system, now } = context
   let sliceEnd = -Infinity
-  const run = async <T>(inline: () => T, onThread: () => Promise<T>): Promise<T> => {
-    if (context.isFast && now() < sliceEnd) return inline()
-    const result = await onThread()
-    sliceEnd = now() + SLICE_MS
-    return result
-  }
+  const either =
+    <Values extends unknown[], T>(onThread: (...values: Values) => Promise<T>, inline: (...values: Values) => T) =>
+    async (...values: Values): Promise<T> => {
+      if (context.isFast && now() < sliceEnd) return inline(...values)
+      const result = await onThread.apply(threads, values)
+      sliceEnd = now() + SLICE_MS
+      return result
+    }
 
   return {
     ...threads,
-    open: (path, options) =>
-      run(
-        () => system.open(path, options),
-        () => threads.open(path, options),
-      ),
-    append: (file, chunks) =>
-      run(
-        () => file.append(chunks),
-        () => threads.append(file, chunks),
-      ),
-    close: file =>
-      run(
-        () => file.close(),
-        () => threads.close(file),
-      ),
-    rename: (from, to) =>
-      run(
-        () => system.rename(from, to),
-        () => threads.rename(from, to),
-      ),
-    makeDirectory: path =>
-      run(
-        () => system.makeDirectory(path),
-        () => threads.makeDirectory(path),
-      ),
+    open: either(threads.open, (path, options?) => system.open(path, options)),
+    append: either(threads.append, (file, chunks) => file.append(chunks)),
+    close: either(threads.close, file => file.close()),
+    rename: either(threads.rename, (from, to) => system.rename(from, to)),
+    makeDirectory: either(threads.makeDirectory, path => system.makeDirectory(path)),
   }
 }

@@ -2,7 +2,7 @@ import type { BufferSource } from '../directory-io.js'
 import type { Disk, DiskThreads } from '../disk.js'
 import type { ReadCache } from './read-cache.js'
 import type { SharedSync } from './shared-sync.js'
-import type { WriteQueue } from './write-queue.js'
+import type { FolderLane, WriteQueue } from './write-queue.js'
 
 /** The resources shared by all files and folders of a log directory that uses a write queue. */
 export interface QueueContext {
@@ -17,6 +17,8 @@ export interface QueueContext {
    * unsynced logs.
    */
   readonly sharedSync: SharedSync | null
+  /** Whether names that differ only in case are the same file. */
+  readonly ignoresCase: boolean
   /** Monotonic time, ms. */
   readonly now: () => number
   /** Time since 1970, ms. */
@@ -27,6 +29,8 @@ export interface QueueContext {
   readonly usesPageCache: boolean
   /** Whether the device is currently fast enough for appends to run on the event loop. */
   readonly isFast: boolean
+  /** Creates the lane for a folder of this name. */
+  newLane(name: string): FolderLane
   /** Reports the start and end time of an append that ran on the event loop. */
   onInlineAppend(startedAt: number, endedAt: number): void
 }

@@ -3,7 +3,7 @@ import { ColdRead } from '../directory-io.js'
 import { type DirectoryEntry, type Disk, type File, isMissing, type Lock, type OpenOptions } from '../disk.js'
 import { folderOf, nameOf } from '../file-names.js'
 import { FileState } from './file-state.js'
-import { type FolderRules, FolderState } from './folder-state.js'
+import { FolderState } from './folder-state.js'
 import { missingError, type QueueContext, systemError } from './queue-context.js'
 import { QueuedFile } from './queued-file.js'
 
@@ -16,16 +16,14 @@ type Space = ReturnType<Disk['space']>
 export class QueuedDisk implements Disk {
   readonly root: FolderState
   readonly #path: string
-  readonly #rules: FolderRules
   readonly #context: QueueContext
   #space: Space | null = null
   #measuring: Promise<void> | null = null
 
-  constructor(path: string, rules: FolderRules) {
+  constructor(path: string, context: QueueContext) {
     this.#path = path
-    this.#rules = rules
-    this.#context = rules.context
-    this.root = new FolderState(rules, null, path, true)
+    this.#context = context
+    this.root = new FolderState(context, null, path, true)
   }
 
   /** The folder at `path`; undefined if there is none. */
@@ -205,7 +203,7 @@ export class QueuedDisk implements Disk {
     const { queue, threads } = this.#context
     const parent = this.#folder(folderOf(path))
     const name = nameOf(path)
-    const folder = new FolderState(this.#rules, parent.stored, name, false)
+    const folder = new FolderState(this.#context, parent.stored, name, false)
     const run = () => folder.stored.move(name, () => threads.makeDirectory(folder.stored.pathOf(name)))
     queue.add(parent.lane, { kind: 'write', run })
     queue.after(folder.lane, parent.lane)

@@ -54,6 +54,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   readonly queue: WriteQueue
   readonly cache = new ReadCache()
   readonly buffers: BufferSource | null
+  readonly ignoresCase: boolean
   readonly now: () => number
   readonly wallTime: () => number
   device: DirectoryIo['device'] = 'fast'
@@ -75,7 +76,6 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   readonly #background = new Limiter(1)
   readonly #metadataPath: string
   #probe: Promise<void> | null = null
-  #completedAt = -Infinity
   #readAt = -Infinity
 
   constructor(options: QueuedIoOptions) {
@@ -83,6 +83,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     this.system = options.system
     this.threads = options.threads
     this.buffers = options.buffers ?? null
+    this.ignoresCase = options.ignoresCase
     this.now = options.now
     this.wallTime = options.wallTime
     this.#path = options.path
@@ -94,14 +95,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     this.#metadata = this.#newShares(metadataThreads)
     this.#root = { ...this.#data, sync: this.#newShare('sync', 1) }
     this.#prober = this.#newShare('probe', 1)
-    this.disk = new QueuedDisk(options.path, {
-      context: this,
-      ignoresCase: options.ignoresCase,
-      newLane: name => {
-        if (name === options.metadataFolder) return new FolderLane(this.#metadata, true)
-        return new FolderLane(name === options.path ? this.#root : this.#data, false)
-      },
-    })
+    this.disk = new QueuedDisk(options.path, this)
     void this.disk.measureSpace()
     if (this.mode === 'queued') void this.#checkFileSystem()
   }
@@ -116,6 +110,11 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     this.usesPageCache = (await this.threads.isRemote?.(this.#path).catch(() => false)) !== true
   }
 
+  newLane(name: string): FolderLane {
+    if (`${this.#path}/${name}` === this.#metadataPath) return new FolderLane(this.#metadata, true)
+    return new FolderLane(name === this.#path ? this.#root : this.#data, false)
+  }
+
   #newShares({ write, read, sync, removal }: typeof dataThreads): ThreadShares {
     return {
       write: this.#newShare('write', write),
@@ -127,9 +126,9 @@ export class QueuedIo implements DirectoryIo, QueueContext {
 
   #newShare(kind: IoKind, threads: number): ThreadShare {
     return new ThreadShare(threads, this.now, startedAt => {
-      this.#completedAt = this.now()
-      if (kind === 'read') this.#readAt = this.#completedAt
-      this.onTime?.(kind, this.#completedAt - startedAt)
+      const endedAt = this.now()
+      if (kind === 'read') this.#readAt = endedAt
+      this.onTime?.(kind, endedAt - startedAt)
     })
   }
 
@@ -144,7 +143,6 @@ export class QueuedIo implements DirectoryIo, QueueContext {
       writingSince: Math.min(data.write.busySince, metadata.write.busySince),
       readingSince: Math.min(data.read.busySince, metadata.read.busySince),
       probingSince: this.#prober.busySince,
-      completedAt: this.#completedAt,
     }
   }
 

@@ -60,7 +60,7 @@ export class AbortedIndex {
     // old checksums to detect that.
     if (this.#checksums === null && this.#open().size === 0) this.#restart()
     this.#open().appendFrom(entry, 0, ENTRY_BYTES)
-    this.#count(entry, 0)
+    this.#count(entry)
     this.#isDirty = true
   }
 
@@ -99,7 +99,7 @@ export class AbortedIndex {
     this.#forEach((_, chunk, at) => entries.push(chunk.subarray(at)) > 0)
     this.#restart(entries.slice(0, expected.count))
     const isMatch = this.digest.count === expected.count && this.digest.checksum === expected.checksum
-    for (const entry of entries.slice(expected.count)) this.#count(entry, 0)
+    for (const entry of entries.slice(expected.count)) this.#count(entry)
     return isMatch && entries.length * ENTRY_BYTES === this.#open().size
   }
 
@@ -126,14 +126,14 @@ export class AbortedIndex {
   #restart(entries: readonly Buffer[] = []): void {
     this.digest = NO_ABORTS
     this.#checksums = []
-    for (const entry of entries) this.#count(entry, 0)
+    for (const entry of entries) this.#count(entry)
   }
 
-  #count(buffer: Buffer, at: number): void {
+  #count(entry: Buffer): void {
     if (this.#checksums === null) return
-    const chunk = Math.floor(this.digest.count / CHUNK_ENTRIES)
-    this.digest = withEntry(this.digest, buffer, at)
-    this.#checksums[chunk] = this.digest.checksum
+    const { count, checksum } = this.digest
+    this.digest = { count: count + 1, checksum: addEntry(checksum, entry, 0) }
+    this.#checksums[Math.floor(count / CHUNK_ENTRIES)] = this.digest.checksum
   }
 
   /** Throws DamageError if this chunk of the file has changed since we wrote or verified it. */
@@ -219,10 +219,6 @@ function encodeEntry(transaction: AbortedTransaction): Buffer {
   writeInt64(entry, 18, transaction.lastOffset)
   writeInt64(entry, 26, transaction.lastStableOffset)
   return entry
-}
-
-function withEntry({ count, checksum }: AbortedDigest, buffer: Buffer, at: number): AbortedDigest {
-  return { count: count + 1, checksum: addEntry(checksum, buffer, at) }
 }
 
 function addEntry(checksum: number, buffer: Buffer, at: number): number {

@@ -659,8 +659,9 @@ test('a plan from before a truncation is not carried out', async () => {
 test('any load factor leaves the key map room for one key, and a free slot that ends each search', () => {
   const keysOf = (loadFactor: number): number => {
     const map = new OffsetMap(1, loadFactor)
-    while (!map.isFull && map.count < 1024) map.put(Buffer.from(`${map.count}`), map.count)
-    return map.count
+    let keys = 0
+    for (; !map.isFull && keys < 1024; keys++) map.put(Buffer.from(`${keys}`), keys)
+    return keys
   }
   assert.deepEqual([-1, 0, 0.5, 1, 7].map(keysOf), [1, 1, 512, 1013, 1013])
 })
