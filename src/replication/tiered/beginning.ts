@@ -82,7 +82,8 @@ export class Beginnings {
 
   #segmentWith(of: TieredPartitionId, lineage: Lineage, offset: number): RemoteSegment | undefined {
     const [segment] = this.#parts.catalog.segmentsFrom(of, lineage, offset)
-    return segment !== undefined && segment.startOffset <= offset ? segment : undefined
+    // The stored producer state is from the real end of the segment, even if our log diverges before that.
+    return segment !== undefined && segment.startOffset <= offset ? (segment.whole ?? segment) : undefined
   }
 
   async #read(segment: RemoteSegment, target: RemoteTarget): Promise<LocalBeginning> {

@@ -52,5 +52,8 @@ export interface Catalog {
    * offset, whichever is higher. A segment may overlap its predecessor, but always ends after it. Finding the first
    * segment takes logarithmic time.
    */
-  segmentsFrom(of: TieredPartitionId, lineage: Lineage, fromOffset: number): Iterable<RemoteSegment>
+  segmentsFrom(of: TieredPartitionId, lineage: Lineage, fromOffset: number): Iterable<SharedSegment>
 }
+
+/** A segment as far as it matches a replica's log. If that cuts off its end, `whole` is the segment as it is stored. */
+export type SharedSegment = RemoteSegment & { readonly whole?: RemoteSegment }

@@ -10,7 +10,7 @@ import type { BrokerClients } from '../../../peers/broker-clients.js'
 import { PeerError } from '../../../peers/peer.js'
 import { OnceLog } from '../../../runtime/once-log.js'
 import type { Clock, Logger, Millis } from '../../../runtime/ports.js'
-import type { Catalog, Lineage, RemoteSegment, TieredPartitionId } from '../remote-segment.js'
+import type { Catalog, Lineage, RemoteSegment, SharedSegment, TieredPartitionId } from '../remote-segment.js'
 import { MetadataPartition, type MetadataPartitionEvents } from './metadata-partition.js'
 import type { PartitionSegments } from './partition-segments.js'
 import { encodeRecord, hashPartition, type SegmentRecord } from './records.js'
@@ -112,9 +112,9 @@ export class MetadataTopic implements Catalog {
     return this.segmentsOf(of)?.segmentAt(epoch, offset)
   }
 
-  *segmentsFrom(of: TieredPartitionId, lineage: Lineage, fromOffset: number): Iterable<RemoteSegment> {
+  *segmentsFrom(of: TieredPartitionId, lineage: Lineage, fromOffset: number): Iterable<SharedSegment> {
     for (const { segment, endOffset } of this.segmentsOf(of)?.rangesFrom(lineage, fromOffset) ?? []) {
-      yield endOffset === segment.endOffset ? segment : { ...segment, endOffset }
+      yield endOffset === segment.endOffset ? segment : { ...segment, endOffset, whole: segment }
     }
   }
 

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { Beginnings } from '#src/replication/tiered/beginning.js'
+import { findSharedEnd } from '#src/replication/tiered/metadata/lineage.js'
 import type { Catalog, RemoteSegment } from '#src/replication/tiered/remote-segment.js'
 import { keysOf } from '#src/replication/tiered/segment-objects.js'
 import { decodeSnapshot } from '#storage/producers/snapshot.js'
@@ -26,7 +27,10 @@ async function remoteLog(t: TestContext) {
     isReady: () => true,
     catchUp: async () => void listed.splice(0, Infinity, ...segments),
     segmentAt: () => undefined,
-    segmentsFrom: (_, __, from) => listed.filter(({ endOffset }) => endOffset >= from),
+    segmentsFrom: (_, lineage, from) =>
+      listed
+        .filter(({ endOffset }) => endOffset >= from)
+        .map(whole => ({ ...whole, endOffset: findSharedEnd(whole, lineage, from), whole })),
   }
   const counted: string[] = []
   const { runJob } = broker.replicas
