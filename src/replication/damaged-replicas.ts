@@ -1,5 +1,6 @@
 import type { LogDirectory } from '#storage/directory/log-directory.js'
-import type { MetadataImage } from '../metadata/image.js'
+import type { PartitionLog } from '#storage/log/log.js'
+import type { MetadataImage, PartitionImage } from '../metadata/image.js'
 import type { LogEnds } from '../metadata/registration/log-ends-tag.js'
 import type { Logger } from '../runtime/ports.js'
 import { named } from '../runtime/text.js'
@@ -8,6 +9,11 @@ interface StartingBroker {
   readonly nodeId: number
   readonly directories: readonly LogDirectory[]
   readonly logger: Logger
+}
+
+/** Whether a log has the records of another partition, and other replicas can supply the right ones. */
+export function isMisplaced({ integrity }: PartitionLog, { replicas }: Pick<PartitionImage, 'replicas'>): boolean {
+  return integrity.isMisplaced && replicas.length > 1
 }
 
 /**
@@ -29,7 +35,7 @@ export function findDamagedReplicas(broker: StartingBroker, image: MetadataImage
       let hasLostTail = false
       for (const directory of directories) {
         const log = directory.get(topic.name, partition)
-        if (log !== undefined && (log.topicId ?? topic.id) === topic.id) {
+        if (log !== undefined && (log.topicId ?? topic.id) === topic.id && !isMisplaced(log, { replicas })) {
           endOffset = Math.max(endOffset, log.logEndOffset)
           // A clean shutdown checkpoints the high watermark of every log. If the checkpoint has no entry for this log,
           // we cannot tell whether the log has lost its last records. To be safe, we treat it as having lost them.

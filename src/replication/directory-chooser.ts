@@ -4,6 +4,7 @@ import { readGeneration, writeGeneration } from '#storage/log/log-generation.js'
 import { DirectoryId, isReservedDirectoryId } from '../metadata/directory-id.js'
 import type { MetadataImage, PartitionImage } from '../metadata/image.js'
 import type { Clock, Logger } from '../runtime/ports.js'
+import { isMisplaced } from './damaged-replicas.js'
 import type { DirectoryWatches } from './health/directory-watches.js'
 import { chooseLog } from './log-choice.js'
 import { ignoreLogError } from './replication-error.js'
@@ -77,7 +78,7 @@ export class DirectoryChooser {
         const topic = image.topics.byName(log.topic)
         const partition = topic?.partitions[log.partition]
         const isPlacedHere = partition?.replicas.includes(nodeId) === true
-        if (isPlacedHere && topic?.id === log.topicId) continue
+        if (isPlacedHere && topic?.id === log.topicId && !isMisplaced(log, partition)) continue
         if (isPlacedHere && isDamagedId(log.topicId, topic!.id)) log.forgetTopicId()
         if (isPlacedHere && log.topicId === null && this.#isLostReplica(log, partition)) {
           const fields = { folder: log.directoryPath, topicId: topic!.id, logEndOffset: log.logEndOffset }

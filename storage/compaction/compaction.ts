@@ -8,7 +8,14 @@ import { txnIndexSuffix } from '../file-names.js'
 import type { PartitionLog } from '../log/log.js'
 import type { LogState } from '../log/log-state.js'
 import type { AbortedTransaction } from '../segment/aborted-index.js'
-import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, isIntactAt, lastOffsetAt } from '../segment/any-batch.js'
+import {
+  baseOffsetAt,
+  completeSizeAt,
+  HEADER_BYTES_MAX,
+  isIntactAt,
+  lastOffsetAt,
+  leaderEpochAt,
+} from '../segment/any-batch.js'
 import { DamageError } from '../segment/damage.js'
 import { digestBatch } from '../segment/digest.js'
 import { RELATIVE_OFFSET_MAX, type Segment } from '../segment/segment.js'
@@ -382,11 +389,19 @@ class Compaction {
     visit: (at: number, size: number) => Promise<boolean>,
     afterChunk?: () => Promise<void>,
   ): Promise<boolean> {
-    const { size: end, recorded } = segment
+    const { size: end, digest: expectedDigest } = segment
     const isWhole = position === 0
     const endOffset = this.#state.endOffsetOf(segment)
     let nextOffset = segment.baseOffset
     let digest = 0
+    // Without a digest, only the epoch history can show a damaged leader epoch before the new segment vouches for it.
+    const { integrity } = this.#state
+    const epochs =
+      integrity.isEnabled && expectedDigest === null ? await this.#read([], () => this.#state.epochs) : null
+    const hasOtherEpoch = (at: number): boolean => {
+      const epoch = nextOffset > integrity.gapsBelow ? (epochs?.epochOf(nextOffset - 1) ?? -1) : -1
+      return epoch >= 0 && epoch !== leaderEpochAt(this.#buffer, at)
+    }
 
     while (position < end) {
       const wanted = Math.min(this.#buffer.length, end - position)
@@ -410,7 +425,7 @@ class Compaction {
         const isInOrder = baseOffsetAt(this.#buffer, at) >= nextOffset
         nextOffset = lastOffsetAt(this.#buffer, at) + 1
         const isIntact = isInOrder && nextOffset <= endOffset && isIntactAt(this.#buffer, at)
-        if (!isIntact) throw this.#uncleanable(segment, position + at)
+        if (!isIntact || hasOtherEpoch(at)) throw this.#uncleanable(segment, position + at)
         digest = digestBatch(digest, this.#buffer, at)
 
         if (this.#work.count(0)) await this.#work.pause()
@@ -425,7 +440,7 @@ class Compaction {
 
     // Refuse to compact a segment whose batches no longer match the digest (checksum) that was stored for it.
     // Compaction would store a new digest, and a damaged base offset could then never be detected.
-    if (isWhole && (recorded?.digest ?? digest) !== digest) throw this.#uncleanable(segment, 0)
+    if (isWhole && (expectedDigest ?? digest) !== digest) throw this.#uncleanable(segment, 0)
     return true
   }
 

@@ -43,6 +43,8 @@ export class BatchScan {
   readonly damage: Damage[] = []
   /** The offset after the last intact batch. */
   nextOffset: number
+  /** Whether consecutive batches agree on a leader epoch that `epochOf` contradicts, in the part without gaps. */
+  hasOtherEpochs = false
   readonly #range: ScanRange
   readonly #batch = { buffer: Buffer.alloc(0), at: 0, position: 0, size: 0 }
   #memory = Buffer.alloc(0)
@@ -162,7 +164,8 @@ export class BatchScan {
     const following = position + size === this.#range.endPosition ? this.#range.toOffset : nextFirst
     if (this.#isMisplaced(first, last, following)) return wrongOffset
     if (first > this.nextOffset && nextFirst <= last && nextFirst >= this.nextOffset) {
-      if (nextFirst !== this.nextOffset + last + 1 - first) this.#doubtedPosition = position + size
+      const isNextRight = nextFirst === this.nextOffset + last + 1 - first && first > (this.#range.gapsEnd ?? 0)
+      if (!isNextRight) this.#doubtedPosition = position + size
       return wrongOffset
     }
 
@@ -175,6 +178,7 @@ export class BatchScan {
     this.#wasEpochWrong = this.#isEpochWrong(epoch, last) || (nextEpoch >= 0 && epoch > nextEpoch)
     if (!this.#wasEpochWrong || wasWrong) return null
     const isRepeated = hasNext && leaderEpochAt(buffer, at + size) === epoch && this.#isEpochWrong(epoch, nextFirst)
+    this.hasOtherEpochs ||= isRepeated && first >= (this.#range.gapsEnd ?? Infinity)
     return isRepeated ? null : `a batch has the leader epoch ${epoch} instead of ${this.#range.epochOf(last)}`
   }
 

@@ -87,10 +87,14 @@ export function readChecked(
   offset: number,
   maxBytes: number,
 ): ReadResult | null | Promise<ReadResult | null> {
+  // Only the epoch history can show a damaged leader epoch in the last batch of a read.
+  const loading = log.areEpochsLoaded ? null : log.prepareEpochs()
+  if (loading !== null) return loading.then(() => readChecked(log, offset, maxBytes))
+
   const check = (found: ReadResult | null): ReadResult | null => {
     try {
       if (found === null) return null
-      const epochOf = (first: number): number => (log.areEpochsLoaded ? log.epochOf(first) : -1)
+      const epochOf = (first: number): number => log.epochOf(first)
       const size = checkBatches(found.buffer, Infinity, {
         fromOffset: offset,
         gapsBelow: log.state.integrity.gapsEnd,

@@ -1,5 +1,12 @@
 import { done, type FileCalls, type FileSteps } from '../file-job.js'
-import { indexSuffix, logSuffix, offsetName, timeIndexSuffix, txnIndexSuffix } from '../file-names.js'
+import {
+  epochCheckpointName,
+  indexSuffix,
+  logSuffix,
+  offsetName,
+  timeIndexSuffix,
+  txnIndexSuffix,
+} from '../file-names.js'
 import type { PartitionLog } from '../log/log.js'
 import { describeSize } from '../log/record/load-check.js'
 import { baseOffsetAt, lastOffsetAt } from '../segment/any-batch.js'
@@ -51,6 +58,10 @@ export async function examineSegment(
   const digest = ranges.reduce((sum, range) => addDigest(sum, range.digest), 0)
 
   const damage = findDamage(reading, scan, digest, files.logBytes)
+  if (damage.length > 0 && reading.digest !== null) {
+    const keptDigest = damage[0]!.endPosition - damage[0]!.position < reading.size ? digest : 0
+    damage[0] = { ...damage[0]!, missingDigest: addDigest(reading.digest, -keptDigest) }
+  }
   if (damage.length === 0 && !isInPlace) {
     if (segment.size === 0 && segment === log.state.active) segment.recreateFiles()
     else damage.push(...reading.wholeDamage('file', describeFile(reading, files.logBytes)))
@@ -62,6 +73,9 @@ export async function examineSegment(
     log.markDamaged(segment, 'examine', damage)
     return []
   }
+
+  if (scan.hasOtherEpochs && log.state.damagedSegments.length === 0) await rebuildEpochs(log, onRebuilt)
+  reading.expectUnchanged()
 
   // Record any offset gap that we did not know of. A log that Kafka or another program wrote may have such gaps.
   const withGap = ranges.findLast(range => range.offsetCount < range.toOffset - range.fromOffset)
@@ -75,6 +89,13 @@ export async function examineSegment(
   if (ranges.length === 0) ranges.push({ fromOffset: segment.baseOffset, toOffset: 0, digest: 0, offsetCount: 0 })
   ranges.at(-1)!.toOffset = reading.toOffset
   return ranges.filter(({ fromOffset, toOffset }) => fromOffset < toOffset)
+}
+
+/** Rebuilds the leader epochs from the batches. Rejects with LogError. */
+export async function rebuildEpochs({ state }: PartitionLog, onRebuilt?: (reason: string) => void): Promise<void> {
+  const before = String(state.epochs.entries())
+  await state.environment.readingAsync(state.place.path, () => state.epochFile.rebuild())
+  if (String(state.epochs.entries()) !== before) onRebuilt?.(`${epochCheckpointName} does not match the batches`)
 }
 
 interface Files {
@@ -130,19 +151,17 @@ async function digestRanges(scan: BatchScan, checks: readonly (IndexCheck | Abor
  * from the stored one.
  */
 function findDamage(reading: SegmentReading, scan: BatchScan, digest: number, logBytes: number): Damage[] {
-  const { segment, size, toOffset, recorded } = reading
+  const { segment, size, toOffset, expectedSize } = reading
   const damage = [...scan.damage]
   if (damage.length > 0 && logBytes < size) damage[0] = { ...damage[0]!, reason: describeFile(reading, logBytes) }
   if (damage.at(-1)?.endPosition === size) return damage
 
-  const lacksEnd = scan.nextOffset < toOffset && (size < (recorded?.size ?? 0) || mustBeFull(reading))
+  const lacksEnd = scan.nextOffset < toOffset && (size < expectedSize || mustBeFull(reading))
   if (lacksEnd) {
-    const reason = segment.damage[0]?.reason ?? describeSize(segment, recorded?.size ?? size)
+    const reason = segment.damage[0]?.reason ?? describeSize(segment, expectedSize)
     damage.push({ kind: 'batches', fromOffset: scan.nextOffset, toOffset, position: size, endPosition: size, reason })
   }
-  if (damage.length > 0 || recorded === null || (size === recorded.size && (recorded.digest ?? digest) === digest)) {
-    return damage
-  }
+  if (damage.length > 0 || (size === expectedSize && (reading.digest ?? digest) === digest)) return damage
   return [...reading.wholeDamage('batches', `${reading.name} has other batches than were written`)]
 }
 
@@ -173,7 +192,7 @@ async function checkDerived(
   if (wrong !== null) await reading.attempt(() => segment.indexes.rebuildOffLoop(wrong))
   // Report the rebuild only for a segment that we wrote or examined before. Older versions of Kafka write different
   // index entries, which are no sign of damage.
-  const isOurs = segment.baseOffset >= reading.state.integrity.gapsBelow || segment.recorded?.digest != null
+  const isOurs = segment.baseOffset >= reading.state.integrity.gapsBelow || reading.digest !== null
   if (wrong !== null && isOurs) onRebuilt?.(`${offsetName(segment.baseOffset)}${wrong} is damaged or missing`)
 
   const isIntact = files.indexBytes.get(txnIndexSuffix) !== -1 && (await isAbortedIntact(reading))

@@ -1,9 +1,14 @@
 /** Segments whose files another program has deleted or shortened. */
 
 import { strict as assert } from 'node:assert'
+import { CURRENT_MAGIC, isTransactional, magic } from '#protocol/records/batch.js'
 import type { PartitionLog } from '../log/log.js'
+import { snapshotAt } from '../log/producers/producer-loader.js'
 import { moveStart } from '../log/retention.js'
+import { decodeSnapshot } from '../producers/snapshot.js'
+import { type ScannedBatch, scanHeaders } from '../segment/header-scan.js'
 import type { Segment } from '../segment/segment.js'
+import { SegmentReading } from './segment-reading.js'
 
 /** Returns by how many bytes the files of a log grow if its damaged segments get their recorded sizes back. */
 export function lostBytesOf({ state }: PartitionLog): number {
@@ -45,4 +50,22 @@ export function skipLostFiles(log: PartitionLog, offset: number): void {
     state.folder.namesChanged()
     state.integrity.resume()
   })
+}
+
+/**
+ * Whether a segment's only damage is that its file is gone or cut short, and no transaction was open where it ends now.
+ * Going on without the lost records then destroys nothing, and changes the outcome of no remaining record.
+ */
+export async function isLossSelfContained({ state }: PartitionLog, segment: Segment): Promise<boolean> {
+  const [first] = segment.damage
+  if (lostBytesIn(segment) === 0 || first?.kind !== 'batches' || first.endPosition < segment.size) return false
+  const reading = new SegmentReading(state, segment)
+  const isOver = state.watchCuts()
+  const snapshot = await reading.attempt(() => snapshotAt(state, segment.baseOffset, isOver))
+  const producers = snapshot && decodeSnapshot(snapshot, segment.baseOffset)
+  if (producers?.firstUnstableOffset(Infinity) !== Infinity) return false
+  if (isGone(segment)) return true
+
+  const isPlain = ({ buffer, at }: ScannedBatch) => magic(buffer, at) !== CURRENT_MAGIC || !isTransactional(buffer, at)
+  return (await reading.attempt(() => scanHeaders(segment, 0, isPlain))) === first.position
 }

@@ -13,12 +13,13 @@ import { strict as assert } from 'node:assert'
 import { CURRENT_MAGIC, LOG_OVERHEAD_BYTES, magic } from '#protocol/records/batch.js'
 import type { PartitionLog } from '../log/log.js'
 import type { AbortedTransaction } from '../segment/aborted-index.js'
-import { baseOffsetAt, HEADER_BYTES_MAX, lastOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
+import { baseOffsetAt, lastOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
 import { type Damage, wholeDamage } from '../segment/damage.js'
 import { digestBatch } from '../segment/digest.js'
 import type { Segment } from '../segment/segment.js'
 import { SCAN_BYTES } from './batch-scan.js'
 import { examineSegment } from './examine.js'
+import { undoFlippedBit } from './flipped-bit.js'
 import { SegmentRewrite } from './rewrite.js'
 import { SegmentReading } from './segment-reading.js'
 
@@ -189,11 +190,7 @@ async function survey(log: PartitionLog, segment: Segment): Promise<Survey> {
 function hasWrongOffset(log: PartitionLog, segment: Segment, stray: Buffer, homeDigest: number): boolean {
   if (baseOffsetAt(stray, 0) >= log.activeBaseOffset) return true
   if (!isCompacted(log, segment)) return stray.length < segment.size
-  return Array.from({ length: 64 }).some((_, bit) => {
-    const header = Buffer.from(stray.subarray(0, HEADER_BYTES_MAX))
-    header[bit >> 3]! ^= 1 << (bit & 7)
-    return digestBatch(homeDigest, header, 0) === segment.recorded?.digest
-  })
+  return undoFlippedBit(Buffer.from(stray), ([one]) => digestBatch(homeDigest, one!, 0) === segment.digest) !== null
 }
 
 /** Whether the transaction index lists a marker of this segment at or after `endOffset`, where its batches end. */

@@ -3,7 +3,6 @@ import { logSuffix, offsetName } from '../file-names.js'
 import type { LogState } from '../log/log-state.js'
 import { LogError } from '../log-error.js'
 import { type Damage, type DamageKind, wholeDamage } from '../segment/damage.js'
-import type { RecordedSegment } from '../segment/digest.js'
 import type { Segment } from '../segment/segment.js'
 import { BatchScan } from './batch-scan.js'
 
@@ -32,11 +31,9 @@ export class SegmentReading {
   readonly size: number
   readonly toOffset: number
   readonly isClosed: boolean
-  /**
-   * The stored size and digest (checksum) of the segment, or null if the segment was active when this object was
-   * created. If the segment is rolled later, its digest may cover batches that this object does not read.
-   */
-  readonly recorded: RecordedSegment | null
+  /** The size and the digest that the segment should have. The digest is null if it is unknown. */
+  readonly expectedSize: number
+  readonly digest: number | null
   readonly name: string
   readonly #truncations: number
   readonly #folder: string
@@ -50,7 +47,8 @@ export class SegmentReading {
     this.size = segment.size
     this.toOffset = state.endOffsetOf(segment)
     this.isClosed = segment !== state.active
-    this.recorded = this.isClosed ? segment.recorded : null
+    this.expectedSize = segment.recorded?.size ?? segment.size
+    this.digest = segment.digest
     this.name = offsetName(segment.baseOffset) + logSuffix
     this.#truncations = state.truncations
     this.#folder = state.place.path
@@ -107,12 +105,13 @@ export class SegmentReading {
       fromOffset,
       toOffset: isLenient ? Number.MAX_SAFE_INTEGER : this.toOffset,
       gapsEnd: !isLenient && endPosition === this.size ? this.state.integrity.gapsEnd : Infinity,
-      read: (target, from) => this.#read(target, from),
+      read: (target, from) => this.read(target, from),
       epochOf: offset => (isLenient ? -1 : (epochs?.epochOf(offset) ?? -1)),
     })
   }
 
-  async #read(target: Buffer, position: number): Promise<void> {
+  /** Fills `target` from `position` on. Bytes that cannot be read become zeros. */
+  async read(target: Buffer, position: number): Promise<void> {
     this.expectUnchanged()
     let length = 0
     try {

@@ -249,8 +249,9 @@ export class Appender {
     const position = segment.size + this.#bytes + at - start
     const epoch = leaderEpochAt(buffer, at)
     if (epoch !== this.#epoch) this.#noteEpoch(epoch, first)
-    const interval = state.config.indexIntervalBytes
-    segment.noteBatch(position, batch.sizeInBytes(buffer, at), last, maxTimestampAt(buffer, at), interval)
+    const size = batch.sizeInBytes(buffer, at)
+    segment.noteBatch(position, size, last, maxTimestampAt(buffer, at), state.config.indexIntervalBytes)
+    segment.noteAppended(buffer, at, position, size)
     this.recent.add(first, last, position)
     if (batch.magic(buffer, at) !== batch.CURRENT_MAGIC || !batch.hasProducerId(buffer, at)) return
     const ended = state.producers.apply(buffer, at)

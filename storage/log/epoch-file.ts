@@ -3,9 +3,9 @@ import { addSeal, expectSealed } from '../checkpoints/seal.js'
 import { runToEnd } from '../control-flow.js'
 import { ColdRead } from '../directory-io.js'
 import { epochCheckpointName } from '../file-names.js'
-import { baseOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
-import { scanHeaders, type Visit, walkHeaders } from '../segment/header-scan.js'
+import { scanHeaders, walkHeaders } from '../segment/header-scan.js'
 import { type EpochEntry, EpochHistory } from './epoch-history.js'
+import { EpochRebuild } from './epoch-rebuild.js'
 import type { LogState } from './log-state.js'
 
 /** The file `leader-epoch-checkpoint` of a log. It is read on first use, and rebuilt if malformed or lost. */
@@ -101,10 +101,10 @@ export class EpochFile {
    */
   async rebuild(): Promise<void> {
     const log = this.#log
-    const history = new EpochHistory(this.history.entries().filter(([, start]) => start < log.segments[0]!.baseOffset))
     const endOffset = log.active.baseOffset
-    const isOver = log.watchCuts()
-    if (!(await this.#scanInto(history, isOver)) || isOver()) return
+    const earlier = this.history.entries().filter(([, start]) => start < log.segments[0]!.baseOffset)
+    const history = await this.#scan(earlier, log.watchCuts())
+    if (history === null) return
     const later = this.history.entries().filter(([epoch, start]) => start >= endOffset && epoch > history.latestEpoch)
     this.history.restore([...history.entries(), ...later])
     this.store()
@@ -129,8 +129,12 @@ export class EpochFile {
         throw new ColdRead(path, () => this.#log.scanOnce(() => this.#rebuildOffLoop(path, (error as Error).message)))
       }
       // Rebuild the epochs from the local batches. `PartitionLog.prependEpochs` adds those of remote segments.
-      history = new EpochHistory()
-      for (const segment of this.#log.segments) runToEnd(walkHeaders(segment, 0, this.#addEpochsTo(history)))
+      const rebuild = new EpochRebuild(this.#log)
+      for (const segment of this.#log.segments) {
+        runToEnd(walkHeaders(segment, 0, rebuild.visit))
+        rebuild.endSegment(segment)
+      }
+      history = rebuild.history
       this.#log.markModified()
       this.#log.environment.onRestored(path, (error as Error).message)
     }
@@ -151,33 +155,22 @@ export class EpochFile {
 
   /** Rebuilds the epochs off the event loop. Has no effect if the log is truncated or closed during the scan. */
   async #rebuildOffLoop(path: string, why: string): Promise<void> {
-    const history = new EpochHistory()
     const isCut = this.#log.watchCuts()
-    const isOver = (): boolean => isCut() || this.#history !== null
-    if (!(await this.#scanInto(history, isOver)) || isOver()) return
+    const history = await this.#scan([], () => isCut() || this.#history !== null)
+    if (history === null || this.#history !== null) return
     history.truncateStart(this.#log.logStartOffset)
     this.#history = history
     this.#log.markModified()
     this.#log.environment.onRestored(path, why)
   }
 
-  /** Adds the epochs of all local batches to `history`, off the event loop. Returns false if the scan was given up. */
-  async #scanInto(history: EpochHistory, isOver: () => boolean): Promise<boolean> {
+  /** Derives the epochs from all local batches, off the event loop. Resolves with null if the scan was given up. */
+  async #scan(earlier: readonly EpochEntry[], isOver: () => boolean): Promise<EpochHistory | null> {
+    const rebuild = new EpochRebuild(this.#log, earlier)
     for (const segment of [...this.#log.segments]) {
-      if ((await scanHeaders(segment, 0, this.#addEpochsTo(history), isOver)) === -1) return false
+      if ((await scanHeaders(segment, 0, rebuild.visit, isOver)) === -1 || isOver()) return null
+      rebuild.endSegment(segment)
     }
-    return true
-  }
-
-  #addEpochsTo(history: EpochHistory): Visit {
-    const { folder, partition } = this.#log
-    return ({ buffer, at }) => {
-      const epoch = leaderEpochAt(buffer, at)
-      if (epoch <= history.latestEpoch) return
-      // Ignore an epoch above the partition's current leader epoch, because the batch header must be damaged. If we
-      // added that epoch to the history, it would hide all later epochs, and keep a follower from fetching.
-      if (epoch > (this.#lineage?.leaderEpochOf(folder.topicId, partition) ?? epoch)) return
-      history.assign(epoch, Math.max(this.#log.logStartOffset, baseOffsetAt(buffer, at)))
-    }
+    return rebuild.history
   }
 }

@@ -1,6 +1,7 @@
 import {
   cleanedSuffix,
   deletedSuffix,
+  folderName,
   indexSuffix,
   logSuffix,
   offsetName,
@@ -93,7 +94,7 @@ interface FolderContent {
  * segment. After a crash, LogRecovery checks all batches beyond the recovery point. Yields between pieces of work.
  */
 export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, void> {
-  const { environment, isClean } = options
+  const { environment, isClean, topic, partition } = options
   const place: LogPlace = { path: options.path }
   let content = listFolder(environment, options.path)
   const notes: string[] = []
@@ -104,11 +105,10 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
 
   const hadIndexes = content.segments.size > 0
   const orphans = removeOrphans(environment, options.path, content)
-  const name = `${options.topic}-${options.partition}`
-  const record = content.hasRecord ? loadRecord(environment, options.path, name) : null
-  if (record !== null && options.isStartUnsealed === true) {
+  const stored = content.hasRecord ? loadRecord(environment, options.path, folderName(topic, partition)) : null
+  const record = stored === 'misplaced' ? null : stored
+  if (record !== null && options.isStartUnsealed === true)
     options = { ...options, logStartOffset: Math.min(options.logStartOffset, record.deletedBelow) }
-  }
 
   const found = yield* openSegments(options, place, content)
   const create = (baseOffset: number) => newSegment(environment, place, baseOffset, options.nowMs)
@@ -120,8 +120,8 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   const state = new LogState({
     environment,
     place,
-    topic: options.topic,
-    partition: options.partition,
+    topic,
+    partition,
     topicId: options.topicId,
     config: options.config,
     segments,
@@ -131,6 +131,7 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
     snapshots: content.snapshots.sort((left, right) => left - right),
   })
 
+  state.integrity.isMisplaced = stored === 'misplaced'
   if (record !== null) applyRecord(state, record)
   else state.integrity.isComplete &&= !content.hasRecord && environment.lineage?.isNew === false
   if (!isClean) markOverlaps(state, create)

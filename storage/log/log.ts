@@ -558,6 +558,14 @@ export class PartitionLog {
     return environment.guardedAsync(`writing ${place.path}`, () => integrity.releaseAsync(firstOffset))
   }
 
+  /** Lists the segments again that `recordIntegrity` has left out, and that retention has kept after all. */
+  relistKept(): void {
+    const { integrity, segments, isClosed, environment } = this.state
+    if (integrity.firstOffset <= segments[0]!.baseOffset || isClosed || environment.failure !== null) return
+    integrity.firstOffset = segments[0]!.baseOffset
+    this.storeIntegrity()
+  }
+
   noteGap(endOffset: number): void {
     this.state.environment.guarded(`writing ${this.state.place.path}`, () => this.state.integrity.noteGap(endOffset))
   }
@@ -665,6 +673,8 @@ export class PartitionLog {
     if (!other.state.areProducersLoaded) return
     this.state.producers.adoptGuards(other.state.producers)
     this.state.producers.adoptBatches(other.state.producers)
+    this.state.producers.adoptEarlier(other.state.producers)
+    this.state.markModified()
   }
 
   /** Takes over what `other`, the log being replaced, knows beyond its batches. */

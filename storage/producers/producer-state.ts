@@ -256,6 +256,13 @@ export class ProducerState {
     }
   }
 
+  /** Takes over the producers that only `other` knows, because their batches were deleted before this log began. */
+  adoptEarlier(other: ProducerState): void {
+    for (const [producerId, entry] of other.#entries) {
+      if (!this.#entries.has(producerId) && entry.transactionStart < 0 && !this.isFull) this.load(entry)
+    }
+  }
+
   /** Whether the limit of producers is reached, so that each new producer evicts an old one. */
   get isFull(): boolean {
     return this.#entries.size >= PRODUCERS_MAX

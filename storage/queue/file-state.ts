@@ -244,11 +244,9 @@ export class FileState {
 
   #writeTo(file: File, pieces: readonly Piece[], writer: GroupWriter | null): Promise<void> {
     const { threads, now, isFast } = this.#context
-    // Another program may have shortened a segment or an index, or replaced an index with a longer one. Resize the file
-    // to the expected size and continue. A later check finds the missing bytes or wrong entries, and repairs them.
-    const isRepairable =
-      file.size < pieces[0]!.position || (file.size > pieces[0]!.position && file.path.endsWith('index'))
-    if (isRepairable && SEGMENT_FILE.test(file.path)) {
+    // Another program may have changed the size of a segment or an index. Resize the file to the expected size and
+    // continue, as an append through an open descriptor would. A later check finds the wrong bytes, and repairs them.
+    if (file.size !== pieces[0]!.position && SEGMENT_FILE.test(file.path)) {
       return threads.truncate(file, pieces[0]!.position).then(() => this.#writeTo(file, pieces, null))
     }
     // Refuse to append if the file has an unexpected size: the bytes would land at the wrong position.

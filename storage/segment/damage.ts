@@ -25,6 +25,11 @@ export interface Damage {
   readonly position: number
   readonly endPosition: number
   readonly reason: string
+  /**
+   * The digest of the batches that belong into all damaged parts of the segment together. Only the first damage of an
+   * examined segment has it, and only if the digest of the whole segment is known.
+   */
+  readonly missingDigest?: number
 }
 
 export const NO_DAMAGE: readonly Damage[] = []

@@ -5,7 +5,7 @@ import { movedError } from '../system/path-steps.js'
 import { type AbortedDigest, AbortedIndex, type AbortedTransaction, NO_ABORTS } from './aborted-index.js'
 import { baseOffsetAt, lastOffsetAt, leaderEpochAt, maxTimestampAt } from './any-batch.js'
 import { type Damage, DamageError, type DamageEvent, expectTransition, NO_DAMAGE } from './damage.js'
-import type { RecordedSegment } from './digest.js'
+import { digestBatch, type RecordedSegment } from './digest.js'
 import type { HeaderCursor } from './header-cursor.js'
 import type { IndexOwner } from './index-file.js'
 import type { IndexPageCache } from './index-page-cache.js'
@@ -81,6 +81,9 @@ export class Segment implements IndexOwner {
   /** Whether a truncation still needs a sync. Until then, a power failure can bring the truncated bytes back. */
   #isTruncationUnsynced = false
   #firstTimestamp = Number.NaN
+  /** The digest of the first `#digestedBytes` bytes, taken as they were appended. -1 bytes mean that it is unknown. */
+  #digest = 0
+  #digestedBytes = -1
 
   constructor(options: SegmentOptions) {
     this.#environment = options.environment
@@ -159,7 +162,20 @@ export class Segment implements IndexOwner {
    */
   record(): RecordedSegment {
     const maxTimestamp = this.damage.length === 0 ? (this.#indexes?.knownMaxTimestamp ?? null) : null
-    return (this.recorded ??= { size: this.size, maxTimestamp, digest: null })
+    return (this.recorded ??= { size: this.size, maxTimestamp, digest: this.digest })
+  }
+
+  /** The digest of the batches that were written; null if this process has not seen them, and no record has it. */
+  get digest(): number | null {
+    if (this.recorded !== null) return this.recorded.digest
+    return this.#digestedBytes === this.size ? this.#digest : null
+  }
+
+  /** Adds a batch that is being appended at `position` to the digest. */
+  noteAppended(buffer: Buffer, at: number, position: number, size: number): void {
+    if (position > 0 && position !== this.#digestedBytes) return
+    this.#digest = digestBatch(position > 0 ? this.#digest : 0, buffer, at)
+    this.#digestedBytes = position + size
   }
 
   /** Loads the sizes and timestamps that an append needs. Can be repeated after a ColdRead. */
@@ -173,7 +189,7 @@ export class Segment implements IndexOwner {
     if (!this.find(offset, { position: 0, size: 0, baseOffset: 0 })) return
     this.indexes.offsets.slotOf(offset - 1)
     this.checkAborted()
-    const kept = this.indexes.times.countBelow(offset)
+    const kept = this.indexes.countRightTimes(this.indexes.times.countBelow(offset))
     const cursor = this.cursorAt(kept === 0 ? 0 : this.positionBefore(this.indexes.times.offsetAt(kept - 1)))
     while (cursor.next() && lastOffsetAt(cursor.buffer, cursor.at) < offset);
   }
@@ -304,6 +320,7 @@ export class Segment implements IndexOwner {
     if (this.#hasAbortedIndex) this.aborted.truncateTo(offset)
     this.#truncations++
     this.recorded = null
+    this.#digestedBytes = -1
     this.changeDamage(
       'truncate',
       this.damage.filter(damage => damage.endPosition <= position && damage.toOffset <= offset),
@@ -335,6 +352,7 @@ export class Segment implements IndexOwner {
   /** Removes the index entries from `offset` on, after the write of their batches has failed. */
   forgetFrom(offset: number): void {
     this.indexes.truncateTo(offset)
+    this.#digestedBytes = -1
     if (this.size === 0) this.#firstTimestamp = Number.NaN
   }
 

@@ -92,7 +92,8 @@ export class SparseIndexes {
    */
   rescanMaxTimestamp(end: number): void {
     const times = this.times
-    while (times.count > 0 && !this.#isTimeEntryRight(times.count - 1)) times.file.truncate(times.count - 1)
+    const kept = this.countRightTimes(times.count)
+    if (kept < times.count) times.file.truncate(kept)
     let timestamp = times.count === 0 ? -1 : times.timestampAt(times.count - 1)
     let offset = times.count === 0 ? this.#segment.baseOffset : times.offsetAt(times.count - 1)
     for (const cursor = this.#segment.cursorAt(this.positionBefore(offset)); cursor.next() && cursor.position < end; ) {
@@ -215,6 +216,12 @@ export class SparseIndexes {
   }
 
   /** Whether a batch ends at the offset of a time index entry, and has the entry's timestamp. */
+  /** Returns how many of the first `count` entries of the time index are left without the wrong ones at their end. */
+  countRightTimes(count: number): number {
+    while (count > 0 && !this.#isTimeEntryRight(count - 1)) count--
+    return count
+  }
+
   #isTimeEntryRight(slot: number): boolean {
     const offset = this.times.offsetAt(slot)
     const timestamp = this.times.timestampAt(slot)

@@ -1,4 +1,4 @@
-import { hasProducerId, isControl, magic } from '#protocol/records/batch.js'
+import { hasProducerId, isControl, magic, producerId } from '#protocol/records/batch.js'
 import { runToEnd } from '../../control-flow.js'
 import { ColdRead } from '../../directory-io.js'
 import { logSuffix, metadataTopic } from '../../file-names.js'
@@ -23,11 +23,16 @@ const INLINE_REPLAY_BYTES_MAX = 256 * 1024
 export function loadProducerState(log: LogState, endOffset: number): ProducerState {
   // Skip the replay for the metadata log, whose batches have no producer ids.
   if (log.topic === metadataTopic) return new ProducerState(endOffset)
-  for (let state = log.snapshots.load(endOffset); state !== null; state = log.snapshots.load(endOffset)) {
-    if (recallBatches(log, state)) return replay(log, startReplay(log, state), endOffset)
+  return replay(log, startReplay(log, loadSnapshot(log, endOffset)), endOffset)
+}
+
+/** Reads the newest snapshot up to `endOffset` that fits the batches. Removes the others on the way. */
+function loadSnapshot(log: LogState, endOffset: number): ProducerState | null {
+  for (;;) {
+    const state = log.snapshots.load(endOffset)
+    if (state === null || (hasOpenTransactions(log, state) && recallBatches(log, state))) return state
     log.snapshots.reject(state.endOffset, 'the producer snapshot does not match the batches')
   }
-  return replay(log, startReplay(log, null), endOffset)
 }
 
 /**
@@ -36,7 +41,7 @@ export function loadProducerState(log: LogState, endOffset: number): ProducerSta
  * from the object store instead.
  */
 export async function snapshotAt(log: LogState, offset: number, isOver: () => boolean): Promise<Buffer | null> {
-  const start = await log.environment.io.read(() => (isOver() ? null : log.snapshots.load(offset)))
+  const start = await log.environment.io.read(() => (isOver() ? null : loadSnapshot(log, offset)))
   if (isOver()) return null
   if (start?.endOffset === offset) return encodeSnapshot(start)
   const state = startReplay(log, start)
@@ -107,6 +112,29 @@ function replayBetween(state: ProducerState, segment: Segment, from: number, to:
     if (lastOffset >= from && lastOffset < to) apply(batch)
     return lastOffset < to
   }
+}
+
+/**
+ * Whether the log has the first batch of each transaction that is open in the snapshot. The snapshot of another log
+ * would otherwise keep `read_committed` consumers waiting for ever.
+ */
+function hasOpenTransactions(log: LogState, snapshot: ProducerState): boolean {
+  for (const { producerId: id, transactionStart: offset } of log.integrity.isEnabled ? snapshot.entries() : []) {
+    if (offset < log.localStartOffset) continue
+    if (offset >= snapshot.endOffset) return false
+    const segment = log.segments[log.segmentIndexOf(offset)]!
+    if (segment.needsRewrite) continue
+
+    let isThere = false
+    const find: Visit = ({ buffer, at }) => {
+      isThere = lastOffsetAt(buffer, at) >= offset && magic(buffer, at) === 2 && producerId(buffer, at) === id
+      return lastOffsetAt(buffer, at) < offset
+    }
+    if (runToEnd(walkHeaders(segment, segment.positionBefore(offset), find)).isDamaged || isThere) continue
+    log.environment.suspect(segment.pathOf(logSuffix))
+    return false
+  }
+  return true
 }
 
 /**

@@ -14,20 +14,24 @@ import { integrityName, type RecordContent, readRecord } from './record-format.j
 
 /**
  * Reads a log's `integrity-checkpoint` file. Removes the file and returns null if it is damaged, belongs to another
- * log, or is outdated because Kafka or an older Ottla has run since it was written.
+ * log, or is outdated because Kafka or an older Ottla has run since it was written. Returns 'misplaced' if the segments
+ * belong to that other log too.
  */
-export function loadRecord(environment: LogEnvironment, folder: string, log: string): RecordContent | null {
+export function loadRecord(environment: LogEnvironment, folder: string, log: string) {
   const { lineage, disk, onRestored } = environment
   if (lineage === null) return null
   const content = readRecord(disk, folder)
   const path = `${folder}/${integrityName}`
-  if (content === 'unusable') onRestored(path, 'it does not match its checksum')
-  else if (content?.lineage === lineage.id) {
-    if (content.log === log) return content
-    onRestored(path, `it belongs to ${content.log}`)
-  }
+  const isOfLineage = content !== 'unusable' && content?.lineage === lineage.id
+  if (isOfLineage && content.log === log) return content
+
   disk.remove(path)
-  return null
+  if (content === 'unusable') onRestored(path, 'it does not match its checksum')
+  if (!isOfLineage) return null
+  onRestored(path, `it belongs to ${content.log}`)
+  const sizeAt = (baseOffset: number) => disk.fileSize(`${folder}/${offsetName(baseOffset)}${logSuffix}`)
+  const areSegmentsHere = content.segments.every(([baseOffset, size]) => sizeAt(baseOffset) === size)
+  return content.segments.length > 0 && areSegmentsHere ? 'misplaced' : null
 }
 
 /**

@@ -11,7 +11,7 @@ const GAP_RESERVE_MAX = 2 ** 24
 export type IntegrityView = Readonly<
   Pick<
     IntegrityRecord,
-    'isEnabled' | 'isThinned' | 'isStartDoubted' | 'mayStartEarlier' | 'hasLostTail' | 'deletedBelow'
+    'isEnabled' | 'isThinned' | 'isStartDoubted' | 'mayStartEarlier' | 'hasLostTail' | 'isMisplaced' | 'deletedBelow'
   >
 >
 
@@ -55,6 +55,8 @@ export class IntegrityRecord {
   isComplete: boolean
   /** True if the checks at startup have found that the log may have lost records at its end. */
   hasLostTail = false
+  /** True if the checks at startup have found that the folder has the segments of another partition. */
+  isMisplaced = false
   readonly #log: LogState
   /** The base offsets of the segments that the file may list. During a write, this is the old list plus the new one. */
   #listed: readonly number[] = []

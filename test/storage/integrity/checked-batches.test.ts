@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { checkBatches, readChecked, suspectOffset } from '#storage/integrity/checked-batches.js'
+import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { fileOf } from '../log/support.js'
 import { BATCH_BYTES, batchAt, corrupt, filled, flip, overwrite, reopen, suspectsOf } from './support.js'
 
@@ -73,4 +74,11 @@ test('a checked read refuses a file that holds the batches of an earlier segment
   overwrite(made.disk, fileOf(4, '.log'), 0, made.disk.readFile(fileOf(0, '.log')))
   await assert.rejects(async () => readChecked(made.log, 4, 1000), /an earlier batch is in its place/)
   assert.deepEqual(suspectsOf(made), [4, 8])
+})
+
+test('a checked read loads the leader epochs, if nobody has needed them yet', async () => {
+  const edit = (disk: SimDisk) => flip(disk, fileOf(4, '.log'), 3 * BATCH_BYTES + 15)
+  const { log } = await reopen(await filled(), edit, { mode: 'queued' })
+  assert.equal(log.areEpochsLoaded, false)
+  await assert.rejects(async () => readChecked(log, 7, 1000), /its leader epoch 1 does not fit the log/)
 })

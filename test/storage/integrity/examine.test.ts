@@ -274,7 +274,7 @@ test('a rebuilt index is reported, unless another program may have written it', 
   ] as const) {
     const { log, disk } = await filled()
     if (isScrubbed) await examineAll(log)
-    else log.state.segments[1]!.recorded = null
+    else log.state.segments[1]!.recorded = { size: 4 * BATCH_BYTES, maxTimestamp: null, digest: null }
     log.state.integrity.gapsBelow = gapsBelow
     const reasons: string[] = []
     disk.remove(fileOf(4, '.index'))

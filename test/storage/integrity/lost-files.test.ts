@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { findLostEnd, lostBytesOf, skipLostFiles } from '#storage/integrity/lost-files.js'
-import { fileOf } from '../log/support.js'
-import { BATCH_BYTES, damageOf, filled, listed, reopen } from './support.js'
+import { findLostEnd, isLossSelfContained, lostBytesOf, skipLostFiles } from '#storage/integrity/lost-files.js'
+import type { SimDisk } from '../../support/disks/sim-disk.js'
+import { fileOf, inTransaction } from '../log/support.js'
+import { marker, put, startMs } from '../support.js'
+import { BATCH_BYTES, damageOf, examineAll, filled, flip, listed, open, reopen } from './support.js'
 
 async function without(...baseOffsets: number[]) {
   return reopen(await filled(), disk => {
@@ -27,4 +29,38 @@ test('skipped files are no damage at the next start', async () => {
   assert.deepEqual(listed(made.disk), [8])
   const { log } = await reopen(made)
   assert.deepEqual({ start: log.logStartOffset, damage: damageOf(log) }, { start: 8, damage: [] })
+})
+
+/** Segment 0 has one record, segment 1 has three, and segment 4 the marker of the transaction that begins at `begin`. */
+async function isSelfContained(begin: number, edit: (disk: SimDisk) => unknown): Promise<boolean> {
+  const made = open()
+  for (let offset = 0; offset < 4; offset++) {
+    if (offset === 1) made.log.roll(startMs)
+    put(made.log, [`v0${offset}`], offset === begin ? inTransaction(7) : {})
+  }
+  made.log.roll(startMs)
+  marker(made.log, 'COMMIT', 7)
+  await made.log.sync()
+  const { log } = await reopen(made, edit)
+  await examineAll(log)
+  return isLossSelfContained(log, log.state.segments[1]!)
+}
+
+const remove = (disk: SimDisk) => disk.remove(fileOf(1, '.log'))
+const cutInThird = (disk: SimDisk) => disk.open(fileOf(1, '.log')).truncate(2 * BATCH_BYTES + 20)
+
+test('a lost file may be skipped unless a transaction was open before it', async () => {
+  assert.equal(await isSelfContained(2, remove), true)
+  assert.equal(await isSelfContained(0, remove), false)
+})
+
+test('the end of a cut file may be skipped unless a transaction began in the part that is left', async () => {
+  assert.equal(await isSelfContained(3, cutInThird), true)
+  assert.equal(await isSelfContained(2, cutInThird), false)
+})
+
+test('damaged bytes are never skipped, because somebody may still read them', async () => {
+  const flipIn = (count: number) => (disk: SimDisk) => flip(disk, fileOf(1, '.log'), count * BATCH_BYTES - 2)
+  assert.equal(await isSelfContained(-1, flipIn(3)), false)
+  assert.equal(await isSelfContained(-1, disk => [flipIn(1)(disk), cutInThird(disk)]), false)
 })

@@ -320,3 +320,15 @@ test('a close fails if the directory is offline, or if an index cannot be synced
   device.fail(/sync 0.timeindex/)
   await assert.rejects(log.close(), offline)
 })
+
+test('a copy that begins after the last batch of a producer takes that producer over, also for its next start', async () => {
+  const old = rig()
+  put(old.log, ['deleted'], { producerId: 7, producerEpoch: 0, baseSequence: 0 })
+  const copy = rig()
+  copy.log.truncateFullyAndStartAt(1)
+  for (const { log } of [old, copy]) put(log, ['kept'])
+  copy.log.takeOver(old.log)
+  const { log } = await restarted(copy)
+  const skipping = { producerId: 7, producerEpoch: 0, baseSequence: 2 }
+  assert.throws(() => put(log, ['early'], skipping), { code: 'OUT_OF_ORDER_SEQUENCE_NUMBER' })
+})

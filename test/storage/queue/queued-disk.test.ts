@@ -178,7 +178,7 @@ test('an append to a segment that another program has cut leaves a hole', async 
   assert.deepEqual([system.readFile(path).toString(), failures], ['o\0\0two', []])
 })
 
-test('an index that another program has replaced by a longer one is cut, but such a segment is left alone', async () => {
+test('an index or a segment that another program has lengthened is cut, but no other file is', async () => {
   const resultOf = async (suffix: string) => {
     const system = new SimDisk('posix')
     const { io, failures } = queueOn(system)
@@ -191,5 +191,6 @@ test('an index that another program has replaced by a longer one is cut, but suc
     await io.whenWritten('/data/a').catch(() => {})
     return `${system.readFile(path)} ${failures.length}`
   }
-  assert.deepEqual([await resultOf('.timeindex'), await resultOf('.log')], ['lontwo 0', 'longer 1'])
+  for (const suffix of ['.timeindex', '.log']) assert.equal(await resultOf(suffix), 'lontwo 0')
+  assert.equal(await resultOf('.checkpoint'), 'longer 1')
 })

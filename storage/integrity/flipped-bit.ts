@@ -1,0 +1,108 @@
+/*
+ * Undoes one flipped bit without another replica. The CRC-32C locates a bit that it covers: each single bit changes the
+ * checksum in its own way, and no two bits change it like one. A bit in a base offset or a leader epoch is found by
+ * trying each, until the batches fit the log. Heavier damage looks like one bit with a probability of at most 1 in
+ * 4,096, at the size limit below.
+ */
+
+import { CURRENT_MAGIC, computedCrc, magic, storedCrc } from '#protocol/records/batch.js'
+import type { PartitionLog } from '../log/log.js'
+import { baseOffsetAt, completeSizeAt, isIntactAt, lastOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
+import type { Damage } from '../segment/damage.js'
+import { digestBatch } from '../segment/digest.js'
+import type { Segment } from '../segment/segment.js'
+import { SegmentReading } from './segment-reading.js'
+
+const DAMAGED_BYTES_MAX = 128 * 1024
+/** If all checksums match, the wrong bit may be in any batch. Each try then reads all headers. */
+const TRIED_BATCHES_MAX = 64
+/** The base offset, length, leader epoch, magic byte and checksum come before the bytes that the checksum covers. */
+const UNCHECKED_BITS = 8 * 21
+const CRC32C_POLYNOMIAL = 0x82f6_3b78
+
+/**
+ * Returns the batches that belong into the damaged part of a segment, if at most one bit of that part is wrong.
+ * Otherwise resolves with null. Rejects with LogError if the log changes meanwhile.
+ */
+export async function readMended(log: PartitionLog, segment: Segment): Promise<Buffer[] | null> {
+  const damage = segment.damage[0]!
+  const length = damage.endPosition - damage.position
+  if (segment.damage.length > 1 || damage.kind !== 'batches' || length === 0 || length > DAMAGED_BYTES_MAX) return null
+  const bytes = Buffer.allocUnsafeSlow(length)
+  await new SegmentReading(log.state, segment).read(bytes, damage.position)
+  // If a checksum or a length is wrong, that is the one bit. The epoch history may then lack this very batch.
+  const checksEpochs = isWholeAndIntact(splitByLength(bytes), bytes)
+  return undoFlippedBit(bytes, batches => fitsLog(damage, batches, checksEpochs ? log : null))
+}
+
+/** Without a digest, the batches must have exactly the missing offsets, and the leader epochs that `epochs` has. */
+function fitsLog(damage: Damage, batches: Buffer[], epochs: Pick<PartitionLog, 'epochOf'> | null): boolean {
+  const { missingDigest, fromOffset, toOffset } = damage
+  if (missingDigest !== undefined) return batches.reduce((sum, one) => digestBatch(sum, one, 0), 0) === missingDigest
+  const ends = [fromOffset, ...batches.map(batch => lastOffsetAt(batch, 0) + 1)]
+  const fits = (batch: Buffer, index: number): boolean =>
+    baseOffsetAt(batch, 0) === ends[index] &&
+    (epochs === null || leaderEpochAt(batch, 0) === epochs.epochOf(lastOffsetAt(batch, 0)))
+  return ends.at(-1) === toOffset && batches.every(fits)
+}
+
+/** Changes at most one bit, so that `bytes` are valid batches for which `isRight` holds. Returns those, or null. */
+export function undoFlippedBit(bytes: Buffer, isRight: (batches: Buffer[]) => boolean): Buffer[] | null {
+  const read = (): Buffer[] | null => {
+    const batches = splitByLength(bytes)
+    return batches.length > 0 && isRight(batches) && isWholeAndIntact(batches, bytes) ? batches : null
+  }
+
+  let batches = read()
+  for (const bit of batches === null ? listSuspectBits(bytes) : []) {
+    flip(bytes, bit)
+    batches = read()
+    if (batches !== null) break
+    flip(bytes, bit)
+  }
+  return batches
+}
+
+function isWholeAndIntact(batches: readonly Buffer[], bytes: Buffer): boolean {
+  const length = batches.reduce((sum, batch) => sum + batch.length, 0)
+  return length === bytes.length && batches.every(batch => isIntactAt(batch, 0))
+}
+
+function listSuspectBits(bytes: Buffer): number[] {
+  const uncheckedBitsAt = (at: number): number[] =>
+    Array.from({ length: Math.min(UNCHECKED_BITS, 8 * (bytes.length - at)) }, (_, bit) => 8 * at + bit)
+  const starts: number[] = []
+  let at = 0
+  for (const batch of splitByLength(bytes)) {
+    if (!isIntactAt(batch, 0)) return [...locateByChecksum(batch).map(bit => 8 * at + bit), ...uncheckedBitsAt(at)]
+    starts.push(at)
+    at += batch.length
+  }
+  if (at < bytes.length) return uncheckedBitsAt(at)
+  return starts.length > TRIED_BATCHES_MAX ? [] : starts.flatMap(uncheckedBitsAt)
+}
+
+/** Returns the number of the one bit that explains the wrong checksum of a batch, if there is such a bit. */
+function locateByChecksum(batch: Buffer): number[] {
+  if (magic(batch, 0) !== CURRENT_MAGIC) return []
+  const difference = storedCrc(batch, 0) ^ computedCrc(batch, 0)
+  // The last bit changes the checksum by the polynomial. Each earlier bit passes one more step of the division.
+  let effect = 1
+  for (let bit = 8 * batch.length - 1; bit >= UNCHECKED_BITS; bit--) {
+    effect = (effect >>> 1) ^ (effect & 1 ? CRC32C_POLYNOMIAL : 0)
+    if (effect === difference) return [bit]
+  }
+  return []
+}
+
+/** Returns the batches up to the first one without a valid length. They share their memory with `bytes`. */
+function splitByLength(bytes: Buffer): Buffer[] {
+  const batches: Buffer[] = []
+  for (let at = 0, size = 0; (size = completeSizeAt(bytes, at, bytes.length - at)) > 0; at += size)
+    batches.push(bytes.subarray(at, at + size))
+  return batches
+}
+
+function flip(bytes: Buffer, bit: number): void {
+  bytes[bit >> 3]! ^= 1 << (bit & 7)
+}

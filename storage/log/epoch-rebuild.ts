@@ -1,0 +1,57 @@
+import { logSuffix, offsetName } from '../file-names.js'
+import { baseOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
+import { wholeDamage } from '../segment/damage.js'
+import { digestBatch } from '../segment/digest.js'
+import type { Visit } from '../segment/header-scan.js'
+import type { Segment } from '../segment/segment.js'
+import { type EpochEntry, EpochHistory } from './epoch-history.js'
+import type { LogState } from './log-state.js'
+
+/**
+ * Derives the leader epochs of a log from its batch headers. No checksum covers those, and a wrong epoch in the history
+ * would vouch for the very batch that is damaged. So an epoch must fit the partition and the next batch, and each
+ * segment must fit its digest.
+ */
+export class EpochRebuild {
+  readonly history: EpochHistory
+  readonly #log: LogState
+  /** The base offset of the previous batch, if that batch has begun a leader epoch. */
+  #begunAt: number | null = null
+  #digest = 0
+
+  /** `earlier` are the epochs of the records before the first segment. */
+  constructor(log: LogState, earlier: readonly EpochEntry[] = []) {
+    this.#log = log
+    this.history = new EpochHistory(earlier)
+  }
+
+  readonly visit: Visit = ({ buffer, at }) => {
+    const { history } = this
+    const { folder, partition, logStartOffset, environment, integrity } = this.#log
+    const epoch = leaderEpochAt(buffer, at)
+    const begunAt = this.#begunAt
+    this.#begunAt = null
+    this.#digest = digestBatch(this.#digest, buffer, at)
+
+    const isOutlier = begunAt !== null && epoch < history.latestEpoch && epoch >= history.epochOf(begunAt - 1)
+    if (isOutlier && integrity.isEnabled) history.truncateEnd(begunAt)
+    if (epoch <= history.latestEpoch) return
+    // An epoch above the partition's current one would hide all later epochs, and keep a follower from fetching.
+    if (integrity.isEnabled && epoch > environment.lineage!.leaderEpochOf(folder.topicId, partition)) return
+    const offset = baseOffsetAt(buffer, at)
+    history.assign(epoch, Math.max(logStartOffset, isOutlier ? begunAt : offset))
+    if (offset >= logStartOffset && !isOutlier) this.#begunAt = offset
+  }
+
+  /** Call this after the last batch of each segment. */
+  endSegment(segment: Segment): void {
+    const log = this.#log
+    const isWrong = this.#digest !== (segment.recorded?.digest ?? this.#digest)
+    this.#digest = 0
+    if (!isWrong || segment.needsRewrite || segment === log.active) return
+    const reason = `${offsetName(segment.baseOffset)}${logSuffix} has other batches than were written`
+    segment.changeDamage('notice', wholeDamage(segment, log.endOffsetOf(segment), 'unexamined', reason))
+    log.integrity.noteChange()
+    log.environment.suspect(segment.pathOf(logSuffix), true)
+  }
+}

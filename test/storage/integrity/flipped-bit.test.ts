@@ -1,0 +1,105 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { readMended, undoFlippedBit } from '#storage/integrity/flipped-bit.js'
+import type { PartitionLog } from '#storage/log/log.js'
+import { digestBatch } from '#storage/segment/digest.js'
+import { SeededRandom } from '../../support/random.js'
+import { batchOfSize, fileOf } from '../log/support.js'
+import { put, startMs } from '../support.js'
+import { BATCH_BYTES, batchAt, examineAll, filled, flip, reopen } from './support.js'
+
+const digestOf = (batches: Buffer[]) => batches.reduce((sum, batch) => digestBatch(sum, batch, 0), 0)
+const hasDigestOf = (intact: Buffer[]) => (batches: Buffer[]) => digestOf(batches) === digestOf(intact)
+
+function withFlips(batches: Buffer[], ...bits: number[]): Buffer {
+  const bytes = Buffer.concat(batches)
+  for (const bit of bits) bytes[bit >> 3]! ^= 1 << (bit & 7)
+  return bytes
+}
+
+test('any one bit of two batches is undone, and intact batches stay', () => {
+  const intact = [batchAt(3), batchAt(9)]
+  assert.deepEqual(undoFlippedBit(withFlips(intact), hasDigestOf(intact)), intact)
+  for (let bit = 0; bit < 16 * BATCH_BYTES; bit++) {
+    assert.deepEqual(undoFlippedBit(withFlips(intact, bit), hasDigestOf(intact)), intact, `bit ${bit}`)
+  }
+})
+
+test('two bits are never taken for one, and the bytes stay as they were', () => {
+  const random = new SeededRandom(1)
+  const intact = [batchOfSize(2000, { baseOffset: 3 })]
+  for (let round = 0; round < 300; round++) {
+    const bits = [random.below(400), 400 + random.below(15_600)]
+    const bytes = withFlips(intact, ...bits)
+    assert.equal(undoFlippedBit(bytes, hasDigestOf(intact)), null, `bits ${bits}`)
+    assert.deepEqual(bytes, withFlips(intact, ...bits))
+  }
+})
+
+test('bytes that are no batch are not mended', () => {
+  for (const bytes of [Buffer.alloc(5), Buffer.alloc(200), Buffer.concat([batchAt(0), Buffer.alloc(3)])]) {
+    assert.equal(
+      undoFlippedBit(bytes, () => true),
+      null,
+    )
+  }
+})
+
+test('a wrong base offset is sought among at most 64 valid batches', () => {
+  const isFoundAmong = (length: number) => {
+    const intact = Array.from({ length }, (_, index) => batchAt(2 * index))
+    return undoFlippedBit(withFlips(intact, 7 * 8), hasDigestOf(intact)) !== null
+  }
+  assert.deepEqual([isFoundAmong(64), isFoundAmong(65)], [true, false])
+})
+
+const mendedOf = async (log: PartitionLog, index: number) => {
+  await examineAll(log)
+  return readMended(log, log.state.segments[index]!)
+}
+
+test('without a digest, the offsets and the epoch history decide', async () => {
+  for (const at of [6, 7, 10, 14, 15, 16, 20, BATCH_BYTES - 2]) {
+    // The digest of the active segment is not stored.
+    const { log, disk } = await reopen(await filled())
+    put(log, ['next'])
+    flip(disk, fileOf(12, '.log'), BATCH_BYTES + at, 2)
+    assert.deepEqual(await mendedOf(log, 3), [batchAt(13)], `byte ${at}`)
+  }
+})
+
+test('a batch whose checksum is wrong is mended even if the epoch history lacks its epoch', async () => {
+  const { log, disk } = await reopen(await filled())
+  log.state.epochs.restore([[5, 14]])
+  flip(disk, fileOf(12, '.log'), 2 * BATCH_BYTES - 2)
+  assert.deepEqual(await mendedOf(log, 3), [batchAt(13)])
+})
+
+test('a batch that does not have all missing offsets is not mended', async () => {
+  const { log, disk } = await reopen(await filled())
+  flip(disk, fileOf(12, '.log'), 2 * BATCH_BYTES - 2)
+  await examineAll(log)
+  const segment = log.state.segments[3]!
+  segment.changeDamage('examine', [{ ...segment.damage[0]!, toOffset: 15 }])
+  assert.equal(await readMended(log, segment), null)
+})
+
+test('a segment with two damaged parts, or with none of its bytes, is not mended', async () => {
+  const twice = await reopen(await filled(), disk =>
+    [1, 3].map(count => flip(disk, fileOf(4, '.log'), count * BATCH_BYTES - 2)),
+  )
+  const lost = await reopen(await filled(), disk => disk.remove(fileOf(4, '.log')))
+  assert.deepEqual([await mendedOf(twice.log, 1), await mendedOf(lost.log, 1)], [null, null])
+})
+
+test('a batch of more than 128 KiB is not mended', async () => {
+  const isMended = async (size: number) => {
+    const { log, disk } = await filled()
+    log.roll(startMs)
+    const batch = batchOfSize(size)
+    log.append(batch, 0, size, { origin: 'client', leaderEpoch: 0, nowMs: startMs })
+    flip(disk, fileOf(16, '.log'), size - 2)
+    return (await mendedOf(log, 4)) !== null
+  }
+  assert.deepEqual([await isMended(128 * 1024), await isMended(128 * 1024 + 1)], [true, false])
+})
