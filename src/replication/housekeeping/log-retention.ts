@@ -108,19 +108,27 @@ export class LogRetention {
     }
     if (plan === null || isIdle(plan)) return
     const released = releasedOffset(log, plan)
-    if (released > 0 && !isGone()) await log.recordIntegrity(released)
-    await log.io.whenRoom()
+    try {
+      // The next start deletes the released segments. A tiered log must then know why it does not have them.
+      if (released > 0 && log.isTiered && log.segments[0]!.baseOffset < log.logStartOffset)
+        await partition.directory.checkpointLogStartOffsets()
+      if (released > 0 && !isGone()) await log.recordIntegrity(released)
+      await log.io.whenRoom()
 
-    // Load the producer state if the plan rolls the active segment, because a roll needs that state. Make a new
-    // retention plan after each wait, because the active segment may have expired in the meantime.
-    for (plan = await planNow(); plan?.rolls === true; plan = await planNow()) {
-      const preparing = log.prepare()
-      if (preparing === null) break
-      await preparing
+      // Load the producer state if the plan rolls the active segment, because a roll needs that state. Make a new
+      // retention plan after each wait, because the active segment may have expired in the meantime.
+      for (plan = await planNow(); plan?.rolls === true; plan = await planNow()) {
+        const preparing = log.prepare()
+        if (preparing === null) break
+        await preparing
+      }
+      // Leave a compacted log to the log cleaner, so that deletion cannot overlap a compaction. Its next round will
+      // find the data that was just loaded in memory.
+      if (!isGone() && !partition.config.cleanupPolicy.compact) this.#delete(partition)
+    } finally {
+      // The retention may have been raised meanwhile.
+      log.relistKept()
     }
-    // Leave a compacted log to the log cleaner, so that deletion cannot overlap a compaction. Its next round will find
-    // the data that was just loaded in memory.
-    if (!isGone() && !partition.config.cleanupPolicy.compact) this.#delete(partition)
   }
 
   async #readUploadedSnapshot(partition: Partition, offset: number, isGone: () => boolean): Promise<Buffer | null> {
