@@ -31,7 +31,11 @@ export function ascending(numbers: Iterable<number>): number[] {
 }
 
 /** Returns the value of a key. If the key is missing, first stores the result of `make` under it. */
-export function entryOf<K, V>(map: Map<K, V>, key: K, make: () => V): V {
+export function entryOf<K, V>(
+  map: Pick<Map<K, V>, 'get'> & { set(key: K, value: V): unknown },
+  key: K,
+  make: () => V,
+): V {
   let value = map.get(key)
   if (value === undefined) {
     value = make()

@@ -1,10 +1,11 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { ListOffsets, type ListOffsetsRequest } from '#protocol/messages/list-offsets.js'
 import { entryOf } from '../base/lists.js'
+import { readErrorCode } from '../replication/fetch/fetch-reading.js'
 import { type FoundOffset, findOffset } from '../replication/partition/offset-lookup.js'
+import type { Partition } from '../replication/partition/partition.js'
 import { LAST_EPOCH_TAG } from '../replication/private-tags.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
-import { errorCodeOf } from '../replication/replication-error.js'
 import { listLastEpochs } from '../replication/reports/log-end-reporter.js'
 import { handler } from '../request/handler.js'
 import type { Millis } from '../runtime/ports.js'
@@ -119,8 +120,9 @@ async function lookUp(
     return { errorCode: ErrorCode.UNSUPPORTED_VERSION, ...nothing }
   }
 
+  let partition: Partition | undefined
   try {
-    const partition = replicas.partitionOf(topic, partitionIndex)
+    partition = replicas.partitionOf(topic, partitionIndex)
     const found = await findOffset(partition, {
       timestamp,
       currentLeaderEpoch,
@@ -136,7 +138,7 @@ async function lookUp(
     const last = listLastEpochs(log).at(-1)
     return { errorCode: ErrorCode.NONE, ...found, ...(last && LAST_EPOCH_TAG.write(last.epoch)) }
   } catch (error) {
-    const code = errorCodeOf(error)
+    const code = readErrorCode(error, partition)
     if (code === ErrorCode.UNKNOWN_SERVER_ERROR && !(error instanceof ApiError)) throw error
     const isOld = code === ErrorCode.OFFSET_NOT_AVAILABLE && version < OFFSET_NOT_AVAILABLE_FROM
     return { errorCode: isOld ? ErrorCode.LEADER_NOT_AVAILABLE : code, ...nothing }

@@ -14,15 +14,22 @@ import type { AnswerFields, Question } from './peer-tag.js'
 /** The approximate limit on the bytes that we hash for one digest request, so that we answer before its timeout. */
 const DIGESTED_BYTES_MAX = 16 * 1024 * 1024
 
+export interface AnswerParts {
+  readonly nodeId: number
+  readonly examiner: Examiner
+  /** The number of committed records that a follower lacks; -1 until its leader has confirmed that their logs match. */
+  readonly lagOf: (partition: Partition) => number
+}
+
 export async function answerQuestion(
-  question: Question,
+  parts: AnswerParts,
   partition: Partition | undefined,
-  nodeId: number,
-  examiner: Examiner,
+  question: Question,
 ): Promise<AnswerFields> {
+  const { nodeId } = parts
   if (partition === undefined || partition.isOffline) return { kind: 'unavailable' }
   try {
-    if (question.action === 'read') return await readForRepair(partition, question, nodeId, examiner)
+    if (question.action === 'read') return await readForRepair(parts, partition, question)
     if (question.action === 'digest' && isComparable(partition, question, nodeId))
       return await digest(partition, question)
     if (question.action === 'start') return describeStart(partition, question.fromOffset, nodeId)
@@ -54,18 +61,18 @@ export type ReadRange = Pick<Question, 'fromOffset' | 'toOffset'> & { readonly o
  * asking broker needs these offsets to decide whether it can combine the batches with those of another replica.
  */
 export async function readForRepair(
+  parts: AnswerParts,
   partition: Partition,
   { fromOffset, toOffset, omitsBatches }: ReadRange,
-  nodeId: number,
-  examiner: Examiner,
 ) {
+  const { nodeId, examiner } = parts
   const { log } = partition
   const { state } = log
   // If the log may have gaps between offsets, a batch with a damaged base offset looks like a batch after a gap. Only
   // the digest of the whole segment can reveal that damage, so check the segment before we send its batches.
   // Also check a segment whose damage is not located yet, or the asking broker would take all of it for lost.
   const segment = state.segments[state.segmentIndexOf(fromOffset)]
-  const needsDigest = fromOffset < state.integrity.contiguousFrom && segment?.recorded?.digest != null
+  const needsDigest = fromOffset < state.integrity.contiguousFrom && segment?.digest != null
   if (needsDigest || segment?.damage[0]?.kind === 'unexamined') await examiner.examineUnlessRecent(log, segment!)
 
   const read = await readIntact(log, fromOffset, toOffset)
@@ -79,7 +86,13 @@ export async function readForRepair(
     purgedBelow: purgedBelow(partition),
     thinnedBelow: thinnedBelow(partition),
     committedBelow,
+    matchedEpoch: matchedEpochOf(parts, partition),
   }
+}
+
+/** Returns the current leader epoch if this log is known to be the leader's log, or a beginning of it. Otherwise -1. */
+export function matchedEpochOf({ lagOf }: AnswerParts, partition: Partition): number {
+  return partition.isLeader || lagOf(partition) >= 0 ? partition.leaderEpoch : -1
 }
 
 /** Returns the offset up to which the log is compacted: every tombstone below it has removed its key's older values. */

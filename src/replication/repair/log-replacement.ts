@@ -42,7 +42,8 @@ export async function copyLog(parts: SourceParts, partition: Partition, source: 
     // The source may lack values because later records replace them. So a power failure must not take those from us.
     await log.sync()
     for await (const piece of readAll(parts, partition, source, range)) {
-      if (!isOfOurHistory(partition, piece) || piece.nextOffset > range.toOffset) throw refuse('has other batches')
+      if (!isOfOurHistory(parts, partition, piece) || piece.nextOffset > range.toOffset)
+        throw refuse('has other batches')
       if (piece.purgedBelow > cleanedBelow) throw refuse('has compacted its log during the copy')
       cleanedBelow = Math.min(cleanedBelow, Math.max(piece.cleanedBelow, piece.purgedBelow))
       purgedBelow = Math.max(purgedBelow, piece.purgedBelow)
@@ -69,10 +70,8 @@ async function* readAll(
   range: Parameters<typeof readPiece>[3],
 ): AsyncGenerator<Piece> {
   assert.notEqual(source, parts.nodeId, 'the last copy is kept: a replica cannot vouch for itself')
-  const { log } = partition
   for (let { fromOffset } = range; fromOffset < range.toOffset; ) {
     const piece = await readPiece(parts, partition, source, { ...range, fromOffset })
-    if (partition.log !== log || log.isClosed) throw log.state.closedError()
     if (piece === null) throw new Obstacle('source', `node ${source} does not answer`)
     if (piece.kind !== 'intact' || piece.isDamaged || piece.nextOffset <= fromOffset) {
       throw new Obstacle('source', `node ${source} cannot supply its whole log intact`)

@@ -79,6 +79,8 @@ const AnswerMessage = message({
     lostBelow: int64.tagged(2).default(0),
     /** The offset below which the compaction of any replica may have removed records from this log. */
     thinnedBelow: int64.tagged(3).default(0),
+    /** The leader epoch in which the replica leads, or in which its leader has confirmed that their logs match. */
+    matchedEpoch: int32.tagged(4).default(-1),
   },
 })
 

@@ -1,276 +1,277 @@
+/*
+ * Replaces one damaged segment with a file that is built from the intact batches of any replicas. So a repair succeeds
+ * even if several replicas are damaged in different places. The log changes only when the whole segment is complete.
+ *
+ * An *exact* patch proves its result with the segment's digest, so it may take each batch from anywhere. Without that
+ * proof, a *mixed* patch follows these rules:
+ *
+ * - Other replicas come first. No checksum covers a base offset, so our own batches may be valid but wrong.
+ * - The other replica must have our history, and no gap that our log may not have.
+ * - Neither replica may have purged a tombstone or a marker from this segment on. If we joined an old value to a log
+ *   without its tombstone, a deleted key would return.
+ */
+
+import { strict as assert } from 'node:assert'
+import { lostBytesIn } from '#storage/integrity/lost-files.js'
 import { SegmentRewrite } from '#storage/integrity/rewrite.js'
 import type { PartitionLog } from '#storage/log/log.js'
-import { baseOffsetAt, lastOffsetAt, leaderEpochAt } from '#storage/segment/any-batch.js'
+import { baseOffsetAt, lastOffsetAt } from '#storage/segment/any-batch.js'
+import type { Damage } from '#storage/segment/damage.js'
 import { digestBatch } from '#storage/segment/digest.js'
 import type { Segment } from '#storage/segment/segment.js'
+import { entryOf } from '../../base/lists.js'
 import type { Partition } from '../partition/partition.js'
-import { cleanedBelow, purgedBelow } from './answers.js'
-import { hasSpareSpace, type Obstacle } from './obstacles.js'
+import { purgedBelow } from './answers.js'
+import type { Findings } from './findings.js'
+import { countLostBytes, hasSpareSpace } from './obstacles.js'
 import { addRange, covers } from './offset-ranges.js'
 import type { OffsetRange, ScrubRequest } from './scrub-tag.js'
 import { hasOurEpochs, isOfOurHistory, type Piece, readPiece, type SourceParts } from './sources.js'
 
-/** What one attempt to repair a replica has learned. */
-export class Findings {
-  /** The offsets that no replica could supply. */
-  readonly missing: OffsetRange[] = []
-  /** The offsets that no replica could supply, and that an operator has allowed the repair to drop. */
-  readonly givenUp: OffsetRange[] = []
-  readonly sources = new Set<number>()
-  /** The replicas that did not answer, or whose batches could not be used in this attempt. */
-  readonly unreachable = new Set<number>()
-  /** The replicas that could not supply a missing offset because their own copy of it is damaged too. */
-  readonly damagedToo = new Set<number>()
-  /** The replicas that have supplied batches, and know of no damage in their logs. */
-  readonly undamaged = new Set<number>()
-  /** True if the repair has copied batches whose leader epoch differs from this log's epoch history. */
-  areEpochsWrong = false
-  /** An undamaged in-sync replica whose batches cannot be mixed with ours, so that it must supply the whole log. */
-  wholeLogFrom: number | null = null
-  obstacle: Obstacle | null = null
-}
+/** The offsets that may be dropped if no replica has them, and the replicas whose answers need not be waited for. */
+export type Expendable = Pick<ScrubRequest, 'ranges' | 'unreachable'>
 
 export interface PatchOptions {
-  /** The offsets that may be dropped if no replica has them, and the replicas that need not be asked. */
-  readonly expendable: Pick<ScrubRequest, 'ranges' | 'unreachable'>
-  /** Whether to write nothing, and only find out what is missing. */
-  readonly isTrial: boolean
-  /** Whether to take batches from any replica, and to succeed only if the segment gets its recorded digest back. */
-  readonly isExact?: boolean
-  /** Is called with the size of each piece before it is used. It may reject to stop the patch. */
-  readonly onPiece?: (bytes: number) => Promise<void>
+  readonly isExact: boolean
+  /** The right batches for the damaged part, if they are known without another replica. */
+  readonly mended?: readonly Buffer[]
+  readonly expendable: Expendable
+  /** Is called with the bytes that the patch has yet to write. It may reject to stop the patch. */
+  readonly requirePermit: (bytes: number) => Promise<void>
   readonly nowMs: number
 }
 
-/**
- * Replaces a damaged segment. Each offset is copied from some replica that has read it intact, which may be this one.
- * So the repair succeeds even if several replicas are damaged in different places. The log does not change unless every
- * offset has a source.
- *
- * The replicas of a compacted log differ, so their batches cannot be mixed freely. Suppose that we joined our older
- * batches to those of a replica that has removed a tombstone or a transaction marker. A deleted key would then return,
- * or a transaction would never end. `#judgeMix` has the rules.
- */
+/** What one pass over a range of the segment has collected. */
+class Collected {
+  readonly sources = new Set<number>()
+  readonly givenUp: OffsetRange[] = []
+  /** The offset after the last batch, and the end of the last gap between batches. */
+  endOffset = 0
+  gapEnd = 0
+  bytes = 0
+  digest = 0
+  /** The offset below which the compaction of another replica may have removed records from these batches. */
+  thinnedBelow = 0
+  /** Whether a batch has another leader epoch than this log's epoch history says. */
+  hasOtherEpochs = false
+}
+
+export type PatchResult = Pick<Collected, 'sources' | 'givenUp' | 'hasOtherEpochs'>
+
+const OWN = { kind: 'intact', bytes: 0, cleanedBelow: 0, purgedBelow: 0, committedBelow: 0 } as const
+
+/** What trials have shown about a damage, so that a repair that waits does not repeat their reads. */
+const trials = new WeakMap<readonly Damage[], { bytes: number; isInexact: boolean }>()
+
 export class SegmentPatch {
   readonly #parts: SourceParts
   readonly #partition: Partition
   readonly #log: PartitionLog
+  readonly #segment: Segment
+  readonly #span: OffsetRange
+  readonly #damaged: readonly OffsetRange[]
   readonly #findings: Findings
   readonly #options: PatchOptions
-  /**
-   * The damaged offsets, which we prefer to copy from other replicas. In the damaged part of our own file, bytes that
-   * look like an intact batch may really be part of a record's value.
-   */
-  #doubted: OffsetRange = { fromOffset: 0, toOffset: 0 }
-  /** The offset after the last batch that the repair has accepted. */
-  #takenEnd = 0
-  #gapEnd = 0
-  #digest = 0
-  /** The offsets below which the copied batches may lack tombstones or markers, and may lack any records. */
-  #purgedBelow = 0
-  #thinnedBelow = 0
-  /** The offset up to which every replica that has supplied batches so far has compacted its log. */
-  #cleanedBelow = Infinity
-  #lastSource = -1
 
-  constructor(parts: SourceParts, partition: Partition, findings: Findings, options: PatchOptions) {
+  /** The patch adds what it learns about the other replicas to `findings`. */
+  constructor(parts: SourceParts, partition: Partition, segment: Segment, findings: Findings, options: PatchOptions) {
+    assert.ok(segment.needsRewrite, `only damage is replaced: a segment of ${partition.name} is intact`)
     this.#parts = parts
     this.#partition = partition
     this.#log = partition.log
+    this.#segment = segment
+    this.#span = { fromOffset: segment.baseOffset, toOffset: this.#log.state.endOffsetOf(segment) }
+    this.#damaged = segment.damage.map(one => ({ ...one, toOffset: Math.min(one.toOffset, this.#span.toOffset) }))
     this.#findings = findings
     this.#options = options
   }
 
-  /**
-   * Repairs the segment. Resolves with true if it found an intact copy of every offset on some replica. Rejects with
-   * LogError if the log changes meanwhile.
-   */
-  async run(damaged: Segment): Promise<boolean> {
-    const { state } = this.#log
-    await this.#log.prepareEpochs()
-    if (damaged.isRemoved || !damaged.needsRewrite) return false
-    const { isTrial, isExact = false, nowMs: timeMs } = this.#options
-    const { fromOffset, reason, kind: damageKind } = damaged.damage[0]!
-    const span = { fromOffset: damaged.baseOffset, toOffset: state.endOffsetOf(damaged) }
-    this.#doubted = { fromOffset, toOffset: Math.min(damaged.damage.at(-1)!.toOffset, span.toOffset) }
-    this.#takenEnd = span.fromOffset
+  /** Resolves with null if the segment stays damaged. Rejects with LogError if the log changes meanwhile. */
+  async run(): Promise<PatchResult | null> {
+    const segment = this.#segment
+    const { isExact, requirePermit, nowMs, mended } = this.#options
+    const { kind, missingDigest = kind === 'file' ? 0 : null } = segment.damage[0]!
+    const known = entryOf(trials, segment.damage, () => ({ bytes: 0, isInexact: missingDigest === null }))
+    const needsProof = isExact && mended === undefined
+    if (needsProof && known.isInexact) return null
+    const rewrite = new SegmentRewrite(this.#log, [segment], nowMs)
 
-    const rewrite = new SegmentRewrite(this.#log, [damaged], timeMs)
+    // Find out first whether the damaged offsets are available, so that we copy nothing in vain.
+    const expectedBytes = this.#estimateBytes()
+    const trial = await this.#collect(this.#damaged, (piece, doneBytes) => {
+      known.bytes = Math.max(known.bytes, doneBytes + piece.bytes)
+      return requirePermit(Math.max(expectedBytes, known.bytes))
+    })
+    known.isInexact ||= needsProof && trial !== null && trial.digest !== missingDigest
+    if (trial === null || (needsProof && known.isInexact)) return null
+
+    const bytes = Math.max(expectedBytes, known.bytes)
+    await requirePermit(bytes)
     try {
-      if (!(await this.#collect(isTrial && !isExact ? this.#doubted : span, rewrite))) return false
-      if (isExact && this.#digest !== damaged.recorded?.digest) return false
-      if (isTrial) return true
-
-      const kind = this.#findings.givenUp.length > 0 ? 'loss' : 'precaution'
-      const isKept = kind === 'loss' || damageKind === 'outdated' || (await hasSpareSpace(this.#partition))
-      if (this.#log.isClosed) throw state.closedError()
-      const gapEnd = this.#takenEnd < span.toOffset ? span.toOffset : this.#gapEnd
-      if (gapEnd > (kind === 'loss' ? 0 : state.integrity.contiguousFrom)) this.#log.noteGap(gapEnd)
-      this.#log.noteThinned(Math.min(this.#thinnedBelow, span.toOffset))
-      // The rewrite lowers the cleaner's offset, from which `purgedBelow` concludes what Kafka may have purged.
-      this.#log.notePurged(purgedBelow(this.#partition))
-      await rewrite.finish({ kind, reason, timeMs }, isExact ? 0 : this.#purgedBelow, isKept)
-      return true
+      const result = await this.#collect([this.#span], async (piece, doneBytes) => {
+        await requirePermit(Math.max(piece.bytes, bytes - doneBytes))
+        await rewrite.add(piece.batches)
+      })
+      if (result === null || (isExact && result.digest !== (segment.digest ?? result.digest))) return null
+      await this.#swap(rewrite, result)
+      return result
     } finally {
       rewrite.discard()
     }
   }
 
-  async #collect({ fromOffset, toOffset }: OffsetRange, rewrite: SegmentRewrite): Promise<boolean> {
-    const { missing, givenUp } = this.#findings
+  #estimateBytes(): number {
+    const segment = this.#segment
+    if (lostBytesIn(segment) === 0 || this.#damaged.every(range => this.#isGivenUp(range))) return segment.size
+    return Math.max(segment.recorded?.size ?? segment.size, countLostBytes(this.#partition))
+  }
+
+  async #swap(rewrite: SegmentRewrite, { givenUp, endOffset, gapEnd, thinnedBelow }: Collected): Promise<void> {
+    const log = this.#log
+    const { reason, kind } = this.#segment.damage[0]!
+    const { toOffset } = this.#span
+    const isLoss = givenUp.length > 0
+    const isKept = isLoss || kind === 'outdated' || (await hasSpareSpace(this.#partition))
+    // Another replica may lack values because later records replace them. So a power failure must not take those.
+    if (thinnedBelow > 0) await log.sync()
+    if (log.isClosed) throw log.state.closedError()
+
+    const lastGapEnd = endOffset < toOffset ? toOffset : gapEnd
+    if (lastGapEnd > (isLoss ? 0 : log.state.integrity.contiguousFrom)) log.noteGap(lastGapEnd)
+    log.noteThinned(Math.min(thinnedBelow, toOffset))
+    // The rewrite lowers the cleaner's offset, from which `purgedBelow` concludes what Kafka may have purged.
+    log.notePurged(purgedBelow(this.#partition))
+    await rewrite.finish({ kind: isLoss ? 'loss' : 'precaution', reason, timeMs: this.#options.nowMs }, 0, isKept)
+  }
+
+  /** Passes the batches of the ranges to `use`. Resolves with null if an offset is missing, and not expendable. */
+  async #collect(ranges: readonly OffsetRange[], use: (piece: Piece, doneBytes: number) => Promise<void>) {
+    const collected = new Collected()
     let isComplete = true
-    for (let offset = fromOffset; offset < toOffset; ) {
-      const found = await this.#findPiece(offset, toOffset)
-      if (found === 'whole log') return false
-      if (typeof found === 'number') {
-        const lost = { fromOffset: Math.max(offset, this.#log.logStartOffset), toOffset: found }
-        const isExpendable = lost.fromOffset >= found || this.#isGivenUp(lost)
-        addRange(isExpendable ? givenUp : missing, lost)
-        isComplete &&= isExpendable
-        offset = found
-        continue
+    for (const { fromOffset, toOffset } of ranges) {
+      collected.endOffset = fromOffset
+      for (let offset = fromOffset; offset < toOffset; ) {
+        const found = await this.#findPiece(offset, collected)
+        if (found === 'whole log') return null
+        if (typeof found === 'number') {
+          const lost = { fromOffset: Math.max(offset, this.#log.logStartOffset), toOffset: found }
+          const isExpendable = lost.fromOffset >= found || this.#isGivenUp(lost)
+          addRange(isExpendable ? collected.givenUp : this.#findings.missing, lost)
+          isComplete &&= isExpendable
+        } else {
+          if (isComplete) await use(found, collected.bytes)
+          this.#take(found, offset, collected)
+        }
+        offset = typeof found === 'number' ? found : found.nextOffset
       }
-      this.#take(found, offset)
-      if (isComplete) await this.#options.onPiece?.(found.bytes)
-      if (isComplete && !this.#options.isTrial) await rewrite.add(found.batches)
-      offset = found.nextOffset
     }
-    return isComplete
+    return isComplete ? collected : null
   }
 
   /**
    * Asks the replicas in turn for the batches at `fromOffset`, and resolves with the first usable answer. If no replica
-   * has those batches, resolves with the next offset that some replica may have. Resolves with 'whole log' if
-   * the log must be replaced instead.
+   * has those batches, resolves with the next offset that some replica may have. Resolves with 'whole log' if an
+   * undamaged in-sync replica has them, but they do not fit into this log.
    */
-  async #findPiece(fromOffset: number, spanEnd: number): Promise<Piece | number | 'whole log'> {
+  async #findPiece(fromOffset: number, collected: Collected): Promise<Piece | number | 'whole log'> {
     const { nodeId } = this.#parts
     const { logStartOffset } = this.#log
-    const toOffset = [this.#doubted.fromOffset, this.#doubted.toOffset, spanEnd].find(end => end > fromOffset)!
-    const range = { fromOffset, toOffset: Math.min(toOffset, spanEnd) }
-    let nextOffset = fromOffset < logStartOffset ? Math.min(logStartOffset, range.toOffset) : range.toOffset
+    const findings = this.#findings
+    const bounds = [...this.#damaged.flatMap(one => [one.fromOffset, one.toOffset]), this.#span.toOffset]
+    const range = { fromOffset, toOffset: bounds.find(bound => bound > fromOffset)! }
+    const isDamaged = covers(this.#damaged, range)
+    const { mended: batches } = this.#options
+    if (isDamaged && batches !== undefined) return { ...OWN, nodeId, batches, nextOffset: range.toOffset }
 
+    let nextOffset = fromOffset < logStartOffset ? Math.min(logStartOffset, range.toOffset) : range.toOffset
     let withGap: Piece | null = null
-    let lastResort: Piece | null = null
     let wholeLogFrom: number | null = null
     const damagedToo: number[] = []
-    /**
-     * The replicas that we cannot copy from now. Either they have removed tombstones that the batches copied so far may
-     * need, or they have moved these offsets to tiered storage. We count them as unreachable, so that the offsets are
-     * not declared lost and a later attempt asks again.
-     */
-    const ahead: number[] = []
-
-    for (const source of this.#sourcesFor(fromOffset)) {
+    /** The replicas that may have the records, but cannot supply them now. */
+    const unusable: number[] = []
+    for (const source of this.#listSources(fromOffset, isDamaged, collected)) {
       const piece = await readPiece(this.#parts, this.#partition, source, range)
-      if (this.#partition.log !== this.#log || this.#log.isClosed) throw this.#log.state.closedError()
-      if (piece === null) this.#findings.unreachable.add(source)
+      if (piece === null) findings.unreachable.add(source)
       if (piece === null || piece.nextOffset <= fromOffset) continue
 
       if (piece.kind === 'damaged') damagedToo.push(source)
-      if (piece.kind === 'absent' && this.#log.isTiered && piece.committedBelow > fromOffset) ahead.push(source)
-      if (piece.kind !== 'intact') nextOffset = Math.min(nextOffset, piece.nextOffset)
-      if (piece.kind !== 'intact' || !this.#fits(piece, spanEnd)) continue
+      if (piece.kind === 'absent' && this.#log.isTiered && piece.committedBelow > fromOffset) unusable.push(source)
+      if (piece.kind !== 'intact') {
+        nextOffset = Math.min(nextOffset, piece.nextOffset)
+        continue
+      }
 
-      if (piece.isDamaged !== true) this.#findings.undamaged.add(source)
-      const mix = this.#judgeMix(piece, fromOffset)
-      if (mix === 'safe') {
+      if (piece.isDamaged !== true) findings.undamaged.add(source)
+      const verdict = this.#judge(piece, collected)
+      if (verdict === 'usable') {
         const usable = this.#mayHaveGaps(piece, fromOffset) ? piece : beforeFirstGap(piece, fromOffset)
         if (usable.nextOffset > fromOffset) return usable
         withGap ??= piece
-      } else if (piece.isDamaged !== true && piece.committedBelow > 0) wholeLogFrom ??= source
-      else if (mix === 'last resort') lastResort ??= piece
-      else ahead.push(source)
+      } else if (verdict === 'misfit' && piece.isDamaged !== true && piece.committedBelow > 0) wholeLogFrom ??= source
+      else unusable.push(source)
     }
-
-    this.#findings.wholeLogFrom ??= wholeLogFrom
+    findings.wholeLogFrom ??= wholeLogFrom
     if (wholeLogFrom !== null) return 'whole log'
-    if (lastResort !== null) return lastResort
 
     // No replica has a batch at exactly `fromOffset`. Accept the gap if our log is known to have gaps in this part.
     const gapEnd = withGap === null ? Infinity : firstOffsetOf(withGap)
     const isGivenUp = this.#isGivenUp({ fromOffset, toOffset: gapEnd })
     if (withGap !== null && gapEnd <= this.#log.state.integrity.gapsBelow && !isGivenUp) return withGap
 
-    for (const source of damagedToo) this.#findings.damagedToo.add(source)
-    for (const source of ahead) if (source !== nodeId) this.#findings.unreachable.add(source)
+    for (const source of damagedToo) findings.damagedToo.add(source)
+    for (const source of unusable) if (source !== nodeId) findings.unreachable.add(source)
     return Math.min(nextOffset, gapEnd)
   }
 
-  /**
-   * Whether the operator allows us to drop this range. A replica that does not answer may still have the records, so
-   * the operator must also have listed each such replica as unreachable.
-   */
+  #listSources(offset: number, isDamaged: boolean, { sources }: Collected): number[] {
+    const { nodeId } = this.#parts
+    const { replicas, isr } = this.#partition
+    const rank = (id: number): number => (sources.has(id) ? 0 : isr.includes(id) ? 1 : 2)
+    const others = replicas.filter(id => id !== nodeId && !this.#findings.unreachable.has(id))
+    others.sort((left, right) => rank(left) - rank(right))
+    // Records below the log start are not worth a question.
+    const isOwnFirst = !isDamaged && (this.#options.isExact || offset < this.#log.logStartOffset)
+    return isOwnFirst ? [nodeId, ...others] : [...others, nodeId]
+  }
+
+  /** Judges a replica's intact batches: they are `foreign` if they may be of another history. */
+  #judge(piece: Piece, collected: Collected): 'usable' | 'foreign' | 'misfit' {
+    const partition = this.#partition
+    const isOwn = piece.nodeId === this.#parts.nodeId
+    const isTrusted = isOwn || this.#options.isExact
+    if (!isTrusted && !isOfOurHistory(this.#parts, partition, piece)) return 'foreign'
+    if (firstOffsetOf(piece) < collected.endOffset || piece.nextOffset > this.#span.toOffset) return 'misfit'
+
+    const from = Math.max(this.#span.fromOffset, this.#log.logStartOffset)
+    return isTrusted || Math.max(purgedBelow(partition), piece.purgedBelow) <= from ? 'usable' : 'misfit'
+  }
+
+  #mayHaveGaps({ nodeId, cleanedBelow, thinnedBelow = 0 }: Piece, fromOffset: number): boolean {
+    if (this.#options.isExact || this.#log.config.cleanupPolicy.compact) return true
+    if (nodeId === this.#parts.nodeId && fromOffset < this.#log.state.integrity.contiguousFrom) return true
+    return Math.max(cleanedBelow, thinnedBelow) > fromOffset
+  }
+
+  /** A replica that does not answer may still have the records, so the operator must have given that replica up too. */
   #isGivenUp(range: OffsetRange): boolean {
     const { ranges, unreachable } = this.#options.expendable
     return covers(ranges, range) && [...this.#findings.unreachable].every(id => unreachable.includes(id))
   }
 
-  #sourcesFor(offset: number): number[] {
-    const { nodeId } = this.#parts
-    const { replicas, isr } = this.#partition
-    const rank = (id: number): number => (id === this.#lastSource ? 0 : isr.includes(id) ? 1 : 2)
-    const others = replicas.filter(id => id !== nodeId && !this.#findings.unreachable.has(id))
-    others.sort((left, right) => rank(left) - rank(right))
-    return offset >= this.#doubted.fromOffset && offset < this.#doubted.toOffset
-      ? [...others, nodeId]
-      : [nodeId, ...others]
-  }
-
-  /** Whether a replica's batches are the ones that our log had, and fit after the batches that we have copied. */
-  #fits(piece: Piece, spanEnd: number): boolean {
-    const { batches, nodeId, nextOffset } = piece
-    if (batches.length === 0) return true
-    if (baseOffsetAt(batches[0]!, 0) < this.#takenEnd || nextOffset > spanEnd) return false
-    // If a leader epoch began inside the damaged range, our epoch history may place its start too late. So also accept
-    // batches with the same epoch as our first record after that range: the same leader wrote them.
-    const nextEpoch = this.#log.epochOf(this.#doubted.toOffset)
-    const isOfNextEpoch = batches.every(batch => leaderEpochAt(batch, 0) === nextEpoch)
-    const hasNext = this.#doubted.toOffset < this.#log.logEndOffset
-    // If we have lost the epochs of these offsets too, take committed batches that can precede our later ones.
-    const isUnknown = this.#log.epochOf(nextOffset - 1) < 0
-    const mayPrecede = !hasNext || leaderEpochAt(batches.at(-1)!, 0) <= nextEpoch
-    if (isUnknown && mayPrecede && nextOffset <= piece.committedBelow) return true
-    return nodeId === this.#parts.nodeId || isOfOurHistory(this.#partition, piece) || (hasNext && isOfNextEpoch)
-  }
-
-  /**
-   * Judges whether a piece from `offset` on may be joined to our other batches:
-   *
-   * - safe: neither replica has purged a tombstone or a marker from there on;
-   * - last resort: each has compacted past what the other has purged, so no deleted key returns. But a transaction may
-   *   lose its marker, so such a piece is taken only if no replica can supply the whole log;
-   * - unsafe: a deleted key could return.
-   */
-  #judgeMix(piece: Piece, offset: number): 'safe' | 'last resort' | 'unsafe' {
-    if (piece.nodeId === this.#parts.nodeId || this.#options.isExact === true) return 'safe'
-    const from = Math.max(offset, this.#log.logStartOffset)
-    const ourPurged = purgedBelow(this.#partition)
-    if (Math.max(ourPurged, piece.purgedBelow) <= from) return 'safe'
-    const ourCleaned = Math.min(cleanedBelow(this.#partition), this.#cleanedBelow)
-    const isCovered = piece.purgedBelow <= Math.max(from, ourCleaned) && ourPurged <= Math.max(from, piece.cleanedBelow)
-    return isCovered ? 'last resort' : 'unsafe'
-  }
-
-  #mayHaveGaps({ nodeId, cleanedBelow, thinnedBelow = 0 }: Piece, fromOffset: number): boolean {
-    if (nodeId === this.#parts.nodeId && fromOffset < this.#log.state.integrity.contiguousFrom) return true
-    return this.#log.config.cleanupPolicy.compact || Math.max(cleanedBelow, thinnedBelow) > this.#takenEnd
-  }
-
-  #take(piece: Piece, fromOffset: number): void {
+  #take(piece: Piece, fromOffset: number, collected: Collected): void {
     for (const batch of piece.batches) {
-      if (baseOffsetAt(batch, 0) > this.#takenEnd) this.#gapEnd = baseOffsetAt(batch, 0)
-      this.#takenEnd = lastOffsetAt(batch, 0) + 1
-      this.#digest = digestBatch(this.#digest, batch, 0)
+      if (baseOffsetAt(batch, 0) > collected.endOffset) collected.gapEnd = baseOffsetAt(batch, 0)
+      collected.endOffset = lastOffsetAt(batch, 0) + 1
+      collected.digest = digestBatch(collected.digest, batch, 0)
     }
+    collected.bytes += piece.bytes
+    collected.hasOtherEpochs ||= !hasOurEpochs(this.#partition, piece)
     if (piece.nodeId === this.#parts.nodeId) return
-    const thinnedBelow = Math.max(piece.cleanedBelow, piece.thinnedBelow ?? 0)
-    if (thinnedBelow > fromOffset) this.#thinnedBelow = Math.max(this.#thinnedBelow, thinnedBelow)
-    if (piece.purgedBelow > fromOffset) this.#purgedBelow = Math.max(this.#purgedBelow, piece.purgedBelow)
-    this.#cleanedBelow = Math.min(this.#cleanedBelow, piece.cleanedBelow)
-    this.#lastSource = piece.nodeId
-    this.#findings.sources.add(piece.nodeId)
-    this.#findings.areEpochsWrong ||= !hasOurEpochs(this.#partition, piece)
+
+    collected.sources.add(piece.nodeId)
+    this.#findings.suppliers.add(piece.nodeId)
+    const thinnedBelow = this.#options.isExact ? 0 : Math.max(piece.cleanedBelow, piece.thinnedBelow ?? 0)
+    if (thinnedBelow > fromOffset) collected.thinnedBelow = Math.max(collected.thinnedBelow, thinnedBelow)
   }
 }
 

@@ -9,19 +9,16 @@ import { baseOffsetAt, isIntactAt, lastOffsetAt, leaderEpochAt } from '#storage/
 import type { MetadataImage } from '../../metadata/image.js'
 import { findLineageId } from '../../metadata/registration/integrity-feature.js'
 import type { Partition } from '../partition/partition.js'
-import { type ReadRange, readForRepair } from './answers.js'
-import type { Examiner } from './examiner.js'
+import { type AnswerParts, matchedEpochOf, type ReadRange, readForRepair } from './answers.js'
 import { type Answer, askPeer, type Peers } from './peer-tag.js'
 
-export interface SourceParts {
-  readonly nodeId: number
+export interface SourceParts extends AnswerParts {
   readonly peers: Peers
-  readonly examiner: Examiner
   readonly image: () => MetadataImage | null
 }
 
 type Read = Pick<Answer, 'kind' | 'nextOffset' | 'batches' | 'cleanedBelow' | 'purgedBelow' | 'committedBelow'> &
-  Partial<Pick<Answer, 'omittedBytes' | 'isDamaged' | 'thinnedBelow'>>
+  Partial<Pick<Answer, 'omittedBytes' | 'isDamaged' | 'thinnedBelow' | 'matchedEpoch'>>
 
 /** One replica's answer to a read for a repair. `batches` is empty unless the kind is `intact`. */
 export interface Piece extends Omit<Read, 'batches'> {
@@ -35,21 +32,26 @@ export interface Piece extends Omit<Read, 'batches'> {
 const DEBUGGING_CONSUMER = -2
 const FETCH_BYTES = 1024 * 1024
 
-/** Asks a replica for the batches in [fromOffset, toOffset). Resolves with null if its broker does not answer. */
+/**
+ * Asks a replica for the batches in [fromOffset, toOffset). Resolves with null if its broker does not answer. Rejects
+ * with LogError if our log is closed or replaced meanwhile.
+ */
 export async function readPiece(
   parts: SourceParts,
   partition: Partition,
   nodeId: number,
   range: ReadRange,
 ): Promise<Piece | null> {
+  const { log } = partition
   let read: Read | null
-  if (nodeId === parts.nodeId) read = await readForRepair(partition, range, nodeId, parts.examiner)
+  if (nodeId === parts.nodeId) read = await readForRepair(parts, partition, range)
   else if (findLineageId(parts.image()?.cluster.broker(nodeId)) === null) {
     read = await fetchFrom(parts.peers, partition, nodeId, range.fromOffset).catch(() => null)
   } else {
     const place = { topicId: partition.topic.id, partition: partition.index }
     read = await askPeer(parts.peers, nodeId, { action: 'read', ...place, ...range })
   }
+  if (partition.log !== log || log.isClosed) throw log.state.closedError()
   if (read === null) return null
 
   const batches = read.kind === 'intact' ? splitBatches(read.batches, read.nextOffset) : []
@@ -61,10 +63,12 @@ export async function readPiece(
 }
 
 /**
- * Whether a piece has the batches that our log has, or had. Two replicas have the same batch at an offset if they have
- * the same leader epoch there, or if the offset is committed on both.
+ * Whether a piece has the batches that our log has, or had. Two replicas have the same batch at an offset if both match
+ * the same leader, if the offset is committed on both, or if they have the same leader epoch there.
  */
-export function isOfOurHistory(partition: Partition, piece: Piece): boolean {
+export function isOfOurHistory(parts: SourceParts, partition: Partition, piece: Piece): boolean {
+  const matchedEpoch = matchedEpochOf(parts, partition)
+  if (matchedEpoch >= 0 && piece.matchedEpoch === matchedEpoch) return true
   const isCommitted = piece.nextOffset <= Math.min(partition.highWatermark, piece.committedBelow)
   return (isCommitted && !partition.isPassedOver) || hasOurEpochs(partition, piece)
 }

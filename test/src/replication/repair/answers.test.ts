@@ -12,8 +12,8 @@ const examinerAt = (now: () => number) => new Examiner({ now, soon: setImmediate
 async function kindOf(log: PartitionLog | null, question: Partial<Question>, changes: object = {}) {
   const partition = log && { log, config: log.config, isr: [1], highWatermark: 16, leaderEpoch: 3, ...changes }
   const asked = { fromOffset: 0, toOffset: 4, leaderEpoch: 3, ...question } as Question
-  const examiner = examinerAt(() => 0)
-  return (await answerQuestion(asked, (partition ?? undefined) as Partition | undefined, 1, examiner)).kind
+  const parts = { nodeId: 1, examiner: examinerAt(() => 0), lagOf: () => -1 }
+  return (await answerQuestion(parts, (partition ?? undefined) as Partition | undefined, asked)).kind
 }
 
 test('a replica that is missing, offline, closed or in another leader epoch is unavailable', async () => {

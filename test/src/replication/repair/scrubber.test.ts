@@ -69,14 +69,24 @@ test('a valid batch with other records is replaced if two replicas agree, and re
     [1, 2],
   ]) {
     const c = await DamagedCluster.start(t, {}, {}, replicas)
-    const { disk } = c.node(2)
-    overwrite(disk, c.fileOf(8), 0, batchOf({ values: ['bad'], keys: ['k'], baseOffset: 8, partitionLeaderEpoch: 0 }))
+    // A running node would know the digest of the batches that it has appended.
+    const batch = batchOf({ values: ['bad'], keys: ['k'], baseOffset: 8, partitionLeaderEpoch: 0 })
+    await c.restart(2, () => overwrite(c.node(2).disk, c.fileOf(8), 0, batch))
+    await c.cluster.until(() => c.cluster.partition('t').isr.length === replicas.length)
     await c.scrub(...replicas)
     const isDecided = replicas.length === 3
     assert.deepEqual([c.repairs(1), c.repairs(2)], [[], isDecided ? ['8-11 from 1'] : []])
     assert.deepEqual([c.values(2)[8], c.lines(2, /no majority/).length], isDecided ? ['v08', 0] : ['bad', 1])
     assert.equal(c.status(2).doubts.length, isDecided ? 0 : 1)
   }
+})
+
+test('a running node notices a valid batch with other records by itself, before any scrub has seen the right one', async t => {
+  const c = await DamagedCluster.start(t, {}, {}, [1, 2])
+  const batch = batchOf({ values: ['bad'], keys: ['k'], baseOffset: 8, partitionLeaderEpoch: 0 })
+  overwrite(c.node(2).disk, c.fileOf(8), 0, batch)
+  await c.scrub(2)
+  assert.deepEqual({ repairs: c.repairs(2), values: c.values(2) }, { repairs: ['8-11 from 1'], values: ALL })
 })
 
 test('a rebuilt index counts as a repair, and a segment that cannot be checked is named', async t => {

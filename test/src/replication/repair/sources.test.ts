@@ -13,6 +13,7 @@ async function fromKafka(part: object, { compact = false, isr = [2] } = {}) {
   })
   const parts = { nodeId: 1, peers: { call }, image: () => null } as unknown as SourceParts
   const partition = {
+    log: {},
     topic: { id: 'x' },
     index: 0,
     isr,

@@ -64,9 +64,9 @@ export class DamagedCluster {
     return `/a/t-0/${offsetName(offset - (offset % 4))}.log`
   }
 
-  /** Flips one bit in the batch at `offset`. By default, the bit is in the record's value. */
-  flip(id: number, offset: number, at = this.batchBytes - 2): void {
-    flip(this.node(id).disk, this.fileOf(offset), (offset % 4) * this.batchBytes + at)
+  /** Flips bits in the batch at `offset`. By default, these are two bits of the value, which no replica can undo alone. */
+  flip(id: number, offset: number, at = this.batchBytes - 2, mask = 3): void {
+    flip(this.node(id).disk, this.fileOf(offset), (offset % 4) * this.batchBytes + at, mask)
   }
 
   /** Makes a node's disk of 1 GB report this much free space. */

@@ -13,7 +13,8 @@ const SEGMENT = 'orders-0/00000000000000000000.log'
 /** Flips a bit of a record's value. */
 function flip(file: string, value: string): void {
   const bytes = readFileSync(file)
-  bytes[bytes.indexOf(value)]! ^= 1
+  // Change two bits, because a replica can undo one by itself.
+  bytes[bytes.indexOf(value)]! ^= 3
   writeFileSync(file, bytes, { flag: 'r+' })
 }
 

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import { ListOffsets } from '#protocol/messages/list-offsets.js'
+import { batchOf, records } from '../../../storage/support.js'
 import { ALL, DamagedCluster } from './support.js'
 
 const range = (fromOffset: number, toOffset: number) => ({ fromOffset, toOffset })
@@ -80,7 +82,8 @@ test('a segment that was given up does not hold back retention', async t => {
     [1],
   )
   const expiresAt = c.cluster.clock.now() + 10_000
-  await c.restart(1, () => removeSegments(c, 1, 4))
+  await c.restart(1, () => c.node(1).disk.writeFile(c.fileOf(4), Buffer.alloc(4 * c.batchBytes)))
+  await c.scrub(1)
   await c.cluster.clock.advance(5000)
   assert.equal(await c.fetchError(1, 4), ErrorCode.CORRUPT_MESSAGE)
   await c.ask(1, { action: 'give-up', topic: 't', partition: 0, ranges: [range(4, 8)] })
@@ -109,10 +112,130 @@ test('giving up a segment keeps its valid batches, and reports only the real gap
     disk.writeFile(c.fileOf(4), Buffer.concat([bytes.subarray(0, c.batchBytes), bytes.subarray(2 * c.batchBytes)]))
   })
   await c.scrub(1)
+  assert.equal(c.status(1).damagedCount, 1)
   await c.ask(1, { action: 'give-up', topic: 't', partition: 0, ranges: c.status(1).damaged[0]!.missing })
   await c.whenRepaired(1)
   assert.deepEqual(c.values(1), ALL.toSpliced(5, 1))
   assert.deepEqual(c.status(1).repairs[0]!.givenUp, [range(5, 6)])
+})
+
+test('the only replica skips a lost middle segment as Kafka does, and serves it again if it is put back', async t => {
+  const c = await DamagedCluster.start(t, {}, {}, [1])
+  const saved = c.node(1).disk.readFile(c.fileOf(4))
+  await c.restart(1, () => {
+    removeSegments(c, 1, 4)
+    c.setFreeBytes(1, 0)
+  })
+  await c.whenRepaired(1)
+  assert.deepEqual(c.values(1), ALL.toSpliced(4, 4))
+  assert.deepEqual(c.status(1).repairs[0]!.givenUp, [range(4, 8)])
+  assert.equal(c.lines(1, /has lost records, which consumers now skip/)[0]!.level, 'error')
+
+  await c.restart(1, () => c.node(1).disk.writeFile(c.fileOf(4), saved))
+  await c.whenRepaired(1)
+  assert.deepEqual(c.values(1), ALL)
+})
+
+test('the only replica skips the end of a segment that was cut within a batch, and keeps the old file', async t => {
+  const c = await DamagedCluster.start(t, {}, {}, [1])
+  await c.restart(1, () =>
+    c
+      .node(1)
+      .disk.open(c.fileOf(4))
+      .truncate(2 * c.batchBytes + 30),
+  )
+  await c.whenRepaired(1)
+  const kinds = c.partition(1).directory.setAside.entries.map(({ kind }) => kind)
+  assert.deepEqual({ values: c.values(1), kinds }, { values: ALL.toSpliced(6, 2), kinds: ['loss'] })
+})
+
+test('if three replicas have lost the same middle segment, they wait for a person', async t => {
+  const c = await DamagedCluster.start(t)
+  for (const id of [1, 2, 3]) {
+    removeSegments(c, id, 4)
+    for (const segment of c.log(id).state.segments) segment.closeIdleFiles()
+  }
+  await c.scrub(1, 2, 3)
+  await c.cluster.clock.advance(3000)
+  assert.deepEqual(c.status(1).damaged[0]!.missing, [range(4, 8)])
+})
+
+test('a search by time in a damaged segment gets an error that clients retry, until no replica can help', async t => {
+  const c = await DamagedCluster.start(t, {}, {}, [1, 2])
+  const topics = [{ name: 't', partitions: [{ partitionIndex: 0, timestamp: 1 }] }]
+  const search = async () =>
+    (await c.cluster.ask(1, [ListOffsets, 5], { replicaId: -1, topics })).topics[0]!.partitions[0]!
+  await c.stop(2)
+  for (const id of [1, 2]) c.flip(id, 0)
+  await c.scrub(1)
+  assert.equal((await search()).errorCode, ErrorCode.KAFKA_STORAGE_ERROR)
+
+  await c.cluster.finish(c.node(2).start())
+  await c.cluster.until(() => c.partition(1).isBeyondRepair)
+  assert.equal((await search()).errorCode, ErrorCode.CORRUPT_MESSAGE)
+})
+
+test('the only replica undoes one flipped bit anywhere in a batch', async t => {
+  const c = await DamagedCluster.start(t, {}, {}, [1])
+  const intact = c.node(1).disk.readFile(c.fileOf(5))
+  const places = { 'base offset': 6, length: 11, 'leader epoch': 15, magic: 16, checksum: 18, value: c.batchBytes - 2 }
+  for (const [place, at] of Object.entries(places)) {
+    c.flip(1, 5, at, 4)
+    await c.scrub(1)
+    assert.deepEqual(c.node(1).disk.readFile(c.fileOf(5)), intact, place)
+  }
+  assert.deepEqual(c.repairs(1), Array(6).fill('5 from '))
+})
+
+test('a flipped bit is not undone while a replica that may have the batch is silent', async t => {
+  const c = await DamagedCluster.start(t, {}, {}, [1, 2])
+  await c.stop(2)
+  for (const id of [1, 2]) c.flip(id, 5, undefined, 1)
+  await c.scrub(1)
+  assert.deepEqual(c.status(1).damaged[0]!.unreachable, [2])
+
+  await c.cluster.finish(c.node(2).start())
+  await c.whenRepaired(1)
+  assert.deepEqual(c.values(1), ALL)
+})
+
+test('a wrong base offset that waits for space is not taken for a gap of compaction', async t => {
+  const c = await DamagedCluster.start(t, { 'cleanup.policy': 'compact' }, { 'log.cleaner.enable': 'false' }, [1])
+  c.setFreeBytes(1, 0)
+  c.flip(1, 3, 7, 4)
+  await c.scrub(1)
+  assert.match(c.status(1).damaged[0]!.obstacle, /free space/)
+  c.setFreeBytes(1, 500_000_000)
+  await c.whenRepaired(1)
+  assert.deepEqual(c.lines(1, /segments have changed/), [])
+})
+
+test('folders of two partitions that were swapped are put aside, and fetched again', async t => {
+  const c = await DamagedCluster.start(t)
+  await c.cluster.createTopic('u', [
+    [1, 2, 3],
+    [1, 2, 3],
+  ])
+  const logOf = (id: number, index: number) => c.replicas(id).partitionOf('u', index).log
+  for (const value of ['first', 'second']) {
+    for (const index of [0, 1]) {
+      const batch = batchOf({ values: [`${value} of ${index}`], timestamp: c.cluster.clock.wallTime() })
+      assert.equal(await c.cluster.produce(1, 'u', index, 60_000, batch), 0)
+      logOf(2, index).roll(c.cluster.clock.wallTime())
+    }
+  }
+  await c.restart(2, () => {
+    const { disk } = c.node(2)
+    disk.rename('/a/u-0', '/a/other')
+    disk.rename('/a/u-1', '/a/u-0')
+    disk.rename('/a/other', '/a/u-1')
+  })
+  await c.cluster.until(() => [0, 1].every(index => c.cluster.partition('u', index).isr.length === 3))
+  assert.deepEqual(
+    records(logOf(2, 0)).map(({ value }) => String(value)),
+    ['first of 0', 'second of 0'],
+  )
+  assert.equal(c.lines(2, /stray log/).length, 2)
 })
 
 test('with repairs disabled, damage is reported, and no segment changes', async t => {
