@@ -55,7 +55,7 @@ export interface RunOptions {
   /** Whether the topics are tiered. By default, a quarter of the seeds have that. */
   readonly tiered?: boolean | null
   /**
-   * Whether the run damages files and moves clocks by years. By default, half of the seeds with three or more nodes do.
+   * Whether the run damages files and moves clocks by years. By default, half of the seeds do.
    */
   readonly damage?: boolean | Faulty | null
   /** The name of the operator's mistake, or 'no'. By default, most seeds draw one. */
@@ -154,7 +154,7 @@ class Phases {
       }
       if (plan.damage?.hasTable) {
         world.logs.compactedTopics.add(TABLE.name)
-        await this.#createTopic(TABLE)
+        await this.#createTopic({ ...TABLE, replicationFactor: Math.min(plan.nodes, TABLE.replicationFactor) })
       }
       await this.#groups?.configure(director)
       if (plan.tiered !== null) this.#tiered = new TieredRun(world, plan.tiered, world.bucket!)

@@ -20,6 +20,8 @@ export interface LoggedBatch {
   readonly endsTransactionOf: number
   /** Where the batch ends in its file. */
   readonly end: number
+  /** True if the node has written the batch to a file that a fault had already deleted. */
+  isVoid?: boolean
 }
 
 export interface LogFile {
@@ -82,6 +84,8 @@ export class NodeLog {
         continue
       }
       const bytes = contentOf(file)
+      // The node has gone on at the new size since. Later damage has removed nothing.
+      if (bytes.length === file.size) return
       while (file.batches.length > 0 && !isIntactIn(bytes, file.batches.at(-1)!)) file.batches.pop()
       file.size = bytes.length
       file.synced = Math.min(file.synced, file.size)
@@ -458,6 +462,7 @@ export class LogWatcher {
       if (size < batch.BATCH_HEADER_BYTES || at + size > all.length) break
       if (batch.storedCrc(all, at) !== batch.computedCrc(all, at)) break
       const found = batchAt(all, at, start + at + size)
+      if (file.loss === 'deleted') found.isVoid = true
       file.batches.push(found)
       this.#ancestries.get(partition)?.add(found, () => this.#before(nodeId, place, found.baseOffset))
       const { endByEpoch } = this.#reached(nodeId, partition)

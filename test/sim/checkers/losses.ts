@@ -188,7 +188,9 @@ export class LossChecker {
     if (!isAccepted && committed.destroyedFrom === Infinity) return
     if (committed.destroyedFrom !== Infinity) world.coverage.count('disaster: every copy destroyed')
     if (heldEnd < committed.requiredEnd) world.coverage.count('disaster: loss accepted')
-    const from = Math.min(committed.heldEnd(log, 0), committed.destroyedFrom)
+    // A log with a damaged topic id may still be on the disk, although its node has already put it aside.
+    const isDiscarded = isAccepted && world.damage.keptEnd(leader, name) === 0
+    const from = isDiscarded ? 0 : Math.min(committed.heldEnd(log, 0), committed.destroyedFrom)
     for (const id of replicas) {
       const end = this.#heldEnd(id, name)
       const batches = [...(world.logs.log(id, name)?.batchesFrom(Math.max(heldEnd, committed.start)) ?? [])]

@@ -90,6 +90,11 @@ export class MetadataTruth {
     this.#committedVoters = voters.map(({ id, directoryId }) => ({ id, directoryId }))
   }
 
+  /** Whether a change of the voters is written, but not committed. Its leader already counts only the new voters. */
+  get areVotersChanging(): boolean {
+    return this.#votersBatches.some(({ lastOffset }) => lastOffset >= this.committedEnd)
+  }
+
   isVoter({ id, directoryId }: VoterKey): boolean {
     return this.#committedVoters.some(voter => voter.id === id && ['', directoryId].includes(voter.directoryId))
   }

@@ -83,11 +83,15 @@ export class SegmentTruth {
     return [...this.#byId.values()].filter(each => each.topicId === topicId && each.partition === partition)
   }
 
-  /** A state only moves forward, so the last one counts that has a record in the log of the leader, or else in any. */
+  /**
+   * A state only moves forward, so the last one counts that has a record in the log of the leader. Any log counts if
+   * there is no leader, or if a fault has damaged its log: its files may then lack records until the repair has ended.
+   */
   stateOf({ home, changes }: KnownSegment): State | undefined {
-    const { logs, truth, nodes } = this.#world
+    const { logs, truth, nodes, damage } = this.#world
     const name = `${SEGMENTS_TOPIC}-${home}`
-    const leader = logs.log(truth.image.topics.partition(SEGMENTS_TOPIC, home)?.leader ?? -1, name)
+    const leaderId = truth.image.topics.partition(SEGMENTS_TOPIC, home)?.leader ?? -1
+    const leader = damage.isScarred(leaderId, name) ? undefined : logs.log(leaderId, name)
     const holders = leader === undefined ? nodes.map(({ id }) => logs.log(id, name)) : [leader]
     const isThere = ({ baseOffset, leaderEpoch }: LoggedBatch) =>
       holders.some(log => log?.find(baseOffset)?.leaderEpoch === leaderEpoch)

@@ -86,7 +86,9 @@ export class ReplicaChecker {
     for (const change of delta.topics.values()) {
       for (const number of change.partitions) {
         const { before, after } = partitionChange(change, number)
-        if (before !== null && after !== null) this.#partitionChanged(`${change.name}-${number}`, before, after)
+        // A new topic cannot have lost the records of an earlier topic with its name.
+        if (before === null) this.#doubtful.delete(`${change.name}-${number}`)
+        else if (after !== null) this.#partitionChanged(`${change.name}-${number}`, before, after)
       }
     }
     for (const { before, after } of delta.brokers.values()) {

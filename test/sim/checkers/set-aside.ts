@@ -48,7 +48,9 @@ export class SetAsideChecker {
   /** Call at the end. `isCommitted` tells the batches that a later election has brought back. */
   check(isCommitted: (partition: string, found: LoggedBatch) => boolean): void {
     for (const { nodeId, partition, batches } of this.#givenUp) {
-      const dropped = batches.filter(found => !isCommitted(partition, found) && !this.#scarred.has(found))
+      const dropped = batches.filter(
+        found => !isCommitted(partition, found) && !this.#scarred.has(found) && !found.isVoid,
+      )
       if (dropped.length === 0) continue
       const stored = this.#storedBatches(nodeId, partition)
       const missing = dropped.find(found => !stored.has(identify(found)))

@@ -1,4 +1,6 @@
 import { Partition } from '#src/replication/partition/partition.js'
+import { addRange, formatRanges } from '#src/replication/repair/offset-ranges.js'
+import type { OffsetRange } from '#src/replication/repair/scrub-tag.js'
 import { cleanedSuffix, logSuffix } from '#storage/file-names.js'
 import type { DiskChange } from '../../support/disks/sim-disk.js'
 import { Violation } from '../checkers/history.js'
@@ -54,7 +56,7 @@ export class BoundaryChecker {
     const { logs, losses } = this.#world
     const committed = losses.committedLog(partition)
     let wanted = (logs.log(node.id, partition)?.batches() ?? []).filter(
-      found => found.baseOffset >= committed.start && committed.has(found),
+      found => found.baseOffset >= committed.start && committed.has(found) && !found.isVoid,
     )
     for (const holder of holders) {
       const log = logs.log(holder.id, partition)
@@ -76,33 +78,58 @@ export class BoundaryChecker {
   }
 
   /**
-   * Returns whether the cluster rightly waits for a person. That is so only if a compacted partition is damaged on
-   * several machines, because its replicas may differ too much to be mixed. Throws Violation unless each of them reports
-   * why it waits, every batch still has an intact copy, and all other partitions have healed.
+   * Returns whether the cluster rightly waits for a person. That is so in two cases:
+   *
+   * - A compacted partition is damaged on several machines, and its replicas may differ too much to be mixed. Each of
+   *   them must report why it waits.
+   * - A node has appended records to a file that a fault had deleted, and no other replica got them. It must report
+   *   exactly these offsets as missing.
+   *
+   * Throws Violation unless every other batch still has an intact copy, and all other partitions have healed.
    */
   needsPerson(): boolean {
     const { damage, logs, nodes, coverage } = this.#world
-    const waiting = [...damage.damagedReplicas()].filter(([name, hosts]) => hosts.length > 1 && logs.isCompacted(name))
-    if (waiting.length === 0) return false
+    const waiting: string[] = []
+    for (const [name, hosts] of damage.damagedReplicas()) {
+      const voids = hosts.map(node => this.#findVoids(node, name))
+      if (voids.flat().length === 0 && (hosts.length === 1 || !logs.isCompacted(name))) continue
+      waiting.push(name)
 
-    for (const [name, hosts] of waiting) {
-      for (const node of hosts) {
+      for (const [index, node] of hosts.entries()) {
         const lost = this.#findUncopied(node, name, nodes)
         if (lost !== null) throw new Violation(`the last copy is kept: no node has offset ${lost} of ${name} intact`)
-        if (!isReported(node, name)) throw new Violation(`damage is reported: node ${node.id} is silent about ${name}`)
+        const { missing = [], obstacle = '' } = reportOf(node, name) ?? {}
+        if (missing.length === 0 && obstacle === '')
+          throw new Violation(`damage is reported: node ${node.id} is silent about ${name}`)
+        const [reported, expected] = [formatRanges(missing), formatRanges(voids[index]!)]
+        if (hosts.length === 1 && reported !== expected)
+          throw new Violation(`damage is reported: node ${node.id} misses ${reported} of ${name}, not ${expected}`)
       }
     }
-    const problem = damage.findDamage(waiting.map(([name]) => name))
+    if (waiting.length === 0) return false
+
+    const problem = damage.findDamage(waiting)
     if (problem !== null) throw new Violation(problem)
     coverage.count('damage: waits for a person')
     return true
   }
+
+  /** Returns the offsets that a node has written to a deleted file, and that no other node has got. */
+  #findVoids(node: SimNode, partition: string): OffsetRange[] {
+    const { logs, nodes } = this.#world
+    const others = nodes.flatMap(other => (other === node ? [] : (logs.log(other.id, partition) ?? [])))
+    const ranges: OffsetRange[] = []
+    for (const found of logs.log(node.id, partition)?.batches() ?? []) {
+      if (!found.isVoid || others.some(log => log.end > found.lastOffset)) continue
+      addRange(ranges, { fromOffset: found.baseOffset, toOffset: found.lastOffset + 1 })
+    }
+    return ranges
+  }
 }
 
-/** Whether a node would tell `ottla cluster scrub` why a replica stays damaged. */
-function isReported({ broker }: SimNode, name: string): boolean {
+/** Returns what a node would tell `ottla cluster scrub` about a replica that stays damaged. */
+function reportOf({ broker }: SimNode, name: string) {
   const [topic, partition] = splitPartition(name)
   const { damaged = [] } = broker?.parts?.broker?.replicas.repairs.status() ?? {}
-  const report = damaged.find(one => one.topic === topic && one.partition === partition)
-  return report !== undefined && (report.missing.length > 0 || Boolean(report.obstacle))
+  return damaged.find(one => one.topic === topic && one.partition === partition)
 }

@@ -3,6 +3,7 @@ import { entryOf } from '#src/base/lists.js'
 import { formatPartitionMetadata } from '#storage/checkpoints/checkpoint.js'
 import { parentOf } from '#storage/durable-directory.js'
 import { partitionMetadataName } from '#storage/file-names.js'
+import { integrityName } from '#storage/log/record/record-format.js'
 import { Violation } from '../checkers/history.js'
 import { type LogFile, type LoggedBatch, splitPartition } from '../checkers/logs.js'
 import { METADATA_PARTITION } from '../checkers/metadata.js'
@@ -58,7 +59,7 @@ export class DamageChecker {
   mayLoseMetadata(nodeId: number): boolean {
     const { truth, nodes, plan } = this.#world
     const others = nodes.slice(0, plan.nodes).filter(({ id }) => id !== nodeId)
-    return others.every(node => truth.isVoter(node))
+    return others.length > 0 && others.every(node => truth.isVoter(node)) && !truth.areVotersChanging
   }
 
   /**
@@ -73,7 +74,7 @@ export class DamageChecker {
 
   /**
    * Returns whether the cluster can survive if the file at `path` gets this content, or is deleted (null). Each batch
-   * that would be damaged must have a safe copy on another node.
+   * that would be damaged must have a safe copy on another node, unless the only replica can undo the damage.
    */
   isSurvivable(node: SimNode, path: string, content: Buffer | null): boolean {
     const { logs } = this.#world
@@ -83,9 +84,11 @@ export class DamageChecker {
     // Damage the topic id of only one replica at a time. At its next start, such a replica discards its whole log,
     // including records appended after the damage. Two such replicas could discard all copies of a record.
     const hasWrongId = (other: SimNode) => other !== node && this.keptEnd(other.id, partition) === 0
-    if (path.endsWith(partitionMetadataName) && this.#world.nodes.some(hasWrongId)) return false
+    const isAlone = this.#keepersOf(partition).every(other => other === node)
+    if (path.endsWith(partitionMetadataName) && (isAlone || this.#world.nodes.some(hasWrongId))) return false
     if (file === undefined && threatened.length === 0) return true
     if (content !== null && this.#fakesDivergence(node, path, content)) return false
+    if (file !== undefined && content !== null && this.#isMendable(node, file, content)) return true
     const keepers = this.#keepersOf(partition).filter(other => other !== node)
     // Keep the active segment of at least one replica, because records appended to a deleted segment are lost.
     const isWritingToNothing = ({ id }: SimNode) => logs.log(id, partition)?.inOrder().at(-1)?.loss === 'deleted'
@@ -93,6 +96,24 @@ export class DamageChecker {
 
     const copies = keepers.map(other => this.#safeBatches(other, partition))
     return threatened.every(found => copies.some(safe => safe.has(identify(found))))
+  }
+
+  /**
+   * Whether the content is a closed segment of a partition's only replica with exactly one wrong bit. The integrity
+   * record must list the segment, and the run must not damage that record. Otherwise the bit would pass for a torn write
+   * after a crash, as in Kafka.
+   */
+  #isMendable(node: SimNode, file: LogFile, content: Buffer): boolean {
+    const { truth, plan } = this.#world
+    const replicas = truth.image.topics.partition(...splitPartition(partitionOf(file.path)))?.replicas
+    if (replicas?.length !== 1 || file.loss !== null || plan.damage!.kinds.includes('integrity file')) return false
+    const record = contentOf(node, { path: `${parentOf(file.path)}/${integrityName}` })
+    if (!record.includes(`[${file.baseOffset},${file.size},`)) return false
+
+    const bytes = contentOf(node, file)
+    const changes = [...bytes].map((byte, at) => byte ^ content[at]!).filter(change => change !== 0)
+    const isOneBit = bytes.length === content.length && changes.length === 1 && (changes[0]! & (changes[0]! - 1)) === 0
+    return isOneBit && file.batches.every(found => isIntactIn(bytes, found))
   }
 
   /**
@@ -224,20 +245,11 @@ export class DamageChecker {
 
   /**
    * Returns whether damage justifies a node's exit. A node may exit if it needs a metadata file that was damaged while
-   * it ran. It may also exit if a fault has lengthened its active segment, to avoid overwriting the added bytes. In
-   * both cases, its next start must repair the file.
+   * it ran. Its next start must repair the file.
    */
   excusesExit({ id, incarnation }: SimNode, why: string): boolean {
-    if (this.isLengthened(id, why)) return true
-
     const isHit = id === this.#world.plan.damage?.metadataNode && incarnation === this.#damagedUnder
     return isHit && why.startsWith('failed: ') && why.includes(METADATA_PARTITION)
-  }
-
-  /** Whether an error says that a node refuses to append to a segment that a fault has lengthened. */
-  isLengthened(nodeId: number, error: string): boolean {
-    const [, size, expected, path] = /the file has (\d+) bytes instead of (\d+), '([^']+\.log)'/.exec(error) ?? []
-    return Number(size) > Number(expected) && this.#damagedPaths.has(`${nodeId} ${path}`)
   }
 
   /** Notes an injected I/O error. `what` describes the failed operation, and includes its path. */

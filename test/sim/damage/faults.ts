@@ -1,9 +1,11 @@
+import { baseOffset } from '#protocol/records/batch.js'
 import { parentOf } from '#storage/durable-directory.js'
 import type { SeededRandom } from '../../support/random.js'
 import type { LoggedBatch } from '../checkers/logs.js'
 import { METADATA_PARTITION } from '../checkers/metadata.js'
 import type { SimNode } from '../node.js'
 import type { World } from '../world.js'
+import { partitionOf } from './checker.js'
 import type { DamagePlan, FileKind, Harm } from './plan.js'
 import { TABLE_PARTITION } from './table.js'
 
@@ -32,7 +34,7 @@ interface Change {
   readonly content: Buffer | null
 }
 
-/** Damages files and moves clocks by years. A record is damaged only if another replica has an intact copy. */
+/** Damages files and moves clocks by years. See `DamageChecker.isSurvivable` for the limits. */
 export class DamageFaults {
   readonly #world: World
   readonly #plan: DamagePlan
@@ -144,6 +146,16 @@ export class DamageFaults {
       .filter(path => NAMES[kind].test(path))
   }
 
+  /**
+   * Whether a swap would give a segment its own batches back. That is no damage, and the checkers could not follow it:
+   * they have already written those batches off.
+   */
+  #isUndone({ id }: SimNode, path: string, content: Buffer): boolean {
+    if (!path.endsWith('.log') || content.length < 8) return false
+    const files = this.#world.logs.log(id, partitionOf(path))?.inOrder() ?? []
+    return files.findLast(file => file.baseOffset <= baseOffset(content, 0))?.path === path
+  }
+
   /** Returns random file changes that inflict `harm` on a file, or none if that harm is not possible for the file. */
   #draw(node: SimNode, harm: Harm, path: string, paths: readonly string[]): Change[] {
     if (harm === 'deleted') return [{ path, content: null }]
@@ -157,7 +169,7 @@ export class DamageFaults {
         !path.endsWith('.log') || (other.endsWith('.log') && parentOf(other) === parentOf(path))
       const other = random.pick(paths.filter(isLike))
       const content = read(other)
-      return content.equals(bytes)
+      return content.equals(bytes) || this.#isUndone(node, path, content) || this.#isUndone(node, other, bytes)
         ? []
         : [
             { path, content },

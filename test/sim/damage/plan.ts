@@ -57,7 +57,7 @@ export function drawDamage(seed: number, nodes: number, wanted: boolean | Faulty
     ['log.initial.task.delay.ms', '500'],
     ['log.scrub.interval.ms', String(random.pick([2000, 6000]))],
   ] as const
-  if (nodes < 3 || !(wanted ?? isDrawn)) {
+  if (nodes === 2 || !(wanted ?? isDrawn)) {
     return { damage: null, options: wanted === null && isScrubbed ? scrubbing : [] }
   }
 
@@ -67,7 +67,8 @@ export function drawDamage(seed: number, nodes: number, wanted: boolean | Faulty
     kinds: ['segment', 'segment', 'segment', ...weighted(FILE_KINDS)],
     harms: ['bit flipped', ...weighted(HARMS)],
     metadataNode: 1 + random.below(nodes),
-    movesClocks: random.below(2) === 0,
+    // A single node trusts its own clock, as Kafka does.
+    movesClocks: random.below(2) === 0 && nodes > 1,
   }
   // Roll segments often, so that there are closed segments to damage. Run retention often too, so that the run notices
   // if a wrong clock makes a broker delete records too early.
@@ -79,7 +80,7 @@ export function drawDamage(seed: number, nodes: number, wanted: boolean | Faulty
   ] as const
   const cleaning = random.below(2) === 0 ? compacting : []
   const drawn = random.below(10) < 7 ? 'one' : 'several'
-  const faulty = typeof wanted === 'string' ? wanted : drawn
+  const faulty = nodes === 1 ? 'one' : typeof wanted === 'string' ? wanted : drawn
   // Without the hold, a replica that is away misses tombstones, and must fetch its log again.
   const holding = random.below(2) === 0 ? ([['log.cleaner.tombstone.hold.ms', '0']] as const) : []
   const isCramped = random.below(6) === 0

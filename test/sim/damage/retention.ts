@@ -18,16 +18,17 @@ export class RetentionChecker {
 
   /** Checks the log start offset of a replica. */
   check(nodeId: number, name: string): void {
-    const { plan, nodes, history, logs, losses, scheduler } = this.#world
+    const { plan, nodes, history, logs, losses, scheduler, damage } = this.#world
     const known = history.partitions.get(name)
     // Check only runs that inject damage, where at most one clock is far off. In other runs, several clocks may be off
     // by minutes, so the nodes cannot find the true time by comparing their clocks.
     if (plan.damage === null || plan.tiered !== null || known === undefined) return
     const node = nodes[nodeId - 1]!
     const log = node.logOf(...splitPartition(name))
-    // Ignore the log start offset while a repair may still lower it, because nothing relies on it yet. It is checked
-    // once it can no longer be lowered. At the end of the run, other checks require all replicas to be equal.
-    const start = log === undefined || log.state.integrity.mayStartEarlier ? 0 : log.logStartOffset
+    // If a fault may have removed the first segments, ignore the log start offset while a repair may still lower it.
+    // Nothing relies on it yet. At the end of the run, other checks require all replicas to be equal.
+    const isOpen = log === undefined || (damage.isScarred(nodeId, name) && log.state.integrity.mayStartEarlier)
+    const start = isOpen ? 0 : log.logStartOffset
     const from = Math.max(this.#starts.get(name) ?? 0, known.requestedEnd)
     if (start <= from) return
 
