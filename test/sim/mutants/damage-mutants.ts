@@ -42,7 +42,7 @@ export const DAMAGE_MUTANTS: readonly Mutant[] = [
   {
     ...DAMAGE,
     name: 'repairs a segment on a nearly full disk',
-    seed: 23,
+    seed: 28,
     file: 'src/replication/repair/obstacles.js',
     find: 'usableBytes >= needed',
     put: 'true',
@@ -69,15 +69,17 @@ export const DAMAGE_MUTANTS: readonly Mutant[] = [
   {
     ...DAMAGE,
     name: 'undoes no flipped bit of the only replica',
+    seed: 11,
     nodes: 1,
     file: 'src/replication/repair/remedies.js',
     find: 'await this.#mend(segment);',
     put: ';',
-    breaks: 'damage',
+    breaks: 'damage is repaired',
   },
   {
     ...DAMAGE,
     name: 'deletes local segments that are not copied, in a run with damaged files',
+    seed: 2,
     tiered: true,
     file: 'storage/log/retention.js',
     find: 'next.baseOffset - 1 > state.highestRemoteOffset',
