@@ -30,20 +30,23 @@ export async function readMended(log: PartitionLog, segment: Segment): Promise<B
   if (segment.damage.length > 1 || damage.kind !== 'batches' || length === 0 || length > DAMAGED_BYTES_MAX) return null
   const bytes = Buffer.allocUnsafeSlow(length)
   await new SegmentReading(log.state, segment).read(bytes, damage.position)
-  // If a checksum or a length is wrong, that is the one bit. The epoch history may then lack this very batch.
-  const checksEpochs = isWholeAndIntact(splitByLength(bytes), bytes)
-  return undoFlippedBit(bytes, batches => fitsLog(damage, batches, checksEpochs ? log : null))
+  const hasChecksums = isWholeAndIntact(splitByLength(bytes), bytes)
+  return undoFlippedBit(bytes, batches => fitsLog(log, damage, batches, hasChecksums))
 }
 
-/** Without a digest, the batches must have exactly the missing offsets, and the leader epochs that `epochs` has. */
-function fitsLog(damage: Damage, batches: Buffer[], epochs: Pick<PartitionLog, 'epochOf'> | null): boolean {
+/**
+ * Without a digest, the batches must have exactly the missing offsets, and the epochs of the history. If a checksum or
+ * a length was wrong, that was the one bit: the history may then lack this very batch, and the log's known gaps count.
+ */
+function fitsLog(log: PartitionLog, damage: Damage, batches: Buffer[], hadChecksums: boolean): boolean {
   const { missingDigest, fromOffset, toOffset } = damage
   if (missingDigest !== undefined) return batches.reduce((sum, one) => digestBatch(sum, one, 0), 0) === missingDigest
+  const gapsEnd = hadChecksums ? 0 : log.state.integrity.gapsEnd
+  const starts = [...batches.map(batch => baseOffsetAt(batch, 0)), toOffset]
   const ends = [fromOffset, ...batches.map(batch => lastOffsetAt(batch, 0) + 1)]
-  const fits = (batch: Buffer, index: number): boolean =>
-    baseOffsetAt(batch, 0) === ends[index] &&
-    (epochs === null || leaderEpochAt(batch, 0) === epochs.epochOf(lastOffsetAt(batch, 0)))
-  return ends.at(-1) === toOffset && batches.every(fits)
+  const hasEpoch = (batch: Buffer): boolean => leaderEpochAt(batch, 0) === log.epochOf(lastOffsetAt(batch, 0))
+  const isInOrder = starts.every((start, at) => start === ends[at] || (start > ends[at]! && start <= gapsEnd))
+  return isInOrder && (!hadChecksums || batches.every(hasEpoch))
 }
 
 /** Changes at most one bit, so that `bytes` are valid batches for which `isRight` holds. Returns those, or null. */

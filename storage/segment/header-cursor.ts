@@ -50,7 +50,7 @@ export class HeaderCursor {
     this.size = 0
   }
 
-  next(): boolean {
+  next(mustAscend = true): boolean {
     const position = this.position + this.size
     const left = this.#end - position
     this.position = position
@@ -60,7 +60,7 @@ export class HeaderCursor {
     if (position < this.#chunkStart || position + needed > this.#chunkEnd) this.#read(position, left)
     this.at = position - this.#chunkStart
     const size = this.#chunkEnd - position < needed ? 0 : completeSizeAt(this.buffer, this.at, left)
-    this.isDamaged = size === 0 || baseOffsetAt(this.buffer, this.at) < this.#nextOffsetMin
+    this.isDamaged = size === 0 || (mustAscend && baseOffsetAt(this.buffer, this.at) < this.#nextOffsetMin)
     if (this.isDamaged) return false
     this.size = size
     this.#offsetMin = this.#nextOffsetMin

@@ -170,11 +170,14 @@ export function markOverlaps(state: LogState, create: (baseOffset: number) => Se
   mark(active)
 }
 
-/** Returns the offset after the last complete batch of a segment. Unlike `readNextOffset`, it accepts a torn end. */
+/**
+ * Returns the offset after the last complete batch of a segment. Unlike `readNextOffset`, it accepts a torn end, and
+ * goes on where the offsets fall: the batch before that place may have a damaged base offset.
+ */
 function readEnd({ environment: { cursor } }: LogState, segment: Segment): number {
   let end = segment.baseOffset
-  cursor.start(segment.file, segment.positionBefore(Infinity), segment.size, segment.baseOffset)
-  while (cursor.next()) end = lastOffsetAt(cursor.buffer, cursor.at) + 1
+  cursor.start(segment.file, segment.positionBefore(Infinity), segment.size)
+  while (cursor.next(false)) end = lastOffsetAt(cursor.buffer, cursor.at) + 1
   return end
 }
 

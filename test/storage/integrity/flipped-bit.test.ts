@@ -75,12 +75,17 @@ test('a batch whose checksum is wrong is mended even if the epoch history lacks 
   assert.deepEqual(await mendedOf(log, 3), [batchAt(13)])
 })
 
-test('a batch that does not have all missing offsets is not mended', async () => {
+test('a batch that does not have all missing offsets is mended only where the log has gaps', async () => {
   const { log, disk } = await reopen(await filled())
   flip(disk, fileOf(12, '.log'), 2 * BATCH_BYTES - 2)
   await examineAll(log)
   const segment = log.state.segments[3]!
   segment.changeDamage('examine', [{ ...segment.damage[0]!, toOffset: 15 }])
+  log.noteGap(14)
+  assert.equal(await readMended(log, segment), null)
+  log.noteGap(15)
+  assert.deepEqual(await readMended(log, segment), [batchAt(13)])
+  segment.changeDamage('examine', [{ ...segment.damage[0]!, fromOffset: 14 }])
   assert.equal(await readMended(log, segment), null)
 })
 
