@@ -113,3 +113,14 @@ test('in a log without gaps, a batch after damage must fit one of its neighbours
   assert.equal(await scanned(lowered, range), '4,5 / 0-4')
   assert.equal(await scanned(fileOf(0, 65, 2, 67, 4, 5), range), '0,2,4,5 / 1-2,3-4')
 })
+
+test('only batches that share an unexpected epoch where the log has no gaps contradict the epoch history', async () => {
+  const contradicts = async (gapsEnd: number | undefined, ...epochs: number[]) => {
+    const file = Buffer.concat(epochs.map((epoch, offset) => batchAt(offset, epoch)))
+    const scan = scanOf(file, gapsEnd === undefined ? {} : { gapsEnd, toOffset: epochs.length })
+    await scan.run(() => true)
+    return scan.hasOtherEpochs
+  }
+  assert.deepEqual([await contradicts(0, 0, 3, 0), await contradicts(1, 0, 3, 3)], [false, true])
+  assert.deepEqual([await contradicts(2, 0, 3, 3), await contradicts(undefined, 0, 3, 3)], [false, false])
+})

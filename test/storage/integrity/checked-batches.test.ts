@@ -82,3 +82,9 @@ test('a checked read loads the leader epochs, if nobody has needed them yet', as
   assert.equal(log.areEpochsLoaded, false)
   await assert.rejects(async () => readChecked(log, 7, 1000), /its leader epoch 1 does not fit the log/)
 })
+
+test('a checked read fails if the leader epochs cannot be loaded', async t => {
+  const { log } = await reopen(await filled(), undefined, { mode: 'queued' })
+  t.mock.method(log, 'prepareEpochs', () => Promise.reject(new Error('cannot load')))
+  await assert.rejects(async () => readChecked(log, 7, 1000), /cannot load/)
+})

@@ -11,7 +11,7 @@ import { wholeDamage } from '#storage/segment/damage.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { fileOf, folder, inTransaction } from '../log/support.js'
 import { append, batchOf, marker, names, put, startMs } from '../support.js'
-import { corrupt, damageOf, examineAll, flip, open, overwrite, recover, reopen, suspectsOf } from './support.js'
+import { corrupt, damageOf, examineAll, filled, flip, open, overwrite, recover, reopen, suspectsOf } from './support.js'
 
 /**
  * Builds a log with two offsets per segment. Producer 1 writes at offset 0 and aborts at offset 5. Producer 2 writes at
@@ -231,4 +231,14 @@ test('an abort needs no entry if its records may be gone, or if no snapshot tell
   assert.equal(await damageAfter('d|a', log => log.state.snapshots.remove(() => true)), 0)
   assert.equal(await damageAfter('dpa', log => log.advanceStart(1)), 0)
   assert.equal(await damageAfter('pda', log => log.advanceStart(1)), 1)
+})
+
+test('a rebuild updates `txnindex-checkpoint` only in a log that has aborts', async t => {
+  for (const made of [await transactions(), await filled()]) {
+    const { abortedCheckpoint } = made.log.state
+    const hadAborted = abortedCheckpoint.hasAborted
+    const { mock } = t.mock.method(abortedCheckpoint, 'noteChange')
+    await rebuildDerived(made.log, mark(made.log, 0))
+    assert.equal(mock.callCount() > 0, hadAborted)
+  }
 })

@@ -312,3 +312,12 @@ test('a segment that is marked as outdated during its examination stays so', asy
   const ranges = await examineSegment(log, segment, async () => log.markOutdated([segment], 'test', startMs))
   assert.deepEqual([ranges, damageOf(log)], [[], ['outdated 4-8']])
 })
+
+test('a truncation while the epoch history is rebuilt ends the examination', async () => {
+  const { log } = await filled()
+  log.state.epochs.restore([[5, 0]])
+  await assert.rejects(
+    examineSegment(log, log.state.segments[1]!, undefined, () => log.truncateTo(15)),
+    changed,
+  )
+})

@@ -64,3 +64,11 @@ test('damaged bytes are never skipped, because somebody may still read them', as
   assert.equal(await isSelfContained(-1, flipIn(3)), false)
   assert.equal(await isSelfContained(-1, disk => [flipIn(1)(disk), cutInThird(disk)]), false)
 })
+
+test('the removal of skipped files needs a sync of the folder', async () => {
+  const { log } = await without(0)
+  log.state.snapshots.remove(offset => offset < 4)
+  await log.sync()
+  skipLostFiles(log, 4)
+  assert.equal(log.state.folder.areNamesDirty, true)
+})

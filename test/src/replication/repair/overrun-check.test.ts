@@ -66,3 +66,15 @@ test('a fetch below the start of the log causes no check', async t => {
   const c = await DamagedCluster.start(t)
   assert.equal(await overrun(c, -1), 0)
 })
+
+test('only offsets that the log has are looked up', async t => {
+  const c = await DamagedCluster.start(t)
+  pretendTerabyte(c)
+  const { mock } = t.mock.method(c.log(LEADER).state.active, 'find')
+  // The powers of two below this offset lead to 13, 12, 10 and 6.
+  await overrun(c, 15)
+  assert.deepEqual(
+    mock.calls.map(call => call.arguments[0]),
+    [10],
+  )
+})

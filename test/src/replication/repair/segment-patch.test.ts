@@ -9,6 +9,7 @@ import type { OffsetRange } from '#src/replication/repair/scrub-tag.js'
 import { SegmentPatch } from '#src/replication/repair/segment-patch.js'
 import type { SourceParts } from '#src/replication/repair/sources.js'
 import { rebuildDerived } from '#storage/integrity/derived.js'
+import { SegmentRewrite } from '#storage/integrity/rewrite.js'
 import type { LogState } from '#storage/log/log-state.js'
 import { wholeDamage } from '#storage/segment/damage.js'
 import { BATCH_BYTES, batchAt, examineAll, filled, flip, reopen } from '../../../storage/integrity/support.js'
@@ -291,4 +292,9 @@ test('offsets that another replica of a tiered log has uploaded are not reported
 test('a gap at the end of a repaired segment is recorded', async () => {
   const { result, log } = await repair({ sources: [{ has: except(7), cleanedBelow: 8 }], damaged: [7] })
   assert.deepEqual({ result, gapsBelow: log.state.integrity.gapsBelow }, { result: '222_', gapsBelow: 8 })
+})
+
+test('a patch ends if it cannot write a piece', async t => {
+  t.mock.method(SegmentRewrite.prototype, 'add', () => Promise.reject(new Error('cannot write')))
+  await assert.rejects(repair({ sources: [{}] }), /cannot write/)
 })

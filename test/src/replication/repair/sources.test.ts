@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import type { Partition } from '#src/replication/partition/partition.js'
-import { readPiece, type SourceParts } from '#src/replication/repair/sources.js'
+import { hasOurEpochs, type Piece, readPiece, type SourceParts } from '#src/replication/repair/sources.js'
 import { baseOffsetAt } from '#storage/segment/any-batch.js'
 import { batchAt } from '../../../storage/integrity/support.js'
 
@@ -33,4 +33,11 @@ test('Kafka is read with Fetch, and may have removed any tombstone', async () =>
   assert.deepEqual(await fromKafka({ errorCode: ErrorCode.OFFSET_OUT_OF_RANGE }), ['absent', [], Infinity, 0, 9])
   assert.equal(await fromKafka({ errorCode: ErrorCode.KAFKA_STORAGE_ERROR }), null)
   assert.equal(await fromKafka({ records: Buffer.from(records).fill(1, 70, 71) }), null)
+})
+
+test('the epochs of batches are compared with ours from the log start on', () => {
+  const partition = { log: { logStartOffset: 5, epochOf: () => 1 } } as unknown as Partition
+  const hasOurs = (offset: number, epoch: number) =>
+    hasOurEpochs(partition, { batches: [batchAt(offset, epoch)] } as unknown as Piece)
+  assert.deepEqual([hasOurs(4, 0), hasOurs(5, 0), hasOurs(5, 1)], [true, false, true])
 })
