@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { examineSegment } from '#storage/integrity/examine.js'
+import { examineSegment, rebuildEpochs } from '#storage/integrity/examine.js'
 import { prepareUpload } from '#storage/integrity/upload.js'
 import { digestBatch } from '#storage/segment/digest.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
@@ -320,4 +320,18 @@ test('a truncation while the epoch history is rebuilt ends the examination', asy
     examineSegment(log, log.state.segments[1]!, undefined, () => log.truncateTo(15)),
     changed,
   )
+})
+
+test('a rebuild of the epoch history is reported only if it changes something', async () => {
+  const { log } = await filled()
+  const reasons: string[] = []
+  await rebuildEpochs(log, reason => reasons.push(reason))
+  assert.deepEqual(reasons, [])
+})
+
+test('the epoch history is not rebuilt while another segment is damaged', async () => {
+  const { log } = await reopen(await filled(), disk => disk.remove(fileOf(8, '.log')))
+  log.state.epochs.restore([[5, 0]])
+  await examineSegment(log, log.state.segments[0]!)
+  assert.equal(log.latestEpoch, 5)
 })

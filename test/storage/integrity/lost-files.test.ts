@@ -4,7 +4,7 @@ import { findLostEnd, isLossSelfContained, lostBytesOf, skipLostFiles } from '#s
 import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { fileOf, inTransaction } from '../log/support.js'
 import { marker, put, startMs } from '../support.js'
-import { BATCH_BYTES, damageOf, examineAll, filled, flip, listed, open, reopen } from './support.js'
+import { BATCH_BYTES, damageOf, examineAll, filled, flip, listed, open, overwrite, reopen } from './support.js'
 
 async function without(...baseOffsets: number[]) {
   return reopen(await filled(), disk => {
@@ -71,4 +71,26 @@ test('the removal of skipped files needs a sync of the folder', async () => {
   await log.sync()
   skipLostFiles(log, 4)
   assert.equal(log.state.folder.areNamesDirty, true)
+})
+
+test('a deleted file that is still open counts as lost bytes, but as gone only if none of it can be read', async () => {
+  const endOf = async (...zeroed: number[]) => {
+    const { log, disk } = await filled()
+    await examineAll(log)
+    log.read(0, 1000, 16, true)
+    for (const index of zeroed) overwrite(disk, fileOf(0, '.log'), index * BATCH_BYTES, Buffer.alloc(BATCH_BYTES))
+    disk.remove(fileOf(0, '.log'))
+    await examineAll(log)
+    assert.equal(lostBytesOf(log), 4 * BATCH_BYTES)
+    return [findLostEnd(log), await isLossSelfContained(log, log.state.segments[0]!)]
+  }
+  assert.deepEqual(
+    [await endOf(), await endOf(0), await endOf(3), await endOf(0, 1, 2, 3)],
+    [
+      [0, false],
+      [0, false],
+      [0, true],
+      [4, true],
+    ],
+  )
 })

@@ -159,6 +159,10 @@ const UNCOMPACTED: Readonly<Record<string, readonly [Contents, string]>> = {
     { 0: [4], 4: [5, 6, 7] },
     '0-8 without 0-4: 4,5,6,7,8,9,10,11 loss',
   ],
+  'files with the same batch of an empty segment': [
+    { 0: [0, 1, 2, 3, 8, 9], 4: [4, 5, 6, 7, 8, 9, 10, 11], 8: [] },
+    `0-12: ${ALL} precaution`,
+  ],
   'a cut file': [{ 4: [4, 5] }, 'no plan'],
   'one batch whose offset is in the next segment': [{ 0: [0, 1, 2, 7] }, 'no plan'],
   'one batch whose offset is in the active segment': [{ 0: [12] }, 'no plan'],

@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Partition } from '#src/replication/partition/partition.js'
-import { answerQuestion } from '#src/replication/repair/answers.js'
+import { answerQuestion, readForRepair } from '#src/replication/repair/answers.js'
 import { Examiner } from '#src/replication/repair/examiner.js'
 import type { Question } from '#src/replication/repair/peer-tag.js'
 import type { PartitionLog } from '#storage/log/log.js'
-import { BATCH_BYTES, filled } from '../../../storage/integrity/support.js'
+import { BATCH_BYTES, damageOf, examineAll, filled, flip, reopen } from '../../../storage/integrity/support.js'
+import { fileOf } from '../../../storage/log/support.js'
+import { amongPeers } from './mock-peers.js'
 
 const examinerAt = (now: () => number) => new Examiner({ now, soon: setImmediate } as never)
 
@@ -48,4 +50,37 @@ test('an examination vouches for a segment for one minute, and a closed examiner
   assert.deepEqual(counts, [1, 1, 2])
   examiner.close()
   await assert.rejects(examiner.examine(log, segment), { name: 'LogError' })
+})
+
+test('damage that is not located yet is examined before an answer, however recent the last examination', async () => {
+  const made = await reopen(await filled(), disk => disk.open(fileOf(4, '.log')).truncate(2 * BATCH_BYTES))
+  const { parts, partition } = amongPeers(made)
+  parts.examiner.examinedAt = () => 0
+  const { kind, nextOffset, isDamaged } = await readForRepair(parts, partition, { fromOffset: 4, toOffset: 8 })
+  assert.deepEqual([kind, nextOffset, isDamaged, damageOf(made.log)], ['intact', 6, true, ['batches 6-8']])
+})
+
+test('a segment with gaps is examined before an answer only if it has a digest', async () => {
+  const made = await filled()
+  const { parts, partition } = amongPeers(made)
+  made.log.noteGap(8)
+  Object.defineProperty(made.log.state.segments[0], 'digest', { value: null })
+  const checked: number[] = []
+  for (const fromOffset of [0, 8, 4]) {
+    await readForRepair(parts, partition, { fromOffset, toOffset: fromOffset + 4 })
+    checked.push(parts.examiner.checkedBytes / BATCH_BYTES)
+  }
+  assert.deepEqual(checked, [0, 0, 4])
+})
+
+test('a log counts as damaged while it doubts its files, and only intact batches are counted instead of sent', async () => {
+  const made = await filled()
+  const { parts, partition } = amongPeers(made)
+  const read = (fromOffset: number) => readForRepair(parts, partition, { fromOffset, toOffset: 8, omitsBatches: true })
+  made.log.state.integrity.doubtStart(0)
+  const { isDamaged, batches, omittedBytes } = await read(4)
+  assert.deepEqual([isDamaged, batches, omittedBytes], [true, null, 4 * BATCH_BYTES])
+  flip(made.disk, fileOf(4, '.log'), BATCH_BYTES - 2)
+  await examineAll(made.log)
+  assert.equal((await read(4)).kind, 'damaged')
 })

@@ -254,3 +254,29 @@ test('a closed clock asks nobody', async () => {
   await after(60_000)
   assert.deepEqual([asked, clock.timerCount], [[], 0])
 })
+
+test('a broker without peers reports no lag and no skew, even if it had them before', async () => {
+  const { made, after, setBrokers, clock } = await begin([0, 0], YEAR, { replicas: [1] })
+  await after(1)
+  made.port.wallTime()
+  setBrokers(1)
+  assert.deepEqual([made.expiryLagMs, made.machineAheadMs, made.skewMs, clock.timerCount], [0, 0, 0, 0])
+  const alone = await begin([])
+  assert.equal(alone.made.expiryLagMs, 0)
+})
+
+test('a clock that is closed during a comparison reports nothing', async () => {
+  const { made, after, lines } = await begin([Infinity, 0], YEAR)
+  await after(1)
+  made.close()
+  await after(5000)
+  assert.deepEqual(lines(), [])
+})
+
+test('a disagreement is logged again every five minutes', async () => {
+  const { after, lines } = await begin([0, 0], YEAR)
+  await after(299_999)
+  assert.equal(lines().length, 1)
+  await after(1)
+  assert.equal(lines().length, 1)
+})

@@ -1,39 +1,27 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as turn } from 'node:timers/promises'
-import type { Partition } from '#src/replication/partition/partition.js'
 import { copyLog, verifyLeader } from '#src/replication/repair/log-replacement.js'
-import { ANSWER_TAG, type AnswerFields, QUESTION_TAG } from '#src/replication/repair/peer-tag.js'
-import type { SourceParts } from '#src/replication/repair/sources.js'
+import type { AnswerFields } from '#src/replication/repair/peer-tag.js'
 import { BATCH_BYTES, batchAt, examineAll, filled, flip } from '../../../storage/integrity/support.js'
 import { fileOf } from '../../../storage/log/support.js'
 import { batchOf, names, records, startMs } from '../../../storage/support.js'
+import { amongPeers } from './mock-peers.js'
 
 const CAUSE = { kind: 'precaution', reason: 'test', timeMs: startMs } as const
 
 /** Node 1 has the offsets 0 to 15. Node 2 answers with the odd ones among the next four, changed by `change`. */
 async function withSource(change: (fromOffset: number) => AnswerFields | null = () => ({})) {
   const made = await filled()
-  const { log, directory } = made
   const asked: number[] = []
-  const call = async (_id: number, _api: unknown, _version: number, request: object) => {
-    const { fromOffset } = QUESTION_TAG.read(request)!
+  const { parts, partition } = amongPeers(made, ({ fromOffset }) => {
     asked.push(fromOffset)
     const batches = Buffer.concat([batchAt(fromOffset + 1), batchAt(fromOffset + 3)])
     const changed = change(fromOffset)
-    if (changed === null) throw new Error('no answer')
-    return ANSWER_TAG.write({ kind: 'intact', nextOffset: fromOffset + 4, batches, ...changed })
-  }
-  const image = () => ({ cluster: { broker: () => ({ features: [{ name: 'ottla.integrity:a' }] }) } })
-  const parts = { nodeId: 1, peers: { call }, image, lagOf: () => -1 } as unknown as SourceParts
-  const place = { topic: { id: log.topicId }, index: 0, leaderId: 2, highWatermark: 16 }
-  const partition = { log, directory, ...place } as Partition
-  return {
-    ...made,
-    asked,
-    copy: () => copyLog(parts, partition, 2, CAUSE),
-    verify: () => verifyLeader(parts, partition),
-  }
+    return changed && { kind: 'intact', nextOffset: fromOffset + 4, batches, ...changed }
+  })
+  const [copy, verify] = [() => copyLog(parts, partition, 2, CAUSE), () => verifyLeader(parts, partition)]
+  return { ...made, asked, copy, verify }
 }
 
 test('a copy replaces the closed segments, and records what the source has compacted', async () => {

@@ -2,6 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
+import { skipLostStart } from '#src/replication/repair/lost-record.js'
+import { examineAll, filled, reopen } from '../../../storage/integrity/support.js'
+import { fileOf } from '../../../storage/log/support.js'
+import { type Answering, amongPeers } from './mock-peers.js'
 import { ALL, DamagedCluster } from './support.js'
 
 const RECORD = '/a/t-0/integrity-checkpoint'
@@ -145,4 +149,35 @@ test('a log without a record has a segment examined whose end it cannot read', a
   })
   await c.whenRepaired(2)
   assert.deepEqual([c.repairs(2), c.values(2)], [['7 from 1'], ALL])
+})
+
+/** Returns a replica that has lost the offsets 0 to 7. */
+async function withLostStart(answer: Answering) {
+  const made = await reopen(await filled(), disk => [0, 4].map(offset => disk.remove(fileOf(offset, '.log'))))
+  await examineAll(made.log)
+  const peers = amongPeers(made, answer)
+  return { ...made, ...peers, skip: () => skipLostStart(peers.parts, peers.partition) }
+}
+
+test('a lost beginning is skipped as far as the other replica lacks it too', async () => {
+  const short = await withLostStart(() => ({ kind: 'absent', nextOffset: 0 }))
+  const partly = await withLostStart(() => ({ kind: 'intact', nextOffset: 0, lostBelow: 4 }))
+  assert.deepEqual([(await short.skip())?.toOffset, (await partly.skip())?.toOffset], [8, 4])
+})
+
+test('nothing is skipped if the log has changed during the questions, or if a replica cannot be asked', async () => {
+  type Replica = Awaited<ReturnType<typeof withLostStart>>
+  const pretend = (name: string) => (one: Replica) => Object.defineProperty(one.log, name, { value: true })
+  for (const meanwhile of [pretend('isClosed'), pretend('isTiered'), (one: Replica) => one.change({ log: null })]) {
+    const replica: Replica = await withLostStart(() => {
+      meanwhile(replica)
+      return { kind: 'absent' }
+    })
+    assert.equal(await replica.skip(), null)
+  }
+
+  const [besideKafka, tiered] = [await withLostStart(() => null), await withLostStart(() => null)]
+  besideKafka.parts.image = () => null
+  pretend('isTiered')(tiered)
+  assert.deepEqual([await besideKafka.skip(), await tiered.skip(), tiered.asked], [null, null, []])
 })

@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import { OverrunCheck } from '#src/replication/repair/overrun-check.js'
+import { LogError } from '#storage/log-error.js'
+import { wholeDamage } from '#storage/segment/damage.js'
+import { filled, open, suspectsOf } from '../../../storage/integrity/support.js'
+import { keepingLogger } from '../../../support/quiet-logger.js'
+import { VirtualClock } from '../../../support/virtual-clock.js'
 import { ALL, DamagedCluster } from './support.js'
 
 const LEADER = 1
@@ -67,14 +73,63 @@ test('a fetch below the start of the log causes no check', async t => {
   assert.equal(await overrun(c, -1), 0)
 })
 
-test('only offsets that the log has are looked up', async t => {
-  const c = await DamagedCluster.start(t)
-  pretendTerabyte(c)
-  const { mock } = t.mock.method(c.log(LEADER).state.active, 'find')
-  // The powers of two below this offset lead to 13, 12, 10 and 6.
-  await overrun(c, 15)
-  assert.deepEqual(
-    mock.calls.map(call => call.arguments[0]),
-    [10],
+const MIB = 1024 * 1024
+
+/** Returns a log with the offsets 0 to 15 that pretends to have this size. `fetch` tells what a fetch makes us read. */
+async function withSize(t: TestContext, size: number, clock = new VirtualClock(), logger = keepingLogger()) {
+  const made = await filled()
+  const { log } = made
+  const check = new OverrunCheck(clock, logger)
+  Object.defineProperty(log, 'size', { value: size, configurable: true })
+  const finds = log.state.segments.map(segment => t.mock.method(segment, 'find').mock)
+  const fetch = async (offset: number, waitMs = 5000) => {
+    for (const mock of finds) mock.resetCalls()
+    check.onOutOfRange(log, offset)
+    await clock.advance(waitMs)
+    const offsets = finds.flatMap(({ calls }) => calls.map(call => call.arguments[0]))
+    return suspectsOf(made).length > 0 ? 'all' : String(offsets)
+  }
+  return { log, check, clock, logger, finds, fetch }
+}
+
+test('only offsets that the log has are looked up, and none in a damaged segment', async t => {
+  const { log, fetch } = await withSize(t, 2 ** 40)
+  assert.deepEqual([await fetch(16), await fetch(17), await fetch(18)], ['', '0,8,15,14,12', '1,9,15,13'])
+  const segment = log.state.segments[0]!
+  segment.changeDamage('examine', wholeDamage(segment, 4, 'batches', 'test'))
+  assert.equal(await fetch(18), '9,15,13')
+  Object.defineProperty(log.state.integrity, 'isEnabled', { value: false })
+  assert.equal(await fetch(18), '')
+})
+
+test('a log is read whole every ten minutes, if that leaves half of the budget', async t => {
+  const size = 32 * MIB - 4 * 64 * 1024
+  const { fetch } = await withSize(t, size)
+  const read = [await fetch(19, 595_000), await fetch(19), await fetch(19)]
+  assert.deepEqual(read, ['all', '2,10,14', 'all'])
+  assert.equal(await (await withSize(t, size + 1)).fetch(19), '2,10,14')
+})
+
+test('an empty log is not read, and lookups stop when the budget is spent', async t => {
+  const empty = open()
+  const { check, log, clock, finds } = await withSize(t, 2 ** 40)
+  check.onOutOfRange(empty.log, 1)
+  assert.deepEqual(suspectsOf(empty), [])
+
+  for (let count = 0; count < 300; count++)
+    check.onOutOfRange(Object.create(log, { logEndOffset: { value: 16 }, localStartOffset: { value: 0 } }), 17)
+  await clock.advance(0)
+  assert.equal(
+    finds.reduce((sum, mock) => sum + mock.callCount(), 0),
+    1024,
   )
+})
+
+test('a failed lookup is logged, unless the log has only changed', async t => {
+  for (const error of [new Error('odd'), new LogError('OFFSET_OUT_OF_RANGE', 'changed')]) {
+    const { log, fetch, logger } = await withSize(t, 2 ** 40)
+    t.mock.method(log.state, 'segmentIndexOf', () => assert.fail(error))
+    await fetch(17)
+    assert.equal(logger.lines.length, error instanceof LogError ? 0 : 1)
+  }
 })

@@ -298,3 +298,19 @@ test('a patch ends if it cannot write a piece', async t => {
   t.mock.method(SegmentRewrite.prototype, 'add', () => Promise.reject(new Error('cannot write')))
   await assert.rejects(repair({ sources: [{}] }), /cannot write/)
 })
+
+test('an answer that gets no further than the question counts as none', async () => {
+  const stuck = { answer: { kind: 'damaged', nextOffset: 5 } } as const
+  const { result, findings } = await repair({ sources: [stuck] })
+  assert.deepEqual([result, findings.damagedToo], ['missing 5', new Set([1])])
+})
+
+test('a patch changes nothing if its source fails after the trial', async () => {
+  let count = 0
+  const fickle = {
+    get damaged() {
+      return count++ === 0 ? [] : [5]
+    },
+  }
+  assert.equal(await resultOf({ sources: [fickle] }), 'missing 5')
+})
