@@ -140,14 +140,22 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
       tiering !== null && !segment.needsRewrite && segment.largestTimestamp > nowMs
         ? segment.modifiedMs
         : segment.largestTimestamp
-    // A segment whose records were all given up has the date of its repair. It must not keep older segments alive.
-    const isGivenUp = ({ size, needsRewrite }: Segment) => size === 0 && !needsRewrite && !config.cleanupPolicy.compact
-    if (ms >= 0 && ms !== Infinity) sweep(`${kind}retention.ms`, one => isGivenUp(one) || nowMs - timeOf(one) > ms)
+    if (ms >= 0 && ms !== Infinity) sweep(`${kind}retention.ms`, one => nowMs - timeOf(datedBy(state, one)) > ms)
     if (tiering !== null && plan.count > 0) void state.epochs
   })
 
   if (plan.count === segments.length) plan.rolls = true
   return plan
+}
+
+/**
+ * Returns the segment whose age counts for `segment`. A segment whose records were all given up has the date of its
+ * repair, which would hold back retention. So it is as old as the next segment with records.
+ */
+function datedBy(state: LogState, segment: Segment): Segment {
+  const isGivenUp = ({ size, needsRewrite }: Segment): boolean => size === 0 && !needsRewrite
+  if (!isGivenUp(segment) || state.config.cleanupPolicy.compact) return segment
+  return state.segments.find(one => one.baseOffset > segment.baseOffset && !isGivenUp(one)) ?? segment
 }
 
 /**

@@ -299,3 +299,10 @@ test('an empty closed segment does not stop retention', () => {
   put(log, ['a'])
   assert.equal(log.deleteOldSegments(startMs, 6).length, 2)
 })
+
+test('an empty segment expires with the next records, so that it takes no remote records with it', () => {
+  const { log } = five(tiered({ isCopyDisabled: true }, { retentionMs: 2000 }))
+  for (const segment of log.state.segments.slice(0, 2)) segment.truncate(0, segment.baseOffset)
+  assert.deepEqual([log.deleteOldSegments(startMs + 4000, 5), log.logStartOffset], [[], 0])
+  assert.deepEqual([log.deleteOldSegments(startMs + 4001, 5).length, log.logStartOffset], [3, 3])
+})
