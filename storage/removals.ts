@@ -134,6 +134,8 @@ export class Removals {
       await (isFolder ? host.disk.removeDirectoryAsync(path) : host.disk.removeAsync(path))
       host.bytesRemoved += appendedBytes
     } catch (error) {
+      // The directory was closed meanwhile. The next start removes what is left.
+      if (hasCode(error, 'EBADF')) return
       if (!hasCode(error, 'EBUSY') || retries === RETRIES_MAX) throw host.fail('removing deleted files', error)
       if (this.#at(path) === undefined) this.#add({ ...removal, dueMs: nowMs + RETRY_MS, retries: retries + 1 })
     }

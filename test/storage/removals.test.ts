@@ -47,3 +47,11 @@ test('four files are removed at once, and a folder only after them', async () =>
   await removals.removeDue(1)
   assert.deepEqual(counts, [1, 2, 3, 4, 4, 4, 1])
 })
+
+test('a removal that the closing of its directory ends is no failure', async () => {
+  const removeAsync = () => Promise.reject(Object.assign(new Error('closed'), { code: 'EBADF' }))
+  const fail = (action: string) => new Error(action)
+  const removals = new Removals({ disk: { removeAsync } as never, failure: null, bytesRemoved: 0, fail })
+  removals.add('/data/t-0/0.log.deleted', 0, false)
+  await assert.doesNotReject(removals.removeDue(0))
+})

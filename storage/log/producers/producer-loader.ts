@@ -4,7 +4,7 @@ import { ColdRead } from '../../directory-io.js'
 import { logSuffix, metadataTopic } from '../../file-names.js'
 import { ProducerState } from '../../producers/producer-state.js'
 import { encodeSnapshot } from '../../producers/snapshot.js'
-import { lastOffsetAt } from '../../segment/any-batch.js'
+import { baseOffsetAt, lastOffsetAt } from '../../segment/any-batch.js'
 import { scanHeaders, type Visit, walkHeaders } from '../../segment/header-scan.js'
 import type { Segment } from '../../segment/segment.js'
 import type { LogState } from '../log-state.js'
@@ -115,8 +115,8 @@ function replayBetween(state: ProducerState, segment: Segment, from: number, to:
 }
 
 /**
- * Whether the log has the first batch of each transaction that is open in the snapshot. The snapshot of another log
- * would otherwise keep `read_committed` consumers waiting for ever.
+ * Whether the log has the first batch of each transaction that is open in the snapshot, or a gap where compaction has
+ * removed it. The snapshot of another log would otherwise keep `read_committed` consumers waiting for ever.
  */
 function hasOpenTransactions(log: LogState, snapshot: ProducerState): boolean {
   for (const { producerId: id, transactionStart: offset } of log.integrity.isEnabled ? snapshot.entries() : []) {
@@ -125,12 +125,13 @@ function hasOpenTransactions(log: LogState, snapshot: ProducerState): boolean {
     const segment = log.segments[log.segmentIndexOf(offset)]!
     if (segment.needsRewrite) continue
 
-    let isThere = false
+    let isOfOther = false
     const find: Visit = ({ buffer, at }) => {
-      isThere = lastOffsetAt(buffer, at) >= offset && magic(buffer, at) === 2 && producerId(buffer, at) === id
-      return lastOffsetAt(buffer, at) < offset
+      if (lastOffsetAt(buffer, at) < offset) return true
+      isOfOther = baseOffsetAt(buffer, at) <= offset && (magic(buffer, at) !== 2 || producerId(buffer, at) !== id)
+      return false
     }
-    if (runToEnd(walkHeaders(segment, segment.positionBefore(offset), find)).isDamaged || isThere) continue
+    if (runToEnd(walkHeaders(segment, segment.positionBefore(offset), find)).isDamaged || !isOfOther) continue
     log.environment.suspect(segment.pathOf(logSuffix))
     return false
   }

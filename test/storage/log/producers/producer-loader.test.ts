@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { BATCH_BYTES, filled, flip, open, reopen, suspectsOf } from '../../integrity/support.js'
+import { BATCH_BYTES, filled, flip, open, recordPath, reopen, suspectsOf } from '../../integrity/support.js'
 import { put, startMs } from '../../support.js'
 import { fileOf, inTransaction } from '../support.js'
 
@@ -34,5 +34,18 @@ test('a transaction stays open if its first batch is there, is unreadable, or wa
   for (const { log, restored } of [intact, unreadable, lost, await reopen(deleted)]) {
     const starts = log.activeProducers().map(producer => producer.currentTransactionStartOffset)
     assert.deepEqual({ starts, restored }, { starts: [5], restored: [] })
+  }
+})
+
+test('a transaction stays open if compaction has removed its first batch', async () => {
+  for (const count of [1, 3]) {
+    const { log, restored } = await reopen(await withOpenTransaction(), disk => {
+      const bytes = disk.readFile(fileOf(4, '.log'))
+      const rest = bytes.subarray((1 + count) * BATCH_BYTES)
+      disk.writeFile(fileOf(4, '.log'), Buffer.concat([bytes.subarray(0, BATCH_BYTES), rest]))
+      for (const path of [recordPath, fileOf(4, '.index'), fileOf(4, '.timeindex')]) disk.remove(path)
+    })
+    assert.equal(log.lastStableOffset(16), 5)
+    assert.ok(!restored.includes(fileOf(16, '.snapshot')))
   }
 })
