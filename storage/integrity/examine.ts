@@ -153,7 +153,8 @@ async function digestRanges(scan: BatchScan, checks: readonly (IndexCheck | Abor
 function findDamage(reading: SegmentReading, scan: BatchScan, digest: number, logBytes: number): Damage[] {
   const { segment, size, toOffset, expectedSize } = reading
   const damage = [...scan.damage]
-  if (damage.length > 0 && logBytes < size) damage[0] = { ...damage[0]!, reason: describeFile(reading, logBytes) }
+  if (damage.length > 0 && logBytes < size)
+    damage[0] = { ...damage[0]!, reason: describeFile(reading, logBytes), isCut: logBytes >= 0 }
   if (damage.at(-1)?.endPosition === size) return damage
 
   const lacksEnd = scan.nextOffset < toOffset && (size < expectedSize || mustBeFull(reading))
@@ -193,7 +194,8 @@ async function checkDerived(
   // Report the rebuild only for a segment that we wrote or examined before. Older versions of Kafka write different
   // index entries, which are no sign of damage.
   const isOurs = segment.baseOffset >= reading.state.integrity.gapsBelow || reading.digest !== null
-  if (wrong !== null && isOurs) onRebuilt?.(`${offsetName(segment.baseOffset)}${wrong} is damaged or missing`)
+  if (wrong !== null && isOurs && reading.size > 0)
+    onRebuilt?.(`${offsetName(segment.baseOffset)}${wrong} is damaged or missing`)
 
   const isIntact = files.indexBytes.get(txnIndexSuffix) !== -1 && (await isAbortedIntact(reading))
   if (isIntact && segment.damage.length === 0 && (await aborts.isComplete()) === true) return []

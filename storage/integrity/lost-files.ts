@@ -1,12 +1,12 @@
 /** Segments whose files another program has deleted or shortened. */
 
 import { strict as assert } from 'node:assert'
-import { CURRENT_MAGIC, isTransactional, magic } from '#protocol/records/batch.js'
 import type { PartitionLog } from '../log/log.js'
 import { snapshotAt } from '../log/producers/producer-loader.js'
+import { replayInto } from '../log/producers/replay.js'
 import { moveStart } from '../log/retention.js'
 import { decodeSnapshot } from '../producers/snapshot.js'
-import { type ScannedBatch, scanHeaders } from '../segment/header-scan.js'
+import { scanHeaders, type Visit } from '../segment/header-scan.js'
 import type { Segment } from '../segment/segment.js'
 import { SegmentReading } from './segment-reading.js'
 
@@ -58,14 +58,19 @@ export function skipLostFiles(log: PartitionLog, offset: number): void {
  */
 export async function isLossSelfContained({ state }: PartitionLog, segment: Segment): Promise<boolean> {
   const [first] = segment.damage
-  if (lostBytesIn(segment) === 0 || first?.kind !== 'batches' || first.endPosition < segment.size) return false
+  if (first?.kind !== 'batches' || first.endPosition < segment.size) return false
+  if (lostBytesIn(segment) === 0 && first.isCut !== true) return false
   const reading = new SegmentReading(state, segment)
   const isOver = state.watchCuts()
   const snapshot = await reading.attempt(() => snapshotAt(state, segment.baseOffset, isOver))
   const producers = snapshot && decodeSnapshot(snapshot, segment.baseOffset)
-  if (producers?.firstUnstableOffset(Infinity) !== Infinity) return false
-  if (isGone(segment)) return true
+  if (producers === null) return false
 
-  const isPlain = ({ buffer, at }: ScannedBatch) => magic(buffer, at) !== CURRENT_MAGIC || !isTransactional(buffer, at)
-  return (await reading.attempt(() => scanHeaders(segment, 0, isPlain))) === first.position
+  // If the headers go on into the damaged part, that part may have valid batches.
+  const replay = replayInto(producers, segment)
+  const visit: Visit = batch => batch.position >= first.position || replay(batch)
+  const size = first.isCut === true || isGone(segment) ? first.position : segment.size
+  const left = { file: segment.file, size, truncations: 0, isRemoved: false }
+  const reached = await reading.attempt(() => scanHeaders(left, 0, visit, isOver))
+  return reached === first.position && producers.firstUnstableOffset(Infinity) === Infinity
 }

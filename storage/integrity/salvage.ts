@@ -11,6 +11,7 @@
 
 import { strict as assert } from 'node:assert'
 import { CURRENT_MAGIC, LOG_OVERHEAD_BYTES, magic } from '#protocol/records/batch.js'
+import { setSegmentsAside } from '../log/dropped-records.js'
 import type { PartitionLog } from '../log/log.js'
 import type { AbortedTransaction } from '../segment/aborted-index.js'
 import { baseOffsetAt, lastOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
@@ -92,6 +93,15 @@ export async function planSalvages(log: PartitionLog): Promise<Salvage[]> {
   return salvages
 }
 
+/** Whether a plan is for an uncompacted file that has all of its offsets again, after some of them were dropped. */
+export function isRestored({ segments: [segment], bytes, gaps, isCompacted }: Salvage): boolean {
+  return bytes === 0 && gaps.length === 0 && !isCompacted && hasGrown(segment!)
+}
+
+export function hasGrown({ size, recorded }: Segment): boolean {
+  return size > (recorded?.size ?? size)
+}
+
 /**
  * Makes the valid batches the content of the segments. The segments count as damaged until `rebuildDerived` has run.
  * Rejects with LogError if the log changes meanwhile.
@@ -107,8 +117,13 @@ export async function salvage(log: PartitionLog, plan: Salvage, timeMs: number):
   if (plan.bytes === 0) {
     const segment = segments[0]!
     assert.ok(isValid && segments.length === 1, `intact batches win: ${state.name} would accept damaged bytes`)
-    // The file may be older than the cleaner's checkpoint, so the cleaner must visit it again.
-    state.environment.guarded(`repairing ${state.place.path}`, () => state.noteTruncation(segment.baseOffset))
+    state.environment.guarded(`repairing ${state.place.path}`, () => {
+      // No segment is uploaded twice, and local retention would delete the only copy.
+      const cause = { kind: 'loss', reason: 'the object store may lack these restored records', timeMs } as const
+      if (state.isTiered && isRestored(plan)) setSegmentsAside(state, segments, toOffset, cause)
+      // The file may be older than the cleaner's checkpoint, so the cleaner must visit it again.
+      state.noteTruncation(segment.baseOffset)
+    })
     segment.recorded = { size: segment.size, maxTimestamp: null, digest: null }
     log.markDamaged(segment, 'salvage', wholeDamage(segment, toOffset, 'derived', reason))
     // The indexes may belong to another version of the file. An examination rebuilds them.

@@ -30,6 +30,8 @@ export interface Damage {
    * examined segment has it, and only if the digest of the whole segment is known.
    */
   readonly missingDigest?: number
+  /** Whether the file was shortened while it was open, so that the segment's size is no longer true. */
+  readonly isCut?: boolean
 }
 
 export const NO_DAMAGE: readonly Damage[] = []

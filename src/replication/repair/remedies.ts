@@ -2,7 +2,7 @@ import { rebuildDerived } from '#storage/integrity/derived.js'
 import { rebuildEpochs } from '#storage/integrity/examine.js'
 import { readMended } from '#storage/integrity/flipped-bit.js'
 import { isLossSelfContained } from '#storage/integrity/lost-files.js'
-import { planSalvages, type Salvage, salvage } from '#storage/integrity/salvage.js'
+import { hasGrown, isRestored, planSalvages, type Salvage, salvage } from '#storage/integrity/salvage.js'
 import type { Segment } from '#storage/segment/segment.js'
 import { ascending, unique } from '../../base/lists.js'
 import type { Logger, Millis } from '../../runtime/ports.js'
@@ -109,8 +109,11 @@ export class Remedies {
     for (const segment of this.#damagedSegments()) {
       // The damaged bytes of the only replica may be the valid batches of other segments, so leave them to `keep`.
       if (isAlone && segment.damage[0]?.kind !== 'file') continue
-      await this.#patchSegment(segment, new Findings(findings.unreachable), { isExact: true })
-      await this.#patchSegment(segment, findings, {})
+      // If an operator has put a complete file back, its digest and the other replicas still have the old gap.
+      const plans = hasGrown(segment) ? await planSalvages(this.#partition.log) : []
+      const refusesGaps = plans.some(plan => plan.segments[0] === segment && isRestored(plan))
+      if (!refusesGaps) await this.#patchSegment(segment, new Findings(findings.unreachable), { isExact: true })
+      await this.#patchSegment(segment, findings, { refusesGaps })
       if (findings.wholeLogFrom !== null) return
     }
   }
@@ -130,8 +133,9 @@ export class Remedies {
     // While a replica is silent, it may have a better copy.
     const isAlone = replicas.length === 1
     const haveAllAnswered = [...findings.unreachable].every(id => expendable.unreachable.includes(id))
+    const mendable: OffsetRange[] = []
     if (haveAllAnswered && (isAlone || findings.missing.length > 0)) {
-      for (const segment of this.#damagedSegments()) await this.#mend(segment)
+      for (const segment of this.#damagedSegments()) mendable.push(...(await this.#mend(segment)))
       // A bit that waits for space must not be taken for a valid offset.
       if (this.#obstacle === null) await this.#salvage(findings)
     }
@@ -142,13 +146,18 @@ export class Remedies {
         // Kafka skips the offsets of a lost file too, and there is no other replica for which we could wait.
         const isSkipped = isAlone && (await isLossSelfContained(log, segment))
         const ranges = isSkipped ? [...segment.damage] : expendable.ranges
-        const givenUp = await this.#patchSegment(segment, findings, { expendable: { ...expendable, ranges } })
+        const givenUp = await this.#patchSegment(segment, findings, {
+          expendable: { ...expendable, ranges },
+          requirePermit: bytes => this.#requirePermit(bytes, isSkipped),
+        })
         this.#noteLoss(
           givenUp,
           isSkipped ? 'the only replica of a log has lost records, which consumers now skip' : null,
         )
       }
     }
+    // A bit that waits to be undone is no loss.
+    findings.missing.splice(0, Infinity, ...findings.missing.filter(range => !covers(mendable, range)))
     const [first] = findings.missing
     if (first?.fromOffset === log.logStartOffset) await dropExpiredStart(this.#parts, partition, first.toOffset)
   }
@@ -157,11 +166,14 @@ export class Remedies {
     return this.#partition.log.state.damagedSegments.filter(isPatchable)
   }
 
-  async #mend(segment: Segment): Promise<void> {
+  /** Undoes a flipped bit. Resolves with its offsets if an obstacle has prevented that. */
+  async #mend(segment: Segment): Promise<readonly OffsetRange[]> {
     const { log } = this.#partition
     await log.prepareEpochs()
     const mended = isPatchable(segment) ? await readMended(log, segment) : null
-    if (mended !== null) await this.#patchSegment(segment, new Findings(), { isExact: true, mended })
+    if (mended === null) return []
+    await this.#patchSegment(segment, new Findings(), { isExact: true, mended })
+    return segment.isRemoved || this.#obstacle === null ? [] : segment.damage
   }
 
   /** Resolves with the offsets that the patch has dropped. */
@@ -204,7 +216,7 @@ export class Remedies {
 
   /**
    * Whether we may settle for the valid batches. If the batches themselves show a loss, an operator must agree. The
-   * same holds if other replicas may have more: they have supplied a part, or we have nothing at all.
+   * same holds if other replicas of a compacted log may have more: they have supplied a part, or we have nothing.
    */
   #maySalvage(plan: Salvage, { missing, suppliers }: Findings): boolean {
     const { isValid, gaps, segments } = plan
@@ -216,7 +228,8 @@ export class Remedies {
     }
     if (ranges.length > 0 && segments.every(({ damage }) => damage.every(isGivenUp))) return true
     const isMissing = missing.some(range => range.fromOffset < plan.toOffset && range.toOffset > plan.fromOffset)
-    const isBest = replicas.length === 1 || (isMissing && suppliers.size === 0 && segments.some(({ size }) => size > 0))
+    const hasMost = !plan.isCompacted || (suppliers.size === 0 && segments.some(({ size }) => size > 0))
+    const isBest = replicas.length === 1 || (isMissing && hasMost)
     return isBest && isValid && gaps.length === 0
   }
 
@@ -269,9 +282,12 @@ export class Remedies {
     if (this.#report.reason !== '') await log.sync()
   }
 
-  /** Throws Obstacle unless the repair may write `bytes`. An operator's command counts even if repairs are disabled. */
-  async #requirePermit(bytes: number): Promise<void> {
-    const isWanted = this.#parts.isEnabled() || this.expendable.ranges.length > 0
+  /**
+   * Throws Obstacle unless the repair may write `bytes`. An operator's command counts even if repairs are disabled, and
+   * so does the skipping of a lost file.
+   */
+  async #requirePermit(bytes: number, isSkip = false): Promise<void> {
+    const isWanted = this.#parts.isEnabled() || isSkip || this.expendable.ranges.length > 0
     if (!isWanted) throw new Obstacle('disabled', 'log.repair.enable is false')
     await requireSpace(this.#partition, bytes)
   }

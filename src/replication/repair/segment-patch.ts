@@ -35,6 +35,8 @@ export interface PatchOptions {
   readonly isExact: boolean
   /** The right batches for the damaged part, if they are known without another replica. */
   readonly mended?: readonly Buffer[]
+  /** Whether the log's known gaps do not count, because the segment's own file fills them. */
+  readonly refusesGaps?: boolean
   readonly expendable: Expendable
   /** Is called with the bytes that the patch has yet to write. It may reject to stop the patch. */
   readonly requirePermit: (bytes: number) => Promise<void>
@@ -216,7 +218,8 @@ export class SegmentPatch {
     // No replica has a batch at exactly `fromOffset`. Accept the gap if our log is known to have gaps in this part.
     const gapEnd = withGap === null ? Infinity : firstOffsetOf(withGap)
     const isGivenUp = this.#isGivenUp({ fromOffset, toOffset: gapEnd })
-    if (withGap !== null && gapEnd <= this.#log.state.integrity.gapsBelow && !isGivenUp) return withGap
+    const gapsBelow = this.#options.refusesGaps === true ? 0 : this.#log.state.integrity.gapsBelow
+    if (withGap !== null && gapEnd <= gapsBelow && !isGivenUp) return withGap
 
     for (const source of damagedToo) findings.damagedToo.add(source)
     for (const source of unusable) if (source !== nodeId) findings.unreachable.add(source)

@@ -72,8 +72,8 @@ export const DAMAGE_MUTANTS: readonly Mutant[] = [
     seed: 11,
     nodes: 1,
     file: 'src/replication/repair/remedies.js',
-    find: 'await this.#mend(segment);',
-    put: ';',
+    find: 'if (mended === null)',
+    put: 'if (true)',
     breaks: 'damage is repaired',
   },
   {

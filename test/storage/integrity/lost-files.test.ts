@@ -94,3 +94,18 @@ test('a deleted file that is still open counts as lost bytes, but as gone only i
     ],
   )
 })
+
+test('the end of a cut file may be skipped if its transactions have ended before the cut', async () => {
+  const made = open()
+  put(made.log, ['before'], inTransaction(7))
+  made.log.roll(startMs)
+  put(made.log, ['inside'], inTransaction(8))
+  for (const producerId of [7, 8]) marker(made.log, 'COMMIT', producerId)
+  const end = made.log.state.active.size
+  put(made.log, ['lost'])
+  made.log.roll(startMs)
+  await made.log.sync()
+  const { log } = await reopen(made, disk => disk.open(fileOf(1, '.log')).truncate(end))
+  await examineAll(log)
+  assert.equal(await isLossSelfContained(log, log.state.segments[1]!), true)
+})

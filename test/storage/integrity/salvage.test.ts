@@ -301,3 +301,22 @@ test('a raised base offset in a closed segment does not move the end of the only
   flip(disk, fileOf(4, '.log'), BATCH_BYTES + 7, 32)
   assert.equal(open(disk, { config, isOnlyReplica: () => true, wasKilled: true }).log.logEndOffset, 16)
 })
+
+test('a restored file of a tiered log is set aside too, because it is not uploaded again', async () => {
+  for (const [isTiered, recordedBatches, kinds] of [
+    [true, 2, ['loss']],
+    [true, 4, []],
+    [false, 2, []],
+  ] as const) {
+    const { log, directory } = await filled()
+    log.state.segments[1]!.recorded = { size: recordedBatches * BATCH_BYTES, maxTimestamp: null, digest: 1 }
+    Object.defineProperty(log.state.segments[1], 'digest', { value: 1 })
+    Object.defineProperty(log.state, 'isTiered', { value: isTiered })
+    await examineAll(log)
+    await salvage(log, (await planSalvages(log))[0]!, startMs)
+    assert.deepEqual(
+      directory.setAside.entries.map(({ kind }) => kind),
+      kinds,
+    )
+  }
+})

@@ -247,3 +247,48 @@ test('with repairs disabled, damage is reported, and no segment changes', async 
   assert.equal(c.status(2).damaged[0]!.obstacle, 'log.repair.enable is false')
   assert.deepEqual(c.node(2).disk.readFile(c.fileOf(5)), damaged)
 })
+
+test('a file that is put back after its records were given up heals all replicas', async t => {
+  const c = await DamagedCluster.start(t)
+  const saved = c.node(2).disk.readFile(c.fileOf(4))
+  for (const id of [1, 2, 3]) c.flip(id, 5)
+  await c.scrub(1, 2, 3)
+  for (const id of [1, 2, 3]) await c.ask(id, { action: 'give-up', topic: 't', partition: 0, ranges: [range(5, 6)] })
+  await c.cluster.until(() => [1, 2, 3].every(id => c.status(id).damagedCount === 0))
+  assert.deepEqual(c.values(2), ALL.toSpliced(5, 1))
+
+  await c.restart(2, () => c.node(2).disk.writeFile(c.fileOf(4), saved))
+  await c.whenRepaired(2)
+  await c.cluster.until(() => c.cluster.state('t') === '1: 1,2,3')
+  await c.scrub(1, 2, 3)
+  for (const id of [1, 2, 3]) assert.deepEqual(c.values(id), ALL)
+})
+
+test('a larger file with the right offsets is replaced if the other replicas have all records', async t => {
+  const c = await DamagedCluster.start(t)
+  const batches = [4, 5, 6, 7].map(baseOffset =>
+    batchOf({ values: ['of another log'], baseOffset, partitionLeaderEpoch: 0 }),
+  )
+  await c.restart(2, () => c.node(2).disk.writeFile(c.fileOf(4), Buffer.concat(batches)))
+  await c.whenRepaired(2)
+  assert.deepEqual(c.values(2), ALL)
+})
+
+test('the only replica skips the end of a file that is cut while it runs, even if repairs are disabled', async t => {
+  const c = await DamagedCluster.start(t, {}, { 'log.repair.enable': 'false' }, [1])
+  c.node(1)
+    .disk.open(c.fileOf(4))
+    .truncate(2 * c.batchBytes + 30)
+  await c.scrub(1)
+  await c.whenRepaired(1)
+  assert.deepEqual(c.values(1), ALL.toSpliced(6, 2))
+})
+
+test('a flipped bit that waits to be undone is not reported as a loss', async t => {
+  const c = await DamagedCluster.start(t, {}, { 'log.repair.enable': 'false' }, [1])
+  c.flip(1, 1)
+  c.flip(1, 5, undefined, 1)
+  await c.scrub(1)
+  const { missing, obstacle } = c.status(1).damaged[0]!
+  assert.deepEqual({ missing, obstacle }, { missing: [range(1, 2)], obstacle: 'log.repair.enable is false' })
+})

@@ -148,9 +148,9 @@ test('the report says once that batches were kept, and for a compacted log that 
 
 test('the only replica logs no loss if it skips nothing', async () => {
   const made = await withFiles({ 4: [4] })
-  const { run, logger, parts, report } = begin(made, undefined, [1])
-  parts.isEnabled = () => false
-  assert.equal(await run({ type: 'keep', findings: new Findings() }), 'log.repair.enable is false')
+  const { run, logger, report } = begin(made, undefined, [1])
+  made.disk.space = () => ({ totalBytes: 1 << 30, usableBytes: 0 })
+  assert.match(await run({ type: 'keep', findings: new Findings() }), /^it needs/)
   assert.deepEqual([logger.lines, report.givenUp], [[], []])
 })
 
