@@ -124,3 +124,19 @@ test('only batches that share an unexpected epoch where the log has no gaps cont
   assert.deepEqual([await contradicts(0, 0, 3, 0), await contradicts(1, 0, 3, 3)], [false, true])
   assert.deepEqual([await contradicts(2, 0, 3, 3), await contradicts(undefined, 0, 3, 3)], [false, false])
 })
+
+test('a batch after damage is believed if nothing follows that could confirm it', async () => {
+  const file = Buffer.concat([batchAt(0), Buffer.alloc(BATCH_BYTES, 0xff), batchAt(5), Buffer.alloc(BATCH_BYTES)])
+  assert.equal(await scanned(file, { gapsEnd: 0, toOffset: 7 }), '0,5 / 1-5,6-7')
+})
+
+test('a batch after damage may follow a gap up to where the log has gaps', async () => {
+  const file = Buffer.concat([batchAt(0), Buffer.alloc(BATCH_BYTES, 0xff), batchAt(5)])
+  assert.equal(await scanned(file, { gapsEnd: 5, toOffset: 9 }), '0,5 / 1-5')
+  assert.equal(await scanned(file, { gapsEnd: 4, toOffset: 9 }), '0 / 1-9')
+})
+
+test('the batch after a jump is trusted only where the log has no gaps', async () => {
+  assert.equal(await scanned(fileOf(0, 9, 2, 3), { gapsEnd: 8 }), '0,2,3 / 1-2')
+  assert.equal(await scanned(fileOf(0, 9, 2, 3), { gapsEnd: 9 }), '0,3 / 1-3')
+})

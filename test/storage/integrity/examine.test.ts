@@ -335,3 +335,17 @@ test('the epoch history is not rebuilt while another segment is damaged', async 
   await examineSegment(log, log.state.segments[0]!)
   assert.equal(log.latestEpoch, 5)
 })
+
+test('a segment with gaps has lost only its end if its file is shorter than recorded', async () => {
+  const made = await filled()
+  made.log.noteGap(12)
+  const { log } = await reopen(made, disk => disk.open(LOG).truncate(2 * BATCH_BYTES))
+  assert.deepEqual(await examineAll(log), ['batches 6-8'])
+})
+
+test('an examination fails if it cannot rebuild an index', async t => {
+  const { log } = await reopen(await filled(), disk => flip(disk, fileOf(4, '.timeindex'), 7))
+  const segment = log.state.segments[1]!
+  t.mock.method(segment.indexes, 'rebuildOffLoop', () => Promise.reject(new Error('cannot write')))
+  await assert.rejects(examineSegment(log, segment), /cannot write/)
+})

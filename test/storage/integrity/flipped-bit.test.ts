@@ -4,9 +4,9 @@ import { readMended, undoFlippedBit } from '#storage/integrity/flipped-bit.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { digestBatch } from '#storage/segment/digest.js'
 import { SeededRandom } from '../../support/random.js'
-import { batchOfSize, fileOf } from '../log/support.js'
+import { batchOfSize, fileOf, follow } from '../log/support.js'
 import { put, startMs } from '../support.js'
-import { BATCH_BYTES, batchAt, examineAll, filled, flip, reopen } from './support.js'
+import { BATCH_BYTES, batchAt, examineAll, filled, flip, open, reopen } from './support.js'
 
 const digestOf = (batches: Buffer[]) => batches.reduce((sum, batch) => digestBatch(sum, batch, 0), 0)
 const hasDigestOf = (intact: Buffer[]) => (batches: Buffer[]) => digestOf(batches) === digestOf(intact)
@@ -107,4 +107,12 @@ test('a batch of more than 128 KiB is not mended', async () => {
     return (await mendedOf(log, 4)) !== null
   }
   assert.deepEqual([await isMended(128 * 1024), await isMended(128 * 1024 + 1)], [true, false])
+})
+
+test('with a digest, a base offset is mended within a gap too', async () => {
+  const { log, disk } = open()
+  follow(log, Buffer.concat([batchAt(0), batchAt(4), batchAt(9)]))
+  log.roll(startMs)
+  flip(disk, fileOf(0, '.log'), BATCH_BYTES + 7, 2)
+  assert.deepEqual(await mendedOf(log, 0), [batchAt(0), batchAt(4), batchAt(9)])
 })

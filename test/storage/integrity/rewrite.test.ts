@@ -117,3 +117,14 @@ test('a rewrite touches no file of a closed log', async () => {
   assert.deepEqual([disk.ioCount, failures], [ioCount, []])
   assert.ok(!names(open(disk).disk, folder).some(name => name.endsWith('.cleaned')))
 })
+
+test('the damaged file is set aside unless the caller has no room for it', async () => {
+  for (const keepsDamaged of [true, false]) {
+    const { log, directory } = await reopen(await filled(), disk => flip(disk, fileOf(4, '.log'), BATCH_BYTES - 2))
+    await examineAll(log)
+    const rewrite = new SegmentRewrite(log, [log.state.segments[1]!], startMs)
+    await rewrite.add([4, 5, 6, 7].map(offset => batchAt(offset)))
+    await rewrite.finish({ kind: 'precaution', reason: 'test', timeMs: startMs }, 0, keepsDamaged)
+    assert.equal(directory.setAside.entries.length, keepsDamaged ? 1 : 0)
+  }
+})

@@ -4,7 +4,9 @@ import { batchPositions } from '#protocol/records/batch.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { OffsetMap } from '#storage/compaction/offset-map.js'
 import { LogCleaner } from '#storage/directory/cleaner.js'
+import { SCAN_BYTES } from '#storage/integrity/batch-scan.js'
 import { rebuildDerived } from '#storage/integrity/derived.js'
+import { SegmentRewrite } from '#storage/integrity/rewrite.js'
 import { planSalvages, type Salvage, salvage } from '#storage/integrity/salvage.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
@@ -259,10 +261,22 @@ test('a damaged file is read only once for repeated plans, and an intact one eac
   )
 })
 
-test('files of several MiB are merged whole', async () => {
+test('files of several MiB are merged whole, but not in memory', async t => {
+  const { mock } = t.mock.method(SegmentRewrite.prototype, 'add')
   const large = (baseOffset: number) => batchOfSize(400_000, { baseOffset, partitionLeaderEpoch: 0 })
   const made = await withContents({ 0: [0, 1, 2, 3, 4, 5, 6, 7].map(large), 4: [] })
   assert.equal(await outcomeOf(made), `0-8: ${ALL} precaution`)
+  const count = Math.ceil(SCAN_BYTES / 400_000)
+  assert.deepEqual(
+    mock.calls.slice(0, 2).map(call => call.arguments[0].length),
+    [count, count],
+  )
+})
+
+test('a batch keeps its leader epoch if the epoch history does not cover it', async () => {
+  const made = await withContents({ 4: [5, 7] }, { config })
+  made.log.state.epochs.restore([[0, 8]])
+  assert.deepEqual((await planSalvages(made.log)).map(describe), ['4-8 in place'])
 })
 
 test('batches that a later leader has replaced do not come back', async () => {

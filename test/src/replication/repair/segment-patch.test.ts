@@ -314,3 +314,19 @@ test('a patch changes nothing if its source fails after the trial', async () => 
   }
   assert.equal(await resultOf({ sources: [fickle] }), 'missing 5')
 })
+
+test('no exact patch is tried for a segment without a digest', async () => {
+  const prepare = ({ segments: [, segment] }: LogState) => {
+    const { missingDigest: _, ...damage } = segment!.damage[0]!
+    segment!.changeDamage('examine', [damage])
+  }
+  assert.deepEqual((await repair({ sources: [{ isSame: true }], isExact: true, prepare })).asked, [])
+})
+
+test('in a compacted log, a source may have a gap although it has not compacted yet', async () => {
+  const prepare = (state: LogState) =>
+    Object.defineProperty(state, 'config', {
+      value: { ...state.config, cleanupPolicy: { compact: true, delete: false } },
+    })
+  assert.equal(await resultOf({ sources: [{ has: except(5) }], prepare }), '2_22')
+})
