@@ -26,7 +26,7 @@ test('a file that exists is never skipped', async () => {
 test('skipped files are no damage at the next start', async () => {
   const made = await without(0, 4)
   skipLostFiles(made.log, 8)
-  assert.deepEqual(listed(made.disk), [8])
+  assert.deepEqual([made.log.logStartOffset, listed(made.disk)], [8, [8]])
   const { log } = await reopen(made)
   assert.deepEqual({ start: log.logStartOffset, damage: damageOf(log) }, { start: 8, damage: [] })
 })

@@ -334,3 +334,13 @@ test('a restored file of a tiered log is set aside too, because it is not upload
     )
   }
 })
+
+test('a merge that cannot write leaves no files behind', async t => {
+  const large = (baseOffset: number) => batchOfSize(400_000, { baseOffset, partitionLeaderEpoch: 0 })
+  const { log, disk } = await withContents({ 0: [0, 1, 2, 3, 4, 5, 6, 7].map(large), 4: [] })
+  const files = [...readFiles(disk).keys()]
+  const { mock } = t.mock.method(SegmentRewrite.prototype, 'add')
+  mock.mockImplementationOnce(() => Promise.reject(new Error('cannot write')), 1)
+  await assert.rejects(salvage(log, (await planSalvages(log))[0]!, startMs), /cannot write/)
+  assert.deepEqual([...readFiles(disk).keys()], files)
+})

@@ -106,3 +106,10 @@ test('a verification covers the active segment too, and tells how much larger th
   const { verify, asked } = await withSource(() => ({ batches: null, omittedBytes: 1000 }))
   assert.deepEqual([await verify(), asked], [4000 - 16 * BATCH_BYTES, [0, 4, 8, 12]])
 })
+
+test('a copy asks for nothing while the disk has no room for it', async () => {
+  const { disk, copy, asked } = await withSource()
+  disk.space = () => ({ totalBytes: 100_000, usableBytes: 0 })
+  await assert.rejects(copy(), { kind: 'space' })
+  assert.deepEqual(asked, [])
+})

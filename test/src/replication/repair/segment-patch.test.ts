@@ -330,3 +330,10 @@ test('in a compacted log, a source may have a gap although it has not compacted 
     })
   assert.equal(await resultOf({ sources: [{ has: except(5) }], prepare }), '2_22')
 })
+
+test('only a replica that knows of no damage counts as undamaged', async () => {
+  for (const isDamaged of [true, false]) {
+    const { findings } = await repair({ sources: [{ isDamaged }] })
+    assert.equal(findings.undamaged.has(2), !isDamaged)
+  }
+})
