@@ -50,6 +50,7 @@ export class HeaderCursor {
     this.size = 0
   }
 
+  /** Moves to the next batch. Returns false at the end, at damage, and with `mustAscend` where the offsets fall. */
   next(mustAscend = true): boolean {
     const position = this.position + this.size
     const left = this.#end - position

@@ -215,13 +215,13 @@ export class SparseIndexes {
     return mustBeRight && !this.#isIndexOwn && this.#cursorAtEntry(slot) === null ? -1 : this.offsets.offsetAt(slot)
   }
 
-  /** Whether a batch ends at the offset of a time index entry, and has the entry's timestamp. */
-  /** Returns how many of the first `count` entries of the time index are left without the wrong ones at their end. */
+  /** Returns how many of the first `count` time index entries remain once trailing wrong entries are dropped. */
   countRightTimes(count: number): number {
     while (count > 0 && !this.#isTimeEntryRight(count - 1)) count--
     return count
   }
 
+  /** Whether a batch ends at the offset of a time index entry, and has the entry's timestamp. */
   #isTimeEntryRight(slot: number): boolean {
     const offset = this.times.offsetAt(slot)
     const timestamp = this.times.timestampAt(slot)

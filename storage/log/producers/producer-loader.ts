@@ -30,7 +30,7 @@ export function loadProducerState(log: LogState, endOffset: number): ProducerSta
 function loadSnapshot(log: LogState, endOffset: number): ProducerState | null {
   for (;;) {
     const state = log.snapshots.load(endOffset)
-    if (state === null || (hasOpenTransactions(log, state) && recallBatches(log, state))) return state
+    if (state === null || (fitsOpenTransactions(log, state) && recallBatches(log, state))) return state
     log.snapshots.reject(state.endOffset, 'the producer snapshot does not match the batches')
   }
 }
@@ -118,7 +118,7 @@ function replayBetween(state: ProducerState, segment: Segment, from: number, to:
  * Whether the log has the first batch of each transaction that is open in the snapshot, or a gap where compaction has
  * removed it. The snapshot of another log would otherwise keep `read_committed` consumers waiting for ever.
  */
-function hasOpenTransactions(log: LogState, snapshot: ProducerState): boolean {
+function fitsOpenTransactions(log: LogState, snapshot: ProducerState): boolean {
   for (const { producerId: id, transactionStart: offset } of log.integrity.isEnabled ? snapshot.entries() : []) {
     if (offset < log.localStartOffset) continue
     if (offset >= snapshot.endOffset) return false
