@@ -143,19 +143,13 @@ export class ShareLeader {
 
     // Send the response when both halves are done: the fetch, and the acknowledgements if there are any.
     let acknowledged: readonly AcknowledgedPartition[] = []
-    let [halves, throttleMs] = [acknowledges ? 2 : 1, 0]
+    let halves = acknowledges ? 2 : 1
     const finishHalf = (): void => {
       if (--halves > 0) return
-      const message = this.#finishFetch(request, session, operation, { acknowledged, throttleMs }, channel)
+      const message = this.#finishFetch(request, session, operation, acknowledged, channel)
       this.#send(response, encodeResponse(ShareFetch, apiVersion, correlationId, message), operation)
     }
-    const finishFetching = (): void => {
-      // Release throttled records at once. While the acknowledgements are written, their locks might expire.
-      throttleMs = operation.isAbandoned ? 0 : (channel.throttle?.onFetch(operation.bytes) ?? 0)
-      if (throttleMs > 0) operation.undo()
-      finishHalf()
-    }
-    const operation = new ShareFetchOperation(this.#options, requester, request, channel, finishFetching)
+    const operation = new ShareFetchOperation(this.#options, requester, request, channel, finishHalf)
 
     if (acknowledges) {
       acknowledgeAll(this.#options.replicas.topics, this.#shares, requester, request, partitions => {
@@ -163,7 +157,7 @@ export class ShareLeader {
         finishHalf()
       })
     }
-    if (request.isRenewAck || request.shareSessionEpoch === CLOSE_EPOCH || operation.isAbandoned) finishFetching()
+    if (request.isRenewAck || request.shareSessionEpoch === CLOSE_EPOCH || operation.isAbandoned) finishHalf()
     else operation.start(this.#shares)
   }
 
@@ -219,15 +213,14 @@ export class ShareLeader {
     { shareSessionEpoch: epoch }: ShareFetchRequest,
     session: ShareSession,
     operation: ShareFetchOperation,
-    { acknowledged, throttleMs }: { acknowledged: readonly AcknowledgedPartition[]; throttleMs: Millis },
+    acknowledged: readonly AcknowledgedPartition[],
     channel: Channel,
   ): ShareFetchResponse {
     const response = new ShareResponseBuilder(this.#options.replicas, channel.listenerName)
     const { isAbandoned } = operation
-    if (throttleMs === 0) {
-      if (isAbandoned) operation.undo()
-      else for (const fetched of operation.partitions) report(fetched, epoch === OPEN_EPOCH, response)
-    }
+    const throttleMs = isAbandoned ? 0 : (channel.throttle?.onFetch(operation.bytes) ?? 0)
+    if (isAbandoned || throttleMs > 0) operation.undo()
+    else for (const fetched of operation.partitions) report(fetched, epoch === OPEN_EPOCH, response)
     for (const { topicId, index, result } of acknowledged) {
       const partition = response.of(topicId, index)
       partition.acknowledgeErrorCode = result.errorCode
