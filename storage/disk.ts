@@ -188,6 +188,19 @@ export function isMissing(error: unknown): boolean {
   return hasCode(error, 'ENOENT')
 }
 
+/**
+ * Returns the content of a file, or null if it is missing. With a write queue, `exists` alone cannot tell: it stays
+ * true after another program has deleted the file.
+ */
+export function readIfPresent(disk: Pick<Disk, 'exists' | 'readFile'>, path: string): Buffer | null {
+  try {
+    return disk.exists(path) ? disk.readFile(path) : null
+  } catch (error) {
+    ignoreMissing(error)
+    return null
+  }
+}
+
 /** Rethrows the error, unless it says that a file does not exist. */
 export function ignoreMissing(error: unknown): void {
   if (!isMissing(error)) throw error

@@ -135,7 +135,7 @@ export class FutureReplicas {
   }
 
   #noteCancelled({ log, directory }: Partition): void {
-    if (directory.offline !== null) return
+    if (directory.offline !== null || directory.isClosed) return
     ignoreLogError(() => {
       writeMoveTarget(log, NOWHERE)
       log.syncInBackground()
@@ -148,7 +148,7 @@ export class FutureReplicas {
   }
 
   #delete(partition: Partition, { log, directory }: Future, cause: SetAsideCause | null = null): void {
-    if (directory.offline !== null) return
+    if (directory.offline !== null || directory.isClosed) return
     expectSpareLog(partition, log)
     directory.deleteLog(log, this.#options.clock.wallTime(), cause)
   }

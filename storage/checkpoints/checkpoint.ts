@@ -1,4 +1,4 @@
-import { type Disk, isMissing } from '../disk.js'
+import { type Disk, readIfPresent } from '../disk.js'
 import type { AbortedDigest } from '../segment/aborted-index.js'
 
 /*
@@ -45,7 +45,8 @@ function parseLines(path: string, text: string, columns: number): string[][] {
 
 /** Reads the lines of a file with `parseLines`. A missing file has none. */
 function readLines(disk: Disk, path: string, columns: number): string[][] {
-  return disk.exists(path) ? parseLines(path, disk.readFile(path).toString('utf8'), columns) : []
+  const content = readIfPresent(disk, path)
+  return content === null ? [] : parseLines(path, content.toString('utf8'), columns)
 }
 
 function formatLines(lines: readonly string[]): Buffer {
@@ -67,7 +68,8 @@ export function formatOffsetCheckpoint(offsets: Offsets): Buffer {
 
 /** Reads the leader epoch checkpoint. Treats a missing file as empty, and throws if it is malformed. */
 export function readEpochCheckpoint(disk: Disk, path: string): [epoch: number, startOffset: number][] {
-  return disk.exists(path) ? parseEpochCheckpoint(path, disk.readFile(path)) : []
+  const content = readIfPresent(disk, path)
+  return content === null ? [] : parseEpochCheckpoint(path, content)
 }
 
 /** Parses a leader epoch checkpoint. Throws if it is malformed; `name` identifies the file in the error. */
@@ -94,13 +96,7 @@ export function formatAbortedCheckpoint(digests: readonly (readonly [baseOffset:
 
 /** The topic id in a `partition.metadata`; null if the file is missing, is empty or contains no topic id. */
 export function readPartitionMetadata(disk: Disk, path: string): string | null {
-  let text: string
-  try {
-    text = disk.readFile(path).toString('utf8')
-  } catch (error) {
-    if (isMissing(error)) return null
-    throw error
-  }
+  const text = readIfPresent(disk, path)?.toString('utf8') ?? ''
   return /^topic_id: *([A-Za-z0-9_-]{22})\s*$/m.exec(text)?.[1] ?? null
 }
 

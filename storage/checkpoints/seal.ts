@@ -9,7 +9,7 @@
  */
 
 import { crc32c } from '#protocol/records/checksum/crc32c.js'
-import type { Disk } from '../disk.js'
+import { type Disk, readIfPresent } from '../disk.js'
 import { folderOf } from '../file-names.js'
 import type { Lineage } from './lineage.js'
 
@@ -43,7 +43,8 @@ export function expectSealed(disk: Disk, lineage: Lineage | null, path: string):
   const prefix = prefixOf(lineage, path)
   const seals = listSeals(disk, path).filter(seal => seal.startsWith(prefix))
   if (seals.length === 0) return false
-  if (seals.includes(prefix + checksumText(disk.readFile(path)) + SEAL_SUFFIX)) return true
+  const content = readIfPresent(disk, path)
+  if (content === null || seals.includes(prefix + checksumText(content) + SEAL_SUFFIX)) return true
   throw new Error(`${path} does not match its checksum`)
 }
 

@@ -21,17 +21,28 @@ const UNCHECKED_BITS = 8 * 21
 const CRC32C_POLYNOMIAL = 0x82f6_3b78
 
 /**
- * Returns the batches that belong into the damaged part of a segment, if at most one bit of that part is wrong.
+ * Returns the batches that belong into the damaged parts of a segment, if at most one bit of those parts is wrong.
  * Otherwise resolves with null. Rejects with LogError if the log changes meanwhile.
+ *
+ * One bit can make several parts look damaged, if the leader epochs were rebuilt from this segment meanwhile. Only the
+ * segment's digest can clear those.
  */
 export async function readMended(log: PartitionLog, segment: Segment): Promise<Buffer[] | null> {
-  const damage = segment.damage[0]!
-  const length = damage.endPosition - damage.position
-  if (segment.damage.length > 1 || damage.kind !== 'batches' || length === 0 || length > DAMAGED_BYTES_MAX) return null
+  const { damage } = segment
+  const first = damage[0]!
+  const length = damage.reduce((sum, one) => sum + one.endPosition - one.position, 0)
+  if (first.kind !== 'batches' || length === 0 || length > DAMAGED_BYTES_MAX) return null
+  if (damage.length > 1 && first.missingDigest === undefined) return null
+
   const bytes = Buffer.allocUnsafeSlow(length)
-  await new SegmentReading(log.state, segment).read(bytes, damage.position)
+  const reading = new SegmentReading(log.state, segment)
+  let at = 0
+  for (const { position, endPosition } of damage) {
+    await reading.read(bytes.subarray(at, at + endPosition - position), position)
+    at += endPosition - position
+  }
   const hasChecksums = isWholeAndIntact(splitByLength(bytes), bytes)
-  return undoFlippedBit(bytes, batches => fitsLog(log, damage, batches, hasChecksums))
+  return undoFlippedBit(bytes, batches => fitsLog(log, first, batches, hasChecksums))
 }
 
 /**

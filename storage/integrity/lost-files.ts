@@ -6,6 +6,7 @@ import { snapshotAt } from '../log/producers/producer-loader.js'
 import { replayInto } from '../log/producers/replay.js'
 import { moveStart } from '../log/retention.js'
 import { decodeSnapshot } from '../producers/snapshot.js'
+import { type Damage, wholeDamage } from '../segment/damage.js'
 import { scanHeaders, type Visit } from '../segment/header-scan.js'
 import type { Segment } from '../segment/segment.js'
 import { SegmentReading } from './segment-reading.js'
@@ -53,13 +54,38 @@ export function skipLostFiles(log: PartitionLog, offset: number): void {
 }
 
 /**
+ * Lets a segment end where its file ends now, if the loss is self-contained. That needs no free space. Resolves with the
+ * offsets that are skipped from now on. Rejects with LogError.
+ */
+export async function skipLostEnd(log: PartitionLog, segment: Segment): Promise<Damage[]> {
+  const { state } = log
+  const { damage } = segment
+  if (segment === state.active || !(await isLossSelfContained(log, segment)) || segment.damage !== damage) return []
+  const { position, fromOffset, reason } = damage[0]!
+  const toOffset = state.endOffsetOf(segment)
+  assert.ok(damage.length === 1, `intact batches win: ${state.name} has batches after offset ${fromOffset}`)
+
+  log.noteGap(toOffset)
+  state.environment.guarded(`repairing ${state.place.path}`, () => {
+    if (position === 0) segment.recreateFiles()
+    segment.truncate(position, fromOffset)
+    segment.indexes.seal()
+    segment.syncTruncation()
+  })
+  segment.isLost = false
+  segment.recorded = { size: position, maxTimestamp: null, digest: null }
+  log.markDamaged(segment, 'unindex', wholeDamage(segment, toOffset, 'derived', reason))
+  return [{ ...damage[0]!, fromOffset: Math.max(fromOffset, state.logStartOffset), toOffset }]
+}
+
+/**
  * Whether a segment's only damage is that its file is gone or cut short, and no transaction was open where it ends now.
  * Going on without the lost records then destroys nothing, and changes the outcome of no remaining record.
  */
-export async function isLossSelfContained({ state }: PartitionLog, segment: Segment): Promise<boolean> {
+async function isLossSelfContained({ state }: PartitionLog, segment: Segment): Promise<boolean> {
   const [first] = segment.damage
   if (first?.kind !== 'batches' || first.endPosition < segment.size) return false
-  if (lostBytesIn(segment) === 0 && first.isCut !== true) return false
+  if ((lostBytesIn(segment) === 0 && first.isCut !== true) || (segment.isLost && !isGone(segment))) return false
   const reading = new SegmentReading(state, segment)
   const isOver = state.watchCuts()
   const snapshot = await reading.attempt(() => snapshotAt(state, segment.baseOffset, isOver))

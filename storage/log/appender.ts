@@ -120,6 +120,14 @@ export class Appender {
     this.#clear()
   }
 
+  /** Another program has resized the file. Kafka's open descriptor would go on writing at the old end, so we do too. */
+  #restoreSize({ file, size }: Segment): void {
+    const { environment } = this.#state
+    if (!environment.isRepaired(file.path)) return
+    file.truncate(size)
+    environment.suspect(file.path)
+  }
+
   /** Starts a new segment at the log end offset, or at `baseOffset` if that is greater. */
   roll(nowMs: number, baseOffset = -1): void {
     this.write()
@@ -268,9 +276,13 @@ export class Appender {
   }
 
   #add(buffer: Buffer, start: number, end: number, stagedEnd: number, nowMs: number): void {
-    // Decide now whether the write will be queued. The response is built before the write happens, and must be held
-    // back if the write is only queued.
-    if (this.#bytes === 0) this.#isQueued = this.#state.active.file.reserveInline?.() === false
+    if (this.#bytes === 0) {
+      const { active } = this.#state
+      if (active.file.size !== active.size) this.#restoreSize(active)
+      // Decide now whether the write will be queued. The response is built before the write happens, and must be held
+      // back if the write is only queued.
+      this.#isQueued = active.file.reserveInline?.() === false
+    }
     const index = this.#pieces++
     this.#buffers[index] = buffer
     this.#starts[index] = start

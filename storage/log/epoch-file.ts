@@ -131,7 +131,7 @@ export class EpochFile {
       // Rebuild the epochs from the local batches. `PartitionLog.prependEpochs` adds those of remote segments.
       const rebuild = new EpochRebuild(this.#log)
       for (const segment of this.#log.segments) {
-        runToEnd(walkHeaders(segment, 0, rebuild.visit))
+        runToEnd(walkHeaders(segment, 0, rebuild.visitorOf(segment)))
         rebuild.endSegment(segment)
       }
       history = rebuild.history
@@ -168,7 +168,7 @@ export class EpochFile {
   async #scan(earlier: readonly EpochEntry[], isOver: () => boolean): Promise<EpochHistory | null> {
     const rebuild = new EpochRebuild(this.#log, earlier)
     for (const segment of [...this.#log.segments]) {
-      if ((await scanHeaders(segment, 0, rebuild.visit, isOver)) === -1 || isOver()) return null
+      if ((await scanHeaders(segment, 0, rebuild.visitorOf(segment), isOver)) === -1 || isOver()) return null
       rebuild.endSegment(segment)
     }
     return rebuild.history

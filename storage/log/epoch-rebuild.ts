@@ -25,20 +25,27 @@ export class EpochRebuild {
     this.history = new EpochHistory(earlier)
   }
 
-  readonly visit: Visit = ({ buffer, at }) => {
+  /** Returns the function to call with each batch of a segment. */
+  visitorOf(segment: Segment): Visit {
+    const endOffset = segment === this.#log.active ? Infinity : this.#log.endOffsetOf(segment)
+    return ({ buffer, at }) => {
+      this.#digest = digestBatch(this.#digest, buffer, at)
+      // A damaged base offset must not decide on the epochs of later segments.
+      if (baseOffsetAt(buffer, at) < endOffset) this.#add(leaderEpochAt(buffer, at), baseOffsetAt(buffer, at))
+    }
+  }
+
+  #add(epoch: number, offset: number): void {
     const { history } = this
     const { folder, partition, logStartOffset, environment, integrity } = this.#log
-    const epoch = leaderEpochAt(buffer, at)
     const begunAt = this.#begunAt
     this.#begunAt = null
-    this.#digest = digestBatch(this.#digest, buffer, at)
 
     const isOutlier = begunAt !== null && epoch < history.latestEpoch && epoch >= history.epochOf(begunAt - 1)
     if (isOutlier && integrity.isEnabled) history.truncateEnd(begunAt)
     if (epoch <= history.latestEpoch) return
     // An epoch above the partition's current one would hide all later epochs, and keep a follower from fetching.
     if (integrity.isEnabled && epoch > environment.lineage!.leaderEpochOf(folder.topicId, partition)) return
-    const offset = baseOffsetAt(buffer, at)
     history.assign(epoch, Math.max(logStartOffset, isOutlier ? begunAt : offset))
     if (offset >= logStartOffset && !isOutlier) this.#begunAt = offset
   }

@@ -138,7 +138,9 @@ export class FileState {
   /** Lets the next append bypass the queue, if the directory is fast and idle. Returns whether it will. */
   reserveInline(): boolean {
     const { isFast, queue } = this.#context
-    this.#isInlineReserved = isFast && queue.isClear(this.#lane) && this.#changes === 0 && this.stored.file !== null
+    // If another program has resized the file, leave the append to `#writeTo`.
+    const hasItsSize = this.stored.file?.size === this.stored.size
+    this.#isInlineReserved = isFast && queue.isClear(this.#lane) && this.#changes === 0 && hasItsSize
     return this.#isInlineReserved
   }
 

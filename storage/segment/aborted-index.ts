@@ -1,6 +1,6 @@
 import { readInt16, readInt64, writeInt16, writeInt64 } from '#protocol/records/batch.js'
 import { crc32c } from '#protocol/records/checksum/crc32c.js'
-import type { File } from '../disk.js'
+import { type File, readIfPresent } from '../disk.js'
 import { txnIndexSuffix } from '../file-names.js'
 import { DamageError } from './damage.js'
 import type { IndexOwner } from './index-file.js'
@@ -108,7 +108,7 @@ export class AbortedIndex {
     const { disk } = this.#home
     const path = this.#home.pathOf(txnIndexSuffix)
     const entries = transactions.map(encodeEntry)
-    const isSame = disk.exists(path) && disk.readFile(path).equals(Buffer.concat(entries))
+    const isSame = readIfPresent(disk, path)?.equals(Buffer.concat(entries)) === true
     if (isSame) this.#restart(entries)
     else this.rewrite(transactions)
     return !isSame

@@ -15,7 +15,7 @@ import { HEAVY_BYTES, type WorkBudget } from '../../runtime/work-budget.js'
 import type { LeaderHint } from '../partition/leader-hint.js'
 import type { Partition } from '../partition/partition.js'
 import type { ProduceChecks } from '../permission-checks.js'
-import { apiError, errorCodeOf, isExpectedError } from '../replication-error.js'
+import { apiError, produceErrorCodeOf, isExpectedError } from '../replication-error.js'
 import { absenceCode, type HostedTopic, NAME_BYTES_MAX, type TopicIndex, UUID_BYTES } from '../topic-index.js'
 import type { Acknowledgements } from './acknowledgements.js'
 import { DelayedProduce, lostLeadershipCode } from './delayed-produce.js'
@@ -183,7 +183,7 @@ export class ProduceHandler {
     for (let cold = pending.skipped; cold !== null; cold = pending.skipped) {
       const isInTime = await this.#waitFor(cold)
       pending.skipped = null
-      for (const [partition, error] of cold.failures) verification.reject(partition, errorCodeOf(error))
+      for (const [partition, error] of cold.failures) verification.reject(partition, produceErrorCodeOf(error))
       for (const partition of isInTime ? [] : [...verification.replicas()]) {
         if (cold.has(partition)) verification.reject(partition, ErrorCode.REQUEST_TIMED_OUT)
       }
@@ -293,7 +293,7 @@ export class ProduceHandler {
       }
     } catch (error) {
       if (!(error instanceof InvalidRecordError)) throw error
-      this.#failAll(errorCodeOf(error), error.message)
+      this.#failAll(produceErrorCodeOf(error), error.message)
       return true
     }
     if (!hasTransactional) return false
@@ -451,7 +451,7 @@ export class ProduceHandler {
       checkProduceRecords(raw.buffer, at, at + Math.max(0, recordsBytes[i]!), raw.apiVersion)
     } catch (error) {
       if (!(error instanceof InvalidRecordError)) throw error
-      return errorCodeOf(error)
+      return produceErrorCodeOf(error)
     }
     return ErrorCode.NONE
   }
@@ -543,7 +543,7 @@ export class ProduceHandler {
     if (!isExpectedError(error)) {
       this.#options.logger.error({ err: error, partition: partition.name }, 'unexpected error while appending records')
     }
-    const code = errorCodeOf(error)
+    const code = produceErrorCodeOf(error)
     const { traffic } = partition.topic
     traffic.produces++
     // A change of leader does not count as a failure, because the client finds the new leader.

@@ -4,7 +4,7 @@ import { errorForOldClients, type PartitionVerifier } from '../../coordinator/tr
 import type { ProducerIdentity } from '../../coordinator/transaction/transaction-coordinator.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
 import type { Partition } from '../partition/partition.js'
-import { errorCodeOf } from '../replication-error.js'
+import { produceErrorCodeOf } from '../replication-error.js'
 import { absenceCode, type HostedTopic } from '../topic-index.js'
 
 const ABORTABLE_FROM = 11
@@ -112,7 +112,7 @@ export class TransactionVerification {
       this.#verdicts.set(position, { code: ErrorCode.NONE, message: null, guard })
       this.#asked.push(batch)
     } catch (error) {
-      this.#verdicts.set(position, rejected(errorCodeOf(error)))
+      this.#verdicts.set(position, rejected(produceErrorCodeOf(error)))
     }
   }
 

@@ -1,7 +1,7 @@
 import { rebuildDerived } from '#storage/integrity/derived.js'
 import { rebuildEpochs } from '#storage/integrity/examine.js'
 import { readMended } from '#storage/integrity/flipped-bit.js'
-import { isLossSelfContained } from '#storage/integrity/lost-files.js'
+import { skipLostEnd } from '#storage/integrity/lost-files.js'
 import { hasGrown, isRestored, planSalvages, type Salvage, salvage } from '#storage/integrity/salvage.js'
 import type { Segment } from '#storage/segment/segment.js'
 import { ascending, unique } from '../../base/lists.js'
@@ -140,26 +140,25 @@ export class Remedies {
       if (this.#obstacle === null) await this.#salvage(findings)
     }
 
+    if (isAlone) await this.#skipLostEnds()
     if (isAlone || expendable.ranges.length > 0) {
       findings.missing.length = 0
-      for (const segment of this.#damagedSegments()) {
-        // Kafka skips the offsets of a lost file too, and there is no other replica for which we could wait.
-        const isSkipped = isAlone && (await isLossSelfContained(log, segment))
-        const ranges = isSkipped ? [...segment.damage] : expendable.ranges
-        const givenUp = await this.#patchSegment(segment, findings, {
-          expendable: { ...expendable, ranges },
-          requirePermit: bytes => this.#requirePermit(bytes, isSkipped),
-        })
-        this.#noteLoss(
-          givenUp,
-          isSkipped ? 'the only replica of a log has lost records, which consumers now skip' : null,
-        )
-      }
+      for (const segment of this.#damagedSegments())
+        this.#noteLoss(await this.#patchSegment(segment, findings, { expendable }), null)
     }
     // A bit that waits to be undone is no loss.
     findings.missing.splice(0, Infinity, ...findings.missing.filter(range => !covers(mendable, range)))
     const [first] = findings.missing
     if (first?.fromOffset === log.logStartOffset) await dropExpiredStart(this.#parts, partition, first.toOffset)
+  }
+
+  /** Kafka skips the offsets of a lost or cut file too, and there is no other replica for which we could wait. */
+  async #skipLostEnds(): Promise<void> {
+    const { log } = this.#partition
+    for (const segment of this.#damagedSegments()) {
+      const lost = await skipLostEnd(log, segment)
+      this.#noteLoss(lost, 'the only replica of a log has lost records, which consumers now skip')
+    }
   }
 
   #damagedSegments(): Segment[] {
@@ -282,12 +281,9 @@ export class Remedies {
     if (this.#report.reason !== '') await log.sync()
   }
 
-  /**
-   * Throws Obstacle unless the repair may write `bytes`. An operator's command counts even if repairs are disabled, and
-   * so does the skipping of a lost file.
-   */
-  async #requirePermit(bytes: number, isSkip = false): Promise<void> {
-    const isWanted = this.#parts.isEnabled() || isSkip || this.expendable.ranges.length > 0
+  /** Throws Obstacle unless the repair may write `bytes`. An operator's command counts even if repairs are disabled. */
+  async #requirePermit(bytes: number): Promise<void> {
+    const isWanted = this.#parts.isEnabled() || this.expendable.ranges.length > 0
     if (!isWanted) throw new Obstacle('disabled', 'log.repair.enable is false')
     await requireSpace(this.#partition, bytes)
   }

@@ -4,6 +4,7 @@
  */
 
 import type { LogDirectory } from '#storage/directory/log-directory.js'
+import { readIfPresent } from '#storage/disk.js'
 
 const FILE_NAME = 'scrub-checkpoint'
 
@@ -18,7 +19,7 @@ export interface ScrubPosition {
  * checksum and is never synced.
  */
 export async function readScrubPosition({ io, path, offline }: LogDirectory): Promise<ScrubPosition | null> {
-  const read = () => (io.disk.exists(`${path}/${FILE_NAME}`) ? io.disk.readFile(`${path}/${FILE_NAME}`) : '')
+  const read = () => readIfPresent(io.disk, `${path}/${FILE_NAME}`) ?? ''
   const match = offline === null ? /^(\S+) (\d{1,15})\n$/.exec(String(await io.read(read).catch(() => ''))) : null
   return match && { name: match[1]!, offset: Number(match[2]) }
 }

@@ -33,7 +33,7 @@ export type Expendable = Pick<ScrubRequest, 'ranges' | 'unreachable'>
 
 export interface PatchOptions {
   readonly isExact: boolean
-  /** The right batches for the damaged part, if they are known without another replica. */
+  /** The right batches for the damaged parts, if they are known without another replica. */
   readonly mended?: readonly Buffer[]
   /** Whether the log's known gaps do not count, because the segment's own file fills them. */
   readonly refusesGaps?: boolean
@@ -182,7 +182,7 @@ export class SegmentPatch {
     const bounds = [...this.#damaged.flatMap(one => [one.fromOffset, one.toOffset]), this.#span.toOffset]
     const range = { fromOffset, toOffset: bounds.find(bound => bound > fromOffset)! }
     const isDamaged = covers(this.#damaged, range)
-    const { mended: batches } = this.#options
+    const batches = this.#options.mended?.filter(batch => covers([range], rangeOf(batch)))
     if (isDamaged && batches !== undefined) return { ...OWN, nodeId, batches, nextOffset: range.toOffset }
 
     let nextOffset = fromOffset < logStartOffset ? Math.min(logStartOffset, range.toOffset) : range.toOffset
@@ -276,6 +276,10 @@ export class SegmentPatch {
     const thinnedBelow = this.#options.isExact ? 0 : Math.max(piece.cleanedBelow, piece.thinnedBelow ?? 0)
     if (thinnedBelow > fromOffset) collected.thinnedBelow = Math.max(collected.thinnedBelow, thinnedBelow)
   }
+}
+
+function rangeOf(batch: Buffer): OffsetRange {
+  return { fromOffset: baseOffsetAt(batch, 0), toOffset: lastOffsetAt(batch, 0) + 1 }
 }
 
 function firstOffsetOf({ batches: [first], nextOffset }: Piece): number {

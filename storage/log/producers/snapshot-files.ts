@@ -1,3 +1,4 @@
+import { readIfPresent } from '../../disk.js'
 import { deletedSuffix, offsetName, snapshotSuffix } from '../../file-names.js'
 import type { ProducerState } from '../../producers/producer-state.js'
 import { decodeSnapshot, encodeSnapshot } from '../../producers/snapshot.js'
@@ -69,8 +70,8 @@ export class SnapshotFiles {
       const offset = this.#offsets[index]!
       if (offset > endOffset) continue
       const path = this.pathOf(offset)
-      // Tolerate a missing file, which an operator may have deleted.
-      const state = disk.exists(path) ? decodeSnapshot(disk.readFile(path), offset) : null
+      const content = readIfPresent(disk, path)
+      const state = content && decodeSnapshot(content, offset)
       if (state !== null) {
         this.#intact.add(offset)
         return this.#mayMissMarkers(state, endOffset) ? null : state

@@ -6,6 +6,7 @@
 import { logSuffix, offsetName } from '../../file-names.js'
 import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, lastOffsetAt } from '../../segment/any-batch.js'
 import { wholeDamage } from '../../segment/damage.js'
+import { addDigest, digestBatch } from '../../segment/digest.js'
 import type { Segment } from '../../segment/segment.js'
 import { setEndAside } from '../dropped-records.js'
 import type { LogEnvironment } from '../log-environment.js'
@@ -162,12 +163,29 @@ export function markOverlaps(state: LogState, create: (baseOffset: number) => Se
     const end = readEnd(state, segment)
     if (end <= state.endOffsetOf(segment) || segment.isWide(end)) continue
     mark(segment)
-    mergedEnd = Math.max(mergedEnd, end)
+    if (!hasFlippedEnd(state, segment)) mergedEnd = Math.max(mergedEnd, end)
   }
   if (mergedEnd <= active.baseOffset) return
   state.spliceSegments(segments.length, 0, create(Math.max(mergedEnd, readEnd(state, active))))
   state.folder.namesChanged()
   mark(active)
+}
+
+/** Whether the segment would have its digest, but for one bit in the base offset of its last batch. */
+function hasFlippedEnd({ environment: { cursor } }: LogState, { file, size, recorded }: Segment): boolean {
+  if (recorded?.size !== size) return false
+  let digest = 0
+  let lastPosition = 0
+  for (cursor.start(file, 0, size); cursor.next(false); lastPosition = cursor.position)
+    digest = digestBatch(digest, cursor.buffer, cursor.at)
+
+  const header = file.read(lastPosition, HEADER_BYTES_MAX)
+  const others = addDigest(digest, -digestBatch(0, header, 0))
+  return Array.from({ length: 64 }).some((_, bit) => {
+    const flipped = Buffer.from(header)
+    flipped[bit >> 3]! ^= 1 << (bit & 7)
+    return digestBatch(others, flipped, 0) === recorded.digest
+  })
 }
 
 /**

@@ -1,7 +1,7 @@
 /* The file `integrity-checkpoint` has two lines: a JSON object, and its CRC-32C in hexadecimal digits. */
 
 import { checksumText } from '../../checkpoints/seal.js'
-import type { Disk } from '../../disk.js'
+import { type Disk, readIfPresent } from '../../disk.js'
 
 export const integrityName = 'integrity-checkpoint'
 
@@ -42,9 +42,9 @@ export function formatRecord(content: RecordContent): Buffer {
  * has a newer format.
  */
 export function readRecord(disk: Disk, folder: string): RecordContent | 'unusable' | null {
-  const path = `${folder}/${integrityName}`
-  if (!disk.exists(path)) return null
-  const [json, checksum] = disk.readFile(path).toString().split('\n')
+  const bytes = readIfPresent(disk, `${folder}/${integrityName}`)
+  if (bytes === null) return null
+  const [json, checksum] = bytes.toString().split('\n')
   if (checksum !== checksumText(Buffer.from(json!)) || !json!.startsWith(`{"version":${VERSION},`)) return 'unusable'
   const { version: _, ...content } = JSON.parse(json!)
   return content

@@ -309,7 +309,7 @@ export class LogWatcher {
     if (change.kind === 'remove') return this.#removed(nodeId, change.path)
     if (change.kind === 'sync folder') return this.#namesSynced(nodeId, change.path)
     if (change.kind === 'sync' && change.path.endsWith(`.log${cleanedSuffix}`))
-      return this.#compacted(disk, change.path)
+      return this.#compacted(nodeId, disk, change.path)
     const place = placeOf(change.path)
     if (place === null) return
     const { partition, isFuture } = place
@@ -334,10 +334,11 @@ export class LogWatcher {
   }
 
   /** A compacted segment is complete. A queued directory serves it before the file has its final name. */
-  #compacted(disk: SimDisk, path: string): void {
+  #compacted(nodeId: number, disk: SimDisk, path: string): void {
     const place = placeOf(path.slice(0, -cleanedSuffix.length))
     if (place === null || !this.isCompacted(place.partition) || !disk.exists(path)) return
     const bytes = disk.readFile(path)
+    this.scars.compacted(nodeId, path.slice(0, -cleanedSuffix.length), bytes)
     for (const at of batch.batchPositions(bytes)) this.#thinned.add(thinnedKey(place.partition, batchAt(bytes, at, 0)))
   }
 

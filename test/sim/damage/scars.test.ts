@@ -39,3 +39,17 @@ test('a scar is undone only in the file that has it, so that copied damage stays
   const rewritten = Buffer.concat([first, batchOf(1, 'b')])
   assert.deepEqual(scars.undo(1, PATH, rewritten), rewritten)
 })
+
+test('compaction may write the bytes of a swapped segment, but not those of a damaged batch', () => {
+  const [first, second] = [batchOf(0), batchOf(1)]
+  const swapped = new Scars()
+  swapped.add(1, PATH, first, second, [batchAt(first, 0, first.length)])
+  swapped.compacted(1, PATH, Buffer.alloc(0))
+  assert.deepEqual(swapped.undo(1, PATH, second), first)
+  swapped.compacted(1, PATH, second)
+  assert.deepEqual(swapped.undo(1, PATH, second), second)
+
+  const { scars, before, after } = flipped(7)
+  scars.compacted(1, PATH, after)
+  assert.deepEqual(scars.undo(1, PATH, after), before)
+})

@@ -42,6 +42,15 @@ export class Scars {
     }
   }
 
+  /**
+   * Is called when compaction has written a file. If a fault had once swapped a later segment into that file, merging
+   * the two gives the very bytes of the scar. They are the node's own from now on.
+   */
+  compacted(nodeId: number, path: string, content: Buffer): void {
+    const isValid = this.intactPart(content).length === content.length
+    if (isValid && !this.undo(nodeId, path, content).equals(content)) this.#scars.delete(`${nodeId} ${path}`)
+  }
+
   /** Returns the content of a segment as its node wrote it, by reverting the changes that faults have made. */
   undo(nodeId: number, path: string, content: Buffer): Buffer {
     let bytes = content

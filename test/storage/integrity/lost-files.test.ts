@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { findLostEnd, isLossSelfContained, lostBytesOf, skipLostFiles } from '#storage/integrity/lost-files.js'
+import { findLostEnd, lostBytesOf, skipLostEnd, skipLostFiles } from '#storage/integrity/lost-files.js'
+import type { PartitionLog } from '#storage/log/log.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { fileOf, inTransaction } from '../log/support.js'
 import { marker, put, startMs } from '../support.js'
@@ -31,6 +32,10 @@ test('skipped files are no damage at the next start', async () => {
   assert.deepEqual({ start: log.logStartOffset, damage: damageOf(log) }, { start: 8, damage: [] })
 })
 
+async function isSkipped(log: PartitionLog, index: number): Promise<boolean> {
+  return (await skipLostEnd(log, log.state.segments[index]!)).length > 0
+}
+
 /** Segment 0 has one record, segment 1 has three, and segment 4 the marker of the transaction that begins at `begin`. */
 async function isSelfContained(begin: number, edit: (disk: SimDisk) => unknown): Promise<boolean> {
   const made = open()
@@ -43,7 +48,7 @@ async function isSelfContained(begin: number, edit: (disk: SimDisk) => unknown):
   await made.log.sync()
   const { log } = await reopen(made, edit)
   await examineAll(log)
-  return isLossSelfContained(log, log.state.segments[1]!)
+  return isSkipped(log, 1)
 }
 
 const remove = (disk: SimDisk) => disk.remove(fileOf(1, '.log'))
@@ -82,14 +87,14 @@ test('a deleted file that is still open counts as lost bytes, but as gone only i
     disk.remove(fileOf(0, '.log'))
     await examineAll(log)
     assert.equal(lostBytesOf(log), 4 * BATCH_BYTES)
-    return [findLostEnd(log), await isLossSelfContained(log, log.state.segments[0]!)]
+    return [findLostEnd(log), await isSkipped(log, 0)]
   }
   assert.deepEqual(
     [await endOf(), await endOf(0), await endOf(3), await endOf(0, 1, 2, 3)],
     [
       [0, false],
       [0, false],
-      [0, true],
+      [0, false],
       [4, true],
     ],
   )
@@ -107,5 +112,5 @@ test('the end of a cut file may be skipped if its transactions have ended before
   await made.log.sync()
   const { log } = await reopen(made, disk => disk.open(fileOf(1, '.log')).truncate(end))
   await examineAll(log)
-  assert.equal(await isLossSelfContained(log, log.state.segments[1]!), true)
+  assert.equal(await isSkipped(log, 1), true)
 })

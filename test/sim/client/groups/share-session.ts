@@ -94,6 +94,7 @@ export class ShareSession {
     const led = partitions.filter(
       index => world.truth.image.topics.partition(QUEUE_TOPIC, index)?.leader === this.#nodeId,
     )
+    const askedAt = client.clock.now()
     const response = await this.#ask(ShareFetch, this.#version, {
       groupId,
       memberId,
@@ -108,7 +109,10 @@ export class ShareSession {
       forgottenTopicsData: forgotten.length === 0 ? [] : [{ topicId: this.#topicId, partitions: forgotten }],
     })
     if (response === null) return
-    for (const partition of partitions) checkerOf(partition).fetchAnswered()
+    // As in Kafka, a response waits for its acknowledgements. The locks of its records may expire meanwhile, which
+    // counts as a delivery. If the partition has also changed its leader by then, the response leaves those records out.
+    const isLate = decisions.size > 0 && client.clock.now() - askedAt > response.acquisitionLockTimeoutMs
+    if (!isLate || response.errorCode !== ErrorCode.NONE) for (const index of partitions) checkerOf(index).fetchAnswered()
     if (!this.#succeeded('ShareFetch', response.errorCode)) return this.#reset()
     for (const fetched of response.responses.flatMap(topic => topic.partitions)) {
       const { partitionIndex: index, errorCode, acknowledgeErrorCode } = fetched
