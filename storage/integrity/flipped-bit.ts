@@ -24,15 +24,13 @@ const CRC32C_POLYNOMIAL = 0x82f6_3b78
  * Returns the batches that belong into the damaged parts of a segment, if at most one bit of those parts is wrong.
  * Otherwise resolves with null. Rejects with LogError if the log changes meanwhile.
  *
- * One bit can make several parts look damaged, if the leader epochs were rebuilt from this segment meanwhile. Only the
- * segment's digest can clear those.
+ * One bit can make several parts look damaged, if the leader epochs were rebuilt from this segment meanwhile.
  */
 export async function readMended(log: PartitionLog, segment: Segment): Promise<Buffer[] | null> {
   const { damage } = segment
   const first = damage[0]!
   const length = damage.reduce((sum, one) => sum + one.endPosition - one.position, 0)
   if (first.kind !== 'batches' || length === 0 || length > DAMAGED_BYTES_MAX) return null
-  if (damage.length > 1 && first.missingDigest === undefined) return null
 
   const bytes = Buffer.allocUnsafeSlow(length)
   const reading = new SegmentReading(log.state, segment)
@@ -41,23 +39,39 @@ export async function readMended(log: PartitionLog, segment: Segment): Promise<B
     await reading.read(bytes.subarray(at, at + endPosition - position), position)
     at += endPosition - position
   }
-  const hasChecksums = isWholeAndIntact(splitByLength(bytes), bytes)
-  return undoFlippedBit(bytes, batches => fitsLog(log, first, batches, hasChecksums))
+  return undoFlippedBit(bytes, judgeOf(log, damage, bytes))
 }
 
 /**
- * Without a digest, the batches must have exactly the missing offsets, and the epochs of the history. If a checksum or
- * a length was wrong, that was the one bit: the history may then lack this very batch, and the log's known gaps count.
+ * Returns a test for the right batches. Without a digest, they must have exactly the missing offsets; the log's known
+ * gaps count only if a checksum or a length was wrong. The leader epochs may have been rebuilt from these very bytes,
+ * so they decide only if nothing else is wrong.
  */
-function fitsLog(log: PartitionLog, damage: Damage, batches: Buffer[], hadChecksums: boolean): boolean {
-  const { missingDigest, fromOffset, toOffset } = damage
-  if (missingDigest !== undefined) return batches.reduce((sum, one) => digestBatch(sum, one, 0), 0) === missingDigest
-  const gapsEnd = hadChecksums ? 0 : log.state.integrity.gapsEnd
-  const starts = [...batches.map(batch => baseOffsetAt(batch, 0)), toOffset]
-  const ends = [fromOffset, ...batches.map(batch => lastOffsetAt(batch, 0) + 1)]
+function judgeOf(log: PartitionLog, damage: readonly Damage[], bytes: Buffer): (batches: Buffer[]) => boolean {
+  const { missingDigest } = damage[0]!
+  if (missingDigest !== undefined)
+    return batches => batches.reduce((sum, one) => digestBatch(sum, one, 0), 0) === missingDigest
+
+  const found = splitByLength(bytes)
+  const hasChecksums = isWholeAndIntact(found, bytes)
+  const gapsEnd = hasChecksums ? 0 : log.state.integrity.gapsEnd
+  const needsEpochs = hasChecksums && fillsOffsets(damage, found, 0)
   const hasEpoch = (batch: Buffer): boolean => leaderEpochAt(batch, 0) === log.epochOf(lastOffsetAt(batch, 0))
-  const isInOrder = starts.every((start, at) => start === ends[at] || (start > ends[at]! && start <= gapsEnd))
-  return isInOrder && (!hadChecksums || batches.every(hasEpoch))
+  return batches => fillsOffsets(damage, batches, gapsEnd) && (!needsEpochs || batches.every(hasEpoch))
+}
+
+/** Whether the batches have the offsets of the damaged parts in which they lie, with no gap that ends after `gapsEnd`. */
+function fillsOffsets(damage: readonly Damage[], batches: readonly Buffer[], gapsEnd: number): boolean {
+  let index = 0
+  return damage.every(({ fromOffset, toOffset, position, endPosition }) => {
+    let next = fromOffset
+    const follows = (offset: number): boolean => offset === next || (offset > next && offset <= gapsEnd)
+    for (let at = position; at < endPosition && index < batches.length; at += batches[index++]!.length) {
+      if (!follows(baseOffsetAt(batches[index]!, 0))) return false
+      next = lastOffsetAt(batches[index]!, 0) + 1
+    }
+    return follows(toOffset)
+  })
 }
 
 /** Changes at most one bit, so that `bytes` are valid batches for which `isRight` holds. Returns those, or null. */
