@@ -41,11 +41,11 @@ export class ResponseBytes {
     if (isGone()) return noBytes
     const bytesOf = (found: ReadResult | null): Buffer | Promise<Buffer> => {
       if (isGone()) return noBytes
-      return found !== null && this.#areIntact(found.buffer, offset) ? found.buffer : this.#suspect()
+      return found !== null && this.#areIntact(found.buffer, offset) ? found.buffer : this.#suspect(offset)
     }
     const failed = (error: unknown): Buffer | Promise<Buffer> => {
       if (error instanceof LogError && error.code === 'KAFKA_STORAGE_ERROR') throw error
-      return isGone() ? noBytes : this.#suspect()
+      return isGone() ? noBytes : this.#suspect(offset)
     }
     try {
       const found = readRecordsUnblocked(log, offset, bytesMax, log.logEndOffset)
@@ -72,8 +72,8 @@ export class ResponseBytes {
     )
   }
 
-  #suspect(): Promise<Buffer> {
-    return this.#scrubber.suspect().then(() => noBytes)
+  #suspect(offset: number | null = null): Promise<Buffer> {
+    return this.#scrubber.suspect(offset).then(() => noBytes)
   }
 
   async #snapshotPart({ id, position, bytesMax }: FetchSnapshotResult): Promise<Buffer> {

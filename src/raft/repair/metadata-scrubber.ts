@@ -106,9 +106,12 @@ export class MetadataScrubber {
   /**
    * Starts checking all metadata files for damage, without a rate limit. Call this when the data that a follower has
    * requested cannot be read. Resolves after a short pause, which keeps the follower from retrying at once.
+   * `offset` is where the failed read of the log began.
    */
-  suspect(): Promise<void> {
-    const { clock } = this.#options
+  suspect(offset: number | null = null): Promise<void> {
+    const { clock, onUnreadable } = this.#options
+    // A check reports only the first damage, and that can hide the intact batches after it too.
+    if (offset !== null && this.#repair !== null) onUnreadable(offset)
     this.#urgentScrub ??= this.scrub()
       .catch(this.#report)
       .finally(() => {
