@@ -10,7 +10,7 @@ import { METADATA_PARTITION } from '../checkers/metadata.js'
 import type { SimNode } from '../node.js'
 import type { World } from '../world.js'
 import { isOffsetIndexOf, isTimeIndexOf, liveOffsets } from './file-contents.js'
-import { isIntactIn } from './scars.js'
+import { hasChecksums, isIntactIn } from './scars.js'
 import { TABLE_PARTITION, Table } from './table.js'
 
 /** The most leader elections that we expect between a fault and the damaged node's next start. */
@@ -101,14 +101,16 @@ export class DamageChecker {
   /**
    * Whether the content is a closed segment of a partition's only replica with exactly one wrong bit. The integrity
    * record must list the segment, and the run must not damage that record. Otherwise the bit would pass for a torn write
-   * after a crash, as in Kafka.
+   * after a crash, as in Kafka. If the checksums still match, the record must have the segment's digest too, or nothing
+   * would tell the wrong base offset or leader epoch from a right one.
    */
   #isMendable(node: SimNode, file: LogFile, content: Buffer): boolean {
     const { truth, plan } = this.#world
     const replicas = truth.image.topics.partition(...splitPartition(partitionOf(file.path)))?.replicas
     if (replicas?.length !== 1 || file.loss !== null || plan.damage!.kinds.includes('integrity file')) return false
     const record = contentOf(node, { path: `${parentOf(file.path)}/${integrityName}` })
-    if (!record.includes(`[${file.baseOffset},${file.size},`)) return false
+    const digest = new RegExp(`\\[${file.baseOffset},${file.size},[^,]+,(\\w+)]`).exec(String(record))?.[1]
+    if (digest === undefined || (digest === 'null' && hasChecksums(content))) return false
 
     const bytes = contentOf(node, file)
     const changes = [...bytes].map((byte, at) => byte ^ content[at]!).filter(change => change !== 0)

@@ -77,6 +77,13 @@ export function isIntactIn(bytes: Buffer, { end, size, baseOffset, leaderEpoch, 
   return batch.baseOffset(bytes, at) === baseOffset && batch.partitionLeaderEpoch(bytes, at) === leaderEpoch
 }
 
+/** Whether all bytes belong to complete batches whose checksums match. */
+export function hasChecksums(bytes: Buffer): boolean {
+  let at = 0
+  while (isWholeAt(bytes, at)) at += batch.sizeInBytes(bytes, at)
+  return at === bytes.length
+}
+
 function isWholeAt(bytes: Buffer, at: number): boolean {
   if (at + batch.BATCH_HEADER_BYTES > bytes.length || batch.magic(bytes, at) !== batch.CURRENT_MAGIC) return false
   const size = batch.sizeInBytes(bytes, at)
