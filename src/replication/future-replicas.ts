@@ -1,5 +1,6 @@
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { readChecked } from '#storage/integrity/checked-batches.js'
+import { CopyCheck } from '#storage/integrity/copy-check.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { readGeneration, writeGeneration } from '#storage/log/log-generation.js'
 import type { ReadResult } from '#storage/log/log-types.js'
@@ -8,6 +9,7 @@ import type { LocalBeginning } from '#storage/log/tiering-types.js'
 import { LogError } from '#storage/log-error.js'
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import { backOffMs, doubling } from '../base/back-off.js'
+import { entryOf } from '../base/lists.js'
 import { DirectoryId } from '../metadata/directory-id.js'
 import type { Clock, Logger, Millis } from '../runtime/ports.js'
 import { alignFutureLog, alignLeftFutureLog, hasOtherRecords, missesRemotePart } from './future-log.js'
@@ -62,6 +64,7 @@ export class FutureReplicas {
   readonly #isSynced = new WeakSet<Future>()
   /** The number of failed attempts for each move. */
   readonly #failures = new WeakMap<Future, number>()
+  readonly #checks = new WeakMap<Future, CopyCheck>()
   /** The (source, target) directory pairs that are waiting for I/O. All moves between such a pair are paused. */
   readonly #waitingRoutes = new Set<string>()
   /** The source logs of finished moves, kept until it is safe to delete them. */
@@ -344,7 +347,7 @@ export class FutureReplicas {
     const offset = to.logEndOffset
     const read = readChecked(from, offset, CHUNK_BYTES)
     if (!(read instanceof Promise)) {
-      this.#append(from, to, read)
+      this.#append(from, future, read)
       return
     }
     const { truncations } = from.state
@@ -352,13 +355,19 @@ export class FutureReplicas {
       const isOver = this.#isClosed || partition.future !== future || partition.isRemoved
       // Discard the chunk if the log was truncated during the read: these offsets may hold other records now.
       if (!isOver && from.state.truncations === truncations && to.logEndOffset === offset)
-        this.#append(from, to, loaded)
+        this.#append(from, future, loaded)
     }
     this.#wait(partition, future, read.then(appendIfCurrent))
   }
 
-  #append(from: PartitionLog, to: PartitionLog, read: ReadResult | null): void {
+  #append(from: PartitionLog, future: Future, read: ReadResult | null): void {
+    const { log: to } = future
     if (read === null) throw new LogError('CORRUPT_MESSAGE', `${from.directoryPath} has no batch at ${to.logEndOffset}`)
+    const damagedFrom = entryOf(this.#checks, future, () => new CopyCheck()).add(from, read)
+    if (damagedFrom !== null) {
+      to.truncateTo(Math.max(damagedFrom, to.logStartOffset))
+      throw new LogError('CORRUPT_MESSAGE', `segment ${damagedFrom} of ${from.directoryPath} is damaged`)
+    }
     // The log may start within a batch. An empty copy starts at the beginning of that batch.
     if (read.firstBatchOffset < to.logEndOffset) to.truncateFullyAndStartAt(read.firstBatchOffset)
     const end = wholeBatches(read.buffer)

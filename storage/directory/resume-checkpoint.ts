@@ -37,6 +37,9 @@ interface Taken {
  *
  * The file is never synced, because it is valid only until the machine restarts. It is in the root of the log
  * directory, and not in a partition's folder, so that no append waits for it in a write queue.
+ *
+ * Each start writes the file when it has recovered the logs. So a valid file also shows that the logs have no torn writes
+ * left from a power failure.
  */
 export class ResumeCheckpoint {
   readonly #environment: LogEnvironment
@@ -48,6 +51,8 @@ export class ResumeCheckpoint {
   #fileBytes = 0
   /** The directory's `bytesAppended` when the points were last updated. */
   #bytesAppended = 0
+  /** Whether the start has found a valid file. */
+  #isStored = false
   #isWriting = false
   #isClosed = false
 
@@ -64,7 +69,9 @@ export class ResumeCheckpoint {
     const mayResume = !isClean && lineage?.wasKilled === true && disk.exists(this.#path)
     const [, text = '', checksum] = /^(.*\n)(\w+)\n$/s.exec(mayResume ? disk.readFile(this.#path).toString() : '') ?? []
     const [header, ...lines] = text.split('\n').slice(0, -1)
-    if (header !== this.#header || checksum !== checksumText(Buffer.from(text))) {
+    this.#isStored = header === this.#header && checksum === checksumText(Buffer.from(text))
+    this.#environment.hasAllWrites = lineage?.wasKilled === true && (this.#isStored || this.#header === null)
+    if (!this.#isStored) {
       disk.remove(this.#path)
       return new Map()
     }
@@ -79,11 +86,11 @@ export class ResumeCheckpoint {
   }
 
   /**
-   * Rewrites the file with only the resume points that were passed to `keep`. Recovery has rejected the other points,
+   * Writes the file with only the resume points that were passed to `keep`. Recovery has rejected the other points,
    * and later appends could make them seem valid again. `count` is the number of points that were loaded.
    */
   dropUnkept(count: number): void {
-    if (count === this.#taken.size) return
+    if (this.#header === null || (this.#isStored && count === this.#taken.size)) return
     this.remove()
     void this.#write()
   }
@@ -130,7 +137,7 @@ export class ResumeCheckpoint {
 
   async #write(): Promise<void> {
     const environment = this.#environment
-    this.#isWriting = true
+    this.#isWriting = this.#taken.size > 0
     try {
       // Wait for the queued appends. Recovery could not use a resume point that refers to batches not yet written.
       await environment.io.whenAllWritten()

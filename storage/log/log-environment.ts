@@ -75,6 +75,8 @@ export class LogEnvironment {
    */
   readonly suspects = new Map<string, boolean>()
   onSuspect: (() => void) | null = null
+  /** Whether the logs were whole in an earlier process, and the machine has not restarted since. */
+  hasAllWrites = false
   /** Bytes appended to all logs since the start, to estimate what is in the page cache. */
   bytesAppended = 0
   /** The part of `bytesAppended` that was in files which have since been removed. */

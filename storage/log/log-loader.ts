@@ -134,6 +134,7 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   state.integrity.isMisplaced = stored === 'misplaced'
   if (record !== null) applyRecord(state, record)
   else state.integrity.isComplete &&= !content.hasRecord && environment.lineage?.isNew === false
+  if (record !== null && hasLostFirst(state, record, orphans, content)) state.integrity.doubtStart(segments[0]!.baseOffset)
   if (!isClean) markOverlaps(state, create)
   dropForeignEnd(state, record, orphans, options.nowMs)
   if (record !== null) unlistLastSegment(state, record)
@@ -164,6 +165,16 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   removeStraySnapshots(state)
   for (const segment of state.segments) segment.closeIdleFiles()
   return { state, recovery, isResumed }
+}
+
+/**
+ * Whether the first segment was deleted by another program before the record listed it. Its indexes are then left, and
+ * there is no `.deleted` file, which retention would have left.
+ */
+function hasLostFirst({ segments }: LogState, record: RecordContent, orphans: number[], content: FolderContent) {
+  const isLost = (offset: number): boolean =>
+    offset >= record.firstOffset && !content.leftovers.includes(offsetName(offset) + logSuffix + deletedSuffix)
+  return orphans.some(offset => offset < segments[0]!.baseOffset && isLost(offset))
 }
 
 /** Reports the damage that the start has found, or that the previous process has left. */

@@ -110,7 +110,7 @@ const changes: Record<string, (disk: SimDisk) => void> = {
 for (const [name, change] of Object.entries(changes)) {
   test(`${name} gives the same log as without a resume point`, async () => {
     const made = await written()
-    const [resumed, checked] = [restart(made, change), restart(made, change, { ...KILLED, pageCacheId: 'other' })]
+    const [resumed, checked] = [restart(made, change), restart(made, change, { wasKilled: true })]
     assert.deepEqual(resumed.report, checked.report)
   })
 }

@@ -136,7 +136,7 @@ test('the only replica skips a lost middle segment as Kafka does, and serves it 
   assert.deepEqual(c.values(1), ALL)
 })
 
-test('the only replica skips the end of a segment that was cut within a batch, and keeps the old file', async t => {
+test('the only replica skips the end of a segment that was cut within a batch, and copies nothing', async t => {
   const c = await DamagedCluster.start(t, {}, {}, [1])
   await c.restart(1, () =>
     c
@@ -146,7 +146,7 @@ test('the only replica skips the end of a segment that was cut within a batch, a
   )
   await c.whenRepaired(1)
   const kinds = c.partition(1).directory.setAside.entries.map(({ kind }) => kind)
-  assert.deepEqual({ values: c.values(1), kinds }, { values: ALL.toSpliced(6, 2), kinds: ['loss'] })
+  assert.deepEqual({ values: c.values(1), kinds }, { values: ALL.toSpliced(6, 2), kinds: [] })
 })
 
 test('if three replicas have lost the same middle segment, they wait for a person', async t => {
