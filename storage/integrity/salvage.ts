@@ -252,7 +252,7 @@ class ValidBatches implements Range {
   async #readAhead(): Promise<void> {
     // Keep only one batch at first, because a merge opens all files at once.
     const endPosition = this.#position === 0 ? 0 : this.#position + SCAN_BYTES / 2
-    const scan = await this.#reading.scan(this.#position, this.#reading.size, this.toOffset, true)
+    const scan = await this.#reading.scan(this.#position, this.#reading.size, this.toOffset, 'offsets and epochs')
     const isAtEnd = await scan.run(({ buffer, at, position, size }) => {
       // A truncation leaves the file of a damaged segment as it is. The truncated batches must not come back.
       const offset = baseOffsetAt(buffer, at)

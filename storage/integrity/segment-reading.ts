@@ -17,6 +17,9 @@ const PAGE_BYTES_MAX = 2 * 1024 * 1024
  */
 const PROBED_PAGES = 16
 
+/** What a scan accepts: an unexpected leader epoch, and perhaps also the offsets of later segments. */
+type Ignored = 'nothing' | 'epochs' | 'offsets and epochs'
+
 /** A rate limiter, called with the size of each read. It may delay the next read, or reject to stop the reading. */
 export type Pace = (bytes: number) => Promise<void>
 
@@ -93,10 +96,10 @@ export class SegmentReading {
   }
 
   /**
-   * Prepares a scan of the bytes from `position` to `endPosition`, which have no offset below `fromOffset`. A lenient
-   * scan also accepts batches with the offsets of later segments, or with an unexpected leader epoch.
+   * Prepares a scan of the bytes from `position` to `endPosition`, which have no offset below `fromOffset`.
    */
-  async scan(position: number, endPosition: number, fromOffset: number, isLenient = false): Promise<BatchScan> {
+  async scan(position: number, endPosition: number, fromOffset: number, ignored: Ignored = 'nothing'): Promise<BatchScan> {
+    const isLenient = ignored === 'offsets and epochs'
     const epochs = await this.lookUp(() => this.state.epochs)
     return new BatchScan({
       name: this.name,
@@ -106,7 +109,7 @@ export class SegmentReading {
       toOffset: isLenient ? Number.MAX_SAFE_INTEGER : this.toOffset,
       gapsEnd: !isLenient && endPosition === this.size ? this.state.integrity.gapsEnd : Infinity,
       read: (target, from) => this.read(target, from),
-      epochOf: offset => (isLenient ? -1 : (epochs?.epochOf(offset) ?? -1)),
+      epochOf: offset => (ignored === 'nothing' ? (epochs?.epochOf(offset) ?? -1) : -1),
     })
   }
 

@@ -1,5 +1,6 @@
 import { ColdRead } from '../directory-io.js'
 import { type File, hasCode, isMissing, type OpenOptions } from '../disk.js'
+import { indexSuffix, timeIndexSuffix } from '../file-names.js'
 import { missingError, type QueueContext, systemError } from './queue-context.js'
 import type { Block } from './read-cache.js'
 import { StoredName } from './stored-name.js'
@@ -159,8 +160,7 @@ export class StoredFile {
     if (this.#context.mustNotWait) throw this.#coldRead(() => this.#stat())
     this.size = this.name.useNow(path => {
       const size = this.#context.system.fileSize(path)
-      if (size < 0) throw missingError(path)
-      return size
+      return size < 0 ? sizeOfMissing(path) : size
     })
   }
 
@@ -182,9 +182,9 @@ export class StoredFile {
 
   async #stat(): Promise<void> {
     const status = await this.#lane.shares.read.run(() => this.name.use(path => this.#context.threads.stat(path)))
-    if (status === null) throw missingError(this.name.path)
-    if (this.size < 0) this.size = status.size
-    this.modifiedMs = status.modifiedMs
+    const size = status?.size ?? sizeOfMissing(this.name.path)
+    if (this.size < 0) this.size = size
+    this.modifiedMs = status?.modifiedMs ?? 0
   }
 
   /** Reads from the written part of the file. May throw ColdRead. */
@@ -268,4 +268,10 @@ export class StoredFile {
     }
     this.#context.cache.add({ siblings, position, bytes })
   }
+}
+
+/** A sparse index that another program has deleted counts as empty, as it does without a queue. Other files throw. */
+function sizeOfMissing(path: string): number {
+  if (path.endsWith(indexSuffix) || path.endsWith(timeIndexSuffix)) return 0
+  throw missingError(path)
 }

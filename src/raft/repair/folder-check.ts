@@ -113,6 +113,8 @@ class FolderCheck {
   #voters: { readonly offset: number; readonly voters: RaftConfig['staticVoters'] }
   /** True if a batch has a valid checksum but a wrong offset or epoch. A torn write cannot cause that. */
   #hasWrongHeader = false
+  /** True if records that were synced are neither in the intact part of the log nor in an intact snapshot. */
+  readonly #hasLostRecords: boolean
 
   constructor(options: FolderCheckOptions) {
     const names = options.disk.list(options.folder).map(({ name }) => name)
@@ -130,6 +132,7 @@ class FolderCheck {
     const snapshots = names.filter(name => parseSnapshotFileName(name)?.state === 'complete')
     const misplaced = snapshots.map(name => this.#checkSnapshot(name)).find(found => found !== null)
     this.damage = misplaced ?? this.#judge(problem)
+    this.#hasLostRecords = this.damage !== null && this.#knownEnd() < (this.#readSynced()?.endOffset ?? 0)
   }
 
   /** Whether the other voters have all committed metadata, and can elect a leader without this node. */
@@ -138,6 +141,8 @@ class FolderCheck {
     const { voters } = this.#voters
     if (!isController) return true
     if (voters.length === 0) return bootstrapServers.length >= 3
+    // The lost records may have added voters.
+    if (this.#hasLostRecords && this.#voters.offset > -Infinity && bootstrapServers.length >= 3) return true
     return voters.length >= 3 || !isVoter(voters, replicaKey(nodeId, directoryId))
   }
 
@@ -150,9 +155,19 @@ class FolderCheck {
     return epoch < this.end.epoch || (epoch === this.end.epoch && isOtherLeader)
   }
 
+  #readSynced(): SnapshotId | null {
+    return readPositionFile(this.#options.disk, this.#options.folder, SYNCED_NAME)
+  }
+
+  /** Returns the offset up to which the intact files describe the metadata without a hole. */
+  #knownEnd(): number {
+    const snapshotEnd = this.#snapshots.findLast(id => this.#opens(id))?.endOffset ?? 0
+    return snapshotEnd < this.startOffset ? snapshotEnd : Math.max(snapshotEnd, this.end.endOffset)
+  }
+
   #judge(problem: string | null): string | null {
-    const { disk, folder, wasCleanShutdown } = this.#options
-    const synced = readPositionFile(disk, folder, SYNCED_NAME)
+    const { folder, wasCleanShutdown } = this.#options
+    const synced = this.#readSynced()
     const wasSynced = synced === null ? wasCleanShutdown : this.end.endOffset < synced.endOffset
     if (problem !== null && (wasSynced || this.#hasWrongHeader)) return problem
     // A crash never damages a snapshot, so a damaged snapshot shows that the disk is at fault. In that case, treat the

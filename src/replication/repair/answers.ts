@@ -54,7 +54,11 @@ function describeStart({ log, isr, highWatermark }: Partition, fromOffset: numbe
   }
 }
 
-export type ReadRange = Pick<Question, 'fromOffset' | 'toOffset'> & { readonly omitsBatches?: boolean }
+export type ReadRange = Pick<Question, 'fromOffset' | 'toOffset'> & {
+  readonly omitsBatches?: boolean
+  /** Whether any leader epoch is accepted, because something else proves the batches. Only for our own replica. */
+  readonly ignoresEpochs?: boolean
+}
 
 /**
  * Reads intact batches for a repair. Also returns the offsets up to which this replica is compacted and committed. The
@@ -63,7 +67,7 @@ export type ReadRange = Pick<Question, 'fromOffset' | 'toOffset'> & { readonly o
 export async function readForRepair(
   parts: AnswerParts,
   partition: Partition,
-  { fromOffset, toOffset, omitsBatches }: ReadRange,
+  { fromOffset, toOffset, omitsBatches, ignoresEpochs }: ReadRange,
 ) {
   const { nodeId, examiner } = parts
   const { log } = partition
@@ -75,7 +79,7 @@ export async function readForRepair(
   const needsDigest = fromOffset < state.integrity.contiguousFrom && segment?.digest != null
   if (needsDigest || segment?.damage[0]?.kind === 'unexamined') await examiner.examineUnlessRecent(log, segment!)
 
-  const read = await readIntact(log, fromOffset, toOffset)
+  const read = await readIntact(log, fromOffset, toOffset, ignoresEpochs)
   const committedBelow = partition.isr.includes(nodeId) ? partition.highWatermark : 0
   return {
     batches: null,

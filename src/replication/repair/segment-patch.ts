@@ -192,7 +192,9 @@ export class SegmentPatch {
     /** The replicas that may have the records, but cannot supply them now. */
     const unusable: number[] = []
     for (const source of this.#listSources(fromOffset, isDamaged, collected)) {
-      const piece = await readPiece(this.#parts, this.#partition, source, range)
+      // The leader epochs may have been rebuilt from the damaged bytes.
+      const ignoresEpochs = source === nodeId && this.#options.isExact && !isDamaged
+      const piece = await readPiece(this.#parts, this.#partition, source, ignoresEpochs ? { ...range, ignoresEpochs } : range)
       if (piece === null) findings.unreachable.add(source)
       if (piece === null || piece.nextOffset <= fromOffset) continue
 

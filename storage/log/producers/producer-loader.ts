@@ -174,17 +174,19 @@ function recallBatches(log: LogState, state: ProducerState): boolean {
  * `firstOffset` on, so earlier batches are not compared.
  */
 function agrees(log: LogState, snapshot: ProducerState, known: ProducerState, firstOffset: number): boolean {
-  const from = Math.max(firstOffset, log.logStartOffset, log.integrity.contiguousFrom, log.cleanedOffset)
+  const from = Math.max(firstOffset, log.logStartOffset, log.integrity.compactedBelow, log.cleanedOffset)
+  // A producer's last batch may have been in a gap.
+  const completeFrom = Math.max(from, log.integrity.gapsBelow)
   for (const { producerId, lastOffset, lastSequence } of snapshot.entries()) {
     const entry = known.get(producerId)
-    if (lastOffset >= from && (entry?.lastOffset !== lastOffset || entry.lastSequence !== lastSequence)) return false
+    if (lastOffset >= completeFrom && (entry?.lastOffset !== lastOffset || entry.lastSequence !== lastSequence)) return false
   }
   for (const { producerId, epoch, lastOffset, lastTimestamp } of known.entries()) {
     const entry = snapshot.get(producerId)
     const mayBeGone = snapshot.isFull || (log.environment.lineage!.mayHaveExpired?.(lastTimestamp) ?? true)
     // The snapshot may have no batch for this producer, because a marker with a later epoch clears its batches.
     const isKnown =
-      entry === undefined ? mayBeGone : entry.lastOffset === lastOffset || entry.lastOffset < 0 || entry.epoch > epoch
+      entry === undefined ? mayBeGone : entry.lastOffset >= lastOffset || entry.lastOffset < 0 || entry.epoch > epoch
     if (lastOffset >= from && !isKnown) return false
   }
   return true

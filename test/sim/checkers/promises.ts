@@ -129,7 +129,7 @@ export class PromiseChecker {
           const bytes = Buffer.from(records.buffer, records.byteOffset, records.length)
           // Check only the intact batches of a damaged replica: a node serves damaged bytes until it detects the
           // damage.
-          logs.served(node.id, name, damage.isScarred(node.id, name) ? logs.scars.intactPart(bytes) : bytes)
+          logs.served(node.id, name, damage.isScarred(node.id, name) ? logs.scars.intactPart(name, bytes) : bytes)
         }
         // A follower passes on what its leader has committed, and a majority of the voters may lack their leader.
         const { leader } = truth.image.topics.partition(name.slice(0, name.lastIndexOf('-')), partitionIndex) ?? {}

@@ -23,7 +23,7 @@ export function isUsable(world: World, host: string, apiKey: number, request: un
       if (!world.damage.isScarred(nodeId, name)) return true
       if (acquiredRecords.length === 0) return errorCode !== ErrorCode.CORRUPT_MESSAGE
       const bytes = Buffer.from(records ?? [])
-      const intact = world.logs.scars.intactPart(bytes)
+      const intact = world.logs.scars.intactPart(name, bytes)
       return (
         intact.length === bytes.length &&
         endOfRun(intact, acquiredRecords[0]!.firstOffset) > acquiredRecords.at(-1)!.lastOffset
@@ -46,7 +46,7 @@ function isUsableFetch(world: World, nodeId: number, { topics }: FetchRequest, {
   const bytes = Buffer.from(data.records ?? [])
   if (bytes.length === 0) return true
 
-  const intact = isScarred ? world.logs.scars.intactPart(bytes) : bytes
+  const intact = isScarred ? world.logs.scars.intactPart(name, bytes) : bytes
   const last = [...batchPositions(intact)].at(-1)
   const end = endOfRun(intact, fetchOffset)
   const hasGap = last === undefined || end !== lastOffset(intact, last) + 1 || end === fetchOffset

@@ -393,7 +393,7 @@ export class DamageChecker {
     const names = node.disk.exists(folder) ? node.disk.list(folder).map(({ name }) => name) : []
     const snapshot = names.findLast(name => name.endsWith('.checkpoint'))
     const bytes = snapshot === undefined ? NONE : contentOf(node, { path: `${folder}/${snapshot}` })
-    return this.#world.logs.scars.intactPart(bytes).length === bytes.length ? null : `${snapshot} is damaged`
+    return this.#world.logs.scars.intactPart(METADATA_PARTITION, bytes).length === bytes.length ? null : `${snapshot} is damaged`
   }
 }
 

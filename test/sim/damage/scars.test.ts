@@ -27,8 +27,9 @@ test('a flipped base offset, length, leader epoch, magic byte or value makes a b
     const { scars, first, before, after, hit } = flipped(byte)
     assert.ok(isIntactIn(before, hit))
     assert.ok(!isIntactIn(after, hit), `byte ${byte}`)
-    assert.deepEqual(scars.intactPart(after), first, `byte ${byte}`)
-    assert.deepEqual(scars.intactPart(before), before)
+    assert.deepEqual(scars.intactPart('topic-0', after), first, `byte ${byte}`)
+    assert.deepEqual(scars.intactPart('topic-0', before), before)
+    if (byte === 7) assert.deepEqual(scars.intactPart('topic-1', after), after)
   }
 })
 

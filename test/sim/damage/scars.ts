@@ -20,7 +20,8 @@ export class Scars {
   readonly #scars = new Map<string, Scar[]>()
   /**
    * The first bytes of each batch in which a fault has changed a header field that the CRC does not cover. Such a batch
-   * may still pass its CRC check.
+   * may still pass its CRC check. Each is prefixed with its partition, because another partition may have the same marker
+   * at that very offset.
    */
   readonly #forgedHeads = new Set<string>()
 
@@ -38,7 +39,7 @@ export class Scars {
       const at = end - size
       const head = headAt(after, at)
       if (end <= length && batch.storedCrc(after, at) === crc && head !== headAt(before, at))
-        this.#forgedHeads.add(head)
+        this.#forgedHeads.add(`${partitionAt(path)} ${head}`)
     }
   }
 
@@ -47,7 +48,7 @@ export class Scars {
    * the two gives the very bytes of the scar. They are the node's own from now on.
    */
   compacted(nodeId: number, path: string, content: Buffer): void {
-    const isValid = this.intactPart(content).length === content.length
+    const isValid = this.intactPart(partitionAt(path), content).length === content.length
     if (isValid && !this.undo(nodeId, path, content).equals(content)) this.#scars.delete(`${nodeId} ${path}`)
   }
 
@@ -63,9 +64,9 @@ export class Scars {
   }
 
   /** Returns the leading batches of `bytes`, up to the first one that is incomplete or damaged. */
-  intactPart(bytes: Buffer): Buffer {
+  intactPart(partition: string, bytes: Buffer): Buffer {
     let at = 0
-    while (isWholeAt(bytes, at) && !this.#forgedHeads.has(headAt(bytes, at))) at += batch.sizeInBytes(bytes, at)
+    while (isWholeAt(bytes, at) && !this.#forgedHeads.has(`${partition} ${headAt(bytes, at)}`)) at += batch.sizeInBytes(bytes, at)
     return bytes.subarray(0, at)
   }
 }
@@ -88,6 +89,10 @@ function isWholeAt(bytes: Buffer, at: number): boolean {
   if (at + batch.BATCH_HEADER_BYTES > bytes.length || batch.magic(bytes, at) !== batch.CURRENT_MAGIC) return false
   const size = batch.sizeInBytes(bytes, at)
   return size >= batch.BATCH_HEADER_BYTES && at + size <= bytes.length && batch.hasValidCrc(bytes, at)
+}
+
+function partitionAt(path: string): string {
+  return path.split('/').at(-2)!
 }
 
 function headAt(bytes: Buffer, at: number): string {
