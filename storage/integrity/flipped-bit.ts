@@ -11,6 +11,7 @@ import { baseOffsetAt, completeSizeAt, isIntactAt, lastOffsetAt, leaderEpochAt }
 import type { Damage } from '../segment/damage.js'
 import { digestBatch } from '../segment/digest.js'
 import type { Segment } from '../segment/segment.js'
+import { rebuildEpochs } from './examine.js'
 import { SegmentReading } from './segment-reading.js'
 
 const DAMAGED_BYTES_MAX = 128 * 1024
@@ -19,6 +20,9 @@ const TRIED_BATCHES_MAX = 64
 /** The base offset, length, leader epoch, magic byte and checksum come before the bytes that the checksum covers. */
 const UNCHECKED_BITS = 8 * 21
 const CRC32C_POLYNOMIAL = 0x82f6_3b78
+
+/** Tells whether these are the right batches. */
+type Judge = (batches: Buffer[]) => boolean
 
 /**
  * Returns the batches that belong into the damaged parts of a segment, if at most one bit of those parts is wrong.
@@ -39,7 +43,7 @@ export async function readMended(log: PartitionLog, segment: Segment): Promise<B
     await reading.read(bytes.subarray(at, at + endPosition - position), position)
     at += endPosition - position
   }
-  return undoFlippedBit(bytes, judgeOf(log, damage, bytes))
+  return undoFlippedBit(bytes, await judgeOf(log, damage, bytes))
 }
 
 /**
@@ -47,7 +51,7 @@ export async function readMended(log: PartitionLog, segment: Segment): Promise<B
  * gaps count only if a checksum or a length was wrong. The leader epochs may have been rebuilt from these very bytes,
  * so they decide only if nothing else is wrong.
  */
-function judgeOf(log: PartitionLog, damage: readonly Damage[], bytes: Buffer): (batches: Buffer[]) => boolean {
+async function judgeOf(log: PartitionLog, damage: readonly Damage[], bytes: Buffer): Promise<Judge> {
   const { missingDigest } = damage[0]!
   if (missingDigest !== undefined)
     return batches => batches.reduce((sum, one) => digestBatch(sum, one, 0), 0) === missingDigest
@@ -56,6 +60,8 @@ function judgeOf(log: PartitionLog, damage: readonly Damage[], bytes: Buffer): (
   const hasChecksums = isWholeAndIntact(found, bytes)
   const gapsEnd = hasChecksums ? 0 : log.state.integrity.gapsEnd
   const needsEpochs = hasChecksums && fillsOffsets(damage, found, 0)
+  // Intact batches win: the file of the epochs may be the wrong one. A rebuild drops only an epoch that cannot be right.
+  if (needsEpochs) await rebuildEpochs(log)
   const hasEpoch = (batch: Buffer): boolean => leaderEpochAt(batch, 0) === log.epochOf(lastOffsetAt(batch, 0))
   return batches => fillsOffsets(damage, batches, gapsEnd) && (!needsEpochs || batches.every(hasEpoch))
 }
@@ -75,7 +81,7 @@ function fillsOffsets(damage: readonly Damage[], batches: readonly Buffer[], gap
 }
 
 /** Changes at most one bit, so that `bytes` are valid batches for which `isRight` holds. Returns those, or null. */
-export function undoFlippedBit(bytes: Buffer, isRight: (batches: Buffer[]) => boolean): Buffer[] | null {
+export function undoFlippedBit(bytes: Buffer, isRight: Judge): Buffer[] | null {
   const read = (): Buffer[] | null => {
     const batches = splitByLength(bytes)
     return batches.length > 0 && isRight(batches) && isWholeAndIntact(batches, bytes) ? batches : null

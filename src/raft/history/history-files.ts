@@ -12,7 +12,7 @@ import { Reader } from '#protocol/reader.js'
 import { readInt64, writeInt64 } from '#protocol/records/batch.js'
 import { crc32c } from '#protocol/records/checksum/crc32c.js'
 import { bool, message } from '#protocol/schema.js'
-import type { Disk, File } from '#storage/disk.js'
+import { type Disk, type File, readIfPresent } from '#storage/disk.js'
 import type { EpochEnd } from '#storage/log/log-types.js'
 import type { LogHistory } from './history.js'
 import { Spans } from './history-tag.js'
@@ -44,12 +44,8 @@ function isIntact(entry: Buffer): boolean {
   return entry.length > CRC_BYTES && withChecksum(entry.subarray(0, -CRC_BYTES)).equals(entry)
 }
 
-function readIfPresent(disk: Disk, path: string): Buffer {
-  return disk.exists(path) ? disk.readFile(path) : Buffer.alloc(0)
-}
-
 export function readHistoryFile(disk: Disk, folder: string): SavedHistory {
-  const bytes = readIfPresent(disk, `${folder}/${HISTORY_NAME}`)
+  const bytes = readIfPresent(disk, `${folder}/${HISTORY_NAME}`) ?? Buffer.alloc(0)
   return isIntact(bytes) ? messageCodec(HistoryFile, 0).read(new Reader(bytes)) : { spans: [], followsRecovery: false }
 }
 
@@ -59,7 +55,7 @@ export function writeHistoryFile(disk: Disk, folder: string, history: SavedHisto
 }
 
 export function readPositionFile(disk: Disk, folder: string, name = COMMITTED_NAME): EpochEnd | null {
-  const bytes = readIfPresent(disk, `${folder}/${name}`)
+  const bytes = readIfPresent(disk, `${folder}/${name}`) ?? Buffer.alloc(0)
   for (let end = bytes.length - (bytes.length % ENTRY_BYTES); end > 0; end -= ENTRY_BYTES) {
     const entry = bytes.subarray(end - ENTRY_BYTES, end)
     if (isIntact(entry)) return { endOffset: readInt64(entry, 0), epoch: entry.readInt32BE(8) }

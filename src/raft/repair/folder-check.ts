@@ -2,6 +2,7 @@
 import * as batch from '#protocol/records/batch.js'
 import type { Disk } from '#storage/disk.js'
 import { epochCheckpointName, offsetOfName } from '#storage/file-names.js'
+import { completeSizeAt } from '#storage/segment/any-batch.js'
 import { isSegmentName } from '#storage/set-aside/entry.js'
 import { setFolderAside } from '#storage/set-aside/write-entry.js'
 import { METADATA_TOPIC, METADATA_TOPIC_ID, type SnapshotId } from '../../metadata/metadata-log.js'
@@ -19,12 +20,13 @@ import { MetadataStartError, quorumStateName, readQuorumState } from '../log/quo
 import type { ElectionState, Loss } from '../machine/log-queries.js'
 import type { RaftConfig } from '../machine/raft-config.js'
 import { decodeQuorumChanges } from '../network/wire-calls.js'
-import { type BatchVisitor, checkBatchesNow, checkHeader, headerTimeOf } from './batch-check.js'
+import { type BatchVisitor, checkBatchesNow, checkHeader, headerTimeOf, isIntact } from './batch-check.js'
 
 /** While this file is in the metadata folder, the node neither votes nor stands for election. It holds the reason. */
 export const ABSTAINS_NAME = 'quorum-abstains'
 /** The file begins with this text if the node still has all its records. */
 const ONLY_VOTE = 'only the vote is lost: '
+const TAIL_BYTES = 1024 * 1024
 
 /** Returns what a node that abstains has lost; null if it does not abstain. */
 export function readLoss(disk: Disk, folder: string): Loss | null {
@@ -131,8 +133,11 @@ class FolderCheck {
     }
     const snapshots = names.filter(name => parseSnapshotFileName(name)?.state === 'complete')
     const misplaced = snapshots.map(name => this.#checkSnapshot(name)).find(found => found !== null)
-    this.damage = misplaced ?? this.#judge(problem)
-    this.#hasLostRecords = this.damage !== null && this.#knownEnd() < (this.#readSynced()?.endOffset ?? 0)
+    // Recovery refuses such a log, even if `quorum-synced` is damaged too and does not show the loss.
+    const hasHole = problem !== null && options.wasCleanShutdown && this.#endsIntact(segments.at(-1)!)
+    this.damage = misplaced ?? (hasHole ? problem : this.#judge(problem))
+    const syncedEnd = hasHole ? this.end.endOffset + 1 : (this.#readSynced()?.endOffset ?? 0)
+    this.#hasLostRecords = this.damage !== null && this.#knownEnd() < syncedEnd
   }
 
   /** Whether the other voters have all committed metadata, and can elect a leader without this node. */
@@ -153,6 +158,19 @@ class FolderCheck {
   contradicts({ epoch, leaderId }: ElectionState): boolean {
     const isOtherLeader = leaderId !== -1 && this.#leaderId !== -1 && leaderId !== this.#leaderId
     return epoch < this.end.epoch || (epoch === this.end.epoch && isOtherLeader)
+  }
+
+  /** Whether the end of a segment has an intact batch that comes after the first problem. */
+  #endsIntact(name: string): boolean {
+    const file = this.#options.disk.open(`${this.#options.folder}/${name}`, { readOnly: true })
+    const length = Math.min(file.size, TAIL_BYTES)
+    const tail = file.read(file.size - length, length)
+    file.close()
+    for (let at = 0; at + batch.BATCH_HEADER_BYTES <= tail.length; at++) {
+      if (batch.magic(tail, at) !== batch.CURRENT_MAGIC || completeSizeAt(tail, at, tail.length - at) === 0) continue
+      if (batch.baseOffset(tail, at) > this.end.endOffset && isIntact(tail, at)) return true
+    }
+    return false
   }
 
   #readSynced(): SnapshotId | null {

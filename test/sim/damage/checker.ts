@@ -86,6 +86,7 @@ export class DamageChecker {
     const hasWrongId = (other: SimNode) => other !== node && this.keptEnd(other.id, partition) === 0
     const isAlone = this.#keepersOf(partition).every(other => other === node)
     if (path.endsWith(partitionMetadataName) && (isAlone || this.#world.nodes.some(hasWrongId))) return false
+    if (this.#forgesStart(node, path, content)) return false
     if (file === undefined && threatened.length === 0) return true
     if (content !== null && this.#fakesDivergence(node, path, content)) return false
     if (file !== undefined && content !== null && this.#isMendable(node, file, content)) return true
@@ -96,6 +97,17 @@ export class DamageChecker {
 
     const copies = keepers.map(other => this.#safeBatches(other, partition))
     return threatened.every(found => copies.some(safe => safe.has(identify(found))))
+  }
+
+  /**
+   * Whether the fault would leave a well-formed but wrong `log-start-offset-checkpoint` without its checksum. For a log
+   * that has no integrity record yet, that is just what Kafka leaves after DeleteRecords.
+   */
+  #forgesStart({ id }: SimNode, path: string, content: Buffer | null): boolean {
+    const [, file, seal] = /^(.*log-start-offset-checkpoint)(\..*\.crc)?$/.exec(path) ?? []
+    if (file === undefined) return false
+    if (seal !== undefined) return content === null && this.#damagedPaths.has(`${id} ${file}`)
+    return content !== null && [...this.#damagedPaths].some(other => other.startsWith(`${id} ${file}.`))
   }
 
   /**
@@ -354,6 +366,8 @@ export class DamageChecker {
     if (log === undefined || running === undefined) return null
 
     for (const file of log.inOrder().slice(0, -1)) {
+      // A deleted segment that counts as intact has left the local log.
+      if (file.loss === 'deleted') continue
       const read = (suffix: string) => contentOf(node, { path: file.path.replace(/log$/, suffix) })
       // Check only the indexes that a fault has damaged. An index that a power failure has shortened need not be
       // rebuilt.
