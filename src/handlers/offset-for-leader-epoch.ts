@@ -65,6 +65,7 @@ function findEpochEnd(
     const found = lookUpIn(replica, () => {
       replica.requireLeader(currentLeaderEpoch)
       const end = replica.logWithEpoch.endOffsetOf(leaderEpoch)
+      if (end.epoch !== leaderEpoch) replica.log.requireCompleteEpochs()
       return { errorCode: ErrorCode.NONE, partition, leaderEpoch: end.epoch, endOffset: end.endOffset }
     })
     return found instanceof Promise ? found.catch(failed) : found

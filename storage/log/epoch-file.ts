@@ -10,6 +10,11 @@ import type { LogState } from './log-state.js'
 
 /** The file `leader-epoch-checkpoint` of a log. It is read on first use, and rebuilt if malformed or lost. */
 export class EpochFile {
+  /**
+   * False if the epochs were rebuilt from damaged segments. They then decide no truncation of another replica, and are
+   * rebuilt again after the repair. Until then the file stays as it is, so that the next start does not trust it either.
+   */
+  isComplete = true
   readonly #log: LogState
   #history: EpochHistory | null = null
   /** Whether the last write of the file was synced. `EpochHistory.isDirty` tells whether its content is current. */
@@ -30,7 +35,12 @@ export class EpochFile {
   }
 
   get isDurable(): boolean {
-    return this.#history === null || (!this.#history.isDirty && this.#isSynced)
+    return this.#history === null || this.#isWithheld || (!this.#history.isDirty && this.#isSynced)
+  }
+
+  /** Only the file has the epochs of remote records, so a tiered log always writes it. */
+  get #isWithheld(): boolean {
+    return !this.isComplete && !this.#log.isTiered
   }
 
   /** Returns all epochs in the checkpoint file, untruncated. Used before the log end offset is known. */
@@ -44,6 +54,7 @@ export class EpochFile {
    * segments' epochs from local batches.
    */
   write(): void {
+    if (this.#isWithheld) return
     if (this.#log.isTiered) {
       this.store()
       return
@@ -57,6 +68,7 @@ export class EpochFile {
 
   /** Writes and syncs the leader epoch file. It is durable before any later change to the log reaches the disk. */
   store(): void {
+    if (this.#isWithheld) return
     const entries = this.history.entries()
     const content = formatEpochCheckpoint(entries)
     this.#stores++
@@ -103,8 +115,10 @@ export class EpochFile {
     const log = this.#log
     const endOffset = log.active.baseOffset
     const earlier = this.history.entries().filter(([, start]) => start < log.segments[0]!.baseOffset)
-    const history = await this.#scan(earlier, log.watchCuts())
-    if (history === null) return
+    const rebuilt = await this.#scan(earlier, log.watchCuts())
+    if (rebuilt === null) return
+    const { history } = rebuilt
+    this.isComplete = rebuilt.isComplete
     const later = this.history.entries().filter(([epoch, start]) => start >= endOffset && epoch > history.latestEpoch)
     this.history.restore([...history.entries(), ...later])
     this.store()
@@ -130,11 +144,10 @@ export class EpochFile {
       }
       // Rebuild the epochs from the local batches. `PartitionLog.prependEpochs` adds those of remote segments.
       const rebuild = new EpochRebuild(this.#log)
-      for (const segment of this.#log.segments) {
-        runToEnd(walkHeaders(segment, 0, rebuild.visitorOf(segment)))
-        rebuild.endSegment(segment)
-      }
+      for (const segment of this.#log.segments)
+        rebuild.endSegment(segment, runToEnd(walkHeaders(segment, 0, rebuild.visitorOf(segment))).position)
       history = rebuild.history
+      this.isComplete = rebuild.isComplete
       this.#log.markModified()
       this.#log.environment.onRestored(path, (error as Error).message)
     }
@@ -156,21 +169,23 @@ export class EpochFile {
   /** Rebuilds the epochs off the event loop. Has no effect if the log is truncated or closed during the scan. */
   async #rebuildOffLoop(path: string, why: string): Promise<void> {
     const isCut = this.#log.watchCuts()
-    const history = await this.#scan([], () => isCut() || this.#history !== null)
-    if (history === null || this.#history !== null) return
-    history.truncateStart(this.#log.logStartOffset)
-    this.#history = history
+    const rebuilt = await this.#scan([], () => isCut() || this.#history !== null)
+    if (rebuilt === null || this.#history !== null) return
+    rebuilt.history.truncateStart(this.#log.logStartOffset)
+    this.#history = rebuilt.history
+    this.isComplete = rebuilt.isComplete
     this.#log.markModified()
     this.#log.environment.onRestored(path, why)
   }
 
   /** Derives the epochs from all local batches, off the event loop. Resolves with null if the scan was given up. */
-  async #scan(earlier: readonly EpochEntry[], isOver: () => boolean): Promise<EpochHistory | null> {
+  async #scan(earlier: readonly EpochEntry[], isOver: () => boolean): Promise<EpochRebuild | null> {
     const rebuild = new EpochRebuild(this.#log, earlier)
     for (const segment of [...this.#log.segments]) {
-      if ((await scanHeaders(segment, 0, rebuild.visitorOf(segment), isOver)) === -1 || isOver()) return null
-      rebuild.endSegment(segment)
+      const reached = await scanHeaders(segment, 0, rebuild.visitorOf(segment), isOver)
+      if (reached === -1 || isOver()) return null
+      rebuild.endSegment(segment, reached)
     }
-    return rebuild.history
+    return rebuild
   }
 }

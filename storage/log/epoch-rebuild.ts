@@ -14,6 +14,8 @@ import type { LogState } from './log-state.js'
  */
 export class EpochRebuild {
   readonly history: EpochHistory
+  /** False if damage may have hidden an epoch. */
+  isComplete = true
   readonly #log: LogState
   /** The base offset of the previous batch, if that batch has begun a leader epoch. */
   #begunAt: number | null = null
@@ -50,15 +52,17 @@ export class EpochRebuild {
     if (offset >= logStartOffset && !isOutlier) this.#begunAt = offset
   }
 
-  /** Call this after the last batch of each segment. */
-  endSegment(segment: Segment): void {
+  /** Call this after the last batch of each segment. `reached` is the position where the batches ended. */
+  endSegment(segment: Segment, reached: number): void {
     const log = this.#log
     const isWrong = this.#digest !== (segment.recorded?.digest ?? this.#digest)
     this.#digest = 0
+    if (!log.integrity.isEnabled || (!isWrong && reached === segment.size && !segment.needsRewrite)) return
+    this.isComplete = false
+    log.environment.suspect(segment.pathOf(logSuffix), segment.needsRewrite)
     if (!isWrong || segment.needsRewrite || segment === log.active) return
     const reason = `${offsetName(segment.baseOffset)}${logSuffix} has other batches than were written`
     segment.changeDamage('notice', wholeDamage(segment, log.endOffsetOf(segment), 'unexamined', reason))
     log.integrity.noteChange()
-    log.environment.suspect(segment.pathOf(logSuffix), true)
   }
 }

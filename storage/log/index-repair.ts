@@ -1,6 +1,9 @@
-import { logSuffix, txnIndexSuffix } from '../file-names.js'
+import { logSuffix, offsetName, txnIndexSuffix } from '../file-names.js'
 import type { ProducerState } from '../producers/producer-state.js'
 import type { AbortedTransaction } from '../segment/aborted-index.js'
+import { isIntactAt } from '../segment/any-batch.js'
+import { wholeDamage } from '../segment/damage.js'
+import { digestBatch } from '../segment/digest.js'
 import { walkHeaders } from '../segment/header-scan.js'
 import type { Segment } from '../segment/segment.js'
 import type { LogState } from './log-state.js'
@@ -43,6 +46,7 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
     const { count } = segment.abortedDigest
     if (!isIntact || count !== (listed?.count ?? 0)) abortedCheckpoint.noteChange()
     abortedCheckpoint.hasAborted ||= count > 0 || listed !== undefined
+    if (!isIntact && segment.baseOffset < recoveryPoint) yield* markIfDamaged(state, segment)
     // Skip a damaged segment: its repair rebuilds its indexes, and its batches would give a wrong producer state.
     if (segment.damage.length > 0) {
       abortedCheckpoint.hasAborted ||= digests === null
@@ -71,4 +75,17 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
       if (end < segment.size) notes.push(segment.damaged(end).message)
     }
   }
+}
+
+/** Checks the batches from which a damaged transaction index would be rebuilt. Whatever hit it may have hit them too. */
+function* markIfDamaged(state: LogState, segment: Segment): Generator<void, void, void> {
+  if (state.integrity.isForeign || segment.damage.length > 0 || segment === state.active) return
+  let digest = 0
+  const { position } = yield* walkHeaders(segment, 0, ({ buffer, at, position, size }) => {
+    digest = digestBatch(digest, buffer, at)
+    return isIntactAt(segment.file.read(position, size), 0)
+  })
+  if (position === segment.size && digest === (segment.digest ?? digest)) return
+  const reason = `${offsetName(segment.baseOffset)}${logSuffix} has other batches than were written`
+  segment.changeDamage('notice', wholeDamage(segment, state.endOffsetOf(segment), 'unexamined', reason))
 }

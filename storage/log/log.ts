@@ -238,6 +238,17 @@ export class PartitionLog {
     return epochFile.isLoaded || logEndOffset === 0 || environment.io.mode === 'inline'
   }
 
+  /**
+   * Throws KAFKA_STORAGE_ERROR if the leader epochs were rebuilt from damaged batches, and asks for their repair. Call
+   * this before the epochs make another replica or a consumer go back.
+   */
+  requireCompleteEpochs(): void {
+    const { epochFile, environment, active, name } = this.state
+    if (epochFile.isComplete) return
+    environment.suspect(active.pathOf(logSuffix), true)
+    throw new LogError('KAFKA_STORAGE_ERROR', `The leader epochs of ${name} wait for a repair`)
+  }
+
   /** The error that took the log's directory offline; null while it is online. */
   get failure(): Error | null {
     return this.state.environment.failure

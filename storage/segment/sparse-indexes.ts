@@ -96,11 +96,14 @@ export class SparseIndexes {
     if (kept < times.count) times.file.truncate(kept)
     let timestamp = times.count === 0 ? -1 : times.timestampAt(times.count - 1)
     let offset = times.count === 0 ? this.#segment.baseOffset : times.offsetAt(times.count - 1)
-    for (const cursor = this.#segment.cursorAt(this.positionBefore(offset)); cursor.next() && cursor.position < end; ) {
+    const cursor = this.#segment.cursorAt(this.positionBefore(offset))
+    while (cursor.next() && cursor.position < end) {
       if (maxTimestampAt(cursor.buffer, cursor.at) <= timestamp) continue
       timestamp = maxTimestampAt(cursor.buffer, cursor.at)
       offset = lastOffsetAt(cursor.buffer, cursor.at)
     }
+    // Damage hides the later timestamps, and retention must not go by the earlier ones.
+    if (cursor.position < end) this.#environment.suspect(this.#segment.pathOf(logSuffix))
     this.setTimestamps(timestamp, offset, 0)
   }
 
@@ -244,6 +247,8 @@ export class SparseIndexes {
       if (cursor.position - from > UNINDEXED_BYTES_MAX) return indexSuffix
       if (maxTimestampAt(cursor.buffer, cursor.at) > lastTimestamp) return timeIndexSuffix
     }
+    if (cursor.isDamaged && this.#segment.damage.length === 0 && this.#environment.isRepaired(this.#segment.pathOf(logSuffix)))
+      return timeIndexSuffix
     return count === 0 || this.#isTimeEntryRight(count - 1) ? null : timeIndexSuffix
   }
 

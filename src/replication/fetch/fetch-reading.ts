@@ -116,10 +116,12 @@ export function endsBefore(log: PartitionLog, location: ReadLocation, offset: nu
 function compareHistories(asked: FetchPartition, partition: Partition): void {
   const log = partition.logWithEpoch
   const end = log.endOffsetOf(asked.lastFetchedEpoch)
+  const isDiverging = end.epoch < asked.lastFetchedEpoch || end.endOffset < asked.fetchOffset
+  if (isDiverging) log.requireCompleteEpochs()
   if (end.epoch === -1 || end.endOffset === -1 || asked.fetchOffset < log.logStartOffset) {
     throw apiError('OFFSET_OUT_OF_RANGE', `unknown end offset of epoch ${asked.lastFetchedEpoch} in ${partition.name}`)
   }
-  if (end.epoch < asked.lastFetchedEpoch || end.endOffset < asked.fetchOffset) {
+  if (isDiverging) {
     asked.divergingEpoch = end.epoch
     asked.divergingEndOffset = end.endOffset
   }

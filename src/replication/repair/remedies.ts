@@ -277,7 +277,7 @@ export class Remedies {
 
   async #finish(): Promise<void> {
     const { log } = this.#partition
-    if (this.#areEpochsWrong) await rebuildEpochs(log)
+    if (this.#areEpochsWrong || !log.state.epochFile.isComplete) await rebuildEpochs(log)
     if (this.#report.reason !== '') await log.sync()
   }
 
