@@ -194,9 +194,8 @@ export class BrokerRole {
   /** The metadata subscribers of the broker, in the order in which they must be called. */
   get subscribers(): readonly MetadataSubscriber[] {
     const { config, directories, dynamic, incarnationId, ports } = this.#parts
-    const clock = this.#clusterClock?.port ?? ports.clock
     const mayHaveExpired = (timestamp: number): boolean =>
-      clock.wallTime() - timestamp >= dynamic.current.get('producer.id.expiration.ms')
+      ports.clock.wallTime() - timestamp >= dynamic.current.get('producer.id.expiration.ms')
     const loader = new DirectoryLoader(directories.data, dynamic, ports.clock, ports.logger, () => {
       const lineage = lineageOf(this.#image(), config.node.nodeId)
       return lineage && { ...lineage, mayHaveExpired }

@@ -163,10 +163,15 @@ function recallBatches(log: LogState, state: ProducerState): boolean {
   }
   const { isDamaged } = runToEnd(walkHeaders(segment, position, recall))
   const isRight = !log.integrity.isEnabled || isDamaged || agrees(log, state, known, firstOffset)
-  if (isRight) state.adoptBatches(known)
-  // A damaged batch header could also cause the mismatch, so request a check of the segment.
-  else log.environment.suspect(segment.pathOf(logSuffix))
-  return isRight
+  if (!isRight) {
+    // A damaged batch header could also cause the mismatch, so request a check of the segment.
+    log.environment.suspect(segment.pathOf(logSuffix))
+    return false
+  }
+  state.adoptBatches(known)
+  // Only the clock says that the missing producers have expired, and it may be wrong. If it is right, they expire again.
+  if (log.integrity.isEnabled && !isDamaged) state.adoptEarlier(known)
+  return true
 }
 
 /**
