@@ -38,7 +38,9 @@ export class LogError extends Error {
 
 /** Whether the error is about a damaged file of the log, and not about batches that a caller has passed. */
 export function isOwnDamage(error: unknown): boolean {
-  return error instanceof LogError && error.code === 'CORRUPT_MESSAGE' && (error.cause as { path?: string })?.path != null
+  return (
+    error instanceof LogError && error.code === 'CORRUPT_MESSAGE' && (error.cause as { path?: string })?.path != null
+  )
 }
 
 export interface LogErrorOptions {

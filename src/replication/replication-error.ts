@@ -11,7 +11,7 @@ export function errorCodeOf(error: unknown): ErrorCode {
   return ErrorCode.UNKNOWN_SERVER_ERROR
 }
 
-/** Like `errorCodeOf`. But if our own files are damaged, the producer is told to retry, not that its batch is corrupt. */
+/** Like `errorCodeOf`. But if our files are damaged, the producer is told to retry, not that its batch is corrupt. */
 export function produceErrorCodeOf(error: unknown): ErrorCode {
   return isOwnDamage(error) ? ErrorCode.KAFKA_STORAGE_ERROR : errorCodeOf(error)
 }

@@ -38,8 +38,8 @@ interface Taken {
  * The file is never synced, because it is valid only until the machine restarts. It is in the root of the log
  * directory, and not in a partition's folder, so that no append waits for it in a write queue.
  *
- * Each start writes the file when it has recovered the logs. So a valid file also shows that the logs have no torn writes
- * left from a power failure.
+ * Each start writes the file when it has recovered the logs. So a valid file also shows that the logs have no torn
+ * writes left from a power failure.
  */
 export class ResumeCheckpoint {
   readonly #environment: LogEnvironment

@@ -60,13 +60,13 @@ async function judgeOf(log: PartitionLog, damage: readonly Damage[], bytes: Buff
   const hasChecksums = isWholeAndIntact(found, bytes)
   const gapsEnd = hasChecksums ? 0 : log.state.integrity.gapsEnd
   const needsEpochs = hasChecksums && fillsOffsets(damage, found, 0)
-  // Intact batches win: the file of the epochs may be the wrong one. A rebuild drops only an epoch that cannot be right.
+  // Intact batches win: the file of the epochs may be wrong. A rebuild drops only an epoch that cannot be right.
   if (needsEpochs) await rebuildEpochs(log)
   const hasEpoch = (batch: Buffer): boolean => leaderEpochAt(batch, 0) === log.epochOf(lastOffsetAt(batch, 0))
   return batches => fillsOffsets(damage, batches, gapsEnd) && (!needsEpochs || batches.every(hasEpoch))
 }
 
-/** Whether the batches have the offsets of the damaged parts in which they lie, with no gap that ends after `gapsEnd`. */
+/** Whether the batches have the offsets of their damaged parts, with no gap that ends after `gapsEnd`. */
 function fillsOffsets(damage: readonly Damage[], batches: readonly Buffer[], gapsEnd: number): boolean {
   let index = 0
   return damage.every(({ fromOffset, toOffset, position, endPosition }) => {

@@ -14,7 +14,12 @@ export type IntactBatches =
  * Reads and checks about one MiB of the batches in [fromOffset, toOffset). Stops at the first damage, and reports the
  * segment as suspect if that damage is new. Rejects with LogError if the log changes meanwhile.
  */
-export async function readIntact(log: PartitionLog, fromOffset: number, toOffset: number, ignoresEpochs = false): Promise<IntactBatches> {
+export async function readIntact(
+  log: PartitionLog,
+  fromOffset: number,
+  toOffset: number,
+  ignoresEpochs = false,
+): Promise<IntactBatches> {
   const { state } = log
   const segment = state.segments[state.segmentIndexOf(fromOffset)]
   if (segment === undefined) return { kind: 'absent', nextOffset: state.segments[0]!.baseOffset }
@@ -27,7 +32,12 @@ export async function readIntact(log: PartitionLog, fromOffset: number, toOffset
   const endPosition = next?.position ?? reading.size
   const indexed = (await reading.lookUp(() => segment.positionBefore(fromOffset))) ?? 0
   const position = Math.max(before?.endPosition ?? 0, indexed < endPosition ? indexed : 0)
-  const scan = await reading.scan(position, endPosition, before?.toOffset ?? segment.baseOffset, ignoresEpochs ? 'epochs' : 'nothing')
+  const scan = await reading.scan(
+    position,
+    endPosition,
+    before?.toOffset ?? segment.baseOffset,
+    ignoresEpochs ? 'epochs' : 'nothing',
+  )
   const batches: Buffer[] = []
   let bytes = 0
   let nextOffset = fromOffset

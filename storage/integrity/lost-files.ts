@@ -54,8 +54,8 @@ export function skipLostFiles(log: PartitionLog, offset: number): void {
 }
 
 /**
- * Lets a segment end where its file ends now, if the loss is self-contained. That needs no free space. Resolves with the
- * offsets that are skipped from now on. Rejects with LogError.
+ * Lets a segment end where its file ends now, if the loss is self-contained. That needs no free space. Resolves with
+ * the offsets that are skipped from now on. Rejects with LogError.
  */
 export async function skipLostEnd(log: PartitionLog, segment: Segment): Promise<Damage[]> {
   const { state } = log

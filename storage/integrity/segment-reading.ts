@@ -98,7 +98,12 @@ export class SegmentReading {
   /**
    * Prepares a scan of the bytes from `position` to `endPosition`, which have no offset below `fromOffset`.
    */
-  async scan(position: number, endPosition: number, fromOffset: number, ignored: Ignored = 'nothing'): Promise<BatchScan> {
+  async scan(
+    position: number,
+    endPosition: number,
+    fromOffset: number,
+    ignored: Ignored = 'nothing',
+  ): Promise<BatchScan> {
     const isLenient = ignored === 'offsets and epochs'
     const epochs = await this.lookUp(() => this.state.epochs)
     return new BatchScan({

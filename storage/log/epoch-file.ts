@@ -12,7 +12,7 @@ import type { LogState } from './log-state.js'
 export class EpochFile {
   /**
    * False if the epochs were rebuilt from damaged segments. They then decide no truncation of another replica, and are
-   * rebuilt again after the repair. Until then the file stays as it is, so that the next start does not trust it either.
+   * rebuilt again after the repair. Until then the file stays as it is, so the next start does not trust it either.
    */
   isComplete = true
   readonly #log: LogState
@@ -163,7 +163,9 @@ export class EpochFile {
     const { hasRemotePart, localStartOffset, logEndOffset, segments } = this.#log
     if (hasRemotePart || logEndOffset <= localStartOffset) return hasRemotePart
     const last = segments.findLast(segment => segment.size > 0 && segment.baseOffset < logEndOffset)
-    return last !== undefined && last.epochBefore(logEndOffset) >= 0
+    if (last === undefined) return false
+    const isDamaged = this.#log.integrity.isEnabled && !last.cursorAt(0).next()
+    return isDamaged || last.epochBefore(logEndOffset) >= 0
   }
 
   /** Rebuilds the epochs off the event loop. Has no effect if the log is truncated or closed during the scan. */

@@ -77,7 +77,7 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
   }
 }
 
-/** Checks the batches from which a damaged transaction index would be rebuilt. Whatever hit it may have hit them too. */
+/** Checks the batches from which a damaged transaction index would be rebuilt, because they may be damaged too. */
 function* markIfDamaged(state: LogState, segment: Segment): Generator<void, void, void> {
   if (state.integrity.isForeign || segment.damage.length > 0 || segment === state.active) return
   let digest = 0

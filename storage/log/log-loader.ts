@@ -132,9 +132,8 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   })
 
   state.integrity.isMisplaced = stored === 'misplaced'
-  if (record !== null) applyRecord(state, record)
+  if (record !== null) applyRecord(state, record, lostOrphans(orphans, content))
   else state.integrity.isComplete &&= !content.hasRecord && environment.lineage?.isNew === false
-  if (record !== null && hasLostFirst(state, record, orphans, content)) state.integrity.doubtStart(segments[0]!.baseOffset)
   if (!isClean) markOverlaps(state, create)
   dropForeignEnd(state, record, orphans, options.nowMs)
   if (record !== null) unlistLastSegment(state, record)
@@ -167,14 +166,9 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   return { state, recovery, isResumed }
 }
 
-/**
- * Whether the first segment was deleted by another program before the record listed it. Its indexes are then left, and
- * there is no `.deleted` file, which retention would have left.
- */
-function hasLostFirst({ segments }: LogState, record: RecordContent, orphans: number[], content: FolderContent) {
-  const isLost = (offset: number): boolean =>
-    offset >= record.firstOffset && !content.leftovers.includes(offsetName(offset) + logSuffix + deletedSuffix)
-  return orphans.some(offset => offset < segments[0]!.baseOffset && isLost(offset))
+/** Returns those of the `orphans` whose segment another program has deleted. Retention leaves a `.deleted` file. */
+function lostOrphans(orphans: readonly number[], { leftovers }: FolderContent): number[] {
+  return orphans.filter(offset => !leftovers.includes(offsetName(offset) + logSuffix + deletedSuffix))
 }
 
 /** Reports the damage that the start has found, or that the previous process has left. */

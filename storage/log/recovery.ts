@@ -168,8 +168,7 @@ export class LogRecovery {
     const nextBase = segment === state.active ? Infinity : state.endOffsetOf(segment)
     const listedEnd = segment.recorded === null ? 0 : nextBase
     // If only the process was killed, all of its writes count as synced. A kill can tear only the very last write.
-    const syncedEnd =
-      state.environment.hasAllWrites ? Infinity : Math.max(state.checkpointedRecoveryPoint, listedEnd)
+    const syncedEnd = state.environment.hasAllWrites ? Infinity : Math.max(state.checkpointedRecoveryPoint, listedEnd)
     if (!state.integrity.isEnabled || state.logEndOffset >= syncedEnd) return null
     const offsetMax = Math.min(syncedEnd, nextBase - 1)
     const counts = claimedOffsetCounts(segment.file.read(position, BATCH_HEADER_BYTES), 0)

@@ -247,7 +247,11 @@ export class SparseIndexes {
       if (cursor.position - from > UNINDEXED_BYTES_MAX) return indexSuffix
       if (maxTimestampAt(cursor.buffer, cursor.at) > lastTimestamp) return timeIndexSuffix
     }
-    if (cursor.isDamaged && this.#segment.damage.length === 0 && this.#environment.isRepaired(this.#segment.pathOf(logSuffix)))
+    if (
+      cursor.isDamaged &&
+      this.#segment.damage.length === 0 &&
+      this.#environment.isRepaired(this.#segment.pathOf(logSuffix))
+    )
       return timeIndexSuffix
     return count === 0 || this.#isTimeEntryRight(count - 1) ? null : timeIndexSuffix
   }

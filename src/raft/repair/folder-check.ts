@@ -115,8 +115,8 @@ class FolderCheck {
   #voters: { readonly offset: number; readonly voters: RaftConfig['staticVoters'] }
   /** True if a batch has a valid checksum but a wrong offset or epoch. A torn write cannot cause that. */
   #hasWrongHeader = false
-  /** True if records that were synced are neither in the intact part of the log nor in an intact snapshot. */
-  readonly #hasLostRecords: boolean
+  /** True if intact batches follow damage after a clean shutdown. Recovery refuses such a log. */
+  readonly #hasHole: boolean
 
   constructor(options: FolderCheckOptions) {
     const names = options.disk.list(options.folder).map(({ name }) => name)
@@ -133,11 +133,8 @@ class FolderCheck {
     }
     const snapshots = names.filter(name => parseSnapshotFileName(name)?.state === 'complete')
     const misplaced = snapshots.map(name => this.#checkSnapshot(name)).find(found => found !== null)
-    // Recovery refuses such a log, even if `quorum-synced` is damaged too and does not show the loss.
-    const hasHole = problem !== null && options.wasCleanShutdown && this.#endsIntact(segments.at(-1)!)
-    this.damage = misplaced ?? (hasHole ? problem : this.#judge(problem))
-    const syncedEnd = hasHole ? this.end.endOffset + 1 : (this.#readSynced()?.endOffset ?? 0)
-    this.#hasLostRecords = this.damage !== null && this.#knownEnd() < syncedEnd
+    this.#hasHole = problem !== null && options.wasCleanShutdown && this.#endsIntact(segments.at(-1)!)
+    this.damage = misplaced ?? (this.#hasHole ? problem : this.#judge(problem))
   }
 
   /** Whether the other voters have all committed metadata, and can elect a leader without this node. */
@@ -146,8 +143,8 @@ class FolderCheck {
     const { voters } = this.#voters
     if (!isController) return true
     if (voters.length === 0) return bootstrapServers.length >= 3
-    // The lost records may have added voters.
-    if (this.#hasLostRecords && this.#voters.offset > -Infinity && bootstrapServers.length >= 3) return true
+    // The records in the hole may have added voters, and the node could not start anyway.
+    if (this.#hasHole && this.#voters.offset > -Infinity && bootstrapServers.length >= 3) return true
     return voters.length >= 3 || !isVoter(voters, replicaKey(nodeId, directoryId))
   }
 
@@ -173,19 +170,9 @@ class FolderCheck {
     return false
   }
 
-  #readSynced(): SnapshotId | null {
-    return readPositionFile(this.#options.disk, this.#options.folder, SYNCED_NAME)
-  }
-
-  /** Returns the offset up to which the intact files describe the metadata without a hole. */
-  #knownEnd(): number {
-    const snapshotEnd = this.#snapshots.findLast(id => this.#opens(id))?.endOffset ?? 0
-    return snapshotEnd < this.startOffset ? snapshotEnd : Math.max(snapshotEnd, this.end.endOffset)
-  }
-
   #judge(problem: string | null): string | null {
-    const { folder, wasCleanShutdown } = this.#options
-    const synced = this.#readSynced()
+    const { disk, folder, wasCleanShutdown } = this.#options
+    const synced = readPositionFile(disk, folder, SYNCED_NAME)
     const wasSynced = synced === null ? wasCleanShutdown : this.end.endOffset < synced.endOffset
     if (problem !== null && (wasSynced || this.#hasWrongHeader)) return problem
     // A crash never damages a snapshot, so a damaged snapshot shows that the disk is at fault. In that case, treat the

@@ -194,7 +194,12 @@ export class SegmentPatch {
     for (const source of this.#listSources(fromOffset, isDamaged, collected)) {
       // The leader epochs may have been rebuilt from the damaged bytes.
       const ignoresEpochs = source === nodeId && this.#options.isExact && !isDamaged
-      const piece = await readPiece(this.#parts, this.#partition, source, ignoresEpochs ? { ...range, ignoresEpochs } : range)
+      const piece = await readPiece(
+        this.#parts,
+        this.#partition,
+        source,
+        ignoresEpochs ? { ...range, ignoresEpochs } : range,
+      )
       if (piece === null) findings.unreachable.add(source)
       if (piece === null || piece.nextOffset <= fromOffset) continue
 

@@ -169,7 +169,7 @@ function recallBatches(log: LogState, state: ProducerState): boolean {
     return false
   }
   state.adoptBatches(known)
-  // Only the clock says that the missing producers have expired, and it may be wrong. If it is right, they expire again.
+  // Only the clock says that the missing producers have expired. If it is right, they will expire again.
   if (log.integrity.isEnabled && !isDamaged) state.adoptEarlier(known)
   return true
 }
@@ -184,7 +184,8 @@ function agrees(log: LogState, snapshot: ProducerState, known: ProducerState, fi
   const completeFrom = Math.max(from, log.integrity.gapsBelow)
   for (const { producerId, lastOffset, lastSequence } of snapshot.entries()) {
     const entry = known.get(producerId)
-    if (lastOffset >= completeFrom && (entry?.lastOffset !== lastOffset || entry.lastSequence !== lastSequence)) return false
+    if (lastOffset >= completeFrom && (entry?.lastOffset !== lastOffset || entry.lastSequence !== lastSequence))
+      return false
   }
   for (const { producerId, epoch, lastOffset, lastTimestamp } of known.entries()) {
     const entry = snapshot.get(producerId)

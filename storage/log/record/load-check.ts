@@ -57,10 +57,14 @@ export function alignSegments(
 
 /**
  * Applies the content of the `integrity-checkpoint` file to the log. Marks a closed segment as damaged if its size
- * differs from the listed size, or if the previous process did not finish repairing it.
+ * differs from the listed size, or if the previous process did not finish repairing it. `lost` are the base offsets of
+ * deleted segments whose indexes are left.
  */
-export function applyRecord(state: LogState, content: RecordContent): void {
+export function applyRecord(state: LogState, content: RecordContent, lost: readonly number[] = []): void {
   state.integrity.adopt(content)
+  // The first segment may have been deleted before the file listed it.
+  const start = state.segments[0]!.baseOffset
+  if (lost.some(offset => offset >= content.firstOffset && offset < start)) state.integrity.doubtStart(start)
   state.abortedCheckpoint.isStored = content.hasAborted === true
   const listed = new Map(content.segments.map(entry => [entry[0], entry]))
   const damaged = new Map(content.damaged.map(entry => [entry[0], entry]))

@@ -405,9 +405,14 @@ export class DamageChecker {
     if (damaged !== undefined) return `the batch at offset ${damaged.baseOffset} is damaged`
     const folder = `${node.config.node.metadataLogDir}/${METADATA_PARTITION}`
     const names = node.disk.exists(folder) ? node.disk.list(folder).map(({ name }) => name) : []
+    const vote = `${folder}/quorum-state`
+    if (this.#damagedPaths.has(`${node.id} ${vote}`) && !/^\{[ -~]*\}$/.test(String(contentOf(node, { path: vote }))))
+      return 'quorum-state is damaged'
     const snapshot = names.findLast(name => name.endsWith('.checkpoint'))
     const bytes = snapshot === undefined ? NONE : contentOf(node, { path: `${folder}/${snapshot}` })
-    return this.#world.logs.scars.intactPart(METADATA_PARTITION, bytes).length === bytes.length ? null : `${snapshot} is damaged`
+    return this.#world.logs.scars.intactPart(METADATA_PARTITION, bytes).length === bytes.length
+      ? null
+      : `${snapshot} is damaged`
   }
 }
 

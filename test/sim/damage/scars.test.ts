@@ -42,7 +42,7 @@ test('a scar is undone only in the file that has it, so that copied damage stays
 })
 
 test('compaction may write the bytes of a swapped segment, but not those of a damaged batch', () => {
-  const [first, second] = [batchOf(0), batchOf(1)]
+  const [first, second] = [batchOf(0), batchOf(1, 'b')]
   const swapped = new Scars()
   swapped.add(1, PATH, first, second, [batchAt(first, 0, first.length)])
   swapped.compacted(1, PATH, Buffer.alloc(0))

@@ -66,7 +66,8 @@ export class Scars {
   /** Returns the leading batches of `bytes`, up to the first one that is incomplete or damaged. */
   intactPart(partition: string, bytes: Buffer): Buffer {
     let at = 0
-    while (isWholeAt(bytes, at) && !this.#forgedHeads.has(`${partition} ${headAt(bytes, at)}`)) at += batch.sizeInBytes(bytes, at)
+    while (isWholeAt(bytes, at) && !this.#forgedHeads.has(`${partition} ${headAt(bytes, at)}`))
+      at += batch.sizeInBytes(bytes, at)
     return bytes.subarray(0, at)
   }
 }

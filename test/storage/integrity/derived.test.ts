@@ -130,7 +130,7 @@ test('a valid snapshot that contradicts the batches before it is replaced', asyn
     return `${producers} ${again.restored.length} ${suspectsOf(again).length}`
   }
   assert.equal(await load(snapshotOf([7, 1, 1])), '7@1 0 0')
-  assert.equal(await load(snapshotOf(), true), ' 0 0')
+  assert.equal(await load(snapshotOf(), true), '7@1 0 0', 'only the clock says that the producer has expired')
   const wrong = [snapshotOf(), snapshotOf([7, 0, 0]), snapshotOf([7, 5, 1]), snapshotOf([7, 1, 1], [8, 0, 2])]
   for (const snapshot of wrong) assert.equal(await load(snapshot), '7@1 1 1')
 })

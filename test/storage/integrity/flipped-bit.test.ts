@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { rebuildEpochs } from '#storage/integrity/examine.js'
 import { readMended, undoFlippedBit } from '#storage/integrity/flipped-bit.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { digestBatch } from '#storage/segment/digest.js'
 import { SeededRandom } from '../../support/random.js'
-import { batchOfSize, fileOf, follow } from '../log/support.js'
-import { put, startMs } from '../support.js'
+import { batchOfSize, fileOf, folder, follow } from '../log/support.js'
+import { put, type Rig, startMs } from '../support.js'
 import { BATCH_BYTES, batchAt, examineAll, filled, flip, open, reopen } from './support.js'
 
 const digestOf = (batches: Buffer[]) => batches.reduce((sum, batch) => digestBatch(sum, batch, 0), 0)
@@ -115,4 +116,51 @@ test('with a digest, a base offset is mended within a gap too', async () => {
   log.roll(startMs)
   flip(disk, fileOf(0, '.log'), BATCH_BYTES + 7, 2)
   assert.deepEqual(await mendedOf(log, 0), [batchAt(0), batchAt(4), batchAt(9)])
+})
+
+/** Returns a log whose segment 0 has the leader epochs 0, 0, 2 and 4, and no digest. */
+async function withEpochs(): Promise<Rig> {
+  const made = open()
+  follow(made.log, Buffer.concat([batchAt(0), batchAt(1), batchAt(2, 2)]))
+  const again = await reopen(made)
+  follow(again.log, batchAt(3, 4))
+  again.log.roll(startMs)
+  await again.log.sync()
+  return again
+}
+
+test('a bit is undone even if the leader epochs were rebuilt from the damaged segment', async () => {
+  for (const at of [7, 11]) {
+    const { log } = await reopen(await withEpochs(), disk => {
+      flip(disk, fileOf(0, '.log'), at, 16)
+      disk.remove(`${folder}/leader-epoch-checkpoint`)
+    })
+    assert.deepEqual((await mendedOf(log, 0))?.[0], batchAt(0), `byte ${at}`)
+  }
+})
+
+test('without a digest, a plausible leader epoch wins over the file of the epochs', async () => {
+  const { log } = await withEpochs()
+  log.state.epochs.restore([
+    [0, 0],
+    [2, 2],
+  ])
+  assert.deepEqual(await mendedOf(log, 0), [batchAt(3, 4)])
+})
+
+test('leader epochs that were rebuilt from a damaged segment make nobody truncate, also after a restart', async () => {
+  const made = await reopen(await withEpochs(), disk => {
+    flip(disk, fileOf(0, '.log'), 11, 16)
+    disk.remove(`${folder}/leader-epoch-checkpoint`)
+  })
+  follow(made.log, batchAt(4, 6))
+  assert.throws(() => made.log.requireCompleteEpochs(), /wait for a repair/)
+
+  const { log, disk } = await reopen(made)
+  assert.equal(log.latestEpoch, 6)
+  assert.throws(() => log.requireCompleteEpochs(), /wait for a repair/)
+  flip(disk, fileOf(0, '.log'), 11, 16)
+  await rebuildEpochs(log)
+  log.requireCompleteEpochs()
+  assert.equal(String(disk.readFile(`${folder}/leader-epoch-checkpoint`)), '0\n4\n0 0\n2 2\n4 3\n6 4\n')
 })

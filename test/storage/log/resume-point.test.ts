@@ -222,3 +222,16 @@ test('random histories with kills give the same log as a full recovery', async (
   }
   assert.ok(resumes > seeds, `only ${resumes} starts used a resume point`)
 })
+
+test('a torn write is cut off even if the process that began to recover it was killed', async () => {
+  const made = await written()
+  const tear = (disk: SimDisk) => flip(disk, fileOf(8, '.log'), 2 * BATCH_BYTES - 2)
+  const interrupted = restart(made, tear, { ...KILLED, pageCacheId: 'next boot' })
+  assert.deepEqual([interrupted.log.logEndOffset, damageOf(interrupted.log)], [9, []])
+
+  // Once a process has recovered the logs, only the disk can be at fault.
+  const recovered = restart(made, undefined, { pageCacheId: 'next boot' })
+  await settle()
+  const damaged = restart(recovered, tear, { ...KILLED, pageCacheId: 'next boot' })
+  assert.deepEqual([damaged.log.logEndOffset, damageOf(damaged.log)], [12, ['unexamined 9-10']])
+})

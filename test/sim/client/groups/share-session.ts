@@ -112,7 +112,8 @@ export class ShareSession {
     // As in Kafka, a response waits for its acknowledgements. The locks of its records may expire meanwhile, which
     // counts as a delivery. If the partition has also changed its leader by then, the response leaves those records out.
     const isLate = decisions.size > 0 && client.clock.now() - askedAt > response.acquisitionLockTimeoutMs
-    if (!isLate || response.errorCode !== ErrorCode.NONE) for (const index of partitions) checkerOf(index).fetchAnswered()
+    if (!isLate || response.errorCode !== ErrorCode.NONE)
+      for (const index of partitions) checkerOf(index).fetchAnswered()
     if (!this.#succeeded('ShareFetch', response.errorCode)) return this.#reset()
     for (const fetched of response.responses.flatMap(topic => topic.partitions)) {
       const { partitionIndex: index, errorCode, acknowledgeErrorCode } = fetched

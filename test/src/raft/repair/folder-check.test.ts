@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { buildBatch } from '#protocol/records/build.js'
 import { checkBatchesNow } from '#src/raft/repair/batch-check.js'
+import { writeCleanShutdown } from '#storage/directory/clean-shutdown.js'
 import type { SimDisk } from '../../../support/disks/sim-disk.js'
 import {
   assertRepairedOnce,
@@ -19,7 +20,16 @@ import {
   voters,
 } from '../support/damage.js'
 import { Cluster } from '../support/driver-cluster.js'
-import { endpoint, openNode, partitionPath, type RaftNode, staticVoters, stop, topicRecord } from '../support/rig.js'
+import {
+  directoryPath,
+  endpoint,
+  openNode,
+  partitionPath,
+  type RaftNode,
+  staticVoters,
+  stop,
+  topicRecord,
+} from '../support/rig.js'
 
 const marker = `${partitionPath}/quorum-abstains`
 const quorumState = `${partitionPath}/quorum-state`
@@ -246,6 +256,20 @@ test('a broker fetches damaged metadata again, and ignores an epoch that its log
     assert.deepEqual(broker.witness.topics, cluster.leader.witness.topics)
   }
   assertRepairedOnce(broker)
+})
+
+test('a hole in the log of a stopped voter is damage, even if `quorum-synced` does not reach it', async () => {
+  const cluster = await filledCluster()
+  const node = cluster.kill(followersOf(cluster)[0]!.nodeId)
+  await stop(node)
+  const disk = node.disk.killed()
+  writeCleanShutdown(disk, directoryPath, 1)
+  cut(disk, `${partitionPath}/quorum-synced`, () => 16)
+  segmentDamage['a bit of a record'](disk)
+  const again = cluster.start(node.nodeId, { voters, config: quick, disk })
+  assert(disk.exists(marker))
+  await cluster.clock.advance(6000)
+  assert.deepEqual(again.witness.topics, topics)
 })
 
 test('one of two voters keeps its files, because the other cannot be elected without it', async () => {

@@ -142,6 +142,21 @@ test('a repair covers a control batch at the end of the log', async () => {
   await assertIntact(cluster, leader)
 })
 
+test('a leader resigns if a damaged committed batch hides an uncommitted one', async () => {
+  const cluster = await filledCluster({ segmentBytes: 100_000 })
+  const { leader } = cluster
+  for (const other of [1, 2, 3]) cluster.network.cut(leader.nodeId, other)
+  leader.driver.append(leader.driver.leader.epoch, [topicRecord('hidden')])
+  await cluster.clock.settle()
+  change(leader.disk, fileOf(leader.disk, '.log', -1), content => content.fill(0xff, 8, 12))
+  void leader.driver.scrub()
+  await cluster.clock.advance(50)
+  cluster.network.heal()
+  await cluster.clock.advance(5000)
+  assert.notEqual(cluster.leader, leader)
+  await cluster.append('i')
+})
+
 test('a leader with a damaged uncommitted batch resigns, and ends its repair under the next leader', async () => {
   const cluster = await filledCluster()
   const { leader } = cluster

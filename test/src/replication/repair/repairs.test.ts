@@ -5,6 +5,8 @@ import { DeleteTopics } from '#protocol/messages/delete-topics.js'
 import { MetadataScrubber } from '#src/raft/repair/metadata-scrubber.js'
 import { ReplicaRepair } from '#src/replication/repair/replica-repair.js'
 import { suspectOffset } from '#storage/integrity/checked-batches.js'
+import { DamageError } from '#storage/segment/damage.js'
+import { batchOf } from '../../../storage/support.js'
 import { ALL, DamagedCluster } from './support.js'
 
 const range = (fromOffset: number, toOffset: number) => ({ fromOffset, toOffset })
@@ -297,4 +299,12 @@ test('a scrub says so if no other replica answers', async t => {
   for (const id of [2, 3]) c.node(id).kill()
   await c.scrub(1)
   assert.deepEqual(c.status(1).doubts, ['could not compare t-0, because no other replica answered'])
+})
+
+test('a producer is told to retry, not that its batch is corrupt, if a file of the log is damaged', async t => {
+  const c = await DamagedCluster.start(t, {}, {}, [1])
+  t.mock.method(c.log(1), 'prepare', () =>
+    Promise.reject(c.log(1).state.environment.failRead('', new DamageError('', ''))),
+  )
+  assert.equal(await c.cluster.produce(1, 't', 0, 1000, batchOf({ values: ['v'] })), ErrorCode.KAFKA_STORAGE_ERROR)
 })
