@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeQuorumRequest, DescribeQuorumResponse } from '#protocol/messages/describe-quorum.js'
+import { readIfPresent } from '#storage/disk.js'
 import type { Pace } from '#storage/integrity/segment-reading.js'
 import { readBootstrapRecords } from '../metadata/format/bootstrap-records.js'
 import {
@@ -99,8 +100,8 @@ export class RaftDriver implements MetadataLog {
   readonly #waiters = new CommitWaiters()
   readonly #refusals = new Refusals()
   readonly #warnings: OnceLog
-  /** The content of `quorum-state`; null until this process has written the file. */
-  #election: Buffer | null = null
+  /** The content of `quorum-state`; null while there is no such file. */
+  #election: Buffer | null
   #queue: RaftEvent[] = []
   #isStepping = false
   #nextTicket: Ticket = 1
@@ -122,6 +123,7 @@ export class RaftDriver implements MetadataLog {
 
     const { snapshots, newest, start, history } = recoverMetadata(log, logger)
     this.#snapshots = snapshots
+    this.#election = readIfPresent(log.io.disk, `${log.directoryPath}/${quorumStateName}`)
     const lastSegment = log.segments.findLast(({ size }) => size > 0)
     this.lastRunMs = lastSegment?.maxTimestamp ?? newest?.lastContainedLogTimestamp ?? null
     this.#raft = new Raft(config, logQueries(log, snapshots), start, bound => random.below(bound))
