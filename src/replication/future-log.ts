@@ -60,9 +60,11 @@ export function hasOtherRecords(future: PartitionLog, log: PartitionLog): boolea
 /**
  * Whether a tiered log's future replica must restart at the log's first local segment. That is needed if its next
  * records are only in the object store. It is also needed if its log start offset is higher than the log's: after the
- * move, the remote segments below that offset would be deleted.
+ * move, the remote segments below that offset would be deleted. And it is needed if a crash has lowered the log start
+ * offset again, so that the future replica lacks the producers of the records before it.
  */
 export function missesRemotePart(future: PartitionLog, log: PartitionLog): boolean {
+  if (future.isFirstSnapshotLost) return true
   if (!log.hasRemotePart) return false
   return future.logEndOffset < log.localStartOffset || future.logStartOffset > log.logStartOffset
 }

@@ -250,6 +250,11 @@ export class PartitionLog {
     throw new LogError('KAFKA_STORAGE_ERROR', `The leader epochs of ${name} wait for a repair`)
   }
 
+  /** Whether a tiered log lacks the producer snapshot at its first local segment. */
+  get isFirstSnapshotLost(): boolean {
+    return this.state.snapshots.isFirstLost
+  }
+
   /** The error that took the log's directory offline; null while it is online. */
   get failure(): Error | null {
     return this.state.environment.failure

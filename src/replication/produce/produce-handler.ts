@@ -543,7 +543,9 @@ export class ProduceHandler {
     if (!isExpectedError(error)) {
       this.#options.logger.error({ err: error, partition: partition.name }, 'unexpected error while appending records')
     }
-    const code = produceErrorCodeOf(error)
+    // Until another broker has confirmed our clock, the producer's may be the right one. So let it try again.
+    const isDoubtful = produceErrorCodeOf(error) === ErrorCode.INVALID_TIMESTAMP && partition.expiryLagMs === Infinity
+    const code = isDoubtful ? ErrorCode.REQUEST_TIMED_OUT : produceErrorCodeOf(error)
     const { traffic } = partition.topic
     traffic.produces++
     // A change of leader does not count as a failure, because the client finds the new leader.
@@ -551,7 +553,7 @@ export class ProduceHandler {
       traffic.failedProduces++
       traffic.bytesRejected += this.#request.recordsBytes[i]!
     }
-    const details = error instanceof InvalidRecordError && error.recordErrors.length > 0 ? error : null
+    const details = error instanceof InvalidRecordError && error.recordErrors.length > 0 && !isDoubtful ? error : null
     const isSilent = details === null && WITHOUT_LOG_START.has(code)
     this.#pending.fail(i, code, isSilent ? -1 : partition.log.logStartOffset, details)
   }

@@ -1,5 +1,6 @@
 import { partitionLeaderEpoch } from '#protocol/records/batch.js'
 import { entryOf } from '#src/base/lists.js'
+import { SYNCED_NAME } from '#src/raft/history/history-files.js'
 import { formatPartitionMetadata } from '#storage/checkpoints/checkpoint.js'
 import { parentOf } from '#storage/durable-directory.js'
 import { partitionMetadataName } from '#storage/file-names.js'
@@ -225,7 +226,10 @@ export class DamageChecker {
     this.#world.note(`n${id}`, `damage: ${path} ${harm} at byte ${at} of ${before.length}${offsets}`)
     // Flush the file first, as the operating system may do at any time. Then a power failure cannot undo the damage,
     // and the simulator need not model that case.
-    for (const change of disk.writeBack(path)) this.#world.onDiskChange(node, change)
+    // Without `quorum-synced`, damage in the metadata log would look like a torn write after a power failure.
+    const witness = `${parentOf(path)}/${SYNCED_NAME}`
+    for (const one of file !== undefined && disk.exists(witness) ? [path, witness] : [path])
+      for (const change of disk.writeBack(one)) this.#world.onDiskChange(node, change)
     disk.corrupt(path, content)
     this.#harm(id, partition)
     this.#damagedPaths.add(`${id} ${path}`)

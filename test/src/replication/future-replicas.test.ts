@@ -284,6 +284,15 @@ test('a moved log recognizes the repetition of a batch that is only remote', asy
   assert.equal(send(0).isDuplicate, true)
 })
 
+test('a copy without the producers of the remote records begins again', async () => {
+  const { clock, move, partition } = await tieredBroker()
+  const before = historyOf(partition.log)
+  move(0, '/three')
+  partition.future!.log.truncateFullyAndStartAt(6, 1)
+  await clock.settle()
+  assert.deepEqual([partition.directory.path, historyOf(partition.log)], ['/three', before])
+})
+
 test('a move that local retention overtakes begins again at the first local segment', async () => {
   const { clock, stalling, move, partition, append, retain } = await tieredBroker()
   append(2)

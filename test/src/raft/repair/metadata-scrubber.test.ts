@@ -7,6 +7,7 @@ import {
   countLines,
   fileOf,
   filledCluster,
+  kill,
   segmentDamage,
   snapshotDamage,
   swap,
@@ -181,6 +182,18 @@ test('a scrub writes a changed quorum-state again', async () => {
   await scrub(leader)
   assert.deepEqual(leader.disk.readFile(path), content)
   assert.equal(leader.driver.scrubber.repairCount, 1)
+})
+
+test('a scrub checks quorum-state even if this process has not written it', async () => {
+  const cluster = await filledCluster()
+  const nodeId = (cluster.leader.nodeId % 3) + 1
+  const node = cluster.start(nodeId, { voters, disk: kill(cluster, nodeId) })
+  await cluster.clock.advance(100)
+  const path = `${partitionPath}/quorum-state`
+  const content = Buffer.from(node.disk.readFile(path))
+  change(node.disk, path, bytes => bytes.fill(0))
+  await scrub(node)
+  assert.deepEqual(node.disk.readFile(path), content)
 })
 
 test('listeners never get a damaged batch', async () => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { ErrorCode } from '#protocol/errors.js'
 import type { MetadataImage } from '#src/metadata/image.js'
 import { ClusterClock } from '#src/replication/repair/cluster-clock.js'
 import { ANSWER_TAG, type Peers } from '#src/replication/repair/peer-tag.js'
@@ -279,4 +280,15 @@ test('a disagreement is logged again every five minutes', async () => {
   assert.equal(lines().length, 1)
   await after(1)
   assert.equal(lines().length, 1)
+})
+
+test('a timestamp is refused for good only by a broker that has compared its clock', async t => {
+  const c = await DamagedCluster.start(t)
+  const send = () => {
+    const batch = batchOf({ values: ['v'], timestamp: c.cluster.clock.wallTime() + YEAR })
+    return c.cluster.produce(1, 't', 0, 1000, batch)
+  }
+  assert.equal(await send(), ErrorCode.INVALID_TIMESTAMP)
+  t.mock.getter(ClusterClock.prototype, 'expiryLagMs', () => Infinity)
+  assert.equal(await send(), ErrorCode.REQUEST_TIMED_OUT)
 })
