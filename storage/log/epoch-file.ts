@@ -5,7 +5,7 @@ import { ColdRead } from '../directory-io.js'
 import { epochCheckpointName } from '../file-names.js'
 import { scanHeaders, walkHeaders } from '../segment/header-scan.js'
 import { type EpochEntry, EpochHistory } from './epoch-history.js'
-import { EpochRebuild } from './epoch-rebuild.js'
+import { EpochRebuild, fitsBatches } from './epoch-rebuild.js'
 import type { LogState } from './log-state.js'
 
 /** The file `leader-epoch-checkpoint` of a log. It is read on first use, and rebuilt if malformed or lost. */
@@ -132,9 +132,11 @@ export class EpochFile {
     const path = this.#log.pathOf(epochCheckpointName)
     let history: EpochHistory
     try {
-      expectSealed(this.#log.environment.disk, this.#lineage, path)
+      const isSealed = expectSealed(this.#log.environment.disk, this.#lineage, path)
       history = new EpochHistory(readEpochCheckpoint(this.#log.environment.disk, path))
       if (history.count === 0 && this.#mustHaveEpochs()) throw new Error(`${path} is missing or has no epochs`)
+      if (!isSealed && !this.#log.integrity.isForeign && !fitsBatches(this.#log, history))
+        throw new Error(`${path} has no checksum, and does not match the batches`)
       history.truncateEnd(endOffset)
       history.truncateStart(this.#log.logStartOffset)
     } catch (error) {

@@ -1,11 +1,28 @@
 import { logSuffix, offsetName } from '../file-names.js'
-import { baseOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
+import { baseOffsetAt, lastOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
 import { wholeDamage } from '../segment/damage.js'
 import { digestBatch } from '../segment/digest.js'
 import type { Visit } from '../segment/header-scan.js'
 import type { Segment } from '../segment/segment.js'
 import { type EpochEntry, EpochHistory } from './epoch-history.js'
 import type { LogState } from './log-state.js'
+
+/** Truncations go by the latest epochs, so only this many are compared with the batches. */
+const COMPARED_EPOCHS = 8
+
+/** Whether the last batch, and those around the starts of the latest epochs, have the epochs that `history` says. */
+export function fitsBatches(log: LogState, history: EpochHistory): boolean {
+  const starts = history.entries().slice(-COMPARED_EPOCHS)
+  return [...starts.flatMap(([, start]) => [start - 1, start]), log.logEndOffset - 1].every(offset => {
+    const segment = log.segments[log.segmentIndexOf(offset)]
+    if (offset < log.localStartOffset || offset >= log.logEndOffset || segment?.needsRewrite !== false) return true
+    for (const cursor = segment.cursorAt(segment.positionBefore(offset)); cursor.next(); ) {
+      const [last, epoch] = [lastOffsetAt(cursor.buffer, cursor.at), leaderEpochAt(cursor.buffer, cursor.at)]
+      if (last >= offset) return last >= log.logEndOffset || epoch === history.epochOf(last)
+    }
+    return true
+  })
+}
 
 /**
  * Derives the leader epochs of a log from its batch headers. No checksum covers those, and a wrong epoch in the history

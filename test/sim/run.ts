@@ -388,10 +388,12 @@ class Phases {
     const { clock } = this.#director
     const startedAt = clock.now()
     const movesMs = throttledMovesMs(this.#world)
-    for (;;) {
+    // The time for all else counts from the end of the throttled moves.
+    for (let movedMs = 0; ; ) {
       const problem = this.#world.replicas.expectSameLogs() ?? (await this.#compareMetadata())
       if (problem === null) return
-      const limitMs = LIVENESS_MS + (problem.startsWith('moves complete') ? movesMs : 0)
+      if (problem.startsWith('moves complete')) movedMs = Math.min(movesMs, clock.now() - startedAt)
+      const limitMs = LIVENESS_MS + movedMs
       if (clock.now() > startedAt + limitMs) throw new Violation(`${limitMs} ms after the faults had ended, ${problem}`)
       await clock.sleep(200)
     }

@@ -70,9 +70,10 @@ export class SetAsideChecker {
       if (!path.endsWith('.log') || folder.split('.')[0] !== partition || /(\.part|-delete)$/.test(folder)) continue
       for (let at = 0; at + batch.BATCH_HEADER_BYTES <= bytes.length; ) {
         const size = batch.sizeInBytes(bytes, at)
-        if (size < batch.BATCH_HEADER_BYTES || at + size > bytes.length || !batch.hasValidCrc(bytes, at)) break
-        stored.add(identify(batchAt(bytes, at, 0)))
-        at += size
+        // A fault may have damaged an earlier batch of the file.
+        const isIntact = size >= batch.BATCH_HEADER_BYTES && at + size <= bytes.length && batch.hasValidCrc(bytes, at)
+        if (isIntact) stored.add(identify(batchAt(bytes, at, 0)))
+        at += isIntact ? size : 1
       }
     }
     return stored

@@ -164,3 +164,16 @@ test('leader epochs that were rebuilt from a damaged segment make nobody truncat
   log.requireCompleteEpochs()
   assert.equal(String(disk.readFile(`${folder}/leader-epoch-checkpoint`)), '0\n4\n0 0\n2 2\n4 3\n6 4\n')
 })
+
+test('a file of epochs without its checksum is compared with the batches', async () => {
+  const entriesAfter = async (lines: string): Promise<[string, number]> => {
+    const { log, restored } = await reopen(await withEpochs(), disk => {
+      for (const { name } of disk.list(folder)) if (name.endsWith('.crc')) disk.remove(`${folder}/${name}`)
+      disk.writeFile(`${folder}/leader-epoch-checkpoint`, Buffer.from(`0\n3\n${lines}\n`))
+    })
+    return [log.epochEntries().join(' '), restored.length]
+  }
+  assert.deepEqual(await entriesAfter('0 0\n2 2\n4 3'), ['0,0 2,2 4,3', 0])
+  for (const wrong of ['1 0\n2 2\n4 3', '0 0\n2 1\n4 3', '0 0\n2 2\n4 7', '0 0\n2 2\n5 3'])
+    assert.deepEqual(await entriesAfter(wrong), ['0,0 2,2 4,3', 1], wrong)
+})
