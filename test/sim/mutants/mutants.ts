@@ -81,8 +81,8 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'ignores diverging epochs in a fetch',
     seed: 22,
     file: 'src/replication/fetch/fetch-reading.js',
-    find: 'if (end.epoch < asked.lastFetchedEpoch || end.endOffset < asked.fetchOffset) {',
-    put: 'if (false) {',
+    find: 'end.epoch < asked.lastFetchedEpoch || end.endOffset < asked.fetchOffset',
+    put: 'false',
     nodes: 3,
   },
   {
