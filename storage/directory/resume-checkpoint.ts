@@ -137,6 +137,7 @@ export class ResumeCheckpoint {
 
   async #write(): Promise<void> {
     const environment = this.#environment
+    // The write at the start has no points, and must not delay the first ones.
     this.#isWriting = this.#taken.size > 0
     try {
       // Wait for the queued appends. Recovery could not use a resume point that refers to batches not yet written.

@@ -101,8 +101,8 @@ export class DamageChecker {
   }
 
   /**
-   * Whether the fault would leave a well-formed but wrong `log-start-offset-checkpoint` without its checksum. For a log
-   * that has no integrity record yet, that is just what Kafka leaves after DeleteRecords.
+   * Whether the fault may leave a wrong `log-start-offset-checkpoint` without its checksum. A log that has no integrity
+   * record believes such a file, because Kafka leaves one like it after DeleteRecords.
    */
   #forgesStart({ id }: SimNode, path: string, content: Buffer | null): boolean {
     const [, file, seal] = /^(.*log-start-offset-checkpoint)(\..*\.crc)?$/.exec(path) ?? []

@@ -109,8 +109,8 @@ export class ShareSession {
       forgottenTopicsData: forgotten.length === 0 ? [] : [{ topicId: this.#topicId, partitions: forgotten }],
     })
     if (response === null) return
-    // As in Kafka, a response waits for its acknowledgements. The locks of its records may expire meanwhile, which
-    // counts as a delivery. If the partition has also changed its leader by then, the response leaves those records out.
+    // A response waits for its acknowledgements. The locks of its records may expire meanwhile, which counts as a
+    // delivery. If the share partition has also closed by then, the response leaves those records out.
     const isLate = decisions.size > 0 && client.clock.now() - askedAt > response.acquisitionLockTimeoutMs
     if (!isLate || response.errorCode !== ErrorCode.NONE)
       for (const index of partitions) checkerOf(index).fetchAnswered()
