@@ -239,6 +239,11 @@ export class PartitionLog {
     return epochFile.isLoaded || logEndOffset === 0 || environment.io.mode === 'inline'
   }
 
+  /** False while the leader epochs are those that were rebuilt from damaged batches. */
+  get areEpochsComplete(): boolean {
+    return this.state.epochFile.isComplete
+  }
+
   /**
    * Throws KAFKA_STORAGE_ERROR if the leader epochs were rebuilt from damaged batches, and asks for their repair. Call
    * this before the epochs make another replica or a consumer go back.
@@ -508,8 +513,10 @@ export class PartitionLog {
     setAllAside(this.state, cause)
   }
 
-  /** Throws LogError CORRUPT_MESSAGE if the log has known damage. */
+  /** Throws LogError CORRUPT_MESSAGE if the log has known damage, or may have lost segments. */
   requireUndamaged(): void {
+    if (this.state.integrity.isDoubted)
+      throw new LogError('CORRUPT_MESSAGE', `${this.state.name} must first be compared with its other replicas`)
     const [damage] = this.state.damagedSegments[0]?.damage ?? []
     if (damage !== undefined) throw knownDamage(damage)
   }

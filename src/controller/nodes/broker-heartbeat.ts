@@ -5,6 +5,7 @@ import type { BrokerRegistration } from '../../metadata/image.js'
 import { metadataAllows } from '../../metadata/metadata-version.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { decodeLogEnds } from '../../metadata/registration/log-ends-tag.js'
+import { reportsLogEnds } from '../../metadata/registration/recovery-features.js'
 import type { Command, ControllerContext } from '../command.js'
 import { distrustDamaged, electByLogEnds } from '../recovery/reported-logs.js'
 import {
@@ -49,6 +50,7 @@ export function processHeartbeat(
     const next = nextState(context, broker, request, session, state)
 
     const staysFenced = broker.fenced && next !== 'UNFENCED'
+    if (broker.fenced && !staysFenced && reportsLogEnds(broker)) context.reports.awaitBroker(brokerId, context.now)
     const transition = staysFenced
       ? distrustDamaged(context, brokerId, damaged)
       : transitionRecords(context, broker, state, next)

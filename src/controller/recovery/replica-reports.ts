@@ -20,7 +20,7 @@ export interface PartitionReports {
   readonly topicId: string
   readonly partitionId: number
   readonly leaderEpoch: number
-  /** When the most recent new report arrived. Repeated reports of the same broker process do not count. */
+  /** When the last new report arrived, or a replica's broker was unfenced. Repeated reports do not count. */
   changedAt: Millis
   /** The controller has logged that it cannot elect a leader. */
   isLogged: boolean
@@ -56,6 +56,14 @@ export class ReplicaReports {
     if (reports.byBroker.get(brokerId)?.brokerEpoch !== report.brokerEpoch) reports.changedAt = now
     reports.byBroker.set(brokerId, report)
     return true
+  }
+
+  /** Restarts the wait for reports when a broker is unfenced, because it can report its logs only from then on. */
+  awaitBroker(brokerId: number, now: Millis): void {
+    for (const reports of this.#partitions.values()) {
+      const partition = this.#image.topics.partitionById(reports.topicId, reports.partitionId)
+      if (partition?.replicas.includes(brokerId)) reports.changedAt = now
+    }
   }
 
   /** Forgets the partitions that have got a leader or were deleted. */

@@ -150,5 +150,7 @@ function describeLogEnd(partition: Partition, { absent }: LogEndReporterParts): 
 export function listLastEpochs(log: PartitionLog): LogEnd['epochs'] {
   if (log.logEndOffset === 0) return []
   const entries = log.epochEntries().filter(([, startOffset]) => startOffset < log.logEndOffset)
+  // Epochs from damaged batches would make equal logs look diverged. The controller then compares only the offsets.
+  if (!log.areEpochsComplete) return []
   return entries.slice(-EPOCHS_MAX).map(([epoch, startOffset]) => ({ epoch, startOffset }))
 }

@@ -393,3 +393,12 @@ test('malformed log ends are refused', () => {
     code: ErrorCode.INVALID_REQUEST,
   })
 })
+
+test('a broker that returns after the wait for reports is over is still compared', () => {
+  const outage = new Outage()
+  outage.start(3, 'killed', 0)
+  outage.controller.now += 5000
+  assert.equal(outage.start(1, 'rebooted'), NO_LEADER)
+  outage.report(1, 7)
+  assert.equal(outage.reportLater(1, 7), 1)
+})
