@@ -172,7 +172,7 @@ export class RaftDriver implements MetadataLog {
       quorumAt: endOffset => this.#raft.quorumAt(endOffset),
       highWatermark: () => this.#raft.highWatermark,
       deliveredOffset: () => this.#feed.deliveredOffset,
-      onWritten: endOffset => this.#history.snapshotWritten(endOffset),
+      onWritten: snapshot => this.#history.snapshotWritten(snapshot),
       onCleaned: () => this.#post({ type: 'logCleaned' }),
     })
   }

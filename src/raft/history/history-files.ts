@@ -11,9 +11,10 @@ import { encodeMessage, messageCodec } from '#protocol/codec.js'
 import { Reader } from '#protocol/reader.js'
 import { readInt64, writeInt64 } from '#protocol/records/batch.js'
 import { crc32c } from '#protocol/records/checksum/crc32c.js'
-import { bool, message } from '#protocol/schema.js'
+import { bool, int64, message } from '#protocol/schema.js'
 import { type Disk, type File, readIfPresent } from '#storage/disk.js'
 import type { EpochEnd } from '#storage/log/log-types.js'
+import type { SnapshotContent } from '../../metadata/snapshot-file.js'
 import type { LogHistory } from './history.js'
 import { Spans } from './history-tag.js'
 
@@ -29,7 +30,13 @@ const HistoryFile = message({
   name: 'HistoryFile',
   versions: '0',
   flexible: '0+',
-  fields: { followsRecovery: bool, spans: Spans },
+  fields: {
+    followsRecovery: bool,
+    spans: Spans,
+    // A snapshot does not contain its own offset. These two tie the newest one to its name; the offset 0 means none.
+    snapshotOffset: int64.tagged(0),
+    snapshotTimeMs: int64.tagged(1),
+  },
 })
 
 export type SavedHistory = Omit<LogHistory, 'committedOffset'>
@@ -44,14 +51,29 @@ function isIntact(entry: Buffer): boolean {
   return entry.length > CRC_BYTES && withChecksum(entry.subarray(0, -CRC_BYTES)).equals(entry)
 }
 
-export function readHistoryFile(disk: Disk, folder: string): SavedHistory {
+function readFields(disk: Disk, folder: string) {
   const bytes = readIfPresent(disk, `${folder}/${HISTORY_NAME}`) ?? Buffer.alloc(0)
-  return isIntact(bytes) ? messageCodec(HistoryFile, 0).read(new Reader(bytes)) : { spans: [], followsRecovery: false }
+  return isIntact(bytes) ? messageCodec(HistoryFile, 0).read(new Reader(bytes)) : null
+}
+
+export function readHistoryFile(disk: Disk, folder: string): SavedHistory {
+  const { spans = [], followsRecovery = false } = readFields(disk, folder) ?? {}
+  return { spans, followsRecovery }
+}
+
+/** Returns the timestamp that the header of the snapshot at `endOffset` must have, or null if it is unknown. */
+export function readSnapshotTime(disk: Disk, folder: string, endOffset: number): number | null {
+  const fields = readFields(disk, folder)
+  return endOffset > 0 && fields?.snapshotOffset === endOffset ? fields.snapshotTimeMs : null
 }
 
 /** Replaces the file durably. */
-export function writeHistoryFile(disk: Disk, folder: string, history: SavedHistory): void {
-  disk.replaceFile(`${folder}/${HISTORY_NAME}`, withChecksum(encodeMessage(HistoryFile, 0, history)))
+export function writeHistoryFile(disk: Disk, folder: string, history: SavedHistory, newest?: SnapshotContent): void {
+  const snapshot = newest && { snapshotOffset: newest.id.endOffset, snapshotTimeMs: newest.lastContainedLogTimestamp }
+  disk.replaceFile(
+    `${folder}/${HISTORY_NAME}`,
+    withChecksum(encodeMessage(HistoryFile, 0, { ...history, ...snapshot })),
+  )
 }
 
 export function readPositionFile(disk: Disk, folder: string, name = COMMITTED_NAME): EpochEnd | null {

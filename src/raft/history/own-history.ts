@@ -74,15 +74,15 @@ export class OwnHistory {
   }
 
   /** Saves the spans that a snapshot covers. Call it before their records are deleted. */
-  snapshotWritten(endOffset: number): void {
-    this.#save(this.#current.spans, Math.max(endOffset, this.#current.committedOffset))
+  snapshotWritten(snapshot: SnapshotContent): void {
+    this.#save(this.#current.spans, Math.max(snapshot.id.endOffset, this.#current.committedOffset), snapshot)
   }
 
   /** Updates the history before a fetched snapshot replaces the log. `leader` is the leader's history, if sent. */
   installing(snapshot: SnapshotContent, leader: LogHistory | null): void {
     const spans = spansBelow(leader?.spans ?? committedSpans(this.#current), snapshot.id.endOffset)
     extend(spans, spanOfSnapshot(snapshot))
-    this.#save(spans, snapshot.id.endOffset)
+    this.#save(spans, snapshot.id.endOffset, snapshot)
     this.#syncedFile.clear()
   }
 
@@ -91,11 +91,11 @@ export class OwnHistory {
     this.#syncedFile.close()
   }
 
-  #save(all: readonly EpochSpan[], committedOffset: number): void {
+  #save(all: readonly EpochSpan[], committedOffset: number, newest: SnapshotContent): void {
     const open = all.filter(span => span.startOffset >= committedOffset)
     const closed = boundedSpans(all.slice(0, all.length - open.length), committedOffset)
     this.#current = { ...this.#current, spans: [...closed, ...open], committedOffset, followsRecovery: false }
-    writeHistoryFile(this.#disk, this.#folder, { spans: committedSpans(this.#current), followsRecovery: false })
+    writeHistoryFile(this.#disk, this.#folder, { spans: committedSpans(this.#current), followsRecovery: false }, newest)
   }
 }
 

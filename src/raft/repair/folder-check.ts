@@ -15,7 +15,7 @@ import {
 } from '../../metadata/snapshot-file.js'
 import { isVoter, replicaKey } from '../../metadata/voters.js'
 import type { Logger } from '../../runtime/ports.js'
-import { readPositionFile, SYNCED_NAME } from '../history/history-files.js'
+import { readPositionFile, readSnapshotTime, SYNCED_NAME } from '../history/history-files.js'
 import { MetadataStartError, quorumStateName, readQuorumState } from '../log/quorum-state.js'
 import type { ElectionState, Loss } from '../machine/log-queries.js'
 import type { RaftConfig } from '../machine/raft-config.js'
@@ -218,16 +218,17 @@ class FolderCheck {
   /**
    * Detects a snapshot file that has the content of another snapshot. Such a file would pass all checksums and load the
    * wrong metadata. It is recognized by the epoch of its header batch, or by a header timestamp that belongs to another
-   * snapshot. Returns a description of the damage, or null.
+   * snapshot or contradicts `quorum-history`. Returns a description of the damage, or null.
    */
   #checkSnapshot(name: string): string | null {
     const { id } = parseSnapshotFileName(name)!
+    const savedMs = readSnapshotTime(this.#options.disk, this.#options.folder, id.endOffset)
     let isMisplaced = false
     this.#read(name, (buffer, at) => {
       const timeMs = headerTimeOf(buffer, at)
       if (timeMs === null) return this.#noteVoters(buffer, at, id.endOffset - 1)
-      const isOthers =
-        this.#timesBefore.get(id.endOffset) !== timeMs && [...this.#timesBefore.values()].includes(timeMs)
+      const isDisowned = savedMs === null ? [...this.#timesBefore.values()].includes(timeMs) : savedMs !== timeMs
+      const isOthers = this.#timesBefore.get(id.endOffset) !== timeMs && isDisowned
       const hasOtherEpoch = batch.partitionLeaderEpoch(buffer, at) !== id.epoch
       // The bootstrap snapshot follows no batch, so one sign alone proves nothing there.
       isMisplaced = id.endOffset > 0 ? isOthers || hasOtherEpoch : isOthers && hasOtherEpoch

@@ -36,7 +36,7 @@ export interface SnapshotterOptions {
   /** Returns the offset below which the listeners have received all records. */
   readonly deliveredOffset: () => number
   /** Called after a snapshot is written, and before the log records that it covers are deleted. */
-  readonly onWritten: (endOffset: number) => void
+  readonly onWritten: (snapshot: SnapshotContent) => void
   /** Called after old snapshots were deleted, along with the log records before the oldest remaining snapshot. */
   readonly onCleaned: () => void
 }
@@ -196,7 +196,7 @@ export class SnapshotGenerator {
       // A snapshot from the leader was installed in the meantime, and the log starts after it. Drop this older one.
       const isLate = id.endOffset < log.logStartOffset
       if (isLate) snapshots.removeDeleted(snapshots.forgetBefore(snapshots.latest!))
-      else if (!this.#isClosed) this.#options.onWritten(id.endOffset)
+      else if (!this.#isClosed) this.#options.onWritten(content)
       if (!log.isWritten) await log.whenWritten()
 
       const tookMs = Math.round(clock.now() - began)

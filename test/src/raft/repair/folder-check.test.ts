@@ -317,3 +317,11 @@ test('batches are checked across the ends of reads', () => {
   file[file.length - 1]! ^= 1
   assert.equal(check(), `the batch at byte ${file.length - batchOf(10).length} has a wrong checksum`)
 })
+
+test('an older snapshot under the name of the newest one is found although its own name is gone', async () => {
+  const cluster = await filledCluster()
+  const node = restartWith(cluster, cluster.leader.nodeId, disk => {
+    disk.rename(fileOf(disk, '.checkpoint', -2), fileOf(disk, '.checkpoint', -1))
+  })
+  assert.match(String(node.disk.readFile(marker)), /has the content of another snapshot/)
+})
