@@ -26,6 +26,8 @@ export interface ScanRange {
   readonly toOffset: number
   /** The highest offset at which a gap may end. By default, gaps may be anywhere. */
   readonly gapsEnd?: number
+  /** Whether batches may still be served if only their leader epoch is wrong. */
+  readonly servesWrongEpochs?: boolean
   /** Fills `target` from `position` on. Bytes that cannot be read must become zeros. */
   read(target: Buffer, position: number): Promise<void>
   /** The leader epoch that the batch with this offset must have; -1 if it is unknown. */
@@ -55,6 +57,8 @@ export class BatchScan {
   /** The position of a batch that counts as damaged because its offsets overlap those of the batch before it. */
   #doubtedPosition = -1
   #wasEpochWrong = false
+  /** The bytes of the open damaged range that are batches with only a wrong leader epoch. */
+  #wrongEpochBytes = 0
 
   constructor(range: ScanRange) {
     this.#range = range
@@ -76,7 +80,7 @@ export class BatchScan {
       }
 
       if (!this.#isBuffered(position, size + HEADER_BYTES_MAX)) await this.#fill(position, size + HEADER_BYTES_MAX)
-      const problem = this.#findProblem(position, size)
+      const problem = this.#findProblem(position, size) ?? this.#findWrongEpoch(position, size)
       if (problem !== null) {
         this.#open ??= this.#openDamage(position, problem)
         // If the bad batch's size is plausible, skip the whole batch. A search inside it could mistake the bytes of a
@@ -117,7 +121,10 @@ export class BatchScan {
     if (this.#open === null) return
     const { position, reason: problem } = this.#open
     const reason = `${this.#range.name} is damaged at byte ${position}: ${problem}`
-    this.damage.push({ kind: 'batches', fromOffset: this.nextOffset, toOffset, position, endPosition, reason })
+    const damage = { kind: 'batches', fromOffset: this.nextOffset, toOffset, position, endPosition, reason } as const
+    const isServed = this.#range.servesWrongEpochs === true && this.#wrongEpochBytes === endPosition - position
+    this.damage.push(isServed ? { ...damage, isServed } : damage)
+    this.#wrongEpochBytes = 0
     this.#open = null
   }
 
@@ -168,6 +175,15 @@ export class BatchScan {
       if (!isNextRight) this.#doubtedPosition = position + size
       return wrongOffset
     }
+    return null
+  }
+
+  #findWrongEpoch(position: number, size: number): string | null {
+    const { buffer } = this.#batch
+    const at = position - this.#bufferPosition
+    const [first, last] = [baseOffsetAt(buffer, at), lastOffsetAt(buffer, at)]
+    const hasNext = this.#sizeAt(position + size) > 0
+    const nextFirst = hasNext ? baseOffsetAt(buffer, at + size) : Infinity
 
     // An unexpected leader epoch does not count as damage if consecutive batches share it. Very old versions of Kafka
     // wrote such logs.
@@ -179,7 +195,9 @@ export class BatchScan {
     if (!this.#wasEpochWrong || wasWrong) return null
     const isRepeated = hasNext && leaderEpochAt(buffer, at + size) === epoch && this.#isEpochWrong(epoch, nextFirst)
     this.hasOtherEpochs ||= isRepeated && first >= (this.#range.gapsEnd ?? Infinity)
-    return isRepeated ? null : `a batch has the leader epoch ${epoch} instead of ${this.#range.epochOf(last)}`
+    if (isRepeated) return null
+    this.#wrongEpochBytes += size
+    return `a batch has the leader epoch ${epoch} instead of ${this.#range.epochOf(last)}`
   }
 
   #isEpochWrong(epoch: number, offset: number): boolean {

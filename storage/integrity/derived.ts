@@ -84,11 +84,29 @@ async function updateSnapshot(reading: SegmentReading, producers: ProducerState)
   const { state, segment } = reading
   const offset = state.endOffsetOf(segment)
   const stored = await reading.lookUp(() => state.snapshots.load(offset))
-  if (stored?.endOffset === offset && agrees(stored, producers)) return true
+  if (stored?.endOffset === offset) {
+    await adoptLostBatches(reading, stored, producers)
+    if (agrees(stored, producers)) return true
+  }
   state.environment.guarded(`repairing ${state.place.path}`, () =>
     state.snapshots.add(offset, encodeSnapshot(producers)),
   )
   return false
+}
+
+/**
+ * Takes the sequences of lost batches from the snapshot at the end of their segment. Otherwise the next batch of such a
+ * producer would get OUT_OF_ORDER_SEQUENCE_NUMBER, which is fatal for most clients.
+ */
+async function adoptLostBatches(reading: SegmentReading, stored: ProducerState, replayed: ProducerState) {
+  const { segment, state } = reading
+  const found = { position: 0, size: 0, baseOffset: 0 }
+  for (const entry of stored.entries()) {
+    const { lastOffset } = entry
+    if (lastOffset < segment.baseOffset || lastOffset >= state.integrity.gapsBelow) continue
+    const isLost = await reading.lookUp(() => !segment.find(lastOffset, found) || found.baseOffset > lastOffset)
+    if (isLost === true) replayed.adoptLostBatch(entry)
+  }
 }
 
 /**

@@ -154,7 +154,7 @@ function findDamage(reading: SegmentReading, scan: BatchScan, digest: number, lo
   const { segment, size, toOffset, expectedSize } = reading
   const damage = [...scan.damage]
   if (damage.length > 0 && logBytes < size)
-    damage[0] = { ...damage[0]!, reason: describeFile(reading, logBytes), isCut: logBytes >= 0 }
+    damage[0] = { ...damage[0]!, reason: describeFile(reading, logBytes), ...(logBytes >= 0 && { cutAt: logBytes }) }
   if (damage.at(-1)?.endPosition === size) return damage
 
   const lacksEnd = scan.nextOffset < toOffset && (size < expectedSize || mustBeFull(reading))

@@ -1,6 +1,7 @@
 /** Segments whose files another program has deleted or shortened. */
 
 import { strict as assert } from 'node:assert'
+import { setRestAside } from '../log/dropped-records.js'
 import type { PartitionLog } from '../log/log.js'
 import { snapshotAt } from '../log/producers/producer-loader.js'
 import { replayInto } from '../log/producers/replay.js'
@@ -54,19 +55,22 @@ export function skipLostFiles(log: PartitionLog, offset: number): void {
 }
 
 /**
- * Lets a segment end where its file ends now, if the loss is self-contained. That needs no free space. Resolves with
- * the offsets that are skipped from now on. Rejects with LogError.
+ * Lets a segment end after its last complete batch, if the loss is self-contained. The rest of an incomplete batch is
+ * set aside at the time `keptAtMs`. If that is null, it is dropped like a torn write, which needs no free space.
+ * Resolves with the offsets that are skipped from now on. Rejects with LogError.
  */
-export async function skipLostEnd(log: PartitionLog, segment: Segment): Promise<Damage[]> {
+export async function skipLostEnd(log: PartitionLog, segment: Segment, keptAtMs: number | null): Promise<Damage[]> {
   const { state } = log
   const { damage } = segment
   if (segment === state.active || !(await isLossSelfContained(log, segment)) || segment.damage !== damage) return []
-  const { position, fromOffset, reason } = damage[0]!
+  const { position, fromOffset, reason, cutAt = segment.size } = damage[0]!
   const toOffset = state.endOffsetOf(segment)
   assert.ok(damage.length === 1, `intact batches win: ${state.name} has batches after offset ${fromOffset}`)
 
   log.noteGap(toOffset)
   state.environment.guarded(`repairing ${state.place.path}`, () => {
+    if (keptAtMs !== null && position < cutAt && !segment.isLost)
+      setRestAside(state, segment, damage[0]!, { kind: 'loss', reason, timeMs: keptAtMs })
     if (position === 0) segment.recreateFiles()
     segment.truncate(position, fromOffset)
     segment.indexes.seal()
@@ -85,7 +89,7 @@ export async function skipLostEnd(log: PartitionLog, segment: Segment): Promise<
 async function isLossSelfContained({ state }: PartitionLog, segment: Segment): Promise<boolean> {
   const [first] = segment.damage
   if (first?.kind !== 'batches' || first.endPosition < segment.size) return false
-  if ((lostBytesIn(segment) === 0 && first.isCut !== true) || (segment.isLost && !isGone(segment))) return false
+  if ((lostBytesIn(segment) === 0 && first.cutAt === undefined) || (segment.isLost && !isGone(segment))) return false
   const reading = new SegmentReading(state, segment)
   const isOver = state.watchCuts()
   const snapshot = await reading.attempt(() => snapshotAt(state, segment.baseOffset, isOver))
@@ -95,7 +99,7 @@ async function isLossSelfContained({ state }: PartitionLog, segment: Segment): P
   // If the headers go on into the damaged part, that part may have valid batches.
   const replay = replayInto(producers, segment)
   const visit: Visit = batch => batch.position >= first.position || replay(batch)
-  const size = first.isCut === true || isGone(segment) ? first.position : segment.size
+  const size = isGone(segment) ? 0 : (first.cutAt ?? segment.size)
   const left = { file: segment.file, size, truncations: 0, isRemoved: false }
   const reached = await reading.attempt(() => scanHeaders(left, 0, visit, isOver))
   return reached === first.position && producers.firstUnstableOffset(Infinity) === Infinity

@@ -113,6 +113,7 @@ export class SegmentReading {
       fromOffset,
       toOffset: isLenient ? Number.MAX_SAFE_INTEGER : this.toOffset,
       gapsEnd: !isLenient && endPosition === this.size ? this.state.integrity.gapsEnd : Infinity,
+      servesWrongEpochs: this.state.integrity.isOnlyReplica && this.size === this.expectedSize,
       read: (target, from) => this.read(target, from),
       epochOf: offset => (ignored === 'nothing' ? (epochs?.epochOf(offset) ?? -1) : -1),
     })

@@ -1,4 +1,5 @@
 import { logSuffix, offsetName } from '../file-names.js'
+import type { Damage } from '../segment/damage.js'
 import type { Segment } from '../segment/segment.js'
 import type { SetAsideCause } from '../set-aside/entry.js'
 import type { KeptFile } from '../set-aside/write-entry.js'
@@ -42,16 +43,22 @@ export function setAllAside(state: LogState, cause: SetAsideCause, startOffset =
 
 /**
  * Keeps a copy of closed segments that are about to be deleted or replaced, so that an operator can export them. The
- * last of the segments ends at or before `endOffset`.
+ * last of the segments ends at or before `endOffset`, if that is known.
  */
 export function setSegmentsAside(
   state: LogState,
   segments: readonly Segment[],
-  endOffset: number,
+  endOffset: number | null,
   cause: SetAsideCause,
 ): void {
   const files = segments.map(({ baseOffset }) => ({ name: offsetName(baseOffset) + logSuffix }))
   if (files.length > 0) add(state, files, segments[0]!.baseOffset, endOffset, cause)
+}
+
+/** Copies the bytes of one segment from its damage on, before they are cut off. */
+export function setRestAside(state: LogState, { baseOffset }: Segment, damage: Damage, cause: SetAsideCause): void {
+  const copy = { position: damage.position, as: offsetName(damage.fromOffset) + logSuffix }
+  add(state, [{ name: offsetName(baseOffset) + logSuffix, copy }], damage.fromOffset, null, cause)
 }
 
 function segmentFiles(state: LogState, first: number): KeptFile[] {

@@ -10,8 +10,12 @@ import type { LogState } from './log-state.js'
 /** Truncations go by the latest epochs, so only this many are compared with the batches. */
 const COMPARED_EPOCHS = 8
 
-/** Whether the last batch, and those around the starts of the latest epochs, have the epochs that `history` says. */
+/**
+ * Whether the partition has had the epochs of `history`, and whether the last batch and those around the starts of the
+ * latest epochs have the epochs that it says.
+ */
 export function fitsBatches(log: LogState, history: EpochHistory): boolean {
+  if (history.latestEpoch > log.environment.lineage!.leaderEpochOf(log.folder.topicId, log.partition)) return false
   const starts = history.entries().slice(-COMPARED_EPOCHS)
   return [...starts.flatMap(([, start]) => [start - 1, start]), log.logEndOffset - 1].every(offset => {
     const segment = log.segments[log.segmentIndexOf(offset)]

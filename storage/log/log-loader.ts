@@ -12,7 +12,7 @@ import {
   txnIndexSuffix,
 } from '../file-names.js'
 import { type LogPlace, Segment } from '../segment/segment.js'
-import { setAllAside } from './dropped-records.js'
+import { setAllAside, setSegmentsAside } from './dropped-records.js'
 import { repairIndexes } from './index-repair.js'
 import type { LogConfig } from './log-config.js'
 import type { LogEnvironment } from './log-environment.js'
@@ -24,6 +24,7 @@ import {
   alignSegments,
   applyRecord,
   dropForeignEnd,
+  limitCleanedOffset,
   loadRecord,
   markOverlaps,
   recallLastSegment,
@@ -31,6 +32,7 @@ import {
   unlistLastSegment,
 } from './record/load-check.js'
 import { integrityName, type RecordContent } from './record/record-format.js'
+import { type Circumstances, type SortedSegments, sortOutRevived } from './record/revived-segments.js'
 import { LogRecovery } from './recovery.js'
 import { fitsResumePoint, type ResumePoint } from './resume-point.js'
 import { moveStart } from './retention.js'
@@ -112,7 +114,8 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
 
   const found = yield* openSegments(options, place, content)
   const create = (baseOffset: number) => newSegment(environment, place, baseOffset, options.nowMs)
-  const segments = record === null ? found : alignSegments(found, record, create)
+  const revived = record && sortOutRevived(alignSegments(found, record, create), record, circumstancesOf(options))
+  const segments = revived?.kept ?? found
   if (segments.length === 0) segments.push(create(options.logStartOffset))
   // A tiered log may start before its first local segment, so rely on the checkpoint alone. A start offset that is too
   // low is corrected later, but one that is too high would make the leader delete remote segments.
@@ -131,6 +134,8 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
     snapshots: content.snapshots.sort((left, right) => left - right),
   })
 
+  if (revived !== null) removeRevived(state, revived, options.nowMs, notes)
+  limitCleanedOffset(state, record)
   state.integrity.isMisplaced = stored === 'misplaced'
   if (record !== null) applyRecord(state, record, lostOrphans(orphans, content))
   else state.integrity.isComplete &&= !content.hasRecord && environment.lineage?.isNew === false
@@ -164,6 +169,23 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   removeStraySnapshots(state)
   for (const segment of state.segments) segment.closeIdleFiles()
   return { state, recovery, isResumed }
+}
+
+function circumstancesOf(options: LoadLogOptions): Circumstances {
+  const { isClean, environment, config, logStartOffset, topicId, partition } = options
+  // A tiered log has its old records in the object store. Below the checkpointed start, Kafka would delete them too.
+  const rescuedFrom = (isClean || environment.hasAllWrites) && config.tiering == null ? logStartOffset : Infinity
+  return { rescuedFrom, isClean, isOnlyReplica: environment.lineage!.isOnlyReplica?.(topicId, partition) === true }
+}
+
+function removeRevived(state: LogState, { removed, saved }: SortedSegments, timeMs: number, notes: string[]): void {
+  const reason = 'these segments were deleted earlier, and do not fit the log any more'
+  if (saved.length > 0) {
+    // Give no end offset, or the entry would follow the earlier deletion of its offsets at once.
+    setSegmentsAside(state, saved, null, { kind: 'precaution', reason, timeMs })
+    notes.push('Segments that were deleted earlier have come back, and are set aside. See `ottla set-aside list`')
+  }
+  for (const segment of removed) segment.removeFiles()
 }
 
 /** Returns those of the `orphans` whose segment another program has deleted. Retention leaves a `.deleted` file. */

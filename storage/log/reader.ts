@@ -102,7 +102,8 @@ export class LogReader {
     if (segment.size - position > maxBytes) {
       this.#known = { segment, truncations: segment.truncations, position, size, baseOffset, lastOffset: offset }
     }
-    const damage = segment.damage.length === 0 ? undefined : segment.damage.find(next => next.position > position)
+    const damage =
+      segment.damage.length === 0 ? undefined : segment.damage.find(next => next.position > position && !next.isServed)
     const end = damage !== undefined && damage.fromOffset <= limit ? damage.position : this.#endPosition(index, limit)
     const wanted = minOneBatch ? Math.max(maxBytes, size) : maxBytes
     const length = Math.min(wanted, end - position)

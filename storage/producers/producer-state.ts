@@ -263,6 +263,13 @@ export class ProducerState {
     }
   }
 
+  /** Continues a producer's sequence after its last batch, which the log has lost. Opens no transaction. */
+  adoptLostBatch({ producerId, epoch, lastSequence, lastOffset, lastOffsetDelta, lastTimestamp }: ProducerEntry): void {
+    const entry = this.#entries.get(producerId) ?? this.#add(producerId)
+    if (epoch >= entry.epoch && lastOffset > entry.lastOffset)
+      entry.addBatch(epoch, lastSequence, lastOffset, lastOffsetDelta, lastTimestamp)
+  }
+
   /** Whether the limit of producers is reached, so that each new producer evicts an old one. */
   get isFull(): boolean {
     return this.#entries.size >= PRODUCERS_MAX

@@ -30,8 +30,10 @@ export interface Damage {
    * examined segment has it, and only if the digest of the whole segment is known.
    */
   readonly missingDigest?: number
-  /** Whether the file was shortened while it was open, so that the segment's size is no longer true. */
-  readonly isCut?: boolean
+  /** The size of the file, if it was shortened while it was open, so that the segment's size is no longer true. */
+  readonly cutAt?: number
+  /** Whether reads go on although the repair is pending, because only a leader epoch of the only replica is wrong. */
+  readonly isServed?: boolean
 }
 
 export const NO_DAMAGE: readonly Damage[] = []

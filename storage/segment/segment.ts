@@ -250,7 +250,8 @@ export class Segment implements IndexOwner {
    * segment's offsets end. A batch that follows a gap and extends beyond that end counts as damaged.
    */
   find(offset: number, into: FoundBatch, endOffset = Infinity): boolean {
-    const damage = this.damage.length === 0 ? undefined : this.damage.find(({ toOffset }) => toOffset > offset)
+    const damage =
+      this.damage.length === 0 ? undefined : this.damage.find(one => one.toOffset > offset && !one.isServed)
     if (damage !== undefined && damage.fromOffset <= offset) throw knownDamage(damage)
     if (this.size === 0 && damage === undefined) return false
     const cursor = this.damage.length === 0 ? this.indexes.cursorNear(offset) : this.#cursorBefore(damage, offset)

@@ -85,8 +85,11 @@ export class Repairs {
 
   start(): void {
     for (const directory of this.#replicas.directories) directory.watchSuspects(() => this.#wakeAt(-Infinity))
-    // Write each log's `integrity-checkpoint` (its list of segments) if the file is missing, or outdated by a crash.
-    for (const { log } of this.#replicas.onlinePartitions()) {
+    for (const partition of this.#replicas.onlinePartitions()) {
+      const { log } = partition
+      // A future replica has reported its damage under the name that its folder had before it replaced the log.
+      if (log.state.integrity.isDoubted || log.state.damagedSegments.length > 0) this.#repairOf(partition)
+      // Write the log's `integrity-checkpoint` (its list of segments) if the file is missing, or outdated by a crash.
       if (log.state.integrity.isDirty) ignoreLogError(() => log.syncInBackground())
     }
     this.#run()

@@ -12,6 +12,7 @@ import { setEndAside } from '../dropped-records.js'
 import type { LogEnvironment } from '../log-environment.js'
 import type { LogState } from '../log-state.js'
 import { integrityName, type RecordContent, readRecord } from './record-format.js'
+import { readDigest, readEnd } from './segment-ends.js'
 
 /**
  * Reads a log's `integrity-checkpoint` file. Removes the file and returns null if it is damaged, belongs to another
@@ -38,8 +39,7 @@ export function loadRecord(environment: LogEnvironment, folder: string, log: str
 /**
  * Makes `segments` match the list in the `integrity-checkpoint` file. Each lost segment is replaced by an empty
  * placeholder, so that the log keeps its start offset and no reader skips the hole. Segments that are lost at the log's
- * end get no placeholder: the replica fetches their records again, like any follower that is behind. Also removes the
- * segments that retention had deleted, but that a power failure has brought back.
+ * end get no placeholder: the replica fetches their records again, like any follower that is behind.
  */
 export function alignSegments(
   segments: Segment[],
@@ -50,9 +50,17 @@ export function alignSegments(
   const lastOffset = segments.at(-1)?.baseOffset ?? -1
   const lost = content.segments.filter(([baseOffset]) => baseOffset < lastOffset && !present.has(baseOffset))
   const all = [...segments, ...lost.map(([baseOffset]) => create(baseOffset))]
-  all.sort((left, right) => left.baseOffset - right.baseOffset)
-  while (all.length > 1 && all[0]!.baseOffset < content.firstOffset) all.shift()!.removeFiles()
-  return all
+  return all.sort((left, right) => left.baseOffset - right.baseOffset)
+}
+
+/**
+ * Believes a `cleaner-offset-checkpoint` that has lost its seal only as far as the record confirms it. With an offset
+ * that is too high, compaction would remove tombstones but keep their values.
+ */
+export function limitCleanedOffset(state: LogState, content: RecordContent | null): void {
+  const { cleanerOffsets } = state.environment
+  if (!cleanerOffsets.isUnsealed || state.integrity.isForeign || !state.hasPlainName) return
+  cleanerOffsets.lower(state.name, Math.max(state.logStartOffset, content?.compactedBelow ?? state.active.baseOffset))
 }
 
 /**
@@ -62,8 +70,10 @@ export function alignSegments(
  */
 export function applyRecord(state: LogState, content: RecordContent, lost: readonly number[] = []): void {
   state.integrity.adopt(content)
-  // The first segment may have been deleted before the file listed it.
   const start = state.segments[0]!.baseOffset
+  // An operator may have rescued segments from retention.
+  if (start < content.firstOffset && state.segments.length > 1) state.integrity.noteRescued(start)
+  // The first segment may have been deleted before the file listed it.
   if (lost.some(offset => offset >= content.firstOffset && offset < start)) state.integrity.doubtStart(start)
   state.abortedCheckpoint.isStored = content.hasAborted === true
   const listed = new Map(content.segments.map(entry => [entry[0], entry]))
@@ -78,7 +88,13 @@ export function applyRecord(state: LogState, content: RecordContent, lost: reado
     // an older copy, and may have replaced this segment too. So request a check of the segment.
     if (!listed.has(baseOffset) && toOffset <= state.recoveryPoint) state.environment.suspect(segment.pathOf(logSuffix))
 
-    const [, isOutdated, reason = describeSize(segment, size)] = damaged.get(baseOffset) ?? []
+    // The record may describe a merge of this segment into the damaged one before it. A gap after this segment would
+    // then pass for compaction, so the other replicas must supply all of those offsets.
+    const [before] = state.segments[index - 1]?.damage ?? []
+    const mayBeMerged = before !== undefined && !listed.has(baseOffset) && baseOffset < content.compactedBelow
+    const merged = mayBeMerged && !state.integrity.isOnlyReplica ? ([baseOffset, true, before.reason] as const) : []
+
+    const [, isOutdated, reason = describeSize(segment, size)] = damaged.get(baseOffset) ?? merged
     if (isOutdated === undefined && size === segment.size) continue
     segment.changeDamage(
       'load',
@@ -164,25 +180,22 @@ export function markOverlaps(state: LogState, create: (baseOffset: number) => Se
 
   let mergedEnd = 0
   for (const segment of segments.slice(0, -1)) {
-    const end = readEnd(state, segment)
+    const end = readEnd(segment)
     if (end <= state.endOffsetOf(segment) || segment.isWide(end)) continue
     mark(segment)
-    if (!hasFlippedEnd(state, segment)) mergedEnd = Math.max(mergedEnd, end)
+    if (!hasFlippedEnd(segment)) mergedEnd = Math.max(mergedEnd, end)
   }
   if (mergedEnd <= active.baseOffset) return
-  state.spliceSegments(segments.length, 0, create(Math.max(mergedEnd, readEnd(state, active))))
+  state.spliceSegments(segments.length, 0, create(Math.max(mergedEnd, readEnd(active))))
   state.folder.namesChanged()
   mark(active)
 }
 
 /** Whether the segment would have its digest, but for one bit in the base offset of its last batch. */
-function hasFlippedEnd({ environment: { cursor } }: LogState, { file, size, recorded }: Segment): boolean {
+function hasFlippedEnd(segment: Segment): boolean {
+  const { file, size, recorded } = segment
   if (recorded?.size !== size) return false
-  let digest = 0
-  let lastPosition = 0
-  for (cursor.start(file, 0, size); cursor.next(false); lastPosition = cursor.position)
-    digest = digestBatch(digest, cursor.buffer, cursor.at)
-
+  const { digest, lastPosition } = readDigest(segment)
   const header = file.read(lastPosition, HEADER_BYTES_MAX)
   const others = addDigest(digest, -digestBatch(0, header, 0))
   return Array.from({ length: 64 }).some((_, bit) => {
@@ -190,17 +203,6 @@ function hasFlippedEnd({ environment: { cursor } }: LogState, { file, size, reco
     flipped[bit >> 3]! ^= 1 << (bit & 7)
     return digestBatch(others, flipped, 0) === recorded.digest
   })
-}
-
-/**
- * Returns the offset after the last complete batch of a segment. Unlike `readNextOffset`, it accepts a torn end, and
- * goes on where the offsets fall: the batch before that place may have a damaged base offset.
- */
-function readEnd({ environment: { cursor } }: LogState, segment: Segment): number {
-  let end = segment.baseOffset
-  cursor.start(segment.file, segment.positionBefore(Infinity), segment.size)
-  while (cursor.next(false)) end = lastOffsetAt(cursor.buffer, cursor.at) + 1
-  return end
 }
 
 /**

@@ -96,8 +96,12 @@ export class IntegrityRecord {
    * compacted log: its files may be newer than this record, and nothing could replace the batches that we would drop.
    */
   get trustsGaps(): boolean {
-    const { config, environment, folder, partition } = this.#log
-    return config.cleanupPolicy.compact && environment.lineage?.isOnlyReplica?.(folder.topicId, partition) === true
+    return this.#log.config.cleanupPolicy.compact && this.isOnlyReplica
+  }
+
+  get isOnlyReplica(): boolean {
+    const { environment, folder, partition } = this.#log
+    return environment.lineage?.isOnlyReplica?.(folder.topicId, partition) === true
   }
 
   /** Whether the compaction of any replica may have removed records from the log. */
@@ -205,6 +209,13 @@ export class IntegrityRecord {
   noteDeleted(offset: number): void {
     if (offset <= this.deletedBelow) return
     this.deletedBelow = offset
+    this.noteChange()
+  }
+
+  /** Takes back the deletion of the segments from `offset` on. */
+  noteRescued(offset: number): void {
+    this.firstOffset = offset
+    this.deletedBelow = Math.min(this.deletedBelow, offset)
     this.noteChange()
   }
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { listLastEpochs } from '#src/replication/reports/log-end-reporter.js'
 import { rebuildEpochs } from '#storage/integrity/examine.js'
 import { readMended, undoFlippedBit } from '#storage/integrity/flipped-bit.js'
 import type { PartitionLog } from '#storage/log/log.js'
@@ -158,6 +159,7 @@ test('leader epochs that were rebuilt from a damaged segment make nobody truncat
 
   const { log, disk } = await reopen(made)
   assert.equal(log.latestEpoch, 6)
+  assert.deepEqual(listLastEpochs(log), [])
   assert.throws(() => log.requireCompleteEpochs(), /wait for a repair/)
   flip(disk, fileOf(0, '.log'), 11, 16)
   await rebuildEpochs(log)
@@ -176,4 +178,13 @@ test('a file of epochs without its checksum is compared with the batches', async
   assert.deepEqual(await entriesAfter('0 0\n2 2\n4 3'), ['0,0 2,2 4,3', 0])
   for (const wrong of ['1 0\n2 2\n4 3', '0 0\n2 1\n4 3', '0 0\n2 2\n4 7', '0 0\n2 2\n5 3'])
     assert.deepEqual(await entriesAfter(wrong), ['0,0 2,2 4,3', 1], wrong)
+})
+
+test('a file of epochs without its checksum is not believed if the partition has not had its last epoch', async () => {
+  const { log } = await reopen(await filled(), disk => {
+    for (const { name } of disk.list(folder)) if (name.endsWith('.crc')) disk.remove(`${folder}/${name}`)
+    disk.writeFile(`${folder}/leader-epoch-checkpoint`, Buffer.from('0\n2\n0 0\n10 10\n'))
+    for (const offset of [8, 12]) disk.open(fileOf(offset, '.log')).truncate(0)
+  })
+  assert.equal(log.latestEpoch, 0)
 })

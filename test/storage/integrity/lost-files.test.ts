@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { rebuildDerived } from '#storage/integrity/derived.js'
 import { findLostEnd, lostBytesOf, skipLostEnd, skipLostFiles } from '#storage/integrity/lost-files.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
@@ -33,7 +34,7 @@ test('skipped files are no damage at the next start', async () => {
 })
 
 async function isSkipped(log: PartitionLog, index: number): Promise<boolean> {
-  return (await skipLostEnd(log, log.state.segments[index]!)).length > 0
+  return (await skipLostEnd(log, log.state.segments[index]!, null)).length > 0
 }
 
 /** Segment 0 has one record, segment 1 has three, and segment 4 the marker of the transaction that begins at `begin`. */
@@ -113,4 +114,21 @@ test('the end of a cut file may be skipped if its transactions have ended before
   const { log } = await reopen(made, disk => disk.open(fileOf(1, '.log')).truncate(end))
   await examineAll(log)
   assert.equal(await isSkipped(log, 1), true)
+})
+
+test('a producer goes on after its last batch was lost with a segment', async () => {
+  const made = open()
+  const sent = (baseSequence: number) => ({ producerId: 7, producerEpoch: 0, baseSequence })
+  for (const sequence of [0, 1]) {
+    put(made.log, ['value'], sent(sequence))
+    made.log.roll(startMs)
+  }
+  put(made.log, ['of another producer'])
+  await made.log.sync()
+  const { log } = await reopen(made, remove)
+  await examineAll(log)
+  assert.equal(await isSkipped(log, 1), true)
+  await rebuildDerived(log, log.state.segments[1]!)
+  put(log, ['next'], sent(2))
+  assert.equal(log.logEndOffset, 4)
 })

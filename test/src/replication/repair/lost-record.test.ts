@@ -35,6 +35,7 @@ test('a leader tells no follower and no consumer a start that is in doubt', asyn
     [isDoubted(c, 1), await c.fetchError(1, 3), await c.fetchError(1, 4)],
     [true, ErrorCode.KAFKA_STORAGE_ERROR, 0],
   )
+  assert.throws(() => c.log(1).requireUndamaged(), /must first be compared/, 'a move waits too')
   const errorAt = async (timestamp: number) => {
     const topics = [{ name: 't', partitions: [{ partitionIndex: 0, timestamp }] }]
     return (await c.cluster.ask(1, [ListOffsets, 5], { replicaId: -1, topics })).topics[0]!.partitions[0]!.errorCode

@@ -136,7 +136,7 @@ test('the only replica skips a lost middle segment as Kafka does, and serves it 
   assert.deepEqual(c.values(1), ALL)
 })
 
-test('the only replica skips the end of a segment that was cut within a batch, and copies nothing', async t => {
+test('the only replica skips the end of a segment that was cut within a batch, and sets that batch aside', async t => {
   const c = await DamagedCluster.start(t, {}, {}, [1])
   await c.restart(1, () =>
     c
@@ -145,8 +145,9 @@ test('the only replica skips the end of a segment that was cut within a batch, a
       .truncate(2 * c.batchBytes + 30),
   )
   await c.whenRepaired(1)
-  const kinds = c.partition(1).directory.setAside.entries.map(({ kind }) => kind)
-  assert.deepEqual({ values: c.values(1), kinds }, { values: ALL.toSpliced(6, 2), kinds: [] })
+  const setAside = c.partition(1).directory.setAside.entries.map(({ kind, bytes }) => ({ kind, bytes }))
+  assert.deepEqual(c.values(1), ALL.toSpliced(6, 2))
+  assert.deepEqual(setAside, [{ kind: 'loss', bytes: 30 }])
 })
 
 test('if three replicas have lost the same middle segment, they wait for a person', async t => {
@@ -291,4 +292,33 @@ test('a flipped bit that waits to be undone is not reported as a loss', async t 
   await c.scrub(1)
   const { missing, obstacle } = c.status(1).damaged[0]!
   assert.deepEqual({ missing, obstacle }, { missing: [range(1, 2)], obstacle: 'log.repair.enable is false' })
+})
+
+test('the only replica keeps a damaged batch before the place where its open file is cut', async t => {
+  const c = await DamagedCluster.start(t, {}, {}, [1])
+  const { disk } = c.node(1)
+  c.flip(1, 5)
+  disk.open(c.fileOf(4)).truncate(2 * c.batchBytes)
+  await c.scrub(1)
+  assert.deepEqual(c.status(1).damaged[0]?.missing, [range(5, 8)])
+  assert.equal(disk.fileSize(c.fileOf(4)), 2 * c.batchBytes)
+})
+
+test('the only replica serves a batch with a wrong leader epoch while its repair waits, but no wrong checksum', async t => {
+  const c = await DamagedCluster.start(t, {}, { 'log.repair.enable': 'false' }, [1])
+  c.flip(1, 1, 15, 4)
+  c.flip(1, 2)
+  c.flip(1, 5, 15, 4)
+  await c.scrub(1)
+  assert.deepEqual(c.status(1).damaged[0]?.ranges, [range(1, 3), range(5, 6)])
+  assert.deepEqual(c.values(1, 3), ALL.slice(3))
+  assert.equal(await c.fetchError(1, 5), ErrorCode.NONE)
+  assert.equal(await c.fetchError(1, 2), ErrorCode.CORRUPT_MESSAGE)
+})
+
+test('one of several replicas serves no batch with a wrong leader epoch', async t => {
+  const c = await DamagedCluster.start(t, {}, { 'log.repair.enable': 'false' })
+  c.flip(1, 5, 15, 4)
+  await c.scrub(1)
+  assert.throws(() => c.values(1, 5), /has the leader epoch 4/)
 })

@@ -147,11 +147,12 @@ test('the report says once that batches were kept, and for a compacted log that 
 })
 
 test('the only replica skips the end of a cut file on a full disk', async () => {
-  const made = await withFiles({ 4: [4] })
+  const made = await withFiles({ 4: [4, batchAt(5).subarray(0, 30)] })
   const { run, logger, report } = begin(made, undefined, [1])
   made.disk.space = () => ({ totalBytes: 1 << 30, usableBytes: 0 })
   assert.equal(await run({ type: 'keep', findings: new Findings() }), 'done')
   assert.deepEqual([logger.lines.length, formatRanges(report.givenUp)], [1, '5-7'])
+  assert.deepEqual(made.directory.setAside.entries, [])
 })
 
 test('offsets are given up even if repairs are disabled', async () => {

@@ -382,3 +382,15 @@ test('a record of a later version is not used, and a tiered log never starts ear
   const { isStartDoubted, mayStartEarlier } = log.state.integrity
   assert.deepEqual([restored, isStartDoubted, mayStartEarlier], [[recordPath], true, false])
 })
+
+test("a cleaner's checkpoint without its seal counts only as far as the record confirms it", async () => {
+  const made = await filled()
+  made.log.state.integrity.compactedBelow = 4
+  made.log.storeIntegrity()
+  made.directory.checkpointCleanerOffset(made.log, 12)
+  const { log } = await reopen(made, disk => {
+    for (const { name } of disk.list('/data')) if (name.endsWith('.crc')) disk.remove(`/data/${name}`)
+  })
+  const { cleanedOffset, integrity } = log.state
+  assert.deepEqual({ cleanedOffset, isDoubted: integrity.isDoubted }, { cleanedOffset: 4, isDoubted: false })
+})
