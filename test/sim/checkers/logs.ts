@@ -363,7 +363,9 @@ export class LogWatcher {
     const files = isSameDisk ? [...this.partitionsOf(nodeId)].flatMap(([, log]) => log.inOrder()) : []
     this.#nodes.delete(nodeId)
     this.#rescans.set(nodeId, this.rescansOf(nodeId) + 1)
-    for (const path of directories) if (disk.exists(path)) this.#scanFolder(nodeId, disk, path)
+    // A swap can give a file bytes that its node never wrote there. What the node wrote was matched at that time.
+    const unmatched = files.flatMap(({ loss, path }) => (loss === 'resized' ? [path] : []))
+    for (const path of directories) if (disk.exists(path)) this.#scanFolder(nodeId, disk, path, unmatched)
 
     // If a fault has deleted or resized a file, the scan may miss batches that the node wrote to it. For such a file,
     // keep the list of batches that we had before the scan.
@@ -374,15 +376,15 @@ export class LogWatcher {
     }
   }
 
-  #scanFolder(nodeId: number, disk: SimDisk, folder: string): void {
+  #scanFolder(nodeId: number, disk: SimDisk, folder: string, unmatched: readonly string[] = []): void {
     for (const { name, isDirectory } of disk.list(folder)) {
       const path = `${folder}/${name}`
-      if (isDirectory) this.#scanFolder(nodeId, disk, path)
-      else this.#scanFile(nodeId, disk, path)
+      if (isDirectory) this.#scanFolder(nodeId, disk, path, unmatched)
+      else this.#scanFile(nodeId, disk, path, !unmatched.includes(path))
     }
   }
 
-  #scanFile(nodeId: number, disk: SimDisk, path: string): void {
+  #scanFile(nodeId: number, disk: SimDisk, path: string, matches = true): void {
     const place = placeOf(path)
     if (place === null) return
     const log = this.#log(nodeId, place)
@@ -390,7 +392,7 @@ export class LogWatcher {
     const file = this.#file(nodeId, place)
     const bytes = this.scars.undo(nodeId, path, disk.readFile(path))
     // Compaction removes records from batches.
-    this.#append(nodeId, place, file, bytes, !this.isCompacted(place.partition))
+    this.#append(nodeId, place, file, bytes, matches && !this.isCompacted(place.partition))
     file.synced = file.size
     // A repair may have written the records of later, deleted segments into this segment. If so, stop tracking the
     // deleted segments.

@@ -9,11 +9,12 @@ import { type LoggedBatch, type NodeLog, splitPartition } from './logs.js'
 import { SetAsideChecker } from './set-aside.js'
 
 /**
- * Decides whether committed records may be missing. There are two excuses, and the nodes can bring about neither:
+ * Decides whether committed records may be missing. There are three excuses, and the nodes can bring about none:
  *
  * - Faults of the plan have destroyed every copy. The disks of all replicas are compared right after each such fault.
  * - An operator has accepted the loss: by confirming an unclean election of this partition, or by creating its topic
  *   with `unclean.leader.election.enable`.
+ * - A fault has shortened the new leader's log without a trace, and all replicas with more records are fenced.
  *
  * A record is committed once it is below the high watermark of a leader. That includes the internal topics, whose
  * offsets no client learns. What clients were told is checked in addition; see history.ts.
@@ -28,6 +29,8 @@ export class LossChecker {
   readonly #exposed = new Set<string>()
   /** Where a power failure has torn a log, by node and partition. Later segments may exist, but recovery drops them. */
   readonly #tornAt = new Map<string, number>()
+  /** The replicas, as `<node> <partition>`, whose end a fault has removed without a trace. */
+  readonly #cutUnnoticeably = new Set<string>()
 
   constructor(world: World) {
     this.#world = world
@@ -63,6 +66,22 @@ export class LossChecker {
   /** A node has appended to a log, so it has recovered that log. */
   written(nodeId: number, partition: string): void {
     if (this.#tornAt.size > 0) this.#tornAt.delete(`${nodeId} ${partition}`)
+    if (this.#cutUnnoticeably.size > 0) this.#cutUnnoticeably.delete(`${nodeId} ${partition}`)
+  }
+
+  /** A fault has shortened the log of a killed node, and none of the node's files shows that. */
+  cutUnnoticeably(nodeId: number, partition: string): void {
+    this.#cutUnnoticeably.add(`${nodeId} ${partition}`)
+  }
+
+  /**
+   * Whether nobody can know that a new leader lacks records: its log looks complete, and each replica that has more is
+   * fenced. Those replicas must then set the records aside, as after an unclean election.
+   */
+  #isLossHidden(name: string, leader: number): boolean {
+    const isFenced = (id: number) => this.#world.truth.image.cluster.broker(id)?.fenced !== false
+    const isNoWitness = (id: number) => this.#heldEnd(id, name) <= this.#heldEnd(leader, name) || isFenced(id)
+    return this.#cutUnnoticeably.has(`${leader} ${name}`) && this.#replicas(name).every(isNoWitness)
   }
 
   /** A fault has changed the disk of a node. `rescan` makes the log watcher read that disk again. */
@@ -177,7 +196,7 @@ export class LossChecker {
     const committed = this.committedLog(name)
     const log = world.logs.log(leader, name)
     const heldEnd = committed.heldEnd(log)
-    const isAccepted = !isClean && this.isAccepted(name)
+    const isAccepted = (!isClean && this.isAccepted(name)) || this.#isLossHidden(name, leader)
     this.#accepted.delete(name)
     if (heldEnd < committed.requiredEnd && !isAccepted) {
       const copies = replicas.map(id => `node ${id} has ${this.#heldEnd(id, name)}`).join(', ')

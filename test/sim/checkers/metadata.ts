@@ -54,7 +54,8 @@ export class MetadataTruth {
   readonly #coverage: Coverage
   readonly #onDelta: (delta: MetadataDelta) => void
   readonly #known = new Map<number, KnownBatch[]>()
-  readonly #committed: KnownBatch[] = []
+  /** `commitEpoch` is the epoch of the leader that has committed the batch, which may be later than the batch's own. */
+  readonly #committed: (KnownBatch & { readonly commitEpoch: number })[] = []
   readonly #committedEpoch = new Map<number, number>()
   readonly #leaders = new Map<number, number>()
   readonly #votes = new Map<string, number>()
@@ -106,7 +107,7 @@ export class MetadataTruth {
     if (missing !== undefined) throw new Violation(`committed metadata is kept: the recovery loses ${missing.name}`)
     const records = [...imageToRecords(image)]
     const position = { baseOffset: end.endOffset - 1, lastOffset: end.endOffset - 1, leaderEpoch: end.epoch }
-    this.#committed.splice(0, Infinity, { ...this.#committed.at(-1)!, ...position, records })
+    this.#committed.splice(0, Infinity, { ...this.#committed.at(-1)!, ...position, records, commitEpoch: end.epoch })
     this.image = new MetadataState()
     for (const record of records) this.image.replay(record)
     this.image.takeDelta()
@@ -178,8 +179,9 @@ export class MetadataTruth {
   }
 
   #expectComplete(nodeId: number, first: LoggedBatch): void {
-    // A leader that was paused during its election may start after the next leader has committed records.
-    const last = this.#committed.findLast(each => each.leaderEpoch < first.leaderEpoch)
+    // A leader that was paused during its election may start after the next leader has committed records. Those
+    // can include older records, which were uncommitted when this leader was elected.
+    const last = this.#committed.findLast(each => each.commitEpoch < first.leaderEpoch)
     if (last === undefined || this.#has(nodeId, last)) return
     throw new Violation(
       `leader completeness: node ${nodeId} begins epoch ${first.leaderEpoch} without all committed records, ` +
@@ -259,7 +261,7 @@ export class MetadataTruth {
     }
     if (fresh.length === 0 || fresh[0]!.baseOffset !== this.committedEnd) return
     for (const batch of fresh) {
-      this.#committed.push(batch)
+      this.#committed.push({ ...batch, commitEpoch: epoch })
       this.#committedEpoch.set(batch.baseOffset, batch.leaderEpoch)
       this.committedEnd = batch.lastOffset + 1
       const change = this.#votersBatches.find(

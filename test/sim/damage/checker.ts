@@ -1,12 +1,12 @@
 import { partitionLeaderEpoch } from '#protocol/records/batch.js'
 import { entryOf } from '#src/base/lists.js'
-import { SYNCED_NAME } from '#src/raft/history/history-files.js'
+import { readPositionFile, SYNCED_NAME } from '#src/raft/history/history-files.js'
 import { formatPartitionMetadata } from '#storage/checkpoints/checkpoint.js'
 import { parentOf } from '#storage/durable-directory.js'
-import { partitionMetadataName } from '#storage/file-names.js'
+import { offsetOfName, partitionMetadataName } from '#storage/file-names.js'
 import { integrityName } from '#storage/log/record/record-format.js'
 import { Violation } from '../checkers/history.js'
-import { type LogFile, type LoggedBatch, splitPartition } from '../checkers/logs.js'
+import { type LogFile, type LoggedBatch, type NodeLog, splitPartition } from '../checkers/logs.js'
 import { METADATA_PARTITION } from '../checkers/metadata.js'
 import type { SimNode } from '../node.js'
 import type { World } from '../world.js'
@@ -87,7 +87,7 @@ export class DamageChecker {
     const hasWrongId = (other: SimNode) => other !== node && this.keptEnd(other.id, partition) === 0
     const isAlone = this.#keepersOf(partition).every(other => other === node)
     if (path.endsWith(partitionMetadataName) && (isAlone || this.#world.nodes.some(hasWrongId))) return false
-    if (this.#forgesStart(node, path, content)) return false
+    if (this.#forgesStart(node, path, content) || this.#hidesLostMetadata(node, path)) return false
     if (file === undefined && threatened.length === 0) return true
     if (content !== null && this.#fakesDivergence(node, path, content)) return false
     if (file !== undefined && content !== null && this.#isMendable(node, file, content)) return true
@@ -109,6 +109,19 @@ export class DamageChecker {
     if (file === undefined) return false
     if (seal !== undefined) return content === null && this.#damagedPaths.has(`${id} ${file}`)
     return content !== null && [...this.#damagedPaths].some(other => other.startsWith(`${id} ${file}.`))
+  }
+
+  /**
+   * Whether the fault would leave both the metadata log and `quorum-synced` too short. The folder would then look like
+   * an old copy of itself, which no node can recognize.
+   */
+  #hidesLostMetadata(node: SimNode, path: string): boolean {
+    if (partitionOf(path) !== METADATA_PARTITION) return false
+    const witness = `${parentOf(path)}/${SYNCED_NAME}`
+    const synced = node.disk.lookedAt(() => readPositionFile(node.disk, parentOf(path), SYNCED_NAME))?.endOffset ?? 0
+    const end = this.#world.logs.log(node.id, METADATA_PARTITION)?.end ?? 0
+    if (path === witness) return end < synced || this.#findDamagedBatch(node, METADATA_PARTITION) !== undefined
+    return path.endsWith('.log') && synced < end && this.#damagedPaths.has(`${node.id} ${witness}`)
   }
 
   /**
@@ -257,7 +270,9 @@ export class DamageChecker {
       // An empty last segment has no batch, but its name may be all that tells where a tiered log ends.
       const isEndGone = log.inOrder().at(-1)?.loss === 'deleted' && log.batches().length === 0
       if (isEndGone || this.#findDamagedBatch(node, partition) !== undefined) replicas.mayLoseTail(node.id, partition)
+      const { end } = log
       losses.shortened(node.id, partition, () => log.forgetLostTail(file => contentOf(node, file)))
+      if (log.end < end && looksComplete(node, partition, log)) losses.cutUnnoticeably(node.id, partition)
     }
   }
 
@@ -320,6 +335,7 @@ export class DamageChecker {
       // Do not count a deleted segment as damage if it is in tiered storage and below the local log start offset. Local
       // retention has dropped it. We saw no disk event for that, because a fault had already deleted the file.
       if (file.loss === 'deleted' && file.batches.every(isUploaded)) continue
+      if (file.loss === 'deleted' && partition === METADATA_PARTITION && isBehindSnapshot(node, file)) continue
       const bytes = contentOf(node, file)
       const damaged = file.batches.find(found => found.lastOffset >= start && !isIntactIn(bytes, found))
       if (damaged !== undefined) return damaged
@@ -368,6 +384,7 @@ export class DamageChecker {
     const log = logs.log(node.id, partition)
     const running = node.logOf(...splitPartition(partition))
     if (log === undefined || running === undefined) return null
+    if (running.integrity.mayStartEarlier) return 'its start offset is still in doubt'
 
     for (const file of log.inOrder().slice(0, -1)) {
       // A deleted segment that counts as intact has left the local log.
@@ -418,6 +435,27 @@ export class DamageChecker {
       ? null
       : `${snapshot} is damaged`
   }
+}
+
+/** Whether a killed node's log ends with a whole batch, and no file shows that it has ever been longer. */
+function looksComplete(node: SimNode, partition: string, log: NodeLog): boolean {
+  const last = log.inOrder().at(-1)
+  if (last === undefined || last.rest.length > 0) return false
+  const folder = parentOf(last.path)
+  const read = (path: string) => String(contentOf(node, { path }))
+  const line = new RegExp(`^${splitPartition(partition).join(' ')} (\\d+)$`, 'm')
+  const offsetIn = (name: string) => Number(line.exec(read(`${parentOf(folder)}/${name}-offset-checkpoint`))?.[1] ?? 0)
+  const wasClosed = read(`${folder}/${integrityName}`).includes(`[${last.baseOffset},`)
+  const wasKilled = !node.disk.exists(`${parentOf(folder)}/.kafka_cleanshutdown`)
+  return wasKilled && !wasClosed && Math.max(offsetIn('replication'), offsetIn('recovery-point')) <= log.end
+}
+
+/** Whether a snapshot covers a metadata segment, and the node has deleted all files that a fault has left of it. */
+function isBehindSnapshot({ disk }: SimNode, { path, baseOffset, batches }: LogFile): boolean {
+  const names = disk.exists(parentOf(path)) ? disk.list(parentOf(path)).map(({ name }) => name) : []
+  const snapshot = names.findLast(name => name.endsWith('.checkpoint')) ?? ''
+  const hasIndex = names.some(name => name.endsWith('index') && offsetOfName(name) <= baseOffset)
+  return !hasIndex && batches.every(({ lastOffset }) => lastOffset < offsetOfName(snapshot))
 }
 
 /** Returns the bytes that a file has on the disk now. A missing file has none. */
