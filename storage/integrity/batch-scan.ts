@@ -47,6 +47,8 @@ export class BatchScan {
   nextOffset: number
   /** Whether consecutive batches agree on a leader epoch that `epochOf` contradicts, in the part without gaps. */
   hasOtherEpochs = false
+  /** Whether an intact batch follows a gap that neither damage nor the log's known gaps explain. */
+  hasUnknownGap = false
   readonly #range: ScanRange
   readonly #batch = { buffer: Buffer.alloc(0), at: 0, position: 0, size: 0 }
   #memory = Buffer.alloc(0)
@@ -67,7 +69,7 @@ export class BatchScan {
 
   /** Calls `visit` with each intact batch, until it returns false. Resolves with whether the scan reached its end. */
   async run(visit: (batch: ScannedBatch) => boolean): Promise<boolean> {
-    const { endPosition } = this.#range
+    const { endPosition, gapsEnd = Infinity } = this.#range
     const batch = this.#batch
     for (let position = this.#range.position; position < endPosition; ) {
       if (!this.#isBuffered(position, HEADER_BYTES_MAX)) await this.#fill(position, HEADER_BYTES_MAX)
@@ -92,7 +94,9 @@ export class BatchScan {
       batch.at = position - this.#bufferPosition
       batch.position = position
       batch.size = size
-      this.#closeDamage(position, baseOffsetAt(batch.buffer, batch.at))
+      const first = baseOffsetAt(batch.buffer, batch.at)
+      this.hasUnknownGap ||= this.#open === null && first > Math.max(this.nextOffset, gapsEnd)
+      this.#closeDamage(position, first)
       if (!visit(batch)) return false
       this.nextOffset = lastOffsetAt(batch.buffer, batch.at) + 1
       position += size

@@ -152,7 +152,10 @@ async function digestRanges(scan: BatchScan, checks: readonly (IndexCheck | Abor
  */
 function findDamage(reading: SegmentReading, scan: BatchScan, digest: number, logBytes: number): Damage[] {
   const { segment, size, toOffset, expectedSize } = reading
-  const damage = [...scan.damage]
+  // Beside other damage, a gap is probably a raised base offset whose contradicting neighbour is damaged too. The scan
+  // has then judged all later batches by a wrong offset.
+  const isMisled = scan.damage.length > 0 && scan.hasUnknownGap && !reading.state.integrity.trustsGaps
+  const damage = [...(isMisled ? reading.wholeDamage('batches', scan.damage[0]!.reason) : scan.damage)]
   if (damage.length > 0 && logBytes < size)
     damage[0] = { ...damage[0]!, reason: describeFile(reading, logBytes), ...(logBytes >= 0 && { cutAt: logBytes }) }
   if (damage.at(-1)?.endPosition === size) return damage

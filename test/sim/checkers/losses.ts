@@ -172,7 +172,12 @@ export class LossChecker {
 
   #heldEnd(nodeId: number, partition: string): number {
     const end = this.committedLog(partition).heldEnd(this.#world.logs.log(nodeId, partition))
-    return Math.min(end, this.#tornAt.get(`${nodeId} ${partition}`) ?? Infinity)
+    return Math.min(end, this.tornAt(nodeId, partition))
+  }
+
+  /** The offset from which the next recovery will drop a log, because a power failure has torn it there. */
+  tornAt(nodeId: number, partition: string): number {
+    return this.#tornAt.get(`${nodeId} ${partition}`) ?? Infinity
   }
 
   /** An operator was told that the next election of this partition loses records, and has agreed. */

@@ -91,9 +91,10 @@ export class MetadataTruth {
     this.#committedVoters = voters.map(({ id, directoryId }) => ({ id, directoryId }))
   }
 
-  /** Whether a change of the voters is written, but not committed. Its leader already counts only the new voters. */
-  get areVotersChanging(): boolean {
-    return this.#votersBatches.some(({ lastOffset }) => lastOffset >= this.committedEnd)
+  /** Whether every change of the voters is committed, and has reached this node. A node goes by its own log. */
+  knowsVoters(nodeId: number): boolean {
+    const end = Math.min(this.committedEnd, this.#logs.log(nodeId, METADATA_PARTITION)?.end ?? 0)
+    return this.#votersBatches.every(({ lastOffset }) => lastOffset < end)
   }
 
   isVoter({ id, directoryId }: VoterKey): boolean {

@@ -60,7 +60,7 @@ export class DamageChecker {
   mayLoseMetadata(nodeId: number): boolean {
     const { truth, nodes, plan } = this.#world
     const others = nodes.slice(0, plan.nodes).filter(({ id }) => id !== nodeId)
-    return others.length > 0 && others.every(node => truth.isVoter(node)) && !truth.areVotersChanging
+    return others.length > 0 && others.every(node => truth.isVoter(node)) && truth.knowsVoters(nodeId)
   }
 
   /**
@@ -217,7 +217,8 @@ export class DamageChecker {
   #safeBatches(node: SimNode, partition: string): Set<string> {
     const log = this.#world.logs.log(node.id, partition)
     const damaged = this.isScarred(node.id, partition) ? this.#findDamagedBatch(node, partition) : undefined
-    const durableEnd = Math.min(log?.syncedEnd ?? 0, damaged?.baseOffset ?? Infinity)
+    const tornAt = this.#world.losses.tornAt(node.id, partition)
+    const durableEnd = Math.min(log?.syncedEnd ?? 0, tornAt, damaged?.baseOffset ?? Infinity)
     const end = Math.min(this.#hasPowerFailures ? durableEnd : Infinity, this.keptEnd(node.id, partition))
     const intact = (log?.inOrder() ?? []).flatMap(file => {
       const bytes = this.isScarred(node.id, partition) ? contentOf(node, file) : null

@@ -349,3 +349,10 @@ test('an examination fails if it cannot rebuild an index', async t => {
   t.mock.method(segment.indexes, 'rebuildOffLoop', () => Promise.reject(new Error('cannot write')))
   await assert.rejects(examineSegment(log, segment), /cannot write/)
 })
+
+test('a raised base offset does not pass for a gap because the next batch is damaged too', async () => {
+  const { log, disk } = await filled()
+  flip(disk, fileOf(0, '.log'), 7, 2)
+  flip(disk, fileOf(0, '.log'), BATCH_BYTES, 1)
+  assert.deepEqual(await examineAll(log), ['batches 0-4'])
+})
