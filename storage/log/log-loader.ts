@@ -98,12 +98,8 @@ interface FolderContent {
 export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, void> {
   const { environment, isClean, topic, partition } = options
   const place: LogPlace = { path: options.path }
-  let content = listFolder(environment, options.path)
   const notes: string[] = []
-  if (content.leftovers.length > 0) {
-    removeLeftovers(options, place, content, notes)
-    content = listFolder(environment, options.path)
-  }
+  const content = tidyFolder(options, place, notes)
 
   const hadIndexes = content.segments.size > 0
   const orphans = removeOrphans(environment, options.path, content)
@@ -169,6 +165,14 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   removeStraySnapshots(state)
   for (const segment of state.segments) segment.closeIdleFiles()
   return { state, recovery, isResumed }
+}
+
+/** Removes what interrupted operations have left in a folder, and lists the rest. */
+function tidyFolder(options: LoadLogOptions, place: LogPlace, notes: string[]): FolderContent {
+  const content = listFolder(options.environment, options.path)
+  if (content.leftovers.length === 0) return content
+  removeLeftovers(options, place, content, notes)
+  return listFolder(options.environment, options.path)
 }
 
 function circumstancesOf(options: LoadLogOptions): Circumstances {
