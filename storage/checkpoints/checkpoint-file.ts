@@ -41,6 +41,8 @@ export class CheckpointFile {
   load(notes: string[]): void {
     try {
       this.isUnsealed = !expectSealed(this.#disk, this.lineage, this.#path)
+      // Let the next write restore the seal, even if the content stays the same.
+      if (this.isUnsealed) this.#revision++
       this.#offsets = readOffsetCheckpoint(this.#disk, this.#path)
     } catch (error) {
       if (isDiskError(error)) throw error

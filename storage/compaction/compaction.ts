@@ -282,8 +282,8 @@ class Compaction {
     const rewrittenEnd = sources.length === 0 ? 0 : state.endOffsetOf(sources.at(-1)!.segment)
     state.integrity.compactedBelow = Math.max(state.integrity.compactedBelow, rewrittenEnd)
 
-    // Damage to a segment can go unnoticed while the integrity record does not list it. So leave a group out only for
-    // its swap, or a few groups together if there are many.
+    // The integrity record describes one swap at a time. If there are many groups, a few share one write of it, and
+    // damage to the later ones of those can go unnoticed after a crash.
     const groups = groupSegments(state, sources, upperBoundOffset)
     const heldCount = Math.ceil(groups.length / HOLDS_MAX)
     for (const [index, group] of groups.entries()) {
@@ -303,7 +303,8 @@ class Compaction {
         await writer.finish(modifiedMs)
         this.#expect(group)
         const heldEnd = groups[index + heldCount]?.[0]?.baseOffset ?? rewrittenEnd
-        if (index % heldCount === 0) await state.integrity.holdAsync(group[0]!.baseOffset, heldEnd)
+        if (index % heldCount === 0)
+          await state.integrity.holdAsync(group[0]!.baseOffset, heldEnd, group, writer.segment)
         // Open the old segments' files now: the swap needs their handles, and must not wait for the disk.
         for (const segment of group) await this.#read([segment], () => [segment.file, measureSource(segment)])
         this.#expect(group)

@@ -11,7 +11,7 @@ import type { Segment } from '../../segment/segment.js'
 import { setEndAside } from '../dropped-records.js'
 import type { LogEnvironment } from '../log-environment.js'
 import type { LogState } from '../log-state.js'
-import { integrityName, type RecordContent, readRecord } from './record-format.js'
+import { integrityName, type ListedSegment, type RecordContent, readRecord } from './record-format.js'
 import { readDigest, readEnd } from './segment-ends.js'
 
 /**
@@ -25,15 +25,28 @@ export function loadRecord(environment: LogEnvironment, folder: string, log: str
   const content = readRecord(disk, folder)
   const path = `${folder}/${integrityName}`
   const isOfLineage = content !== 'unusable' && content?.lineage === lineage.id
-  if (isOfLineage && content.log === log) return content
+  const sizeAt = (baseOffset: number) => disk.fileSize(`${folder}/${offsetName(baseOffset)}${logSuffix}`)
+  if (isOfLineage && content.log === log) return resolveSwap(content, sizeAt)
 
   disk.remove(path)
   if (content === 'unusable') onRestored(path, 'it does not match its checksum')
   if (!isOfLineage) return null
   onRestored(path, `it belongs to ${content.log}`)
-  const sizeAt = (baseOffset: number) => disk.fileSize(`${folder}/${offsetName(baseOffset)}${logSuffix}`)
   const areSegmentsHere = content.segments.every(([baseOffset, size]) => sizeAt(baseOffset) === size)
   return content.segments.length > 0 && areSegmentsHere ? 'misplaced' : null
+}
+
+/**
+ * Lists the segments of an interrupted compaction: the new one if the file has its size, and otherwise the old ones. If
+ * the size fits both, only that size is known.
+ */
+function resolveSwap(content: RecordContent, sizeAt: (baseOffset: number) => number): RecordContent {
+  if (content.swap === undefined) return content
+  const { before, after } = content.swap
+  const [[baseOffset, oldSize], [, newSize]] = [before[0]!, after]
+  const swapped: ListedSegment = oldSize === newSize ? [baseOffset, newSize, null, null] : after
+  const segments = [...content.segments, ...(sizeAt(baseOffset) === newSize ? [swapped] : before)]
+  return { ...content, segments: segments.sort(([left], [right]) => left - right) }
 }
 
 /**

@@ -7,6 +7,8 @@ export const integrityName = 'integrity-checkpoint'
 
 const VERSION = 1
 
+export type ListedSegment = [baseOffset: number, size: number, maxTimestamp: number | null, digest: number | null]
+
 export interface RecordContent {
   readonly lineage: string
   /**
@@ -27,7 +29,9 @@ export interface RecordContent {
    */
   readonly hasAborted?: boolean
   /** The closed segments that are synced, ascending. */
-  readonly segments: readonly [baseOffset: number, size: number, maxTimestamp: number | null, digest: number | null][]
+  readonly segments: readonly ListedSegment[]
+  /** While compaction replaces segments, the folder must have either those in `before`, or the one in `after`. */
+  readonly swap?: { readonly before: readonly ListedSegment[]; readonly after: ListedSegment }
   /** The segments whose repair is not complete. */
   readonly damaged: readonly [baseOffset: number, isOutdated: boolean, reason: string][]
 }

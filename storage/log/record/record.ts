@@ -1,9 +1,15 @@
 import { metadataTopic } from '../../file-names.js'
 import type { Segment } from '../../segment/segment.js'
 import type { LogState } from '../log-state.js'
-import { formatRecord, integrityName, type RecordContent } from './record-format.js'
+import { formatRecord, integrityName, type ListedSegment, type RecordContent } from './record-format.js'
 
-const NOTHING_HELD = { from: 0, to: 0 }
+interface Held {
+  readonly from: number
+  readonly to: number
+  readonly swap?: RecordContent['swap']
+}
+
+const NOTHING_HELD: Held = { from: 0, to: 0 }
 const FACTS = ['deletedBelow', 'purgedBelow', 'compactedBelow', 'gapsBelow'] as const
 const GAP_RESERVE_MAX = 2 ** 24
 
@@ -164,9 +170,9 @@ export class IntegrityRecord {
   adopt(content: RecordContent): void {
     this.copyFacts(content)
     this.firstOffset = content.firstOffset
-    this.#listed = content.segments.map(([baseOffset]) => baseOffset)
+    this.#listed = baseOffsetsIn(content)
     this.#stored = formatRecord(content)
-    this.#isDirty = false
+    this.#isDirty = content.swap !== undefined
   }
 
   /**
@@ -249,9 +255,13 @@ export class IntegrityRecord {
     this.store()
   }
 
-  /** Like `hold`, but writes the file in the background. Segments that were held before are listed again. */
-  async holdAsync(from: number, to: number): Promise<void> {
-    this.#held = { from, to }
+  /**
+   * Like `hold`, but writes the file in the background. Segments that were held before are listed again. If `added` is
+   * about to replace the segments `old`, the file describes both, so that a start after a crash can check either.
+   */
+  async holdAsync(from: number, to: number, old: readonly Segment[] = [], added?: Segment): Promise<void> {
+    const isKnown = added !== undefined && this.#log.endOffsetOf(old.at(-1)!) <= this.#log.recoveryPoint
+    this.#held = { from, to, ...(isKnown && { swap: { before: old.map(toListed), after: toListed(added) } }) }
     if (this.isEnabled) await this.sync(() => this.#log.recoveryPoint)
   }
 
@@ -267,6 +277,7 @@ export class IntegrityRecord {
     for (const name of ['firstOffset', 'deletedBelow', 'purgedBelow', 'compactedBelow'] as const) {
       this[name] = Math.min(this[name], offset)
     }
+    this.#held = { ...this.#held, swap: undefined }
     if (isAffected) this.store(baseOffset)
     this.noteChange()
   }
@@ -309,14 +320,14 @@ export class IntegrityRecord {
 
     const stores = this.#stores
     const isStale = (): boolean => this.#stores !== stores
-    this.#listed = [...this.#listed, ...content.segments.map(([baseOffset]) => baseOffset)]
+    this.#listed = [...this.#listed, ...baseOffsetsIn(content)]
     await log.folder.use(path => log.environment.disk.replaceFileAsync(`${path}/${integrityName}`, bytes, isStale))
     if (isStale()) this.#isDirty = true
     else this.#noteStored(content, bytes)
   }
 
-  #noteStored({ segments }: RecordContent, bytes: Buffer): void {
-    this.#listed = segments.map(([baseOffset]) => baseOffset)
+  #noteStored(content: RecordContent, bytes: Buffer): void {
+    this.#listed = baseOffsetsIn(content)
     this.#stored = bytes
   }
 
@@ -338,15 +349,22 @@ export class IntegrityRecord {
       doubtedStart,
       ...(this.thinnedBelow > 0 && { thinnedBelow: this.thinnedBelow }),
       ...(abortedCheckpoint.isStored && { hasAborted: true }),
-      segments: segments.filter(isListed).map(segment => {
-        const { size, maxTimestamp, digest } = segment.record()
-        return [segment.baseOffset, size, maxTimestamp, digest]
-      }),
+      segments: segments.filter(isListed).map(toListed),
+      ...(this.#held.swap !== undefined && this.#held.from >= firstOffset && { swap: this.#held.swap }),
       damaged: segments.flatMap(({ baseOffset, damage: [first] }) =>
         first === undefined ? [] : [[baseOffset, first.kind === 'outdated', first.reason]],
       ),
     }
   }
+}
+
+function toListed(segment: Segment): ListedSegment {
+  const { size, maxTimestamp, digest } = segment.record()
+  return [segment.baseOffset, size, maxTimestamp, digest]
+}
+
+function baseOffsetsIn({ segments, swap }: RecordContent): number[] {
+  return [...segments, ...(swap?.before ?? [])].map(([baseOffset]) => baseOffset)
 }
 
 function isTrivial(content: RecordContent): boolean {

@@ -54,3 +54,11 @@ test('without its seal, a log start offset counts only as far as the integrity r
   }
   assert.deepEqual([await startOf({}), await startOf({ id: 'b', isNew: true })], [2, 9])
 })
+
+test('a deleted seal is restored although the checkpoint has not changed', async () => {
+  const sealsOn = (disk: SimDisk) => names(disk, '/data').filter(name => /^log-start.*crc$/.test(name))
+  const made = await filled()
+  made.log.advanceStart(2)
+  const unsealed = await reopen(made, disk => disk.remove(`/data/${sealsOn(disk)[0]}`))
+  assert.equal(sealsOn((await reopen(unsealed)).disk).length, 1)
+})

@@ -174,3 +174,17 @@ test('a transaction index still counts when a batch of its segment goes bad', as
   assert.deepEqual(await examineAll(log), ['batches 1-2'])
   assert.equal(log.abortedTransactions(0, 1).length, 1)
 })
+
+test("beside the snapshot of another log, the first one's remote transactions are taken from the store", async () => {
+  const { made, uploaded } = await withRemoteRecord()
+  put(made.log, ['plain'])
+  const other = open()
+  put(other.log, ['plain'])
+  append(other.log, batchOf(inTransaction(8)))
+  other.log.roll(startMs)
+  const path = fileOf(2, '.snapshot')
+  const { log } = await reopen(made, disk => disk.writeFile(path, other.disk.readFile(path)))
+  assert.equal(log.state.producers.isPartial, true)
+  await repair(log, uploaded)
+  assert.equal(log.state.producers.get(PRODUCER)?.transactionStart, 0)
+})
