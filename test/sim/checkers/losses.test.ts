@@ -40,7 +40,7 @@ function cluster(first: readonly number[], second: readonly number[], isFlushed 
     coverage: new Coverage(),
     plan: { isFlushed, topics: [], tiered: null },
     truth: { image: { topics: { partition: () => ({ replicas }) } } },
-    damage: { keptEnd: () => Infinity },
+    damage: { keptEnd: () => Infinity, damagedTailOf: () => Infinity },
     note: () => {},
     excuseLoss: (_name: string, offset: number) => excused.push(offset),
   } as unknown as World)

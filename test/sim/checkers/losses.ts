@@ -214,7 +214,9 @@ export class LossChecker {
     if (heldEnd < committed.requiredEnd) world.coverage.count('disaster: loss accepted')
     // A log with a damaged topic id may still be on the disk, although its node has already put it aside.
     const isDiscarded = isAccepted && world.damage.keptEnd(leader, name) === 0
-    const from = isDiscarded ? 0 : Math.min(committed.heldEnd(log, 0), committed.destroyedFrom)
+    // Likewise, the truncation of a damaged tail may still be in the node's write queue.
+    const keptEnd = isAccepted ? world.damage.damagedTailOf(leader, name) : Infinity
+    const from = isDiscarded ? 0 : Math.min(keptEnd, committed.heldEnd(log, 0), committed.destroyedFrom)
     for (const id of replicas) {
       const end = this.#heldEnd(id, name)
       const batches = [...(world.logs.log(id, name)?.batchesFrom(Math.max(heldEnd, committed.start)) ?? [])]

@@ -10,7 +10,7 @@ import { type LogFile, type LoggedBatch, type NodeLog, splitPartition } from '..
 import { METADATA_PARTITION } from '../checkers/metadata.js'
 import type { SimNode } from '../node.js'
 import type { World } from '../world.js'
-import { isOffsetIndexOf, isTimeIndexOf, liveOffsets } from './file-contents.js'
+import { isOffsetIndexOf, isQuorumState, isTimeIndexOf, liveOffsets } from './file-contents.js'
 import { hasChecksums, isIntactIn } from './scars.js'
 import { TABLE_PARTITION, Table } from './table.js'
 
@@ -196,6 +196,14 @@ export class DamageChecker {
     if (!this.#hasPowerFailures || !this.isScarred(nodeId, partition)) return Infinity
     const bytes = contentOf(node, last)
     return last.batches.find(found => !isIntactIn(bytes, found))?.baseOffset ?? Infinity
+  }
+
+  /** Returns the offset from which all batches of a replica are damaged, or Infinity if its last batch is intact. */
+  damagedTailOf(nodeId: number, partition: string): number {
+    const last = this.#world.logs.log(nodeId, partition)?.inOrder().at(-1)
+    if (last === undefined || !this.isScarred(nodeId, partition)) return Infinity
+    const bytes = contentOf(this.#world.nodes[nodeId - 1]!, last)
+    return last.batches[last.batches.findLastIndex(found => isIntactIn(bytes, found)) + 1]?.baseOffset ?? Infinity
   }
 
   /**
@@ -428,7 +436,7 @@ export class DamageChecker {
     const folder = `${node.config.node.metadataLogDir}/${METADATA_PARTITION}`
     const names = node.disk.exists(folder) ? node.disk.list(folder).map(({ name }) => name) : []
     const vote = `${folder}/quorum-state`
-    if (this.#damagedPaths.has(`${node.id} ${vote}`) && !/^\{[ -~]*\}$/.test(String(contentOf(node, { path: vote }))))
+    if (this.#damagedPaths.has(`${node.id} ${vote}`) && !isQuorumState(contentOf(node, { path: vote })))
       return 'quorum-state is damaged'
     const snapshot = names.findLast(name => name.endsWith('.checkpoint'))
     const bytes = snapshot === undefined ? NONE : contentOf(node, { path: `${folder}/${snapshot}` })

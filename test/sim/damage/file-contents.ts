@@ -51,3 +51,13 @@ export function liveOffsets(segments: readonly Buffer[]): number[] {
   }
   return [...offsets.values()]
 }
+
+/** Whether a `quorum-state` file has its leader, epoch and vote. A wrong bit in a field that nobody reads is harmless. */
+export function isQuorumState(content: Buffer): boolean {
+  try {
+    const { leaderId, leaderEpoch, votedId } = JSON.parse(String(content))
+    return [leaderId, leaderEpoch, votedId].every(Number.isInteger)
+  } catch {
+    return false
+  }
+}
