@@ -282,8 +282,7 @@ class Compaction {
     const rewrittenEnd = sources.length === 0 ? 0 : state.endOffsetOf(sources.at(-1)!.segment)
     state.integrity.compactedBelow = Math.max(state.integrity.compactedBelow, rewrittenEnd)
 
-    // The integrity record describes one swap at a time. If there are many groups, a few share one write of it, and
-    // damage to the later ones of those can go unnoticed after a crash.
+    // If there are many groups, a few share one write of the integrity record, which describes only the first swap.
     const groups = groupSegments(state, sources, upperBoundOffset)
     const heldCount = Math.ceil(groups.length / HOLDS_MAX)
     for (const [index, group] of groups.entries()) {
