@@ -95,6 +95,7 @@ export class LossChecker {
     for (const { name, log, heldEnd } of before) {
       const key = `${nodeId} ${name}`
       const after = logs.log(nodeId, name)
+      this.#setAside.rescanned(log, after)
       const revivedTear = findRevivedTear(log, after)
       const tornAt = Math.min(tornBefore.get(key) ?? Infinity, findTear(log, after), revivedTear)
       if (fault === 'power' && tornAt !== Infinity) this.#tornAt.set(key, tornAt)

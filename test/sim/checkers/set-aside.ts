@@ -2,7 +2,7 @@ import * as batch from '#protocol/records/batch.js'
 import { listFiles } from '../disk-files.js'
 import type { World } from '../world.js'
 import { Violation } from './history.js'
-import { batchAt, type LoggedBatch } from './logs.js'
+import { batchAt, type LoggedBatch, type NodeLog } from './logs.js'
 
 interface GivenUp {
   readonly nodeId: number
@@ -33,6 +33,12 @@ export class SetAsideChecker {
    */
   scarred(batches: readonly LoggedBatch[]): void {
     for (const found of batches) this.#scarred.add(found)
+  }
+
+  /** A power failure has made the log watcher read a log again. Its damaged batches are still damaged. */
+  rescanned(before: NodeLog, after: NodeLog | undefined): void {
+    const damaged = new Set(before.batches().flatMap(found => (this.#scarred.has(found) ? identify(found) : [])))
+    if (damaged.size > 0) this.scarred(after?.batches().filter(found => damaged.has(identify(found))) ?? [])
   }
 
   /**
