@@ -229,7 +229,7 @@ function* findLogEnd(
 
   let report: RecoveryReport | null = null
   if (from !== Infinity) {
-    report = yield* new LogRecovery(state, from, notes, options.isWhole ?? false, options.nowMs).run(resumePoint)
+    report = yield* new LogRecovery(state, from, notes, options).run(resumePoint)
   } else {
     state.recoveryPoint = state.logEndOffset
     state.checkpointedRecoveryPoint = options.recoveryPoint

@@ -47,6 +47,12 @@ interface Extent {
   readonly endOffset: number
 }
 
+interface RecoveryOptions {
+  readonly isClean: boolean
+  readonly isWhole?: boolean
+  readonly nowMs: number
+}
+
 interface Damage {
   readonly position: number
   readonly reason: string
@@ -73,6 +79,7 @@ export class LogRecovery {
   readonly #recoveryPoint: number
   readonly #notes: string[]
   readonly #isWhole: boolean
+  readonly #hasAllWrites: boolean
   readonly #nowMs: number
   #buffer = Buffer.alloc(0)
   /** The leader epochs that the checkpoint file held before recovery. */
@@ -87,7 +94,9 @@ export class LogRecovery {
    * Set `isWhole` if all records were synced. A crash can then have damaged only the log's end, so recovery throws
    * instead of truncating if intact batches follow the damage.
    */
-  constructor(state: LogState, recoveryPoint: number, notes: string[], isWhole: boolean, nowMs: number) {
+  constructor(state: LogState, recoveryPoint: number, notes: string[], options: RecoveryOptions) {
+    const { isClean, isWhole = false, nowMs } = options
+    this.#hasAllWrites = isClean || state.environment.hasAllWrites
     this.#nowMs = nowMs
     this.#state = state
     this.#recoveryPoint = recoveryPoint
@@ -167,8 +176,8 @@ export class LogRecovery {
     const state = this.#state
     const nextBase = segment === state.active ? Infinity : state.endOffsetOf(segment)
     const listedEnd = segment.recorded === null ? 0 : nextBase
-    // If only the process was killed, all of its writes count as synced. A kill can tear only the very last write.
-    const syncedEnd = state.environment.hasAllWrites ? Infinity : Math.max(state.checkpointedRecoveryPoint, listedEnd)
+    // After a clean shutdown or a kill, all writes count as synced. A kill can tear only the very last write.
+    const syncedEnd = this.#hasAllWrites ? Infinity : Math.max(state.checkpointedRecoveryPoint, listedEnd)
     if (!state.integrity.isEnabled || state.logEndOffset >= syncedEnd) return null
     const offsetMax = Math.min(syncedEnd, nextBase - 1)
     const counts = claimedOffsetCounts(segment.file.read(position, BATCH_HEADER_BYTES), 0)

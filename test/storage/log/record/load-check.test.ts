@@ -394,3 +394,11 @@ test("a cleaner's checkpoint without its seal counts only as far as the record c
   const { cleanedOffset, integrity } = log.state
   assert.deepEqual({ cleanedOffset, isDoubted: integrity.isDoubted }, { cleanedOffset: 4, isDoubted: false })
 })
+
+test('after a clean shutdown, damage costs no later batch, even if the recovery point is lost', async () => {
+  const { log } = await reopen(await filled(), disk => {
+    disk.remove('/data/recovery-point-offset-checkpoint')
+    flip(disk, fileOf(12, '.log'), BATCH_BYTES - 2)
+  })
+  assert.deepEqual({ end: log.logEndOffset, damage: damageOf(log) }, { end: 16, damage: ['unexamined 12-13'] })
+})
