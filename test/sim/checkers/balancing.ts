@@ -46,6 +46,8 @@ export class BalancingChecker {
   readonly #arrivedAt = new Map<string, Millis>()
   /** As of the last look for work. Their first record is a reason to move them. */
   readonly #emptyOnFullDisks = new Set<string>()
+  /** The nodes that had a replica while balancing was off. They are not new, until a repair takes their replicas. */
+  readonly #established = new Set<number>()
 
   constructor(world: World, plan: BalancePlan) {
     this.#world = world
@@ -78,6 +80,8 @@ export class BalancingChecker {
       this.#arrivedAt.clear()
       coverage.count('balancing: move taken over by the next controller', this.moves.length)
     }
+    if (this.#image.configs.of(ResourceType.BROKER, '').get('auto.balance.enable') === 'false')
+      for (const id of this.partitions.flatMap(({ replicas }) => replicas)) this.#established.add(id)
     const before = this.moves
     this.moves = storedState(this.#image)?.moves ?? []
     const isAmong = (moves: readonly OwnMove[], move: OwnMove) =>
@@ -131,6 +135,7 @@ export class BalancingChecker {
     const { now } = scheduler
     const what = `the ${move.reason} of ${partitionKey(move)} from ${move.from} to ${move.to} starts`
     coverage.count(`balancing: ${move.reason} started`)
+    for (const id of move.from) if (move.reason === 'repair' && !move.to.includes(id)) this.#established.delete(id)
     if (move.directories.some(Boolean)) coverage.count('balancing: move between directories started')
     const other = this.partitions.find(
       one => isReassigning(one) && !this.moves.some(own => partitionKey(own) === partitionKey(one)),
@@ -220,7 +225,12 @@ export class BalancingChecker {
         const hasRecords = this.#takesSpace(partition, id)
         if (isCrowded && hasPlace && hasRecords) return `${what}, on a full disk`
         if (isCrowded && !hasRecords) this.#emptyOnFullDisks.add(partitionKey(partition))
-        if (filled !== null && canGoTo(filled) && countOf(id) >= countOf(filled) + 2) {
+        if (
+          filled !== null &&
+          !this.#established.has(filled) &&
+          canGoTo(filled) &&
+          countOf(id) >= countOf(filled) + 2
+        ) {
           return `${what}, which has ${countOf(id)} replicas, but the new node ${filled} has ${countOf(filled)}`
         }
       }

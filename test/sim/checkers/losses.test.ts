@@ -33,13 +33,14 @@ function cluster(first: readonly number[], second: readonly number[], isFlushed 
   })
   const excused: number[] = []
   const replicas: readonly number[] = [1, 2]
+  const broker = { fenced: false }
   const losses = new LossChecker({
     logs,
     nodes,
     history: new History(),
     coverage: new Coverage(),
     plan: { isFlushed, topics: [], tiered: null },
-    truth: { image: { topics: { partition: () => ({ replicas }) } } },
+    truth: { image: { topics: { partition: () => ({ replicas }) }, cluster: { broker: () => broker } } },
     damage: { keptEnd: () => Infinity, damagedTailOf: () => Infinity },
     note: () => {},
     excuseLoss: (_name: string, offset: number) => excused.push(offset),
@@ -52,7 +53,7 @@ function cluster(first: readonly number[], second: readonly number[], isFlushed 
   }
   const elect = (leader: number, isClean = false) =>
     losses.elected(NAME, { leader, leaderEpoch: 6, replicas } as PartitionImage, isClean)
-  return { losses, nodes, excused, damage, elect }
+  return { losses, nodes, excused, damage, elect, broker }
 }
 
 test('a lost disk excuses nothing while another replica has the records', () => {
@@ -110,4 +111,16 @@ test('records whose loss was accepted must stay on the disk that had them', () =
   assert.throws(() => losses.expectSetAside(), /node 1 has destroyed offset 1 of topic-0/)
   store(disk, `/data/aside/${NAME}.17`, [null, 0])
   losses.expectSetAside()
+})
+
+test('a short leader is excused only if its cut left no trace, and the replica with more is fenced', () => {
+  const { losses, broker, elect, excused } = cluster([0, 0], [0])
+  broker.fenced = true
+  assert.throws(() => elect(2, true), /the last copy is kept/)
+  losses.cutUnnoticeably(2, NAME)
+  broker.fenced = false
+  assert.throws(() => elect(2, true), /the last copy is kept/)
+  broker.fenced = true
+  elect(2, true)
+  assert.deepEqual(excused, [1])
 })

@@ -188,3 +188,11 @@ test('a file of epochs without its checksum is not believed if the partition has
   })
   assert.equal(log.latestEpoch, 0)
 })
+
+test('without a digest, a base offset is not guessed where several would fit a gap', async () => {
+  const made = open()
+  follow(made.log, Buffer.concat([batchAt(0), batchAt(4), batchAt(9)]))
+  const { log, disk } = await reopen(made)
+  flip(disk, fileOf(0, '.log'), BATCH_BYTES + 6, 1)
+  assert.equal(await mendedOf(log, 0), null)
+})

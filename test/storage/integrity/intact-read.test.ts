@@ -48,3 +48,10 @@ test('a read ends after about one MiB', async () => {
   follow(log, ...[0, 1, 2].map(baseOffset => batchOfSize(2 ** 19, { baseOffset, partitionLeaderEpoch: 0 })))
   assert.equal(await read(log, 0, 9), '0,1 <2')
 })
+
+test('a batch with a wrong leader epoch is read only if the caller has another proof', async () => {
+  const { log, disk } = await filled()
+  flip(disk, fileOf(4, '.log'), 15, 2)
+  assert.equal((await readIntact(log, 4, 5)).kind, 'damaged')
+  assert.equal((await readIntact(log, 4, 5, true)).kind, 'intact')
+})
