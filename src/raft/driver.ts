@@ -183,8 +183,13 @@ export class RaftDriver implements MetadataLog {
     if (this.#state === 'faulty') return
     if (this.#state !== 'new') throw new Error('the raft driver was already started')
     this.#state = 'running'
-    // Startup may have repaired files on disk. Send no messages until those repairs are written.
-    this.#guarded(() => this.#holdUntilWritten())
+    this.#guarded(() => {
+      // The previous process may have been killed after it had renamed `quorum-state`, but before it had synced that.
+      const { io, directoryPath } = this.#options.log
+      if (this.#election !== null && !this.#raft.isOnlyVoter) io.disk.syncDirectory(directoryPath)
+      // Startup may also have repaired files. Send no messages until all of that is written.
+      this.#holdUntilWritten()
+    })
     this.guard.announceRecovery()
     const { damageAtStart, logger } = this.#options
     if (this.#raft.abstains) logger.warn({ nodeId: this.nodeId }, ABSTAINS_TEXT)

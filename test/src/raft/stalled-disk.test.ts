@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { replicaKey } from '#src/metadata/voters.js'
-import { readQuorumState } from '#src/raft/log/quorum-state.js'
+import { encodeQuorumState, readQuorumState } from '#src/raft/log/quorum-state.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { StallingDisk } from '../../support/disks/stalling-disk.js'
 import { Cluster } from './support/driver-cluster.js'
@@ -197,4 +197,16 @@ test('a snapshot is written no faster than the disk takes it', async () => {
   await clock.settle()
   await written
   assert.equal(taken, 10_000)
+})
+
+test('a vote whose file a killed process has only renamed is synced before the next process acts on it', async () => {
+  const { cluster, first } = await queuedVoters()
+  const disk = cluster.kill(first.nodeId).disk.killed()
+  const voters = staticVoters([1, 2, 3])
+  const election = { epoch: 9, leaderId: -1, voted: replicaKey(2) }
+  disk.replaceFile(`${partitionPath}/next`, Buffer.from(encodeQuorumState(election, 0, voters)))
+  disk.rename(`${partitionPath}/next`, `${partitionPath}/quorum-state`)
+  disk.holdSyncs()
+  cluster.start(first.nodeId, { voters, disk })
+  for (let seed = 0; seed < 10; seed++) assert.deepEqual(readQuorumState(disk.crashed(seed), partitionPath), election)
 })
