@@ -50,7 +50,8 @@ export function processHeartbeat(
     const next = nextState(context, broker, request, session, state)
 
     const staysFenced = broker.fenced && next !== 'UNFENCED'
-    if (broker.fenced && !staysFenced && reportsLogEnds(broker)) context.reports.awaitBroker(brokerId, context.now)
+    if (broker.fenced && !staysFenced && reportsLogEnds(broker))
+      context.reports.awaitBroker(brokerId, broker.epoch, context.now)
     const transition = staysFenced
       ? distrustDamaged(context, brokerId, damaged)
       : transitionRecords(context, broker, state, next)

@@ -22,6 +22,8 @@ export interface PartitionReports {
   readonly leaderEpoch: number
   /** When the last new report arrived, or a replica's broker was unfenced. Repeated reports do not count. */
   changedAt: Millis
+  /** The epoch with which each broker has restarted the wait. A process counts once, however often it is unfenced. */
+  readonly awaited: Map<number, number>
   /** The controller has logged that it cannot elect a leader. */
   isLogged: boolean
   readonly byBroker: Map<number, ReplicaReport>
@@ -50,7 +52,15 @@ export class ReplicaReports {
     if (report.log !== null && report.log.leaderEpoch !== leaderEpoch) return false
     let reports = this.get(topicId, partitionId)
     if (reports === undefined) {
-      reports = { topicId, partitionId, leaderEpoch, changedAt: now, isLogged: false, byBroker: new Map() }
+      reports = {
+        topicId,
+        partitionId,
+        leaderEpoch,
+        changedAt: now,
+        isLogged: false,
+        awaited: new Map(),
+        byBroker: new Map(),
+      }
       this.#partitions.set(`${topicId}:${partitionId}`, reports)
     }
     if (reports.byBroker.get(brokerId)?.brokerEpoch !== report.brokerEpoch) reports.changedAt = now
@@ -59,10 +69,12 @@ export class ReplicaReports {
   }
 
   /** Restarts the wait for reports when a broker is unfenced, because it can report its logs only from then on. */
-  awaitBroker(brokerId: number, now: Millis): void {
+  awaitBroker(brokerId: number, epoch: number, now: Millis): void {
     for (const reports of this.#partitions.values()) {
       const partition = this.#image.topics.partitionById(reports.topicId, reports.partitionId)
-      if (partition?.replicas.includes(brokerId)) reports.changedAt = now
+      if (!partition?.replicas.includes(brokerId) || reports.awaited.get(brokerId) === epoch) continue
+      reports.awaited.set(brokerId, epoch)
+      reports.changedAt = now
     }
   }
 

@@ -402,3 +402,13 @@ test('a broker that returns after the wait for reports is over is still compared
   outage.report(1, 7)
   assert.equal(outage.reportLater(1, 7), 1)
 })
+
+test('a broker that is fenced and unfenced again and again delays an election only once', () => {
+  const outage = new Outage()
+  outage.start(3, 'killed', 0)
+  outage.start(1, 'rebooted')
+  outage.controller.heartbeat(1, { wantFence: true })
+  outage.controller.now += 5000
+  outage.controller.heartbeat(1)
+  assert.equal(outage.report(3, 0), 3)
+})
