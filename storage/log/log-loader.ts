@@ -178,7 +178,7 @@ function tidyFolder(options: LoadLogOptions, place: LogPlace, notes: string[]): 
 function circumstancesOf(options: LoadLogOptions): Circumstances {
   const { isClean, environment, config, logStartOffset, topicId, partition } = options
   // A tiered log has its old records in the object store. Below the checkpointed start, Kafka would delete them too.
-  const rescuedFrom = (isClean || environment.hasAllWrites) && config.tiering == null ? logStartOffset : Infinity
+  const rescuedFrom = config.tiering == null ? logStartOffset : Infinity
   return { rescuedFrom, isClean, isOnlyReplica: environment.lineage!.isOnlyReplica?.(topicId, partition) === true }
 }
 

@@ -8,7 +8,7 @@ import type { RecordContent } from './record-format.js'
 import { readDigest, readEnd } from './segment-ends.js'
 
 export interface Circumstances {
-  /** From this offset on, only an operator can have brought a segment back. */
+  /** Segments that come back below this offset are deleted again. */
   readonly rescuedFrom: number
   readonly isClean: boolean
   readonly isOnlyReplica: boolean

@@ -71,14 +71,14 @@ for (const [name, change] of Object.entries(CHANGES)) {
   })
 }
 
-test('segments that retention has released are removed if a power failure brings them back', async () => {
+test('segments that retention has released stay if a power failure comes before their deletion', async () => {
   const made = await filled()
   await made.log.recordIntegrity(8)
   assert.deepEqual(
     [listed(made.disk), made.log.state.integrity.listsBelow(8), made.log.state.integrity.listsBelow(9)],
     [[8], false, true],
   )
-  assert.deepEqual(basesOf((await recover(made)).log), [8, 12])
+  assert.deepEqual(basesOf((await recover(made)).log), [0, 4, 8, 12])
 })
 
 test('facts are stored before they matter, survive a restart, and fall with a truncation', async () => {

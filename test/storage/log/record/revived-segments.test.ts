@@ -46,8 +46,8 @@ test('segments can be rescued after a kill too', async () => {
   assert.deepEqual(outcomeOf(made), { segments: [0, 4, 8, 12], setAside: [] })
 })
 
-test('segments that come back after a power failure are deleted again', async () => {
-  assert.deepEqual(outcomeOf(await recover(await expired(), putBack(4, 8))), { segments: [12], setAside: [] })
+test('segments that come back after a power failure count again, as in Kafka', async () => {
+  assert.deepEqual(outcomeOf(await recover(await expired(), putBack(4, 8))), { segments: [4, 8, 12], setAside: [] })
 })
 
 test('a rescued segment before a gap is set aside', async () => {
