@@ -38,10 +38,14 @@ export function encodeSnapshot(state: ProducerState): Buffer {
   return buffer
 }
 
+export function checksumOfSnapshot(buffer: Buffer): number {
+  return readInt32(buffer, 2) >>> 0
+}
+
 /** Decodes the snapshot for `offset`. Returns null if it is damaged, or if it names a batch at or after that offset. */
 export function decodeSnapshot(buffer: Buffer, offset: number): ProducerState | null {
   if (buffer.length < HEADER_BYTES || readInt16(buffer, 0) !== VERSION) return null
-  if (readInt32(buffer, 2) >>> 0 !== crc32c(buffer, CRC_START, buffer.length)) return null
+  if (checksumOfSnapshot(buffer) !== crc32c(buffer, CRC_START, buffer.length)) return null
   const count = readInt32(buffer, 6)
   if (count < 0 || HEADER_BYTES + count * ENTRY_BYTES !== buffer.length) return null
   const state = new ProducerState(offset)

@@ -9,21 +9,41 @@ const SAMPLE =
   '{"version":1,"lineage":"a","log":"events-0","firstOffset":0,"deletedBelow":0,"purgedBelow":0,' +
   '"compactedBelow":0,"gapsBelow":0,"doubtedStart":-1,"segments":[[0,284,1700000000003,2374727631],' +
   '[4,284,1700000000007,1194133561],[8,284,1700000000011,2928105812]],"damaged":[]}\ndc28b91e\n'
+/** The same record as 0.17.0 writes it. */
+const WITH_SNAPSHOTS =
+  '{"version":1,"lineage":"a","log":"events-0","firstOffset":0,"deletedBelow":0,"purgedBelow":0,' +
+  '"compactedBelow":0,"gapsBelow":0,"doubtedStart":-1,"segments":[[0,284,1700000000003,2374727631],' +
+  '[4,284,1700000000007,1194133561],[8,284,1700000000011,2928105812]],' +
+  '"snapshots":[[4,1214729159],[8,1214729159],[12,1214729159]],"damaged":[]}\n926efbb9\n'
+/** A record of 0.17.0 while compaction merges the first two segments. */
+const WITH_SWAP =
+  '{"version":1,"lineage":"a","log":"events-0","firstOffset":0,"deletedBelow":0,"purgedBelow":0,' +
+  '"compactedBelow":8,"gapsBelow":0,"doubtedStart":-1,"segments":[[8,284,1700000000011,2928105812]],' +
+  '"swap":{"before":[[0,284,1700000000003,2374727631],[4,284,1700000000007,1194133561]],' +
+  '"after":[0,71,1700000000007,null]},"damaged":[]}\ned012f0d\n'
 const SEAL = 'leader-epoch-checkpoint.c1d04330-7051871e.crc'
 
-test('a stored integrity record accepts its segments, and reveals the loss of one', async () => {
+test('the integrity record and the seal are written in their released formats', async () => {
   const made = await filled()
   await examineAll(made.log)
   await made.log.sync()
-  assert.equal(made.disk.readFile(recordPath).toString(), SAMPLE)
+  assert.equal(made.disk.readFile(recordPath).toString(), WITH_SNAPSHOTS)
   assert.deepEqual(
     names(made.disk, folder).filter(name => name.endsWith('.crc')),
     [SEAL],
   )
-
-  const { log, restored } = await reopen(made, disk => {
-    disk.writeFile(recordPath, Buffer.from(SAMPLE))
-    disk.remove(fileOf(4, '.log'))
-  })
-  assert.deepEqual([damageOf(log), await examineAll(log), restored], [['unexamined 4-8'], ['batches 4-8'], []])
 })
+
+for (const [name, sample] of Object.entries({
+  'of 0.13.0': SAMPLE,
+  'with snapshots': WITH_SNAPSHOTS,
+  'with a swap': WITH_SWAP,
+})) {
+  test(`a stored integrity record ${name} accepts its segments, and reveals the loss of one`, async () => {
+    const { log, restored } = await reopen(await filled(), disk => {
+      disk.writeFile(recordPath, Buffer.from(sample))
+      disk.remove(fileOf(4, '.log'))
+    })
+    assert.deepEqual([damageOf(log), await examineAll(log), restored], [['unexamined 4-8'], ['batches 4-8'], []])
+  })
+}

@@ -28,13 +28,9 @@ export function loadProducerState(log: LogState, endOffset: number): ProducerSta
 
 /** Reads the newest snapshot up to `endOffset` that fits the batches. Removes the others on the way. */
 function loadSnapshot(log: LogState, endOffset: number): ProducerState | null {
-  for (let hasMetForeign = false; ; hasMetForeign = true) {
+  for (;;) {
     const state = log.snapshots.load(endOffset)
-    if (state === null) return null
-    // No local batch can confirm a transaction that began in the object store. If the folder has had the snapshot of
-    // another log, prefer the one in the store.
-    const isUnproven = hasMetForeign && log.hasRemotePart && state.firstUnstableOffset(Infinity) < log.localStartOffset
-    if (!isUnproven && fitsOpenTransactions(log, state) && recallBatches(log, state)) return state
+    if (state === null || (fitsOpenTransactions(log, state) && recallBatches(log, state))) return state
     log.snapshots.reject(state.endOffset, 'the producer snapshot does not match the batches')
   }
 }

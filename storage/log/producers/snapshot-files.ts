@@ -1,8 +1,9 @@
 import { readIfPresent } from '../../disk.js'
 import { deletedSuffix, offsetName, snapshotSuffix } from '../../file-names.js'
 import type { ProducerState } from '../../producers/producer-state.js'
-import { decodeSnapshot, encodeSnapshot } from '../../producers/snapshot.js'
+import { checksumOfSnapshot, decodeSnapshot, encodeSnapshot } from '../../producers/snapshot.js'
 import type { LogState } from '../log-state.js'
+import type { ListedSnapshot } from '../record/record-format.js'
 
 /** Manages a log's producer snapshot files, and tracks which of them are synced. */
 export class SnapshotFiles {
@@ -15,6 +16,11 @@ export class SnapshotFiles {
   #syncing: readonly number[] = []
   /** The subset of `#offsets` that is known to be valid. A crash may have damaged any other snapshot. */
   readonly #intact = new Set<number>()
+  /**
+   * The checksums of the snapshots that this log has written, by offset. The integrity record stores them, because
+   * nothing in a snapshot tells to which log or offset it belongs.
+   */
+  #checksums = new Map<number, number>()
 
   constructor(log: LogState, offsets: number[]) {
     this.#log = log
@@ -42,6 +48,19 @@ export class SnapshotFiles {
     return this.isIntact(offset) && !this.#unsynced.includes(offset) && !this.#syncing.includes(offset)
   }
 
+  adoptChecksums(listed: readonly ListedSnapshot[]): void {
+    const offsets = new Set(this.#offsets)
+    this.#checksums = new Map(listed.filter(([offset]) => offsets.has(offset)))
+  }
+
+  /** Returns the known checksums of the snapshots at which the segments up to `endOffset` begin. */
+  listChecksums(endOffset: number): ListedSnapshot[] {
+    return this.#log.segments.flatMap(({ baseOffset }) => {
+      const checksum = this.#checksums.get(baseOffset)
+      return checksum === undefined || baseOffset > endOffset ? [] : [[baseOffset, checksum]]
+    })
+  }
+
   markUnsynced(): void {
     this.#unsynced = [...this.#offsets]
   }
@@ -59,8 +78,11 @@ export class SnapshotFiles {
 
   /** Writes and syncs the first snapshot of a log that starts anew. All other snapshots must have been removed. */
   storeFirst(offset: number, content: Buffer): void {
+    // The record may still have the checksum of an earlier snapshot at this offset.
+    this.#log.integrity.store(0)
     this.#log.environment.disk.replaceFile(this.pathOf(offset), content)
     this.#offsets = [offset]
+    this.#checksums.set(offset, checksumOfSnapshot(content))
   }
 
   /** Reads the newest usable snapshot that is not above `endOffset`. Removes damaged snapshots on the way. */
@@ -72,7 +94,8 @@ export class SnapshotFiles {
       const path = this.pathOf(offset)
       const content = readIfPresent(disk, path)
       const state = content && decodeSnapshot(content, offset)
-      if (state !== null) {
+      const expected = this.#checksums.get(offset)
+      if (state !== null && (expected === undefined || expected === checksumOfSnapshot(content!))) {
         this.#intact.add(offset)
         return this.#mayMissMarkers(state, endOffset) ? null : state
       }
@@ -115,6 +138,8 @@ export class SnapshotFiles {
     if (this.#offsets[before] !== offset) this.#offsets.splice(before + 1, 0, offset)
     this.#unsynced.push(offset)
     this.#intact.add(offset)
+    this.#checksums.set(offset, checksumOfSnapshot(content))
+    if (offset <= this.#log.active.baseOffset) this.#log.integrity.noteChange()
     this.#log.folder.snapshotAdded()
   }
 
@@ -160,6 +185,7 @@ export class SnapshotFiles {
     if (obsolete.length === 0) return false
     for (const offset of obsolete) {
       this.#intact.delete(offset)
+      this.#checksums.delete(offset)
       drop(this.pathOf(offset))
     }
     this.#offsets = this.#offsets.filter(offset => !isObsolete(offset))

@@ -8,6 +8,7 @@ export const integrityName = 'integrity-checkpoint'
 const VERSION = 1
 
 export type ListedSegment = [baseOffset: number, size: number, maxTimestamp: number | null, digest: number | null]
+export type ListedSnapshot = [offset: number, checksum: number]
 
 export interface RecordContent {
   readonly lineage: string
@@ -30,6 +31,8 @@ export interface RecordContent {
   readonly hasAborted?: boolean
   /** The closed segments that are synced, ascending. */
   readonly segments: readonly ListedSegment[]
+  /** The producer snapshots at which segments begin, up to the synced end of the log. */
+  readonly snapshots?: readonly ListedSnapshot[]
   /** While compaction replaces segments, the folder must have either those in `before`, or the one in `after`. */
   readonly swap?: { readonly before: readonly ListedSegment[]; readonly after: ListedSegment }
   /** The segments whose repair is not complete. */

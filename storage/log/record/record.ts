@@ -171,6 +171,7 @@ export class IntegrityRecord {
     this.copyFacts(content)
     this.firstOffset = content.firstOffset
     this.#listed = baseOffsetsIn(content)
+    this.#log.snapshots.adoptChecksums(content.snapshots ?? [])
     this.#stored = formatRecord(content)
     this.#isDirty = content.swap !== undefined
   }
@@ -338,6 +339,7 @@ export class IntegrityRecord {
       offset < firstOffset || (offset >= this.#held.from && offset < this.#held.to)
     const isListed = ({ baseOffset }: Segment, index: number): boolean =>
       !isHeld(baseOffset) && (segments[index + 1]?.baseOffset ?? Infinity) <= syncedEnd
+    const snapshots = this.#log.snapshots.listChecksums(syncedEnd)
     return {
       lineage: environment.lineage!.id,
       log: `${topic}-${partition}`,
@@ -350,6 +352,7 @@ export class IntegrityRecord {
       ...(this.thinnedBelow > 0 && { thinnedBelow: this.thinnedBelow }),
       ...(abortedCheckpoint.isStored && { hasAborted: true }),
       segments: segments.filter(isListed).map(toListed),
+      ...(snapshots.length > 0 && { snapshots }),
       ...(this.#held.swap !== undefined && this.#held.from >= firstOffset && { swap: this.#held.swap }),
       damaged: segments.flatMap(({ baseOffset, damage: [first] }) =>
         first === undefined ? [] : [[baseOffset, first.kind === 'outdated', first.reason]],

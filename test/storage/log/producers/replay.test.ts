@@ -175,16 +175,25 @@ test('a transaction index still counts when a batch of its segment goes bad', as
   assert.equal(log.abortedTransactions(0, 1).length, 1)
 })
 
-test("beside the snapshot of another log, the first one's remote transactions are taken from the store", async () => {
+test("another log's snapshot does not pass for the first one, which no local batch can contradict", async () => {
   const { made, uploaded } = await withRemoteRecord()
-  put(made.log, ['plain'])
   const other = open()
-  put(other.log, ['plain'])
   append(other.log, batchOf(inTransaction(8)))
   other.log.roll(startMs)
-  const path = fileOf(2, '.snapshot')
+  const path = fileOf(LOCAL_START, '.snapshot')
   const { log } = await reopen(made, disk => disk.writeFile(path, other.disk.readFile(path)))
-  assert.equal(log.state.producers.isPartial, true)
+  assert.equal(log.state.producers.get(8), undefined)
   await repair(log, uploaded)
   assert.equal(log.state.producers.get(PRODUCER)?.transactionStart, 0)
+})
+
+test('a log that begins anew at the same offset accepts its new snapshot after a kill', async () => {
+  const { made } = await withRemoteRecord()
+  const other = open()
+  append(other.log, batchOf(inTransaction(8)))
+  other.log.roll(startMs)
+  made.log.state.snapshots.remove(() => true)
+  made.log.state.snapshots.storeFirst(LOCAL_START, other.disk.readFile(fileOf(LOCAL_START, '.snapshot')))
+  const { log } = await recover(made, () => {}, { wasKilled: true })
+  assert.equal(log.state.producers.get(8)?.transactionStart, 0)
 })
