@@ -78,7 +78,7 @@ export class Appender {
     if (isClosed) throw this.#state.closedError()
     if (end <= start) throw new Error(`Empty append to ${name}`)
     if (this.#pieces >= GATHERED_PIECES_MAX || this.#bytes >= GATHERED_BYTES_MAX) this.write()
-    if (!this.#isReady) this.#prepare()
+    if (!this.#isReady || !this.#state.active.isOpen) this.#prepare()
     if (this.#bytes === 0) this.#stagedEnd = this.#state.logEndOffset
     try {
       return options.origin === 'replication'

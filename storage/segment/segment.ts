@@ -108,6 +108,10 @@ export class Segment implements IndexOwner {
     return (this.#file ??= this.disk.open(this.pathOf(logSuffix)))
   }
 
+  get isOpen(): boolean {
+    return this.#file !== null
+  }
+
   get indexes(): SparseIndexes {
     return (this.#indexes ??= new SparseIndexes(this, this.#environment))
   }

@@ -28,3 +28,12 @@ test('the first append reports an active segment that was deleted since the star
   assert.throws(() => put(made.log, ['a']), corrupt)
   assert.deepEqual({ failures: made.failures, suspects: suspectsOf(made) }, { failures: [], suspects: [12] })
 })
+
+test('an append reports an active segment that was deleted after a move had closed it as damaged', async () => {
+  const made = await filled()
+  made.log.state.active.close()
+  made.disk.remove(fileOf(12, '.log'))
+
+  assert.throws(() => put(made.log, ['a']), corrupt)
+  assert.deepEqual({ failures: made.failures, suspects: suspectsOf(made) }, { failures: [], suspects: [12] })
+})
