@@ -72,7 +72,8 @@ export class SegmentRewrite {
       // The new batches may be less compacted than the old ones, so the cleaner must visit them again.
       state.noteTruncation(old[0]!.baseOffset)
       state.integrity.notePurged(Math.min(purgedBelow, toOffset))
-      state.integrity.hold(old[0]!.baseOffset, toOffset)
+      const only = this.#writers.length === 1 ? this.#writers[0]!.segment : undefined
+      state.integrity.hold(old[0]!.baseOffset, toOffset, old, only)
       if (keepsDamaged) setSegmentsAside(state, kept, toOffset, cause)
       const added = this.#writers.splice(0).map(({ segment }) => segment)
       // Mark the new segments before the swap, so that it keeps them in `txnindex-checkpoint`.

@@ -37,14 +37,15 @@ export function loadRecord(environment: LogEnvironment, folder: string, log: str
 }
 
 /**
- * Lists the segments of an interrupted compaction: the new one if the file has its size, and otherwise the old ones. If
- * the size fits both, only that size is known.
+ * Lists the segments of an interrupted swap: the new one if the file has its size, and otherwise the old ones. If
+ * the size fits both and their digests differ, only that size is known.
  */
 function resolveSwap(content: RecordContent, sizeAt: (baseOffset: number) => number): RecordContent {
   if (content.swap === undefined) return content
   const { before, after } = content.swap
-  const [[baseOffset, oldSize], [, newSize]] = [before[0]!, after]
-  const swapped: ListedSegment = oldSize === newSize ? [baseOffset, newSize, null, null] : after
+  const [[baseOffset, oldSize, , oldDigest], [, newSize, , newDigest]] = [before[0]!, after]
+  const swapped: ListedSegment =
+    oldSize === newSize && oldDigest !== newDigest ? [baseOffset, newSize, null, null] : after
   const segments = [...content.segments, ...(sizeAt(baseOffset) === newSize ? [swapped] : before)]
   return { ...content, segments: segments.sort(([left], [right]) => left - right) }
 }

@@ -33,7 +33,7 @@ export interface RecordContent {
   readonly segments: readonly ListedSegment[]
   /** The producer snapshots at which segments begin, up to the synced end of the log. */
   readonly snapshots?: readonly ListedSnapshot[]
-  /** While compaction replaces segments, the folder must have either those in `before`, or the one in `after`. */
+  /** While segments are replaced, the folder must have either those in `before`, or the one in `after`. */
   readonly swap?: { readonly before: readonly ListedSegment[]; readonly after: ListedSegment }
   /** The segments whose repair is not complete. */
   readonly damaged: readonly [baseOffset: number, isOutdated: boolean, reason: string][]

@@ -249,21 +249,23 @@ export class IntegrityRecord {
 
   /**
    * Leaves the segments that begin in [from, to) out of the `integrity-checkpoint` file. Call this before you rewrite
-   * these segments, and call `resume` afterwards.
+   * these segments, and call `resume` afterwards. If `added` is about to replace the segments `old`, the file describes
+   * both, so that a start after a crash can check either.
    */
-  hold(from: number, to: number): void {
-    this.#held = { from, to }
+  hold(from: number, to: number, old: readonly Segment[] = [], added?: Segment): void {
+    this.#hold(from, to, old, added)
     this.store()
   }
 
-  /**
-   * Like `hold`, but writes the file in the background. Segments that were held before are listed again. If `added` is
-   * about to replace the segments `old`, the file describes both, so that a start after a crash can check either.
-   */
+  /** Like `hold`, but writes the file in the background. Segments that were held before are listed again. */
   async holdAsync(from: number, to: number, old: readonly Segment[] = [], added?: Segment): Promise<void> {
+    this.#hold(from, to, old, added)
+    if (this.isEnabled) await this.sync(() => this.#log.recoveryPoint)
+  }
+
+  #hold(from: number, to: number, old: readonly Segment[], added: Segment | undefined): void {
     const isKnown = added !== undefined && this.#log.endOffsetOf(old.at(-1)!) <= this.#log.recoveryPoint
     this.#held = { from, to, ...(isKnown && { swap: { before: old.map(toListed), after: toListed(added) } }) }
-    if (this.isEnabled) await this.sync(() => this.#log.recoveryPoint)
   }
 
   resume(): void {

@@ -86,7 +86,7 @@ test('a rewrite that is given up or overtaken leaves no file', async () => {
 test('after a power failure at any step, the segment is either repaired or still known as damaged', async () => {
   for (let step = 1, isDone = false; !isDone; step++) {
     const { log, disk } = await damaged()
-    disk.failAt(disk.ioCount + step, 'crash')
+    disk.failAt(step, 'crash')
     const repair = async () => [
       await replace(log, [1, 2], [4, 5, 6, 7]),
       await rebuildDerived(log, log.state.segments[1]!),
@@ -126,5 +126,24 @@ test('the damaged file is set aside unless the caller has no room for it', async
     await rewrite.add([4, 5, 6, 7].map(offset => batchAt(offset)))
     await rewrite.finish({ kind: 'precaution', reason: 'test', timeMs: startMs }, 0, keepsDamaged)
     assert.equal(directory.setAside.entries.length, keepsDamaged ? 1 : 0)
+  }
+})
+
+test('a cut segment of a log with gaps does not pass for complete after a crash during its repair', async () => {
+  for (let step = 1, isDone = false; !isDone; step++) {
+    const { log, disk } = await reopen(await filled(), cut => {
+      const file = cut.open(fileOf(4, '.log'))
+      file.truncate(BATCH_BYTES)
+      file.syncNow()
+    })
+    log.noteGap(12)
+    await examineAll(log)
+    disk.failAt(step, 'crash')
+    isDone = await replace(log, [1, 2], [4, 5, 6, 7]).then(
+      () => true,
+      () => false,
+    )
+    const after = open(disk.crashed(0)).log
+    if (!(await examineAll(after)).includes('batches 5-8')) assert.deepEqual(values(after), ALL, `step ${step}`)
   }
 })

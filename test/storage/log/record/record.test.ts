@@ -56,7 +56,7 @@ for (const [name, change] of Object.entries(CHANGES)) {
   test(`no power failure during ${name} causes a false alarm`, async () => {
     for (let step = 1, isDone = false; !isDone; step++) {
       const { log, disk } = await filled()
-      disk.failAt(disk.ioCount + step, 'crash')
+      disk.failAt(step, 'crash')
       isDone = await (async () => [await change(log), await log.sync()])().then(
         () => true,
         () => false,
