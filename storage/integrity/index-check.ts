@@ -40,13 +40,15 @@ export class IndexCheck {
   add({ buffer, at, position }: ScannedBatch): void {
     const relative = lastOffsetAt(buffer, at) - this.#reading.segment.baseOffset
     const timestamp = maxTimestampAt(buffer, at)
-    this.maxTimestamp = Math.max(this.maxTimestamp, timestamp)
+    const isLatest = timestamp > this.maxTimestamp
+    if (isLatest) this.maxTimestamp = timestamp
     const [offsets, times] = [this.#offsets, this.#times]
     if (offsets !== null && this.#offsetAt < offsets.length && readInt32(offsets, this.#offsetAt) === relative) {
       if (readInt32(offsets, this.#offsetAt + 4) === position) this.#offsetAt += OFFSET_ENTRY_BYTES
     }
     if (times !== null && this.#timeAt < times.length && readInt32(times, this.#timeAt + 8) === relative) {
-      if (readInt64(times, this.#timeAt) === this.maxTimestamp) this.#timeAt += TIME_ENTRY_BYTES
+      // An entry that points past the first batch with its timestamp would make a search miss that batch.
+      if (isLatest && readInt64(times, this.#timeAt) === timestamp) this.#timeAt += TIME_ENTRY_BYTES
     }
   }
 
