@@ -89,7 +89,8 @@ export async function skipLostEnd(log: PartitionLog, segment: Segment, keptAtMs:
 async function isLossSelfContained({ state }: PartitionLog, segment: Segment): Promise<boolean> {
   const [first] = segment.damage
   if (first?.kind !== 'batches' || first.endPosition < segment.size) return false
-  if ((lostBytesIn(segment) === 0 && first.cutAt === undefined) || (segment.isLost && !isGone(segment))) return false
+  const isShort = lostBytesIn(segment) > 0 || first.cutAt !== undefined || first.position === segment.size
+  if (!isShort || (segment.isLost && !isGone(segment))) return false
   const reading = new SegmentReading(state, segment)
   const isOver = state.watchCuts()
   const snapshot = await reading.attempt(() => snapshotAt(state, segment.baseOffset, isOver))

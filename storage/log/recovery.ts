@@ -268,7 +268,10 @@ export class LogRecovery {
     const mayHaveGap = this.#mayBeCompacted(previous) || previous.recorded?.size === previous.size
     if (segment.baseOffset > expected && (mayHaveGap || previous.isWide(segment.baseOffset))) return null
     const reason = `the next segment begins at offset ${segment.baseOffset}, not at ${expected}`
-    return { position: previous.size, reason }
+    const gap = { position: previous.size, reason }
+    // Other replicas would supply the later segments again, but the only replica must keep them.
+    const keepsLater = segment.baseOffset > expected && this.#state.integrity.isOnlyReplica
+    return keepsLater && this.#skipSynced(previous, gap) !== null ? null : gap
   }
 
   #mayBeCompacted(segment: Segment): boolean {
