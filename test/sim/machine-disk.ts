@@ -313,7 +313,10 @@ class MachineFile implements File {
 
   truncate(size: number): void {
     this.#disk.wait('truncate', this.path, 'journal')
+    const before = this.size
     this.#file.truncate(size)
+    // A hole in a file is read without the device.
+    if (size > before) this.#disk.machine.cache.add(this.#inode, 'written', before, size - before)
   }
 
   async sync(): Promise<void> {

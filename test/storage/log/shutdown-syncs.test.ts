@@ -68,7 +68,7 @@ test('after a power failure during a stop, a clean-shutdown marker means that al
 
   for (let step = 1, isFinished = false; !isFinished; step++) {
     const made = await written()
-    made.disk.failAt(made.disk.trace.length + step, 'crash')
+    made.disk.failAt(step, 'crash')
     await stop(made).catch(() => {})
     isFinished = !made.disk.isDead
 
