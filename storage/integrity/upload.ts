@@ -1,9 +1,34 @@
 import type { PartitionLog } from '../log/log.js'
 import { copyOf } from '../log/segment-copy.js'
 import type { SegmentUpload } from '../log/tiering-types.js'
+import { knownDamage, type Segment } from '../segment/segment.js'
 import { examineSegment } from './examine.js'
 
-/** Prepares an inactive segment for its upload. Rejects with LogError if it does not exist, or is damaged. */
-export function prepareUpload(log: PartitionLog, baseOffset: number): Promise<SegmentUpload> {
-  return copyOf(log, baseOffset, async segment => log.integrity.isEnabled && examineSegment(log, segment))
+/**
+ * Prepares an inactive segment for its upload. Rejects with LogError if it does not exist, or is damaged.
+ *
+ * If nothing can repair the log, pass the current time as `beyondRepairAtMs`. A damaged segment then waits for an
+ * operator only until local retention is due. After that it is uploaded as it is, as in Kafka, because all later
+ * segments would wait behind it and fill the disk.
+ */
+export function prepareUpload(
+  log: PartitionLog,
+  baseOffset: number,
+  beyondRepairAtMs?: number,
+): Promise<SegmentUpload> {
+  return copyOf(log, baseOffset, async segment => {
+    if (segment.needsRewrite && beyondRepairAtMs !== undefined && isOverdue(log, segment, beyondRepairAtMs)) return
+    if (log.integrity.isEnabled) await examineSegment(log, segment)
+    if (segment.damage[0] !== undefined) throw knownDamage(segment.damage[0])
+  })
+}
+
+function isOverdue(
+  { config, uncopiedBytes, activeSegmentBytes }: PartitionLog,
+  segment: Segment,
+  nowMs: number,
+): boolean {
+  const { localRetentionBytes: bytes = -1, localRetentionMs: ms = -1 } = config.tiering ?? {}
+  const ageMs = nowMs - (segment.recorded?.maxTimestamp ?? segment.createdMs)
+  return (bytes >= 0 && uncopiedBytes + activeSegmentBytes - segment.size >= bytes) || (ms >= 0 && ageMs > ms)
 }

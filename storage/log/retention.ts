@@ -49,7 +49,7 @@ export function deleteOldSegments(
 
   state.environment.guarded(`deleting segments of ${state.place.path}`, () => {
     // Sync the leader epochs first, because they cannot be rebuilt once the local batches are deleted.
-    if (total > 0 && isCopying(state) && (state.epochs.isDirty || !state.epochFile.isDurable)) state.epochFile.store()
+    if (total > 0 && state.isTiered && (state.epochs.isDirty || !state.epochFile.isDurable)) state.epochFile.store()
     // Roll first, so that the log always has an active segment.
     if (rolls) appender.roll(nowMs)
 
@@ -97,7 +97,7 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
   const tiering = isCopying(state) ? config.tiering! : null
   let bytesLeft = state.size
   const mustStay = (next: Segment | undefined): boolean => {
-    if (tiering === null || (next !== undefined && next.baseOffset <= state.logStartOffset)) return false
+    if (next !== undefined && next.baseOffset <= state.logStartOffset) return false
     if (next === undefined) plan.rolls = true
     if (next === undefined || next.baseOffset - 1 > state.highestRemoteOffset) return true
     // Keep the segment until the log and the producer snapshot are synced up to its end. Without the segment, recovery
@@ -114,7 +114,7 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
       const next = segments[plan.count + 1]
       const end = next === undefined ? state.logEndOffset : next.baseOffset
       if (highWatermark < end || (next === undefined && segment.size === 0)) break
-      if (!isOld(segment, next) || mustStay(next)) break
+      if (!isOld(segment, next) || (isLocal(reason) && mustStay(next))) break
       bytesLeft -= segment.size
     }
     if (plan.count > first) plan.sweeps.push({ reason, count: plan.count - first })
@@ -123,6 +123,11 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
   environment.reading(state.place.path, () => {
     sweep('log start offset', (_, next) => next !== undefined && next.baseOffset <= state.logStartOffset)
     plan.doubted = segments.slice(0, plan.count).filter(segment => isDoubted(state, segment, bytesLeft, nowMs))
+
+    // If a damaged segment is already uploaded, delete it and all earlier local segments instead of repairing it. The
+    // object store has an intact copy.
+    const dropsBelow = state.isTiered ? endOfUploadedDamage(state) : 0
+    sweep('local.retention.bytes', segment => segment.baseOffset < dropsBelow)
     if (tiering === null && !config.cleanupPolicy.delete) return
 
     const kind = tiering === null ? '' : 'local.'
@@ -130,19 +135,14 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
     const ms = tiering?.localRetentionMs ?? config.retentionMs
     if (bytes >= 0) sweep(`${kind}retention.bytes`, segment => bytesLeft - bytes >= segment.size)
 
-    // If a damaged segment is already uploaded, delete it and all earlier local segments instead of repairing it. The
-    // object store has an intact copy.
-    const dropsBelow = tiering === null ? 0 : endOfUploadedDamage(state)
-    sweep('local.retention.bytes', segment => segment.baseOffset < dropsBelow)
-
     const timeOf = (segment: Segment): number =>
       // If a tiered segment's timestamp is in the future, use its modification time so that it still expires locally.
       tiering !== null && !segment.needsRewrite && segment.largestTimestamp > nowMs
         ? segment.modifiedMs
         : segment.largestTimestamp
     if (ms >= 0 && ms !== Infinity) sweep(`${kind}retention.ms`, one => nowMs - timeOf(datedBy(state, one)) > ms)
-    if (tiering !== null && plan.count > 0) void state.epochs
   })
+  if (state.isTiered && plan.count > 0) environment.reading(state.place.path, () => state.epochs)
 
   if (plan.count === segments.length) plan.rolls = true
   return plan
@@ -185,13 +185,18 @@ function endOfUploadedDamage(state: LogState): number {
   return ends.findLast(end => end - 1 <= state.highestRemoteOffset) ?? 0
 }
 
+/** Whether only the local segments go, and their records stay in the object store. */
+function isLocal(reason: Reason): boolean {
+  return reason.startsWith('local.')
+}
+
 function isCopying({ config }: LogState): boolean {
   return config.tiering?.isCopyDisabled === false
 }
 
 function removeFirst(state: LogState, count: number, nowMs: number, reason: Reason): DeletedSegment[] {
   const first = state.segments[count]!.baseOffset
-  if (first > state.logStartOffset && !isCopying(state)) moveStart(state, first)
+  if (first > state.logStartOffset && !isLocal(reason)) moveStart(state, first)
   expectCopied(state, state.segments[count]!)
   // Checkpoint a tiered log's new start offset before deleting. These segments may never have been uploaded, so
   // restarting with the old start offset would leave a gap in the log.

@@ -4,7 +4,7 @@ import { readInt32, readInt64 } from '#protocol/records/batch.js'
 import { formatEpochCheckpoint } from '../checkpoints/checkpoint.js'
 import { indexSuffix } from '../file-names.js'
 import { LogError } from '../log-error.js'
-import { knownDamage, type Segment } from '../segment/segment.js'
+import type { Segment } from '../segment/segment.js'
 import type { PartitionLog } from './log.js'
 import type { LogState } from './log-state.js'
 import { snapshotAt } from './producers/producer-loader.js'
@@ -74,8 +74,9 @@ export async function copyOf(log: PartitionLog, baseOffset: number, examine: Exa
 
   const source = new GuardedSegment(state, segment)
   const nextOffset = next.baseOffset
+  const isDamaged = segment.needsRewrite
   const files = await readIntactIndexes(examine, source, nextOffset)
-  const producerSnapshot = await source.snapshotAt(nextOffset)
+  const producerSnapshot = await source.snapshotAt(nextOffset, isDamaged)
   const epochs = (await source.lookUp(() => state.epochs.entries())).filter(([, start]) => start < nextOffset)
   const leaderEpochs = formatEpochCheckpoint(epochs)
 
@@ -96,8 +97,12 @@ export async function copyOf(log: PartitionLog, baseOffset: number, examine: Exa
     throw new LogError('CORRUPT_MESSAGE', `An index of segment ${baseOffset} of ${state.name} has changed meanwhile`)
   }
 
+  const described = await source.lookUp(() => describe(segment, nextOffset))
   return {
-    ...(await source.lookUp(() => describe(segment, nextOffset))),
+    ...described,
+    // A damaged segment may have no known timestamp, but its upload must expire.
+    ...(described.largestTimestamp === Infinity && { largestTimestamp: await source.lookUp(() => segment.modifiedMs) }),
+    isDamaged: segment.needsRewrite,
     indexes: { ...files, producerSnapshot, leaderEpochs },
     read,
     confirm,
@@ -123,15 +128,13 @@ export async function readLocalBeginning(state: LogState): Promise<LocalBeginnin
   return { offset, logStartOffset: Math.min(state.logStartOffset, offset), epochs, producerSnapshot }
 }
 
-/** Reads a segment, and marks any damage in it. */
+/** Rejects with LogError if damage forbids the upload of a segment. */
 type Examine = (segment: Segment) => Promise<unknown>
 
 type IndexFiles = Pick<SegmentIndexes, 'offsetIndex' | 'timeIndex' | 'transactionIndex'>
 
 async function readIntactIndexes(examine: Examine, source: GuardedSegment, nextOffset: number): Promise<IndexFiles> {
-  const { segment } = source
-  await examine(segment)
-  if (segment.damage[0] !== undefined) throw knownDamage(segment.damage[0])
+  await examine(source.segment)
   return readIndexFiles(source, nextOffset)
 }
 
@@ -222,8 +225,8 @@ class GuardedSegment {
     )
   }
 
-  async snapshotAt(offset: number): Promise<Buffer> {
-    const snapshot = await this.run(() => snapshotAt(this.#state, offset, () => this.#isChanged))
+  async snapshotAt(offset: number, acceptsDamage = false): Promise<Buffer> {
+    const snapshot = await this.run(() => snapshotAt(this.#state, offset, () => this.#isChanged, acceptsDamage))
     if (snapshot !== null) return snapshot
     const { snapshots, damagedSegments, name } = this.#state
     if (!snapshots.isFirstLost && damagedSegments.length === 0) throw this.#changedError()

@@ -55,6 +55,7 @@ export interface LocalBeginning {
 
 /** A closed segment with its indexes, ready to be copied to the object store. */
 export interface SegmentUpload extends ClosedSegment {
+  readonly isDamaged?: boolean
   readonly indexes: SegmentIndexes
   /**
    * Fills `target` with the bytes from `position` on, off the event loop. Rejects with LogError if the segment was

@@ -109,7 +109,7 @@ export class LogRetention {
     if (plan === null || isIdle(plan)) return
     const released = releasedOffset(log, plan)
     try {
-      // The next start deletes the released segments. A tiered log must then know why it does not have them.
+      // The next start deletes a tiered log's released segments. It must then know why it does not have them.
       if (released > 0 && log.isTiered && log.segments[0]!.baseOffset < log.logStartOffset)
         await partition.directory.checkpointLogStartOffsets()
       if (released > 0 && !isGone()) await log.recordIntegrity(released)

@@ -98,6 +98,8 @@ export class Partition {
   isPassedOver = false
   /** True while this replica has damaged records, and no other replica has an intact copy. ReplicaRepair sets it. */
   isBeyondRepair = false
+  /** True once `log.highestRemoteOffset` comes from the loaded metadata of tiered storage. */
+  areUploadsKnown = false
   /**
    * If this follower has copied all its records from compacted logs, this is the offset up to which all of those logs
    * were compacted. Otherwise it is 0. `adoptNotes` sets it.

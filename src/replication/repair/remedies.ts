@@ -140,6 +140,12 @@ export class Remedies {
       if (this.#obstacle === null) await this.#salvage(findings)
     }
 
+    // Retention drops a damaged segment that is uploaded, and the object store then serves its records.
+    if (expendable.ranges.length === 0 && this.#damagedSegments().some(segment => this.#mayBeUploaded(segment))) {
+      findings.missing.length = 0
+      throw new Obstacle('source', 'the object store may have the records')
+    }
+
     if (isAlone) await this.#skipLostEnds()
     if (isAlone || expendable.ranges.length > 0) {
       findings.missing.length = 0
@@ -160,6 +166,11 @@ export class Remedies {
       const lost = await skipLostEnd(log, segment, isKept ? this.#parts.wallTime() : null)
       this.#noteLoss(lost, 'the only replica of a log has lost records, which consumers now skip')
     }
+  }
+
+  #mayBeUploaded(segment: Segment): boolean {
+    const { log, areUploadsKnown } = this.#partition
+    return log.isTiered && (!areUploadsKnown || log.state.endOffsetOf(segment) - 1 <= log.highestRemoteOffset)
   }
 
   #damagedSegments(): Segment[] {

@@ -186,7 +186,11 @@ export class ReplicaRepair {
   /** Logs the end of the repair, and returns its report. Returns null if nothing was damaged. */
   finish(): RepairReport | null {
     if (!this.isConfirmed) return null
-    const { reason, ranges, sources, givenUp } = this.#report
+    const { ranges, sources, givenUp } = this.#report
+    const isDeleted = (ranges.at(-1)?.toOffset ?? Infinity) <= this.partition.log.localStartOffset
+    if (isDeleted && sources.length + givenUp.length === 0)
+      this.#report.reason += '; the segment has left the local log'
+    const { reason } = this.#report
     const fields = { partition: this.partition.name, ranges: formatRanges(ranges), reason, sources }
     const tookMs = Math.round(this.#parts.now() - this.#machine.foundAt)
     const lost = givenUp.length > 0 && { givenUp: formatRanges(givenUp) }

@@ -40,7 +40,12 @@ function loadSnapshot(log: LogState, endOffset: number): ProducerState | null {
  * an earlier snapshot and the batches. Resolves with null if `isOver` becomes true, or if the snapshot must come
  * from the object store instead.
  */
-export async function snapshotAt(log: LogState, offset: number, isOver: () => boolean): Promise<Buffer | null> {
+export async function snapshotAt(
+  log: LogState,
+  offset: number,
+  isOver: () => boolean,
+  acceptsDamage = false,
+): Promise<Buffer | null> {
   const start = await log.environment.io.read(() => (isOver() ? null : loadSnapshot(log, offset)))
   if (isOver()) return null
   if (start?.endOffset === offset) return encodeSnapshot(start)
@@ -49,7 +54,7 @@ export async function snapshotAt(log: LogState, offset: number, isOver: () => bo
   const from = state.endOffset
   for (const segment of log.segments.slice(Math.max(0, log.segmentIndexOf(from)), log.segmentIndexOf(offset))) {
     // A tiered log may drop a damaged segment instead of repairing it. Nothing would then correct this snapshot.
-    if (log.isTiered && segment.needsRewrite) return null
+    if (log.isTiered && segment.needsRewrite && !acceptsDamage) return null
     if ((await scanHeaders(segment, 0, replayBetween(state, segment, from, Infinity), isOver)) === -1) return null
   }
   if (isOver()) return null

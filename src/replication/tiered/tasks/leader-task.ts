@@ -221,7 +221,9 @@ export class LeaderTask {
       log.config.tiering?.isCopyDisabled === false && log.segments[0]!.baseOffset <= baseOffset
     if (!(await this.#withLog(isWanted))) return
 
-    const copy = await prepareUpload(log, baseOffset)
+    const { isBeyondRepair, replicas } = this.#partition
+    const beyondRepairAtMs = isBeyondRepair && replicas.length === 1 ? context.replicas.expiryTime() : undefined
+    const copy = await prepareUpload(log, baseOffset, beyondRepairAtMs)
     const epochs = await this.#withLog(() => epochsBetween(log.epochEntries(), baseOffset, copy.nextOffset))
     const segment: RemoteSegment = {
       of: this.#of,
@@ -248,7 +250,9 @@ export class LeaderTask {
 
     await metadata.write([buildStateUpdate(context, segment, SegmentState.COPY_FINISHED)])
     count(segment.of.topic, 'copyBytes', segment.size)
-    logger.debug({ partition: this.#partition.name, baseOffset, bytes: segment.size }, 'copied a segment')
+    const fields = { partition: this.#partition.name, baseOffset, bytes: segment.size }
+    if (copy.isDamaged) logger.error(fields, 'uploaded a damaged segment as it is, because its local retention is over')
+    else logger.debug(fields, 'copied a segment')
 
     await this.#withLog(() => {
       noteRemoteOffset(context, this.#partition)

@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { prepareUpload } from '#storage/integrity/upload.js'
+import { fileOf } from '../log/support.js'
+import { startMs } from '../support.js'
+import { tiered } from '../tiered-support.js'
+import { BATCH_BYTES, corrupt, examineAll, filled, flip } from './support.js'
+
+const NEWEST_MS = startMs + 3
+
+/** Returns a log whose first segment is known to be damaged. Twelve batches follow that segment. */
+async function damaged(localRetentionMs: number, localRetentionBytes: number) {
+  const { log, disk } = await filled({ config: tiered({ localRetentionMs, localRetentionBytes }) })
+  flip(disk, fileOf(0, '.log'), BATCH_BYTES - 2, 3)
+  await examineAll(log)
+  return log
+}
+
+test('a damaged segment is not uploaded while it may still be repaired', async () => {
+  await assert.rejects(prepareUpload(await damaged(0, 0), 0), corrupt)
+})
+
+test('a segment beyond repair is uploaded once it is older than the local retention', async () => {
+  const log = await damaged(0, -1)
+  await assert.rejects(prepareUpload(log, 0, NEWEST_MS), corrupt)
+  assert.equal((await prepareUpload(log, 0, NEWEST_MS + 1)).isDamaged, true)
+})
+
+test('a segment beyond repair is uploaded once the later ones fill the local retention', async () => {
+  await assert.rejects(prepareUpload(await damaged(-1, 12 * BATCH_BYTES + 1), 0, NEWEST_MS + 9), corrupt)
+  assert.equal((await prepareUpload(await damaged(-1, 12 * BATCH_BYTES), 0, NEWEST_MS)).isDamaged, true)
+})
+
+test('a segment that went bad while it was active gets a snapshot and a timestamp for its upload', async () => {
+  const { log, disk } = await filled({ config: tiered({ localRetentionBytes: 0 }) })
+  flip(disk, fileOf(12, '.log'), BATCH_BYTES - 2, 3)
+  await examineAll(log)
+  log.roll(startMs)
+  const { largestTimestamp } = await prepareUpload(log, 12, startMs)
+  assert.equal(largestTimestamp, disk.modifiedTime(fileOf(12, '.log')))
+})
+
+test('new damage in a log that is beyond repair is found before the upload', async () => {
+  const { log, disk } = await filled({ config: tiered({ localRetentionBytes: 0 }) })
+  flip(disk, fileOf(0, '.log'), BATCH_BYTES - 2)
+  await assert.rejects(prepareUpload(log, 0, startMs), corrupt)
+})
