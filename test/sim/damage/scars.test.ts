@@ -54,3 +54,11 @@ test('compaction may write the bytes of a swapped segment, but not those of a da
   scars.compacted(1, PATH, after)
   assert.deepEqual(scars.undo(1, PATH, after), before)
 })
+
+test('the scars of a file that was cut to a few bytes do not match the repaired file', () => {
+  const intact = batchOf(0)
+  const hit = [batchAt(intact, 0, intact.length)]
+  const scars = new Scars()
+  scars.add(1, PATH, Buffer.from([128, 0, 0]), Buffer.alloc(0), hit)
+  assert.deepEqual(scars.undo(1, PATH, intact), intact)
+})

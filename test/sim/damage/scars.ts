@@ -27,18 +27,18 @@ export class Scars {
 
   /**
    * Records that a fault has changed a segment from `before` to `content`. `batches` are the damaged batches, in order.
-   * If the file was shortened, we pad it with zeros, as the node's next append would.
+   * If the file was shortened, we pad it with zeros, as the node's next append would. A scar of only a few zeros would
+   * match an intact file too.
    */
   add(nodeId: number, path: string, before: Buffer, content: Buffer, batches: readonly LoggedBatch[]): void {
-    const length = Math.min(before.length, batches.at(-1)?.end ?? 0)
-    if (length === 0) return
-    const after = Buffer.alloc(length)
-    content.copy(after)
-    entryOf(this.#scars, `${nodeId} ${path}`, () => []).push({ before: before.subarray(0, length), after })
+    const length = batches.at(-1)?.end ?? 0
+    if (length === 0 || before.length === 0) return
+    const after = Buffer.concat([content], length)
+    entryOf(this.#scars, `${nodeId} ${path}`, () => []).push({ before: Buffer.concat([before], length), after })
     for (const { end, size, crc } of batches) {
       const at = end - size
       const head = headAt(after, at)
-      if (end <= length && batch.storedCrc(after, at) === crc && head !== headAt(before, at))
+      if (end <= before.length && batch.storedCrc(after, at) === crc && head !== headAt(before, at))
         this.#forgedHeads.add(`${partitionAt(path)} ${head}`)
     }
   }
