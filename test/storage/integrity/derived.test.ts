@@ -104,7 +104,8 @@ test('a snapshot that lacks a producer, or has a wrong sequence or an ended tran
     made.log.roll(startMs)
     const state = new ProducerState(0)
     for (const [baseOffset, spec] of specs.entries()) state.apply(batchOf({ ...spec, baseOffset }), 0)
-    const { log } = await reopen(made, disk => disk.writeFile(fileOf(2, '.snapshot'), encodeSnapshot(state)))
+    const { log } = await reopen(made)
+    log.state.snapshots.add(2, encodeSnapshot(state))
     await rebuildDerived(log, mark(log, 0))
     const found = log
       .activeProducers()
@@ -241,4 +242,22 @@ test('a rebuild updates `txnindex-checkpoint` only in a log that has aborts', as
     await rebuildDerived(made.log, mark(made.log, 0))
     assert.equal(mock.callCount() > 0, hadAborted)
   }
+})
+
+test('a snapshot with a wrong sequence is replaced even where the log has gaps', async () => {
+  const write = (baseSequence: number) => {
+    const made = open()
+    put(made.log, ['value'], { producerId: 7, producerEpoch: 0, baseSequence: 0 })
+    if (baseSequence > 0) put(made.log, ['value'], { producerId: 7, producerEpoch: 0, baseSequence })
+    else put(made.log, ['of another producer'])
+    made.log.roll(startMs)
+    return made
+  }
+  const [{ log, disk }, other] = [write(0), write(1)]
+  const path = fileOf(2, '.snapshot')
+  const right = Buffer.from(disk.readFile(path))
+  log.noteGap(2)
+  log.state.snapshots.add(2, other.disk.readFile(path))
+  await rebuildDerived(log, mark(log, 0))
+  assert.deepEqual(disk.readFile(path), right)
 })

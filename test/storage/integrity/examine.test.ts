@@ -356,3 +356,16 @@ test('a raised base offset does not pass for a gap because the next batch is dam
   flip(disk, fileOf(0, '.log'), BATCH_BYTES, 1)
   assert.deepEqual(await examineAll(log), ['batches 0-4'])
 })
+
+test('only the only replica serves a batch whose leader epoch alone is damaged', async () => {
+  const readAfterFlip = async (position: number, isOnly: boolean) => {
+    const { log, disk } = await filled({ isOnlyReplica: () => isOnly })
+    flip(disk, fileOf(4, '.log'), BATCH_BYTES + position)
+    assert.deepEqual(await examineAll(log), ['batches 5-6'])
+    return log.read(5, 1000, 16, true)?.firstBatchOffset
+  }
+  const [inEpoch, inValue] = [15, BATCH_BYTES - 2]
+  assert.equal(await readAfterFlip(inEpoch, true), 5)
+  await assert.rejects(readAfterFlip(inEpoch, false), { code: 'CORRUPT_MESSAGE' })
+  await assert.rejects(readAfterFlip(inValue, true), { code: 'CORRUPT_MESSAGE' })
+})

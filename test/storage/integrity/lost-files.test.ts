@@ -132,3 +132,57 @@ test('a producer goes on after its last batch was lost with a segment', async ()
   put(log, ['next'], sent(2))
   assert.equal(log.logEndOffset, 4)
 })
+
+/** Cuts segment 4 to `size` bytes, and skips its lost end. */
+async function skipCut(size: number, keptAtMs: number | null, isRunning = false) {
+  const cut = (disk: SimDisk) => disk.corrupt(fileOf(4, '.log'), disk.readFile(fileOf(4, '.log')).subarray(0, size))
+  const made = isRunning ? await filled() : await reopen(await filled(), cut)
+  if (isRunning) cut(made.disk)
+  await examineAll(made.log)
+  const skipped = await skipLostEnd(made.log, made.log.state.segments[1]!, keptAtMs)
+  await made.directory.setAside.refresh()
+  const keptBytes = made.directory.setAside.entries.map(({ bytes }) => bytes)
+  return { made, outcome: { fromOffset: skipped[0]?.fromOffset, keptBytes } }
+}
+
+test('the rest of a cut batch is set aside if there is room', async () => {
+  assert.deepEqual((await skipCut(BATCH_BYTES + 30, startMs)).outcome, { fromOffset: 5, keptBytes: [30] })
+  assert.deepEqual((await skipCut(BATCH_BYTES + 30, null)).outcome, { fromOffset: 5, keptBytes: [] })
+})
+
+test('a cut between two batches leaves nothing to set aside', async () => {
+  assert.deepEqual((await skipCut(BATCH_BYTES, startMs)).outcome, { fromOffset: 5, keptBytes: [] })
+})
+
+test('the end of a file that is cut while the node runs is skipped too', async () => {
+  assert.equal((await skipCut(BATCH_BYTES + 30, null, true)).outcome.fromOffset, 5)
+})
+
+test('a skipped end is no damage after a power failure, and needs no new indexes', async () => {
+  const { made } = await skipCut(2 * BATCH_BYTES + 30, null)
+  await rebuildDerived(made.log, made.log.state.segments[1]!)
+  assert.deepEqual({ damage: await examineAll(made.log), restored: made.restored }, { damage: [], restored: [] })
+  await made.log.sync()
+  for (let seed = 0; seed < 4; seed++) assert.deepEqual(await examineAll(open(made.disk.crashed(seed)).log), [])
+})
+
+test('a cut file is not skipped if its last whole batch is damaged', async () => {
+  const flipInSecond = (disk: SimDisk) => flip(disk, fileOf(1, '.log'), 2 * BATCH_BYTES - 2)
+  assert.equal(await isSelfContained(-1, disk => [flipInSecond(disk), cutInThird(disk)]), false)
+})
+
+test('nothing is skipped if the damage changes while the batches are read', async () => {
+  const { log } = await without(4)
+  await examineAll(log)
+  const segment = log.state.segments[1]!
+  const skipping = isSkipped(log, 1)
+  segment.changeDamage('examine', [...segment.damage])
+  assert.equal(await skipping, false)
+})
+
+test('an empty segment whose records were skipped earlier is no lost beginning', async () => {
+  const { log } = await without(0)
+  await examineAll(log)
+  assert.equal(await isSkipped(log, 0), true)
+  assert.equal(findLostEnd(log), 0)
+})

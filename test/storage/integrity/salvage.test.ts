@@ -7,7 +7,7 @@ import { LogCleaner } from '#storage/directory/cleaner.js'
 import { SCAN_BYTES } from '#storage/integrity/batch-scan.js'
 import { rebuildDerived } from '#storage/integrity/derived.js'
 import { SegmentRewrite } from '#storage/integrity/rewrite.js'
-import { planSalvages, type Salvage, salvage } from '#storage/integrity/salvage.js'
+import { isRestored, planSalvages, type Salvage, salvage } from '#storage/integrity/salvage.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { SeededRandom } from '../../support/random.js'
@@ -343,4 +343,22 @@ test('a merge that cannot write leaves no files behind', async t => {
   mock.mockImplementationOnce(() => Promise.reject(new Error('cannot write')), 1)
   await assert.rejects(salvage(log, (await planSalvages(log))[0]!, startMs), /cannot write/)
   assert.deepEqual([...readFiles(disk).keys()], files)
+})
+
+test('a file counts as restored only if it has grown, is complete and uncompacted, and can stay in place', async () => {
+  const segment = (await filled()).log.state.segments[0]!
+  const plan = {
+    segments: [segment],
+    fromOffset: 0,
+    toOffset: 4,
+    isValid: true,
+    isCompacted: false,
+    gaps: [],
+    bytes: 0,
+  }
+  assert.equal(isRestored(plan), false)
+  segment.recorded = { size: 0, maxTimestamp: null, digest: null }
+  assert.equal(isRestored(plan), true)
+  for (const flaw of [{ bytes: 1 }, { isCompacted: true }, { gaps: [{ fromOffset: 1, toOffset: 2 }] }])
+    assert.equal(isRestored({ ...plan, ...flaw }), false)
 })
