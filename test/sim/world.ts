@@ -220,7 +220,7 @@ export class World {
     this.boundary.changed(node, change)
     // Count a vote only once quorum-state is durable. Skip broker-only nodes: they never vote, and may lose metadata.
     const votePath = `${change.path}/quorum-state`
-    if (change.kind === 'sync folder' && node.config.node.roles.controller && node.disk.exists(votePath))
+    if (change.kind === 'sync folder' && node.config.node.roles.controller && node.disk.isNameDurable(votePath))
       this.truth.voted(node.id, node.disk.readFile(votePath).toString())
     if (change.kind !== 'rename') return
     if (/__consumer_offsets-.*\.log\.swap$/.test(change.path)) this.coverage.count('offsets topic compacted')

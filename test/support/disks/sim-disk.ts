@@ -213,6 +213,13 @@ export class SimDisk implements Disk {
     ]
   }
 
+  /** Whether the path leads to a file, and would lead to that same file after a power failure. */
+  isNameDurable(path: string): boolean {
+    if (!this.exists(path)) return false
+    const [folder, name] = this.#locate(path)
+    return folder.durable.get(name) === folder.entries.get(name)
+  }
+
   /** Replaces the content of a durable file, or deletes the file. Neither the machine nor open handles are notified. */
   corrupt(path: string, content: Buffer | null): void {
     const [folder, name] = this.#locate(path)
