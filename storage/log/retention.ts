@@ -23,7 +23,8 @@ export interface RetentionPlan {
   needsSync: boolean
   /**
    * The segments below the log start offset that have not expired and were not deleted on purpose. The leader may have
-   * lost them by accident, so retention keeps their files for an operator to export.
+   * lost them by accident, so retention keeps their files for an operator to export. The same holds for the segments that
+   * leave a tiered log early because of damage.
    */
   doubted: Segment[]
 }
@@ -54,12 +55,12 @@ export function deleteOldSegments(
     if (rolls) appender.roll(nowMs)
 
     if (doubted.length > 0) {
-      const reason = `the leader's log starts at offset ${state.logStartOffset}, but they have not expired here`
-      setSegmentsAside(state, doubted, state.endOffsetOf(doubted.at(-1)!), {
-        kind: 'precaution',
-        reason,
-        timeMs: nowMs,
-      })
+      const endOffset = state.endOffsetOf(doubted.at(-1)!)
+      const reason =
+        endOffset > state.logStartOffset
+          ? 'a local segment is damaged, so the object store serves these records now'
+          : `the leader's log starts at offset ${state.logStartOffset}, but they have not expired here`
+      setSegmentsAside(state, doubted, endOffset, { kind: 'precaution', reason, timeMs: nowMs })
     }
 
     if (total > 0) state.integrity.release(state.segments[Math.min(total, state.segments.length - 1)]!.baseOffset)
@@ -124,10 +125,12 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
     sweep('log start offset', (_, next) => next !== undefined && next.baseOffset <= state.logStartOffset)
     plan.doubted = segments.slice(0, plan.count).filter(segment => isDoubted(state, segment, bytesLeft, nowMs))
 
-    // If a damaged segment is already uploaded, delete it and all earlier local segments instead of repairing it. The
-    // object store has an intact copy.
+    // If a damaged segment is already uploaded, it leaves the local log with all earlier segments, and the object store
+    // serves their records. Nobody has checked those objects, so the files are set aside.
     const dropsBelow = state.isTiered ? endOfUploadedDamage(state) : 0
+    const firstDropped = plan.count
     sweep('local.retention.bytes', segment => segment.baseOffset < dropsBelow)
+    plan.doubted.push(...segments.slice(firstDropped, plan.count).filter(hasFile))
     if (tiering === null && !config.cleanupPolicy.delete) return
 
     const kind = tiering === null ? '' : 'local.'
@@ -180,9 +183,19 @@ export function releasedOffset({ state, io, config }: PartitionLog, { count, dou
   return state.integrity.listsBelow(baseOffset) ? baseOffset : 0
 }
 
-function endOfUploadedDamage(state: LogState): number {
+/**
+ * Returns the end of the last damaged segment that the object store can replace, or 0. If repairs are disabled, that
+ * applies only to lost files at the beginning of the log, as in Kafka.
+ */
+export function endOfUploadedDamage(state: LogState, highestRemoteOffset = state.highestRemoteOffset): number {
+  const mayDropFiles = state.environment.lineage?.isRepairEnabled?.() !== false
+  const keptFrom = mayDropFiles ? Infinity : (state.segments.find(hasFile) ?? state.active).baseOffset
   const ends = state.segments.flatMap(segment => (segment.needsRewrite ? [state.endOffsetOf(segment)] : []))
-  return ends.findLast(end => end - 1 <= state.highestRemoteOffset) ?? 0
+  return ends.findLast(end => end <= Math.min(highestRemoteOffset + 1, keptFrom)) ?? 0
+}
+
+function hasFile({ size, isLost }: Segment): boolean {
+  return size > 0 && !isLost
 }
 
 /** Whether only the local segments go, and their records stay in the object store. */

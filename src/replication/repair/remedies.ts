@@ -3,6 +3,7 @@ import { rebuildEpochs } from '#storage/integrity/examine.js'
 import { readMended } from '#storage/integrity/flipped-bit.js'
 import { skipLostEnd } from '#storage/integrity/lost-files.js'
 import { hasGrown, isRestored, planSalvages, type Salvage, salvage } from '#storage/integrity/salvage.js'
+import { endOfUploadedDamage } from '#storage/log/retention.js'
 import type { Segment } from '#storage/segment/segment.js'
 import { ascending, unique } from '../../base/lists.js'
 import type { Logger, Millis } from '../../runtime/ports.js'
@@ -141,7 +142,8 @@ export class Remedies {
     }
 
     // Retention drops a damaged segment that is uploaded, and the object store then serves its records.
-    if (expendable.ranges.length === 0 && this.#damagedSegments().some(segment => this.#mayBeUploaded(segment))) {
+    const highestRemoteOffset = partition.areUploadsKnown ? log.highestRemoteOffset : Infinity
+    if (log.isTiered && expendable.ranges.length === 0 && endOfUploadedDamage(log.state, highestRemoteOffset) > 0) {
       findings.missing.length = 0
       throw new Obstacle('source', 'the object store may have the records')
     }
@@ -166,11 +168,6 @@ export class Remedies {
       const lost = await skipLostEnd(log, segment, isKept ? this.#parts.wallTime() : null)
       this.#noteLoss(lost, 'the only replica of a log has lost records, which consumers now skip')
     }
-  }
-
-  #mayBeUploaded(segment: Segment): boolean {
-    const { log, areUploadsKnown } = this.#partition
-    return log.isTiered && (!areUploadsKnown || log.state.endOffsetOf(segment) - 1 <= log.highestRemoteOffset)
   }
 
   #damagedSegments(): Segment[] {

@@ -9,11 +9,11 @@ const KEEPS_LOCAL = { 'local.retention.bytes': -2 }
 const PAUSED = { 'remote.log.copy.disable': true }
 
 /** Stops the node, changes the segment with offset 1, and starts the node. */
-async function restartWith(node: TieredNode, change: (path: string) => void): Promise<void> {
+async function restartWith(node: TieredNode, change: (path: string) => void, options = {}): Promise<void> {
   const path = `${node.partition.log.directoryPath}/${offsetName(1)}.log`
   await node.broker.stop()
   change(path)
-  await node.start()
+  await node.start(options)
 }
 
 for (const isPaused of [false, true]) {
@@ -30,6 +30,26 @@ for (const isPaused of [false, true]) {
     )
   })
 }
+
+test('the intact segments before a lost one are set aside, because the store may have lost them', async t => {
+  const node = await TieredNode.start(t, {}, KEEPS_LOCAL)
+  await node.fill(2)
+  await waitFor('all is uploaded', () => node.partition.log.highestRemoteOffset === 1)
+  await restartWith(node, rmSync)
+  const { setAside } = node.partition.directory
+  await waitFor('a segment is set aside', () => setAside.entries.length > 0)
+  const { startOffset, endOffset } = setAside.entries[0]!
+  assert.deepEqual({ startOffset, endOffset }, { startOffset: 0, endOffset: 1 })
+})
+
+test('with repairs disabled, no file leaves a tiered log early', async t => {
+  const node = await TieredNode.start(t, {}, KEEPS_LOCAL)
+  await node.fill(3)
+  await waitFor('all is uploaded', () => node.partition.log.highestRemoteOffset === 2)
+  await restartWith(node, rmSync, { 'log.repair.enable': false })
+  await waitFor('the loss is reported', () => node.messages('error').includes('consumers now skip'))
+  assert.equal(node.partition.log.localStartOffset, 0)
+})
 
 test('a lost segment that is not uploaded is skipped', async t => {
   const node = await TieredNode.start(t, {}, { ...KEEPS_LOCAL, ...PAUSED })
