@@ -22,6 +22,7 @@ export interface FileCalls {
   sync(file: File): Result<void>
   stat(path: string): Result<{ readonly size: number; readonly modifiedMs: number } | null>
   list(path: string): Result<readonly string[]>
+  space(path: string): Result<ReturnType<Disk['space']>>
   link(from: string, to: string): Result<void>
   rename(from: string, to: string): Result<void>
   /** Creates a folder, unless it exists. */
@@ -49,6 +50,7 @@ export function runJobNow<T>(disk: Disk, job: (calls: FileCalls) => FileSteps<T>
     sync: file => file.syncNow(),
     stat: path => (disk.exists(path) ? { size: disk.fileSize(path), modifiedMs: disk.modifiedTime(path) } : null),
     list: path => disk.list(path).map(({ name }) => name),
+    space: path => disk.space(path),
     link: (from, to) => linkFile(disk, from, to),
     rename: (from, to) => disk.rename(from, to),
     makeDirectory: path => disk.makeDirectory(path),
@@ -73,6 +75,7 @@ export async function runJobOnThreads<T>(
     sync: file => file.sync(),
     stat: path => threads.stat(path),
     list: path => threads.list(path),
+    space: path => threads.space(path),
     link: (from, to) => threads.link(from, to),
     rename: (from, to) => threads.rename(from, to),
     makeDirectory: path =>

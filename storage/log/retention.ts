@@ -23,8 +23,8 @@ export interface RetentionPlan {
   needsSync: boolean
   /**
    * The segments below the log start offset that have not expired and were not deleted on purpose. The leader may have
-   * lost them by accident, so retention keeps their files for an operator to export. The same holds for the segments that
-   * leave a tiered log early because of damage.
+   * lost them by accident, so retention keeps their files for an operator to export. The same holds for the segments
+   * that leave a tiered log early because of damage.
    */
   doubted: Segment[]
 }

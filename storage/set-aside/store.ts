@@ -9,12 +9,14 @@ import {
   type SetAsideManifest,
   setAsideName,
 } from './entry.js'
-import { type KeptFile, writeEntry } from './write-entry.js'
+import { hasRoom, type KeptFile, writeEntry } from './write-entry.js'
 
 /** Manages a directory's set-aside records: records that were removed from a log but are kept for export. */
 export class SetAsideStore {
   /** Called with each new entry once it is synced. Called with null when a log is marked as stray. */
   onAdded: ((entry: SetAsideEntry | null) => void) | null = null
+  /** Called instead of `onAdded` for a precaution that the disk has no room for. */
+  onSkipped: ((manifest: SetAsideManifest) => void) | null = null
   readonly #io: DirectoryIo
   readonly #directory: string
   /** The known entries, keyed by their path. */
@@ -37,7 +39,10 @@ export class SetAsideStore {
   }
 
   *#add(calls: FileCalls, folder: string, manifest: SetAsideManifest, files: readonly KeptFile[]): FileSteps<void> {
-    const entry = yield* writeEntry(calls, { directory: this.#directory, folder, manifest, files }, this.#writing)
+    const wanted = { directory: this.#directory, folder, manifest, files }
+    // A precaution is not worth a full disk, from which it would be the first entry to be deleted anyway.
+    if (manifest.kind === 'precaution' && !(yield* hasRoom(calls, wanted))) return this.onSkipped?.(manifest)
+    const entry = yield* writeEntry(calls, wanted, this.#writing)
     this.#entries.set(entry.path, entry)
     this.onAdded?.(entry)
   }

@@ -28,6 +28,8 @@ export interface NewEntry {
 }
 
 const COPY_BYTES = 1024 * 1024
+/** More than the folders and the manifest of an entry take. */
+const OVERHEAD_BYTES = 64 * 1024
 /** Topic names in entry ids are cut to this length, because a folder name is limited to 255 bytes. */
 const TOPIC_LENGTH_MAX = 200
 
@@ -55,6 +57,17 @@ export function* writeEntry(calls: FileCalls, entry: NewEntry, writing: Set<stri
   } finally {
     writing.delete(id)
   }
+}
+
+/** Whether the copies of an entry would take at most half of the free space. Hard links take none. */
+export function* hasRoom(calls: FileCalls, { directory, folder, files }: NewEntry): FileSteps<boolean> {
+  if (files.every(({ copy }) => copy === undefined)) return true
+  let bytes = OVERHEAD_BYTES
+  for (const { name, copy } of files) {
+    if (copy !== undefined) bytes += ((yield* done(calls.stat(`${folder}/${name}`)))?.size ?? 0) - copy.position
+  }
+  const { totalBytes, usableBytes } = yield* done(calls.space(directory))
+  return totalBytes <= 0 || usableBytes >= 2 * bytes
 }
 
 /** Synchronously sets aside a copy of a log that is not open. The caller must have locked the log directory. */

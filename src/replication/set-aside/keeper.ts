@@ -47,6 +47,10 @@ export class SetAsideKeeper {
         run: () => (this.#needsCheck(directory) ? this.#check(directory) : undefined),
       }
       this.#housekeeping.add(chore)
+      directory.setAside.onSkipped = ({ topic, partition, startOffset, endOffset, reason }) => {
+        const text = `the disk is nearly full, so records of ${topic}-${partition} are dropped without a copy: ${reason}`
+        this.#parts.logger.warn({ startOffset, endOffset }, text)
+      }
       directory.setAside.onAdded = entry => {
         if (entry === null) {
           this.#unread.add(directory)

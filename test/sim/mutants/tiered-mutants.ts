@@ -19,7 +19,7 @@ export const TIERED_MUTANTS: readonly Mutant[] = [
     name: 'tiered: local retention moves the log start offset',
     seed: 101,
     file: 'storage/log/retention.js',
-    find: 'first > state.logStartOffset && !isCopying(state)',
+    find: 'first > state.logStartOffset && !isLocal(reason)',
     put: 'first > state.logStartOffset',
     breaks: READABLE,
   },

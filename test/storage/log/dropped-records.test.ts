@@ -142,3 +142,25 @@ for (const mode of ['inline', 'queued'] as const) {
     assert.deepEqual([failures, valuesAside(disk)], [[], [...all.slice(2, 6), ...all.slice(12)]])
   })
 }
+
+/** Truncates a log on a disk with little free space. Returns the number of entries and of skipped ones. */
+function truncateWithSpace(kind: SetAsideCause['kind'], spareBytes: number, totalBytes = 2 ** 30) {
+  const { log, disk, directory } = filled()
+  const copiedBytes = log.read(14, 1000, 18, true)!.buffer.length
+  disk.space = () => ({ totalBytes, usableBytes: 2 * (64 * 1024 + copiedBytes) + spareBytes })
+  let skipped = 0
+  directory.setAside.onSkipped = () => skipped++
+  log.truncateTo(14, { ...cause, kind })
+  assert.equal(log.logEndOffset, 14)
+  return { entries: entriesOn(disk).length, skipped }
+}
+
+test('a precaution is skipped if it would take more than half of the free space', () => {
+  assert.deepEqual(truncateWithSpace('precaution', 0), { entries: 1, skipped: 0 })
+  assert.deepEqual(truncateWithSpace('precaution', -1), { entries: 0, skipped: 1 })
+})
+
+test('a loss is never skipped, nor a precaution on a disk of unknown size', () => {
+  assert.deepEqual(truncateWithSpace('loss', -1), { entries: 1, skipped: 0 })
+  assert.deepEqual(truncateWithSpace('precaution', -1, 0), { entries: 1, skipped: 0 })
+})
