@@ -63,6 +63,11 @@ export class MetadataTruth {
   readonly #snapshots = new Map<number, { readonly endOffset: number; readonly epoch: number }>()
   /** The last synced batch of a disk when its machine last lost power, by directory id. */
   readonly #had = new Map<string, LoggedBatch>()
+  /**
+   * The latest batch that each disk has synced, by directory id. The leader may still count it after damage has cost
+   * the voter its log. That is safe, because the voter abstains until it has caught up.
+   */
+  readonly #acknowledged = new Map<string, LoggedBatch>()
   readonly #votersBatches: VotersBatch[] = []
   readonly #directoryOf: (nodeId: number) => string
   #committedVoters: readonly VoterKey[] = []
@@ -241,6 +246,10 @@ export class MetadataTruth {
       return had?.leaderEpoch === epoch ? had.lastOffset + 1 : 0
     }
     const last = this.#logs.log(nodeId, METADATA_PARTITION)?.lastSynced
+    const earlier = this.#acknowledged.get(this.#directoryOf(nodeId))
+    const isForgotten = earlier?.leaderEpoch === epoch && earlier.lastOffset > (last?.lastOffset ?? -1)
+    if (isForgotten && nodeId === this.#damagedNode) return earlier.lastOffset + 1
+    if (last !== undefined) this.#acknowledged.set(this.#directoryOf(nodeId), last)
     if (last !== undefined) return last.leaderEpoch === epoch ? last.lastOffset + 1 : 0
     const snapshot = this.#snapshots.get(nodeId)
     return snapshot?.epoch === epoch ? snapshot.endOffset : 0
