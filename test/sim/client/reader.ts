@@ -310,6 +310,8 @@ export class SimReader {
       const marker =
         markerOn(source) ??
         nodes.flatMap(({ id }) => markerOn(id) ?? []).find(found => losses.committedLog(name).has(found))
+      // All disks with the marker may have been destroyed while the response was under way.
+      if (marker === undefined && losses.committedLog(name).destroyedFrom < Infinity) continue
       if (marker === undefined) {
         throw new Violation(`transactions are atomic: ${name} has no marker for the record at offset ${offset}`)
       }
