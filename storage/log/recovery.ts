@@ -36,6 +36,8 @@ const BATCH_BYTES_MAX = 256 * 1024 * 1024
 const SEARCHED_BYTES_MAX = 64 * 1024 * 1024
 /** A gap counts as real if the offsets of this many later batches ascend, even if each follows another gap. */
 const WITNESSES_MAX = 4
+/** Smaller gaps too often equal one bit by chance. */
+const FLIPPED_GAP_MIN = 16n
 /** How many bytes are checked before other work may run. */
 const YIELD_BYTES = 4 * CHUNK_BYTES
 
@@ -243,6 +245,17 @@ export class LogRecovery {
       batch = next
     }
     return true
+  }
+
+  /**
+   * Whether one bit explains the first gap of a log, in its unsynced part. The next batches may have the same stuck
+   * bit, so they prove nothing, and other replicas can supply these records.
+   */
+  #mayBeFlipped(offset: number): boolean {
+    const { integrity, logEndOffset, checkpointedRecoveryPoint } = this.#state
+    if (integrity.isOnlyReplica || integrity.gapsBelow > 0 || offset < checkpointedRecoveryPoint) return false
+    const changed = BigInt(offset) ^ BigInt(logEndOffset)
+    return changed >= FLIPPED_GAP_MIN && (changed & (changed - 1n)) === 0n
   }
 
   /** Searches the bytes after `position` for an intact batch that `fits`, and is not below the log end offset. */
@@ -460,7 +473,7 @@ export class LogRecovery {
     const nextFirst = hasNext ? baseOffsetAt(next, 0) : Infinity
     const isPlausible = this.#mayHaveGap(segment, first)
       ? nextFirst > last || nextFirst < logEndOffset
-      : this.#isConfirmed(segment, { endOffset: last + 1, endPosition: nextPosition })
+      : !this.#mayBeFlipped(first) && this.#isConfirmed(segment, { endOffset: last + 1, endPosition: nextPosition })
     const isInSegment =
       segment === this.#state.active || last < this.#state.endOffsetOf(segment) || !integrity.isEnabled
     if (!isPlausible || !isInSegment) return `a batch has offsets ${first} to ${last}, expected ${logEndOffset}`

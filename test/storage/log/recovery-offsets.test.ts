@@ -67,3 +67,20 @@ for (const { lastOffset, endOffset } of [
     assert.equal(log.logEndOffset, endOffset)
   })
 }
+
+/** Returns the log end after a crash, if the last two of three unsynced batches are moved by `distance`. */
+async function endAfterMove(distance: number, isOnly = false): Promise<number> {
+  const made = open()
+  follow(made.log, batchAt(0), batchAt(1), batchAt(2))
+  const edit = (disk: SimDisk) => [1, 2].map(offset => moveBatch(disk, offset, offset + distance))
+  return (await recover(made, edit, { isOnlyReplica: () => isOnly })).log.logEndOffset
+}
+
+test('two batches with the same wrong bit in their base offsets do not confirm each other', async () => {
+  assert.equal(await endAfterMove(16), 1)
+})
+
+test('a confirmed gap stays if no single bit explains it, or if there is no other replica', async () => {
+  assert.equal(await endAfterMove(48), 51)
+  assert.equal(await endAfterMove(16, true), 19)
+})
