@@ -9,6 +9,7 @@ import { scanHeaders, type Visit, walkHeaders } from '../../segment/header-scan.
 import type { Segment } from '../../segment/segment.js'
 import type { LogState } from '../log-state.js'
 import { markUnindexed, replayInto, startReplay } from './replay.js'
+import { TransactionCheck } from './transaction-check.js'
 
 /** `recallBatches` scans at least this many bytes before a snapshot, unless it reaches the segment's start. */
 const RECALLED_BYTES_MIN = 256 * 1024
@@ -160,14 +161,18 @@ function recallBatches(log: LogState, state: ProducerState): boolean {
     position = back < end - segment.baseOffset ? segment.positionBefore(end - back) : 0
   }
   let firstOffset = end
+  const transactions = new TransactionCheck()
   const recall: Visit = ({ buffer, at }) => {
     if (lastOffsetAt(buffer, at) >= end) return false
     firstOffset = Math.min(firstOffset, lastOffsetAt(buffer, at))
-    if (magic(buffer, at) === 2 && hasProducerId(buffer, at) && !isControl(buffer, at)) known.apply(buffer, at)
+    if (magic(buffer, at) !== 2 || !hasProducerId(buffer, at)) return true
+    if (!isControl(buffer, at)) known.apply(buffer, at)
+    if (baseOffsetAt(buffer, at) >= log.logStartOffset) transactions.add(buffer, at)
     return true
   }
   const { isDamaged } = runToEnd(walkHeaders(segment, position, recall))
-  const isRight = !log.integrity.isEnabled || isDamaged || agrees(log, state, known, firstOffset)
+  const isRight =
+    !log.integrity.isEnabled || isDamaged || (transactions.accepts(state) && agrees(log, state, known, firstOffset))
   if (!isRight) {
     // A damaged batch header could also cause the mismatch, so request a check of the segment.
     log.environment.suspect(segment.pathOf(logSuffix))
