@@ -46,7 +46,10 @@ export class BalancingChecker {
   readonly #arrivedAt = new Map<string, Millis>()
   /** As of the last look for work. Their first record is a reason to move them. */
   readonly #emptyOnFullDisks = new Set<string>()
-  /** The nodes that had a replica while balancing was off. They are not new, until a repair takes their replicas. */
+  /**
+   * The nodes that came before the first topic, or had a replica while balancing was off. They are not new, until a
+   * repair takes their replicas.
+   */
   readonly #established = new Set<number>()
 
   constructor(world: World, plan: BalancePlan) {
@@ -82,6 +85,8 @@ export class BalancingChecker {
     }
     if (this.#image.configs.of(ResourceType.BROKER, '').get('auto.balance.enable') === 'false')
       for (const id of this.partitions.flatMap(({ replicas }) => replicas)) this.#established.add(id)
+    if (this.#image.topics.partitionCount === 0)
+      for (const id of this.#image.cluster.brokers.keys()) this.#established.add(id)
     const before = this.moves
     this.moves = storedState(this.#image)?.moves ?? []
     const isAmong = (moves: readonly OwnMove[], move: OwnMove) =>
