@@ -13,6 +13,7 @@ import { copyLog, verifyLeader } from './log-replacement.js'
 import { dropExpiredStart, settleDoubt, skipLostStart } from './lost-record.js'
 import { countLostBytes, hasSpace, Obstacle, requireSpace } from './obstacles.js'
 import { addRange, covers, formatRanges } from './offset-ranges.js'
+import { askPeer } from './peer-tag.js'
 import type { Task } from './repair-machine.js'
 import type { OffsetRange, ScrubStatus } from './scrub-tag.js'
 import { type Expendable, type PatchOptions, SegmentPatch } from './segment-patch.js'
@@ -21,7 +22,6 @@ import type { SourceParts } from './sources.js'
 export interface RemedyParts extends SourceParts {
   readonly logger: Logger
   readonly now: () => Millis
-  readonly wallTime: () => Millis
   /** `log.repair.enable`. */
   readonly isEnabled: () => boolean
 }
@@ -141,13 +141,7 @@ export class Remedies {
       if (this.#obstacle === null) await this.#salvage(findings)
     }
 
-    // Retention drops a damaged segment that is uploaded, and the object store then serves its records.
-    const highestRemoteOffset = partition.areUploadsKnown ? log.highestRemoteOffset : Infinity
-    if (log.isTiered && expendable.ranges.length === 0 && endOfUploadedDamage(log.state, highestRemoteOffset) > 0) {
-      findings.missing.length = 0
-      throw new Obstacle('source', 'the object store may have the records')
-    }
-
+    if (log.isTiered && expendable.ranges.length === 0) this.#leaveToStore(findings)
     if (isAlone) await this.#skipLostEnds()
     if (isAlone || expendable.ranges.length > 0) {
       findings.missing.length = 0
@@ -158,6 +152,23 @@ export class Remedies {
     findings.missing.splice(0, Infinity, ...findings.missing.filter(range => !covers(mendable, range)))
     const [first] = findings.missing
     if (first?.fromOffset === log.logStartOffset) await dropExpiredStart(this.#parts, partition, first.toOffset)
+  }
+
+  /** Throws Obstacle if retention may yet drop a damaged segment, so that the object store serves its records. */
+  #leaveToStore({ missing }: Findings): void {
+    const { log, areUploadsKnown, leaderId, isLeader, topic, index } = this.#partition
+    if (endOfUploadedDamage(log.state, areUploadsKnown ? log.highestRemoteOffset : Infinity) > 0) {
+      missing.length = 0
+      throw new Obstacle('source', 'the object store may have the records')
+    }
+
+    // Replicas roll at different offsets. If our segment is only partly uploaded, its rest may be in the leader's
+    // active segment, which an idle leader would keep for days.
+    const offset = missing[0]?.fromOffset ?? Infinity
+    const segment = this.#damagedSegments().findLast(({ baseOffset }) => baseOffset <= offset)
+    if (offset > log.highestRemoteOffset || segment === undefined || isLeader || leaderId < 0) return
+    const place = { topicId: topic.id, partition: index, toOffset: log.state.endOffsetOf(segment) }
+    void askPeer(this.#parts.peers, leaderId, { action: 'roll', ...place })
   }
 
   /** Kafka skips the offsets of a lost or cut file too, and there is no other replica for which we could wait. */

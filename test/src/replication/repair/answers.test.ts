@@ -7,6 +7,7 @@ import type { Question } from '#src/replication/repair/peer-tag.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { BATCH_BYTES, damageOf, examineAll, filled, flip, reopen } from '../../../storage/integrity/support.js'
 import { fileOf } from '../../../storage/log/support.js'
+import { tiered } from '../../../storage/tiered-support.js'
 import { amongPeers } from './mock-peers.js'
 
 const examinerAt = (now: () => number) => new Examiner({ now, soon: setImmediate } as never)
@@ -14,7 +15,7 @@ const examinerAt = (now: () => number) => new Examiner({ now, soon: setImmediate
 async function kindOf(log: PartitionLog | null, question: Partial<Question>, changes: object = {}) {
   const partition = log && { log, config: log.config, isr: [1], highWatermark: 16, leaderEpoch: 3, ...changes }
   const asked = { fromOffset: 0, toOffset: 4, leaderEpoch: 3, ...question } as Question
-  const parts = { nodeId: 1, examiner: examinerAt(() => 0), lagOf: () => -1 }
+  const parts = { nodeId: 1, examiner: examinerAt(() => 0), lagOf: () => -1, wallTime: () => 0 }
   return (await answerQuestion(parts, (partition ?? undefined) as Partition | undefined, asked)).kind
 }
 
@@ -83,4 +84,16 @@ test('a log counts as damaged while it doubts its files, and only intact batches
   flip(made.disk, fileOf(4, '.log'), BATCH_BYTES - 2)
   await examineAll(made.log)
   assert.equal((await read(4)).kind, 'damaged')
+})
+
+test('only a tiered leader rolls on request, and only if its active segment has wanted offsets', async () => {
+  const activeAfter = async (toOffset: number, isLeader: boolean, config = {}) => {
+    const { log } = await filled({ config })
+    await kindOf(log, { action: 'roll', toOffset }, { isLeader })
+    return log.activeBaseOffset
+  }
+  assert.equal(await activeAfter(13, true, tiered({})), 16)
+  assert.equal(await activeAfter(12, true, tiered({})), 12)
+  assert.equal(await activeAfter(13, false, tiered({})), 12)
+  assert.equal(await activeAfter(13, true), 12)
 })
