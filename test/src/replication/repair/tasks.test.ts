@@ -17,6 +17,7 @@ import {
 } from '../../../storage/integrity/support.js'
 import { fileOf } from '../../../storage/log/support.js'
 import { put, type Rig, records } from '../../../storage/support.js'
+import { tiered } from '../../../storage/tiered-support.js'
 import { type Answering, amongPeers } from './mock-peers.js'
 
 const HOUR_MS = 3_600_000
@@ -239,4 +240,30 @@ test('a flipped bit is undone only after the other replicas have failed to suppl
     await begin(made).run({ type: 'keep', findings })
     assert.deepEqual(damageOf(made.log), [missing.length === 0 ? 'batches 5-6' : 'derived 8-8'])
   }
+})
+
+/** Runs `keep` for a tiered log that misses offset 5 of the segment 4 to 7. */
+async function keepTiered(highestRemoteOffset: number, changes = {}) {
+  const { run, log, asked, change } = begin(await withFiles({ 4: [4] }, { config: tiered({}) }))
+  log.highestRemoteOffset = highestRemoteOffset
+  change({ areUploadsKnown: true, ...changes })
+  const findings = new Findings(new Set([2]))
+  findings.missing.push(range(5, 6))
+  const waitsForStore = (await run({ type: 'keep', findings })).includes('object store')
+  const rolls = asked.flatMap(({ action, toOffset }) => (action === 'roll' ? [toOffset] : []))
+  return { waitsForStore, missing: formatRanges(findings.missing), rolls }
+}
+
+test('records of a segment that is uploaded, or may be, do not count as missing', async () => {
+  const waiting = { waitsForStore: true, missing: '', rolls: [] }
+  assert.deepEqual(await keepTiered(7), waiting)
+  assert.deepEqual(await keepTiered(-1, { areUploadsKnown: false }), waiting)
+})
+
+test('a follower asks its leader to roll if the store has the missing records, but not their whole segment', async () => {
+  assert.deepEqual(await keepTiered(5), { waitsForStore: false, missing: '5', rolls: [8] })
+  assert.deepEqual((await keepTiered(5, { leaderId: 0 })).rolls, [8])
+  assert.deepEqual((await keepTiered(4)).rolls, [])
+  assert.deepEqual((await keepTiered(5, { isLeader: true })).rolls, [])
+  assert.deepEqual((await keepTiered(5, { leaderId: -1 })).rolls, [])
 })
