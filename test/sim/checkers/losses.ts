@@ -105,11 +105,7 @@ export class LossChecker {
       const isFlushed = plan.isFlushed || name.startsWith(SEGMENTS_TOPIC)
       const wasUnsynced = log.syncedEnd < log.end || revivedTear < log.end
       if (fault === 'disk' || (!isFlushed && wasUnsynced)) this.#exposed.add(name)
-      const keptEnd = (id: number) => (plan.damage ? this.#world.damage.keptEnd(id, name) : Infinity)
-      const survivingEnd = Math.max(
-        0,
-        ...this.#replicas(name).map(id => Math.min(this.#heldEnd(id, name), keptEnd(id))),
-      )
+      const survivingEnd = this.#survivingEnd(name)
       if (survivingEnd >= heldEnd || !this.#exposed.has(name)) continue
       const committed = this.committedLog(name)
       committed.destroyedFrom = Math.min(committed.destroyedFrom, survivingEnd)
@@ -130,7 +126,7 @@ export class LossChecker {
     const wasDeleted = logs.log(nodeId, name)?.inOrder().at(-1)?.loss === 'deleted'
     const heldEnd = this.#heldEnd(nodeId, name)
     forget()
-    const survivingEnd = Math.max(0, ...this.#replicas(name).map(id => this.#heldEnd(id, name)))
+    const survivingEnd = this.#survivingEnd(name)
     if (!wasDeleted || survivingEnd >= heldEnd) return
     const committed = this.committedLog(name)
     committed.destroyedFrom = Math.min(committed.destroyedFrom, survivingEnd)
@@ -169,6 +165,13 @@ export class LossChecker {
 
   #replicas(partition: string): readonly number[] {
     return this.#world.truth.image.topics.partition(...splitPartition(partition))?.replicas ?? []
+  }
+
+  /** The end of the committed records that some replica will still have in its log after a restart. */
+  #survivingEnd(partition: string): number {
+    const { plan, damage } = this.#world
+    const keptEnd = (id: number) => (plan.damage ? damage.keptEnd(id, partition) : Infinity)
+    return Math.max(0, ...this.#replicas(partition).map(id => Math.min(this.#heldEnd(id, partition), keptEnd(id))))
   }
 
   #heldEnd(nodeId: number, partition: string): number {
