@@ -201,8 +201,12 @@ export class MetadataTruth {
     return log?.find(batch.baseOffset)?.leaderEpoch === batch.leaderEpoch
   }
 
-  damaged(nodeId: number): void {
+  /**
+   * `isEpochRaised`: a batch now contradicts `quorum-state`. Neither has a checksum, so the node must distrust both.
+   */
+  damaged(nodeId: number, isEpochRaised = false): void {
     this.#damagedNode = nodeId
+    if (isEpochRaised) this.#forgetfulNode = nodeId
   }
 
   /**

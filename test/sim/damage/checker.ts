@@ -155,10 +155,9 @@ export class DamageChecker {
     const file = logs.log(id, partition)?.inOrder().at(-1)
     if (!this.#hasPowerFailures || file?.path !== path || partition === METADATA_PARTITION) return false
     const epochMax = (truth.image.topics.partition(...splitPartition(partition))?.leaderEpoch ?? 0) + LATER_EPOCHS
-    return file.batches.some(({ end, size, leaderEpoch }) => {
-      const found = end <= content.length ? partitionLeaderEpoch(content, end - size) : leaderEpoch
-      return found > leaderEpoch && found <= epochMax
-    })
+    return file.batches.some(
+      found => epochIn(content, found) > found.leaderEpoch && epochIn(content, found) <= epochMax,
+    )
   }
 
   /**
@@ -256,7 +255,11 @@ export class DamageChecker {
     this.#harm(id, partition)
     this.#damagedPaths.add(`${id} ${path}`)
     if (path.endsWith('/quorum-state')) this.#world.truth.voteDamaged(id, String(content))
-    else if (partition === METADATA_PARTITION) this.#world.truth.damaged(id)
+    else if (partition === METADATA_PARTITION)
+      this.#world.truth.damaged(
+        id,
+        hit.some(found => epochIn(content ?? NONE, found) > found.leaderEpoch),
+      )
     if (partition === METADATA_PARTITION && node.isRunning) this.#damagedUnder = node.incarnation
     if (file === undefined) return
 
@@ -476,6 +479,11 @@ export function contentOf({ disk }: SimNode, { path }: Pick<LogFile, 'path'>): B
 export function partitionOf(path: string): string {
   const folder = parentOf(path)
   return folder.slice(folder.lastIndexOf('/') + 1)
+}
+
+/** Returns the leader epoch that a file has in the place of a batch, or the batch's own if the file is too short. */
+function epochIn(content: Buffer, { end, size, leaderEpoch }: LoggedBatch): number {
+  return end <= content.length ? partitionLeaderEpoch(content, end - size) : leaderEpoch
 }
 
 function identify({ baseOffset, leaderEpoch }: LoggedBatch): string {
