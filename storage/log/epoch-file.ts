@@ -15,6 +15,8 @@ export class EpochFile {
    * rebuilt again after the repair. Until then the file stays as it is, so the next start does not trust it either.
    */
   isComplete = true
+  /** Whether this lineage has sealed the file, so that a missing seal is damage and not a leftover of Kafka. */
+  wasSealed = false
   readonly #log: LogState
   #history: EpochHistory | null = null
   /** Whether the last write of the file was synced. `EpochHistory.isDirty` tells whether its content is current. */
@@ -101,6 +103,7 @@ export class EpochFile {
   }
 
   #seal(content: Buffer): () => void {
+    this.wasSealed = true
     return addSeal(this.#log.environment.disk, this.#lineage, this.#log.pathOf(epochCheckpointName), content)
   }
 
@@ -135,6 +138,9 @@ export class EpochFile {
       const isSealed = expectSealed(this.#log.environment.disk, this.#lineage, path)
       history = new EpochHistory(readEpochCheckpoint(this.#log.environment.disk, path))
       if (history.count === 0 && this.#mustHaveEpochs()) throw new Error(`${path} is missing or has no epochs`)
+      // No local batch can confirm the epochs of remote records.
+      if (!isSealed && this.wasSealed && this.#log.hasRemotePart) throw new Error(`${path} has lost its checksum`)
+      this.wasSealed ||= isSealed && history.count > 0
       if (!isSealed && !this.#log.integrity.isForeign && !fitsBatches(this.#log, history))
         throw new Error(`${path} has no checksum, and does not match the batches`)
       history.truncateEnd(endOffset)

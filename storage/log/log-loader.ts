@@ -132,6 +132,7 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
 
   if (revived !== null) removeRevived(state, revived, options.nowMs, notes)
   limitCleanedOffset(state, record)
+  state.epochFile.wasSealed = record ? record.hasEpochSeal === true : state.hasRemotePart && !state.integrity.isForeign
   state.integrity.isMisplaced = stored === 'misplaced'
   if (record !== null) applyRecord(state, record, lostOrphans(orphans, content))
   else state.integrity.isComplete &&= !content.hasRecord && environment.lineage?.isNew === false

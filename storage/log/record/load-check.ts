@@ -86,7 +86,7 @@ export function applyRecord(state: LogState, content: RecordContent, lost: reado
   state.integrity.adopt(content)
   const start = state.segments[0]!.baseOffset
   // An operator may have rescued segments from retention.
-  if (start < content.firstOffset && state.segments.length > 1) state.integrity.noteRescued(start)
+  if (start < content.firstOffset && state.segments.length > 1) state.integrity.noteFirstSegment(start)
   // The first segment may have been deleted before the file listed it.
   if (lost.some(offset => offset >= content.firstOffset && offset < start)) state.integrity.doubtStart(start)
   state.abortedCheckpoint.isStored = content.hasAborted === true
@@ -258,6 +258,8 @@ export function adoptLog(state: LogState): void {
   if (environment.lineage?.isNew === true) {
     // An empty log may just have set its records aside because of a wrong start offset. Nobody has deleted those.
     if (state.size > 0) integrity.noteDeleted(logStartOffset)
+    // Give a log with remote records a file at once, so that its absence means a loss.
+    if (state.hasRemotePart) integrity.noteFirstSegment(state.segments[0]!.baseOffset)
   } else if (integrity.isEnabled) {
     const { baseOffset } = state.segments[0]!
     const isExplained = state.isTiered ? logStartOffset >= baseOffset : logStartOffset > baseOffset

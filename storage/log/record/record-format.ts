@@ -29,6 +29,8 @@ export interface RecordContent {
    * even if that file has disappeared with them.
    */
   readonly hasAborted?: boolean
+  /** Whether the `leader-epoch-checkpoint` of a tiered log must have a seal. */
+  readonly hasEpochSeal?: boolean
   /** The closed segments that are synced, ascending. */
   readonly segments: readonly ListedSegment[]
   /** The producer snapshots at which segments begin, up to the synced end of the log. */

@@ -219,8 +219,8 @@ export class IntegrityRecord {
     this.noteChange()
   }
 
-  /** Takes back the deletion of the segments from `offset` on. */
-  noteRescued(offset: number): void {
+  /** Notes where the segments begin, and takes back any deletion from there on. */
+  noteFirstSegment(offset: number): void {
     this.firstOffset = offset
     this.deletedBelow = Math.min(this.deletedBelow, offset)
     this.noteChange()
@@ -353,6 +353,7 @@ export class IntegrityRecord {
       doubtedStart,
       ...(this.thinnedBelow > 0 && { thinnedBelow: this.thinnedBelow }),
       ...(abortedCheckpoint.isStored && { hasAborted: true }),
+      ...(this.#log.isTiered && this.#log.epochFile.wasSealed && { hasEpochSeal: true }),
       segments: segments.filter(isListed).map(toListed),
       ...(snapshots.length > 0 && { snapshots }),
       ...(this.#held.swap !== undefined && this.#held.from >= firstOffset && { swap: this.#held.swap }),
