@@ -197,3 +197,19 @@ test('a log that begins anew at the same offset accepts its new snapshot after a
   const { log } = await recover(made, () => {}, { wasKilled: true })
   assert.equal(log.state.producers.get(8)?.transactionStart, 0)
 })
+
+test('producers that were replayed over a damaged segment are corrected when that segment is dropped', async () => {
+  const made = open(undefined, { config: tiered({}) })
+  append(made.log, batchOf(inTransaction(PRODUCER)))
+  made.log.roll(startMs)
+  const uploaded = made.disk.readFile(fileOf(1, '.snapshot'))
+  const { log } = await reopen(made, lose(/0\.log|snapshot/))
+  assert.equal(log.state.producers.get(PRODUCER), undefined)
+
+  log.highestRemoteOffset = 0
+  await repairSnapshots(log.state, async () => uploaded)
+  await log.sync()
+  log.deleteOldSegments(startMs, 1)
+  await repair(log, uploaded)
+  assert.equal(log.state.producers.get(PRODUCER)?.transactionStart, 0)
+})
