@@ -408,8 +408,7 @@ export class DamageChecker {
       if (isHit('index') && !isOffsetIndexOf(file, read('index'))) return `${file.path} has a wrong index`
       if (isHit('timeindex') && !isTimeIndexOf(file, read('timeindex'))) return `${file.path} has a wrong time index`
     }
-    if (partition === TABLE_PARTITION)
-      return this.table.findDifference(liveOffsets(log.inOrder().map(file => contentOf(node, file))))
+    if (partition === TABLE_PARTITION) return this.table.findDifference(liveOffsetsOf(node, log))
     if (logs.isCompacted(partition)) return null
 
     let next = running.localStartOffset
@@ -428,8 +427,8 @@ export class DamageChecker {
     const { logs, nodes } = this.#world
     const [log, other] = [logs.log(node.id, partition), logs.log(otherId, partition)]
     if (!logs.isCompacted(partition) || log === undefined || log === other || log.end !== other?.end) return null
-    const offsets = String(liveOffsets(log.inOrder().map(file => contentOf(node, file))))
-    const others = String(liveOffsets(other.inOrder().map(file => contentOf(nodes[otherId - 1]!, file))))
+    const offsets = String(liveOffsetsOf(node, log))
+    const others = String(liveOffsetsOf(nodes[otherId - 1]!, other))
     return offsets === others ? null : `its last values are at ${offsets}, but on node ${otherId} at ${others}`
   }
 
@@ -447,6 +446,14 @@ export class DamageChecker {
       ? null
       : `${snapshot} is damaged`
   }
+}
+
+/** Leaves out the bytes that a swap has put behind the end of the active segment. Its node never reads them. */
+function liveOffsetsOf(node: SimNode, log: NodeLog): number[] {
+  const files = log.inOrder()
+  return liveOffsets(
+    files.map(file => contentOf(node, file).subarray(0, file === files.at(-1) ? file.size : undefined)),
+  )
 }
 
 /** Whether a killed node's log ends with a whole batch, and no file shows that it has ever been longer. */
