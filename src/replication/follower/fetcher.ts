@@ -254,7 +254,9 @@ export class Fetcher {
     } catch (error) {
       if (error instanceof AssertionError) throw error
       const code = error instanceof LogError ? error.code : null
-      const isCorrupt = code === 'CORRUPT_MESSAGE' || code === 'INVALID_RECORD'
+      // An offset that goes backwards may be a damaged base offset, which an Ottla leader repairs.
+      const mayBeRepaired = code === 'UNEXPECTED_APPEND_OFFSET' && partition.isLeaderAccounting
+      const isCorrupt = code === 'CORRUPT_MESSAGE' || code === 'INVALID_RECORD' || mayBeRepaired
       // A failed log directory was already logged when it went offline.
       if (code !== 'KAFKA_STORAGE_ERROR')
         logger.error({ err: error, partition: partition.name }, 'a follower cannot apply the response of its leader')

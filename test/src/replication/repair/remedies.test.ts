@@ -322,3 +322,15 @@ test('one of several replicas serves no batch with a wrong leader epoch', async 
   await c.scrub(1)
   assert.throws(() => c.values(1, 5), /has the leader epoch 4/)
 })
+
+test('a follower goes on after its leader has repaired a base offset that went backwards', async t => {
+  const c = await DamagedCluster.start(t)
+  await c.restart(3, async () => {
+    c.roll([1])
+    await c.produce('last')
+    c.flip(1, 12, 7, 8)
+  })
+  await c.whenRepaired(1)
+  await c.cluster.clock.advance(3000)
+  assert.deepEqual(c.values(3), [...ALL, 'last'])
+})
