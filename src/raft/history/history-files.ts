@@ -95,6 +95,8 @@ export class PositionFile {
     this.#disk = disk
     this.#path = `${folder}/${name}`
     this.#file = disk.open(this.#path, { create: true })
+    // Read the size now, because the first append must not wait for the disk.
+    void this.#file.size
   }
 
   append({ endOffset, epoch }: EpochEnd): void {
