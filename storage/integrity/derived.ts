@@ -86,7 +86,8 @@ async function updateSnapshot(reading: SegmentReading, producers: ProducerState)
   const stored = await reading.lookUp(() => state.snapshots.load(offset))
   if (stored?.endOffset === offset) {
     await adoptLostBatches(reading, stored, producers)
-    if (agrees(stored, producers)) return true
+    const replayedFrom = Math.max(state.hasRemotePart ? 0 : state.localStartOffset, state.integrity.gapsEnd)
+    if (agrees(stored, producers, replayedFrom)) return true
   }
   state.environment.guarded(`repairing ${state.place.path}`, () =>
     state.snapshots.add(offset, encodeSnapshot(producers)),
@@ -111,9 +112,10 @@ async function adoptLostBatches(reading: SegmentReading, stored: ProducerState, 
 
 /**
  * Whether a stored snapshot matches the replayed state. The snapshot may have extra producers without an open
- * transaction, because retention or compaction may have removed their batches.
+ * transaction, if retention or compaction may have removed their batches: those below `replayedFrom`. Any other extra
+ * producer comes from a damaged producer id.
  */
-function agrees(stored: ProducerState, replayed: ProducerState): boolean {
+function agrees(stored: ProducerState, replayed: ProducerState, replayedFrom: number): boolean {
   const known = new Map(stored.activeProducers().map(producer => [producer.producerId, producer]))
   for (const { producerId, producerEpoch, lastSequence, currentTransactionStartOffset } of replayed.activeProducers()) {
     const other = known.get(producerId)
@@ -121,7 +123,9 @@ function agrees(stored: ProducerState, replayed: ProducerState): boolean {
     if (other.currentTransactionStartOffset !== currentTransactionStartOffset) return false
     known.delete(producerId)
   }
-  return [...known.values()].every(producer => producer.currentTransactionStartOffset < 0)
+  return [...known.keys()]
+    .map(id => stored.get(id)!)
+    .every(one => one.transactionStart < 0 && one.lastOffset < replayedFrom)
 }
 
 function adoptProducers(state: LogState, producers: ProducerState): void {

@@ -7,6 +7,7 @@ import type { PartitionLog } from './log.js'
 import type { LogConfig } from './log-config.js'
 import type { LogState } from './log-state.js'
 import type { DeletedSegment } from './log-types.js'
+import { markForRebuild } from './producers/replay.js'
 import { expectCopied } from './tiering-invariants.js'
 
 type Reason = DeletedSegment['reason']
@@ -97,13 +98,14 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
 
   const tiering = isCopying(state) ? config.tiering! : null
   let bytesLeft = state.size
-  const mustStay = (next: Segment | undefined): boolean => {
+  const mustStay = (segment: Segment, next: Segment | undefined): boolean => {
     if (next !== undefined && next.baseOffset <= state.logStartOffset) return false
     if (next === undefined) plan.rolls = true
     if (next === undefined || next.baseOffset - 1 > state.highestRemoteOffset) return true
     // Keep the segment until the log and the producer snapshot are synced up to its end. Without the segment, recovery
-    // could not rebuild that snapshot.
-    const isDurable = state.isDurableFrom(next)
+    // could not rebuild that snapshot. After damage, it must come from the store: ours may be derived from bad bytes.
+    const isTrusted = !segment.needsRewrite || state.snapshots.restored.has(next.baseOffset)
+    const isDurable = isTrusted && state.isDurableFrom(next)
     plan.needsSync ||= !isDurable
     return !isDurable
   }
@@ -115,7 +117,7 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
       const next = segments[plan.count + 1]
       const end = next === undefined ? state.logEndOffset : next.baseOffset
       if (highWatermark < end || (next === undefined && segment.size === 0)) break
-      if (!isOld(segment, next) || (isLocal(reason) && mustStay(next))) break
+      if (!isOld(segment, next) || (isLocal(reason) && mustStay(segment, next))) break
       bytesLeft -= segment.size
     }
     if (plan.count > first) plan.sweeps.push({ reason, count: plan.count - first })
@@ -131,7 +133,7 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
     const firstDropped = plan.count
     sweep('local.retention.bytes', segment => segment.baseOffset < dropsBelow)
     plan.doubted.push(...segments.slice(firstDropped, plan.count).filter(hasFile))
-    if (tiering === null && !config.cleanupPolicy.delete) return
+    if (plan.count > firstDropped || (tiering === null && !config.cleanupPolicy.delete)) return
 
     const kind = tiering === null ? '' : 'local.'
     const bytes = tiering?.localRetentionBytes ?? config.retentionBytes
@@ -218,6 +220,9 @@ function removeFirst(state: LogState, count: number, nowMs: number, reason: Reas
   const removed = state.spliceSegments(0, count)
   for (const segment of removed) discard(state, segment, nowMs)
   state.snapshots.discard(offset => offset < first, nowMs)
+  // As after a patch, rebuild what may have been derived from the damaged batches.
+  const damage = isLocal(reason) ? removed.find(({ needsRewrite }) => needsRewrite)?.damage[0] : undefined
+  if (damage !== undefined) markForRebuild(state, state.segments.slice(0, 1), damage.reason)
   return removed.map(({ baseOffset, size: bytes }) => ({ baseOffset, bytes, reason }))
 }
 

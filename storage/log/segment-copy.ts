@@ -39,6 +39,7 @@ export async function repairSnapshots(
     const content = await readUploaded(offset)
     if (content === null) return false
     await source.run(async () => state.snapshots.add(offset, content))
+    state.snapshots.restored.add(offset)
     state.markModified()
     return true
   }
@@ -47,11 +48,12 @@ export async function repairSnapshots(
   if (state.snapshots.isFirstLost) await restore(new GuardedSegment(state, segments[0]!), segments[0]!.baseOffset)
   for (const [index, { baseOffset }] of segments.slice(1).entries()) {
     if (baseOffset - 1 > state.highestRemoteOffset) return
-    if (state.snapshots.isIntact(baseOffset)) continue
+    const isDamaged = segments[index]!.needsRewrite
+    if (isDamaged ? state.snapshots.restored.has(baseOffset) : state.snapshots.isIntact(baseOffset)) continue
 
     const source = new GuardedSegment(state, segments[index]!)
-    if (!source.segment.needsRewrite && !state.snapshots.isFirstLost) await source.snapshotAt(baseOffset)
-    else if ((await source.lookUp(() => state.snapshots.load(baseOffset)))?.endOffset !== baseOffset) {
+    if (!isDamaged && !state.snapshots.isFirstLost) await source.snapshotAt(baseOffset)
+    else if (isDamaged || (await source.lookUp(() => state.snapshots.load(baseOffset)))?.endOffset !== baseOffset) {
       if (!(await restore(source, baseOffset))) return
     }
   }

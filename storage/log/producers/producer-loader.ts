@@ -71,10 +71,9 @@ function replay(log: LogState, state: ProducerState, endOffset: number): Produce
   // Mark the log as modified, so that closing it writes a snapshot and the next start need not repeat this replay.
   log.markModified()
   const from = state.endOffset
-  const segments = log.segmentsFrom(from).filter(segment => segment.baseOffset < endOffset)
-  if (segments.some(({ needsRewrite }) => needsRewrite)) noteDamage(log, state)
-  const parts = segments
-    .filter(segment => !segment.isLost)
+  const parts = log
+    .segmentsFrom(from)
+    .filter(segment => segment.baseOffset < endOffset && !segment.isLost)
     .map(segment => ({
       segment,
       position: segment.baseOffset < from ? segment.positionBefore(from) : 0,
@@ -87,19 +86,10 @@ function replay(log: LogState, state: ProducerState, endOffset: number): Produce
     throw new ColdRead(log.place.path, () => log.scanOnce(() => replayOffLoop(log, state, parts, isOver)))
   }
   for (const { segment, position, visit } of parts) {
-    if (runToEnd(walkHeaders(segment, position, visit)).isDamaged) noteDamage(log, state, segment)
+    if (runToEnd(walkHeaders(segment, position, visit)).isDamaged) log.environment.suspect(segment.pathOf(logSuffix))
   }
   state.endOffset = endOffset
   return state
-}
-
-/**
- * Notes that a replay has passed over damage, and reports the segment in which it is new. A patch corrects the producer
- * state, but a tiered log may drop the segment instead. The only replica goes on as Kafka does.
- */
-function noteDamage(log: LogState, state: ProducerState, newIn?: Segment): void {
-  if (newIn !== undefined) log.environment.suspect(newIn.pathOf(logSuffix))
-  state.isPartial ||= log.isTiered && log.integrity.isEnabled && !log.integrity.isOnlyReplica
 }
 
 /** Replays the batches off the event loop and sets `log.producers`. Gives up if `isOver` becomes true. */
@@ -112,7 +102,7 @@ async function replayOffLoop(
   for (const { segment, position, visit } of parts) {
     const reached = await scanHeaders(segment, position, visit, isOver)
     if (reached === -1) return
-    if (reached < segment.size) noteDamage(log, state, segment)
+    if (reached < segment.size) log.environment.suspect(segment.pathOf(logSuffix))
   }
   if (isOver()) return
   state.endOffset = log.logEndOffset

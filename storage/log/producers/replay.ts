@@ -68,7 +68,11 @@ export function replayChecked(producers: ProducerState, buffer: Buffer, at: numb
 /** Durably marks the segments from `offset` on for `rebuildDerived`, because a partial state indexes their aborts. */
 export function markUnindexed(log: LogState, offset: number): void {
   const reason = `${offsetName(log.segments[0]!.baseOffset)}${snapshotSuffix} is damaged or missing`
-  const unmarked = log.segmentsFrom(offset).filter(one => one.damage.length === 0)
+  markForRebuild(log, log.segmentsFrom(offset), reason)
+}
+
+export function markForRebuild(log: LogState, segments: readonly Segment[], reason: string): void {
+  const unmarked = segments.filter(one => one.damage.length === 0)
   if (unmarked.length === 0) return
   for (const segment of unmarked)
     segment.changeDamage('unindex', wholeDamage(segment, log.endOffsetOf(segment), 'derived', reason))

@@ -7,6 +7,8 @@ import type { ListedSnapshot } from '../record/record-format.js'
 
 /** Manages a log's producer snapshot files, and tracks which of them are synced. */
 export class SnapshotFiles {
+  /** The offsets of the snapshots that this process has taken from the object store. */
+  readonly restored = new Set<number>()
   readonly #log: LogState
   /** The offsets of all snapshot files, strictly ascending. */
   #offsets: number[]
@@ -186,6 +188,7 @@ export class SnapshotFiles {
     for (const offset of obsolete) {
       this.#intact.delete(offset)
       this.#checksums.delete(offset)
+      this.restored.delete(offset)
       drop(this.pathOf(offset))
     }
     this.#offsets = this.#offsets.filter(offset => !isObsolete(offset))

@@ -261,3 +261,18 @@ test('a snapshot with a wrong sequence is replaced even where the log has gaps',
   await rebuildDerived(log, mark(log, 0))
   assert.deepEqual(disk.readFile(path), right)
 })
+
+test('a rebuild drops a producer that no batch has, unless its batch may have been removed', async () => {
+  const isKept = async (change: (log: PartitionLog) => unknown) => {
+    const { log } = await filled()
+    const invented = new ProducerState(0)
+    invented.apply(batchOf({ producerId: 9, producerEpoch: 0, baseSequence: 0, baseOffset: 1 }), 0)
+    log.state.snapshots.add(8, encodeSnapshot(invented))
+    change(log)
+    await rebuildDerived(log, mark(log, 1))
+    return log.state.snapshots.load(8)!.get(9) !== undefined
+  }
+  assert.equal(await isKept(log => log.advanceStart(1)), false)
+  assert.equal(await isKept(log => log.advanceStart(2)), true)
+  assert.equal(await isKept(log => log.noteGap(2)), true)
+})
