@@ -128,10 +128,12 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
     plan.doubted = segments.slice(0, plan.count).filter(segment => isDoubted(state, segment, bytesLeft, nowMs))
 
     // If a damaged segment is already uploaded, it leaves the local log with all earlier segments, and the object store
-    // serves their records. Nobody has checked those objects, so the files are set aside.
+    // serves their records. Nobody has checked those objects, so the files are set aside. They all stay until the
+    // store has answered.
     const dropsBelow = state.isTiered ? endOfUploadedDamage(state) : 0
     const firstDropped = plan.count
-    sweep('local.retention.bytes', segment => segment.baseOffset < dropsBelow)
+    if (state.snapshots.restored.has(dropsBelow)) sweep('local.retention.bytes', one => one.baseOffset < dropsBelow)
+    else plan.needsSync ||= dropsBelow > state.logStartOffset
     plan.doubted.push(...segments.slice(firstDropped, plan.count).filter(hasFile))
     if (plan.count > firstDropped || (tiering === null && !config.cleanupPolicy.delete)) return
 

@@ -7,7 +7,7 @@ import type { PartitionLog } from '#storage/log/log.js'
 import { planRetention } from '#storage/log/retention.js'
 import { repairSnapshots } from '#storage/log/segment-copy.js'
 import type { SimDisk } from '../../../support/disks/sim-disk.js'
-import { corrupt, damageOf, examineAll, flip, open, recover, reopen } from '../../integrity/support.js'
+import { corrupt, damageOf, examineAll, filled, flip, open, recover, reopen } from '../../integrity/support.js'
 import { append, batchOf, marker, names, put, type Rig, startMs } from '../../support.js'
 import { tiered } from '../../tiered-support.js'
 import { fileOf, folder, inTransaction } from '../support.js'
@@ -212,4 +212,19 @@ test('producers that were replayed over a damaged segment are corrected when tha
   log.deleteOldSegments(startMs, 1)
   await repair(log, uploaded)
   assert.equal(log.state.producers.get(PRODUCER)?.transactionStart, 0)
+})
+
+test('the intact segments before a damaged one stay while the store does not answer', async () => {
+  const made = await filled({ config: tiered({}) })
+  const uploaded = made.disk.readFile(fileOf(8, '.snapshot'))
+  const { log } = await reopen(made, lose(/4\.log/))
+  log.highestRemoteOffset = 11
+  const localStartAfter = async (answer: Buffer | null) => {
+    await repair(log, answer)
+    await log.sync()
+    log.deleteOldSegments(startMs, 16)
+    return log.localStartOffset
+  }
+  assert.equal(await localStartAfter(null), 0)
+  assert.equal(await localStartAfter(uploaded), 8)
 })
