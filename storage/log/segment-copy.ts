@@ -60,7 +60,7 @@ export async function repairSnapshots(
 }
 
 /**
- * Prepares a closed segment for its upload. Rejects with LogError if there is no such segment, or if it is damaged.
+ * Prepares a closed segment for its upload. Rejects with LogError if there is no such segment, or if `examine` does.
  *
  * Damage in an upload would be permanent, because nothing repairs the object store and the replicas delete their local
  * copies. So the segment is examined twice: before the upload, and again before the upload is recorded as finished. The
