@@ -11,6 +11,7 @@ import { ShareGroups } from '../coordinator/group/share/share-groups.js'
 import { StreamsTopics } from '../coordinator/group/streams/streams-topics.js'
 import { StateBudget } from '../coordinator/state-budget.js'
 import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
+import { DEMOTION_FEATURE } from '../metadata/demotion.js'
 import type { MetadataImage } from '../metadata/image.js'
 import { ProducerIdBlocks } from '../metadata/producer-id-blocks.js'
 import type { MetadataPublisher } from '../metadata/publisher.js'
@@ -487,7 +488,14 @@ export class BrokerRole {
       clusterId,
       incarnationId,
       listeners: identity.brokerListeners,
-      features: [...registeredFeatures(), ...registryFeatures(config), reporting, COPY_FEATURE, integrity()],
+      features: [
+        ...registeredFeatures(),
+        ...registryFeatures(config),
+        reporting,
+        COPY_FEATURE,
+        DEMOTION_FEATURE,
+        integrity(),
+      ],
       rack: node.rack,
       isMigratingZkBroker: false,
       logDirs: directoryIds(data.filter(({ offline }) => offline === null)).sort(),

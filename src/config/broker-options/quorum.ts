@@ -1,4 +1,4 @@
-import { atLeast, boolean, int, list } from '../option.js'
+import { atLeast, boolean, int, list, string } from '../option.js'
 
 export const quorumOptions = {
   'controller.quorum.voters': list('', 'Voters of a static controller quorum, as id@host:port.', {
@@ -52,5 +52,17 @@ export const quorumOptions = {
     'Detects dead processes by their closed port: such a broker is fenced, and such a quorum leader replaced, without ' +
       'waiting for a timeout. Not in Kafka.',
     { importance: 'LOW', internal: true },
+  ),
+  'sick.broker.timeout.ms': int(
+    2000,
+    'How long one broker may hold up the others before it loses its leaderships and leaves the ISRs. Unless it is ' +
+      'set, a longer broker.session.timeout.ms or replica.lag.time.max.ms that is set applies instead. With 0, only ' +
+      "Kafka's timeouts apply. Not in Kafka.",
+    { rule: atLeast(0), importance: 'MEDIUM', mode: 'cluster-wide', internal: true },
+  ),
+  'sick.broker.state': string(
+    null,
+    'Which broker is demoted as sick, and why. The active controller sets it. Not in Kafka.',
+    { importance: 'LOW', mode: 'cluster-wide', internal: true, dynamicOnly: true },
   ),
 }

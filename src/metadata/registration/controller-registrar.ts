@@ -6,6 +6,7 @@ import type {
 import { BackOff, doubling } from '../../base/back-off.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import type { MetadataDelta, MetadataSubscriber } from '../delta.js'
+import { DEMOTION_FEATURE } from '../demotion.js'
 import type { MetadataImage } from '../image.js'
 import { METADATA_VERSION, metadataAllows } from '../metadata-version.js'
 import { registeredFeatures } from '../supported-features.js'
@@ -109,7 +110,7 @@ export class ControllerRegistrar implements MetadataSubscriber {
         incarnationId,
         zkMigrationReady: false,
         listeners: listeners(),
-        features: [...registeredFeatures(), COPY_FEATURE],
+        features: [...registeredFeatures(), COPY_FEATURE, DEMOTION_FEATURE],
       }
       const { errorCode, errorMessage } = await register(request)
       if (errorCode === ErrorCode.NONE) return true

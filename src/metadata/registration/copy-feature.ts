@@ -7,11 +7,16 @@ export function supportsCopies({ features }: { readonly features: readonly Suppo
   return features.some(({ name }) => name === COPY_FEATURE.name)
 }
 
-/** Says which registered nodes, running or not, lack the feature. Returns null if all have it. */
-export function copySupportProblem({ brokers, controllers }: ClusterImage): string | null {
+/** Lists the registered nodes, running or not, that lack a feature. */
+export function nodesWithout({ brokers, controllers }: ClusterImage, feature: SupportedFeature): number[] {
   // Judge a node with both roles as a broker: after an upgrade, it may serve before it registers as a controller.
   const nodes = [...brokers.values(), ...[...controllers.values()].filter(({ id }) => !brokers.has(id))]
-  const ids = nodes.filter(node => !supportsCopies(node)).map(({ id }) => id)
+  return nodes.filter(({ features }) => !features.some(({ name }) => name === feature.name)).map(({ id }) => id)
+}
+
+/** Says which nodes do not know copies. Returns null if all do. */
+export function copySupportProblem(cluster: ClusterImage): string | null {
+  const ids = nodesWithout(cluster, COPY_FEATURE)
   if (ids.length === 0) return null
   return (
     `These nodes run Apache Kafka or an Ottla version without restored and mirrored topics: ${ids.join(', ')}. ` +
