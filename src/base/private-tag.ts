@@ -43,3 +43,9 @@ export function privateMessageTag<F extends Fields>(tag: number, schema: Message
     decode: data => (data.length > bytesMax ? null : messageCodec(schema, 0).read(new Reader(data))),
   })
 }
+
+/** Combines the tagged fields of one message. Pass them in the order of their tags. */
+export function joinTags(...parts: readonly Tagged[]): Tagged {
+  const unknownTaggedFields = parts.flatMap(part => part.unknownTaggedFields ?? [])
+  return unknownTaggedFields.length === 0 ? {} : { unknownTaggedFields }
+}

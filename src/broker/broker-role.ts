@@ -28,6 +28,7 @@ import type { Forwarder } from '../peers/forwarder.js'
 import type { RaftDriver } from '../raft/driver.js'
 import type { StallLink } from '../replication/cluster-replication.js'
 import type { DirectoryWatches } from '../replication/health/directory-watches.js'
+import { PeerWatch, type PeerWatchParts } from '../replication/health/peer-watch.js'
 import { ServingStates } from '../replication/health/serving-states.js'
 import { ClusterClock } from '../replication/repair/cluster-clock.js'
 import { ReplicaManager } from '../replication/replica-manager.js'
@@ -64,6 +65,8 @@ import { TieringSwitch } from './tiering/tiering-switch.js'
 const CONTROLLED_SHUTDOWN_MS_MAX = 5000
 /** The timeout of an AllocateProducerIds request. */
 const PRODUCER_IDS_MS_MAX = 5000
+/** A probe gives up early, and does not use a connection that has been idle, because that may be dead. */
+const PROBE_LIMITS = { connectTimeoutMs: 2000, requestTimeoutMs: 2000, idleMs: 2000 }
 
 export interface BrokerRoleParts {
   readonly config: BrokerConfig
@@ -94,6 +97,7 @@ export interface BrokerRoleParts {
   /** Sends requests to any broker. */
   readonly brokers: Pick<OwnRequests, 'call'>
   readonly leaving: ControlledShutdownParts
+  readonly dismissClients: PeerWatchParts['dismissClients']
   readonly fail: (error: Error) => void
 }
 
@@ -116,6 +120,7 @@ export class BrokerRole {
   readonly #absent: AbsentReplicas
   readonly #logEnds: LogEndReporter
   readonly #pauses: PauseWatch
+  readonly #peerWatch: PeerWatch
   /** The connections to the other brokers, used to compare clocks and to fetch records for the repair of a replica. */
   readonly #peers: ConnectedBrokers
   readonly #clusterClock: ClusterClock | undefined
@@ -178,6 +183,7 @@ export class BrokerRole {
     this.replicas = this.#makeReplicas(options)
     this.#absent = new AbsentReplicas(this.replicas, parts.directories.metadata.path, ports)
     this.#logEnds = this.#makeLogEnds()
+    this.#peerWatch = this.#makePeerWatch(options)
     this.lifecycle = this.#makeLifecycle()
 
     const { forwarder, controllerChannel: channel, publisher } = parts
@@ -210,7 +216,7 @@ export class BrokerRole {
     }
     const logs = [loader, this.#peers, this.#logEnds.damageCheck, this.#absent, this.replicas, this.#logEnds]
     const acting = [...logs, this.#coordinators, this.shareState, ...this.transactions.subscribers]
-    return [...gateUntilRegistered(config.node.nodeId, incarnationId, [...acting, this.#tiering]), own]
+    return [...gateUntilRegistered(config.node.nodeId, incarnationId, [...acting, this.#tiering, this.#peerWatch]), own]
   }
 
   /** The services for request handlers. */
@@ -225,6 +231,7 @@ export class BrokerRole {
       replicas: this.replicas,
       allDirectories: this.#parts.directories.all,
       watches: this.#parts.watches,
+      peerWatch: this.#peerWatch,
       groups: this.groups,
       consumerGroups: this.#consumerGroups,
       streamsTopics: new StreamsTopics(this.#topicMaker, ports.clock),
@@ -274,6 +281,7 @@ export class BrokerRole {
   async leave(): Promise<void> {
     await waitForControlledShutdown(this.#parts.leaving, this.lifecycle.stop(CONTROLLED_SHUTDOWN_MS_MAX))
     this.lifecycle.close()
+    this.#peerWatch.close()
     this.#tiering.close()
   }
 
@@ -301,6 +309,7 @@ export class BrokerRole {
     this.#clusterClock?.close()
     this.#peers.close()
     this.lifecycle.close()
+    this.#peerWatch.close()
     this.#tiering.close()
     this.closeCoordinators()
     this.#absent.close()
@@ -398,6 +407,20 @@ export class BrokerRole {
     })
   }
 
+  #makePeerWatch(config: () => BrokerConfig): PeerWatch {
+    const { ports, watches, dismissClients } = this.#parts
+    return new PeerWatch({
+      clock: ports.clock,
+      logger: ports.logger.child({ component: 'peers' }),
+      config,
+      replicas: this.replicas,
+      watches,
+      probes: connectBrokers({ ...this.#parts, config, image: this.#image }, OWN_CLIENT_ID, PROBE_LIMITS),
+      sendHeartbeat: () => this.lifecycle.reportSoon(),
+      dismissClients,
+    })
+  }
+
   #makeProducerIds(): ProducerIdBlocks {
     const { ports, publisher } = this.#parts
     const onNoBlock = (error: unknown): void => {
@@ -465,7 +488,7 @@ export class BrokerRole {
       topics: this.replicas.topics,
       absent: this.#absent,
       logger: ports.logger,
-      onNews: () => this.lifecycle.logEndsChanged(),
+      onNews: () => this.lifecycle.reportSoon(),
     })
   }
 
@@ -505,6 +528,7 @@ export class BrokerRole {
     return new BrokerLifecycle({
       registration,
       logEnds: this.#logEnds,
+      health: () => this.#peerWatch.report(),
       controller: {
         register: async () => {
           await this.#clusterKnown.promise

@@ -452,6 +452,7 @@ export class Node {
       brokers: this,
       ownProduce: { call: (api, request) => this.call(this.#config.node.nodeId, api, request) },
       leaving: this.#shutdownParts,
+      dismissClients: isDismissed => this.#server.dismissClients(isDismissed),
       fail: this.#fail,
     })
   }
@@ -464,7 +465,6 @@ export class Node {
         if (delta.features.size > 0) expectKnownFeatures([[METADATA_VERSION, metadataVersion], ...levels])
       },
     }
-    const registrar = this.#controller === null ? [] : [this.#controller.registerBy(channel)]
     const subscribers = [
       features,
       ...tieredTopicChecks(this.#config, this.#ports.logger),
@@ -472,7 +472,7 @@ export class Node {
       this.#quotas,
       this.#rates,
       ...(this.#broker?.subscribers ?? []),
-      ...registrar,
+      ...(this.#controller?.subscribers(channel) ?? []),
     ]
     for (const subscriber of subscribers) this.#publisher.subscribe(subscriber)
   }

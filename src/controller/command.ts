@@ -3,6 +3,7 @@ import type { BrokerConfig } from '../config/broker-config.js'
 import type { MetadataImage, SupportedFeature } from '../metadata/image.js'
 import type { MetadataRecord } from '../metadata/record.js'
 import type { Millis, Random } from '../runtime/ports.js'
+import type { SickBrokers } from './health/sick-brokers.js'
 import type { BrokerSessions } from './nodes/broker-sessions.js'
 import type { Notable } from './notable-records.js'
 import type { ReplicaReports } from './recovery/replica-reports.js'
@@ -32,6 +33,7 @@ export interface ControllerContext {
   readonly image: MetadataImage
   readonly sessions: BrokerSessions
   readonly reports: ReplicaReports
+  readonly health: Pick<SickBrokers, 'hear'>
   /** This node's configuration, including the dynamic options stored in `image`. */
   readonly config: BrokerConfig
   readonly kraftVersion: number
@@ -52,7 +54,7 @@ export interface CommandResult<Response> {
 
 /**
  * One controller operation. It returns metadata records instead of changing state, and may modify only broker sessions
- * and replica reports directly. It throws ApiError to reject the whole request.
+ * and reports directly. It throws ApiError to reject the whole request.
  */
 export type Command<Response> = (context: ControllerContext) => CommandResult<Response>
 

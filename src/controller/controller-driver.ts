@@ -306,8 +306,9 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
     try {
       const task = controller.nextTask(now)
       if (task !== null) {
-        const { records } = controller.evaluate(task, now, log.endOffset)
+        const { records, notes = [] } = controller.evaluate(task, now, log.endOffset)
         if (records.length > 0) this.#append(controller, records)
+        for (const { level, message, ...details } of notes) logger[level](details, message)
       }
     } catch (error) {
       if (!(error instanceof NotLeaderError)) logger.error({ err: error }, 'a periodic task of the controller failed')

@@ -7,6 +7,7 @@ import type { Clock, Millis, Random } from '../runtime/ports.js'
 import { tokenSecretOf } from '../security/delegation-token.js'
 import { sweepTokens } from './access/delegation-tokens.js'
 import type { Command, CommandResult, ControllerContext, ControllerIdentity, FormerTopics } from './command.js'
+import { SickBrokers } from './health/sick-brokers.js'
 import { fenceBroker } from './nodes/broker-changes.js'
 import { BrokerSessions } from './nodes/broker-sessions.js'
 import { balanceLeaders, electUncleanLeaders } from './partitions/elect-leaders.js'
@@ -40,6 +41,7 @@ export class Controller {
   readonly #state: MetadataState
   readonly #sessions: BrokerSessions
   readonly #reports: ReplicaReports
+  readonly #health: SickBrokers
   #config: BrokerConfig
   /** The dynamic options from which `#config` was built. */
   #clusterOptions: ReadonlyMap<string, string> | null = null
@@ -55,6 +57,7 @@ export class Controller {
     this.#state = parts.state
     this.#sessions = new BrokerSessions(parts.state, now)
     this.#reports = new ReplicaReports(parts.state)
+    this.#health = new SickBrokers(parts.state, now)
     this.#config = parts.staticConfig
     this.#updateConfig()
     this.#balanceAt = now + this.#balanceIntervalMs
@@ -86,6 +89,7 @@ export class Controller {
     for (const record of records) this.#state.replay(record)
     this.#state.setPosition(lastOffset, epoch)
     const delta = this.#state.takeDelta()
+    this.#health.replayed(delta, this.#state, now)
     this.#updateConfig()
     this.#idleAt = now + this.#idleIntervalMs
     return delta
@@ -96,6 +100,7 @@ export class Controller {
     const sessionTimeoutMs = this.#config.get('broker.session.timeout.ms')
     return Math.min(
       this.#sessions.firstExpiry(this.#state, sessionTimeoutMs),
+      this.#health.deadline,
       this.#balanceAt,
       this.#uncleanAt,
       this.#idleAt,
@@ -118,6 +123,7 @@ export class Controller {
   nextTask(now: Millis): Command<unknown> | null {
     const [expired] = this.#sessions.expired(this.#state, now, this.#config.get('broker.session.timeout.ms'))
     if (expired !== undefined) return fenceExpired(expired)
+    if (now >= this.#health.deadline) return this.#health.task
 
     if (now >= this.#balanceAt) {
       this.#balanceAt = now + this.#balanceIntervalMs
@@ -157,6 +163,7 @@ export class Controller {
       image: this.#state,
       sessions: this.#sessions,
       reports: this.#reports,
+      health: this.#health,
       config: this.#config,
       kraftVersion: kraftVersion(),
       random,

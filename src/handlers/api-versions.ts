@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ApiVersions, type ApiVersionsRequest } from '#protocol/messages/api-versions.js'
 import type { ListenerKind } from '#protocol/schema.js'
+import { BUSY_TAG } from '../peers/silent-connections.js'
 import { handler } from '../request/handler.js'
 
 /** The API versions and features that this node advertises. The functions return the current state. */
@@ -25,7 +26,8 @@ const FEATURES_FROM_ZERO_FROM = 4
 /**
  * ApiVersions 0-5.
  * Behaviour: returns the APIs of this kind of listener, and the features. The dispatcher responds to unknown versions.
- *            REBOOTSTRAP_REQUIRED if the client expected another cluster or node (KIP-1242).
+ *            REBOOTSTRAP_REQUIRED if the client expected another cluster or node (KIP-1242). On request, a
+ *            tagged field (not in Kafka) tells another node whether its request has arrived (SilentConnections).
  * Needs:     nothing.
  * Versions:  1 throttling, 3 flexible, client software, features, 4 features whose range starts at 0, 5 cluster and
  *            node.
@@ -47,6 +49,7 @@ export const apiVersions = handler(
         .filter(({ minVersion }) => minVersion > 0 || apiVersion >= FEATURES_FROM_ZERO_FROM),
       finalizedFeaturesEpoch: epoch,
       finalizedFeatures: [...levels].map(([name, level]) => ({ name, minVersionLevel: level, maxVersionLevel: level })),
+      ...(BUSY_TAG.isIn(request) ? BUSY_TAG.write(connection?.hasBusySibling ?? true) : {}),
     }
   },
 )

@@ -5,6 +5,8 @@ import type { PartitionLog } from '#storage/log/log.js'
 import { LogError } from '#storage/log-error.js'
 import { entryOf } from '../base/lists.js'
 import type { DirectoryWatches } from '../replication/health/directory-watches.js'
+import type { PeerWatch } from '../replication/health/peer-watch.js'
+import { PROBE_ANSWER_TAG, PROBE_TAG } from '../replication/health/probe-tag.js'
 import type { Partition } from '../replication/partition/partition.js'
 import { HEALTH_TAG, summarizeSetAside, summarizeUncleanable, TIER_TAG } from '../replication/private-tags.js'
 import { ANSWER_TAG, QUESTION_TAG } from '../replication/repair/peer-tag.js'
@@ -21,6 +23,7 @@ import type { Permissions } from '../security/acl/authorizer.js'
 export interface DescribeLogDirsServices extends AuditServices {
   readonly replicas: ReplicaManager
   readonly watches?: Pick<DirectoryWatches, 'stateOf'>
+  readonly peerWatch?: Pick<PeerWatch, 'answer'>
   /** All log directories, including the directory of the metadata log. */
   readonly allDirectories?: readonly LogDirectory[]
   readonly clock: Clock
@@ -43,7 +46,7 @@ interface DescribedPartition {
  *            On request, tagged fields (not in Kafka) report slow or stalled directories, uncleanable logs, records
  *            that were set aside for export, and the remote size and upload lag of each tiered partition that this
  *            broker leads. A request with the tagged field of a scrub (scrub-tag.ts) or of another broker's question
- *            (peer-tag.ts) gets only the answer to that field.
+ *            (peer-tag.ts, probe-tag.ts) gets only the answer to that field.
  * Needs:     DESCRIBE on the cluster; ALTER to start a scrub or give up records; CLUSTER_ACTION for a broker's
  *            question.
  * Versions:  2 flexible, 3 top-level error code, 4 total and usable bytes, 5 cordoned directories.
@@ -52,6 +55,11 @@ export const describeLogDirs = handler(
   DescribeLogDirs,
   (services: DescribeLogDirsServices, request, context, permissions) => {
     const { replicas, watches, clock } = services
+    const probe = PROBE_TAG.read(request)
+    if (probe !== null && services.peerWatch !== undefined) {
+      requireCluster(permissions, DescribeLogDirs, 'CLUSTER_ACTION')
+      return { results: [], ...PROBE_ANSWER_TAG.write(services.peerWatch.answer(probe)) }
+    }
     const question = QUESTION_TAG.read(request)
     if (question !== null) {
       requireCluster(permissions, DescribeLogDirs, 'CLUSTER_ACTION')

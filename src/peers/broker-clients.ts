@@ -1,6 +1,7 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
+import { demotionIn } from '../metadata/demotion.js'
 import type { MetadataImage } from '../metadata/image.js'
 import type { Clock, Millis, Network, Timer } from '../runtime/ports.js'
 import type { LocalRequests } from './controller-channel.js'
@@ -49,8 +50,8 @@ const IDLE_SHARE = 0.9
 
 /**
  * Keeps one connection to each broker, opened by the first request. A connection closes after a long idle time, or when
- * its broker is fenced, re-registers or changes its address. Closing rejects the pending requests, so that callers do
- * not wait for a dead broker until the timeout.
+ * its broker is fenced or demoted, re-registers or changes its address. Closing rejects the pending requests, so that
+ * callers do not wait for a dead broker until the timeout.
  *
  * Responses arrive in request order. Use a separate instance for requests that may wait for replication.
  */
@@ -58,6 +59,7 @@ export class ConnectedBrokers implements BrokerClients, MetadataSubscriber {
   readonly name: string
   readonly #parts: ConnectedBrokersParts
   readonly #links = new Map<number, Link>()
+  #demotedId = -1
   #isClosed = false
 
   constructor(parts: ConnectedBrokersParts) {
@@ -88,12 +90,20 @@ export class ConnectedBrokers implements BrokerClients, MetadataSubscriber {
     }
   }
 
-  onMetadata({ brokers }: MetadataDelta): void {
+  onMetadata({ brokers, configs }: MetadataDelta): void {
+    if (configs.length > 0) this.#dropDemoted()
     for (const nodeId of brokers.keys()) {
       const link = this.#links.get(nodeId)
       if (link === undefined || isSame(link.place, this.#placeOf(nodeId))) continue
       this.#drop(link, new PeerError(`broker ${nodeId} was fenced or has registered again`))
     }
+  }
+
+  #dropDemoted(): void {
+    const demotedId = demotionIn(this.#parts.image())?.brokerId ?? -1
+    const link = demotedId === this.#demotedId ? undefined : this.#links.get(demotedId)
+    this.#demotedId = demotedId
+    if (link !== undefined) this.#drop(link, new PeerError(`broker ${demotedId} was demoted`))
   }
 
   /** Closes all connections. Requests in progress are rejected. */
@@ -202,6 +212,6 @@ class Link {
     this.#isClosed = true
     this.idleTimer?.cancel()
     this.#giveUp(error)
-    this.connected?.close()
+    this.connected?.abort(error.message)
   }
 }

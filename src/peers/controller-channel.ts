@@ -57,7 +57,9 @@ const LAST_RESPONSES_MS: Millis = 100
 
 interface Link {
   readonly place: ControllerPlace & { readonly kind: 'remote' }
+  /** Rejects if the link is closed while it is still connecting, as it may be to a controller that has vanished. */
   readonly peer: Promise<VersionedPeer>
+  readonly close: () => void
 }
 
 /**
@@ -192,18 +194,27 @@ export class QuorumControllerChannel implements ControllerChannel {
     if (known !== null) this.#drop(known)
     const { network, clock, clientId, connectTimeoutMs, requestTimeoutMs } = this.#parts
     const { host, port } = place
-    const peer = VersionedPeer.connect(network, clock, { host, port, clientId, connectTimeoutMs, requestTimeoutMs })
-    const link = { place, peer }
+    const opening = VersionedPeer.connect(network, clock, { host, port, clientId, connectTimeoutMs, requestTimeoutMs })
+    let giveUp: (error: PeerError) => void
+    const peer = new Promise<VersionedPeer>((resolve, reject) => {
+      giveUp = reject
+      opening.then(resolve, reject)
+    })
+    const close = (): void => {
+      giveUp(new PeerError(`the connection to ${host}:${port} was closed`))
+      opening.then(
+        opened => opened.close(),
+        () => {},
+      )
+    }
+    const link = { place, peer, close }
     this.#link = link
     return link
   }
 
   #drop(link: Link): void {
     if (this.#link === link) this.#link = null
-    link.peer.then(
-      peer => peer.close(),
-      () => {},
-    )
+    link.close()
   }
 
   /** Waits until the given time, or until the controller changes. */

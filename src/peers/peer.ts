@@ -36,6 +36,8 @@ interface Waiting {
  * closes the connection and rejects all requests in progress.
  */
 export class Peer {
+  /** The number of reads from the socket so far. */
+  reads = 0
   readonly #connection: Connection
   readonly #clock: Clock
   readonly #options: PeerOptions
@@ -81,6 +83,10 @@ export class Peer {
     return this.#closed !== null
   }
 
+  get isWaiting(): boolean {
+    return this.#waiting.size > 0
+  }
+
   /** Sends a request and resolves with the response. Rejects with PeerError. */
   send<Q extends Fields, R extends Fields>(
     api: Api<Q, R>,
@@ -115,6 +121,12 @@ export class Peer {
     this.#fail(new PeerError(`the connection to ${this.address} was closed`))
   }
 
+  /** Like `close`, but a request that is stuck in the network is not delivered after its retry. */
+  abort(why: string): void {
+    if (this.isWaiting) this.#connection.discard?.()
+    this.#fail(new PeerError(why))
+  }
+
   #watch(): void {
     if (this.#timer !== null) return
     const next = this.#waiting.values().next()
@@ -134,6 +146,7 @@ export class Peer {
   }
 
   #receive(buffer: Buffer, start: number, end: number): boolean {
+    this.reads++
     let at = start
     while (at < end && this.#closed === null) {
       if (this.#partial === null) {

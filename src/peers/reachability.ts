@@ -1,5 +1,6 @@
 import { type Address, addressText } from '../runtime/host-addresses.js'
 import type { Clock, Logger, Millis, Network } from '../runtime/ports.js'
+import type { SilentConnections } from './silent-connections.js'
 
 /** How long an outage must last to be logged. Brief ones are normal during a restart or an election. */
 const WARN_AFTER_MS: Millis = 5000
@@ -11,9 +12,10 @@ const ADDRESSES_MAX = 1000
 /** The maximum length of a logged failure cause, which may quote text from the peer. */
 const CAUSE_LENGTH_MAX = 300
 
-/** A network with an optional tracker to which connections report peer failures and responses. */
+/** A network with optional trackers, to which connections report failures, responses and silence. */
 export interface PeerNetwork extends Network {
   readonly reachability?: Reachability
+  readonly silence?: SilentConnections
 }
 
 interface Outage {

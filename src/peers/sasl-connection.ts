@@ -99,6 +99,10 @@ export class SaslConnection implements Connection {
     this.#transport.end()
   }
 
+  discard(): void {
+    this.#transport.discard?.()
+  }
+
   destroy(): void {
     this.#transport.destroy()
   }

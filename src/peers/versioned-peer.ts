@@ -48,6 +48,7 @@ export class VersionedPeer {
     let peer: Peer | null = null
     try {
       peer = await Peer.connect(network, clock, options)
+      network.silence?.watch(peer, options)
       const asked = { clientSoftwareName: 'ottla', clientSoftwareVersion: '1' }
       const response = await peer.send(ApiVersions, 3, asked)
       if (response.errorCode !== ErrorCode.NONE) throw new PeerError(`${peer.address} rejected ApiVersions`)
@@ -101,6 +102,11 @@ export class VersionedPeer {
   close(): void {
     this.#isClosedByOwner = true
     this.#peer.close()
+  }
+
+  abort(why: string): void {
+    this.#isClosedByOwner = true
+    this.#peer.abort(why)
   }
 }
 

@@ -8,6 +8,8 @@ export interface BrokerView {
   liveEpochOf(brokerId: number): number
   /** Whether the broker may join an ISR: it is unfenced and not in controlled shutdown. */
   isActive(brokerId: number): boolean
+  /** Whether the controller has demoted the broker as sick. */
+  isDemoted?(brokerId: number): boolean
   /** Whether the given log directory is online on that broker, according to the metadata. */
   hasDirectory(brokerId: number, directoryId: string): boolean
   /**

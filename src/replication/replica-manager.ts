@@ -6,6 +6,7 @@ import { LogError } from '#storage/log-error.js'
 import { inSlices } from '../base/slices.js'
 import type { PartitionVerifier } from '../coordinator/transaction/partition-verifier.js'
 import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
+import { demotionIn } from '../metadata/demotion.js'
 import type { MetadataImage } from '../metadata/image.js'
 import type { PauseWatch } from '../metadata/registration/pause-watch.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
@@ -24,6 +25,7 @@ import type { FetchPartition } from './fetch/fetch-partition.js'
 import type { FetchParameters } from './fetch/fetch-reading.js'
 import { FetchSessions } from './fetch/fetch-session.js'
 import { FutureReplicas } from './future-replicas.js'
+import type { CommitWaits } from './health/commit-waits.js'
 import { awaitClose, type DirectoryWatches, logCloseProgress } from './health/directory-watches.js'
 import { BackgroundCleaner } from './housekeeping/background-cleaner.js'
 import { DelayedDeletions } from './housekeeping/delayed-deletions.js'
@@ -108,7 +110,11 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   readonly retention: LogRetention
   readonly futures: FutureReplicas
   readonly repairs: Repairs
-  readonly brokers = createBrokerView(() => this.#image)
+  readonly brokers = { ...createBrokerView(() => this.#image), isDemoted: (id: number) => id === this.demotedId }
+  /** The broker that the metadata shows as demoted, or -1. */
+  demotedId = -1
+  /** PeerWatch sets this while it runs. */
+  commitWaits: CommitWaits | null = null
   /** Replication with other brokers; null if this broker runs alone. */
   readonly cluster: ClusterReplication | null
   /** Validates the schema ids of produced records. The schema registry sets it when it opens. */
@@ -344,6 +350,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     const { clock } = this.#options
     const isFirst = this.#image === null
     this.#image = image
+    this.demotedId = demotionIn(image)?.brokerId ?? -1
     if (delta.brokers.size > 0) {
       this.#options.clusterClock?.setBrokers(image)
       this.repairs.retry()
@@ -399,6 +406,10 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
 
   mayBeDeposed(partition: Partition): boolean {
     return this.#options.pauses?.isInDoubt === true || this.cluster?.handOver?.isAway(partition) === true
+  }
+
+  isSidelined(partition: Partition): boolean {
+    return this.demotedId === this.nodeId || this.cluster?.handOver?.isAway(partition) === true
   }
 
   /** Call this when the metadata is up to date again after a pause. */

@@ -4,11 +4,13 @@ import type { Login } from './login.js'
 /** The connection id of requests that a node sends to itself. */
 export const OWN_PROCESS = -1
 
-/** The connection properties used to match client metrics subscriptions. */
+/** The properties of a client's connection that handlers use. */
 export interface ClientConnection {
   readonly clientPort: number
   /** The name and version of the client software, as sent in ApiVersions (KIP-511). */
   software: { readonly name: string; readonly version: string } | null
+  /** Whether another connection with the same client id and principal has a request in progress. */
+  readonly hasBusySibling?: boolean
 }
 
 /** The information about a request, other than its body, that is available to handlers. */

@@ -101,6 +101,8 @@ export interface Connection {
   end(): void
   /** Closes the connection at once. */
   destroy(): void
+  /** Makes the operating system drop unsent bytes, which it might deliver minutes later. Call `destroy` next. */
+  discard?(): void
 }
 
 export interface ListenOptions {

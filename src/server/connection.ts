@@ -50,6 +50,7 @@ export interface ConnectionHost {
   readonly wideBuffer: Buffer
   /** A cheap, approximate current time. It is the time of the next idle check, so it may be a few seconds ahead. */
   readonly coarseNow: Millis
+  connections(): Iterable<ServerConnection>
   /** Schedules `connection.responses.flush` for the end of the turn. */
   flushLater(connection: ServerConnection): void
   /** Schedules `connection.resume` for the end of the turn. */
@@ -78,6 +79,11 @@ export interface FrameHandler {
 /** After a request of this size, another large one is likely. The next read is kept small to minimize copying. */
 const LARGE_FRAME_BYTES = 256 * 1024
 export const PEEK_BYTES = 8 * 1024
+/**
+ * No more writes start behind one that has waited this long. If it times out, they all do, and a producer without
+ * idempotence sends them all again.
+ */
+const PIPELINED_MS_MAX: Millis = 1000
 /**
  * The size of the read buffer for clients that produce small batches to many partitions. Their main cost is one disk
  * write per partition, and requests that are read together share those writes. That outweighs the extra copying.
@@ -114,6 +120,10 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   /** The client's quotas, which the Dispatcher updates before each request; null if no quota applies. */
   throttle: Throttle | null = null
   hasWideRequests = false
+  /** True once the client has sent a request that only a partition's replica or a coordinator can serve. */
+  isBoundToBroker = false
+  /** While this is true, the next request closes the connection. See `Server.dismissClients`. */
+  isDismissed = false
   /** Once this is true, no request starts and no response is sent. It never becomes false again. */
   closed = false
   isClosedByClient = false
@@ -188,6 +198,17 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
       this.#isYielding = false
       if (!this.#paused && !this.closed) this.transport.resume()
     }
+  }
+
+  get hasBusySibling(): boolean {
+    if (this.gate !== null) return true
+    for (const other of this.#host.connections()) {
+      if (other === this || other.closed || other.listenerName !== this.listenerName) continue
+      const isReceiving = other.#paused || other.#frameSize !== -1
+      if (other.clientId !== this.clientId || (other.responses.pending === 0 && !isReceiving)) continue
+      if (other.session.principal.name === this.session.principal.name) return true
+    }
+    return false
   }
 
   get isMemoryShort(): boolean {
@@ -399,6 +420,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
       if (responses.pending >= limits.inFlightRequestsMax || responses.keptBytes >= limits.inFlightBytesMax)
         return false
       if (responses.pendingSerial > 0 || this.#host.queued.count >= limits.queuedRequestsMax) return false
+      if (responses.pendingAlone === 0 && responses.pipelinedMs > PIPELINED_MS_MAX) return false
       const order = this.#orderOf(buffer, at, size)
       if (order === 'serial' || (order === 'alone' && responses.pendingAlone > 0)) return false
     }

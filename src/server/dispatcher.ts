@@ -28,6 +28,9 @@ const WRITE_TXN_MARKERS_KEY = 27
 /** The first AddPartitionsToTxn version that is sent only by brokers. */
 const VERIFICATION_FROM = 4
 
+/** The names of the APIs that producers and consumers send to a partition's replica or to a coordinator. */
+const BOUND_APIS = /^(Produce|Fetch|Share(Fetch|Ack)|(Join|Sync)Group|InitProducerId)|(Heartbeat|OffsetCommit|Txn)$/
+
 /** During a login, an unexpected request above this size is not decoded and gets no error response. */
 const UNEXPECTED_BYTES_MAX = 4096
 
@@ -66,6 +69,7 @@ export interface DispatcherOptions<Services> {
 interface Entry<Services> extends ServedApi<Services>, ResponseObserver {
   readonly counters: ApiCounters
   readonly order: RequestOrder
+  readonly bindsToBroker: boolean
   /** The number of responses in the current turn. It is added to the metrics when the turn ends. */
   responsesNow: number
 }
@@ -115,7 +119,7 @@ export class Dispatcher<Services> implements FrameHandler {
       counters.responseBytes += bytes
       count(counters, 1, this.#clock.now() - startedAt)
     }
-    return { counters, order, onResponse, responsesNow: 0, ...served }
+    return { counters, order, bindsToBroker: BOUND_APIS.test(served.api.name), onResponse, responsesNow: 0, ...served }
   }
 
   counters(kind: ListenerKind): readonly ApiCounters[] {
@@ -164,6 +168,7 @@ export class Dispatcher<Services> implements FrameHandler {
     }
 
     if (refusal !== null) this.#refuseWithoutLogin(entry, request, refusal)
+    else if (connection.isDismissed) connection.closeAfterResponses()
     else if (this.#quotas?.hasAny === true) this.#runWithQuotas(entry, request, this.#quotas)
     else {
       connection.throttle = null
@@ -213,6 +218,7 @@ export class Dispatcher<Services> implements FrameHandler {
     const { responses } = request.channel
     counters.requests++
     counters.requestBytes += request.end - request.start
+    request.channel.isBoundToBroker ||= entry.bindsToBroker
     responses.observer = entry
     responses.startedAt = this.#turnStart()
     const before = responses.totalBytes

@@ -103,6 +103,11 @@ export class ResponseQueue implements Responses {
     return this.#readyBytes + this.#blockedBytes + this.#transport.bytesWaiting
   }
 
+  /** How long the oldest request in progress had waited when the latest request started. */
+  get pipelinedMs(): number {
+    return this.startedAt - (this.#slots[this.#head]?.startedAt ?? this.startedAt)
+  }
+
   /** Makes room for a response of at most `bytes`. Write it into `buffer` from `at` on, then call `commit`. */
   reserve(bytes: number): void {
     if (this.#head < this.#slots.length || bytes > OUT_BYTES || this.#closed) {
@@ -346,7 +351,7 @@ class Slot implements Response {
   release: (() => void) | undefined = undefined
   readonly #queue: ResponseQueue
   readonly #observer: ResponseObserver | null
-  readonly #startedAt: number
+  readonly startedAt: number
 
   constructor(
     queue: ResponseQueue,
@@ -359,7 +364,7 @@ class Slot implements Response {
     this.order = order
     this.keptBytes = keptBytes
     this.#observer = observer
-    this.#startedAt = startedAt
+    this.startedAt = startedAt
   }
 
   get isClosed(): boolean {
@@ -370,7 +375,7 @@ class Slot implements Response {
     if (this.chunks !== null) throw new Error('a request has two responses')
     const bytes = lengthOf(chunks)
     this.settle(chunks, bytes, release)
-    this.#observer?.onResponse(bytes, this.#startedAt)
+    this.#observer?.onResponse(bytes, this.startedAt)
     this.#queue.onSettled(this, bytes)
   }
 
@@ -385,7 +390,7 @@ class Slot implements Response {
   /** Completes a slot whose response `sendFiles` has written directly to the connection. */
   onSentPast(bytes: number): void {
     this.settle(NO_CHUNKS, 0, undefined)
-    this.#observer?.onResponse(bytes, this.#startedAt)
+    this.#observer?.onResponse(bytes, this.startedAt)
     this.#queue.onSettled(this, 0)
   }
 

@@ -5,6 +5,8 @@ import type { BrokerConfig } from '../../config/broker-config.js'
 import { ControllerDriver } from '../../controller/controller-driver.js'
 import { brokerLooksDead, brokerSilentSince } from '../../controller/nodes/early-fencing.js'
 import type { MetadataSubscriber } from '../../metadata/delta.js'
+import { demotionIn } from '../../metadata/demotion.js'
+import type { MetadataImage } from '../../metadata/image.js'
 import type { LeaderAndEpoch } from '../../metadata/metadata-log.js'
 import type { MetadataPublisher } from '../../metadata/publisher.js'
 import { ControllerRegistrar } from '../../metadata/registration/controller-registrar.js'
@@ -12,6 +14,7 @@ import { registeredFeatures } from '../../metadata/supported-features.js'
 import type { QuorumControllerChannel } from '../../peers/controller-channel.js'
 import type { RaftDriver } from '../../raft/driver.js'
 import { isLoopback } from '../../runtime/host-addresses.js'
+import type { Timer } from '../../runtime/ports.js'
 import type { NodeIdentity } from '../network/identity.js'
 import type { BrokerPorts } from '../ports.js'
 import { BalancerSwitch } from './balancer-switch.js'
@@ -22,6 +25,8 @@ import type { BalancerParts } from './start-balancer.js'
 const CONTROLLER_REQUESTS_MAX = 10_000
 /** The timeout of one controller registration attempt. */
 const REGISTRATION_MS_MAX = 5000
+/** The time for the brokers to learn of a demotion, before the election of a new controller would delay that. */
+const RESIGN_MS = 1000
 
 export interface ControllerRoleParts {
   readonly config: BrokerConfig
@@ -42,6 +47,7 @@ export class ControllerRole {
   readonly balancing: BalancerSwitch
   readonly #parts: ControllerRoleParts
   #registrar: ControllerRegistrar | null = null
+  #resignation: Timer | null = null
   /** The value of `quorum.lastHeardLeader` that was last reported to the controller. */
   #lastHeard: RaftDriver['lastHeardLeader'] = null
 
@@ -93,8 +99,23 @@ export class ControllerRole {
       : null
   }
 
-  /** Creates the subscriber that keeps this controller registered. Call this once `channel` exists. */
-  registerBy(channel: QuorumControllerChannel): MetadataSubscriber {
+  /** Creates the metadata subscribers of the controller. Call this once `channel` exists. */
+  subscribers(channel: QuorumControllerChannel): MetadataSubscriber[] {
+    return [this.#registerBy(channel), { name: 'own demotion', onMetadata: (_, image) => this.#resignIfDemoted(image) }]
+  }
+
+  /** Lets another voter lead once this node's broker is demoted, because both share the sick machine. */
+  #resignIfDemoted(image: MetadataImage): void {
+    const { config, quorum, ports } = this.#parts
+    if (demotionIn(image)?.brokerId !== config.node.nodeId) {
+      this.#resignation?.cancel()
+      this.#resignation = null
+    } else if (quorum.voters.length >= 3) {
+      this.#resignation ??= ports.clock.at(ports.clock.now() + RESIGN_MS, () => quorum.resign(quorum.leader.epoch))
+    }
+  }
+
+  #registerBy(channel: QuorumControllerChannel): MetadataSubscriber {
     const { config, ports, identity, incarnationId, quorum } = this.#parts
     const { clock, logger } = ports
     this.#registrar = new ControllerRegistrar({
@@ -133,6 +154,7 @@ export class ControllerRole {
   /** Stops the controller, so that it refuses further requests. The node stays in the quorum. */
   close(): void {
     this.#registrar?.close()
+    this.#resignation?.cancel()
     this.deadBrokers?.close()
     this.driver.close()
   }

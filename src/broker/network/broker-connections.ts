@@ -1,11 +1,13 @@
 import type { BrokerConfig } from '../../config/broker-config.js'
 import type { MetadataImage } from '../../metadata/image.js'
-import { ConnectedBrokers } from '../../peers/broker-clients.js'
+import { ConnectedBrokers, type ConnectedBrokersParts } from '../../peers/broker-clients.js'
 import type { LocalRequests } from '../../peers/controller-channel.js'
 import type { BrokerPorts } from '../ports.js'
 
 /** The maximum number of requests in progress to one broker. */
 const CALLS_MAX = 100
+
+type ConnectionLimits = Pick<ConnectedBrokersParts, 'callsMax' | 'connectTimeoutMs' | 'requestTimeoutMs' | 'idleMs'>
 
 export interface BrokerConnectionParts {
   readonly config: () => BrokerConfig
@@ -16,7 +18,11 @@ export interface BrokerConnectionParts {
 }
 
 /** Creates connections to the other brokers for one purpose. The caller must subscribe the result to the metadata. */
-export function connectBrokers(parts: BrokerConnectionParts, clientId: string, callsMax = CALLS_MAX): ConnectedBrokers {
+export function connectBrokers(
+  parts: BrokerConnectionParts,
+  clientId: string,
+  limits: Partial<ConnectionLimits> = {},
+): ConnectedBrokers {
   const { image, ports, ownRequests } = parts
   const config = parts.config()
   const { nodeId, interBrokerListenerName } = config.node
@@ -32,6 +38,7 @@ export function connectBrokers(parts: BrokerConnectionParts, clientId: string, c
     connectTimeoutMs: config.get('socket.connection.setup.timeout.ms'),
     requestTimeoutMs: config.get('request.timeout.ms'),
     idleMs: idleMs < 0 ? Infinity : idleMs,
-    callsMax,
+    callsMax: CALLS_MAX,
+    ...limits,
   })
 }

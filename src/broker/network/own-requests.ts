@@ -44,7 +44,7 @@ export class OwnRequests {
     this.#runner = new RequestRunner(parts.ports.logger.child({ component: 'server' }))
     const ports = { ...parts.ports, network: parts.toBrokers }
     const ownRequests: LocalRequests = { call: (api, request) => this.#callHere(api, request) }
-    this.#brokers = connectBrokers({ ...parts, ports, ownRequests }, OWN_CLIENT_ID, CALLS_MAX)
+    this.#brokers = connectBrokers({ ...parts, ports, ownRequests }, OWN_CLIENT_ID, { callsMax: CALLS_MAX })
   }
 
   call<Q extends Fields, R extends Fields>(

@@ -5,6 +5,7 @@ import { type Endpoint, type SecurityProtocol, usesSasl, usesTls } from '../../c
 import type { OptionsProblem } from '../../handlers/support/checked-options.js'
 import { createDialer } from '../../peers/dialer.js'
 import { type PeerNetwork, Reachability } from '../../peers/reachability.js'
+import { SilentConnections } from '../../peers/silent-connections.js'
 import { OnceLog } from '../../runtime/once-log.js'
 import type { Logger } from '../../runtime/ports.js'
 import type { ListenerMechanisms } from '../../security/sasl/mechanism.js'
@@ -25,10 +26,12 @@ export class NodeSecurity {
   readonly #peersLogger: Logger
   #tls: NodeTls | null = null
   #sasl: NodeSasl | null = null
+  #replacesSilent: boolean
   #isClosed = false
 
   constructor(config: BrokerConfig, ports: BrokerPorts) {
     this.#config = config
+    this.#replacesSilent = config.get('sick.broker.timeout.ms') > 0
     this.#ports = { ...ports, logger: ports.logger.child({ component: 'security' }) }
     this.#peersLogger = ports.logger.child({ component: 'peers' })
     const { interBrokerListenerName, controllerListenerNames } = config.node
@@ -120,12 +123,15 @@ export class NodeSecurity {
   }
 
   onOptions(config: BrokerConfig): void {
+    this.#replacesSilent = config.get('sick.broker.timeout.ms') > 0
     this.#tls?.onOptions(config)
     void this.#sasl?.onOptions(config)
   }
 
   close(): void {
     this.#isClosed = true
+    this.toBrokers.silence?.close()
+    this.toControllers.silence?.close()
     this.#tls?.close()
     this.#sasl?.close()
   }
@@ -149,6 +155,12 @@ export class NodeSecurity {
     return {
       ...dialer,
       reachability: new Reachability(peer === 'controller' ? peer : 'broker', clock, this.#peersLogger),
+      silence: new SilentConnections({
+        network: dialer,
+        clock,
+        logger: this.#peersLogger,
+        isEnabled: () => this.#replacesSilent,
+      }),
     }
   }
 }

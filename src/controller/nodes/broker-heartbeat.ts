@@ -4,6 +4,7 @@ import { sortedUuids } from '../../metadata/directory-id.js'
 import type { BrokerRegistration } from '../../metadata/image.js'
 import { metadataAllows } from '../../metadata/metadata-version.js'
 import type { MetadataRecord } from '../../metadata/record.js'
+import { decodeHealthReport } from '../../metadata/registration/health-tag.js'
 import { decodeLogEnds } from '../../metadata/registration/log-ends-tag.js'
 import { reportsLogEnds } from '../../metadata/registration/recovery-features.js'
 import type { Command, ControllerContext } from '../command.js'
@@ -44,6 +45,7 @@ export function processHeartbeat(
     checkBrokerEpoch(context, brokerId, brokerEpoch)
     const broker = context.image.cluster.broker(brokerId)!
     const { ends, damaged } = decodeLogEnds(request)
+    context.health.hear(context, brokerId, decodeHealthReport(request))
 
     const session = ensureSession(context, broker)
     const state = stateOf(broker, session)

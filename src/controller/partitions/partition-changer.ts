@@ -1,3 +1,4 @@
+import { demotionIn } from '../../metadata/demotion.js'
 import { NO_LEADER, type PartitionImage, type TopicImage } from '../../metadata/image.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { changedPartition } from '../../metadata/state/partition-state.js'
@@ -37,6 +38,7 @@ export function partitionChanger(context: ControllerContext): PartitionChanger {
   const elrEnabled = isElrEnabled(image)
   const { metadataVersion } = image.features
   const isActiveInImage = (brokerId: number): boolean => isActiveBroker(cluster, brokerId)
+  const demotedId = demotionIn(image)?.brokerId
 
   let last: TopicImage | null = null
   let minIsr = 1
@@ -56,7 +58,7 @@ export function partitionChanger(context: ControllerContext): PartitionChanger {
       partitionId,
       partition,
       target,
-      election: election ?? allowed,
+      election: election === 'preferred' && partition.replicas[0] === demotedId ? 'online' : (election ?? allowed),
       isAcceptableLeader: replica => isActive(replica) && hasOnlineReplica(cluster, partition, replica),
       defaultDirectory: brokerId => defaultDirectory(cluster, brokerId),
       metadataVersion,

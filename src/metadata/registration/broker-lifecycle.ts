@@ -2,7 +2,9 @@ import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
 import type { BrokerHeartbeatRequest, BrokerHeartbeatResponse } from '#protocol/messages/broker-heartbeat.js'
 import type { BrokerRegistrationRequest, BrokerRegistrationResponse } from '#protocol/messages/broker-registration.js'
 import { BackOff, backOffMs, doubling } from '../../base/back-off.js'
+import { joinTags } from '../../base/private-tag.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
+import { HEALTH_REPORT_TAG, type HealthReport } from './health-tag.js'
 import { encodeLogEnds, type LogEnds } from './log-ends-tag.js'
 
 /** Requests to the active controller, in this process or over the network. */
@@ -22,6 +24,7 @@ interface LogEndSource {
 
 export interface BrokerLifecycleParts {
   readonly logEnds?: LogEndSource
+  readonly health?: () => HealthReport | null
   /** Creates the registration for each attempt, because finalized features may have changed. */
   readonly registration: () => BrokerRegistrationRequest
   readonly controller: BrokerToController
@@ -184,8 +187,8 @@ export class BrokerLifecycle {
     if (this.#state === 'running') this.#sendSoon()
   }
 
-  /** Sends a heartbeat early, to tell the controller where the logs of leaderless partitions end. */
-  logEndsChanged(): void {
+  /** Sends a heartbeat early, because it has news about log ends or about the health of brokers. */
+  reportSoon(): void {
     if (this.#state === 'running') this.#sendSoon()
   }
 
@@ -297,6 +300,7 @@ export class BrokerLifecycle {
     const logs = logEnds?.take(this.#state === 'running') ?? { ends: [], damaged: [] }
     const wantFence = !this.#isReady || this.#isWithdrawn || logs.damaged.length > 0
     const wantsUnfence = !wantFence && !this.#wantsStop
+    const health = this.#parts.health?.() ?? null
     const renewals = this.#onRenewed.length
     const sentAt = this.#parts.clock.now()
 
@@ -308,7 +312,7 @@ export class BrokerLifecycle {
       wantShutDown: this.#wantsStop,
       offlineLogDirs: [...this.#offlineDirectories],
       cordonedLogDirs: [...this.#cordonedDirectories],
-      ...encodeLogEnds(logs),
+      ...joinTags(encodeLogEnds(logs), health === null ? {} : HEALTH_REPORT_TAG.write(health)),
     })
     if (response.errorCode !== ErrorCode.NONE) throw new ApiError(response.errorCode as ErrorCode)
 

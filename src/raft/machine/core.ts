@@ -60,6 +60,8 @@ export class RaftCore {
   #role: RaftRole = { name: 'unattached', leaderId: -1, voted: null, electionDeadline: Infinity }
   #persisted: ElectionState | null
   #announced: { readonly leaderId: number; readonly epoch: number } | null = null
+  /** The leader whose silence made this node stand for election, or -1. A split vote does not wait for it. */
+  #silentLeaderId = -1
   shutdownDeadline: Millis | null = null
   isShutDown = false
   disk: DiskState = { isStalled: false, isFull: false }
@@ -327,6 +329,7 @@ export class RaftCore {
     assert(this.mayLead && role.name !== 'leader' && role.name !== 'resigned')
     const { leaderId, leaderEndpoints } = this
     const leaderHasResigned = role.name === 'follower' && role.leaderHasResigned
+    if (role.name === 'follower') this.#silentLeaderId = leaderHasResigned ? -1 : leaderId
     const known = { leaderId, leaderEndpoints, leaderHasResigned, voted: this.#voted }
     const election = new Election(this.history.voters, this.config.nodeId)
     const electionDeadline = this.randomElectionDeadline()
@@ -342,6 +345,7 @@ export class RaftCore {
 
   #candidateRole(): CandidateRole {
     const election = new Election(this.history.voters, this.config.nodeId)
+    election.recordDown(this.#silentLeaderId)
     return { name: 'candidate', election, electionDeadline: this.randomElectionDeadline() }
   }
 
@@ -443,6 +447,7 @@ export class RaftCore {
     const left = this.#role
     this.#role = role
     this.#epoch = epoch
+    if (role.name === 'leader' || role.name === 'follower') this.#silentLeaderId = -1
     this.connections.reset()
     this.#persist()
     this.#announce()

@@ -6,7 +6,7 @@ import type { ElectionState } from './log-queries.js'
 /** One election. Each voter counts once; a majority decides. */
 export class Election {
   readonly #votes = new Map<number, 'granted' | 'rejected' | null>()
-  /** The voters that have refused a connection. They still get vote requests. */
+  /** The voters that have refused a connection, or fell silent as the leader. They still get vote requests. */
   readonly #down = new Set<number>()
 
   /** Starts an election in which `localId` has voted for itself. */
@@ -20,7 +20,12 @@ export class Election {
     if (this.#votes.has(voterId)) this.#votes.set(voterId, granted ? 'granted' : 'rejected')
   }
 
-  /** Records that a voter has refused a connection. Returns true if the voter was not known to be down before. */
+  /** Forgets a voter's rejection, so that it is asked again. */
+  askAgain(voterId: number): void {
+    if (this.#votes.get(voterId) === 'rejected') this.#votes.set(voterId, null)
+  }
+
+  /** Records that a voter is probably down. Returns true if the voter was not known to be down before. */
   recordDown(voterId: number): boolean {
     const isNew = !this.#down.has(voterId)
     this.#down.add(voterId)

@@ -35,6 +35,11 @@ export function handleVote(core: RaftCore, call: VoteCall): VoteResult {
     isUpToDate,
   })
   if (granted && !call.preVote) core.grantVote(call.candidate)
+  // The sender may have rejected our pre-vote just before it lost the leader too. Only we can win, so ask again.
+  const { role, config } = core
+  if (call.preVote && !isUpToDate && role.name === 'prospective' && config.quickElections) {
+    role.election.askAgain(call.candidate.id)
+  }
   return respond(ErrorCode.NONE, granted)
 }
 

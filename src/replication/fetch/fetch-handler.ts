@@ -89,6 +89,8 @@ export class FetchHandler {
   readonly loads: RecordLoads
   /** A callback that records the duration of each fetch; null while metrics are off. */
   onTime: ((elapsed: Millis, isFollower: boolean) => void) | null = null
+  /** Called with the size of the records in each response to a follower. PeerWatch sets this function. */
+  onFollowerServed: ((replicaId: number, bytes: number) => void) | null = null
   /**
    * Whether a follower must get no records yet. This is true while a file on our disk may still say that we have sent
    * the follower nothing since it was fenced. AbsentReplicas sets this function, and updates that file.
@@ -377,7 +379,10 @@ export class FetchHandler {
       this.#respond(operation)
       return
     }
-    if (operation.parameters.replicaId >= 0) this.#throttle.record(partitions)
+    if (operation.parameters.replicaId >= 0) {
+      this.#throttle.record(partitions)
+      this.onFollowerServed?.(operation.parameters.replicaId, totalBytes(partitions))
+    }
     this.#sendResponse(operation, response, this.#takeLoads(partitions))
   }
 

@@ -6,7 +6,7 @@ import { ColdWait } from './cold-wait.js'
 import type { FetchHandler } from './fetch-handler.js'
 import type { FetchPartition } from './fetch-partition.js'
 import type { FetchPass } from './fetch-pass.js'
-import { type FetchParameters, readBound } from './fetch-reading.js'
+import { type FetchParameters, needsLeader, readBound } from './fetch-reading.js'
 import type { FetchContext } from './fetch-session.js'
 import type { FollowerFetchSession } from './follower-fetch-session.js'
 import type { FetchLoad, LoadWaiter } from './record-load.js'
@@ -147,7 +147,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
     const partition = moved.waitsAt!
     if (partition.isRemoved || partition.isOffline) return true
     const { parameters } = this
-    if (parameters.onlyLeader && !partition.isLeader) return true
+    if (!partition.isLeader && needsLeader(partition, parameters)) return true
     if (moved.currentLeaderEpoch !== -1 && moved.currentLeaderEpoch !== partition.leaderEpoch) return true
     if (moved.isLoading || awaitsRestore(moved)) return false
     const { log } = partition

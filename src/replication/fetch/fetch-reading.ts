@@ -13,9 +13,17 @@ export function readBound(partition: Partition, { replicaId, isReadCommitted }: 
   return isReadCommitted ? partition.lastStableOffset : partition.highWatermark
 }
 
+/**
+ * Whether a follower must refuse the fetch. kafkajs sends no leader epoch, and reads from a former leader for as long
+ * as it gets no error. Tools that ask for a particular replica may still read one that is sidelined.
+ */
+export function needsLeader(partition: Partition, { onlyLeader, replicaId }: FetchParameters): boolean {
+  return onlyLeader || (replicaId === ORDINARY_CONSUMER && partition.isSidelined)
+}
+
 /** Checks that this replica may serve the fetch, given its role, its epoch and the sender. Throws ApiError. */
 export function requireReader(asked: FetchPartition, partition: Partition, parameters: FetchParameters): void {
-  partition.requireEpoch(asked.currentLeaderEpoch, parameters.onlyLeader)
+  partition.requireEpoch(asked.currentLeaderEpoch, needsLeader(partition, parameters))
   if (parameters.replicaId < 0) partition.requireReadable()
   else requireReplica(asked, partition, parameters)
 }
@@ -142,6 +150,7 @@ export function presenceCode(asked: FetchPartition): number {
   return ErrorCode.NONE
 }
 
+const ORDINARY_CONSUMER = -1
 const FUTURE_REPLICA = -3
 
 /** Whether the replica id belongs to a consumer, which may read only committed records. */

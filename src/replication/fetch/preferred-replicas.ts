@@ -33,6 +33,7 @@ export class PreferredReplicas {
     const candidates = [own]
     for (const [brokerId, state] of leader.followers()) {
       if (!leader.isr.has(brokerId) || state.logEndOffset < fetchOffset || state.logStartOffset > fetchOffset) continue
+      if (leader.isDemoted(brokerId)) continue
       candidates.push({
         brokerId,
         rack: this.#rackOf(brokerId, listenerName),

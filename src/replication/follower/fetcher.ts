@@ -101,6 +101,7 @@ export class Fetcher {
   readonly #lastingErrors: OnceLog
   #endpoint: Address
   #connection: LeaderConnection | null = null
+  #takenReads = 0
   /** Numbers the connection attempts, so that the result of an outdated attempt can be ignored. */
   #attempt = 0
   readonly #requests: Request[] = []
@@ -141,6 +142,17 @@ export class Fetcher {
 
   get endpoint(): Address {
     return this.#endpoint
+  }
+
+  get isConnected(): boolean {
+    return this.#connection !== null
+  }
+
+  /** Returns whether the leader has sent any bytes since the last call. */
+  takeHasRead(): boolean {
+    const before = this.#takenReads
+    this.#takenReads = this.#connection?.reads ?? 0
+    return this.#takenReads > before
   }
 
   /** Handles an event. Events that arrive meanwhile are handled afterwards. */
@@ -353,6 +365,8 @@ export class Fetcher {
           onFrame: (buffer, start, end) => this.#onFrame(buffer, start, end),
           onClosed: why => this.#onClosed(attempt, why, clock.now()),
         })
+        this.#takenReads = 0
+        network.silence?.watch(this.#connection, { host, port, clientId: this.#clientId })
         this.run({ type: 'connected' })
       },
       error => this.#onClosed(attempt, (error as Error).message, beganAt),

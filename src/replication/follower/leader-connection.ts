@@ -1,5 +1,6 @@
 import { bufferGuard } from '#protocol/buffer-guard.js'
 import { FrameSizeReader } from '../../base/frame-size.js'
+import type { WatchedConnection } from '../../peers/silent-connections.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../../runtime/memory-budget.js'
 import type { Connection, ConnectionHandler } from '../../runtime/ports.js'
@@ -27,7 +28,10 @@ export interface LeaderConnectionParts {
  * A connection to a leader. Reads small responses in place, and large ones into a pooled buffer, directly from the
  * socket. So records are not copied on their way to the log.
  */
-export class LeaderConnection implements ConnectionHandler {
+export class LeaderConnection implements ConnectionHandler, WatchedConnection {
+  reads = 0
+  /** The number of requests that have no response yet. */
+  #pending = 0
   readonly #connection: Connection
   readonly #parts: LeaderConnectionParts
   /** The buffer of an incomplete response. */
@@ -47,7 +51,22 @@ export class LeaderConnection implements ConnectionHandler {
     connection.start(this)
   }
 
+  get isWaiting(): boolean {
+    return this.#pending > 0
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
+  abort(why: string): void {
+    this.#connection.discard?.()
+    this.#fail(why)
+  }
+
+  /** Sends one request. */
   send(chunks: readonly Uint8Array[]): void {
+    this.#pending++
     this.#connection.write(chunks)
   }
 
@@ -73,6 +92,7 @@ export class LeaderConnection implements ConnectionHandler {
 
   onData(buffer: Buffer, start: number, end: number): boolean {
     const { turn } = this.#parts
+    this.reads++
     turn.enter()
     if (!this.#isClosed) this.#consume(buffer, start, end)
     turn.leave()
@@ -117,6 +137,7 @@ export class LeaderConnection implements ConnectionHandler {
       if (this.#frame === null && end - at >= size) {
         this.#frameSize = -1
         this.#lastFrameBytes = size
+        this.#pending--
         this.#parts.onFrame(buffer, at, at + size)
         at += size
         continue
@@ -145,6 +166,7 @@ export class LeaderConnection implements ConnectionHandler {
     this.#frameSize = -1
     this.#filled = 0
     this.#lastFrameBytes = size
+    this.#pending--
     this.#parts.onFrame(frame, 0, size)
     this.#release()
   }

@@ -106,6 +106,11 @@ export class DirectoryHealth {
     return Math.max(this.#write.ms, this.#read.ms, this.#probe.ms)
   }
 
+  /** How much of that wait has passed since the device last showed progress. */
+  get withoutProgressMs(): Millis {
+    return Math.min(this.waitMs, this.#counted - this.#progressAt)
+  }
+
   /** Runs one health check, and returns whether a probe is due. `hasAppends` covers the time since the last check. */
   tick(load: IoLoad, hasAppends: boolean, now: Millis): boolean {
     const tickMs = Math.min(now - this.#tickAt, COUNTED_MS_MAX)
@@ -166,7 +171,7 @@ export class DirectoryHealth {
    * are both stuck, or when one operation is stuck for twice the timeout.
    */
   #isStalled(): boolean {
-    const withoutProgressMs = Math.min(this.waitMs, this.#counted - this.#progressAt)
+    const { withoutProgressMs } = this
     if (withoutProgressMs < this.#limitMs) return false
     return (
       this.#counted - this.#completedAt >= this.#limitMs ||

@@ -52,6 +52,10 @@ export class DirectoryWatch {
     return this.#health.waitMs
   }
 
+  get withoutProgressMs(): Millis {
+    return this.state === 'healthy' ? 0 : this.#health.withoutProgressMs
+  }
+
   start(): void {
     this.#parts.directory.io.onTime = (kind, elapsedMs) => this.#onTime(kind, elapsedMs)
     this.#parts.directory.io.onBlocked = elapsedMs => this.#onBlocked(elapsedMs)

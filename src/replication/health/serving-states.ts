@@ -1,3 +1,4 @@
+import { type Hold, nextHoldMs } from '../../base/hold.js'
 import type { Millis } from '../../runtime/ports.js'
 
 /**
@@ -20,23 +21,13 @@ export interface ServingStatesParts<Directory> {
   readonly sessionTimeoutMs: Millis
 }
 
-/** How long a recovered directory waits before it serves again. Another stall within HOLD_RESET_MS doubles this. */
-const HOLD_MS_MIN: Millis = 5000
-const HOLD_MS_MAX: Millis = 300_000
-const HOLD_RESET_MS: Millis = 600_000
-
-interface ReturnDelay {
-  ms: Millis
-  /** The time at which the directory may serve again; Infinity while the stall lasts. */
-  until: Millis
-}
-
 /** Decides which log directories of a broker should serve their replicas, based on current and recent stalls. */
 export class ServingStates<Directory extends { readonly offline: Error | null }> {
   /** True once a stall has blocked all data directories, or metadata updates, for a whole session timeout. */
   cannotServe = false
   readonly #parts: ServingStatesParts<Directory>
-  readonly #holds = new Map<Directory, ReturnDelay>()
+  /** A hold ends at Infinity while its stall lasts. */
+  readonly #holds = new Map<Directory, Hold>()
   #now: Millis = 0
 
   constructor(parts: ServingStatesParts<Directory>) {
@@ -77,11 +68,8 @@ export class ServingStates<Directory extends { readonly offline: Error | null }>
       const hold = this.#holds.get(directory)
       const isOut = this.cannotServe || stalledAt(directory) !== Infinity
       if (isOut === (hold?.until === Infinity)) continue
-      if (isOut) {
-        const isRepeated = hold !== undefined && now - hold.until < HOLD_RESET_MS
-        const ms = isRepeated ? Math.min(hold.ms * 2, HOLD_MS_MAX) : HOLD_MS_MIN
-        this.#holds.set(directory, { ms, until: Infinity })
-      } else hold!.until = now + hold!.ms
+      if (isOut) this.#holds.set(directory, { ms: nextHoldMs(hold, now), until: Infinity })
+      else hold!.until = now + hold!.ms
     }
   }
 }

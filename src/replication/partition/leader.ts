@@ -1,3 +1,4 @@
+import { canSpareReplica } from '../../metadata/demotion.js'
 import { DirectoryId } from '../../metadata/directory-id.js'
 import type { PartitionImage } from '../../metadata/image.js'
 import type { Millis } from '../../runtime/ports.js'
@@ -85,7 +86,9 @@ export class LeaderState {
     this.#replicas = image.replicas
     this.#directories = image.directories
     this.#epochWithoutElr = image.elr?.length === 0 ? image.partitionEpoch : null
+    const before = this.isr.committed
     this.isr.learn(image.isr, image.leaderEpoch, image.partitionEpoch)
+    for (const id of before) if (!this.isr.has(id)) this.stopWaitingFor(id)
     this.#alignFollowers(now)
   }
 
@@ -154,6 +157,10 @@ export class LeaderState {
     return this.#followers.entries()
   }
 
+  isDemoted(id: number): boolean {
+    return this.#brokers.isDemoted?.(id) === true
+  }
+
   /** Whether a fetch was sent before the broker's latest registration. `brokerEpoch` is -1 if the fetch has none. */
   isStaleFetch(id: number, brokerEpoch: number): boolean {
     return brokerEpoch !== -1 && this.#brokers.liveEpochOf(id) > brokerEpoch
@@ -182,9 +189,17 @@ export class LeaderState {
   /** Records that a follower was caught up at `fetchedAt`, because its fetch found no new records. */
   onIdleFollower(id: number, fetchedAt: Millis): void {
     const state = this.#followers.get(id)
-    if (state === undefined || state.logEndOffset < state.leaderEndAtFetch) return
+    if (state === undefined || state.logEndOffset < state.leaderEndAtFetch || !this.isr.has(id)) return
     state.caughtUpAt = Math.max(state.caughtUpAt, fetchedAt)
     state.lastFetchAt = Math.max(state.lastFetchAt, fetchedAt)
+  }
+
+  /** Keeps the high watermark from waiting for a follower outside the ISR, until a fetch shows it caught up again. */
+  stopWaitingFor(id: number): void {
+    const state = this.#followers.get(id)
+    if (state === undefined) return
+    state.caughtUpAt = -Infinity
+    state.lastFetchAt = -Infinity
   }
 
   /** Computes the new high watermark, at least `current`. `leaderEnd` is the end of the leader's stored records. */
@@ -219,11 +234,13 @@ export class LeaderState {
 
   /**
    * Whether the controller would accept the follower in the ISR. Its broker must be unfenced and must not have
-   * registered again since its last fetch, and the replica must not be handed over (see HandOver).
+   * registered again since its last fetch, and the replica must not be handed over (see HandOver). A demoted broker
+   * joins only an ISR that needs it.
    */
   #isEligible(id: number, { brokerEpoch }: FollowerState): boolean {
     if (brokerEpoch === null || !this.#brokers.isActive(id)) return false
     if (this.#directories?.[this.#replicas.indexOf(id)] === DirectoryId.LOST) return false
+    if (this.isDemoted(id) && canSpareReplica(this.isr.committed.length, this.#minInsyncReplicas)) return false
     return brokerEpoch === -1 || brokerEpoch === this.#brokers.liveEpochOf(id)
   }
 

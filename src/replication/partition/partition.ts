@@ -39,6 +39,10 @@ export interface PartitionHost {
   /** Both are 0 while the brokers' clocks agree; see ClusterClock. */
   readonly expiryLagMs?: Millis
   readonly machineAheadMs?: Millis
+  /** Measures how long appended records wait for their commit; null if nobody needs to know. */
+  readonly commitWaits?: { watch(partition: Partition): void } | null
+  /** Whether the replica is handed over, or its broker is demoted. */
+  isSidelined?(partition: Partition): boolean
   /** Monotonic time. */
   now(): Millis
   /** Reads the clock, so that `mayBeDeposed` knows of a pause of this process that has just ended. */
@@ -90,6 +94,8 @@ export class Partition {
   highWatermark: number
   /** True while the new high watermark waits for the next checkpoint. ReplicaManager sets and clears this. */
   isHighWatermarkMoved = false
+  /** True while CommitWaits watches the partition. That class sets and clears this. */
+  isCommitWatched = false
   /** True once the log or its directory has failed. It never becomes false again. */
   isOffline = false
   /** True once the topic is deleted or the replica is reassigned. If the replica returns, it gets a new Partition. */
@@ -175,6 +181,11 @@ export class Partition {
   get isLeadershipInDoubt(): boolean {
     this.#host.checkForPause()
     return this.leader?.isAlone !== true && this.#host.mayBeDeposed(this)
+  }
+
+  /** Whether this replica follows because it is sick. It may copy nothing, so consumers must go to the leader. */
+  get isSidelined(): boolean {
+    return this.leader === null && this.#host.isSidelined?.(this) === true
   }
 
   /** Whether consumers must wait, because they would take a part of the records for all of them. */

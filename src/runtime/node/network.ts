@@ -20,6 +20,7 @@ import { descriptorOf, FileSender } from './file-sender.js'
 import { listenOn } from './listen.js'
 import { connectionLookup, lookUpAllAddresses } from './name-lookups.js'
 import { now, soon, startTimer } from './real-time.js'
+import { resetSocket } from './reset-socket.js'
 
 /**
  * TCP connections of Node.js.
@@ -526,6 +527,10 @@ class NodeConnection implements Connection {
 
   destroy(): void {
     this.#socket.destroy()
+  }
+
+  discard(): void {
+    resetSocket(this.#socket)
   }
 
   #onClose(): void {

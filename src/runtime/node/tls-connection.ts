@@ -2,6 +2,7 @@ import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import type { Connection, ConnectionHandler } from '../ports.js'
 import { soon } from './real-time.js'
+import { resetSocket } from './reset-socket.js'
 import { handshakeError, tlsReason } from './tls-errors.js'
 import { type TlsReadBuffers, TlsReader } from './tls-reader.js'
 
@@ -185,6 +186,10 @@ export class TlsConnection implements Connection {
     this.#ends = true
     this.#reader?.discard()
     this.#writeSlice()
+  }
+
+  discard(): void {
+    resetSocket(this.#plain)
   }
 
   destroy(): void {

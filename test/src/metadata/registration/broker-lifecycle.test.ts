@@ -276,7 +276,7 @@ test('each reason for a failure is logged once until the next success, rejected 
 test('the response to an earlier heartbeat does not count as a renewal of the session', async () => {
   const { clock, controller, lifecycle } = await running()
   await settled()
-  lifecycle.logEndsChanged()
+  lifecycle.reportSoon()
   controller.failure = ErrorCode.NOT_CONTROLLER
   let isRenewed = false
   lifecycle.renewSession().then(() => (isRenewed = true))

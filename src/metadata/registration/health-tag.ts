@@ -1,0 +1,35 @@
+/** A private tagged field of BrokerHeartbeat, in which a broker tells the controller for whom it is waiting. */
+import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { array, bool, type DecodedFields, int32, message, string, struct } from '#protocol/schema.js'
+import { privateMessageTag, type Tagged } from '../../base/private-tag.js'
+
+const HealthMessage = message({
+  name: 'BrokerHealth',
+  versions: '0',
+  flexible: '0+',
+  fields: {
+    /** The broker's own settings, which a dedicated controller need not share. */
+    timeoutMs: int32,
+    minInsyncReplicas: int32,
+    /** `kind` is one of DELAY_KINDS. `ms` is the current wait, and `peakMs` the longest of the last few seconds. */
+    delays: array(struct({ to: int32, kind: string, ms: int32, peakMs: int32 })),
+    /** The longest disk operation and the longest pause of the process, in the last few seconds. */
+    diskMs: int32,
+    pauseMs: int32,
+    /** True if some replicas lag for a reason that the broker deals with itself: a stalled directory, or damage. */
+    isHandingOver: bool,
+  },
+})
+
+export type HealthReport = DecodedFields<typeof HealthMessage.fields>
+
+export const HEALTH_REPORT_TAG = privateMessageTag(30_001, HealthMessage)
+
+/** Reads the report of a heartbeat, or returns null if it has none. Throws INVALID_REQUEST if it is malformed. */
+export function decodeHealthReport(request: Tagged): HealthReport | null {
+  try {
+    return HEALTH_REPORT_TAG.read(request)
+  } catch (error) {
+    throw new ApiError(ErrorCode.INVALID_REQUEST, `Malformed health report: ${(error as Error).message}`)
+  }
+}

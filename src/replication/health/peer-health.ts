@@ -1,0 +1,219 @@
+import { entryOf } from '../../base/lists.js'
+import type { HealthReport } from '../../metadata/registration/health-tag.js'
+import type { Millis } from '../../runtime/ports.js'
+import { TICK_MS } from '../../runtime/ticker.js'
+
+/** Whether replication in one direction has shown a sign of life since the last tick. */
+export type Traffic = 'flowing' | 'missing' | 'unused'
+
+export interface PeerSample {
+  readonly id: number
+  /** The peer's responses to our fetches, and the peer's fetches from us. */
+  readonly responses: Traffic
+  readonly fetches: Traffic
+  /** Whether one of our fetchers has an open connection to the peer. */
+  readonly isConnected: boolean
+}
+
+export interface HealthTick {
+  readonly type: 'tick'
+  /** The other brokers that are not fenced. */
+  readonly peers: readonly PeerSample[]
+  /** How long records have waited for each broker, this one included. */
+  readonly lagMs: ReadonlyMap<number, Millis>
+  readonly diskMs: Millis
+  readonly pauseMs: Millis
+  /** The id of the demoted broker, or -1. */
+  readonly demotedId: number
+  readonly timeoutMs: Millis
+}
+
+export type HealthEvent =
+  | HealthTick
+  /** `deposed` is an answer that says that this broker is demoted or fenced, which our metadata does not show. */
+  | { readonly type: 'probed'; readonly id: number; readonly outcome: 'answered' | 'deposed' | 'refused' | 'failed' }
+  /** Another broker is waiting for somebody, and needs this one as a witness. */
+  | { readonly type: 'alerted' }
+
+export type HealthEffect =
+  | { readonly type: 'probe'; readonly id: number; readonly alerts: boolean; readonly isPadded: boolean }
+  /** Send a heartbeat with the report now. */
+  | { readonly type: 'report' }
+  /** Close the connections of producers and consumers. */
+  | { readonly type: 'dismissClients' }
+  | { readonly type: 'standing'; readonly standing: Standing }
+
+/** Whether this broker still has its partitions: certainly not if it is deposed, and perhaps not if it is isolated. */
+export type Standing = 'connected' | 'isolated' | 'deposed'
+
+/** Idle fetches return every 500 ms, so a shorter silence is normal. */
+const OVERDUE_MS: Millis = 750
+const ALERT_MS: Millis = 1000
+/** The interval of reports while a broker is demoted. */
+const DEMOTION_REPORT_MS: Millis = 1000
+/** A peak is remembered for one to two such periods. */
+const PEAK_PERIOD_MS: Millis = 2500
+/**
+ * An isolated broker cannot know whether the others have failed or it is cut off from them. So it keeps serving, but
+ * makes its clients reconnect, which lets them find any new leader. It does so often at first, and then rarely.
+ */
+const EARLY_ISOLATION_MS: Millis = 8000
+const EARLY_DISMISSAL_MS: Millis = 1000
+const LATE_DISMISSAL_MS: Millis = 5000
+
+/** A duration, with its highest value of the last few seconds. */
+class Gauge {
+  ms: Millis = 0
+  #peakMs: Millis = 0
+  #earlierPeakMs: Millis = 0
+
+  get peakMs(): Millis {
+    return Math.max(this.#peakMs, this.#earlierPeakMs)
+  }
+
+  set(ms: Millis, countedMs: Millis): void {
+    if (countedMs % PEAK_PERIOD_MS === 0) [this.#earlierPeakMs, this.#peakMs] = [this.#peakMs, 0]
+    this.ms = Math.min(Math.round(ms), 2 ** 31 - 1)
+    this.#peakMs = Math.max(this.#peakMs, this.ms)
+  }
+}
+
+class PeerState {
+  readonly silence = new Gauge()
+  readonly lag = new Gauge()
+  withoutFetchMs: Millis = 0
+  /** The state of the last probe. A tick uses up an answer. */
+  probe: 'none' | 'pending' | 'answered' = 'none'
+  refuses = false
+}
+
+/**
+ * One broker's view of its peers. It decides when to probe them, when to report to the controller, and when to send
+ * clients away. The controller's Judge decides who is sick.
+ *
+ * Replication itself shows that a link works, so a healthy cluster sends no probes. All times are counted in ticks, and
+ * therefore leave out the pauses of this process.
+ */
+export class PeerHealth {
+  standing: Standing = 'connected'
+  readonly #nodeId: number
+  readonly #peers = new Map<number, PeerState>()
+  readonly #ownLag = new Gauge()
+  readonly #disk = new Gauge()
+  readonly #pause = new Gauge()
+  /** The counted time. The remaining fields are times on this clock. */
+  #now: Millis = 0
+  #heardAt: Millis = 0
+  #alertedAt: Millis = -Infinity
+  #standingSince: Millis = 0
+  /** The first and the last of a series of answers that call this broker deposed. */
+  #deposedSince: Millis = Infinity
+  #deposedAt: Millis = -Infinity
+
+  constructor(nodeId: number) {
+    this.#nodeId = nodeId
+  }
+
+  get report(): Pick<HealthReport, 'delays' | 'diskMs' | 'pauseMs'> {
+    const delayOf = (to: number, kind: string, { ms, peakMs }: Gauge, peakMsMin: Millis) =>
+      peakMs < peakMsMin ? [] : [{ to, kind, ms, peakMs }]
+    const delays = delayOf(this.#nodeId, 'lag', this.#ownLag, TICK_MS)
+    for (const [id, { silence, lag }] of this.#peers) {
+      delays.push(...delayOf(id, 'silence', silence, OVERDUE_MS), ...delayOf(id, 'lag', lag, TICK_MS))
+    }
+    return { delays, diskMs: this.#disk.peakMs, pauseMs: this.#pause.peakMs }
+  }
+
+  step(event: HealthEvent): readonly HealthEffect[] {
+    if (event.type === 'tick') return this.#tick(event)
+    if (event.type === 'alerted') this.#alertedAt = this.#now
+    else this.#onProbed(event)
+    return []
+  }
+
+  #onProbed({ id, outcome }: Extract<HealthEvent, { type: 'probed' }>): void {
+    const peer = this.#peers.get(id)
+    if (peer === undefined) return
+    peer.probe = outcome === 'answered' || outcome === 'deposed' ? 'answered' : 'none'
+    peer.refuses = outcome === 'refused'
+    if (outcome !== 'deposed') return
+    this.#deposedSince = Math.min(this.#deposedSince, this.#now)
+    this.#deposedAt = this.#now
+  }
+
+  #tick(tick: HealthTick): HealthEffect[] {
+    const { peers, demotedId } = tick
+    const now = (this.#now += TICK_MS)
+    this.#ownLag.set(tick.lagMs.get(this.#nodeId) ?? 0, now)
+    this.#disk.set(tick.diskMs, now)
+    this.#pause.set(tick.pauseMs, now)
+
+    // The controller knows of delays around the demoted broker, so they need no witnesses.
+    const isSuspect = (id: number): boolean => demotedId === id || demotedId === this.#nodeId
+    let alerts = this.#ownLag.ms >= OVERDUE_MS && !isSuspect(this.#nodeId)
+    for (const sample of peers) {
+      const { silence, lag } = this.#measure(sample, tick, isSuspect(sample.id))
+      alerts ||= Math.max(silence.ms, lag.ms) >= OVERDUE_MS && !isSuspect(sample.id)
+    }
+    if (this.#peers.size > peers.length) {
+      for (const id of this.#peers.keys()) if (!peers.some(peer => peer.id === id)) this.#peers.delete(id)
+    }
+
+    const effects = this.#updateStanding(tick)
+    for (const [id, peer] of this.#peers) {
+      const isDue = alerts || isSuspect(id) || peer.withoutFetchMs >= OVERDUE_MS || this.#deposedSince <= now
+      if (!isDue || peer.probe === 'pending') continue
+      peer.probe = 'pending'
+      effects.push({ type: 'probe', id, alerts, isPadded: isSuspect(id) })
+    }
+
+    const isRoutine = demotedId !== -1 && now % DEMOTION_REPORT_MS === 0
+    if (alerts || isRoutine || now - this.#alertedAt <= ALERT_MS) effects.push({ type: 'report' })
+    return effects
+  }
+
+  /**
+   * Updates the gauges of one peer. Silence needs both missing traffic and unanswered probes: a broker that takes no
+   * new connections is not sick as long as replication goes on over the old ones.
+   */
+  #measure({ id, responses, fetches }: PeerSample, { lagMs }: HealthTick, isSuspect: boolean): PeerState {
+    const peer = entryOf(this.#peers, id, () => new PeerState())
+    const isHeard = responses === 'flowing' || peer.probe === 'answered'
+    const isMissed = responses === 'missing' || fetches === 'missing' || isSuspect
+    if (isHeard) this.#heardAt = this.#now
+    if (peer.probe === 'answered') peer.probe = 'none'
+    peer.silence.set(isMissed && !isHeard ? peer.silence.ms + TICK_MS : 0, this.#now)
+    peer.lag.set(lagMs.get(id) ?? 0, this.#now)
+    peer.withoutFetchMs = fetches === 'missing' ? peer.withoutFetchMs + TICK_MS : 0
+    return peer
+  }
+
+  #updateStanding(tick: HealthTick): HealthEffect[] {
+    if (this.#now - this.#deposedAt > ALERT_MS) this.#deposedSince = Infinity
+    const standing = this.#findStanding(tick)
+    const effects: HealthEffect[] = []
+    if (standing !== this.standing) {
+      this.standing = standing
+      this.#standingSince = this.#now
+      effects.push({ type: 'standing', standing })
+    }
+
+    const ageMs = this.#now - this.#standingSince
+    const isDue = ageMs % (ageMs < EARLY_ISOLATION_MS ? EARLY_DISMISSAL_MS : LATE_DISMISSAL_MS) === 0
+    if (standing === 'deposed' || (standing === 'isolated' && isDue)) effects.push({ type: 'dismissClients' })
+    return effects
+  }
+
+  #findStanding({ peers, demotedId, timeoutMs }: HealthTick): Standing {
+    // A broker that knows of its demotion answers with errors that name the new leaders.
+    if (demotedId === this.#nodeId) return 'connected'
+    // One answer proves nothing, because a peer may get the metadata a moment before we do.
+    if (this.#deposedAt > this.#deposedSince) return 'deposed'
+    if (this.#now - this.#heardAt < timeoutMs || peers.some(({ fetches }) => fetches === 'flowing')) return 'connected'
+
+    // A peer that has closed our connections and refuses new ones has stopped, and so has not taken over.
+    const running = peers.filter(({ id, isConnected }) => isConnected || !this.#peers.get(id)!.refuses)
+    const isIsolated = running.length >= 2 && running.some(({ id }) => this.#peers.get(id)!.silence.ms >= timeoutMs)
+    return isIsolated ? 'isolated' : 'connected'
+  }
+}

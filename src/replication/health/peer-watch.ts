@@ -1,0 +1,189 @@
+import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
+import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
+import { allowsDemotion, sickTimeoutOf } from '../../metadata/demotion.js'
+import type { MetadataImage } from '../../metadata/image.js'
+import type { HealthReport } from '../../metadata/registration/health-tag.js'
+import type { BrokerClients } from '../../peers/broker-clients.js'
+import { isConnectionRefused } from '../../peers/versioned-peer.js'
+import type { Clock, Logger, Millis } from '../../runtime/ports.js'
+import { Ticker } from '../../runtime/ticker.js'
+import type { ReplicaManager } from '../replica-manager.js'
+import { CommitWaits } from './commit-waits.js'
+import type { DirectoryWatches } from './directory-watches.js'
+import { type HealthEffect, PeerHealth, type PeerSample, type Standing, type Traffic } from './peer-health.js'
+import { PROBE_ANSWER_TAG, PROBE_TAG, type Probe, type ProbeAnswer } from './probe-tag.js'
+
+export interface PeerWatchParts {
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly config: () => BrokerConfig
+  readonly replicas: ReplicaManager
+  readonly watches: Pick<DirectoryWatches, 'of'>
+  /** Connections that carry only probes. */
+  readonly probes: BrokerClients
+  readonly sendHeartbeat: () => void
+  /** Closes the connections of producers and consumers. With false, keeps those that are not closed yet. */
+  readonly dismissClients: (isDismissed: boolean) => void
+}
+
+/** More than a jumbo frame. */
+const PADDING_BYTES = 10_000
+/** A disk that has made no progress for this long is probably about to count as stalled. */
+const HANGING_MS: Millis = 1400
+
+const STANDING_TEXTS: Readonly<Record<Standing, string>> = {
+  connected: 'this broker no longer sends its clients away',
+  isolated: 'this broker reaches no other broker: making its clients reconnect, so that they find any new leaders',
+  deposed: 'this broker has lost its partitions, and gets no metadata from the controller: sending its clients away',
+}
+
+/** Drives PeerHealth: samples replication and disks at each tick, and sends the probes. */
+export class PeerWatch implements MetadataSubscriber {
+  readonly name = 'health of peers'
+  readonly #parts: PeerWatchParts
+  readonly #ticker: Ticker
+  readonly #waits: CommitWaits
+  /** Null while no broker can be demoted. */
+  #health: PeerHealth | null = null
+  #timeoutMs: Millis = Infinity
+  #peerIds: readonly number[] = []
+  /** The in-sync followers of this broker's partitions. Null if the metadata has changed since they were listed. */
+  #followerIds: ReadonlySet<number> | null = null
+  /** The followers that have fetched since the last tick. */
+  readonly #fetchedIds = new Set<number>()
+  #isClosed = false
+
+  constructor(parts: PeerWatchParts) {
+    this.#parts = parts
+    this.#ticker = new Ticker(parts.clock, lateMs => this.#tick(lateMs))
+    this.#waits = new CommitWaits(parts.replicas.nodeId)
+  }
+
+  onMetadata({ topics, brokers, controllers, configs }: MetadataDelta, image: MetadataImage): void {
+    const { replicas, config } = this.#parts
+    if (topics.size > 0) this.#followerIds = null
+    if (brokers.size + controllers.size + configs.length === 0 || this.#isClosed) return
+
+    const unfenced = [...image.cluster.brokers.values()].filter(({ fenced }) => !fenced).map(({ id }) => id)
+    this.#peerIds = unfenced.filter(id => id !== replicas.nodeId)
+    this.#timeoutMs = allowsDemotion(image) ? sickTimeoutOf(config()) : Infinity
+    const isInCluster = image.cluster.brokers.size > 1 && unfenced.includes(replicas.nodeId)
+    this.#setRunning(isInCluster && this.#timeoutMs !== Infinity)
+  }
+
+  /** Returns the report for the next heartbeat, or null if this broker watches nobody. */
+  report(): HealthReport | null {
+    if (this.#health === null) return null
+    const { report } = this.#health
+    return {
+      ...report,
+      // A heartbeat may be sent after a pause, before the overdue tick has noticed it.
+      pauseMs: Math.min(Math.max(report.pauseMs, Math.round(this.#ticker.lateMs)), 2 ** 31 - 1),
+      timeoutMs: Math.min(this.#timeoutMs, 2 ** 31 - 1),
+      minInsyncReplicas: this.#parts.config().get('min.insync.replicas'),
+      isHandingOver: this.#isHandingOver,
+    }
+  }
+
+  answer({ brokerId, alerts }: Probe): ProbeAnswer {
+    if (alerts) this.#health?.step({ type: 'alerted' })
+    const { image, demotedId } = this.#parts.replicas
+    const isDeposed = demotedId === brokerId || image?.cluster.broker(brokerId)?.fenced === true
+    return { deposedAtOffset: isDeposed ? image!.offset : -1 }
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#setRunning(false)
+    this.#parts.probes.close()
+  }
+
+  #setRunning(isRunning: boolean): void {
+    const { replicas } = this.#parts
+    if (isRunning === (this.#health !== null)) return
+    if (this.#health !== null && this.#health.standing !== 'connected') this.#enter('connected')
+    this.#health = isRunning ? new PeerHealth(replicas.nodeId) : null
+    this.#waits.clear()
+    replicas.commitWaits = isRunning ? this.#waits : null
+    replicas.fetchHandler.onFollowerServed = isRunning ? this.#onFollowerServed : null
+    if (isRunning) this.#ticker.start()
+    else this.#ticker.stop()
+  }
+
+  readonly #onFollowerServed = (followerId: number, bytes: number): void => {
+    this.#fetchedIds.add(followerId)
+    if (bytes > 0) this.#waits.onSent(followerId, bytes)
+  }
+
+  /**
+   * Whether HandOver deals with this broker's lagging replicas. It is worth waiting for if it would spare other
+   * directories, or if the user has chosen its timeout.
+   */
+  get #isHandingOver(): boolean {
+    const { replicas, watches, config } = this.#parts
+    const isAwaited = replicas.directories.length > 1 || config().effective.has('log.dir.stall.timeout.ms')
+    const hasStall = replicas.directories
+      .map(directory => watches.of(directory))
+      .some(({ state, withoutProgressMs }) => state === 'stalled' || (isAwaited && withoutProgressMs >= HANGING_MS))
+    return hasStall || replicas.repairs.damaged().length > 0
+  }
+
+  #tick(pauseMs: Millis): void {
+    const { replicas, watches, sendHeartbeat, dismissClients } = this.#parts
+    let diskMs = 0
+    for (const directory of replicas.directories) {
+      const { state, waitMs } = watches.of(directory)
+      if (state === 'slow') diskMs = Math.max(diskMs, waitMs)
+    }
+
+    const health = this.#health!
+    const { demotedId } = replicas
+    const [peers, lagMs, timeoutMs] = [this.#samplePeers(), this.#waits.tick(), this.#timeoutMs]
+    for (const effect of health.step({ type: 'tick', peers, lagMs, diskMs, pauseMs, demotedId, timeoutMs })) {
+      if (effect.type === 'probe') void this.#probe(health, effect)
+      else if (effect.type === 'report') sendHeartbeat()
+      else if (effect.type === 'dismissClients') dismissClients(true)
+      else this.#enter(effect.standing)
+    }
+  }
+
+  #samplePeers(): PeerSample[] {
+    const { replicas } = this.#parts
+    const followerIds = (this.#followerIds ??= new Set(
+      [...replicas.onlinePartitions()].flatMap(({ isLeader, isr }) => (isLeader ? isr : [])),
+    ))
+    const samples = this.#peerIds.map(id => {
+      let responses: Traffic = 'unused'
+      let isConnected = false
+      for (const fetcher of replicas.cluster!.fetchers.fetchers()) {
+        if (fetcher.leaderId !== id) continue
+        if (fetcher.takeHasRead()) responses = 'flowing'
+        else if (responses === 'unused') responses = 'missing'
+        isConnected ||= fetcher.isConnected
+      }
+      const fetches: Traffic = this.#fetchedIds.has(id) ? 'flowing' : followerIds.has(id) ? 'missing' : 'unused'
+      return { id, responses, fetches, isConnected }
+    })
+    this.#fetchedIds.clear()
+    return samples
+  }
+
+  async #probe(health: PeerHealth, { id, alerts, isPadded }: Extract<HealthEffect, { type: 'probe' }>): Promise<void> {
+    const { replicas, probes } = this.#parts
+    const probe = { brokerId: replicas.nodeId, alerts, padding: Buffer.alloc(isPadded ? PADDING_BYTES : 0) }
+    try {
+      const response = await probes.call(id, DescribeLogDirs, 2, { topics: [], ...PROBE_TAG.write(probe) })
+      const isNews = (PROBE_ANSWER_TAG.read(response)?.deposedAtOffset ?? -1) > replicas.image!.offset
+      const isDeposed = isNews && replicas.demotedId !== replicas.nodeId
+      health.step({ type: 'probed', id, outcome: isDeposed ? 'deposed' : 'answered' })
+    } catch (error) {
+      health.step({ type: 'probed', id, outcome: isConnectionRefused(error) ? 'refused' : 'failed' })
+    }
+  }
+
+  #enter(standing: Standing): void {
+    this.#parts.logger[standing === 'connected' ? 'info' : 'warn']({}, STANDING_TEXTS[standing])
+    if (standing === 'connected') this.#parts.dismissClients(false)
+  }
+}
