@@ -53,6 +53,11 @@ export class LoopNetwork {
     this.#cut.add(`${b} ${a}`)
   }
 
+  /** Drops all further bytes of the open connections, like a firewall that has lost its state. New ones work. */
+  silenceOpenConnections(): void {
+    for (const end of this.#ends) end.isSilenced = true
+  }
+
   heal(): void {
     this.#cut.clear()
     // What was held back is lost with its connections.
@@ -108,6 +113,7 @@ class LoopEnd implements Connection {
   readonly peerHost: string
   peer: LoopEnd | null = null
   hasLost = false
+  isSilenced = false
   readonly #network: LoopNetwork
   #handler: ConnectionHandler | null = null
   readonly #incoming: Buffer[] = []
@@ -133,7 +139,7 @@ class LoopEnd implements Connection {
     done?.()
     const { peer } = this
     if (this.#isClosed || peer === null) return false
-    if (this.#network.isCut(this.host, this.peerHost)) {
+    if (this.isSilenced || this.#network.isCut(this.host, this.peerHost)) {
       this.hasLost = true
       return true
     }

@@ -1,0 +1,166 @@
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { ErrorCode } from '#protocol/errors.js'
+import { Fetch } from '#protocol/messages/fetch.js'
+import { Metadata } from '#protocol/messages/metadata.js'
+import { Produce } from '#protocol/messages/produce.js'
+import { demotionIn } from '#src/metadata/demotion.js'
+import { batchOf, produceRequest } from '../../handlers/replica-support.js'
+import { StallingCluster } from './stalling-cluster.js'
+
+const { NONE, NOT_LEADER_OR_FOLLOWER } = ErrorCode
+
+/** Starts a cluster in which broker 2 leads the topic `t`, and node 1 is the active controller. */
+async function begin(t: TestContext, options: Record<string, string> = {}, replicas = [2, 1, 3]) {
+  const cluster = await StallingCluster.start(t, { 'auto.leader.rebalance.enable': 'true', ...options })
+  await cluster.createTopic('t', [replicas])
+  assert.equal(await cluster.produce(replicas[0]!, 't'), NONE)
+  assert.equal(cluster.nodes[2].broker.parts!.quorum.leaderPlace.leaderId, 1)
+  const isolate = (id: number) => {
+    for (const other of [1, 2, 3]) cluster.network.cut(`node${id}`, `node${other}`)
+  }
+  const demotedId = () => demotionIn(cluster.nodes[2].broker.parts!.image())?.brokerId ?? null
+  return { cluster, two: cluster.nodes[1], isolate, demotedId }
+}
+
+/** A fetch as kafkajs sends it, without a leader epoch. */
+function fetchAt(fetchOffset: number, maxWaitMs: number) {
+  const topics = [{ topic: 't', partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 1000 }] }]
+  return { maxWaitMs, minBytes: 1, topics }
+}
+
+test('a leader that is cut off is replaced within three seconds, and leads again after it has healed', async t => {
+  const { cluster, isolate, demotedId } = await begin(t)
+  isolate(2)
+  await cluster.until(() => cluster.state('t') === '1: 1,3', 2750)
+  assert.deepEqual([await cluster.produce(1, 't', 0, 250), demotedId(), cluster.isFenced(2)], [NONE, 2, false])
+
+  cluster.network.heal()
+  const heldMs = await cluster.until(() => cluster.state('t') === '1: 1,2,3', 15_000)
+  assert.ok(heldMs >= 4000, `back in the ISR after ${heldMs} ms`)
+  await cluster.until(() => cluster.state('t') === '2: 1,2,3', 6000)
+  assert.equal(demotedId(), null)
+})
+
+test('an active controller that is cut off is replaced within four seconds', async t => {
+  const { cluster, isolate } = await begin(t, {}, [1, 2, 3])
+  isolate(1)
+  await cluster.until(() => cluster.state('t') === '2: 2,3', 3750)
+})
+
+test("with sick.broker.timeout.ms=0, a cut link changes nothing before Kafka's timeouts", async t => {
+  const { cluster } = await begin(t, { 'sick.broker.timeout.ms': '0' })
+  cluster.network.cut('node2', 'node3')
+  await cluster.clock.advance(8000)
+  assert.equal(cluster.state('t'), '2: 1,2,3')
+})
+
+test('a demoted broker rejoins an ISR that needs it', async t => {
+  const { cluster, two, demotedId } = await begin(t, {}, [1, 2, 3])
+  await cluster.createTopic('other', [[2, 3, 1]])
+  cluster.network.cut('node2', 'node3')
+  await cluster.until(() => demotedId() !== null, 3000)
+  const { partitionEpoch } = cluster.partition('t')
+  await cluster.clock.advance(2000)
+  assert.deepEqual([demotedId(), cluster.partition('t').partitionEpoch], [2, partitionEpoch])
+
+  await cluster.finish(cluster.nodes[2].broker.parts!.broker!.leave())
+  assert.equal(two.broker.parts!.broker!.replicas.demotedId, 2)
+  await cluster.until(() => cluster.state('t') === '1: 1,2', 1000)
+})
+
+test('an isolated broker closes the connections of consumers, but still serves them and admin tools', async t => {
+  const { cluster, two, isolate } = await begin(t)
+  const [waiting, idle, admin] = [two.connect(), two.connect(), two.connect()]
+  waiting.send(Fetch, 11, fetchAt(1, 30_000))
+  idle.send(Fetch, 11, fetchAt(0, 0))
+  admin.send(Metadata, 9, { topics: null })
+  isolate(2)
+  await cluster.until(() => waiting.transport.isDestroyed, 3000)
+  assert.equal(idle.transport.isDestroyed, false)
+
+  for (const client of [idle, admin]) client.send(Metadata, 9, { topics: null })
+  assert.deepEqual([idle.transport.isDestroyed, admin.transport.isDestroyed], [true, false])
+  const { responses } = await cluster.ask(2, [Fetch, 11], fetchAt(0, 0))
+  assert.ok(responses[0]!.partitions[0]!.records!.length > 0)
+})
+
+test('a leader that gets no metadata learns of its demotion from a peer, and closes its clients', async t => {
+  const { cluster, two } = await begin(t)
+  const consumer = two.connect()
+  consumer.send(Fetch, 11, fetchAt(1, 30_000))
+  cluster.network.cut('node1', 'node2')
+  await cluster.until(() => consumer.transport.isDestroyed, 4000)
+  assert.equal(cluster.state('t'), '3: 1,3')
+})
+
+test('a replica that is handed over ends a waiting fetch with an error', async t => {
+  const { cluster, two, demotedId } = await begin(t)
+  two.stall(two.pathOf('t'))
+  const { responses } = await cluster.ask(2, [Fetch, 11], fetchAt(1, 30_000), 4000)
+  assert.deepEqual([responses[0]!.partitions[0]!.errorCode, demotedId()], [NOT_LEADER_OR_FOLLOWER, null])
+})
+
+test('a demoted leader sets its acks=1 records aside, even if it stays in the ISR', async t => {
+  const { cluster, two, isolate } = await begin(t, { 'min.insync.replicas': '1' }, [2, 1])
+  isolate(2)
+  await cluster.ask(2, [Produce, 9], produceRequest(batchOf(['only here']), { acks: 1 }))
+  await cluster.until(() => cluster.state('t') === '1: 1,2', 3000)
+  cluster.network.heal()
+  const { directory } = two.broker.parts!.broker!.replicas.partitionOf('t', 0)
+  await cluster.until(() => directory.setAside.entries.length === 1, 8000)
+})
+
+test('connections that a firewall has forgotten are replaced, and no leader moves', async t => {
+  const { cluster } = await begin(t)
+  const { partitionEpoch } = cluster.partition('t')
+  cluster.network.silenceOpenConnections()
+  assert.equal(await cluster.produce(2, 't', 0, 1750), NONE)
+  const start = cluster.clock.now()
+  await cluster.createTopic('forwarded', [[1, 2, 3]])
+  assert.ok(cluster.clock.now() - start < 2500)
+  await cluster.clock.advance(10_000)
+  assert.equal(cluster.partition('t').partitionEpoch, partitionEpoch)
+})
+
+test('a connection whose request is only slow is kept', async t => {
+  const { cluster, demotedId } = await begin(t, { 'replica.fetch.wait.max.ms': '5000' })
+  await cluster.clock.advance(12_000)
+  const warnings = cluster.nodes.flatMap(({ logger }) => logger.lines).filter(({ level }) => level === 'warn')
+  assert.deepEqual([warnings.filter(({ message }) => /replacing|clients/.test(message)), demotedId()], [[], null])
+})
+
+test('writes do not pile up behind one that has waited for a second', async t => {
+  const { cluster, two, isolate } = await begin(t, { 'sick.broker.timeout.ms': '0' })
+  const { log } = two.broker.parts!.broker!.replicas.partitionOf('t', 0)
+  const [producer, before] = [two.connect(), log.logEndOffset]
+  isolate(2)
+  for (let sent = 0; sent < 10; sent++) {
+    producer.send(Produce, 9, produceRequest(batchOf(['record']), { timeoutMs: 30_000 }))
+    await cluster.clock.advance(400)
+  }
+  assert.equal(log.logEndOffset - before, 4)
+})
+
+test('a follower that answers probes but copies nothing is demoted', async t => {
+  const { cluster, demotedId } = await begin(t)
+  cluster.nodes[2].broker.parts!.broker!.replicas.cluster!.fetchers.close()
+  assert.deepEqual([await cluster.produce(2, 't', 0, 2750), demotedId()], [NONE, 3])
+})
+
+test('the time that a follower needs for a large response does not count against it', async t => {
+  const { cluster, two, demotedId } = await begin(t)
+  cluster.nodes[2].broker.parts!.broker!.replicas.cluster!.fetchers.close()
+  await cluster.clock.advance(50)
+  two.broker.parts!.broker!.replicas.commitWaits!.onSent(3, 4_000_000)
+  two.connect().send(Produce, 9, produceRequest(batchOf(['record'])))
+  const tookMs = await cluster.until(() => demotedId() === 3, 6750)
+  assert.ok(tookMs >= 5750, `demoted after ${tookMs} ms`)
+})
+
+test('a demoted node gives up the leadership of the quorum', async t => {
+  const { cluster, demotedId } = await begin(t)
+  cluster.nodes[0].broker.parts!.broker!.replicas.cluster!.fetchers.close()
+  assert.deepEqual([await cluster.produce(2, 't'), demotedId()], [NONE, 1])
+  await cluster.until(() => cluster.nodes[2].broker.parts!.quorum.leaderPlace.leaderId > 1, 2000)
+})
