@@ -101,6 +101,15 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       load: 'background',
       isSimulated: true,
     },
+    'sim-sick': {
+      script: 'sim',
+      question: 'Does a cluster go on while one node or link is sick?',
+      short: ['--sick yes --seed $SEED --runs 44 --brief'],
+      long: ['--sick yes --seed $SEED --runs 1000 --brief'],
+      budget: 60,
+      load: 'background',
+      isSimulated: true,
+    },
     'sim-kept': {
       script: 'sim',
       question: 'Do the seeds pass that once found a fault?',

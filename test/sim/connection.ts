@@ -1,6 +1,6 @@
 import { crc32c } from '#protocol/records/checksum/crc32c.js'
 import type { Connection, ConnectionHandler } from '#src/runtime/ports.js'
-import { newLane, type SimNetwork } from './network.js'
+import { type Flow, type Lane, newLane, type SimNetwork } from './network.js'
 import { ProcessGone, type SimProcess } from './process.js'
 
 /** Size of the socket buffer, and the number of waiting bytes from which `write` returns false. */
@@ -21,9 +21,9 @@ export class SimConnection implements Connection {
   readonly localPort: number
   peer!: SimConnection
   /** Whether this is the end of the server. */
-  isAccepted = false
+  readonly isAccepted: boolean
   /** Data travelling to this end. */
-  readonly incoming = newLane()
+  readonly incoming: Lane
   readonly #network: SimNetwork
   #handler: ConnectionHandler | null = null
   #received: Segment[] = []
@@ -44,21 +44,16 @@ export class SimConnection implements Connection {
   #isGone = false
   #isClosed = false
 
-  constructor(
-    network: SimNetwork,
-    process: SimProcess,
-    hostName: string,
-    peerHost: string,
-    remotePort: number,
-    localPort: number,
-  ) {
+  constructor(network: SimNetwork, process: SimProcess, flow: Flow, clientPort: number, isAccepted: boolean) {
     this.#network = network
     this.process = process
-    this.hostName = hostName
-    this.peerHost = peerHost
-    this.remoteAddress = peerHost
-    this.remotePort = remotePort
-    this.localPort = localPort
+    this.isAccepted = isAccepted
+    this.incoming = newLane(flow)
+    this.hostName = isAccepted ? flow.server : flow.client
+    this.peerHost = isAccepted ? flow.client : flow.server
+    this.remoteAddress = this.peerHost
+    this.remotePort = isAccepted ? clientPort : flow.port
+    this.localPort = isAccepted ? flow.port : clientPort
   }
 
   get isGone(): boolean {

@@ -80,6 +80,8 @@ export const WANTED: readonly string[] = [
   'leader elected without ISR and ELR',
   'partition without a leader',
   'broker fenced',
+  'broker demoted',
+  'demotion ended',
   'ISR shrunk',
   'ISR expanded',
   'replica moved from the ISR to the ELR',

@@ -8,6 +8,7 @@ import type { Wanted } from './plan.js'
 export interface KeptRun extends Omit<Wanted, 'isSmall'> {
   readonly seed: number
   readonly mistake: string | null
+  readonly sick?: string | null
 }
 
 /** The options of a run whose seed decides everything. */
@@ -35,6 +36,8 @@ export function keptRuns(): KeptRun[] {
       const damage = FAULTY.find(faulty => line.endsWith(`; damage ${faulty}`)) ?? false
       const drawn: KeptRun = { ...DRAWN, seed: Number.parseInt(line, 10), damage }
       if (line.endsWith('; drawn') || drawn.damage) return drawn
+      const sick = /; sick (\S+)$/.exec(line)?.[1]
+      if (sick !== undefined) return { ...drawn, sick }
       if (line.endsWith('; combined')) return { ...drawn, tiered: true, balance: true }
       const [seed, nodes, faults, directories, transactions, groups, io, drill, balance, tiered, mistake] = line
         .split(';')

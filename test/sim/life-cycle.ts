@@ -65,23 +65,27 @@ function dumpDisks(world: World, dump: (path: string, content: Buffer) => void):
 /** Starts the nodes of the plan. With `formatsAtStart`, they format their directories as `ottla start` does. */
 export function startNodes(world: World, formatsAtStart: boolean): void {
   const { plan } = world
-  const ids = Array.from({ length: plan.nodes }, (_, i) => i + 1)
+  const ids = plan.controllerIds ?? Array.from({ length: plan.nodes }, (_, i) => i + 1)
   const quorum =
     plan.initialVoters === null
       ? (['controller.quorum.voters', ids.map(id => `${id}@node${id}:9093`).join(',')] as const)
       : (['controller.quorum.bootstrap.servers', ids.map(id => `node${id}:9093`).join(',')] as const)
   const random = world.randomOf('directories')
-  const initial = ids.slice(0, plan.initialVoters ?? 0).map(id => `${id}@node${id}:9093:${random.uuid()}`)
-  for (let id = 1; id <= (plan.balance?.lastNode ?? plan.nodes); id++) {
-    const isController = id <= plan.nodes
+  const voterIds = ids.slice(0, plan.initialVoters ?? ids.length)
+  const initial = voterIds.map(id => `${id}@node${id}:9093:${random.uuid()}`)
+  const lastBroker = plan.balance?.lastNode ?? plan.nodes
+  for (let id = 1; id <= Math.max(lastBroker, ...ids); id++) {
+    const listenerByRole = new Map<string, string>()
+    if (id <= lastBroker) listenerByRole.set('broker', `PLAINTEXT://node${id}:9092`)
+    if (ids.includes(id)) listenerByRole.set('controller', `CONTROLLER://node${id}:9093`)
     const node = new SimNode(
       world,
       id,
       new Map([
-        ['process.roles', isController ? 'broker,controller' : 'broker'],
+        ['process.roles', [...listenerByRole.keys()].join(',')],
         ['node.id', String(id)],
         quorum,
-        ['listeners', `PLAINTEXT://node${id}:9092${isController ? `,CONTROLLER://node${id}:9093` : ''}`],
+        ['listeners', [...listenerByRole.values()].join(',')],
         ['inter.broker.listener.name', 'PLAINTEXT'],
         ['controller.listener.names', 'CONTROLLER'],
         ['log.dirs', plan.directories.join(',')],
@@ -97,10 +101,10 @@ export function startNodes(world: World, formatsAtStart: boolean): void {
     if (formatsAtStart) node.clusterIdChoice = { [world.seed % 3 === 0 ? 'assumed' : 'given']: CLUSTER_ID }
     if (plan.initialVoters === null) {
       if (node.clusterIdChoice === null) node.format(CLUSTER_ID, { kind: 'static' })
-    } else if (id > plan.initialVoters) node.format(CLUSTER_ID, { kind: 'noInitialControllers' })
+    } else if (!voterIds.includes(id)) node.format(CLUSTER_ID, { kind: 'noInitialControllers' })
     else node.format(CLUSTER_ID, { kind: 'initialControllers', voters: initial.join(',') })
     node.isAway = plan.balance?.lateNodes.includes(id) ?? false
     node.start()
   }
-  world.truth.setVoters(world.nodes.slice(0, plan.initialVoters ?? plan.nodes))
+  world.truth.setVoters(world.nodes.filter(({ id }) => voterIds.includes(id)))
 }

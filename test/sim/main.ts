@@ -10,9 +10,11 @@ import { type KeptRun, keptRuns } from './kept.js'
 import { CLUSTER_MUTANTS, WITHOUT_ASSERTIONS } from './mutants/mutants.js'
 import { runSeed } from './run.js'
 import { runSimulator } from './search.js'
+import { CONDITION_NAMES } from './sick/conditions.js'
 
 /** With this many runs, report expected events that never occurred. */
 const COVERING_RUNS = 50
+const SICK_EVENTS = CONDITION_NAMES.map(name => `sick: ${name}`)
 
 /** Wraps a flag so that its value is null if the flag is omitted. The seed then decides the value. */
 function drawn<Given, Value>(flag: Flag<Given | undefined>, convert: (given: Given) => Value): Flag<Value | null> {
@@ -38,6 +40,7 @@ const FLAGS = {
     word => word === 'yes' || (word !== 'no' && word),
   ),
   mistake: drawn(text('NAME', "the operator's mistake, or no"), String),
+  sick: drawn(choice(['yes', ...CONDITION_NAMES], 'keep one node or link sick, and demand progress'), String),
   debug: toggle('add debug lines to the trace'),
   dump: text('FOLDER', 'write the files of all nodes to FOLDER when a run fails'),
   brief: toggle('print failures without the last lines of the trace'),
@@ -57,8 +60,8 @@ await runSimulator<typeof FLAGS, KeptRun>({
   mutants: CLUSTER_MUTANTS,
   sharedEdits: WITHOUT_ASSERTIONS,
   keptRuns,
-  runOf: (seed, { nodes, faults, dirs, transactions, groups, io, drill, balance, tiered, damage, mistake }) => {
-    const features = { transactions, groups, drill, balance, tiered, damage, mistake }
+  runOf: (seed, { nodes, faults, dirs, transactions, groups, io, drill, balance, tiered, damage, mistake, sick }) => {
+    const features = { transactions, groups, drill, balance, tiered, damage, mistake, sick }
     return { seed, nodes, faults, directories: dirs, io: io ?? 'mixed', ...features }
   },
   flagsOf: ({ seed: _seed, directories, groups, io, ...same }, flags) => ({
@@ -92,7 +95,8 @@ await runSimulator<typeof FLAGS, KeptRun>({
     }
   },
   summarize: (runs, totals) => {
-    const missing = WANTED.filter(what => !totals.has(what))
+    const isSick = SICK_EVENTS.some(what => totals.has(what))
+    const missing = (isSick ? SICK_EVENTS : WANTED).filter(what => !totals.has(what))
     return runs >= COVERING_RUNS && missing.length > 0 ? [`never occurred: ${missing.join('; ')}`] : []
   },
 })

@@ -11,6 +11,26 @@ import type { Scheduler } from './scheduler.js'
  */
 const RETRANSMIT_MS = 200
 
+/** TCP waits this long before it repeats the first packet of a connection. */
+const SYN_RETRANSMIT_MS = 1000
+
+/** A connection, or an attempt to connect, as a firewall sees it. */
+export interface Flow {
+  readonly client: string
+  readonly server: string
+  readonly port: number
+  /** When its last packet was sent. */
+  activeAt: Millis
+  /** A firewall has lost its state, and drops its packets for good. */
+  isForgotten: boolean
+}
+
+/** Decides on each packet. Unlike on a cut link, the sender repeats a dropped packet at intervals that double. */
+export interface Firewall {
+  drops?(flow: Flow, from: string): boolean
+  refuses?(flow: Flow): boolean
+}
+
 /** A machine. */
 interface Host {
   readonly name: string
@@ -25,6 +45,7 @@ interface Listening {
 
 /** The link from one machine to another. */
 interface Way {
+  readonly from: string
   baseMs: Millis
   jitterMs: Millis
   /** Packets are held back. */
@@ -35,13 +56,14 @@ interface Way {
 
 /** One direction of a connection, which keeps its order. */
 export interface Lane {
+  readonly flow: Flow
   last: Millis
-  /** Packets held back by a cut link; null if there are none. */
+  /** Packets held back by a cut link or behind a dropped packet; null if there are none. */
   held: (() => void)[] | null
 }
 
-export function newLane(): Lane {
-  return { last: 0, held: null }
+export function newLane(flow: Flow): Lane {
+  return { flow, last: 0, held: null }
 }
 
 /** All machines, links and connections. */
@@ -53,6 +75,7 @@ export class SimNetwork {
   onSending: ((connection: SimConnection, bytes: Buffer) => void) | null = null
   /** Sees all bytes that processes send. */
   onSent: ((connection: SimConnection, bytes: Buffer) => void) | null = null
+  firewall: Firewall = {}
   readonly #hosts = new Map<string, Host>()
   readonly #ways = new Map<string, Way>()
   readonly #connections = new Set<SimConnection>()
@@ -85,7 +108,7 @@ export class SimNetwork {
     let way = this.#ways.get(key)
     if (way === undefined) {
       const baseMs = from === to ? 0.02 : 0.1 + this.random.next() * 0.9
-      way = { baseMs, jitterMs: from === to ? 0.02 : 0.5, isCut: false, lossOneIn: Infinity }
+      way = { from, baseMs, jitterMs: from === to ? 0.02 : 0.5, isCut: false, lossOneIn: Infinity }
       this.#ways.set(key, way)
     }
     return way
@@ -111,11 +134,11 @@ export class SimNetwork {
     for (const [lane, its] of this.#stuck) {
       if (its !== way) continue
       this.#stuck.delete(lane)
-      this.scheduler.after(this.random.next() * RETRANSMIT_MS, null, 'unstuck', () => this.#flow(way, lane))
+      this.scheduler.after(this.random.next() * RETRANSMIT_MS, null, 'unstuck', () => this.#release(way, lane))
     }
   }
 
-  #flow(way: Way, lane: Lane): void {
+  #release(way: Way, lane: Lane): void {
     if (way.isCut) {
       this.#stuck.set(lane, way)
       return
@@ -153,6 +176,7 @@ export class SimNetwork {
 
   /** Calls `arrive` after the delay of the link, or after it is restored. Calls for one lane keep their order. */
   travel(way: Way, lane: Lane, kind: string, arrive: () => void): void {
+    lane.flow.activeAt = this.scheduler.now
     lane.last = Math.max(lane.last, this.scheduler.now + this.delay(way))
     this.scheduler.at(lane.last, null, kind, () => {
       if (lane.held !== null) {
@@ -161,10 +185,29 @@ export class SimNetwork {
         this.coverage.count('packet held back by a cut link')
         lane.held = [arrive]
         this.#stuck.set(lane, way)
+      } else if (this.#isDropped(way, lane)) {
+        lane.held = [arrive]
+        this.#retransmit(way, lane, kind === 'syn' || kind === 'connected' ? SYN_RETRANSMIT_MS : RETRANSMIT_MS)
       } else {
         arrive()
       }
     })
+  }
+
+  #isDropped({ from }: Way, { flow }: Lane): boolean {
+    return flow.isForgotten || this.firewall.drops?.(flow, from) === true
+  }
+
+  #retransmit(way: Way, lane: Lane, afterMs: Millis): void {
+    this.scheduler.after(afterMs, null, 'retransmit', () => {
+      if (this.#isDropped(way, lane)) this.#retransmit(way, lane, 2 * afterMs)
+      else this.#release(way, lane)
+    })
+  }
+
+  /** The client's end of each open connection. */
+  get clientEnds(): SimConnection[] {
+    return [...this.#connections].filter(({ isAccepted, isGone }) => !isAccepted && !isGone)
   }
 
   /** The network port of a process. */
@@ -202,7 +245,7 @@ export class SimNetwork {
     if (process.isDead) return new Promise(() => {})
     const there = this.way(hostName, to)
     const back = this.way(to, hostName)
-    const lane = newLane()
+    const flow = { client: hostName, server: to, port, activeAt: scheduler.now, isForgotten: false }
     return new Promise((resolve, reject) => {
       let isOver = false
       const fail = (why: string, code: string): void => {
@@ -214,12 +257,13 @@ export class SimNetwork {
       scheduler.after(timeoutMs, process, 'connect timeout', () =>
         fail(`no answer within ${timeoutMs} ms`, 'ETIMEDOUT'),
       )
-      this.travel(there, lane, 'syn', () => {
+      this.travel(there, newLane(flow), 'syn', () => {
         const host = this.#hosts.get(to)
         if (host === undefined || !host.isUp || isOver || process.isDead) return
         const listening = host.listeners.get(port)
-        if (listening === undefined || listening.process.isDead || this.#admitted?.includes(hostName) === false) {
-          this.travel(back, newLane(), 'refused', () => {
+        const isRefused = this.#admitted?.includes(hostName) === false || this.firewall.refuses?.(flow) === true
+        if (listening === undefined || listening.process.isDead || isRefused) {
+          this.travel(back, newLane(flow), 'refused', () => {
             scheduler.at(scheduler.now, process, 'refused', () => {
               this.coverage.count('connection refused')
               fail('connection refused (ECONNREFUSED)', 'ECONNREFUSED')
@@ -227,7 +271,7 @@ export class SimNetwork {
           })
           return
         }
-        const [client, server] = this.#pair(hostName, process, to, port, listening.process)
+        const [client, server] = this.#pair(flow, process, listening.process)
         scheduler.at(scheduler.now, listening.process, 'accept', () => {
           if (!server.isGone) listening.onConnection(server)
         })
@@ -243,19 +287,12 @@ export class SimNetwork {
     })
   }
 
-  #pair(
-    from: string,
-    client: SimProcess,
-    to: string,
-    port: number,
-    server: SimProcess,
-  ): [SimConnection, SimConnection] {
+  #pair(flow: Flow, client: SimProcess, server: SimProcess): [SimConnection, SimConnection] {
     const clientPort = this.#nextPort++
-    const near = new SimConnection(this, client, from, to, port, clientPort)
-    const far = new SimConnection(this, server, to, from, clientPort, port)
+    const near = new SimConnection(this, client, flow, clientPort, false)
+    const far = new SimConnection(this, server, flow, clientPort, true)
     near.peer = far
     far.peer = near
-    far.isAccepted = true
     this.#connections.add(near)
     this.#connections.add(far)
     return [near, far]

@@ -40,6 +40,8 @@ export interface TransactionPlan {
 /** Everything that the seed determines. */
 export interface Plan {
   readonly nodes: number
+  /** The ids of the controllers, unless they are 1 to `nodes`. Those above `nodes` are no brokers. */
+  readonly controllerIds?: readonly number[]
   /** The initial number of voters, which can change with kraft.version 1; null for static voters. */
   readonly initialVoters: number | null
   /** Options of all nodes. */
@@ -119,7 +121,14 @@ export interface Wanted {
 export function drawPlan(seed: number, wanted: Wanted): Plan {
   const plan = drawFeatures(seed, wanted)
   const { damage, options } = drawDamage(seed, plan.nodes, wanted.damage)
-  return { ...plan, damage, options: new Map([...plan.options, ...options]) }
+  return { ...plan, damage, options: new Map([...plan.options, ...options, ...drawSickTimeout(seed)]) }
+}
+
+/** Without this option, the session timeout and the lag time of the seed delay each demotion. */
+function drawSickTimeout(seed: number): [string, string][] {
+  const random = new SeededRandom(Math.imul(seed + 41, 0x7feb352d) >>> 0)
+  const value = random.pick(['2000', '2000', '2000', '2000', '2000', '2000', '0', null])
+  return value === null ? [] : [['sick.broker.timeout.ms', value]]
 }
 
 function drawFeatures(seed: number, wanted: Wanted): Plan {

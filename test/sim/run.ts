@@ -1,5 +1,3 @@
-import { ErrorCode } from '#protocol/errors.js'
-import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { loadBalancer } from '#src/broker/controller/balancer-switch.js'
 import { loadTiering } from '#src/broker/tiering/tiering-switch.js'
 import { PeerError } from '#src/peers/peer.js'
@@ -9,7 +7,7 @@ import { Violation } from './checkers/history.js'
 import { findOtherImage } from './checkers/images.js'
 import { SimAdmin } from './client/admin.js'
 import type { ClusterClient } from './client/cluster-client.js'
-import { isPassing, unexpected } from './client/errors.js'
+import { createTopic } from './client/create-topic.js'
 import { GroupMember } from './client/group-member.js'
 import { SimMover } from './client/mover.js'
 import { SimProducer } from './client/producer.js'
@@ -25,7 +23,9 @@ import type { IoChoice } from './io-plan.js'
 import { runWorld, startNodes } from './life-cycle.js'
 import { drawMistake, type Mistake } from './operator/mistakes.js'
 import { Operator } from './operator/operator.js'
-import { drawPlan, type TopicPlan } from './plan.js'
+import { drawPlan, type Plan } from './plan.js'
+import { drawSickPlan } from './sick/plan.js'
+import { SickRun } from './sick/run.js'
 import { StallDrill } from './stall-drill.js'
 import { TieredRun } from './tiered.js'
 import { TransactionRun } from './transactions.js'
@@ -60,6 +60,8 @@ export interface RunOptions {
   readonly damage?: boolean | Faulty | null
   /** The name of the operator's mistake, or 'no'. By default, most seeds draw one. */
   readonly mistake?: string | null
+  /** Makes this a run with one lasting fault or with hiccups: the name of one, or 'yes' to let the seed choose. */
+  readonly sick?: string | null
   /** Duration of the fault phase instead of the seed's, ms. */
   readonly safetyMs?: number
 }
@@ -84,6 +86,10 @@ const TAIL_LINES = 60
 
 /** Runs one seed. Never rejects: the result contains the failure. */
 export async function runSeed(seed: number, options: RunOptions = {}): Promise<RunResult> {
+  if (options.sick) {
+    const plan = drawSickPlan(seed, options.sick, options)
+    return runPlan(seed, plan, options, world => new SickRun(world, plan))
+  }
   const { nodes = null, faults = null, directories = null, transactions = null, groups = null } = options
   const { io = 'mixed', drill = null, balance = null, tiered = null, damage = null } = options
   const drawn = drawPlan(seed, { nodes, faults, directories, transactions, groups, io, drill, balance, tiered, damage })
@@ -95,9 +101,18 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
   if (plan.assignedGroups !== null) await import('re2js')
   if (plan.balance !== null) await loadBalancer()
   if (plan.tiered !== null) await loadTiering()
+  return runPlan(seed, plan, options, world => new Phases(world, mistake))
+}
+
+async function runPlan(
+  seed: number,
+  plan: Plan,
+  options: RunOptions,
+  createPhases: (world: World) => { run(): Promise<void> },
+): Promise<RunResult> {
   const world = new World(seed, plan, options.debug === true)
   if (options.echo !== undefined) world.scheduler.echo = options.echo
-  await runWorld(world, () => new Phases(world, mistake), { dump: options.dump })
+  await runWorld(world, () => createPhases(world), { dump: options.dump })
   const { scheduler, coverage, history } = world
   return {
     seed,
@@ -147,14 +162,17 @@ class Phases {
     this.#operator = new Operator(world)
     let endEarly = (): void => {}
     const whole = world.spawn(director.process, async () => {
-      for (const topic of plan.topics) await this.#createTopic(topic)
+      for (const topic of plan.topics) await createTopic(world, director, topic)
       if (plan.assignedGroups?.hasDeadLetters) {
         const configs = [{ name: 'errors.deadletterqueue.group.enable', value: 'true' }]
-        await this.#createTopic({ ...plan.topics[0]!, name: DEAD_LETTER_TOPIC, partitions: 1, configs })
+        await createTopic(world, director, { ...plan.topics[0]!, name: DEAD_LETTER_TOPIC, partitions: 1, configs })
       }
       if (plan.damage?.hasTable) {
         world.logs.compactedTopics.add(TABLE.name)
-        await this.#createTopic({ ...TABLE, replicationFactor: Math.min(plan.nodes, TABLE.replicationFactor) })
+        await createTopic(world, director, {
+          ...TABLE,
+          replicationFactor: Math.min(plan.nodes, TABLE.replicationFactor),
+        })
       }
       await this.#groups?.configure(director)
       if (plan.tiered !== null) this.#tiered = new TieredRun(world, plan.tiered, world.bucket!)
@@ -229,26 +247,6 @@ class Phases {
     this.#operator.isMistaken = true
     await make(this.#operator)
     this.#operator.isMistaken = false
-  }
-
-  async #createTopic(topic: TopicPlan): Promise<void> {
-    const director = this.#director
-    const { name, partitions, replicationFactor, configs } = topic
-    for (;;) {
-      try {
-        const topics = [{ name, numPartitions: partitions, replicationFactor, assignments: [], configs: [...configs] }]
-        const answer = await director.ask(-1, CreateTopics, 5, { topics, timeoutMs: 10_000 })
-        const code = answer.topics[0]!.errorCode
-        if (code === ErrorCode.NONE || code === ErrorCode.TOPIC_ALREADY_EXISTS) break
-        if (!isPassing(code) && code !== ErrorCode.INVALID_REPLICATION_FACTOR) throw unexpected('CreateTopics', code)
-      } catch (error) {
-        if (!(error instanceof PeerError)) throw error
-      }
-      await director.pause(200)
-    }
-    this.#world.history.topics.set(name, partitions)
-    if (topic.deletes !== 'retention') return
-    for (let i = 0; i < partitions; i++) this.#world.history.partition(name, i).willDelete(Infinity)
   }
 
   /** Starts the clients and returns their host names. */

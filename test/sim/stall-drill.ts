@@ -3,15 +3,14 @@ import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { Produce } from '#protocol/messages/produce.js'
-import { buildBatch } from '#protocol/records/build.js'
 import type { PartitionImage } from '#src/metadata/image.js'
-import { PeerError } from '#src/peers/peer.js'
 import type { Millis } from '#src/runtime/ports.js'
 import type { SeededRandom } from '../support/random.js'
 import { type PartitionHistory, Violation } from './checkers/history.js'
 import type { ClusterClient } from './client/cluster-client.js'
-import { isPassing, unexpected } from './client/errors.js'
+import { unexpected } from './client/errors.js'
 import { readAll } from './client/reader.js'
+import { produceRequest, writeOne } from './client/write-one.js'
 import type { SimNode } from './node.js'
 import type { World } from './world.js'
 
@@ -198,22 +197,7 @@ export class StallDrill {
 
   async #writeOne(client: ClusterClient, history: PartitionHistory, number: number): Promise<boolean> {
     const leader = await client.leaderOf(history.topic, history.partition, () => this.#isOver)
-    if (leader === null) return false
-    const writer = client.clientId
-    const value = `${writer}-${number}`
-    const record = { value, writer, number, isIdempotent: false, isSentOnce: true, isAcknowledged: false }
-    history.willSend(record)
-    try {
-      const answer = await client.ask(leader, Produce, 9, produceRequest(client, history, Buffer.from(value), -1))
-      const { errorCode, baseOffset } = answer.responses[0]!.partitionResponses[0]!
-      if (isPassing(errorCode)) return false
-      if (errorCode !== ErrorCode.NONE) throw unexpected(`Produce to ${history.name}`, errorCode)
-      history.acknowledged(record, baseOffset, true, 0)
-      return true
-    } catch (error) {
-      if (!(error instanceof PeerError)) throw error
-      return false
-    }
+    return leader !== null && writeOne(client, leader, history, number)
   }
 
   /** Asks the stalling node for metadata, and for records that have left the page cache. */
@@ -257,9 +241,4 @@ export class StallDrill {
       await director.pause(100)
     }
   }
-}
-
-function produceRequest(client: ClusterClient, { topic, partition }: PartitionHistory, value: Buffer, acks: number) {
-  const records = buildBatch({ baseOffset: 0, records: [{ timestamp: client.clock.wallTime(), key: null, value }] })
-  return { acks, timeoutMs: 30_000, topicData: [{ name: topic, partitionData: [{ index: partition, records }] }] }
 }

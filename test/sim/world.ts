@@ -4,6 +4,7 @@ import type { DiskChange } from '../support/disks/sim-disk.js'
 import { SeededRandom } from '../support/random.js'
 import { SimBucket } from './bucket.js'
 import { isReplacedCoordinator } from './checkers/coordinators.js'
+import { DemotionChecker } from './checkers/demotions.js'
 import { FencingChecker } from './checkers/fencing.js'
 import { History, type PartitionHistory, Violation } from './checkers/history.js'
 import { LogWatcher, splitPartition } from './checkers/logs.js'
@@ -45,6 +46,7 @@ export class World {
   readonly logs = new LogWatcher()
   readonly truth: MetadataTruth
   readonly replicas = new ReplicaChecker(this)
+  readonly demotions = new DemotionChecker(this)
   readonly pauses = new PauseChecker(this)
   readonly losses = new LossChecker(this)
   readonly damage = new DamageChecker(this)
@@ -92,6 +94,7 @@ export class World {
     const directoryOf = (nodeId: number) => this.nodes[nodeId - 1]?.directoryId ?? ''
     this.truth = new MetadataTruth(this.logs, this.coverage, directoryOf, delta => {
       this.replicas.changed(delta)
+      this.demotions.changed(delta)
       this.onCommitted(delta)
     })
     this.truth.beforeReplay = record => {
@@ -170,6 +173,10 @@ export class World {
 
   get bootstrap(): readonly Address[] {
     return this.nodes.slice(0, this.plan.nodes).map(({ hostName }) => ({ host: hostName, port: 9092 }))
+  }
+
+  get brokers(): readonly SimNode[] {
+    return this.nodes.filter(({ config }) => config.node.roles.broker)
   }
 
   /** Number of broker starts. */

@@ -6,13 +6,13 @@ import type { World } from '../world.js'
  * Replay is deterministic: at the end, all nodes report the same topics, leaders, epochs and replicas as the committed
  * records of the metadata log. Returns the first difference, or null. Rejects with PeerError.
  */
-export async function findOtherImage({ nodes, truth }: World, client: ClusterClient): Promise<string | null> {
+export async function findOtherImage({ brokers, truth }: World, client: ClusterClient): Promise<string | null> {
   const expected = [...truth.image.topics.all()].flatMap(({ name, id, partitions }) =>
     partitions.map(({ leader, leaderEpoch, replicas, isr }, partition) =>
       line(`${name} ${id}`, partition, leader, leaderEpoch, replicas, isr),
     ),
   )
-  for (const { hostName } of nodes) {
+  for (const { hostName } of brokers) {
     const request = { topics: null, allowAutoTopicCreation: false }
     const { topics } = await client.askAt({ host: hostName, port: 9092 }, Metadata, 12, request)
     const found = topics.flatMap(({ name, topicId, partitions }) =>

@@ -122,6 +122,11 @@ export class MetadataTruth {
     this.setVoters([voter])
   }
 
+  /** The leader of the newest epoch in which a node has written. */
+  get leaderId(): number | undefined {
+    return this.#leaders.get(this.#newestEpoch)
+  }
+
   get voterCount(): number {
     return this.#committedVoters.length
   }

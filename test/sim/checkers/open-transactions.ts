@@ -12,7 +12,7 @@ const ENDED = new Set(['Empty', 'CompleteCommit', 'CompleteAbort'])
  * marker. Returns the first open transaction, or null. Rejects with PeerError.
  */
 export async function findOpenTransaction(world: World, client: ClusterClient): Promise<string | null> {
-  for (const { hostName } of world.nodes) {
+  for (const { hostName } of world.brokers) {
     const request = { stateFilters: [], producerIdFilters: [] }
     const answer = await client.askAt({ host: hostName, port: 9092 }, ListTransactions, 0, request)
     if (isPassing(answer.errorCode)) return `${hostName} cannot list its transactions`

@@ -149,7 +149,7 @@ export class TransactionHistory {
   checkAll(outputs: ReadonlyMap<string, Values>, inputs: ReadonlyMap<string, Values>): void {
     if (this.isVoid) return
     for (const [partition, values] of outputs) this.#expectAsSeen(partition, values)
-    this.#expectWhole(outputs)
+    this.expectWhole(outputs)
     expectExactlyOnce(outputs, inputs)
   }
 
@@ -164,7 +164,8 @@ export class TransactionHistory {
     }
   }
 
-  #expectWhole(outputs: ReadonlyMap<string, Values>): void {
+  /** Each transaction must be visible completely or not at all, as its producer was told. */
+  expectWhole(outputs: ReadonlyMap<string, Values>): void {
     const returned = new Map<string, Map<string, string[]>>()
     for (const [partition, values] of outputs) {
       for (const value of values.values()) {

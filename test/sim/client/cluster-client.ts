@@ -21,7 +21,6 @@ export interface PartitionPlace {
 }
 
 const METADATA_VERSION = 12
-const CONNECT_MS = 3000
 
 /** A Kafka client with cached metadata and a connection to each broker that it uses. */
 export class ClusterClient {
@@ -34,7 +33,11 @@ export class ClusterClient {
   readonly #peers = new Map<string, Promise<Peer>>()
   readonly #brokers = new Map<number, Address>()
   readonly #topics = new Map<string, readonly PartitionPlace[]>()
+  #turn = 0
+  connectTimeoutMs: Millis = 3000
   requestTimeoutMs: Millis = 15_000
+  /** If any broker will do, asks them in turn. Random choices could meet the same sick broker many times in a row. */
+  isRoundRobin = false
   /** Validates the records in a response. If it returns false, the request fails as if the connection had broken. */
   isUsable: ((host: string, apiKey: number, request: unknown, response: unknown) => boolean) | null = null
 
@@ -64,6 +67,15 @@ export class ClusterClient {
     return [...this.#brokers.keys()]
   }
 
+  /** Chooses the receiver of a request that any broker can answer; -1 stands for a bootstrap server. */
+  anyBrokerId(): number {
+    return this.isRoundRobin ? -1 : this.random.pick([-1, ...this.brokerIds])
+  }
+
+  #choose(addresses: readonly Address[]): Address {
+    return this.isRoundRobin ? this.#bootstrap[this.#turn++ % this.#bootstrap.length]! : this.random.pick(addresses)
+  }
+
   /** Sends a request to a broker, or to a bootstrap server if the broker is unknown. Rejects with PeerError. */
   async ask<Q extends Fields, R extends Fields>(
     brokerId: number,
@@ -71,7 +83,7 @@ export class ClusterClient {
     version: number,
     request: Encodable<Q>,
   ): Promise<DecodedFields<R>> {
-    const address = this.#brokers.get(brokerId) ?? this.random.pick(this.#bootstrap)
+    const address = this.#brokers.get(brokerId) ?? this.#choose(this.#bootstrap)
     return this.askAt(address, api, version, request)
   }
 
@@ -99,7 +111,7 @@ export class ClusterClient {
     version: number,
     request: Encodable<Q>,
   ): Promise<void> {
-    const { host, port } = this.#brokers.get(brokerId) ?? this.random.pick(this.#bootstrap)
+    const { host, port } = this.#brokers.get(brokerId) ?? this.#choose(this.#bootstrap)
     const name = `${host}:${port}`
     const known = await this.#peers.get(name)?.catch(() => null)
     if (known?.isClosed === true) {
@@ -119,8 +131,8 @@ export class ClusterClient {
       if (this.#peers.get(name) === known) this.#peers.delete(name)
       else return this.#peer({ host, port })
     }
-    const { clientId, requestTimeoutMs } = this
-    const options = { host, port, clientId, connectTimeoutMs: CONNECT_MS, requestTimeoutMs }
+    const { clientId, connectTimeoutMs, requestTimeoutMs } = this
+    const options = { host, port, clientId, connectTimeoutMs, requestTimeoutMs }
     const connecting = Peer.connect(this.#network, this.clock, options)
     this.#peers.set(name, connecting)
     return connecting
@@ -129,7 +141,7 @@ export class ClusterClient {
   /** Updates brokers and leaders. Rejects with PeerError. */
   async refresh(topics: readonly string[]): Promise<void> {
     const known = [...this.#brokers.values()]
-    const address = this.random.pick(known.length > 0 && this.random.below(3) > 0 ? known : this.#bootstrap)
+    const address = this.#choose(known.length > 0 && this.random.below(3) > 0 ? known : this.#bootstrap)
     const answer = await this.askAt(address, Metadata, METADATA_VERSION, {
       topics: topics.map(name => ({ name })),
       allowAutoTopicCreation: false,

@@ -149,7 +149,7 @@ export class TransactionalProducer {
     if (this.#coordinator !== null) return this.#coordinator
     const client = this.#client
     const request = { key: this.#options.transactionalId, keyType: TRANSACTION_KEY }
-    const answer = await this.#ask(client.random.pick([-1, ...client.brokerIds]), FindCoordinator, 3, request)
+    const answer = await this.#ask(client.anyBrokerId(), FindCoordinator, 3, request)
     if (answer.errorCode === ErrorCode.NONE) return (this.#coordinator = { host: answer.host, port: answer.port })
     if (!isPassing(answer.errorCode)) throw unexpected('FindCoordinator', answer.errorCode)
     throw new PeerError('no coordinator yet')

@@ -1,0 +1,198 @@
+import type { MetadataDelta } from '#src/metadata/delta.js'
+import { leaderOrIsrChanges } from '../checkers/demotions.js'
+import { Violation } from '../checkers/history.js'
+import { findOtherImage } from '../checkers/images.js'
+import { findOpenTransaction } from '../checkers/open-transactions.js'
+import type { ClusterClient } from '../client/cluster-client.js'
+import { createTopic } from '../client/create-topic.js'
+import { READ_COMMITTED, readAll } from '../client/reader.js'
+import { until } from '../client/until.js'
+import { startNodes } from '../life-cycle.js'
+import type { SimNode } from '../node.js'
+import type { World } from '../world.js'
+import { CONDITIONS, type Condition, heal, type Scene } from './conditions.js'
+import { PROBE_TOPIC, type SickPlan, TIGHT_TOPIC } from './plan.js'
+import { type Attempt, administrator, committer, consumer, probeClient, transactor, writer } from './probes.js'
+import { type Probe, ProgressChecker } from './progress.js'
+
+const METADATA_INTERVAL_MS = 250
+const GIVE_UP_MS = 1000
+/** The default request timeout of real clients. */
+const PATIENT_MS = 30_000
+/** The longest pause of a writer: three requests that it gives up, and the time between them. */
+const WRITE_PAUSE_MS = 3300
+/** A writer may need one more request if the quorum must elect a leader first. */
+const ELECTION_MS = 1100
+/** The longest pause of the other clients. */
+const CLIENT_PAUSE_MS = 10_000
+/** The longest time for the cluster to become whole. A broker that has relapsed must be healthy for a while first. */
+const SETTLE_MS = 60_000
+
+/**
+ * Keeps one node or link of a calm cluster sick, and demands progress meanwhile. The limits depend only on the fault
+ * that was injected, never on a verdict of the controller.
+ */
+export class SickRun {
+  readonly #world: World
+  readonly #plan: SickPlan
+  readonly #condition: Condition
+  #director!: ClusterClient
+  /** Names the fault and the cluster in violations. */
+  #situation = 'before the fault'
+
+  constructor(world: World, plan: SickPlan) {
+    this.#world = world
+    this.#plan = plan
+    this.#condition = CONDITIONS[plan.condition]!
+  }
+
+  run(): Promise<void> {
+    startNodes(this.#world, false)
+    this.#director = this.#world.client('director')
+    return this.#world.spawn(this.#director.process, () => this.#direct())
+  }
+
+  async #direct(): Promise<void> {
+    const world = this.#world
+    const { clock } = this.#director
+    const { condition, topics } = this.#plan
+    await this.#settle(() => (world.nodes.every(({ state }) => state === 'up') ? null : 'not all nodes are up'))
+    for (const topic of topics) await createTopic(world, this.#director, topic)
+
+    const scene = this.#drawScene()
+    const suspects = this.#condition.isLink ? [scene.victim, scene.other] : [scene.victim]
+    const hitsController = suspects.some(({ id }) => id === world.truth.leaderId)
+    this.#situation = this.#describe(suspects)
+    const progress = new ProgressChecker(world, this.#situation)
+    const writers = this.#startProbes(progress, scene, hitsController)
+    await this.#settle(() => (progress.isWarm ? this.#findDegraded() : 'not all clients work'))
+    await clock.sleep(1000 + scene.random.below(2000))
+
+    world.note('sim', `the fault begins: ${this.#situation}`)
+    world.coverage.count(`sick: ${condition}`)
+    world.onCommitted = delta => this.#checkChanges(delta, suspects)
+    this.#condition.begin(scene)
+    await clock.sleep(scene.durationMs)
+
+    heal(scene)
+    world.isHealed = true
+    world.note('sim', 'the fault has ended')
+    await this.#settle(() => this.#findDegraded())
+    await progress.stop()
+    const seconds = (Math.ceil(progress.longestPauseOf(writers) / 500) / 2).toFixed(1)
+    world.coverage.count(`sick: ${condition}${hitsController ? ' of the controller' : ''}: pause up to ${seconds} s`)
+    await this.#checkRecords()
+  }
+
+  #drawScene(): Scene {
+    const world = this.#world
+    const random = world.randomOf('sickness')
+    const { role } = this.#condition
+    const candidates = world.nodes.filter(({ config }) => role === undefined || config.node.roles[role])
+    const controller = candidates.find(({ id }) => id === world.truth.leaderId)
+    const victim = controller !== undefined && random.below(4) === 0 ? controller : random.pick(candidates)
+    const other = random.pick(world.nodes.filter(node => node !== victim))
+    return { world, random, victim, other, durationMs: this.#plan.safetyMs }
+  }
+
+  #describe(suspects: readonly SimNode[]): string {
+    const { condition, safetyMs, nodes, controllerIds } = this.#plan
+    const fault = `${condition} of node ${suspects.map(({ id }) => id).join(' to ')} for ${safetyMs} ms`
+    return `${fault}; ${nodes} brokers; controller ${this.#world.truth.leaderId} of ${controllerIds}`
+  }
+
+  /** Starts all clients, and returns the writers. */
+  #startProbes(progress: ProgressChecker, { victim }: Scene, hitsController: boolean): Probe[] {
+    const world = this.#world
+    const scout = this.#startScout()
+    const start = (client: ClusterClient, create: (client: ClusterClient) => Attempt, pace = {}): Probe => {
+      const probe = { client, attempt: create(client), intervalMs: 1500, limitMs: CLIENT_PAUSE_MS, ...pace }
+      progress.start(probe)
+      return probe
+    }
+    const hasty = (name: string) => probeClient(world, name, GIVE_UP_MS)
+    start(hasty('transactor'), client => transactor(world, client))
+    start(hasty('committer'), client => committer(world, client))
+    start(hasty('admin'), administrator)
+
+    const { partitions } = world.truth.image.topics.byName(PROBE_TOPIC)!
+    const histories = partitions.map((_, index) => world.history.partition(PROBE_TOPIC, index))
+    const consumed = histories.find(({ partition }) => partitions[partition]!.leader === victim.id) ?? histories[0]!
+    const timeoutMs = this.#condition.isMute?.(victim) ? GIVE_UP_MS : PATIENT_MS
+    start(probeClient(world, 'consumer', timeoutMs), client => consumer(world, client, scout, consumed))
+
+    const limitMs = this.#condition.writePauseMs ?? WRITE_PAUSE_MS + (hitsController ? ELECTION_MS : 0)
+    return histories.map(history =>
+      start(hasty(history.name), client => writer(world, client, scout, history), { intervalMs: 400, limitMs }),
+    )
+  }
+
+  /** Starts the client that asks one broker after the other for the leaders, without waiting for the responses. */
+  #startScout(): ClusterClient {
+    const scout = probeClient(this.#world, 'scout', GIVE_UP_MS)
+    void this.#world.spawn(scout.process, async () => {
+      for (; ; await scout.clock.sleep(METADATA_INTERVAL_MS)) void scout.refreshQuietly([PROBE_TOPIC])
+    })
+    return scout
+  }
+
+  #checkChanges(delta: MetadataDelta, suspects: readonly SimNode[]): void {
+    const isHealthy = (nodeId: number) => !suspects.some(({ id }) => id === nodeId)
+    for (const { topic, before, after, text } of leaderOrIsrChanges(delta)) {
+      this.#world.note('sim', text)
+      const fail = (invariant: string) => this.#world.fail(new Violation(`${invariant}: ${text} (${this.#situation})`))
+      if (this.#condition.isHiccup) fail('a hiccup moves nothing')
+      if (before.isr.some(id => isHealthy(id) && !after.isr.includes(id))) fail('healthy replicas stay in the ISR')
+      if (topic !== TIGHT_TOPIC && after.isr.length < 2) fail('one sick node stops nothing')
+    }
+  }
+
+  /** Describes a partition that lacks a replica in its ISR or its preferred leader, or returns null. */
+  #findDegraded(): string | null {
+    const { truth, nodes, demotions } = this.#world
+    if (nodes.some(({ state }) => state !== 'up')) return 'not all nodes are up'
+    for (const { name, partitions } of truth.image.topics.all()) {
+      for (const [index, { leader, replicas, isr }] of partitions.entries()) {
+        // As in Kafka, a new process waits for leader.imbalance.check.interval.seconds.
+        const isLedWell = leader === replicas[0] || nodes[replicas[0]! - 1]!.incarnation > 1
+        if (isLedWell && isr.length === replicas.length) continue
+        return `${name}-${index} has replicas ${replicas}, leader ${leader} and ISR ${isr}`
+      }
+    }
+    return demotions.demotedId === null ? null : `node ${demotions.demotedId} is still demoted`
+  }
+
+  /** Waits until `findProblem` returns null. */
+  async #settle(findProblem: () => string | null | Promise<string | null>): Promise<void> {
+    const { clock } = this.#director
+    for (const deadline = clock.now() + SETTLE_MS; ; await clock.sleep(100)) {
+      const problem = await findProblem()
+      if (problem === null) return
+      if (clock.now() < deadline) continue
+      throw new Violation(`a healed node is readmitted: after ${SETTLE_MS} ms, ${problem} (${this.#situation})`)
+    }
+  }
+
+  async #checkRecords(): Promise<void> {
+    const world = this.#world
+    // The director's connections may not have survived the fault.
+    const client = world.client('auditor')
+    await client.refresh([PROBE_TOPIC])
+    await this.#settle(() => findOpenTransaction(world, client))
+    await this.#settle(() => world.replicas.expectSameLogs() ?? findOtherImage(world, client))
+
+    const committed = new Map<string, ReadonlyMap<number, string>>()
+    for (const history of world.history.partitions.values()) {
+      const { values, start } = await until(client, client.clock.now() + SETTLE_MS, `cannot read ${history.name}`, () =>
+        readAll(client, history.topic, history.partition, true, READ_COMMITTED),
+      )
+      history.checkAll(values, start)
+      committed.set(history.name, values)
+    }
+    world.transactions.expectWhole(committed)
+    world.fencing.checkAll(
+      world.logs,
+      world.brokers.map(({ id }) => id),
+    )
+  }
+}
