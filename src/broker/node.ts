@@ -452,7 +452,11 @@ export class Node {
       brokers: this,
       ownProduce: { call: (api, request) => this.call(this.#config.node.nodeId, api, request) },
       leaving: this.#shutdownParts,
-      dismissClients: isDismissed => this.#server.dismissClients(isDismissed),
+      dismissClients: standing => {
+        const { dismissal } = this.parts.dispatcher
+        if (standing === 'connected') dismissal.end()
+        else dismissal.dismiss(this.#server.connections(), standing === 'deposed')
+      },
       fail: this.#fail,
     })
   }

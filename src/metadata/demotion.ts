@@ -8,7 +8,7 @@ import { type MetadataImage, ResourceType, type SupportedFeature } from './image
 import { nodesWithout } from './registration/copy-feature.js'
 
 export const DEMOTION_OPTION = 'sick.broker.state'
-export const SICK_TIMEOUT_OPTION = 'sick.broker.timeout.ms'
+const SICK_TIMEOUT_OPTION = 'sick.broker.timeout.ms'
 
 /** Nodes that know demotions say so in their registration. */
 export const DEMOTION_FEATURE: SupportedFeature = {

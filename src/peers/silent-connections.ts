@@ -29,7 +29,7 @@ export interface SilentConnectionsParts {
   readonly isEnabled: () => boolean
 }
 
-/** The silence after which we ask the peer. It doubles after each needless question, until none is asked for a while. */
+/** The silence after which we ask the peer. It doubles after each needless question, and is reset after a while. */
 const PATIENCE_MS_MIN: Millis = 750
 const PATIENCE_RESET_MS: Millis = 60_000
 const QUESTION_MS_MAX: Millis = 2000

@@ -122,8 +122,8 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   hasWideRequests = false
   /** True once the client has sent a request that only a partition's replica or a coordinator can serve. */
   isBoundToBroker = false
-  /** While this is true, the next request closes the connection. See `Server.dismissClients`. */
-  isDismissed = false
+  /** While a request waits for its coordinator, this answers it with NOT_COORDINATOR. */
+  redirect: (() => void) | null = null
   /** Once this is true, no request starts and no response is sent. It never becomes false again. */
   closed = false
   isClosedByClient = false

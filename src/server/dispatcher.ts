@@ -14,22 +14,18 @@ import type { Clock, Logger, Millis } from '../runtime/ports.js'
 import type { Turn } from '../runtime/turn.js'
 import type { ClientQuotas } from '../security/quota/client-quotas.js'
 import { Throttle } from '../security/quota/throttle.js'
+import { bindsToBroker, ClientDismissal, type RequestTarget, targetOf } from './client-dismissal.js'
 import type { FrameHandler, ServerConnection } from './connection.js'
 import { CurrentRequest } from './current-request.js'
 import { type ApiCounters, newCounters } from './request-metrics.js'
 import type { ResponseObserver } from './response-queue.js'
 
 const PRODUCE_KEY = 0
-const METADATA_KEY = 3
-const FIND_COORDINATOR_KEY = 10
 const API_VERSIONS_KEY = 18
 const ADD_PARTITIONS_TO_TXN_KEY = 24
 const WRITE_TXN_MARKERS_KEY = 27
 /** The first AddPartitionsToTxn version that is sent only by brokers. */
 const VERIFICATION_FROM = 4
-
-/** The names of the APIs that producers and consumers send to a partition's replica or to a coordinator. */
-const BOUND_APIS = /^(Produce|Fetch|Share(Fetch|Ack)|(Join|Sync)Group|InitProducerId)|(Heartbeat|OffsetCommit|Txn)$/
 
 /** During a login, an unexpected request above this size is not decoded and gets no error response. */
 const UNEXPECTED_BYTES_MAX = 4096
@@ -69,7 +65,7 @@ export interface DispatcherOptions<Services> {
 interface Entry<Services> extends ServedApi<Services>, ResponseObserver {
   readonly counters: ApiCounters
   readonly order: RequestOrder
-  readonly bindsToBroker: boolean
+  readonly target: RequestTarget
   /** The number of responses in the current turn. It is added to the metrics when the turn ends. */
   responsesNow: number
 }
@@ -82,6 +78,7 @@ interface Entry<Services> extends ServedApi<Services>, ResponseObserver {
  * supported versions.
  */
 export class Dispatcher<Services> implements FrameHandler {
+  readonly dismissal: ClientDismissal
   readonly #services: Services
   readonly #clock: Clock
   readonly #logger: Logger
@@ -98,6 +95,7 @@ export class Dispatcher<Services> implements FrameHandler {
   #responded: Entry<Services>[] = []
 
   constructor(options: DispatcherOptions<Services>) {
+    this.dismissal = new ClientDismissal(options.clock)
     this.#services = options.services
     this.#clock = options.clock
     this.#logger = options.logger
@@ -107,19 +105,20 @@ export class Dispatcher<Services> implements FrameHandler {
     this.#turn = options.turn
     this.#quotas = options.quotas ?? null
     const entries = (kind: ListenerKind): (Entry<Services> | undefined)[] =>
-      servedApis(options[kind], kind, options.unstableVersions).map(served => served && this.#entry(served))
+      servedApis(options[kind], kind, options.unstableVersions).map(served => served && this.#entry(served, kind))
     this.#entries = { broker: entries('broker'), controller: entries('controller') }
     this.#turn.add('response', () => this.#countResponses())
   }
 
-  #entry(served: ServedApi<Services>): Entry<Services> {
+  #entry(served: ServedApi<Services>, kind: ListenerKind): Entry<Services> {
     const counters = newCounters(served.api.key, served.api.name)
     const order = 'handleRaw' in served.handler ? served.handler.order : 'serial'
     const onResponse = (bytes: number, startedAt: Millis): void => {
       counters.responseBytes += bytes
       count(counters, 1, this.#clock.now() - startedAt)
     }
-    return { counters, order, bindsToBroker: BOUND_APIS.test(served.api.name), onResponse, responsesNow: 0, ...served }
+    const target = kind === 'broker' ? targetOf(served.api.name) : 'other'
+    return { counters, order, target, onResponse, responsesNow: 0, ...served }
   }
 
   counters(kind: ListenerKind): readonly ApiCounters[] {
@@ -168,7 +167,6 @@ export class Dispatcher<Services> implements FrameHandler {
     }
 
     if (refusal !== null) this.#refuseWithoutLogin(entry, request, refusal)
-    else if (connection.isDismissed) connection.closeAfterResponses()
     else if (this.#quotas?.hasAny === true) this.#runWithQuotas(entry, request, this.#quotas)
     else {
       connection.throttle = null
@@ -214,11 +212,12 @@ export class Dispatcher<Services> implements FrameHandler {
   }
 
   #run(entry: Entry<Services>, request: CurrentRequest): void {
+    request.channel.isBoundToBroker ||= bindsToBroker(entry.target)
+    if (this.dismissal.isActive && this.#turnAway(entry, request)) return
     const { counters, handler } = entry
     const { responses } = request.channel
     counters.requests++
     counters.requestBytes += request.end - request.start
-    request.channel.isBoundToBroker ||= entry.bindsToBroker
     responses.observer = entry
     responses.startedAt = this.#turnStart()
     const before = responses.totalBytes
@@ -232,6 +231,20 @@ export class Dispatcher<Services> implements FrameHandler {
     if (bytes === 0) return
     counters.responseBytes += bytes
     if (entry.responsesNow++ === 0) this.#responded.push(entry)
+  }
+
+  /** Fails a request if its client must go to another broker. Returns whether it has. */
+  #turnAway(entry: Entry<Services>, request: CurrentRequest): boolean {
+    const { channel, apiVersion } = request
+    const decision = this.dismissal.admit(channel, entry.target)
+    if (decision === 'close') channel.closeAfterResponses()
+    const body = decision === 'redirect' ? this.#decode(entry, request) : undefined
+    if (body !== undefined) {
+      const message = errorResponse(entry.api, apiVersion, body, ErrorCode.NOT_COORDINATOR, null)
+      const chunks = this.#encode(entry, request, body, message)
+      if (chunks !== null) channel.responses.send(chunks)
+    }
+    return decision !== 'serve'
   }
 
   /** Returns the current time, cached for the rest of the turn. */
@@ -284,7 +297,16 @@ export class Dispatcher<Services> implements FrameHandler {
       return
     }
     const response = responses.defer('serial', kept)
-    void outcome.then(message => this.#respond(entry, target, body, message, response))
+    let isAnswered = false
+    const answer = (message: object): void => {
+      if (isAnswered) return
+      isAnswered = true
+      channel.redirect = null
+      this.#respond(entry, target, body, message, response)
+    }
+    if (entry.target === 'coordinator')
+      channel.redirect = () => answer(errorResponse(entry.api, apiVersion, body, ErrorCode.NOT_COORDINATOR, null))
+    void outcome.then(answer)
   }
 
   #respond(entry: Entry<Services>, target: ResponseTarget, body: unknown, message: object, response: Response): void {
@@ -354,8 +376,8 @@ export class Dispatcher<Services> implements FrameHandler {
   }
 }
 
-function namesLeaders({ api }: Pick<ServedApi<unknown>, 'api'>): boolean {
-  return api.key === METADATA_KEY || api.key === FIND_COORDINATOR_KEY
+function namesLeaders({ target }: Pick<Entry<unknown>, 'target'>): boolean {
+  return target === 'metadata' || target === 'findCoordinator'
 }
 
 /** Whether this is a transaction request between brokers. Quotas skip these, because all clients depend on them. */

@@ -186,19 +186,6 @@ export class Server implements ConnectionHost {
     return this.#connections.values()
   }
 
-  /**
-   * Makes producers and consumers look up their leaders and coordinators again, by failing one request of each. An idle
-   * connection is closed only at its next request, because clients reopen an idle one without looking anything up.
-   * With false, such connections stay after all. Connections of admin tools and followers always stay.
-   */
-  dismissClients(isDismissed: boolean): void {
-    for (const connection of [...this.#connections]) {
-      if (connection.listenerKind !== 'broker' || !connection.isBoundToBroker || connection.isFollower) continue
-      connection.isDismissed = isDismissed
-      if (isDismissed && connection.responses.pending > 0) connection.close()
-    }
-  }
-
   /** Closes the listeners of a kind and their connections. */
   async closeListeners(kind: ListenerKind): Promise<void> {
     const isMeant = (one: { readonly kind: ListenerKind }): boolean => one.kind === kind

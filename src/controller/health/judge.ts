@@ -124,7 +124,7 @@ export class Judge {
     if (own === undefined || now < hold.until) return false
     hold.until = now
     const hasSlowestDisk = own.diskMs >= SLOW_MS && !hasSlowDisk(witnessesOf(brokerId, testimony))
-    return !hasSlowestDisk && delays.every(({ peakMs }) => peakMs <= Math.max(SLOW_MS, timeoutMs / 4))
+    return !hasSlowestDisk && delays.every(({ peakMs }) => peakMs < Math.max(SLOW_MS, timeoutMs / 4))
   }
 }
 

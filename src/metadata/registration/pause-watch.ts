@@ -1,3 +1,4 @@
+import { nextTickAfter } from '../../runtime/ticker.js'
 import { pauseUntil } from '../../runtime/pause.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 
@@ -86,7 +87,7 @@ export class PauseWatch {
 
   readonly #tick = (): void => {
     this.#measureGap()
-    this.#timer = this.#parts.clock.at(this.#tickedAt + this.#gapMsMax / TICKS_PER_GAP, this.#tick)
+    this.#timer = this.#parts.clock.at(nextTickAfter(this.#tickedAt, this.#gapMsMax / TICKS_PER_GAP), this.#tick)
   }
 
   #measureGap(): void {

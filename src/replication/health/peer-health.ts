@@ -39,7 +39,7 @@ export type HealthEffect =
   | { readonly type: 'probe'; readonly id: number; readonly alerts: boolean; readonly isPadded: boolean }
   /** Send a heartbeat with the report now. */
   | { readonly type: 'report' }
-  /** Close the connections of producers and consumers. */
+  /** Make producers and consumers look up their leaders and coordinators again. */
   | { readonly type: 'dismissClients' }
   | { readonly type: 'standing'; readonly standing: Standing }
 
@@ -85,6 +85,8 @@ class PeerState {
   /** The state of the last probe. A tick uses up an answer. */
   probe: 'none' | 'pending' | 'answered' = 'none'
   refuses = false
+  /** Whether this broker or the peer is demoted. Their link is then probed at each tick. */
+  isSuspect = false
 }
 
 /**
@@ -118,8 +120,9 @@ export class PeerHealth {
     const delayOf = (to: number, kind: string, { ms, peakMs }: Gauge, peakMsMin: Millis) =>
       peakMs < peakMsMin ? [] : [{ to, kind, ms, peakMs }]
     const delays = delayOf(this.#nodeId, 'lag', this.#ownLag, TICK_MS)
-    for (const [id, { silence, lag }] of this.#peers) {
-      delays.push(...delayOf(id, 'silence', silence, OVERDUE_MS), ...delayOf(id, 'lag', lag, TICK_MS))
+    for (const [id, { silence, lag, isSuspect }] of this.#peers) {
+      const unusualMs = isSuspect ? TICK_MS : OVERDUE_MS
+      delays.push(...delayOf(id, 'silence', silence, unusualMs), ...delayOf(id, 'lag', lag, TICK_MS))
     }
     return { delays, diskMs: this.#disk.peakMs, pauseMs: this.#pause.peakMs }
   }
@@ -180,6 +183,7 @@ export class PeerHealth {
     const peer = entryOf(this.#peers, id, () => new PeerState())
     const isHeard = responses === 'flowing' || peer.probe === 'answered'
     const isMissed = responses === 'missing' || fetches === 'missing' || isSuspect
+    peer.isSuspect = isSuspect
     if (isHeard) this.#heardAt = this.#now
     if (peer.probe === 'answered') peer.probe = 'none'
     peer.silence.set(isMissed && !isHeard ? peer.silence.ms + TICK_MS : 0, this.#now)

@@ -23,8 +23,8 @@ export interface PeerWatchParts {
   /** Connections that carry only probes. */
   readonly probes: BrokerClients
   readonly sendHeartbeat: () => void
-  /** Closes the connections of producers and consumers. With false, keeps those that are not closed yet. */
-  readonly dismissClients: (isDismissed: boolean) => void
+  /** Makes producers and consumers look for other brokers, or stops that if this broker is connected again. */
+  readonly dismissClients: (standing: Standing) => void
 }
 
 /** More than a jumbo frame. */
@@ -143,7 +143,7 @@ export class PeerWatch implements MetadataSubscriber {
     for (const effect of health.step({ type: 'tick', peers, lagMs, diskMs, pauseMs, demotedId, timeoutMs })) {
       if (effect.type === 'probe') void this.#probe(health, effect)
       else if (effect.type === 'report') sendHeartbeat()
-      else if (effect.type === 'dismissClients') dismissClients(true)
+      else if (effect.type === 'dismissClients') dismissClients(health.standing)
       else this.#enter(effect.standing)
     }
   }
@@ -184,6 +184,6 @@ export class PeerWatch implements MetadataSubscriber {
 
   #enter(standing: Standing): void {
     this.#parts.logger[standing === 'connected' ? 'info' : 'warn']({}, STANDING_TEXTS[standing])
-    if (standing === 'connected') this.#parts.dismissClients(false)
+    if (standing === 'connected') this.#parts.dismissClients(standing)
   }
 }

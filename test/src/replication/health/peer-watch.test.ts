@@ -2,7 +2,9 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
+import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { Metadata } from '#protocol/messages/metadata.js'
+import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { demotionIn } from '#src/metadata/demotion.js'
 import { batchOf, produceRequest } from '../../handlers/replica-support.js'
@@ -72,6 +74,7 @@ test('a demoted broker rejoins an ISR that needs it', async t => {
 test('an isolated broker closes the connections of consumers, but still serves them and admin tools', async t => {
   const { cluster, two, isolate } = await begin(t)
   const [waiting, idle, admin] = [two.connect(), two.connect(), two.connect()]
+  admin.clientId = 'admin'
   waiting.send(Fetch, 11, fetchAt(1, 30_000))
   idle.send(Fetch, 11, fetchAt(0, 0))
   admin.send(Metadata, 9, { topics: null })
@@ -83,6 +86,27 @@ test('an isolated broker closes the connections of consumers, but still serves t
   assert.deepEqual([idle.transport.isDestroyed, admin.transport.isDestroyed], [true, false])
   const { responses } = await cluster.ask(2, [Fetch, 11], fetchAt(0, 0))
   assert.ok(responses[0]!.partitions[0]!.records!.length > 0)
+})
+
+test('an isolated coordinator answers NOT_COORDINATOR, and does not name itself to that client', async t => {
+  const { cluster, isolate } = await begin(t, { 'offsets.topic.num.partitions': '1' })
+  const { nodeId } = await cluster.ask(2, [FindCoordinator, 2], { key: 'group' })
+  await cluster.clock.advance(500)
+  const consumer = cluster.nodes[nodeId - 1]!.connect()
+  const partitions = [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }]
+  const commit = async (msMax: number) => {
+    consumer.send(OffsetCommit, 5, { groupId: 'group', memberId: '', topics: [{ name: 't', partitions }] })
+    await cluster.until(() => consumer.hasFrame, msMax)
+    return consumer.receive(OffsetCommit, 5).topics[0]!.partitions[0]!.errorCode
+  }
+  assert.equal(await commit(500), NONE)
+  isolate(nodeId)
+  assert.deepEqual([await commit(3000), await commit(100)], [ErrorCode.NOT_COORDINATOR, ErrorCode.NOT_COORDINATOR])
+
+  consumer.send(Metadata, 9, { topics: null })
+  await cluster.until(() => consumer.hasFrame, 100)
+  consumer.send(FindCoordinator, 2, { key: 'group' })
+  await cluster.until(() => consumer.transport.isDestroyed, 100)
 })
 
 test('a leader that gets no metadata learns of its demotion from a peer, and closes its clients', async t => {
