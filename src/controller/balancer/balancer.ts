@@ -1,6 +1,7 @@
 import { ascending, groupBy, unique } from '../../base/lists.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import type { MetadataDelta } from '../../metadata/delta.js'
+import { demotionIn } from '../../metadata/demotion.js'
 import { type MetadataImage, ResourceType } from '../../metadata/image.js'
 import type { Move } from '../../planner/goal.js'
 import type { NodeLayout } from '../../planner/layout.js'
@@ -304,7 +305,8 @@ export class Balancer implements Machine<BalancerEvent, BalancerEffect> {
     if (invalidations !== this.#invalidations) return false
     const { nodes, partitions } = reported.layout
     const layout = { nodes: reason === 'relief' ? this.#creditLeavingBytes(nodes) : nodes, partitions }
-    const silent = this.#areOthersSilent ? [] : this.#upNodes.filter(id => !reports.has(id))
+    const demoted = demotionIn(this.#image)?.brokerId
+    const silent = this.#upNodes.filter(id => id === demoted || !(this.#areOthersSilent || reports.has(id)))
     const plan = yield* compute(planTask(task, { layout, fullPercent, counts: summary.replicas, silent }))
     if (invalidations !== this.#invalidations) return false
     this.#retryAt.set(reason, this.#now + retryMs)

@@ -4,6 +4,7 @@ import type { DescribeLogDirsResponse } from '#protocol/messages/describe-log-di
 import { isPause, type Steps } from '../../base/slices.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { topicConfigOf } from '../../config/topic-config.js'
+import { demotionIn } from '../../metadata/demotion.js'
 import { type MetadataImage, NO_LEADER, type PartitionImage, ResourceType } from '../../metadata/image.js'
 import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from '../../planner/layout.js'
 import { isActiveBroker, isCordoned, isReassigning } from '../cluster-view.js'
@@ -23,9 +24,11 @@ export interface LayoutInput {
 
 const CLOSED: readonly DirectoryLayout[] = [{ path: '', isOnline: true, isCordoned: true, space: null }]
 
-export function buildNodeLayouts({ image: { cluster }, reports, areOthersSilent }: LayoutInput): NodeLayout[] {
+export function buildNodeLayouts({ image, reports, areOthersSilent }: LayoutInput): NodeLayout[] {
+  const { cluster } = image
+  const demoted = demotionIn(image)?.brokerId
   return Array.from(cluster.brokers.values(), ({ id, rack }) => {
-    const isClosed = isCordoned(cluster, id)
+    const isClosed = isCordoned(cluster, id) || id === demoted
     const reported = reports.get(id)?.map(report => toDirectoryLayout(report, isClosed))
     const directories = reported ?? (areOthersSilent && !isClosed ? [] : CLOSED)
     return { id, rack, isUp: isActiveBroker(cluster, id), directories }

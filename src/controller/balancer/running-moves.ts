@@ -1,3 +1,4 @@
+import { demotionIn } from '../../metadata/demotion.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import { copiesOf } from '../../planner/schedule.js'
 import type { Millis } from '../../runtime/ports.js'
@@ -147,6 +148,7 @@ export class RunningMoves {
     for (const { node, directory } of copiesOf(move)) {
       if (nodes.downMs(node, now) >= settings.quietMs) return `node ${node} is down`
       if (isCordoned(cluster, node)) return `node ${node} is cordoned`
+      if (demotionIn(this.#image)?.brokerId === node) return `node ${node} is demoted as sick`
       const isAdding = partition.addingReplicas.includes(node)
       if (isAdding && cluster.brokers.has(node) && !hasOnlineReplica(cluster, partition, node)) {
         return `its directory on node ${node} has failed`

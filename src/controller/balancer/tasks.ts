@@ -17,7 +17,7 @@ export interface BalancerInput {
   readonly fullPercent: number
   /** The number of replicas by node. */
   readonly counts: ReadonlyMap<number, number>
-  /** The nodes that are up but did not answer DescribeLogDirs. No replicas are moved onto them. */
+  /** The nodes that are up, but are demoted or did not answer DescribeLogDirs. No replicas are moved onto them. */
   readonly silent: readonly number[]
 }
 

@@ -1,8 +1,11 @@
 import { ErrorCode } from '#protocol/errors.js'
+import type { DescribeConfigsResponse } from '#protocol/messages/describe-configs.js'
 import { DescribeLogDirs, type DescribeLogDirsRequest } from '#protocol/messages/describe-log-dirs.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import type { ResponseOutputOf } from '#protocol/schema.js'
 import { groupBy, sortedBy, sum, unique } from '../../base/lists.js'
+import { DEMOTION_OPTION, type Demotion, parseDemotion } from '../../metadata/demotion.js'
+import { ResourceType } from '../../metadata/image.js'
 import { addressText } from '../../runtime/host-addresses.js'
 import type { ClusterMetadata } from '../client.js'
 import { checked } from '../failure.js'
@@ -66,4 +69,24 @@ export async function hiddenTopics(survey: Survey, brokers: readonly number[], v
   const request = { topics: names.map(name => ({ name })), allowAutoTopicCreation: false }
   const { topics } = await survey.client.toAny(Metadata, request)
   return topics.flatMap(({ name, errorCode }) => (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED ? [name!] : []))
+}
+
+/** Asks which broker the controller has demoted as sick. */
+export const DEMOTION_REQUEST = {
+  resources: [{ resourceType: ResourceType.BROKER, resourceName: '', configurationKeys: [DEMOTION_OPTION] }],
+}
+
+/** Parses the response to DEMOTION_REQUEST. Returns null if no broker is demoted, or the user may not read that. */
+export function describedDemotion({ results }: Pick<DescribeConfigsResponse, 'results'>): Demotion | null {
+  return parseDemotion(results[0]?.configs?.find(({ name }) => name === DEMOTION_OPTION)?.value)
+}
+
+/**
+ * Returns what most brokers report, because a broker that is cut off has stale metadata. A demotion wins a tie: the
+ * broker that has not heard of it is probably the demoted one.
+ */
+export function prevailingDemotion(reports: readonly (Demotion | null)[]): Demotion | null {
+  const demotionsFirst = sortedBy(reports, report => Number(report === null))
+  const groups = groupBy(demotionsFirst, report => report?.brokerId).values()
+  return sortedBy(groups, same => -same.length)[0]?.[0] ?? null
 }

@@ -13,6 +13,7 @@ import {
 } from '../../planner/layout.js'
 import { counted } from '../../runtime/text.js'
 import { findDirectory } from './directories.js'
+import type { ClusterNode } from './read-layout.js'
 import { UNKNOWN_MIN_ISR } from './read-layout.js'
 
 export interface WantedReplicas extends TopicPartition {
@@ -114,10 +115,11 @@ function findProblem(current: PartitionLayout, move: Move, nodes: Nodes): Proble
 
 /** Explains why a node or directory cannot receive a replica. Returns null if it can. */
 function whyClosed(id: number, path: string | null, nodes: Nodes): string | null {
-  const node = nodes.get(id)
+  const node: ClusterNode | undefined = nodes.get(id)
   if (node === undefined)
     return `node ${id} is not a broker of this cluster; there are ${listed([...nodes.keys()].map(String))}`
   if (!node.isUp) return `node ${id} is down`
+  if (node.isDemoted) return `node ${id} is demoted as sick`
   const { directories } = node
   const uncordon = `; \`ottla cluster uncordon ${id}\` allows new replicas`
   if (path === null) {

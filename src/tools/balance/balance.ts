@@ -23,6 +23,11 @@ export function balancing({ topics, fullPercent, leaders }: BalanceGoal, signal?
   const goal: Goal = { topics, fullPercent, evens: leaders ? 'leaders' : 'all', relieves: !leaders }
   const withFreedSpace = countingFreedSpace()
   const planOf: MakePlanAsync = layout => {
+    const demoted = layout.nodes.find(({ isUp, isDemoted }) => isUp && isDemoted)
+    if (demoted !== undefined) {
+      const message = `node ${demoted.id} is demoted as sick. Repair it first; \`ottla doctor\` shows the evidence.`
+      throw new Failure(message, Status.FAILED, ErrorCode.BROKER_NOT_AVAILABLE)
+    }
     const up = new Set(layout.nodes.filter(({ isUp }) => isUp).map(({ id }) => id))
     // Ignore down nodes that host no replicas, such as drained ones.
     const onDownNodes = layout.partitions.flatMap(({ replicas }) => replicas.filter(id => !up.has(id)))

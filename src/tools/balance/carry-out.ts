@@ -24,7 +24,7 @@ import { Claim } from './claim.js'
 import { awaitedNodes } from './move-state.js'
 import { Mover } from './mover.js'
 import type { MoveProgress } from './progress.js'
-import { type ClusterLayout, type ClusterPartition, readLayout } from './read-layout.js'
+import { type ClusterLayout, type ClusterPartition, readLayout, withDemotedDown } from './read-layout.js'
 import { DEFAULT_PARALLEL, DEFAULT_THROTTLE } from './settings.js'
 import { describeBlockers, partitionsText } from './texts.js'
 
@@ -250,5 +250,5 @@ export async function sliced<T>(work: Iterator<void, T>, signal: AbortSignal | u
 }
 
 export function planInSlices(layout: Layout, goal: Goal, signal: AbortSignal | undefined): Promise<Plan> {
-  return sliced(planning(layout, goal), signal)
+  return sliced(planning(withDemotedDown(layout), goal), signal)
 }

@@ -17,7 +17,7 @@ import {
   planInSlices,
 } from './carry-out.js'
 import { cordon, directoriesToChange, knownPlaces, placeText } from './cordon.js'
-import { type ClusterLayout, readLayout } from './read-layout.js'
+import { type ClusterLayout, readLayout, withDemotedDown } from './read-layout.js'
 import { partitionsText } from './texts.js'
 
 /** An unused topic name. Describing it tests whether the user may describe all topics. */
@@ -25,7 +25,7 @@ const PROBE_TOPIC = '0-ottla-probe-of-permissions'
 const CHECKS_MAX = 5
 
 export function drainPlan(places: readonly Location[]): MakePlan {
-  return layout => plan(layout, drainGoal(layout, places))
+  return layout => plan(withDemotedDown(layout), drainGoal(layout, places))
 }
 
 export function drainGoal(layout: Layout, places: readonly Location[]): Goal {

@@ -1,10 +1,9 @@
 /** Derives the progress of a move from the cluster layout. */
 import { sum, unique } from '../../base/lists.js'
 import type { Move } from '../../planner/goal.js'
-import type { NodeLayout } from '../../planner/layout.js'
 import { copiesOf } from '../../planner/schedule.js'
 import type { TargetDirectory } from './directories.js'
-import type { ClusterPartition } from './read-layout.js'
+import type { ClusterNode, ClusterPartition } from './read-layout.js'
 
 /** Reconstructs the move in progress from the state of a partition. */
 export function moveInProgress(state: ClusterPartition): Move {
@@ -42,11 +41,16 @@ export function pendingDirectories(move: Move, state: ClusterPartition): TargetD
 }
 
 /** Why a move cannot advance; null if it can. */
-export function whyBlocked(move: Move, state: ClusterPartition, nodes: ReadonlyMap<number, NodeLayout>): string | null {
+export function whyBlocked(
+  move: Move,
+  state: ClusterPartition,
+  nodes: ReadonlyMap<number, ClusterNode>,
+): string | null {
   const destinations = pendingDirectories(move, state)
   for (const id of unique([...awaitedNodes(state), ...destinations.map(({ node }) => node)])) {
     const node = nodes.get(id)
     if (!node?.isUp) return `node ${id} is down`
+    if (node.isDemoted) return `node ${id} is demoted as sick`
     const paths = [state.directories[state.replicas.indexOf(id)], move.directories[move.to.indexOf(id)]]
     const failed = node.directories.find(({ path, isOnline }) => !isOnline && paths.includes(path))
     if (failed !== undefined) return `${failed.path} on node ${id} is offline`

@@ -20,7 +20,7 @@ import { sendToDirectories, type TargetDirectory } from './directories.js'
 import { MoveQueue } from './move-queue.js'
 import { countCopiedBytes, isReassigning, moveInProgress, pendingDirectories, whyBlocked } from './move-state.js'
 import { type MoveProgress, ProgressMeter } from './progress.js'
-import { type ClusterLayout, type ClusterPartition, readLayout } from './read-layout.js'
+import { type ClusterLayout, type ClusterPartition, readLayout, withDemotedDown } from './read-layout.js'
 import { partitionsText } from './texts.js'
 
 export interface MoverOptions {
@@ -134,7 +134,8 @@ export class Mover {
     const hasEnded = await this.#updateRunning(layout, states)
     if (hasEnded) this.#queue.retryBlocked()
 
-    const { start, blocked } = schedule(layout, this.#mayStart() ? candidates : [], this.#listRunning(), parallel)
+    const startable = this.#mayStart() ? candidates : []
+    const { start, blocked } = schedule(withDemotedDown(layout), startable, this.#listRunning(), parallel)
     await this.#updateThrottles(layout, states, start)
     signal?.throwIfAborted()
 

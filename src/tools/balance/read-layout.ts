@@ -1,9 +1,11 @@
 /** Reads the layout of any Kafka cluster, with one request per broker and one per 500 topics. */
 import { ErrorCode } from '#protocol/errors.js'
+import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import type { ResponseOutputOf } from '#protocol/schema.js'
 import { allFinished } from '../../base/concurrency.js'
 import { entryOf, sortedBy, unique } from '../../base/lists.js'
+import { DEMOTION_REQUEST, describedDemotion } from '../../kafka-client/admin/brokers.js'
 import { moving } from '../../kafka-client/admin/reassignments.js'
 import { registeredBrokers } from '../../kafka-client/admin/registrations.js'
 import { Survey } from '../../kafka-client/admin/survey.js'
@@ -14,9 +16,15 @@ import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from '../..
 import { readOptions } from './options.js'
 
 export interface ClusterLayout extends Layout {
+  readonly nodes: readonly ClusterNode[]
   readonly partitions: readonly ClusterPartition[]
   /** Logs of topics that are not in the layout: they were just created or deleted, or the user may not see them. */
   readonly unlistedLogs: readonly (TopicPartition & StoredReplica)[]
+}
+
+export interface ClusterNode extends NodeLayout {
+  /** Set if the controller has demoted the node as sick. It may be up, but a move onto it would not finish. */
+  readonly isDemoted?: true
 }
 
 export interface ClusterPartition extends PartitionLayout {
@@ -57,14 +65,16 @@ export async function readLayout(client: Client, only?: readonly TopicPartition[
   const { brokers, topics } = await readMetadata(client, only ? unique(only.map(({ topic }) => topic)) : null)
   const reassignments = new Map([...before, ...(await moving(client))].map(one => [nameOf(one), one]))
   const names = topics.map(({ name }) => name!)
-  const [registered, logDirs, options] = await Promise.all([
+  const [registered, logDirs, options, demotion] = await Promise.all([
     registeredBrokers(client),
     readLogDirs(client, brokers, only),
     readOptions(client, 'topic', names, [MIN_ISR]),
+    client.toAny(DescribeConfigs, DEMOTION_REQUEST).then(describedDemotion),
   ])
   const racks = new Map([...registered.map(one => ({ ...one, nodeId: one.brokerId })), ...brokers].map(rackOf))
-  const nodes = sortedBy(racks, ([id]) => id).map(([id, rack]): NodeLayout => {
-    return { id, rack, isUp: logDirs.has(id), directories: logDirs.get(id)?.map(directoryOf) ?? [] }
+  const nodes = sortedBy(racks, ([id]) => id).map(([id, rack]): ClusterNode => {
+    const node = { id, rack, isUp: logDirs.has(id), directories: logDirs.get(id)?.map(directoryOf) ?? [] }
+    return id === demotion?.brokerId ? { ...node, isDemoted: true } : node
   })
   const stored = storedIn(logDirs)
   const wanted = only && new Set(only.map(nameOf))
@@ -83,6 +93,12 @@ export async function readLayout(client: Client, only?: readonly TopicPartition[
     [...logs].flatMap(([partition, replicas]) => replicas.map(replica => ({ topic, partition, ...replica }))),
   )
   return { nodes, partitions: inOrder(partitions), unlistedLogs }
+}
+
+/** Returns the layout for the planner, in which a demoted node is down, so that it gets no replicas. */
+export function withDemotedDown(layout: Layout): Layout {
+  const nodes = layout.nodes.map((node: ClusterNode) => (node.isDemoted ? { ...node, isUp: false } : node))
+  return { ...layout, nodes }
 }
 
 function rackOf({ nodeId, rack }: { readonly nodeId: number; readonly rack: string | null }) {

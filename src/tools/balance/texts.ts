@@ -15,8 +15,9 @@ const REASONS: Readonly<Record<BlockReason, string>> = {
     '`ottla cluster elect-leaders --unclean` shows how to go on without them.',
   nodes:
     'too few nodes are up and not cordoned. Add, start or uncordon a node, or lower the replication factor with ' +
-    '`ottla topics alter TOPIC --replication-factor N`. If a disk has failed, restart its node with a new one instead.',
-  down: 'a node that the move needs is down. Start it.',
+    '`ottla topics alter TOPIC --replication-factor N`. If a disk has failed, restart its node with a new one instead. ' +
+    'A demoted node does not count as up.',
+  down: 'a node that the move needs is down or demoted. Start it, or run `ottla doctor`.',
   closed: 'the target directory is cordoned, offline or unknown. See `ottla cluster log-dirs`.',
   space: 'no target has enough free space. Add a node or a disk, or shorten the (local) retention.',
   'min-isr':

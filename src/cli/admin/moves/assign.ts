@@ -10,7 +10,7 @@ import { plan } from '../../../planner/plan.js'
 import { type AssignmentFile, assignmentText, parseAssignmentFile } from '../../../tools/balance/assignment-file.js'
 import { planAssignments, sharingRacks, type WantedReplicas } from '../../../tools/balance/assignments.js'
 import { knownPlaces } from '../../../tools/balance/cordon.js'
-import { readLayout, UNKNOWN_MIN_ISR } from '../../../tools/balance/read-layout.js'
+import { readLayout, UNKNOWN_MIN_ISR, withDemotedDown } from '../../../tools/balance/read-layout.js'
 import { partitionsText } from '../../../tools/balance/texts.js'
 import type { AdminSession } from '../session.js'
 import { counted } from '../table.js'
@@ -136,7 +136,7 @@ export async function changeFactor(
   await runPlan(session, flags, {
     action: `change the replication factor of ${topic} to ${factor}`,
     done: `Topic ${topic} has a replication factor of ${factor}.`,
-    planOf: layout => plan(layout, { factors: new Map([[topic, factor]]) }),
+    planOf: layout => plan(withDemotedDown(layout), { factors: new Map([[topic, factor]]) }),
     review: ({ nodes, partitions }, { moves }) => {
       const changing = partitions.filter(one => one.topic === topic && one.replicas.length !== factor)
       if (changing.length === 0) return []

@@ -8,6 +8,7 @@ import { sortedBy, unique } from '../../../base/lists.js'
 import { type ConfigEntry, configResource, SECRET_NAME } from '../../../kafka-client/admin/configs.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure, hasCode, isTemporary } from '../../../kafka-client/failure.js'
+import { DEMOTION_OPTION } from '../../../metadata/demotion.js'
 import { ResourceType } from '../../../metadata/image.js'
 import { brokerDefaultNames } from '../../transfer/broker-defaults.js'
 import type { Report } from '../../transfer/report.js'
@@ -15,8 +16,8 @@ import type { SavedGroup } from '../../transfer/saved.js'
 import { readOptions } from '../../transfer/source/options.js'
 import type { BackupManifest, SavedBrokerOptions } from '../format/manifest.js'
 
-/** This option holds the internal state of the balancer, so it is not saved. */
-const BALANCER_STATE = 'auto.balance.state'
+/** These options hold the internal state of the controller, so they are not saved. */
+const STATE_OPTIONS = ['auto.balance.state', DEMOTION_OPTION]
 
 interface Listing {
   /** The groups that have options, whether they exist or not. Null if the cluster cannot list them. */
@@ -81,7 +82,7 @@ async function readBrokerOptions(client: Client, report: Report): Promise<SavedB
       const node = await configResource(client, 'broker', String(nodeId)).read()
       const cluster = await configResource(client, 'cluster', '').read()
       return {
-        cluster: toValues(cluster.filter(({ name, source }) => source === 'cluster' && name !== BALANCER_STATE)),
+        cluster: toValues(cluster.filter(({ name, source }) => source === 'cluster' && !STATE_OPTIONS.includes(name))),
         node: toValues(node.filter(({ name, source }) => names.has(name) && ['file', 'broker'].includes(source))),
       }
     })

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { STATE_OPTION, storedStateText } from '#src/controller/balancer/state.js'
 import { unregisterBroker } from '#src/controller/nodes/register-broker.js'
+import { DEMOTION_OPTION } from '#src/metadata/demotion.js'
 import { ResourceType } from '#src/metadata/image.js'
 import { claimValue, RATE_OPTIONS } from '#src/planner/throttles.js'
 import { CHECK_MS, type FileSystem, fileSystem, ModelCluster, TOPIC } from './model-cluster.js'
@@ -52,6 +53,17 @@ test('a new node is filled, a few throttled moves at a time, and nothing is left
   assert.deepEqual(cluster.throttles, [])
   assert.deepEqual(cluster.said(/has filled/), ['has filled node 4'])
   assert.equal(storedStateText(cluster.controller.image), '{"settled":[1,2,3,4],"moves":[]}')
+})
+
+test('the moves onto a demoted node are cancelled, and start again when it is readmitted', async () => {
+  const cluster = await filling()
+  cluster.demote(4)
+  await cluster.pass(20)
+  assert.deepEqual({ moving: cluster.moving, counts: cluster.counts }, { moving: [], counts: [8, 8, 8, 0] })
+  cluster.set(DEMOTION_OPTION, null)
+  cluster.isCopying = true
+  await cluster.pass(30)
+  assert.deepEqual(cluster.counts, [6, 6, 6, 6])
 })
 
 test('with nothing to do, it neither asks for sizes nor writes records', async () => {

@@ -10,9 +10,12 @@ import { fenceBroker } from '#src/controller/nodes/broker-changes.js'
 import { partitionChanger } from '#src/controller/partitions/partition-changer.js'
 import { alterPartitionReassignments } from '#src/controller/partitions/reassignment.js'
 import { createTopics } from '#src/controller/topics/create-topics.js'
+import { DEMOTION_FEATURE, DEMOTION_OPTION } from '#src/metadata/demotion.js'
 import { type PartitionImage, ResourceType } from '#src/metadata/image.js'
+import { registeredFeatures } from '#src/metadata/supported-features.js'
 import type { BrokerClients } from '#src/peers/broker-clients.js'
 import { PeerError } from '#src/peers/peer.js'
+import { demotionOf } from '../../../support/fixtures/demotions.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { directoryOf, TestClock, TestController } from '../support.js'
 
@@ -83,7 +86,7 @@ export class ModelCluster {
 
   add(id: number, rack: string | null = null, disks: readonly FileSystem[] = [fileSystem()]): void {
     this.nodes.set(id, { disks: new Map(disks.map((disk, at) => [`/disk${at}`, disk])), answers: 'yes' })
-    this.controller.register(id, { rack })
+    this.controller.register(id, { rack, features: [...registeredFeatures(), DEMOTION_FEATURE] })
     this.controller.heartbeat(id)
   }
 
@@ -94,6 +97,11 @@ export class ModelCluster {
 
   unfence(id: number): void {
     this.controller.heartbeat(id)
+  }
+
+  demote(id: number): void {
+    const brokerEpoch = this.controller.image.cluster.broker(id)!.epoch
+    this.set(DEMOTION_OPTION, JSON.stringify(demotionOf(id, { brokerEpoch })))
   }
 
   cordon(id: number, isCordoned = true): void {

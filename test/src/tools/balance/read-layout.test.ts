@@ -3,10 +3,15 @@ import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { Client } from '#src/kafka-client/client.js'
 import { Failure, Status } from '#src/kafka-client/failure.js'
+import { DEMOTION_OPTION } from '#src/metadata/demotion.js'
 import { endsBelowMinIsr } from '#src/planner/layout.js'
 import { keepProcessAlive } from '#src/runtime/node/real-time.js'
+import { balancing } from '#src/tools/balance/balance.js'
 import { needsItsMove } from '#src/tools/balance/cancel.js'
+import { drainPlan } from '#src/tools/balance/drain.js'
+import { moveInProgress, whyBlocked } from '#src/tools/balance/move-state.js'
 import { readLayout } from '#src/tools/balance/read-layout.js'
+import { demotionOf } from '../../../support/fixtures/demotions.js'
 
 type Responders = Record<string, (request: never, node: number) => unknown>
 
@@ -99,7 +104,7 @@ test('a node that hangs counts as down, and an old cluster or a missing permissi
   assert.ok(endsBelowMinIsr(partitions[0]!, [1, 2]))
 })
 
-test('100,000 partitions of 5,000 topics take 17 requests', async () => {
+test('100,000 partitions of 5,000 topics take 18 requests', async () => {
   const partitions = Array.from({ length: 20 }, (_, at) => described(at, [1, 2, 3]))
   const topics = Array.from({ length: 5000 }, (_, at) => ({ name: `t${at}`, partitions }))
   const logs = topics.map(({ name }) => ({ name, partitions: partitions.map((_, at) => log(at, 1)) }))
@@ -108,5 +113,32 @@ test('100,000 partitions of 5,000 topics take 17 requests', async () => {
     DescribeLogDirs: () => ({ errorCode: 0, results: [logDir('/a', [], { topics: logs })] }),
   })
   assert.equal((await readLayout(client)).partitions.length, 100_000)
-  assert.equal(requests.length, 17)
+  assert.equal(requests.length, 18)
+})
+
+/** Reads a layout in which node 1 has all four replicas, and node 2 is demoted. */
+function readDemotedLayout() {
+  const configs = [{ name: DEMOTION_OPTION, value: JSON.stringify(demotionOf(2)) }]
+  const { client } = clientOf({
+    Metadata: () => metadata([{ name: 't', partitions: [0, 1, 2, 3].map(at => described(at, [1])) }]),
+    DescribeConfigs: () => ({ results: [{ resourceName: '', errorCode: 0, configs }] }),
+  })
+  return readLayout(client)
+}
+
+test('a drain moves nothing onto a demoted node', async () => {
+  const { moves } = drainPlan([{ node: 1 }])(await readDemotedLayout())
+  assert.deepEqual(new Set(moves.flatMap(({ to }) => to)), new Set([3]))
+})
+
+test('balancing is refused while a node is demoted', async () => {
+  const layout = await readDemotedLayout()
+  assert.throws(() => balancing({}).planOf(layout), /node 2 is demoted as sick/)
+})
+
+test('a running move onto a demoted node says why it waits', async () => {
+  const { nodes, partitions } = await readDemotedLayout()
+  const state = { ...partitions[0]!, replicas: [1, 2], adding: [2] }
+  const nodesById = new Map(nodes.map(node => [node.id, node]))
+  assert.equal(whyBlocked(moveInProgress(state), state, nodesById), 'node 2 is demoted as sick')
 })

@@ -74,6 +74,7 @@ test('the chosen defaults of the first broker that answers are saved, without se
         ['num.partitions', '1', 5],
         ['ssl.key.password', 'x', 3],
         ['auto.balance.state', 'x', 3],
+        ['sick.broker.state', 'x', 3],
       ],
       [`${CLIENT_METRICS} open`]: [['interval.ms', '9', 7]],
       [`${CLIENT_METRICS} closed`]: DENIED,
