@@ -48,6 +48,19 @@ groups:
             Start the broker, or repair its connection to the controllers. If it is gone for good, run
             `ottla cluster remove` with its id.
 
+      # The average also catches a broker that is demoted and readmitted again and again.
+      - alert: OttlaBrokerDemoted
+        expr: >-
+          max by (job, broker) (avg_over_time(ottla_broker_demoted[5m]) and on (job, instance)
+          kafka_controller_kafkacontroller_activecontrollercount == 1) > 0.2
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            Broker {{ $labels.broker }} of {{ $labels.job }} was demoted as sick for over one of the last five minutes.
+          description: >-
+            Run "ottla doctor", which shows the evidence. Check that broker's disks, and its network to the other
+            brokers. Do not stop another node until it is back in sync.
+
       - alert: OttlaPartitionsOffline
         expr: >-
           max by (job) (kafka_controller_kafkacontroller_offlinepartitionscount and on (job, instance)
@@ -69,7 +82,8 @@ groups:
           summary: >-
             {{ $value }} partitions on {{ $labels.instance }} refuse writes with acks=all.
           description: >-
-            Start the missing brokers; `ottla topics describe --unhealthy` names the partitions. A lower min.insync.replicas allows
+            Start the missing brokers; `ottla topics describe --unhealthy` names the partitions. If all brokers run,
+            use "ottla doctor". A lower min.insync.replicas allows
             writes again, but one more failure then loses records.
 
       - alert: OttlaPartitionsUnderReplicated

@@ -16,6 +16,7 @@ export const METRICS = {
   kafka_controller_kafkacontroller_activecontrollercount: metric('1 on the active controller.'),
   kafka_controller_kafkacontroller_activebrokercount: metric('Brokers that are not fenced.'),
   kafka_controller_kafkacontroller_fencedbrokercount: metric('Registered brokers that are fenced.'),
+  ottla_broker_demoted: metric('1 while this broker is demoted as sick. Reported by the controllers.', 'broker'),
   kafka_controller_kafkacontroller_globaltopiccount: metric('Topics of the cluster.'),
   kafka_controller_kafkacontroller_globalpartitioncount: metric('Partitions of the cluster.'),
   kafka_controller_kafkacontroller_offlinepartitionscount: metric('Partitions without a leader.'),

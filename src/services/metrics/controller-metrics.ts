@@ -1,4 +1,5 @@
 import type { NodeParts } from '../../broker/node-parts.js'
+import { demotionIn } from '../../metadata/demotion.js'
 import { NO_LEADER } from '../../metadata/image.js'
 import type { ReportSeries, Scrape } from './catalog.js'
 
@@ -13,6 +14,8 @@ export function* reportController({ controller, image }: NodeParts, report: Repo
   report('kafka_controller_kafkacontroller_globaltopiccount', topics.topicCount)
   report('kafka_controller_kafkacontroller_globalpartitioncount', topics.partitionCount)
   report('kafka_controller_controllerstats_uncleanleaderelections_total', controller.driver.uncleanElections)
+  const demoted = demotionIn(image())?.brokerId
+  for (const id of cluster.brokers.keys()) report('ottla_broker_demoted', Number(id === demoted), String(id))
   reportBalancer(controller, report)
   let offline = 0
   let imbalanced = 0

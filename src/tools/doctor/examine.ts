@@ -14,7 +14,7 @@ import { createNodeNetwork } from '../../runtime/node/network.js'
 import { keepProcessAlive, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis, Network } from '../../runtime/ports.js'
 import { abridged, counted, nodesText } from '../../runtime/text.js'
-import { type VisitedBroker, visitBroker } from './advertised.js'
+import type { VisitedBroker } from './advertised.js'
 import { examineBackups } from './backups.js'
 import { balanceFindings } from './balance.js'
 import { brokerOptionFindings, ignoredSettingFindings, overriddenSettingFindings } from './broker-options.js'
@@ -50,6 +50,14 @@ import {
   readQuorum,
   voterFindings,
 } from './quorum.js'
+import {
+  awaitSickBroker,
+  chooseHealthyLink,
+  connectToAll,
+  demotionFinding,
+  demotionKnownTo,
+  visitAll,
+} from './sick-brokers.js'
 import { examineTiering } from './tiering.js'
 
 /** The fraction of the total timeout that one step may take. The rest leaves time to diagnose a failure. */
@@ -119,7 +127,8 @@ export async function examine(
 /** A lost quorum comes first, because it causes other errors and blocks their fixes. Warnings come last. */
 function rankOf(finding: Finding): number {
   if (finding.id === 'no-controller') return 0
-  return isError(finding) ? 1 : 2
+  const isCause = finding.id === 'broker-sick' || finding.id === 'leader-unreachable'
+  return (isError(finding) ? 1 : 3) + (isCause ? 0 : 1)
 }
 
 function isError({ severity }: Finding): boolean {
@@ -142,6 +151,8 @@ class Examination {
   #bootstrap: BrokerLink | null = null
   #overview: ReplicaOverview | null = null
   #quorum: ExaminedQuorum | null = null
+  /** The id of the broker that the controller has demoted as sick. */
+  #demoted: number | undefined
   #hasDisks = false
   /** Qualifies counts, because brokers silently omit what the user may not see. Empty for administrators. */
   #scope = ' that you may see'
@@ -155,7 +166,7 @@ class Examination {
   }
 
   async connection(addresses: readonly Address[]): Promise<string> {
-    const results = await Promise.all(addresses.map(address => connect(address, this.#visit)))
+    const results = await connectToAll(addresses, this.#visit)
     const links = results.filter(result => 'peer' in result)
     const [first] = links
     // A failed address is only a warning if another one works, because a client needs just one.
@@ -192,36 +203,50 @@ class Examination {
       )
     }
     for (const some of batches(brokers, BROKERS_AT_ONCE)) {
-      const visits = some.map(one => visitBroker(one, bootstrap, this.#visit))
-      for (const result of await Promise.allSettled(visits)) {
-        if (result.status === 'fulfilled') this.#keep(result.value)
-        else this.findings.push(incomplete('brokers', (result.reason as Error).message))
+      const visited = await visitAll(some, bootstrap, this.#visit)
+      this.#demoted = demotionKnownTo([...this.#brokers, ...visited])?.brokerId
+      for (const broker of visited) {
+        if (broker.error === undefined || broker.nodeId === this.#demoted) this.#keep(broker)
+        else this.findings.push(incomplete('brokers', broker.error.message))
       }
       this.#visit.signal.throwIfAborted()
     }
+    this.#examineDemotion()
     return abridged(brokers.map(broker => `${broker.nodeId} at ${addressText(broker)}`)) || 'none'
   }
 
   #keep(broker: VisitedBroker): void {
     this.#brokers.push(broker)
-    this.findings.push(...broker.findings)
-    if (broker.options !== null) this.#options.set(broker.nodeId, broker.options)
+    // The silence of a sick broker is no sign of a wrong address.
+    const isExplained = ({ id }: Finding) => id === 'advertised-unreachable' && broker.nodeId === this.#demoted
+    this.findings.push(...broker.findings.filter(finding => !isExplained(finding)))
+    // A demoted broker may have missed changes of the dynamic configs.
+    if (broker.options !== null && broker.nodeId !== this.#demoted) this.#options.set(broker.nodeId, broker.options)
+  }
+
+  /** Reports a demoted broker, and makes the later checks ask a healthy one. */
+  #examineDemotion(): void {
+    const demotion = demotionKnownTo(this.#brokers)
+    this.#bootstrap = chooseHealthyLink(this.#brokers, demotion) ?? this.#bootstrap!
+    if (demotion === null) return
+    const isFenced = !this.#bootstrap.metadata.brokers.some(({ nodeId }) => nodeId === demotion.brokerId)
+    const responds = this.#brokers.some(({ nodeId, link }) => nodeId === demotion.brokerId && link !== null)
+    this.findings.push(demotionFinding(demotion, isFenced ? 'fenced' : responds ? 'responding' : 'silent'))
   }
 
   async disks(): Promise<string> {
-    const reached = this.#brokers.filter(({ link }) => link !== null)
-    if (reached.length === 0) throw new CheckSkipped('no broker was reached')
     const request = { topics: [], ...HEALTH_TAG.request }
-    const responses = await Promise.all(reached.map(({ link }) => link!.peer.send(DescribeLogDirs, 1, request)))
-    for (const [index, { nodeId }] of reached.entries()) this.findings.push(...diskFindings(nodeId, responses[index]!))
+    const responses = await this.#askBrokers(({ peer }) => peer.send(DescribeLogDirs, 1, request))
+    if (responses.length === 0) throw new CheckSkipped('no broker was reached')
+    for (const [nodeId, response] of responses) this.findings.push(...diskFindings(nodeId, response))
     this.#hasDisks = true
-    return `log directories of ${counted(reached.length, 'broker')}`
+    return `log directories of ${counted(responses.length, 'broker')}`
   }
 
   async partitions(): Promise<string> {
     if (await isAdministrator(await this.#link())) this.#scope = ''
     this.#overview = await readReplicaOverview(await this.#link())
-    this.findings.push(...partitionFindings(this.#overview))
+    this.findings.push(...partitionFindings(this.#overview, this.#demoted))
     const { partitions } = this.#overview
     const topics = new Set(partitions.map(({ topic }) => topic))
     return `${counted(partitions.length, 'partition')} in ${counted(topics.size, 'topic')}${this.#scope}`
@@ -230,10 +255,9 @@ class Examination {
   async integrity(): Promise<string> {
     if (!this.#hasDisks) throw new CheckSkipped('needs the check of the disks')
     const request = { topics: [], ...SCRUB_REQUEST_TAG.write({ action: 'status', ranges: [], unreachable: [] }) }
-    const reached = await this.#reachedBrokers()
-    if (reached.length === 0) throw new CheckSkipped('no broker was reached')
-    const responses = await Promise.all(reached.map(({ link }) => link.peer.send(DescribeLogDirs, 1, request)))
-    const statuses = new Map(reached.map(({ nodeId }, index) => [nodeId, SCRUB_STATUS_TAG.read(responses[index])]))
+    const responses = await this.#askBrokers(({ peer }) => peer.send(DescribeLogDirs, 1, request))
+    if (responses.length === 0) throw new CheckSkipped('no broker was reached')
+    const statuses = new Map(responses.map(([nodeId, response]) => [nodeId, SCRUB_STATUS_TAG.read(response)]))
     const { detail, findings } = examineIntegrity(statuses, this.#visit.wallTime())
     this.findings.push(...findings)
     const missed = this.#brokers.map(({ nodeId }) => nodeId).filter(id => !statuses.has(id))
@@ -249,8 +273,8 @@ class Examination {
     const { finalizedFeatures } = await peer.send(ApiVersions, version, software)
     const features = finalizedFeatures.filter(each => each.maxVersionLevel > 0).map(({ name }) => name)
     this.findings.push(...clientOptionFindings(this.#visit.options, this.#anyOptions(), features))
-    const readable = (await this.#reachedBrokers()).filter(({ nodeId }) => this.#options.has(nodeId))
-    const layers = await Promise.all(readable.map(({ link, nodeId }) => configLayers(link, nodeId)))
+    const readable = this.#brokers.filter(({ nodeId }) => this.#options.has(nodeId))
+    const layers = (await this.#askBrokers(configLayers, readable)).map(([, ofBroker]) => ofBroker)
     this.findings.push(...overriddenSettingFindings(layers))
     this.findings.push(...ignoredSettingFindings(layers.flatMap(({ ofListeners }) => ofListeners)))
     if (this.#overview === null) throw new CheckSkipped('needs the check of the partitions')
@@ -268,7 +292,7 @@ class Examination {
     }
     this.#quorum = quorum
     this.findings.push(...historyFindings(quorum.foreignNodes ?? []))
-    this.findings.push(...voterFindings(quorum))
+    this.findings.push(...voterFindings(quorum, this.#demoted))
     if (quorum.voters.length > 1) this.findings.push(...(await examineLinks(await this.#link())))
     return `${counted(quorum.voters.length, 'voter')}, node ${quorum.leaderId} is the active controller`
   }
@@ -291,7 +315,7 @@ class Examination {
   async transactions(): Promise<string> {
     const { partitions } = this.#overviewFor('ottla transactions hanging')
     if (partitions.length > 0) this.findings.push(...(await this.#withClient(transactionFindings)))
-    const checked = counted(partitions.filter(({ hasLeader }) => hasLeader).length, 'partition')
+    const checked = counted(partitions.filter(({ leader }) => leader !== null).length, 'partition')
     return `looked for hanging transactions in ${checked}${this.#scope}`
   }
 
@@ -315,6 +339,7 @@ class Examination {
   }
 
   #expectAllBrokers(): void {
+    if (this.#demoted !== undefined) throw new CheckSkipped(`broker ${this.#demoted} is demoted`)
     const isUnreachable = ({ link, findings }: VisitedBroker) => link === null || findings.some(isError)
     if (this.#brokers.some(isUnreachable)) throw new CheckSkipped('needs all brokers')
   }
@@ -351,13 +376,17 @@ class Examination {
     return this.#options.values().next().value ?? new Map()
   }
 
-  /** Returns the brokers that have a connection. Reconnects where the timeout of an earlier check has closed it. */
-  async #reachedBrokers(): Promise<{ nodeId: number; link: BrokerLink }[]> {
-    const visits = this.#brokers.map(async ({ nodeId, link: old }) => {
+  /**
+   * Asks the brokers that have a connection, and returns pairs of node id and response. Reconnects where the timeout of
+   * an earlier check has closed the connection. Leaves out a demoted broker that does not respond soon.
+   */
+  async #askBrokers<T>(ask: (link: BrokerLink, nodeId: number) => Promise<T>, brokers = this.#brokers) {
+    const askOne = async ({ nodeId, link: old }: VisitedBroker) => {
       const link = old?.peer.isClosed ? await connect(old, this.#visit) : old
-      return link === null || 'problem' in link ? [] : [{ nodeId, link }]
-    })
-    return (await Promise.all(visits)).flat()
+      return link === null || 'problem' in link ? null : ([nodeId, await ask(link, nodeId)] as const)
+    }
+    const responses = brokers.map(one => (one.nodeId === this.#demoted ? awaitSickBroker(askOne(one)) : askOne(one)))
+    return (await Promise.all(responses)).filter(response => response !== null)
   }
 
   /** Returns the bootstrap connection, and reconnects if a timeout has closed it. */

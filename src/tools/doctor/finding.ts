@@ -22,6 +22,8 @@ export const FINDING_IDS = [
   'advertised-elsewhere',
   'advertised-loopback',
   'broker-down',
+  'broker-sick',
+  'leader-unreachable',
   'partitions-offline',
   'under-min-isr',
   'under-replicated',

@@ -135,7 +135,8 @@ function noResponse(at: string, { stepMs }: Visit, { reply }: Probed, { error }:
     problem: `${at} accepts connections, but ${what}.`,
     fix:
       "Read the broker's log. It may be overloaded, at max.connections, or still waiting for the nodes in " +
-      'controller.quorum.voters. On a slow network, raise --timeout.',
+      'controller.quorum.voters. On a slow network, raise --timeout. Give the addresses of all brokers, so that ' +
+      'the others can report on this one.',
   })
 }
 

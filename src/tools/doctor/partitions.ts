@@ -19,7 +19,7 @@ export interface PartitionState {
   readonly topic: string
   /** The name of the partition, such as 'orders-0'. */
   readonly name: string
-  readonly hasLeader: boolean
+  readonly leader: number | null
   /** The replicas, except those that a reassignment is adding. */
   readonly replicas: readonly number[]
   readonly isr: readonly number[]
@@ -52,7 +52,8 @@ export async function readReplicaOverview(link: BrokerLink): Promise<ReplicaOver
       const name = `${topic}-${partitionIndex}`
       const replicas = replicaNodes.filter(id => !adding?.get(name)?.includes(id))
       for (const id of replicaNodes) known.add(id)
-      return { topic, name, hasLeader: leaderId >= 0, replicas, isr, away, minIsr: minIsr.get(topic) ?? 1 }
+      const leader = leaderId < 0 ? null : leaderId
+      return { topic, name, leader, replicas, isr, away, minIsr: minIsr.get(topic) ?? 1 }
     }),
   )
   for (const { nodeId } of brokers) known.delete(nodeId)
@@ -91,8 +92,10 @@ async function addedReplicas({ peer }: BrokerLink): Promise<Map<string, readonly
   )
 }
 
-export function* partitionFindings(overview: ReplicaOverview): Generator<Finding> {
-  const { down, partitions } = overview
+/** Checks the replicas. The absence of a `demoted` broker is reported only where it affects clients. */
+export function* partitionFindings(overview: ReplicaOverview, demoted?: number): Generator<Finding> {
+  const { partitions } = overview
+  const down = overview.down.filter(id => id !== demoted)
   if (down.length > 0) {
     yield newWarning('broker-down', {
       problem: `Stopped, fenced, or without this listener: ${brokersText(down)}.`,
@@ -102,7 +105,7 @@ export function* partitionFindings(overview: ReplicaOverview): Generator<Finding
       commands: firstFew(down).map(id => `ottla cluster remove ${id}`),
     })
   }
-  const offline = partitions.filter(({ hasLeader }) => !hasLeader)
+  const offline = partitions.filter(({ leader }) => leader === null)
   if (offline.length > 0) {
     yield newError('partitions-offline', {
       problem: `Reads and writes fail in ${partitionsText(offline, 'without a leader')}.`,
@@ -112,25 +115,65 @@ export function* partitionFindings(overview: ReplicaOverview): Generator<Finding
       commands: ['ottla cluster elect-leaders --unclean --dry-run'],
     })
   }
-  const behind = partitions.filter(one => one.hasLeader && missingOf(one).length > 0)
+  const behind = partitions.filter(one => one.leader !== null && missingOf(one).length > 0)
+  const unreachable = findUnreachableLeaders(behind, id => id !== demoted && !down.includes(id))
+  for (const [leader, led] of unreachable) yield unreachableLeader(leader, led)
+  const explained = new Set([...unreachable.values()].flat())
   const blocked = behind.filter(isBlocked)
   if (blocked.length > 0) {
+    const lost = blocked.filter(one => !explained.has(one)).flatMap(missingOf)
+    const remedy = lost.length > 0 ? `Bring back or replace ${brokersText(lost)}` : 'Make the leader reachable'
     yield newError('under-min-isr', {
       problem: `Writes with acks=all fail in ${partitionsText(blocked, 'below min.insync.replicas')}.${stoppedUsesText(blocked)}`,
       fix:
-        `Bring back or replace ${brokersText(blocked.flatMap(missingOf))}. Until then, a new leader may also hide its last ` +
+        `${remedy}. Until then, a new leader may also hide its last ` +
         'records. To go on with fewer copies, set this on the topics, and set it back afterwards:',
       commands: loweringCommands(blocked),
       settings: { 'min.insync.replicas': String(fewestInSync(blocked)) },
     })
   }
-  const weakened = behind.filter(one => !isBlocked(one))
-  if (weakened.length > 0) yield underReplicated(weakened, down)
+  const weakened = behind.filter(
+    one => !isBlocked(one) && !explained.has(one) && missingOf(one).some(id => id !== demoted),
+  )
+  if (weakened.length > 0) yield underReplicated(weakened, down, demoted)
+  const dependent = partitions.filter(({ leader, isr }) => leader !== null && isr.some(id => id === demoted))
+  if (dependent.length > 0) {
+    yield newWarning('broker-sick', {
+      problem: `Clients may stall in ${partitionsText(dependent, `whose ISR cannot spare broker ${demoted}`)}.`,
+      fix: 'Repair that broker. An ISR can spare it only if at least two replicas, and min.insync.replicas, remain.',
+    })
+  }
   yield* rackFindings(overview)
 }
 
-function underReplicated(partitions: readonly PartitionState[], down: readonly number[]): Finding {
-  const missing = ascending(unique(partitions.flatMap(missingOf)))
+/**
+ * Finds the leaders that are alone in ISRs, although several of the missing followers run and lag behind no other
+ * leader. One fault at the leader is then more likely than one at each follower. Returns those partitions by leader.
+ */
+function findUnreachableLeaders(behind: readonly PartitionState[], isRunning: (id: number) => boolean) {
+  const followersOf = (one: PartitionState) => missingOf(one).filter(id => isRunning(id) && !one.away?.includes(id))
+  const alone = behind.filter(one => one.isr.length === 1 && followersOf(one).length > 0)
+  const suspects = [...groupBy(alone, ({ leader }) => leader!)].filter(([leader, led]) => {
+    const laggingElsewhere = new Set(behind.filter(one => one.leader !== leader).flatMap(missingOf))
+    return unique(led.flatMap(followersOf)).filter(id => !laggingElsewhere.has(id)).length > 1
+  })
+  return new Map(suspects)
+}
+
+function unreachableLeader(leader: number, led: readonly PartitionState[]): Finding {
+  return (led.some(isBlocked) ? newError : newWarning)('leader-unreachable', {
+    problem:
+      `Followers may be unable to reach broker ${leader}. They run and lag behind no other leader, but broker ` +
+      `${leader} is alone in the ISR of ${partitionsText(led, 'that it leads')}.`,
+    fix:
+      'If the followers have just restarted or are throttled, let them catch up. Otherwise check the inter-broker ' +
+      `listener of broker ${leader}: its port in the firewalls, its advertised address and its certificate. Keep ` +
+      'its disks, which may have the only copy of the latest records.',
+  })
+}
+
+function underReplicated(partitions: readonly PartitionState[], down: readonly number[], demoted?: number): Finding {
+  const missing = ascending(unique(partitions.flatMap(missingOf))).filter(id => id !== demoted)
   const running = missing.filter(id => !down.includes(id))
   // Do not call these partitions usable: the ISR may be stale, and min.insync.replicas may be hidden from the user.
   const names = abridged(partitions.map(({ name }) => name))

@@ -80,7 +80,11 @@ function noController(reason: string): Finding {
   })
 }
 
-export function* voterFindings({ voters, observers, leaderTime }: ExaminedQuorum): Generator<Finding> {
+/** Reports voters that cannot vote or lag. A `demoted` broker that lags has its own finding. */
+export function* voterFindings(
+  { voters, observers, leaderTime }: ExaminedQuorum,
+  demoted?: number,
+): Generator<Finding> {
   // A voter with a replaced disk appears as an observer with the same node id and another directory id.
   const replaced = voters.filter(voter =>
     observers.some(
@@ -100,7 +104,7 @@ export function* voterFindings({ voters, observers, leaderTime }: ExaminedQuorum
   }
   // Fall back to the last fetch time if a voter has no caught-up time yet, as after a leader change.
   const behind = voters
-    .filter(voter => !replaced.includes(voter))
+    .filter(voter => !replaced.includes(voter) && voter.replicaId !== demoted)
     .filter(
       ({ lastCaughtUpTimestamp: caughtUp = -1, lastFetchTimestamp: fetched = -1 }) =>
         leaderTime - (caughtUp < 0 ? fetched : caughtUp) > VOTER_LAG_MS_MAX,

@@ -32,6 +32,17 @@ const FILLS = 'OttlaUploadBacklogFillsDisk'
 
 const STORIES: readonly Story[] = [
   {
+    name: 'a broker is demoted briefly, and later again and again, while a cut-off controller has stale metadata',
+    alert: 'OttlaBrokerDemoted',
+    interval: '15s',
+    series: {
+      'ottla_broker_demoted{job="ottla",instance="a",broker="3"}': '0x20 1 0x38 1x2 0 1x2 0 1x2 0x40',
+      'ottla_broker_demoted{job="ottla",instance="stale",broker="3"}': '1x110',
+      [ofNode('kafka_controller_kafkacontroller_activecontrollercount')]: '1x110',
+    },
+    fires: { '6m': false, '18m': true, '25m': false },
+  },
+  {
     name: 'records are set aside as a precaution, and later after a loss, until the operator deletes those',
     alert: 'OttlaRecordsSetAside',
     interval: '1m',

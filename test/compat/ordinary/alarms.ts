@@ -18,6 +18,7 @@ const ALERT_METRICS = [
   'kafka_log_logmanager_offlinelogdirectorycount',
   'kafka_server_replicamanager_underminisrpartitioncount',
   'kafka_server_replicamanager_underreplicatedpartitions',
+  'ottla_broker_demoted',
   'ottla_damaged_replicas',
   'ottla_expiry_suspended',
   'ottla_replica_repairs_total',

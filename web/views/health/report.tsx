@@ -24,6 +24,8 @@ const NEXT_PAGES: readonly { readonly label: string; readonly href: string; read
     href: '/nodes',
     ids: [
       'broker-down',
+      'broker-sick',
+      'leader-unreachable',
       'advertised-unreachable',
       'single-rack',
       'disk-offline',

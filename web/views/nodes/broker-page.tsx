@@ -99,6 +99,9 @@ function Details({ row, gaps }: { row: BrokerRow; gaps: readonly string[] }) {
   }
   return (
     <>
+      {row.demotedBecause !== null && (
+        <Notice tone="warning">The controller has demoted this broker as sick: {row.demotedBecause}.</Notice>
+      )}
       {row.state !== 'up' && <Notice tone="warning">{PROBLEMS[row.state]}</Notice>}
       {row.state === 'up' && row.disks === null && <Gaps gaps={gaps} />}
       <Stats>

@@ -28,7 +28,8 @@ function freeOf({ disks }: BrokerRow): number | null {
   return known.length > 0 ? Math.min(...known) : null
 }
 
-export function BrokerState({ of: { state, disks } }: { of: BrokerRow }) {
+export function BrokerState({ of: { state, disks, demotedBecause } }: { of: BrokerRow }) {
+  if (demotedBecause !== null) return <Badge tone="bad">{state === 'up' ? 'demoted' : `demoted, ${state}`}</Badge>
   if (disks?.some(disk => disk.state !== 'online')) return <Badge tone="warning">log directory offline</Badge>
   if (disks?.some(disk => disk.isCordoned)) {
     return <Badge tone="warning">{disks.every(disk => disk.isCordoned) ? 'cordoned' : 'log directory cordoned'}</Badge>

@@ -42,6 +42,8 @@ export async function previewMoves(client: Client, question: MoveRequest, signal
   if (busy !== undefined) throw new HttpError(409, `${nameOf(busy)} is moving already. Wait for it, or cancel it.`)
   const absent = brokers.find(broker => !nodes.some(({ id, isUp }) => id === broker && isUp))
   if (absent !== undefined) throw new HttpError(409, `Broker ${absent} is not running.`)
+  const demoted = nodes.find(({ id, isDemoted }) => isDemoted && brokers.includes(id))
+  if (demoted !== undefined) throw new HttpError(409, `Broker ${demoted.id} is demoted as sick.`)
   const factor = question.replicationFactor ?? Math.max(...partitions.map(({ replicas }) => replicas.length))
   if (factor > brokers.length) throw new HttpError(400, `A replication factor of ${factor} needs ${factor} brokers.`)
   const known = unique([...nodes.map(({ id }) => id), ...partitions.flatMap(({ replicas }) => replicas)])

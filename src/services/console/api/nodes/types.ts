@@ -21,6 +21,8 @@ export interface BrokerRow {
    * partitions still have replicas on it.
    */
   readonly state: 'up' | 'unreachable' | 'fenced' | 'down'
+  /** Why the controller has demoted the broker as sick, or null if it has not. */
+  readonly demotedBecause: string | null
   readonly address: string | null
   readonly rack: string | null
   readonly leaders: number

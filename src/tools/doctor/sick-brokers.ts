@@ -1,0 +1,126 @@
+/** Reports the broker that the controller has demoted, and keeps that broker from delaying or misleading the doctor. */
+import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
+import { sortedBy, unique } from '../../base/lists.js'
+import { DEMOTION_REQUEST, describedDemotion, prevailingDemotion } from '../../kafka-client/admin/brokers.js'
+import { DEMOTION_OPTION, type Demotion, describeEvidence, parseDemotion } from '../../metadata/demotion.js'
+import { type Address, addressText } from '../../runtime/host-addresses.js'
+import { withTimeout } from '../../runtime/node/real-time.js'
+import type { Millis } from '../../runtime/ports.js'
+import { type VisitedBroker, visitBroker } from './advertised.js'
+import type { Visit } from './client.js'
+import { type BrokerLink, connect } from './connect.js'
+import { ageText, type Finding, firstFew, newWarning } from './finding.js'
+
+/** How long to wait for a broker that is known to be sick. A few full timeouts would use up the examination's time. */
+const SICK_WAIT_MS: Millis = 1000
+
+/** Awaits the response of a demoted broker. Resolves with null if it fails or is late. */
+export function awaitSickBroker<T>(response: Promise<T>): Promise<T | null> {
+  return withTimeout(SICK_WAIT_MS, response).catch(() => null)
+}
+
+export function demotionKnownTo(brokers: readonly VisitedBroker[]): Demotion | null {
+  const readable = brokers.flatMap(({ options }) => options ?? [])
+  return prevailingDemotion(readable.map(options => parseDemotion(options.get(DEMOTION_OPTION))))
+}
+
+/** Connects to the bootstrap addresses. Gives up early on an address that may belong to a demoted broker. */
+export function connectToAll(addresses: readonly Address[], visit: Visit): Promise<(BrokerLink | Finding)[]> {
+  const attempts = addresses.map(address => connect(address, visit))
+  if (attempts.length === 1) return Promise.all(attempts)
+
+  return awaitAll(attempts, {
+    async suspectsOf(link) {
+      if ('problem' in link) return []
+      const demotion = describedDemotion(await link.peer.send(DescribeConfigs, 1, DEMOTION_REQUEST))
+      if (demotion === null) return []
+      // The metadata omits the address of a fenced broker, so rule out the healthy ones.
+      const healthy = link.metadata.brokers.filter(({ nodeId }) => nodeId !== demotion.brokerId).map(addressText)
+      return addresses.flatMap((address, index) => (healthy.includes(addressText(address)) ? [] : index))
+    },
+    fallback: index =>
+      newWarning('no-response', {
+        problem: `${addressText(addresses[index]!)} does not respond within ${SICK_WAIT_MS} ms.`,
+        fix: 'This may be the address of the sick broker. Repair that broker first.',
+      }),
+  })
+}
+
+/** Visits brokers, and gives up early on one that another reports as demoted. A failed visit has an `error`. */
+export function visitAll(brokers: BrokerLink['metadata']['brokers'], bootstrap: BrokerLink, visit: Visit) {
+  const unreached = (index: number) => ({ nodeId: brokers[index]!.nodeId, link: null, options: null, findings: [] })
+  const attempts = brokers.map((broker, index) =>
+    visitBroker(broker, bootstrap, visit).catch((error: Error) => ({ ...unreached(index), error })),
+  )
+  return awaitAll<VisitedBroker & { readonly error?: Error }>(attempts, {
+    async suspectsOf(visited) {
+      const demoted = demotionKnownTo([visited])?.brokerId
+      return brokers.flatMap(({ nodeId }, index) => (nodeId === demoted ? index : []))
+    },
+    fallback: index => ({ ...unreached(index), error: new Error(`broker ${brokers[index]!.nodeId} does not respond`) }),
+  })
+}
+
+interface Suspicion<T> {
+  /** The indexes of the attempts that, according to this result, wait for a sick broker. */
+  suspectsOf(result: T): Promise<readonly number[]>
+  /** The result of an attempt that was given up. */
+  fallback(index: number): T
+}
+
+/** Like Promise.all, but waits only briefly for an attempt once another result has named it as a suspect. */
+function awaitAll<T>(attempts: readonly Promise<T>[], { suspectsOf, fallback }: Suspicion<T>): Promise<T[]> {
+  const suspect: (() => void)[] = []
+  const results = attempts.map((attempt, index) => {
+    const suspected = new Promise<void>(resolve => suspect.push(resolve))
+    return Promise.race([attempt, suspected.then(async () => (await awaitSickBroker(attempt)) ?? fallback(index))])
+  })
+  const raiseSuspicions = async (attempt: Promise<T>) => {
+    for (const index of await suspectsOf(await attempt)) suspect[index]!()
+  }
+  void Promise.allSettled(attempts.map(raiseSuspicions))
+  return Promise.all(results)
+}
+
+/**
+ * Chooses a broker with current metadata, if the bootstrap broker may lack it: some broker is demoted, or answers
+ * although most brokers know it as fenced. Otherwise returns null.
+ */
+export function chooseHealthyLink(brokers: readonly VisitedBroker[], demotion: Demotion | null): BrokerLink | null {
+  const reached = brokers.filter(({ link }) => link !== null)
+  const listings = reached.map(({ link }) => new Set(link!.metadata.brokers.map(({ nodeId }) => nodeId)))
+  const isListed = (id: number) => 2 * listings.filter(ids => ids.has(id)).length > listings.length
+  const healthy = reached.filter(({ nodeId }) => nodeId !== demotion?.brokerId && isListed(nodeId))
+  if (demotion === null && healthy.length === reached.length) return null
+  // The other end of a broken link may not reach the controller either.
+  const involved = demotion === null ? [] : peersIn(demotion)
+  return sortedBy(healthy, ({ nodeId }) => Number(involved.includes(nodeId)))[0]?.link ?? null
+}
+
+/** The other brokers that the evidence names. */
+function peersIn({ brokerId, evidence }: Demotion): number[] {
+  return unique(evidence.flatMap(({ from, to }) => [from, to])).filter(id => id !== brokerId)
+}
+
+export function demotionFinding(demotion: Demotion, state: 'responding' | 'silent' | 'fenced'): Finding {
+  const { brokerId, holdMs, evidence, diskMs } = demotion
+  const peers = peersIn(demotion)
+  const isOwnDisk = evidence.some(({ from, to }) => from === to)
+  const mayBeLink = peers.length === 1 && !isOwnDisk && state !== 'silent'
+  const subject = `Broker ${brokerId}${mayBeLink ? `, or its link to broker ${peers[0]},` : ''}`
+  const now = { responding: '', silent: ' It does not answer the doctor either.', fenced: ' It is also fenced.' }[state]
+
+  const disks = 'its disks and CPU load'
+  const network = `the network and firewalls between it and ${mayBeLink ? `broker ${peers[0]}` : 'the other brokers'}`
+  const suspectsDisk = isOwnDisk || (diskMs > 0 && evidence.every(({ kind }) => kind === 'lag'))
+  const places = suspectsDisk ? [disks, network] : [network, disks]
+  return newWarning('broker-sick', {
+    problem:
+      `${subject} is sick: ${firstFew(describeEvidence(demotion)).join('; ')}. The controller has demoted broker ` +
+      `${brokerId}: it has lost its leaderships and left the ISRs, wherever other replicas can take over.${now}`,
+    fix:
+      `${state === 'responding' ? 'Read the log of' : 'Check the machine and the process of'} broker ${brokerId}. ` +
+      `Check ${places.join(', then ')}. Keep the other brokers running. Broker ${brokerId} is readmitted when it has ` +
+      `been healthy for ${ageText(holdMs)}, or has restarted. See docs/operate/sick-brokers.md.`,
+  })
+}

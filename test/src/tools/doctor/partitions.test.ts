@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { type PartitionState, partitionFindings } from '#src/tools/doctor/partitions.js'
+
+function withIsr(...isr: number[]): PartitionState {
+  return { topic: 'orders', name: `orders-${isr[0]}`, leader: isr[0]!, replicas: [1, 2, 3], isr, minIsr: 2 }
+}
+
+function examine(partitions: PartitionState[], { down = [], demoted }: { down?: number[]; demoted?: number } = {}) {
+  const findings = [...partitionFindings({ brokers: [], down, partitions }, demoted)]
+  return { findings, ids: findings.map(({ id }) => id) }
+}
+
+test('a leader that has expelled its running followers is the suspect', () => {
+  const { findings, ids } = examine([withIsr(1), withIsr(2, 1, 3)])
+  assert.deepEqual(ids, ['leader-unreachable', 'under-min-isr'])
+  assert.match(findings[0]!.fix, /inter-broker listener of broker 1/)
+  assert.doesNotMatch(findings[1]!.fix, /replace/)
+})
+
+test('a leader whose followers are down is no suspect', () => {
+  assert.deepEqual(examine([withIsr(1)], { down: [2, 3] }).ids, ['broker-down', 'under-min-isr'])
+})
+
+test('a leader whose follower also lags behind another leader is no suspect', () => {
+  assert.deepEqual(examine([withIsr(1), withIsr(2, 1)]).ids, ['under-min-isr', 'under-replicated'])
+})
+
+test('the consequences of a demotion get no advice of their own', () => {
+  assert.deepEqual(examine([withIsr(1, 2)], { down: [3], demoted: 3 }).ids, [])
+})
+
+test('partitions that still depend on a demoted broker are named', () => {
+  const { findings } = examine([withIsr(1, 2), { ...withIsr(3), replicas: [3] }], { demoted: 3 })
+  assert.equal(findings[0]!.problem, 'Clients may stall in 1 partition whose ISR cannot spare broker 3: orders-3.')
+})
