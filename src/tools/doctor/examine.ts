@@ -293,7 +293,9 @@ class Examination {
     this.#quorum = quorum
     this.findings.push(...historyFindings(quorum.foreignNodes ?? []))
     this.findings.push(...voterFindings(quorum, this.#demoted))
-    if (quorum.voters.length > 1) this.findings.push(...(await examineLinks(await this.#link())))
+    // The test of the links would wait seconds for a demoted broker.
+    const testsLinks = quorum.voters.length > 1 && this.#demoted === undefined
+    if (testsLinks) this.findings.push(...(await examineLinks(await this.#link())))
     return `${counted(quorum.voters.length, 'voter')}, node ${quorum.leaderId} is the active controller`
   }
 

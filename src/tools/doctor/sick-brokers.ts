@@ -121,6 +121,8 @@ export function demotionFinding(demotion: Demotion, state: 'responding' | 'silen
     fix:
       `${state === 'responding' ? 'Read the log of' : 'Check the machine and the process of'} broker ${brokerId}. ` +
       `Check ${places.join(', then ')}. Keep the other brokers running. Broker ${brokerId} is readmitted when it has ` +
-      `been healthy for ${ageText(holdMs)}, or has restarted. See docs/operate/sick-brokers.md.`,
+      `been healthy for ${ageText(holdMs)}, or has restarted. See docs/operate/sick-brokers.md.` +
+      (state === 'fenced' ? ' If it is gone for good:' : ''),
+    commands: state === 'fenced' ? [`ottla cluster remove ${brokerId}`] : [],
   })
 }
