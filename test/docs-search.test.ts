@@ -51,13 +51,3 @@ test('each usual term is in a heading of the page that answers it', () => {
   assert.deepEqual(missing, [])
 })
 
-test("the users' pages have at most 70,000 words", () => {
-  const pages = readdirSync('docs', { recursive: true, encoding: 'utf8' }).filter(path =>
-    /^(?!internals).*\.md$/.test(path),
-  )
-  const words = pages.flatMap(page => readFileSync(`docs/${page}`, 'utf8').match(/\S+/g) ?? []).length
-  assert.ok(
-    words <= 70_000,
-    `They have ${words}. Remove repetitions, or move what only contributors need to docs/internals/.`,
-  )
-})

@@ -172,6 +172,7 @@ export class BrokerRole {
       image: this.#image,
       ports,
       budget,
+      isCutOff: () => this.#peerWatch.isCutOff,
       nextProducerId: () => this.#producerIds.next(),
       ownRequests: parts.ownRequests,
     })

@@ -99,11 +99,15 @@ export class ConnectedBrokers implements BrokerClients, MetadataSubscriber {
     }
   }
 
+  /** Closes the connections to and from a broker that has just been demoted. */
   #dropDemoted(): void {
     const demotedId = demotionIn(this.#parts.image())?.brokerId ?? -1
-    const link = demotedId === this.#demotedId ? undefined : this.#links.get(demotedId)
+    if (demotedId === this.#demotedId) return
     this.#demotedId = demotedId
-    if (link !== undefined) this.#drop(link, new PeerError(`broker ${demotedId} was demoted`))
+    for (const [nodeId, link] of [...this.#links]) {
+      const isAffected = demotedId === nodeId || demotedId === this.#parts.nodeId
+      if (isAffected) this.#drop(link, new PeerError(`broker ${demotedId} was demoted`))
+    }
   }
 
   /** Closes all connections. Requests in progress are rejected. */

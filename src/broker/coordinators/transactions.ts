@@ -22,6 +22,7 @@ export interface TransactionsParts {
   readonly config: () => BrokerConfig
   readonly image: () => MetadataImage
   readonly ports: BrokerPorts
+  readonly isCutOff?: () => boolean
   readonly budget: StateBudget
   readonly nextProducerId: () => Promise<number>
   /** Handles WriteTxnMarkers for the partitions of this broker. */
@@ -68,6 +69,7 @@ export class Transactions {
     this.verifier = createPartitionVerifier({
       coordinator: this.coordinator,
       nodeId: start.node.nodeId,
+      isCutOff: parts.isCutOff,
       leaderOf: partition => this.#liveLeaderOf(partition),
       clients: verifierConnections,
       clock,

@@ -36,6 +36,8 @@ export interface PartitionVerifierOptions {
   /** The coordinator of this broker. */
   readonly coordinator: Pick<TransactionCoordinator, 'partitionOf' | 'addPartitions' | 'verifyPartitions'>
   readonly nodeId: number
+  /** Whether this broker may have lost its coordinators without knowing it. */
+  readonly isCutOff?: (() => boolean) | undefined
   /** The live leader of a partition of `__transaction_state`; -1 if there is none. */
   readonly leaderOf: (coordinatorPartition: number) => number
   readonly clients: Pick<BrokerClients, 'call'>
@@ -94,14 +96,17 @@ class Verifier implements PartitionVerifier {
     const { transactionalId, producer, adds } = call.asked
     const { producerId, producerEpoch } = producer
     const request = { transactionalId, producerId, producerEpoch, topics: call.topics }
+    // The producer may already use a new coordinator, and a refusal from our outdated state would be fatal to it.
+    const soften = (code: ErrorCode): ErrorCode =>
+      code !== ErrorCode.NONE && this.#options.isCutOff?.() === true ? ErrorCode.COORDINATOR_NOT_AVAILABLE : code
     try {
       if (adds) {
-        call.settleAll(await coordinator.addPartitions({ ...request, transactionVersion: TRANSACTION_VERSION }))
+        call.settleAll(soften(await coordinator.addPartitions({ ...request, transactionVersion: TRANSACTION_VERSION })))
         return
       }
       const codes = new Map<string, ErrorCode>()
       for (const { name, partitions } of await coordinator.verifyPartitions(request)) {
-        for (const { partitionIndex, errorCode } of partitions) codes.set(partitionKey(name, partitionIndex), errorCode)
+        for (const { partitionIndex, errorCode } of partitions) codes.set(partitionKey(name, partitionIndex), soften(errorCode))
       }
       call.settle(codes)
     } catch (error) {
@@ -150,6 +155,8 @@ class Verifier implements PartitionVerifier {
       const isTooOld = (error as Error).name === 'UnsupportedVersionError'
       logger.warn({ coordinator: leader, reason: (error as Error).message }, 'cannot verify transactions')
       settleAll(isTooOld ? ErrorCode.NONE : ErrorCode.NETWORK_EXCEPTION)
+      // Let the producers in the queue retry too. Their coordinator may have moved, and this one may stay unreachable.
+      if (!isTooOld) for (const call of this.#queues.get(leader)!.calls) call.settleAll(ErrorCode.NETWORK_EXCEPTION)
     }
   }
 }

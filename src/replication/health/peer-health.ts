@@ -116,6 +116,12 @@ export class PeerHealth {
     this.#nodeId = nodeId
   }
 
+  /** Whether other brokers may have taken over, or may be about to, without this broker's metadata showing it. */
+  get isCutOff(): boolean {
+    const isMissed = ({ silence, isSuspect }: PeerState): boolean => silence.ms > OVERDUE_MS && !isSuspect
+    return this.standing !== 'connected' || [...this.#peers.values()].some(isMissed)
+  }
+
   get report(): Pick<HealthReport, 'delays' | 'diskMs' | 'pauseMs'> {
     const delayOf = (to: number, kind: string, { ms, peakMs }: Gauge, peakMsMin: Millis) =>
       peakMs < peakMsMin ? [] : [{ to, kind, ms, peakMs }]

@@ -72,6 +72,10 @@ export class PeerWatch implements MetadataSubscriber {
     this.#setRunning(isInCluster && this.#timeoutMs !== Infinity)
   }
 
+  get isCutOff(): boolean {
+    return this.#health?.isCutOff === true
+  }
+
   /** Returns the report for the next heartbeat, or null if this broker watches nobody. */
   report(): HealthReport | null {
     if (this.#health === null) return null

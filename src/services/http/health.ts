@@ -1,6 +1,5 @@
 import type { Broker } from '../../broker/create-broker.js'
 import type { NodeParts } from '../../broker/node-parts.js'
-import { demotionIn } from '../../metadata/demotion.js'
 import { NO_LEADER } from '../../metadata/image.js'
 import { isVoter, replicaKey } from '../../metadata/voters.js'
 
@@ -14,7 +13,6 @@ export interface HealthReason {
     | 'fenced'
     | 'disk-stalled'
     | 'catching-up'
-    | 'demoted'
     | 'rollout-paused'
   readonly message: string
 }
@@ -32,10 +30,6 @@ const FENCED: HealthReason = {
 const DISK_STALLED: HealthReason = {
   code: 'disk-stalled',
   message: 'a log directory has stalled: check its disk, which the log and the metrics of this node name',
-}
-const DEMOTED: HealthReason = {
-  code: 'demoted',
-  message: 'the controller has demoted this broker as sick: ottla doctor shows why',
 }
 export const ROLLOUT_PAUSED: HealthReason = {
   code: 'rollout-paused',
@@ -84,14 +78,12 @@ export class HealthCheck {
 
   /**
    * Like `whyNotReady`, but the node must also have caught up once since it started. Later lag is ignored, because a
-   * slow leader would otherwise make all its followers unready. A demotion counts: it affects only one broker, and a
-   * rollout must not stop another one meanwhile.
+   * slow leader would otherwise make all its followers unready.
    */
   whyNotInSync(): readonly HealthReason[] {
     const reasons = this.whyNotReady()
     if (reasons.length > 0) return reasons
     const broker = this.#broker()!
-    if (demotionIn(broker.parts!.image())?.brokerId === broker.nodeId) return [DEMOTED]
     const run = this.#runOf(broker)
     const lag = run.wasInSync ? null : describeLag(broker.nodeId, broker.parts!)
     run.wasInSync = lag === null

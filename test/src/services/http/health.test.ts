@@ -2,9 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import type { Broker } from '#src/broker/create-broker.js'
-import { DEMOTION_OPTION } from '#src/metadata/demotion.js'
 import { HealthCheck } from '#src/services/http/health.js'
-import { demotionOf } from '../../../support/fixtures/demotions.js'
 
 test('the reasons follow the life of a node', async () => {
   const lifecycle = { state: 'registering' }
@@ -59,11 +57,7 @@ test('a node is in sync when it is a voter and all replicas that can catch up ha
     watches: { isAnyStalled: false },
     config: () => ({ get: () => true, node: { roles: { controller: true } } }),
     directories: { metadata: { metaProperties: { directoryId: 'new' } } },
-    image: () => ({
-      cluster: { broker: () => ({ fenced: false }) },
-      configs: { of: () => new Map() },
-      topics: { all: () => [{ partitions }] },
-    }),
+    image: () => ({ cluster: { broker: () => ({ fenced: false }) }, topics: { all: () => [{ partitions }] } }),
     quorum,
   }
   const node = { parts, nodeId: 1, isServing: true, activeControllerId: 2, failed: new Promise(() => {}) }
@@ -80,22 +74,4 @@ test('a node is in sync when it is a voter and all replicas that can catch up ha
   assert.deepEqual(messages(), [], 'a later lag does not count')
   parts.watches.isAnyStalled = true
   assert.equal(health.whyNotInSync()[0]?.code, 'disk-stalled')
-})
-
-test('a demoted broker is ready, but not in sync', () => {
-  const demotion = demotionOf(3)
-  const image = {
-    cluster: {
-      broker: () => ({ fenced: false, epoch: demotion.brokerEpoch }),
-      brokers: new Map(),
-      controllers: new Map(),
-    },
-    configs: { of: () => new Map([[DEMOTION_OPTION, JSON.stringify(demotion)]]) },
-  }
-  const parts = { broker: { lifecycle: { state: 'running' } }, watches: { isAnyStalled: false }, image: () => image }
-  const node = { parts, nodeId: 3, isServing: true, activeControllerId: 2, failed: new Promise(() => {}) }
-  const health = new HealthCheck(() => node as unknown as Broker)
-  health.onStarted()
-  assert.deepEqual(health.whyNotReady(), [])
-  assert.equal(health.whyNotInSync()[0]?.code, 'demoted')
 })
