@@ -229,6 +229,13 @@ export class SimConnection implements Connection {
     this.#closeSoon(null)
   }
 
+  /** Packets that wait for their retransmission are never sent again, and the peer gets a reset instead. */
+  discard(): void {
+    if (this.#isGone || this.process.isDead) return
+    const { peer } = this
+    peer.incoming.held?.splice(0, Infinity, () => peer.#arrive({ kind: 'reset' }))
+  }
+
   destroy(): void {
     if (this.#isGone || this.process.isDead) return
     const how = this.hasUnread ? 'reset' : 'end'

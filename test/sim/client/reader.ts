@@ -29,7 +29,7 @@ export interface ReadRecord {
   readonly transactionOf: number
 }
 
-const READ_UNCOMMITTED = 0
+export const READ_UNCOMMITTED = 0
 export const READ_COMMITTED = 1
 
 export interface AbortedTransaction {

@@ -10,7 +10,7 @@ import { outputValue } from '../checkers/transactions.js'
 import type { ClusterClient } from '../client/cluster-client.js'
 import { isPassing, unexpected } from '../client/errors.js'
 import { recordsIn } from '../client/reader.js'
-import { TransactionalProducer } from '../client/transactional-producer.js'
+import { MustAbort, TransactionalProducer } from '../client/transactional-producer.js'
 import { writeOne } from '../client/write-one.js'
 import type { World } from '../world.js'
 import { PROBE_TOPIC } from './plan.js'
@@ -86,7 +86,15 @@ export function transactor(world: World, client: ClusterClient): Attempt {
     const valuesOf = (partition: number) => [outputValue(t, partition, 'probe')]
     const values = Object.fromEntries(partitions.map(index => [`${PROBE_TOPIC}-${index}`, valuesOf(index)]))
     world.transactions.add({ e: 'transaction', t, values, offsets: {} })
-    for (const partition of partitions) await producer.send(PROBE_TOPIC, partition, valuesOf(partition))
+    try {
+      for (const partition of partitions) await producer.send(PROBE_TOPIC, partition, valuesOf(partition))
+    } catch (error) {
+      // A replaced leader that is also a replaced coordinator verifies a batch against its outdated state.
+      if (!(error instanceof MustAbort)) throw error
+      await producer.end(t, false)
+      await client.refreshQuietly([PROBE_TOPIC])
+      return false
+    }
     await producer.end(t, true)
     return true
   }

@@ -23,6 +23,7 @@ export class ProgressChecker {
   readonly #world: World
   readonly #situation: string
   readonly #running: Promise<void>[] = []
+  readonly #sleepers: (() => void)[] = []
   readonly #longestMs = new Map<Probe, Millis>()
   /** The probes that have succeeded since `stop` was called; null before that. */
   #finished: Set<Probe> | null = null
@@ -48,11 +49,20 @@ export class ProgressChecker {
   /** Lets each probe succeed once more, so that no pause goes unmeasured. */
   async stop(): Promise<void> {
     this.#finished = new Set()
+    this.#nudge()
     await Promise.all(this.#running)
   }
 
   get #isOver(): boolean {
     return this.#finished?.size === this.#running.length
+  }
+
+  #nudge(): void {
+    for (const wake of this.#sleepers.splice(0)) wake()
+  }
+
+  #nudged(): Promise<void> {
+    return new Promise(resolve => this.#sleepers.push(resolve))
   }
 
   async #run(probe: Probe): Promise<void> {
@@ -73,7 +83,10 @@ export class ProgressChecker {
       if (pauseMs > limitMs) fail('has waited for')
       this.#longestMs.set(probe, Math.max(pauseMs, this.#longestMs.get(probe) ?? 0))
       this.#finished?.add(probe)
-      await client.pause(intervalMs)
+      if (this.#isOver) return this.#nudge()
+      // Most of a run is the wait for the readmission, so fewer requests save much CPU time there.
+      const isRelaxed = this.#world.isHealed && this.#finished === null
+      await Promise.race([client.pause(isRelaxed ? 3 * intervalMs : intervalMs), this.#nudged()])
     }
   }
 }

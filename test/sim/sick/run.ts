@@ -5,7 +5,7 @@ import { findOtherImage } from '../checkers/images.js'
 import { findOpenTransaction } from '../checkers/open-transactions.js'
 import type { ClusterClient } from '../client/cluster-client.js'
 import { createTopic } from '../client/create-topic.js'
-import { READ_COMMITTED, readAll } from '../client/reader.js'
+import { READ_COMMITTED, READ_UNCOMMITTED, readAll } from '../client/reader.js'
 import { until } from '../client/until.js'
 import { startNodes } from '../life-cycle.js'
 import type { SimNode } from '../node.js'
@@ -183,11 +183,13 @@ export class SickRun {
 
     const committed = new Map<string, ReadonlyMap<number, string>>()
     for (const history of world.history.partitions.values()) {
-      const { values, start } = await until(client, client.clock.now() + SETTLE_MS, `cannot read ${history.name}`, () =>
-        readAll(client, history.topic, history.partition, true, READ_COMMITTED),
-      )
+      const read = (isolationLevel: number) =>
+        until(client, client.clock.now() + SETTLE_MS, `cannot read ${history.name}`, () =>
+          readAll(client, history.topic, history.partition, true, isolationLevel),
+        )
+      const { values, start } = await read(READ_UNCOMMITTED)
       history.checkAll(values, start)
-      committed.set(history.name, values)
+      committed.set(history.name, (await read(READ_COMMITTED)).values)
     }
     world.transactions.expectWhole(committed)
     world.fencing.checkAll(
