@@ -2,6 +2,7 @@
  * npm run bench -- [options]             compares one broker with Apache Kafka
  * npm run bench -- cluster [options]     compares three nodes with Apache Kafka
  * npm run bench -- production [options]  compares three nodes with Apache Kafka: TLS, real clients and catch-ups
+ * npm run bench -- sick [options]        measures how long clients pause while one node, disk or link is sick
  * npm run bench -- volume [options]      compares a node that has 3 GiB with one that has 30 GiB
  * npm run bench -- transactions [options] compares one broker with Apache Kafka, with transactional producers
  * npm run bench -- groups [options]      compares consumer groups, share groups and assignors with Apache Kafka
@@ -41,6 +42,7 @@ import { registryBench } from './registry.js'
 import { remoteSegmentsBench } from './remote-segments.js'
 import { scalingBench } from './scaling.js'
 import { securityBench } from './security.js'
+import { sickBench } from './sick/main.js'
 import { testingBench } from './testing/main.js'
 import { tieredBench } from './tiered/main.js'
 import { transactionBench } from './transactions.js'
@@ -69,6 +71,7 @@ const args = process.argv.slice(2).filter(arg => arg !== '--write')
 if (args.some(arg => /^--against(=|$)/.test(arg))) await compareWithCommit(args)
 else if (args[0] === 'cluster') await clusterBench(args.slice(1))
 else if (args[0] === 'production') await productionBench(args.slice(1))
+else if (args[0] === 'sick') await sickBench(args.slice(1))
 else if (args[0] === 'volume') await volumeBench(args.slice(1))
 else if (args[0] === 'transactions') await transactionBench(args.slice(1))
 else if (args[0] === 'groups') await groupsBench(args.slice(1))

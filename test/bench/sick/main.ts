@@ -1,0 +1,143 @@
+import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { succeeds, systemPackages } from '../../compat/cache.js'
+import { choices, describeList, type FlagValues, number, text, texts, toggle } from '../../harness/flags.js'
+import { environmentOf } from '../../harness/process.js'
+import { commandOf, OTTLA_MAIN } from '../brokers.js'
+import { type Cells, formatCells, formatLine } from '../cells.js'
+import { positive, readFlags } from '../flags.js'
+import { publish } from '../page.js'
+import { classpathWithLogger, installClient, LIBRARIES } from './clients.js'
+import { FAULTS, VARIANTS } from './faults.js'
+import { HARMLESS } from './harmless.js'
+import { CLIENT_HOST, PrivateNetwork } from './network.js'
+import { type Outcome, type Plan, VICTIMS } from './plan.js'
+import { cellsOf, formatTimeline, headerOf, LEGEND } from './report.js'
+
+const ALL = { ...FAULTS, ...VARIANTS, ...HARMLESS }
+const describe = (faults: typeof ALL) => describeList(Object.entries(faults).map(([name, { about }]) => [name, about]))
+
+const ABOUT = `Measures how long clients pause while one node, disk or link is sick. Needs Linux and root.
+Each row gets a new cluster in network namespaces of its own. The exit status is 1 if a trial fails, an acknowledged
+record is lost, or a harmless disturbance changes a leader or an ISR.
+
+Faults:\n${describe(FAULTS)}\n\nOnly if named:\n${describe(VARIANTS)}\n\nHarmless:\n${describe(HARMLESS)}`
+
+const FLAGS = {
+  faults: { ...choices(Object.keys(ALL), ''), help: 'only these faults or harmless disturbances' },
+  harmless: toggle('run all harmless disturbances instead of the faults'),
+  victim: choices(VICTIMS, 'the sick node (default both)'),
+  clients: choices(['probe', ...LIBRARIES], 'the clients (default all but java; the probe always runs)'),
+  tuned: toggle('use the client settings for machines that vanish'),
+  seconds: positive('the length of a fault', 20),
+  warm: number('seconds of healthy traffic before the fault', 2),
+  after: number('seconds to go on after healing', 8),
+  'after-max': number('seconds to go on after healing while a client is still stuck', 20),
+  build: text('DIR', 'run the Ottla that is built or installed in DIR'),
+  kafka: toggle('run Apache Kafka instead of Ottla'),
+  nodes: positive('the number of combined nodes', 3),
+  partitions: number("the number of the probe's partitions (default two for each node)"),
+  tls: toggle('use TLS on all listeners'),
+  'broker-listener': toggle('use a separate inter-broker listener'),
+  set: texts('NAME=VALUE', 'a further broker config'),
+  doctor: toggle('print what `ottla doctor` says after a third of the fault'),
+  keep: toggle('keep the logs and the data, and print when each longest pause happened'),
+}
+
+/** Installs the programs, because a trial cannot reach a registry. Returns what the plans of all trials share. */
+async function prepare(flags: FlagValues<typeof FLAGS>) {
+  assert.ok(process.platform === 'linux' && process.getuid?.() === 0, 'network namespaces need Linux and root')
+  assert.ok(flags.nodes >= 3, 'three replicas need at least three nodes')
+  await systemPackages([
+    { packages: ['nftables'], present: () => succeeds('nft', ['--version']) },
+    { packages: ['iproute2'], present: () => succeeds('ip', ['-V']) },
+  ])
+  const libraries = LIBRARIES.filter(name => flags.clients?.includes(name) ?? name !== 'java')
+  return {
+    keepsFolder: flags.keep,
+    ottla: flags.build === undefined ? OTTLA_MAIN : commandOf(flags.build),
+    kafka: flags.kafka ? await classpathWithLogger() : null,
+    nodes: flags.nodes,
+    partitions: flags.partitions ?? 0,
+    hasTls: flags.tls,
+    hasBrokerListener: flags['broker-listener'],
+    configs: flags.set,
+    clients: await Promise.all(libraries.map(installClient)),
+    isTuned: flags.tuned,
+    runsDoctor: flags.doctor,
+    warmMs: flags.warm * 1000,
+    faultMs: flags.seconds * 1000,
+    afterMs: flags.after * 1000,
+    afterMsMax: flags['after-max'] * 1000,
+  }
+}
+
+/** Returns null if the trial has failed. The trial stops its processes by itself when this process ends. */
+async function runTrial(plan: Plan): Promise<Outcome | null> {
+  const network = new PrivateNetwork(plan.network)
+  const remove = () => network.remove()
+  process.once('exit', remove)
+  network.create(plan.nodes)
+
+  const script = fileURLToPath(new URL('trial.js', import.meta.url))
+  const [file, ...args] = network.inside(CLIENT_HOST, [process.execPath, script, JSON.stringify(plan)])
+  const child = spawn(file!, args, { stdio: ['ignore', 2, 2, 'ipc'], env: environmentOf(process.execPath, {}) })
+  let outcome: Outcome | null = null
+  child.once('message', message => {
+    outcome = message as Outcome
+  })
+  await once(child, 'close')
+
+  process.off('exit', remove)
+  remove()
+  return outcome
+}
+
+function printDetails({ keepsFolder, folder }: Plan, outcome: Outcome | null): void {
+  if (keepsFolder) console.error(`  The logs are in ${folder}`)
+  if (outcome === null) return
+  if (keepsFolder) {
+    writeFileSync(join(folder, 'timeline.txt'), formatTimeline(outcome, outcome.changes.timeline))
+    console.error(formatTimeline(outcome))
+  }
+  if (outcome.doctor !== null) console.error(outcome.doctor)
+}
+
+function hasPassed(fault: string, outcome: Outcome | null): boolean {
+  if (outcome?.records?.lost !== 0) return false
+  return !(fault in HARMLESS) || outcome.changes.leaders + outcome.changes.isrs === 0
+}
+
+export async function sickBench(args: readonly string[]): Promise<void> {
+  const { values: flags } = readFlags('sick', ABOUT, FLAGS, args)
+  const shared = await prepare(flags)
+  const libraries = shared.clients.map(({ name }) => name)
+  const rows: Cells[] = []
+  const notes: string[] = []
+  console.error(formatLine(headerOf(libraries)))
+
+  for (const fault of flags.faults ?? Object.keys(flags.harmless ? HARMLESS : FAULTS)) {
+    const { hasNoVictim } = ALL[fault]!
+    for (const victim of hasNoVictim ? [VICTIMS[0]] : (flags.victim ?? VICTIMS)) {
+      const folder = mkdtempSync(join(tmpdir(), 'ottla-sick-'))
+      const plan = { ...shared, fault, victim, folder, network: basename(folder) }
+      const outcome = await runTrial(plan)
+      const names = [fault, hasNoVictim ? 'all' : victim]
+      rows.push([...names, ...(outcome === null ? ['the trial failed'] : cellsOf(outcome, libraries))])
+      notes.push(...(outcome?.notes ?? []).map(note => `- ${names.join(', ')}: ${note}`))
+      console.error(formatLine(rows.at(-1)!))
+      printDetails(plan, outcome)
+      if (!hasPassed(fault, outcome)) process.exitCode = 1
+    }
+  }
+
+  const table = `${formatCells(headerOf(libraries), rows)}\n\n${notes.join('\n')}`.trimEnd()
+  const marker = `sick${flags.harmless ? '-harmless' : ''}${flags.kafka ? '-kafka' : ''}`
+  const method = `${LEGEND}.\n${flags.kafka ? 'Kafka' : 'Ottla'}, ${flags.nodes} nodes, faults of ${flags.seconds} s`
+  publish(marker, table, method, { isComplete: flags.faults === undefined && flags.victim === undefined })
+}
