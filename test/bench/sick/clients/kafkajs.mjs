@@ -1,52 +1,59 @@
 // An application with kafkajs. ../clients.ts describes its input and output. The argument is the folder with kafkajs.
+import { setMaxListeners } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
+import net from 'node:net'
 import { createInterface } from 'node:readline'
 import { setTimeout as pause } from 'node:timers/promises'
+import tls from 'node:tls'
 
 const { Kafka } = createRequire(`${process.argv[2]}/`)('kafkajs')
 const { SICK_BOOTSTRAP, SICK_PARTITIONS, SICK_GROUPS, SICK_TRANSACTIONAL_IDS, SICK_CA, SICK_TUNED } = process.env
 const partitions = Array.from({ length: Number(SICK_PARTITIONS) }, (_, index) => index)
 const INTERVAL_MS = 200
 
-// kafkajs retries an unreachable broker without refreshing its metadata. With these settings it fails soon instead, and
-// the application replaces the client. A new client starts from the bootstrap brokers.
+// After a request has timed out, kafkajs retries on the same dead connection and does not refresh its metadata. The
+// tuned application therefore replaces a client at its first timeout. It also destroys the sockets of the old client,
+// because `disconnect` waits for the unreachable broker, and the old client would go on writing or stay in its group.
 const isTuned = SICK_TUNED === 'true'
-const TUNED = {
-  client: { requestTimeout: 4000, retry: { retries: 1 } },
-  transactions: { retry: { retries: 1 } },
-  consumer: {
-    maxWaitTimeInMs: 1000,
-    heartbeatInterval: 1000,
-    sessionTimeout: 6000,
-    rebalanceTimeout: 6000,
-    retry: { retries: 1, restartOnFailure: async () => false },
+const tunedClient = signal => ({
+  requestTimeout: 4000,
+  socketFactory: ({ host, port, ssl, onConnect }) => {
+    signal.throwIfAborted()
+    return (ssl ? tls : net).connect({ host, port, signal, ...ssl }, onConnect)
   },
+})
+const TUNED_CONSUMER = {
+  maxWaitTimeInMs: 1000,
+  heartbeatInterval: 1000,
+  sessionTimeout: 6000,
+  retry: { retries: 5, restartOnFailure: async () => false },
 }
-const settings = isTuned ? TUNED : {}
 
 const report = (...words) => console.log([Date.now(), ...words].join(' '))
 const warn = (...words) => console.error(new Date().toISOString(), ...words.map(String))
 const writeLog = ({ log }) => warn(log.message, log.broker ?? '', log.error ?? '')
-const kafka = new Kafka({
-  brokers: SICK_BOOTSTRAP.split(','),
-  ssl: SICK_CA && { ca: readFileSync(SICK_CA) },
-  logCreator: () => writeLog,
-  ...settings.client,
-})
+const connection = { brokers: SICK_BOOTSTRAP.split(','), ssl: SICK_CA && { ca: readFileSync(SICK_CA) } }
 let nextValue = 0
 let suspendedUntil = 0
 
 /** Runs `use` with a connected client, and again with a new client whenever `use` ends. */
 async function keepRunning(create, use) {
   for (;;) {
-    const client = await create()
-    try {
-      await client.connect()
-      await use(client)
-    } catch (error) {
-      warn('replacing a client after', error)
-    }
+    const lifetime = new AbortController()
+    const { signal } = lifetime
+    setMaxListeners(0, signal)
+    const client = await create(
+      new Kafka({ ...connection, logCreator: () => writeLog, ...(isTuned && tunedClient(signal)) }),
+    )
+    await new Promise((resolve, reject) => {
+      if (isTuned) client.on(client.events.REQUEST_TIMEOUT, () => reject(new Error('a request has timed out')))
+      client
+        .connect()
+        .then(() => use(client, signal))
+        .then(resolve, reject)
+    }).catch(error => warn('replacing a client after', error))
+    lifetime.abort()
     // Do not wait, because disconnecting waits for the requests to the unreachable broker.
     client.disconnect().catch(warn)
     await pause(INTERVAL_MS)
@@ -65,23 +72,21 @@ async function sendAll(sender, topic, messages) {
   await sendAll(sender, topic, skipped)
 }
 
-/** Writes to each partition independently. Only the tuned application gives up its producer after an error. */
-async function produce(producer) {
-  let hasFailed = false
+/** Writes to each partition independently. */
+async function produce(producer, signal) {
   const write = async partition => {
-    while (!hasFailed) {
+    while (!signal.aborted) {
       const value = String(nextValue++)
       try {
         await sendAll(producer, 'kafkajs', [{ partition, value }])
         report('produce', `kafkajs-${partition}`, 'kafkajs', partition, value)
       } catch (error) {
         warn('send:', error)
-        hasFailed = isTuned
       }
       await pause(INTERVAL_MS)
     }
   }
-  await Promise.race(partitions.map(write))
+  await Promise.all(partitions.map(write))
 }
 
 /** Resolves if the consumer crashes and does not restart by itself. */
@@ -104,9 +109,9 @@ function reportConsumed(track, offset) {
   report('consume', track)
 }
 
-async function createTransactional(transactionalId) {
+async function createTransactional(kafka, transactionalId) {
   await pause(Math.max(0, suspendedUntil - Date.now()))
-  return kafka.producer({ transactionalId, idempotent: true, maxInFlightRequests: 1, ...settings.transactions })
+  return kafka.producer({ transactionalId, idempotent: true, maxInFlightRequests: 1 })
 }
 
 /** After an error, the next producer with the same transactional id aborts the open transaction. */
@@ -127,16 +132,16 @@ async function transact(producer, transactionalId) {
 }
 
 process.on('unhandledRejection', error => warn('unhandled:', error))
-keepRunning(() => kafka.producer(), produce)
+keepRunning(kafka => kafka.producer(), produce)
 for (const groupId of SICK_GROUPS.split(',')) {
   keepRunning(
-    () => kafka.consumer({ groupId, ...settings.consumer }),
+    kafka => kafka.consumer({ groupId, ...(isTuned && TUNED_CONSUMER) }),
     consumer => consume(consumer, groupId),
   )
 }
 for (const id of SICK_TRANSACTIONAL_IDS.split(',')) {
   keepRunning(
-    () => createTransactional(id),
+    kafka => createTransactional(kafka, id),
     producer => transact(producer, id),
   )
 }
