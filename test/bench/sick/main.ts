@@ -86,7 +86,9 @@ async function runTrial(plan: Plan): Promise<Outcome | null> {
 
   const script = fileURLToPath(new URL('trial.js', import.meta.url))
   const [file, ...args] = network.inside(CLIENT_HOST, [process.execPath, script, JSON.stringify(plan)])
-  const child = spawn(file!, args, { stdio: ['ignore', 2, 2, 'ipc'], env: environmentOf(process.execPath, {}) })
+  const env = environmentOf(process.execPath, {})
+  // Linux may divide the CPU among sessions, so the probe gets its own session, as each node does.
+  const child = spawn(file!, args, { stdio: ['ignore', 2, 2, 'ipc'], env, detached: true })
   let outcome: Outcome | null = null
   child.once('message', message => {
     outcome = message as Outcome

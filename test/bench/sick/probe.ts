@@ -62,7 +62,7 @@ export class Probe {
     const request = { topics: [{ name: this.#options.topic }], allowAutoTopicCreation: false }
     while (!this.#isStopped) {
       const nextRefresh = pause(REFRESH_MS)
-      const response = await this.#send(nodeId, peer => peer.send(Metadata, 9, request))
+      const response = this.#isResting() ? null : await this.#send(nodeId, peer => peer.send(Metadata, 9, request))
       for (const partition of response?.topics[0]?.partitions ?? []) {
         const { partitionIndex: index, leaderId, leaderEpoch, replicaNodes } = partition
         const known = this.#partitions.get(index)
@@ -73,6 +73,13 @@ export class Probe {
       this.#sendDue()
       await nextRefresh
     }
+  }
+
+  /** True while no record is in flight or due soon. Metadata for thousands of partitions is too costly to poll then. */
+  #isResting(): boolean {
+    const soon = Date.now() + REFRESH_MS
+    const partitions = [...this.#partitions.values()]
+    return partitions.length > 0 && partitions.every(({ dueAt }) => dueAt > soon && dueAt !== Infinity)
   }
 
   #sendDue(): void {

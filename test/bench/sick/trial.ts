@@ -12,6 +12,22 @@ import type { Outcome, Plan } from './plan.js'
 import type { Fault } from './scene.js'
 import { Workload } from './workload.js'
 
+/** A longer pause in a healthy cluster means that the machine is too busy for exact figures. */
+const HEALTHY_PAUSE_MS_MAX = 2000
+
+/** Lets the clients run on the healthy cluster. Returns a note if they pause even there. */
+async function warmUp(plan: Plan, cluster: Cluster, { meter }: Workload): Promise<string[]> {
+  const startedAt = Date.now()
+  await pause(plan.warmMs)
+  await untilHealthy(cluster)
+  const recently = Date.now() - 500
+  await until(() => meter.hasProgressed(recently), Boolean, { what: 'progress before the fault', pause: 50 })
+
+  const longestMs = Math.max(...Object.values(meter.longest(startedAt, Date.now())).map(({ ms }) => ms))
+  if (longestMs <= HEALTHY_PAUSE_MS_MAX) return []
+  return [`a client paused for ${(longestMs / 1000).toFixed(1)} s before the fault, so the machine may be too busy`]
+}
+
 async function measure(plan: Plan, fault: Fault, cluster: Cluster): Promise<Outcome> {
   const workload = new Workload(cluster, plan)
   const isFlowing = () => workload.meter.hasProgressed(Date.now() - 1000)
@@ -19,14 +35,11 @@ async function measure(plan: Plan, fault: Fault, cluster: Cluster): Promise<Outc
   await untilHealthy(cluster)
   await workload.start()
   await fault.prepare?.(cluster)
-  await pause(plan.warmMs)
-  await untilHealthy(cluster)
-  await until(isFlowing, Boolean, { what: 'progress of all clients before the fault', pause: 50 })
+  const notes = await warmUp(plan, cluster, workload)
 
   const controllerId = await findController(cluster)
   const victim = plan.victim === 'controller' ? controllerId : cluster.after(controllerId)
   const peers = cluster.ids.slice(0, -1).map(places => cluster.after(victim, places))
-  const notes: string[] = []
   const startedAt = Date.now()
   const doctor = plan.runsDoctor ? pause(plan.faultMs / 3).then(() => cluster.runDoctor()) : null
   await fault.run({ cluster, workload, folder: plan.folder, victim, peers, notes, endsAt: startedAt + plan.faultMs })

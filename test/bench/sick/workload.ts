@@ -10,7 +10,7 @@ import { Probe } from './probe.js'
 
 const PROBE_INTERVAL_MS = 100
 /** The partitions that --partitions adds get fewer records, to keep the load light. */
-const WIDE_INTERVAL_MS = 1000
+const WIDE_INTERVAL_MS = 4000
 
 /** Runs the probe and the real clients, and records their progress. */
 export class Workload {
