@@ -12,12 +12,12 @@ import type { Cluster } from './cluster.js'
 export const SETUP_MS_MAX = 120_000
 const KEY_TYPES = { group: 0, transaction: 1 } as const
 
-/** In a topic with this many partitions, each node leads two: one with the nodes after it, and one with those before. */
+/** With this many partitions, each node leads two: one with the nodes after it, and one with those before. */
 export function countPlacements(cluster: Cluster): number {
   return 2 * cluster.ids.length
 }
 
-/** Asks one node to create a topic, and returns the error code. Partition 0 is led by node 1, 1 by node 2, and so on. */
+/** Asks one node to create a topic, and returns the error code. The nodes lead the partitions in turn. */
 export async function requestTopic(cluster: Cluster, nodeId: number, name: string, partitions: number, configs = {}) {
   const replicas = Array.from({ length: partitions }, (_, partition) => {
     const direction = partition % countPlacements(cluster) < cluster.ids.length ? 1 : -1
