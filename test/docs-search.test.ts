@@ -1,6 +1,6 @@
-/** People must be able to find their page: the manual has the terms that they know, and stays short. */
+/** People must be able to find their page: the manual has the terms that they know. */
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 
 /** Terms from the headings of Apache Kafka's documentation, and the page of our manual that covers each term. */
@@ -50,4 +50,3 @@ test('each usual term is in a heading of the page that answers it', () => {
   })
   assert.deepEqual(missing, [])
 })
-

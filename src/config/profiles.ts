@@ -62,6 +62,8 @@ export function clusterProfile(replicas: number): Readonly<Record<string, string
   const minInsyncReplicas = String(Math.max(1, replicas - 1))
   return {
     ...profile,
+    // A test must see what an isolated broker does to its program on Kafka.
+    'sick.broker.timeout.ms': '0',
     'default.replication.factor': String(replicas),
     'offsets.topic.replication.factor': String(replicas),
     'share.coordinator.state.topic.replication.factor': String(replicas),

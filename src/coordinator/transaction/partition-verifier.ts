@@ -106,7 +106,8 @@ class Verifier implements PartitionVerifier {
       }
       const codes = new Map<string, ErrorCode>()
       for (const { name, partitions } of await coordinator.verifyPartitions(request)) {
-        for (const { partitionIndex, errorCode } of partitions) codes.set(partitionKey(name, partitionIndex), soften(errorCode))
+        for (const { partitionIndex, errorCode } of partitions)
+          codes.set(partitionKey(name, partitionIndex), soften(errorCode))
       }
       call.settle(codes)
     } catch (error) {

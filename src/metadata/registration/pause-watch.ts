@@ -1,6 +1,6 @@
-import { nextTickAfter } from '../../runtime/ticker.js'
 import { pauseUntil } from '../../runtime/pause.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
+import { nextTickAfter } from '../../runtime/ticker.js'
 
 export interface PauseWatchParts {
   readonly clock: Clock

@@ -14,9 +14,9 @@ function everyOption(): readonly (readonly [OptionScope, string, AnyOption])[] {
 
 test('the tables contain every option of Kafka 4.4', () => {
   const counts = SCOPES.map(scope => Object.keys(optionsOf(scope)).length)
-  // Brokers have 379 configs of Kafka's properties files, 3 dynamic rates, 2 authorizer configs and 44 of Ottla's own.
+  // Brokers have 379 configs of Kafka's properties files, 3 dynamic rates, 2 authorizer configs and 46 of Ottla's own.
   // Topics have Kafka's 38 configs, 4 of Confluent Server and 1 of Ottla's own.
-  assert.deepEqual(counts, [379 + 3 + 2 + 44, 38 + 4 + 1, 27, 3])
+  assert.deepEqual(counts, [379 + 3 + 2 + 46, 38 + 4 + 1, 27, 3])
 })
 
 test('every option has a description, and a partly effective one says what is supported', () => {

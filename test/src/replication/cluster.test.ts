@@ -514,13 +514,27 @@ test("a follower's fetch reads only changed partitions, and misses none", async 
   assert.equal(answerOf(client).error, 'NONE')
 })
 
-/** Follower 3 has just left the ISR. It was caught up and may join again, so a record waits for it. */
-async function waitForFormerMember(): Promise<{ cluster: ReplicaCluster; client: WireClient }> {
-  const cluster = await ReplicaCluster.start({ config: { replicaLagMsMax: 10_000 } })
+test('a record does not wait for a follower that has not fetched since it left the ISR', async () => {
+  const cluster = await ReplicaCluster.start()
   cluster.createTopic('t', [1, 2, 3])
   await cluster.clock.advance(100)
   cluster.stopSilently(3)
   cluster.change('t', 0, { isr: [1, 2] })
+  const client = cluster.client(1)
+  send(client, ['a'])
+  await cluster.clock.advance(20)
+  assert.equal(answerOf(client).error, 'NONE')
+})
+
+/** Follower 3 has left the ISR, and has fetched since. It was caught up and may join, so a record waits for it. */
+async function waitForFormerMember(): Promise<{ cluster: ReplicaCluster; client: WireClient }> {
+  const cluster = await ReplicaCluster.start({ config: { replicaLagMsMax: 10_000 } })
+  cluster.createTopic('t', [1, 2, 3])
+  await cluster.clock.advance(100)
+  cluster.refusal = ErrorCode.INELIGIBLE_REPLICA
+  cluster.change('t', 0, { isr: [1, 2] })
+  await cluster.clock.advance(600)
+  cluster.stopSilently(3)
   const client = cluster.client(1)
   send(client, ['a'], { timeoutMs: 60_000 })
   await cluster.clock.advance(2000)

@@ -130,12 +130,23 @@ test('the buttons of a disk apply only to that disk', async () => {
     { ...disk, directory: '/b', isCordoned: true },
   ]
   await show(BrokerPage, { id: '1' })
-  await takeRequest('GET /api/nodes/brokers').respond({ brokers: [{ broker: 1, state: 'up', disks }], gaps: [] })
+  await takeRequest('GET /api/nodes/brokers').respond({
+    brokers: [{ broker: 1, state: 'up', demotedBecause: null, disks }],
+    gaps: [],
+  })
   see('log directory offline')
   await click('Uncordon /b of broker 1')
   assert.deepEqual(await submitted(), { broker: 1, directory: '/b' })
   await click('Drain /a of broker 1')
   assert.match(decodeURIComponent(takeRequest('GET /api/nodes/run/preview').line), /"directory":"\/a"/)
+})
+
+test('the page of a demoted broker has the evidence', async () => {
+  const broker = { broker: 1, state: 'up', demotedBecause: 'broker 2 got no answer', disks: [] }
+  await show(BrokerPage, { id: '1' })
+  await takeRequest('GET /api/nodes/brokers').respond({ brokers: [broker], gaps: [] })
+  see('demoted this broker as sick')
+  see('broker 2 got no answer')
 })
 
 test('an edited reassignment warns of fewer replicas, refuses other text, and sends only the changes', async () => {

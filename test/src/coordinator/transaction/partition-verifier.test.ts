@@ -30,7 +30,7 @@ const PARTITIONS = [
 ]
 
 /** Broker 1 verifies. The last character of a transactional id is the broker that coordinates it; 0 for none. */
-function setting(local: Partial<PartitionVerifierOptions['coordinator']> = {}) {
+function setting(local: Partial<PartitionVerifierOptions['coordinator']> = {}, isCutOff = false) {
   const clock = new VirtualClock()
   const calls: Call[] = []
   const logger = keepingLogger()
@@ -43,6 +43,7 @@ function setting(local: Partial<PartitionVerifierOptions['coordinator']> = {}) {
       ...local,
     },
     nodeId: 1,
+    isCutOff: () => isCutOff,
     leaderOf: partition => (partition === 0 ? -1 : partition),
     clients: {
       call: (nodeId, _api, minVersion, request) =>
@@ -226,4 +227,16 @@ test('an unexpected error of the coordinator is logged', async () => {
 test('older clients get INVALID_TXN_STATE instead of TRANSACTION_ABORTABLE', () => {
   const codes = [ErrorCode.TRANSACTION_ABORTABLE, ErrorCode.NOT_COORDINATOR].map(errorForOldClients)
   assert.deepEqual(codes, [ErrorCode.INVALID_TXN_STATE, ErrorCode.NOT_COORDINATOR])
+})
+
+test('verifications behind a failed request fail with it, so that their producers find the new coordinator', async () => {
+  const { calls, verify } = setting()
+  const [, queued] = [verify('first2'), verify('second2')]
+  calls[0]!.fail(new PeerError('broker 2 was demoted'))
+  assert.deepEqual([await queued(), calls.length], [all('NETWORK_EXCEPTION'), 1])
+})
+
+test('a broker that is cut off does not fence a producer', async () => {
+  const { verify } = setting({ addPartitions: () => Promise.resolve(ErrorCode.PRODUCER_FENCED) }, true)
+  assert.deepEqual(await verify('t1', true)(), all('COORDINATOR_NOT_AVAILABLE'))
 })

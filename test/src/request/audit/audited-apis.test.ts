@@ -48,6 +48,10 @@ const PRIVATE_TAGS: Record<string, readonly TaggedAction[] | 'reads' | 'between 
   DELETION_NOTES_TAG: 'between nodes',
   HISTORY_TAG: 'between nodes',
   LOG_ENDS_TAG: 'between nodes',
+  BUSY_TAG: 'between nodes',
+  HEALTH_REPORT_TAG: 'between nodes',
+  PROBE_ANSWER_TAG: 'between nodes',
+  PROBE_TAG: 'between nodes',
   QUESTION_TAG: 'between nodes',
 }
 
