@@ -34,10 +34,11 @@ export function keptRuns(): KeptRun[] {
     .filter(line => line !== '')
     .map(line => {
       const damage = FAULTY.find(faulty => line.endsWith(`; damage ${faulty}`)) ?? false
-      const drawn: KeptRun = { ...DRAWN, seed: Number.parseInt(line, 10), damage }
+      const drawn: KeptRun = { ...DRAWN, seed: Number.parseInt(line, 10), damage, demotion: false }
+      if (line.endsWith('; default')) return { ...DRAWN, seed: drawn.seed }
       if (line.endsWith('; drawn') || drawn.damage) return drawn
       const sick = /; sick (\S+)$/.exec(line)?.[1]
-      if (sick !== undefined) return { ...drawn, sick }
+      if (sick !== undefined) return { ...DRAWN, seed: drawn.seed, sick }
       if (line.endsWith('; combined')) return { ...drawn, tiered: true, balance: true }
       const [seed, nodes, faults, directories, transactions, groups, io, drill, balance, tiered, mistake] = line
         .split(';')
@@ -55,6 +56,7 @@ export function keptRuns(): KeptRun[] {
         balance: balance === 'balance',
         tiered: tiered === 'tiered',
         damage: false,
+        demotion: false,
         mistake: mistake || 'no',
       }
     })

@@ -39,6 +39,7 @@ const FLAGS = {
     choice(['yes', 'no', ...FAULTY], 'whether files are damaged and clocks are wrong, or on how many machines'),
     word => word === 'yes' || (word !== 'no' && word),
   ),
+  demotion: yesOrNo('whether sick brokers are demoted; with --sick, they always are'),
   mistake: drawn(text('NAME', "the operator's mistake, or no"), String),
   sick: drawn(choice(['yes', ...CONDITION_NAMES], 'keep one node or link sick, and demand progress'), String),
   debug: toggle('add debug lines to the trace'),
@@ -60,8 +61,9 @@ await runSimulator<typeof FLAGS, KeptRun>({
   mutants: CLUSTER_MUTANTS,
   sharedEdits: WITHOUT_ASSERTIONS,
   keptRuns,
-  runOf: (seed, { nodes, faults, dirs, transactions, groups, io, drill, balance, tiered, damage, mistake, sick }) => {
-    const features = { transactions, groups, drill, balance, tiered, damage, mistake, sick }
+  runOf: (seed, { nodes, faults, dirs, io, ...flags }) => {
+    const { transactions, groups, drill, balance, tiered, damage, mistake, sick, demotion } = flags
+    const features = { transactions, groups, drill, balance, tiered, damage, mistake, sick, demotion }
     return { seed, nodes, faults, directories: dirs, io: io ?? 'mixed', ...features }
   },
   flagsOf: ({ seed: _seed, directories, groups, io, ...same }, flags) => ({

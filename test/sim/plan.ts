@@ -114,6 +114,7 @@ export interface Wanted {
   readonly balance: boolean | null
   readonly tiered: boolean | null
   readonly damage: boolean | Faulty | null
+  readonly demotion?: boolean | null
   /** Transactions have one input and one output partition, and wait for no session of a group and no long timeout. */
   readonly isSmall?: boolean
 }
@@ -121,14 +122,14 @@ export interface Wanted {
 export function drawPlan(seed: number, wanted: Wanted): Plan {
   const plan = drawFeatures(seed, wanted)
   const { damage, options } = drawDamage(seed, plan.nodes, wanted.damage)
-  return { ...plan, damage, options: new Map([...plan.options, ...options, ...drawSickTimeout(seed)]) }
+  return { ...plan, damage, options: new Map([...plan.options, ...options, ...drawSickTimeout(seed, wanted)]) }
 }
 
 /** Without this option, the session timeout and the lag time of the seed delay each demotion. */
-function drawSickTimeout(seed: number): [string, string][] {
+function drawSickTimeout(seed: number, { demotion }: Wanted): [string, string][] {
   const random = new SeededRandom(Math.imul(seed + 41, 0x7feb352d) >>> 0)
-  const value = random.pick(['2000', '2000', '2000', '2000', '2000', '2000', '0', null])
-  return value === null ? [] : [['sick.broker.timeout.ms', value]]
+  const isOn = demotion ?? (random.below(4) < 3 || random.pick([false, null]))
+  return isOn === null ? [] : [['sick.broker.timeout.ms', isOn ? '2000' : '0']]
 }
 
 function drawFeatures(seed: number, wanted: Wanted): Plan {

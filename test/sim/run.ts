@@ -58,6 +58,8 @@ export interface RunOptions {
    * Whether the run damages files and moves clocks by years. By default, half of the seeds do.
    */
   readonly damage?: boolean | Faulty | null
+  /** Whether sick brokers are demoted after two seconds, or never. By default, three quarters of the seeds do that. */
+  readonly demotion?: boolean | null
   /** The name of the operator's mistake, or 'no'. By default, most seeds draw one. */
   readonly mistake?: string | null
   /** Makes this a run with one lasting fault or with hiccups: the name of one, or 'yes' to let the seed choose. */
@@ -91,8 +93,9 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
     return runPlan(seed, plan, options, world => new SickRun(world, plan))
   }
   const { nodes = null, faults = null, directories = null, transactions = null, groups = null } = options
-  const { io = 'mixed', drill = null, balance = null, tiered = null, damage = null } = options
-  const drawn = drawPlan(seed, { nodes, faults, directories, transactions, groups, io, drill, balance, tiered, damage })
+  const { io = 'mixed', drill = null, balance = null, tiered = null, damage = null, demotion = null } = options
+  const features = { transactions, groups, drill, balance, tiered, damage, demotion }
+  const drawn = drawPlan(seed, { nodes, faults, directories, io, ...features })
   const mistake = drawMistake(seed, drawn, options.mistake ?? null)
   // A shorter time of faults makes up for a mistake that follows them.
   const safetyMs = mistake === null || mistake.isDuringFaults ? drawn.safetyMs : Math.floor(drawn.safetyMs * 0.6)

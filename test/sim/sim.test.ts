@@ -52,6 +52,14 @@ test('an operator runs real commands, and the run is deterministic', async () =>
   assert.equal((await runSeed(3, options)).hash, first.hash)
 })
 
+test('a cluster goes on while one node is cut off, and the run is deterministic', async () => {
+  const options = { nodes: 3, safetyMs: 5000, sick: 'isolated' }
+  const first = await runSeed(1, options)
+  assert.equal(first.failure, null)
+  assert.ok(first.coverage.counts.has('broker demoted'))
+  assert.equal((await runSeed(1, options)).hash, first.hash)
+})
+
 test('different seeds give different runs', async () => {
   const options = { nodes: 1, safetyMs: 500, tiered: false }
   const one = await runSeed(11, options)

@@ -7,6 +7,7 @@ import { DAMAGE_MUTANTS } from './damage-mutants.js'
 import { GROUP_MUTANTS } from './group-mutants.js'
 import { IO_MUTANTS } from './io-mutants.js'
 import type { Edit } from './mutable-build.js'
+import { SICK_MUTANTS } from './sick-mutants.js'
 import { TIERED_MUTANTS } from './tiered-mutants.js'
 
 export interface Mutant extends Edit {
@@ -316,6 +317,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...TIERED_MUTANTS,
   ...DAMAGE_MUTANTS,
   ...OPERATOR_MUTANTS,
+  ...SICK_MUTANTS,
 ]
 
 const RUNS = 60
@@ -330,7 +332,7 @@ export const CLUSTER_MUTANTS = MUTANTS.map((mutant): SimMutant => {
   const { name, seed = 1, nodes, breaks = '', focus = [], groups = 'no', io = 'no' } = mutant
   const many = nodes === null ? [] : ['--nodes', String(nodes)]
   const features = ['--balance', mutant.balance ? 'yes' : 'no', '--tiered', mutant.tiered ? 'yes' : 'no']
-  features.push('--damage', mutant.damage ? 'several' : 'no')
+  features.push('--damage', mutant.damage ? 'several' : 'no', '--demotion', 'no')
   const cluster = [...many, '--groups', groups, '--io', io, ...features, '--mistake', mutant.mistake ?? 'no', ...focus]
   return {
     name,

@@ -10,7 +10,7 @@ import { outputValue } from '../checkers/transactions.js'
 import type { ClusterClient } from '../client/cluster-client.js'
 import { isPassing, unexpected } from '../client/errors.js'
 import { recordsIn } from '../client/reader.js'
-import { MustAbort, TransactionalProducer } from '../client/transactional-producer.js'
+import { Fenced, MustAbort, TransactionalProducer } from '../client/transactional-producer.js'
 import { writeOne } from '../client/write-one.js'
 import type { World } from '../world.js'
 import { PROBE_TOPIC } from './plan.js'
@@ -77,26 +77,31 @@ export function consumer(
 export function transactor(world: World, client: ClusterClient): Attempt {
   const transactionVersion = client.random.pick([0, 2])
   const options = { transactionalId: 'probe', transactionVersion, timeoutMs: 60_000, crashOneIn: Infinity }
-  const producer = new TransactionalProducer(world, client, options)
+  let producer: TransactionalProducer | null = null
   let number = 0
   return async () => {
-    if (number === 0) await producer.initialize()
     const t = `t${number++}`
+    if (producer === null) {
+      producer = new TransactionalProducer(world, client, options, t)
+      await producer.initialize()
+    }
+
     const partitions = [number, number + 1].map(index => index % world.plan.nodes)
     const valuesOf = (partition: number) => [outputValue(t, partition, 'probe')]
     const values = Object.fromEntries(partitions.map(index => [`${PROBE_TOPIC}-${index}`, valuesOf(index)]))
     world.transactions.add({ e: 'transaction', t, values, offsets: {} })
     try {
       for (const partition of partitions) await producer.send(PROBE_TOPIC, partition, valuesOf(partition))
+      await producer.end(t, true)
+      return true
     } catch (error) {
-      // A replaced leader that is also a replaced coordinator verifies a batch against its outdated state.
-      if (!(error instanceof MustAbort)) throw error
-      await producer.end(t, false)
+      // A coordinator that does not know yet that it was replaced judges requests by its outdated state.
+      const wasReplaced = world.truth.image.topics.partition('__transaction_state', 0)!.leaderEpoch > 0
+      if (!wasReplaced || !(error instanceof MustAbort || error instanceof Fenced)) throw error
+      producer = null
       await client.refreshQuietly([PROBE_TOPIC])
       return false
     }
-    await producer.end(t, true)
-    return true
   }
 }
 

@@ -36,6 +36,8 @@ export class SickRun {
   readonly #world: World
   readonly #plan: SickPlan
   readonly #condition: Condition
+  /** The brokers that were fenced while they were not demoted. */
+  readonly #onlyFencedIds = new Set<number>()
   #director!: ClusterClient
   /** Names the fault and the cluster in violations. */
   #situation = 'before the fault'
@@ -137,6 +139,10 @@ export class SickRun {
   }
 
   #checkChanges(delta: MetadataDelta, suspects: readonly SimNode[]): void {
+    for (const { id } of suspects) {
+      if (delta.brokers.get(id)?.after?.fenced && id !== this.#world.demotions.demotedId) this.#onlyFencedIds.add(id)
+    }
+
     const isHealthy = (nodeId: number) => !suspects.some(({ id }) => id === nodeId)
     for (const { topic, before, after, text } of leaderOrIsrChanges(delta)) {
       this.#world.note('sim', text)
@@ -153,13 +159,17 @@ export class SickRun {
     if (nodes.some(({ state }) => state !== 'up')) return 'not all nodes are up'
     for (const { name, partitions } of truth.image.topics.all()) {
       for (const [index, { leader, replicas, isr }] of partitions.entries()) {
-        // As in Kafka, a new process waits for leader.imbalance.check.interval.seconds.
-        const isLedWell = leader === replicas[0] || nodes[replicas[0]! - 1]!.incarnation > 1
+        const isLedWell = leader === replicas[0] || this.#awaitsBalancing(replicas[0]!)
         if (isLedWell && isr.length === replicas.length) continue
         return `${name}-${index} has replicas ${replicas}, leader ${leader} and ISR ${isr}`
       }
     }
     return demotions.demotedId === null ? null : `node ${demotions.demotedId} is still demoted`
+  }
+
+  /** As in Kafka, a broker that was restarted or only fenced waits for leader.imbalance.check.interval.seconds. */
+  #awaitsBalancing(nodeId: number): boolean {
+    return this.#world.nodes[nodeId - 1]!.incarnation > 1 || this.#onlyFencedIds.has(nodeId)
   }
 
   /** Waits until `findProblem` returns null. */

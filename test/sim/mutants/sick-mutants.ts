@@ -1,0 +1,57 @@
+import type { Mutant } from './mutants.js'
+
+const PROGRESS = 'one sick node stops nothing'
+
+function during(condition: string, faultMs = 5000) {
+  return { nodes: 3, io: 'queued', focus: ['--sick', condition, '--fault-ms', String(faultMs)] } as const
+}
+
+export const SICK_MUTANTS: readonly Mutant[] = [
+  {
+    ...during('port-dropped'),
+    name: 'sick broker is removed from an ISR that needs it',
+    file: 'src/metadata/demotion.js',
+    find: 'Math.max(2, minInsyncReplicas)',
+    put: '1',
+    breaks: 'a demotion is clean',
+  },
+  {
+    ...during('all-forgotten', 12_000),
+    name: 'sick connection is not replaced',
+    file: 'src/peers/silent-connections.js',
+    find: 'this.#parts.isEnabled()',
+    put: 'false',
+  },
+  {
+    ...during('isolated', 14_000),
+    name: 'sick broker keeps its clients while it is cut off',
+    file: 'src/server/server.js',
+    find: '!connection.isBoundToBroker',
+    put: 'true',
+    breaks: PROGRESS,
+  },
+  {
+    ...during('hung-disk', 14_000),
+    name: 'sick replica goes on serving consumers',
+    file: 'src/replication/fetch/fetch-reading.js',
+    find: 'partition.isSidelined',
+    put: 'false',
+    breaks: PROGRESS,
+  },
+  {
+    ...during('port-dropped'),
+    name: 'sick broker does not get its leaderships back',
+    file: 'src/controller/health/demoted-partitions.js',
+    find: 'replicas[0] !== brokerId',
+    put: 'true',
+    breaks: 'a healed node is readmitted',
+  },
+  {
+    ...during('short-pauses', 12_000),
+    name: 'sick broker timeout expires during a short pause',
+    file: 'src/metadata/demotion.js',
+    find: 'config.get(SICK_TIMEOUT_OPTION)',
+    put: '750',
+    breaks: 'a hiccup moves nothing',
+  },
+]
