@@ -18,6 +18,7 @@ export const SICK_MUTANTS: readonly Mutant[] = [
   {
     ...during('all-forgotten', 12_000),
     name: 'sick connection is not replaced',
+    seed: 3,
     file: 'src/peers/silent-connections.js',
     find: 'this.#parts.isEnabled()',
     put: 'false',
@@ -25,9 +26,9 @@ export const SICK_MUTANTS: readonly Mutant[] = [
   {
     ...during('isolated', 14_000),
     name: 'sick broker keeps its clients while it is cut off',
-    file: 'src/server/server.js',
-    find: '!connection.isBoundToBroker',
-    put: 'true',
+    file: 'src/replication/health/peer-watch.js',
+    find: 'dismissClients(true)',
+    put: 'dismissClients(false)',
     breaks: PROGRESS,
   },
   {
