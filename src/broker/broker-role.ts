@@ -66,7 +66,7 @@ const CONTROLLED_SHUTDOWN_MS_MAX = 5000
 /** The timeout of an AllocateProducerIds request. */
 const PRODUCER_IDS_MS_MAX = 5000
 /** A probe gives up early, and does not use a connection that has been idle, because that may be dead. */
-const PROBE_LIMITS = { connectTimeoutMs: 2000, requestTimeoutMs: 2000, idleMs: 2000 }
+const PROBE_LIMITS = { requestTimeoutMs: 2000, idleMs: 2000 }
 
 export interface BrokerRoleParts {
   readonly config: BrokerConfig

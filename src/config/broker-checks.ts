@@ -171,6 +171,11 @@ function replicationProblems(values: BrokerValues): readonly Problem[] {
       'changes in ISR'
     found.push(require(values, 'replica.fetch.wait.max.ms', message))
   }
+  const sickMs = values['sick.broker.timeout.ms']
+  if (sickMs > 0 && sickMs < 1000) {
+    const message = 'sick.broker.timeout.ms must be 0 or at least 1000, because healthy brokers are silent for a while'
+    found.push(refuse(values, 'sick.broker.timeout.ms', message))
+  }
   return found
 }
 

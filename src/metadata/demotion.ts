@@ -84,7 +84,9 @@ const KAFKA_TIMEOUTS = ['broker.session.timeout.ms', 'replica.lag.time.max.ms'] 
 
 /** Returns how long a broker may hold up others before it counts as sick, or Infinity if none ever does. */
 export function sickTimeoutOf(config: BrokerConfig): Millis {
-  const ownMs = config.get(SICK_TIMEOUT_OPTION) || Infinity
+  // Followers that ask for large responses make a few records wait on purpose.
+  const batchingMs = config.get('replica.fetch.min.bytes') > 1 ? config.get('replica.fetch.wait.max.ms') : 0
+  const ownMs = (config.get(SICK_TIMEOUT_OPTION) || Infinity) + batchingMs
   if (config.effective.has(SICK_TIMEOUT_OPTION)) return ownMs
   return Math.max(ownMs, ...KAFKA_TIMEOUTS.filter(name => config.effective.has(name)).map(name => config.get(name)))
 }

@@ -1,3 +1,4 @@
+import { CONSOLE_CLIENT_ID } from '../request/audit/request-audit.js'
 import type { Clock, Millis } from '../runtime/ports.js'
 import type { ServerConnection } from './connection.js'
 
@@ -28,7 +29,7 @@ export function bindsToBroker(target: RequestTarget): boolean {
  * - A request to a coordinator gets NOT_COORDINATOR. After a closed connection, kafkajs would only reconnect.
  * - For a moment, the client's lookups close their connection, so that it asks a broker with newer metadata.
  *
- * Admin tools, followers and new clients are served as usual.
+ * Other clients, such as admin tools, are served as usual.
  */
 export class ClientDismissal {
   /** True from the first round until `end`. */
@@ -55,7 +56,7 @@ export class ClientDismissal {
     this.isActive = true
 
     for (const connection of [...connections]) {
-      if (!connection.isBoundToBroker || connection.isFollower) continue
+      if (!connection.isBoundToBroker || isExempt(connection)) continue
       this.#shunned.add(clientOf(connection))
       if (connection.redirect !== null) {
         this.#redirected.add(connection)
@@ -73,7 +74,7 @@ export class ClientDismissal {
 
   /** Decides what happens to a request. Call this only while `isActive`. */
   admit(connection: ServerConnection, target: RequestTarget): 'serve' | 'close' | 'redirect' {
-    if (target === 'other' || connection.isFollower) return 'serve'
+    if (target === 'other' || isExempt(connection)) return 'serve'
     // kafkajs acts on NOT_COORDINATOR only after it has refreshed its metadata, and gives up if that fails.
     if (this.#redirected.delete(connection) && target === 'metadata') return 'serve'
 
@@ -85,6 +86,11 @@ export class ClientDismissal {
     this.#redirected.add(connection)
     return 'redirect'
   }
+}
+
+/** The console stays, because an operator needs it to examine this broker. */
+function isExempt({ isFollower, clientId }: ServerConnection): boolean {
+  return isFollower || clientId === CONSOLE_CLIENT_ID
 }
 
 function clientOf({ clientAddress, clientId }: ServerConnection): string {

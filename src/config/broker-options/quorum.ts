@@ -57,7 +57,7 @@ export const quorumOptions = {
     2000,
     'How long one broker may hold up the others before it loses its leaderships and leaves the ISRs. Unless it is ' +
       'set, a longer broker.session.timeout.ms or replica.lag.time.max.ms that is set applies instead. With 0, only ' +
-      "Kafka's timeouts apply. Not in Kafka.",
+      "Kafka's timeouts apply; other values begin at 1000. Not in Kafka.",
     { rule: atLeast(0), importance: 'MEDIUM', mode: 'cluster-wide', internal: true },
   ),
   'sick.broker.state': string(

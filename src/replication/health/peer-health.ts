@@ -46,7 +46,7 @@ export type HealthEffect =
 /** Whether this broker still has its partitions: certainly not if it is deposed, and perhaps not if it is isolated. */
 export type Standing = 'connected' | 'isolated' | 'deposed'
 
-/** Idle fetches return every 500 ms, so a shorter silence is normal. */
+/** Idle fetches return every 500 ms, so a shorter silence is normal. At this point, the peer is probed. */
 const OVERDUE_MS: Millis = 750
 const ALERT_MS: Millis = 1000
 /** The interval of reports while a broker is demoted. */
@@ -81,6 +81,7 @@ class Gauge {
 class PeerState {
   readonly silence = new Gauge()
   readonly lag = new Gauge()
+  /** The time since the last fetch of this follower, or since its last probe. */
   withoutFetchMs: Millis = 0
   /** The state of the last probe. A tick uses up an answer. */
   probe: 'none' | 'pending' | 'answered' = 'none'
@@ -127,7 +128,7 @@ export class PeerHealth {
       peakMs < peakMsMin ? [] : [{ to, kind, ms, peakMs }]
     const delays = delayOf(this.#nodeId, 'lag', this.#ownLag, TICK_MS)
     for (const [id, { silence, lag, isSuspect }] of this.#peers) {
-      const unusualMs = isSuspect ? TICK_MS : OVERDUE_MS
+      const unusualMs = TICK_MS + (isSuspect ? 0 : OVERDUE_MS)
       delays.push(...delayOf(id, 'silence', silence, unusualMs), ...delayOf(id, 'lag', lag, TICK_MS))
     }
     return { delays, diskMs: this.#disk.peakMs, pauseMs: this.#pause.peakMs }
@@ -159,10 +160,10 @@ export class PeerHealth {
 
     // The controller knows of delays around the demoted broker, so they need no witnesses.
     const isSuspect = (id: number): boolean => demotedId === id || demotedId === this.#nodeId
-    let alerts = this.#ownLag.ms >= OVERDUE_MS && !isSuspect(this.#nodeId)
+    let alerts = this.#ownLag.ms > OVERDUE_MS && !isSuspect(this.#nodeId)
     for (const sample of peers) {
       const { silence, lag } = this.#measure(sample, tick, isSuspect(sample.id))
-      alerts ||= Math.max(silence.ms, lag.ms) >= OVERDUE_MS && !isSuspect(sample.id)
+      alerts ||= Math.max(silence.ms, lag.ms) > OVERDUE_MS && !isSuspect(sample.id)
     }
     if (this.#peers.size > peers.length) {
       for (const id of this.#peers.keys()) if (!peers.some(peer => peer.id === id)) this.#peers.delete(id)
@@ -170,9 +171,11 @@ export class PeerHealth {
 
     const effects = this.#updateStanding(tick)
     for (const [id, peer] of this.#peers) {
-      const isDue = alerts || isSuspect(id) || peer.withoutFetchMs >= OVERDUE_MS || this.#deposedSince <= now
+      const isOverdue = Math.max(peer.silence.ms, peer.withoutFetchMs) >= OVERDUE_MS
+      const isDue = alerts || peer.isSuspect || isOverdue || this.#deposedSince <= now
       if (!isDue || peer.probe === 'pending') continue
       peer.probe = 'pending'
+      peer.withoutFetchMs = 0
       effects.push({ type: 'probe', id, alerts, isPadded: isSuspect(id) })
     }
 

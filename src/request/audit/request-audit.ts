@@ -19,7 +19,7 @@ const COMMIT_PERIOD_MS: Millis = 120_000
 const COMMITTERS_MAX = 10_000
 const GROUP_ID_LENGTH_MAX = 300
 /** The web console resets offsets on a connection that stays open, so its commits never count as routine. */
-const CONSOLE_CLIENT_ID = 'ottla-console'
+export const CONSOLE_CLIENT_ID = 'ottla-console'
 
 /** The names in the audit log of the changes that travel in private tagged fields. */
 export type TaggedAction = 'Scrub' | 'GiveUpDamaged' | 'WriteCopies'

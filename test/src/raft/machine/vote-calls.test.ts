@@ -261,3 +261,23 @@ test('EndQuorumEpoch shortens only the timeout of a follower', () => {
   node.wait(1999)
   assert.equal(node.raft.role, 'follower')
 })
+
+const AFTER_SILENT_LEADER = { election: { leaderId: 2 }, config: { quickElections: true } }
+
+test('a voter that rejected a pre-vote is asked again when it stands itself, with a shorter log', () => {
+  const node = prospective(AFTER_SILENT_LEADER)
+  node.respond(3, { granted: false })
+  vote(node, { preVote: true })
+  assert.deepEqual(node.awaited, ['2 vote'])
+  vote(node, { preVote: true, lastOffset: 3 })
+  assert.deepEqual(node.awaited, ['2 vote', '3 vote'])
+})
+
+test('a split vote does not wait for the leader that has fallen silent', () => {
+  const node = prospective(AFTER_SILENT_LEADER)
+  node.respond(3)
+  node.respond(3, { granted: false })
+  assert.equal(node.raft.role, 'candidate')
+  node.wait(220)
+  assert.equal(node.raft.role, 'prospective')
+})

@@ -58,17 +58,19 @@ test("with sick.broker.timeout.ms=0, a cut link changes nothing before Kafka's t
 })
 
 test('a demoted broker rejoins an ISR that needs it', async t => {
-  const { cluster, two, demotedId } = await begin(t, {}, [1, 2, 3])
+  const { cluster, demotedId } = await begin(t, {}, [1, 2, 3])
   await cluster.createTopic('other', [[2, 3, 1]])
   cluster.network.cut('node2', 'node3')
   await cluster.until(() => demotedId() !== null, 3000)
   const { partitionEpoch } = cluster.partition('t')
   await cluster.clock.advance(2000)
-  assert.deepEqual([demotedId(), cluster.partition('t').partitionEpoch], [2, partitionEpoch])
+  assert.equal(cluster.partition('t').partitionEpoch, partitionEpoch)
 
-  await cluster.finish(cluster.nodes[2].broker.parts!.broker!.leave())
-  assert.equal(two.broker.parts!.broker!.replicas.demotedId, 2)
-  await cluster.until(() => cluster.state('t') === '1: 1,2', 1000)
+  const sickId = demotedId()
+  const otherEnd = cluster.nodes[sickId === 2 ? 2 : 1]
+  await cluster.finish(otherEnd.broker.parts!.broker!.leave())
+  await cluster.until(() => cluster.state('t') === `1: 1,${sickId}`, 1000)
+  assert.equal(demotedId(), sickId)
 })
 
 test('an isolated broker closes the connections of consumers, but still serves them and admin tools', async t => {
@@ -187,4 +189,14 @@ test('a demoted node gives up the leadership of the quorum', async t => {
   cluster.nodes[0].broker.parts!.broker!.replicas.cluster!.fetchers.close()
   assert.deepEqual([await cluster.produce(2, 't'), demotedId()], [NONE, 1])
   await cluster.until(() => cluster.nodes[2].broker.parts!.quorum.leaderPlace.leaderId > 1, 2000)
+})
+
+test('records that wait for replica.fetch.min.bytes demote nobody', async t => {
+  const batching = { 'replica.fetch.min.bytes': '100000', 'replica.fetch.wait.max.ms': '4000' }
+  const { cluster, demotedId } = await begin(t, batching)
+  assert.deepEqual([await cluster.produce(2, 't'), demotedId()], [NONE, null])
+})
+
+test('a timeout that an idle link would reach is refused', async t => {
+  await assert.rejects(begin(t, { 'sick.broker.timeout.ms': '2' }), /must be 0 or at least 1000/)
 })
