@@ -117,6 +117,8 @@ function hasPassed(fault: string, outcome: Outcome | null): boolean {
 
 export async function sickBench(args: readonly string[]): Promise<void> {
   const { values: flags } = readFlags('sick', ABOUT, FLAGS, args)
+  // These handlers stay installed, so that a repeated signal cannot interrupt the removal of the namespaces.
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(1))
   const shared = await prepare(flags)
   const libraries = shared.clients.map(({ name }) => name)
   const rows: Cells[] = []
