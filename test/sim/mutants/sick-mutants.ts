@@ -27,8 +27,8 @@ export const SICK_MUTANTS: readonly Mutant[] = [
     ...during('isolated', 14_000),
     name: 'sick broker keeps its clients while it is cut off',
     file: 'src/replication/health/peer-watch.js',
-    find: 'dismissClients(true)',
-    put: 'dismissClients(false)',
+    find: 'dismissClients(health.standing)',
+    put: 'void 0',
     breaks: PROGRESS,
   },
   {
