@@ -24,6 +24,8 @@ export interface Condition {
   readonly isHiccup?: true
   /** Either end of the link may be treated as sick. */
   readonly isLink?: true
+  /** Any one of the victim's links may stall alone. Nobody can tell then which of its ends is sick. */
+  readonly isErratic?: true
   /** The victim may be unable to send its clients away, so they need timeouts of their own. */
   readonly isMute?: (victim: SimNode) => boolean
   /** The longest pause of a writer, if the usual limit cannot hold. */
@@ -47,7 +49,7 @@ export const CONDITIONS: Readonly<Record<string, Condition>> = {
   link: { isLink: true, begin: scene => drop(scene, flow => touches(flow, scene.other)) },
   'link-one-way': { isLink: true, begin: scene => drop(scene, ({ server }) => server === scene.other.hostName) },
   flapping: { begin: flap },
-  'heavy-loss': { begin: scene => drop(scene, () => scene.random.below(5) === 0) },
+  'heavy-loss': { isErratic: true, begin: scene => drop(scene, () => scene.random.below(5) === 0) },
   'all-forgotten': { begin: scene => forget(peerFlows(scene)) },
   'idle-forgotten': {
     begin: scene => forget(peerFlows(scene).filter(({ activeAt }) => activeAt < scene.world.scheduler.now - IDLE_MS)),

@@ -143,7 +143,7 @@ export class SickRun {
       if (delta.brokers.get(id)?.after?.fenced && id !== this.#world.demotions.demotedId) this.#onlyFencedIds.add(id)
     }
 
-    const isHealthy = (nodeId: number) => !suspects.some(({ id }) => id === nodeId)
+    const isHealthy = (nodeId: number) => !this.#condition.isErratic && !suspects.some(({ id }) => id === nodeId)
     for (const { topic, before, after, text } of leaderOrIsrChanges(delta)) {
       this.#world.note('sim', text)
       const fail = (invariant: string) => this.#world.fail(new Violation(`${invariant}: ${text} (${this.#situation})`))
@@ -187,15 +187,16 @@ export class SickRun {
     const world = this.#world
     // The director's connections may not have survived the fault.
     const client = world.client('auditor')
-    await client.refresh([PROBE_TOPIC])
-    await this.#settle(() => findOpenTransaction(world, client))
+    await this.#settle(() => client.refresh([PROBE_TOPIC]).then(() => findOpenTransaction(world, client)))
     await this.#settle(() => world.replicas.expectSameLogs() ?? findOtherImage(world, client))
 
     const committed = new Map<string, ReadonlyMap<number, string>>()
     for (const history of world.history.partitions.values()) {
       const read = (isolationLevel: number) =>
         until(client, client.clock.now() + SETTLE_MS, `cannot read ${history.name}`, () =>
-          readAll(client, history.topic, history.partition, true, isolationLevel),
+          client
+            .refresh([PROBE_TOPIC])
+            .then(() => readAll(client, PROBE_TOPIC, history.partition, true, isolationLevel)),
         )
       const { values, start } = await read(READ_UNCOMMITTED)
       history.checkAll(values, start)
