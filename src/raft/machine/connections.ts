@@ -31,6 +31,11 @@ export class QuorumConnections {
     return Math.max(call?.deadline ?? 0, this.#backoffUntil.get(nodeId) ?? 0)
   }
 
+  /** When the pending request to the node was sent, or -Infinity if there is none. */
+  sentAt(nodeId: number): Millis {
+    return (this.#underWay.get(nodeId)?.deadline ?? -Infinity) - this.#requestTimeoutMs
+  }
+
   /** Whether a request to the node is in flight and has not timed out. */
   isBusy(nodeId: number, now: Millis): boolean {
     const call = this.#underWay.get(nodeId)

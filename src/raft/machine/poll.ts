@@ -169,7 +169,8 @@ function pollFollower(core: RaftCore, follower: FollowerRole): Millis {
   const address = core.addressOf(follower.leaderEndpoints)
   if (!core.mayLead && (follower.fetchDeadline <= core.now || core.connections.isFailing(leaderId, core.now))) {
     // The leader does not respond. Ask other nodes, which may know a newer leader.
-    core.connections.giveUp(leaderId, core.now)
+    const isSearching = core.config.quickElections && core.connections.sentAt(leaderId) >= follower.fetchDeadline
+    if (!isSearching) core.connections.giveUp(leaderId, core.now)
     return fetchFromAnybody(core)
   }
 
@@ -241,11 +242,14 @@ function fetchFromAnybody(core: RaftCore): Millis {
     places.push({ nodeId: core.leaderId, address: leader })
   }
   // Ask one node at a time. Keep waiting for a pending request, because even a late response is useful.
-  const busy = places.filter(place => connections.isBusy(place.nodeId, core.now))
-  if (busy.length > 0) return Math.min(...busy.map(place => connections.readyAt(place.nodeId)))
+  // An observer soon asks a further node, because it may have picked the leader that has just fallen silent.
+  const patienceMs = core.config.quickElections && !core.mayLead ? core.config.fetchTimeoutMs / 8 : Infinity
+  const awaitedUntil = (id: number) => Math.min(connections.readyAt(id), connections.sentAt(id) + patienceMs)
+  const busy = places.filter(({ nodeId }) => connections.isBusy(nodeId, core.now) && awaitedUntil(nodeId) > core.now)
+  if (busy.length > 0) return Math.min(...busy.map(place => awaitedUntil(place.nodeId)))
   const ready = places.filter(place => connections.readyAt(place.nodeId) <= core.now)
   if (ready.length === 0) return Math.min(Infinity, ...places.map(place => connections.readyAt(place.nodeId)))
   const { nodeId, address } = ready[core.random(ready.length)]!
   core.call(nodeId, address, nextFetch(core, null))
-  return connections.readyAt(nodeId)
+  return Math.min(connections.readyAt(nodeId), core.now + patienceMs)
 }

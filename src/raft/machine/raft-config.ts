@@ -38,6 +38,7 @@ export interface RaftConfig {
    * - a voter that starts without a leader sends pre-votes immediately;
    * - a former leader that restarts names the other voters as its preferred successors;
    * - a candidate tries again soon if it has lost, or could only win with voters that are down;
+   * - an observer that searches for the leader does not wait long for a silent voter;
    * - a follower waits less before it sends UpdateRaftVoter to a new leader.
    */
   readonly quickElections: boolean

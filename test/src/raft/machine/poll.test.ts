@@ -315,3 +315,11 @@ test('with quick elections, a report is due after 100 ms, and is sent as soon as
   failed.fail(2)
   assert.deepEqual(failed.wait(20), ['call node-2: updateVoter 1'])
 })
+
+test('with quick elections, an observer asks a further voter while the first is silent', () => {
+  const node = unattached({ config: { nodeId: 7, quickElections: true } })
+  node.wait(249)
+  assert.deepEqual(node.awaited, ['2 fetch'])
+  node.wait(1)
+  assert.deepEqual(node.awaited, ['2 fetch', '3 fetch'])
+})
