@@ -452,10 +452,10 @@ export class Node {
       brokers: this,
       ownProduce: { call: (api, request) => this.call(this.#config.node.nodeId, api, request) },
       leaving: this.#shutdownParts,
-      dismissClients: standing => {
+      dismissClients: round => {
         const { dismissal } = this.parts.dispatcher
-        if (standing === 'connected') dismissal.end()
-        else dismissal.dismiss(this.#server.connections(), standing === 'deposed')
+        if (round === null) dismissal.end()
+        else dismissal.dismiss(this.#server.connections(), round)
       },
       fail: this.#fail,
     })

@@ -79,6 +79,9 @@ export function canSpareReplica(otherMembers: number, minInsyncReplicas: number)
   return otherMembers >= Math.max(2, minInsyncReplicas)
 }
 
+/** What it takes for a partition to leave a leader that has lost the controller. A higher number moves sooner. */
+export const Mobility = { NEVER: 0, AT_FENCING: 1, AT_DEMOTION: 2 } as const
+
 /** Kafka's timeouts for a broker that does not respond. Whoever sets one has said how long such a broker may take. */
 const KAFKA_TIMEOUTS = ['broker.session.timeout.ms', 'replica.lag.time.max.ms'] as const
 

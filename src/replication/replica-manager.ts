@@ -113,7 +113,8 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   readonly brokers = { ...createBrokerView(() => this.#image), isDemoted: (id: number) => id === this.demotedId }
   /** The broker that the metadata shows as demoted, or -1. */
   demotedId = -1
-  /** PeerWatch sets this while it runs. */
+  /** PeerWatch sets these while it runs. */
+  peerHealth: { readonly movedMobility: number } | null = null
   commitWaits: CommitWaits | null = null
   /** Replication with other brokers; null if this broker runs alone. */
   readonly cluster: ClusterReplication | null
@@ -222,6 +223,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       work,
       runJob: this.runJob,
       verifier,
+      hasMoved: mobility => this.peerHealth !== null && mobility >= this.peerHealth.movedMobility,
       retry: config,
       firstSequences: this.firstSequences,
       schemaCheck: () => this.schemaCheck ?? withoutRegistry(config.hasRegistry === true),

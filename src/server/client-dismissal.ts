@@ -1,3 +1,4 @@
+import type { DismissalRound } from '../replication/health/peer-watch.js'
 import { CONSOLE_CLIENT_ID } from '../request/audit/request-audit.js'
 import type { Clock, Millis } from '../runtime/ports.js'
 import type { ServerConnection } from './connection.js'
@@ -5,7 +6,7 @@ import type { ServerConnection } from './connection.js'
 /** What a request needs of this broker, as opposed to any broker. */
 export type RequestTarget = 'replica' | 'coordinator' | 'metadata' | 'findCoordinator' | 'other'
 
-/** How long after a round the dismissed clients are kept from finding this broker again. */
+/** How long a dismissed client is kept from finding this broker again. */
 const SHUNNED_MS: Millis = 1500
 const SHUNNED_MAX = 100_000
 
@@ -14,10 +15,6 @@ export function targetOf(apiName: string): RequestTarget {
   if (apiName === 'Metadata') return 'metadata'
   if (apiName === 'FindCoordinator') return 'findCoordinator'
   return /^(JoinGroup|SyncGroup|InitProducerId)$|(Heartbeat|OffsetCommit|Txn)$/.test(apiName) ? 'coordinator' : 'other'
-}
-
-export function bindsToBroker(target: RequestTarget): boolean {
-  return target === 'replica' || target === 'coordinator'
 }
 
 /**
@@ -29,62 +26,69 @@ export function bindsToBroker(target: RequestTarget): boolean {
  * - A request to a coordinator gets NOT_COORDINATOR. After a closed connection, kafkajs would only reconnect.
  * - For a moment, the client's lookups close their connection, so that it asks a broker with newer metadata.
  *
- * Other clients, such as admin tools, are served as usual.
+ * Other clients are served as usual: admin tools, and those whose partitions no other broker could have taken over.
  */
 export class ClientDismissal {
-  /** True from the first round until `end`. */
-  isActive = false
   readonly #clock: Pick<Clock, 'now'>
+  #round: DismissalRound | null = null
   #dismissed = new WeakSet<ServerConnection>()
   /** The connections whose last response was our NOT_COORDINATOR. */
   readonly #redirected = new WeakSet<ServerConnection>()
-  /** The addresses and ids of the dismissed clients. */
-  readonly #shunned = new Set<string>()
-  #shunnedUntil: Millis = -Infinity
-  #isDeposed = false
+  /** Until when each dismissed client is shunned, by its address and client id. */
+  readonly #shunned = new Map<string, Millis>()
 
   constructor(clock: Pick<Clock, 'now'>) {
     this.#clock = clock
   }
 
-  /** Runs one round. If `isDeposed`, other brokers have certainly taken over, so that no client is served at all. */
-  dismiss(connections: Iterable<ServerConnection>, isDeposed: boolean): void {
+  /** True from the first round until `end`. */
+  get isActive(): boolean {
+    return this.#round !== null
+  }
+
+  dismiss(connections: Iterable<ServerConnection>, round: DismissalRound): void {
     const now = this.#clock.now()
-    if (now > this.#shunnedUntil || this.#shunned.size > SHUNNED_MAX) this.#shunned.clear()
-    this.#shunnedUntil = now + SHUNNED_MS
-    this.#isDeposed = isDeposed
-    this.isActive = true
+    for (const [client, until] of this.#shunned) if (until < now) this.#shunned.delete(client)
+    this.#round = round
 
     for (const connection of [...connections]) {
-      if (!connection.isBoundToBroker || isExempt(connection)) continue
-      this.#shunned.add(clientOf(connection))
-      if (connection.redirect !== null) {
+      const { mobility, usesCoordinator, redirect, responses } = connection
+      if (isExempt(connection) || !(mobility >= round.mobility || (usesCoordinator && round.movesCoordinators)))
+        continue
+      this.#shun(connection)
+      connection.usesCoordinator = false
+      if (redirect !== null) {
         this.#redirected.add(connection)
-        connection.redirect()
-      } else if (connection.responses.pending > 0) connection.close()
+        redirect()
+      } else if (responses.pending > 0) connection.close()
       else this.#dismissed.add(connection)
     }
   }
 
   end(): void {
-    this.isActive = false
+    this.#round = null
     this.#dismissed = new WeakSet()
     this.#shunned.clear()
   }
 
   /** Decides what happens to a request. Call this only while `isActive`. */
   admit(connection: ServerConnection, target: RequestTarget): 'serve' | 'close' | 'redirect' {
-    if (target === 'other' || isExempt(connection)) return 'serve'
+    const { isDeposed, movesCoordinators } = this.#round!
+    if (target === 'other' || (target === 'coordinator' && !movesCoordinators) || isExempt(connection)) return 'serve'
     // kafkajs acts on NOT_COORDINATOR only after it has refreshed its metadata, and gives up if that fails.
     if (this.#redirected.delete(connection) && target === 'metadata') return 'serve'
 
-    const isDismissed = this.#dismissed.delete(connection) || (this.#isDeposed && bindsToBroker(target))
-    if (isDismissed) this.#shunned.add(clientOf(connection))
-    const isShunned = this.#clock.now() <= this.#shunnedUntil && this.#shunned.has(clientOf(connection))
+    const isDismissed = this.#dismissed.delete(connection) || (isDeposed && target === 'coordinator')
+    if (isDismissed) this.#shun(connection)
+    const isShunned = this.#clock.now() <= (this.#shunned.get(clientOf(connection)) ?? -Infinity)
     if (!isDismissed && (!isShunned || target === 'replica')) return 'serve'
     if (target !== 'coordinator') return 'close'
     this.#redirected.add(connection)
     return 'redirect'
+  }
+
+  #shun(connection: ServerConnection): void {
+    if (this.#shunned.size < SHUNNED_MAX) this.#shunned.set(clientOf(connection), this.#clock.now() + SHUNNED_MS)
   }
 }
 

@@ -120,8 +120,10 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   /** The client's quotas, which the Dispatcher updates before each request; null if no quota applies. */
   throttle: Throttle | null = null
   hasWideRequests = false
-  /** True once the client has sent a request that only a partition's replica or a coordinator can serve. */
-  isBoundToBroker = false
+  /** The highest Mobility of the partitions that the client has used. */
+  mobility = 0
+  /** True if the client has sent a request to a coordinator since it was last dismissed. */
+  usesCoordinator = false
   /** While a request waits for its coordinator, this answers it with NOT_COORDINATOR. */
   redirect: (() => void) | null = null
   /** Once this is true, no request starts and no response is sent. It never becomes false again. */
@@ -181,6 +183,10 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
 
   get isFollower(): boolean {
     return this.#isFollower
+  }
+
+  noteMobility(mobility: number): void {
+    if (mobility > this.mobility) this.mobility = mobility
   }
 
   expectReplication(): void {

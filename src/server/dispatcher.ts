@@ -3,6 +3,7 @@ import { ErrorCode, ProtocolError } from '#protocol/errors.js'
 import { Reader } from '#protocol/reader.js'
 import type { ListenerKind } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'
+import { Mobility } from '../metadata/demotion.js'
 import type { MetadataImage } from '../metadata/image.js'
 import type { FirstSequences } from '../replication/produce/first-sequences.js'
 import { type AnyHandler, type ServedApi, servedApis } from '../request/api-table.js'
@@ -14,7 +15,7 @@ import type { Clock, Logger, Millis } from '../runtime/ports.js'
 import type { Turn } from '../runtime/turn.js'
 import type { ClientQuotas } from '../security/quota/client-quotas.js'
 import { Throttle } from '../security/quota/throttle.js'
-import { bindsToBroker, ClientDismissal, type RequestTarget, targetOf } from './client-dismissal.js'
+import { ClientDismissal, type RequestTarget, targetOf } from './client-dismissal.js'
 import type { FrameHandler, ServerConnection } from './connection.js'
 import { CurrentRequest } from './current-request.js'
 import { type ApiCounters, newCounters } from './request-metrics.js'
@@ -24,6 +25,7 @@ const PRODUCE_KEY = 0
 const API_VERSIONS_KEY = 18
 const ADD_PARTITIONS_TO_TXN_KEY = 24
 const WRITE_TXN_MARKERS_KEY = 27
+const SHARE_FETCH_KEY = 78
 /** The first AddPartitionsToTxn version that is sent only by brokers. */
 const VERIFICATION_FROM = 4
 
@@ -212,7 +214,8 @@ export class Dispatcher<Services> implements FrameHandler {
   }
 
   #run(entry: Entry<Services>, request: CurrentRequest): void {
-    request.channel.isBoundToBroker ||= bindsToBroker(entry.target)
+    if (entry.target === 'coordinator') request.channel.usesCoordinator = true
+    else if (entry.api.key === SHARE_FETCH_KEY) request.channel.noteMobility(Mobility.AT_DEMOTION)
     if (this.dismissal.isActive && this.#turnAway(entry, request)) return
     const { counters, handler } = entry
     const { responses } = request.channel

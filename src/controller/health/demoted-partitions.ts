@@ -4,20 +4,25 @@ import type { MetadataRecord } from '../../metadata/record.js'
 import { effectiveMinIsr, hasOnlineReplica, isActiveBroker } from '../cluster-view.js'
 import type { ControllerContext } from '../command.js'
 import { partitionChanger } from '../partitions/partition-changer.js'
+import type { Judge } from './judge.js'
 
 /**
- * Moves the leaderships of a demoted broker to other ISR members, and removes it from the ISRs that can spare it. A
- * partition that has no other in-sync replica stays as it is, so a wrong verdict takes nothing offline.
- * `brokersMinIsr` is the brokers' default of `min.insync.replicas`.
+ * Removes a demoted broker from the ISRs that can spare it, and so moves its leaderships there.
+ *
+ * Other partitions need the broker in any case, and it may be a better leader than follower. They get a new leader only
+ * if they have stopped because a follower cannot reach the broker, and if the broker will learn whom to follow.
  */
 export function demoteInPartitions(
   context: ControllerContext,
   { brokerId, evidence }: Demotion,
-  brokersMinIsr: number,
+  judge: Pick<Judge, 'minInsyncReplicas' | 'hears'>,
 ): MetadataRecord[] {
   const { cluster, topics, configs } = context.image
   const change = partitionChanger(context)
+  const brokersMinIsr = judge.minInsyncReplicas
+  const getsMetadata = judge.hears(brokerId, context.now)
   const affected = new Set(evidence.flatMap(({ from, to }) => [from, to]))
+  const cannotReach = (id: number): boolean => evidence.some(({ from, kind }) => from === id && kind === 'silence')
   const records: MetadataRecord[] = []
 
   for (const topic of topics.all()) {
@@ -27,13 +32,14 @@ export function demoteInPartitions(
       if (partition.leader === NO_LEADER || !partition.isr.includes(brokerId)) continue
       const others = partition.isr.filter(id => id !== brokerId)
       const fit = others.filter(id => isActiveBroker(cluster, id) && hasOnlineReplica(cluster, partition, id))
-      if (fit.length === 0) continue
+      const isSpared = canSpareReplica(fit.length, minIsr)
+      if (!isSpared && !(getsMetadata && fit.some(cannotReach))) continue
 
       // Prefer a successor that could still reach the leader, because it also has the latest acks=1 records.
       const unaffected = fit.filter(id => !affected.has(id))
       const leaders = partition.leader === brokerId && unaffected.length > 0 ? unaffected : fit
       const record = change(topic, partitionId, {
-        target: canSpareReplica(fit.length, minIsr) ? { isr: others } : {},
+        target: isSpared ? { isr: others } : {},
         election: 'online',
         isActive: id => leaders.includes(id),
       })

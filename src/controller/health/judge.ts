@@ -59,6 +59,11 @@ export class Judge {
     this.#reports.set(brokerId, { report, at: now })
   }
 
+  /** Whether the broker has reported recently. */
+  hears(brokerId: number, now: Millis): boolean {
+    return now - (this.#reports.get(brokerId)?.at ?? -Infinity) <= FRESH_MS
+  }
+
   /** The highest default of `min.insync.replicas` that a broker has reported. */
   get minInsyncReplicas(): number {
     return Math.max(1, ...[...this.#reports.values()].map(({ report }) => report.minInsyncReplicas))

@@ -78,7 +78,7 @@ export class SickBrokers {
     if (now < this.#passAt) return this.#restore(context)
     this.#passAt = Infinity
     if (demotion === null) return NO_CHANGE
-    return { records: demoteInPartitions(context, demotion, this.#judge.minInsyncReplicas), response: undefined }
+    return { records: demoteInPartitions(context, demotion, this.#judge), response: undefined }
   }
 
   /** Replaces the stored demotion. `whyReadmitted` is logged if that ends one. */
@@ -97,7 +97,7 @@ export class SickBrokers {
 
     const { brokerId } = next
     this.#returning.delete(brokerId)
-    const changes = demoteInPartitions(context, next, this.#judge.minInsyncReplicas)
+    const changes = demoteInPartitions(context, next, this.#judge)
     const message = `broker ${brokerId} is sick, and is demoted: ${describeEvidence(next).join('; ')}`
     notes.push({ level: 'warn', brokerId, partitions: changes.length, message })
     return { records: [state, ...changes], response: undefined, notes }

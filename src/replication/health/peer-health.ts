@@ -1,4 +1,5 @@
 import { entryOf } from '../../base/lists.js'
+import { Mobility } from '../../metadata/demotion.js'
 import type { HealthReport } from '../../metadata/registration/health-tag.js'
 import type { Millis } from '../../runtime/ports.js'
 import { TICK_MS } from '../../runtime/ticker.js'
@@ -28,10 +29,12 @@ export interface HealthTick {
   readonly timeoutMs: Millis
 }
 
+/** `demoted` and `fenced` are answers that say so of this broker, while its own metadata does not. */
+export type ProbeOutcome = 'answered' | 'demoted' | 'fenced' | 'refused' | 'failed'
+
 export type HealthEvent =
   | HealthTick
-  /** `deposed` is an answer that says that this broker is demoted or fenced, which our metadata does not show. */
-  | { readonly type: 'probed'; readonly id: number; readonly outcome: 'answered' | 'deposed' | 'refused' | 'failed' }
+  | { readonly type: 'probed'; readonly id: number; readonly outcome: ProbeOutcome }
   /** Another broker is waiting for somebody, and needs this one as a witness. */
   | { readonly type: 'alerted' }
 
@@ -39,8 +42,8 @@ export type HealthEffect =
   | { readonly type: 'probe'; readonly id: number; readonly alerts: boolean; readonly isPadded: boolean }
   /** Send a heartbeat with the report now. */
   | { readonly type: 'report' }
-  /** Make producers and consumers look up their leaders and coordinators again. */
-  | { readonly type: 'dismissClients' }
+  /** Make the clients of partitions with at least this Mobility look up their leaders and coordinators again. */
+  | { readonly type: 'dismissClients'; readonly mobility: number }
   | { readonly type: 'standing'; readonly standing: Standing }
 
 /** Whether this broker still has its partitions: certainly not if it is deposed, and perhaps not if it is isolated. */
@@ -58,8 +61,8 @@ const PEAK_PERIOD_MS: Millis = 2500
  * makes its clients reconnect, which lets them find any new leader. It does so often at first, and then rarely.
  */
 const EARLY_ISOLATION_MS: Millis = 8000
-const EARLY_DISMISSAL_MS: Millis = 1000
-const LATE_DISMISSAL_MS: Millis = 5000
+const EARLY_DISMISSAL = { intervalMs: 1000, mobility: Mobility.AT_DEMOTION }
+const LATE_DISMISSAL = { intervalMs: 5000, mobility: Mobility.AT_FENCING }
 
 /** A duration, with its highest value of the last few seconds. */
 class Gauge {
@@ -99,6 +102,8 @@ class PeerState {
  */
 export class PeerHealth {
   standing: Standing = 'connected'
+  /** By the peers' latest answers, the partitions with at least this Mobility have other leaders. */
+  movedMobility: number = Infinity
   readonly #nodeId: number
   readonly #peers = new Map<number, PeerState>()
   readonly #ownLag = new Gauge()
@@ -144,9 +149,10 @@ export class PeerHealth {
   #onProbed({ id, outcome }: Extract<HealthEvent, { type: 'probed' }>): void {
     const peer = this.#peers.get(id)
     if (peer === undefined) return
-    peer.probe = outcome === 'answered' || outcome === 'deposed' ? 'answered' : 'none'
+    peer.probe = outcome === 'refused' || outcome === 'failed' ? 'none' : 'answered'
     peer.refuses = outcome === 'refused'
-    if (outcome !== 'deposed') return
+    if (outcome !== 'demoted' && outcome !== 'fenced') return
+    this.movedMobility = outcome === 'fenced' ? Mobility.AT_FENCING : Mobility.AT_DEMOTION
     this.#deposedSince = Math.min(this.#deposedSince, this.#now)
     this.#deposedAt = this.#now
   }
@@ -172,7 +178,7 @@ export class PeerHealth {
     const effects = this.#updateStanding(tick)
     for (const [id, peer] of this.#peers) {
       const isOverdue = Math.max(peer.silence.ms, peer.withoutFetchMs) >= OVERDUE_MS
-      const isDue = alerts || peer.isSuspect || isOverdue || this.#deposedSince <= now
+      const isDue = alerts || peer.isSuspect || isOverdue || this.#deposedSince !== Infinity
       if (!isDue || peer.probe === 'pending') continue
       peer.probe = 'pending'
       peer.withoutFetchMs = 0
@@ -202,7 +208,7 @@ export class PeerHealth {
   }
 
   #updateStanding(tick: HealthTick): HealthEffect[] {
-    if (this.#now - this.#deposedAt > ALERT_MS) this.#deposedSince = Infinity
+    if (this.#now - this.#deposedAt > ALERT_MS) this.#deposedSince = this.movedMobility = Infinity
     const standing = this.#findStanding(tick)
     const effects: HealthEffect[] = []
     if (standing !== this.standing) {
@@ -212,15 +218,16 @@ export class PeerHealth {
     }
 
     const ageMs = this.#now - this.#standingSince
-    const isDue = ageMs % (ageMs < EARLY_ISOLATION_MS ? EARLY_DISMISSAL_MS : LATE_DISMISSAL_MS) === 0
-    if (standing === 'deposed' || (standing === 'isolated' && isDue)) effects.push({ type: 'dismissClients' })
+    const { intervalMs, mobility } = ageMs < EARLY_ISOLATION_MS ? EARLY_DISMISSAL : LATE_DISMISSAL
+    if (standing === 'deposed') effects.push({ type: 'dismissClients', mobility: this.movedMobility })
+    else if (standing === 'isolated' && ageMs % intervalMs === 0) effects.push({ type: 'dismissClients', mobility })
     return effects
   }
 
   #findStanding({ peers, demotedId, timeoutMs }: HealthTick): Standing {
     // A broker that knows of its demotion answers with errors that name the new leaders.
     if (demotedId === this.#nodeId) return 'connected'
-    // One answer proves nothing, because a peer may get the metadata a moment before we do.
+    // Wait for a second answer, because the metadata usually arrives meanwhile.
     if (this.#deposedAt > this.#deposedSince) return 'deposed'
     if (this.#now - this.#heardAt < timeoutMs || peers.some(({ fetches }) => fetches === 'flowing')) return 'connected'
 

@@ -1,5 +1,6 @@
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
+import { INTERNAL_TOPICS } from '../../controller/internal-topics.js'
 import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
 import { allowsDemotion, sickTimeoutOf } from '../../metadata/demotion.js'
 import type { MetadataImage } from '../../metadata/image.js'
@@ -14,6 +15,15 @@ import type { DirectoryWatches } from './directory-watches.js'
 import { type HealthEffect, PeerHealth, type PeerSample, type Standing, type Traffic } from './peer-health.js'
 import { PROBE_ANSWER_TAG, PROBE_TAG, type Probe, type ProbeAnswer } from './probe-tag.js'
 
+export interface DismissalRound {
+  /** Whether other brokers have certainly taken over. */
+  readonly isDeposed: boolean
+  /** The partitions with at least this Mobility are affected. */
+  readonly mobility: number
+  /** Whether that includes partitions of this broker's coordinators. */
+  readonly movesCoordinators: boolean
+}
+
 export interface PeerWatchParts {
   readonly clock: Clock
   readonly logger: Logger
@@ -23,8 +33,8 @@ export interface PeerWatchParts {
   /** Connections that carry only probes. */
   readonly probes: BrokerClients
   readonly sendHeartbeat: () => void
-  /** Makes producers and consumers look for other brokers, or stops that if this broker is connected again. */
-  readonly dismissClients: (standing: Standing) => void
+  /** Makes producers and consumers look for other brokers. Null ends that. */
+  readonly dismissClients: (round: DismissalRound | null) => void
 }
 
 /** More than a jumbo frame. */
@@ -93,8 +103,8 @@ export class PeerWatch implements MetadataSubscriber {
   answer({ brokerId, alerts }: Probe): ProbeAnswer {
     if (alerts) this.#health?.step({ type: 'alerted' })
     const { image, demotedId } = this.#parts.replicas
-    const isDeposed = demotedId === brokerId || image?.cluster.broker(brokerId)?.fenced === true
-    return { deposedAtOffset: isDeposed ? image!.offset : -1 }
+    const isFenced = image?.cluster.broker(brokerId)?.fenced === true
+    return { deposedAtOffset: isFenced || demotedId === brokerId ? image!.offset : -1, isFenced }
   }
 
   close(): void {
@@ -109,6 +119,7 @@ export class PeerWatch implements MetadataSubscriber {
     if (this.#health !== null && this.#health.standing !== 'connected') this.#enter('connected')
     this.#health = isRunning ? new PeerHealth(replicas.nodeId) : null
     this.#waits.clear()
+    replicas.peerHealth = this.#health
     replicas.commitWaits = isRunning ? this.#waits : null
     replicas.fetchHandler.onFollowerServed = isRunning ? this.#onFollowerServed : null
     if (isRunning) this.#ticker.start()
@@ -134,7 +145,7 @@ export class PeerWatch implements MetadataSubscriber {
   }
 
   #tick(pauseMs: Millis): void {
-    const { replicas, watches, sendHeartbeat, dismissClients } = this.#parts
+    const { replicas, watches, sendHeartbeat } = this.#parts
     let diskMs = 0
     for (const directory of replicas.directories) {
       const { state, waitMs } = watches.of(directory)
@@ -147,7 +158,7 @@ export class PeerWatch implements MetadataSubscriber {
     for (const effect of health.step({ type: 'tick', peers, lagMs, diskMs, pauseMs, demotedId, timeoutMs })) {
       if (effect.type === 'probe') void this.#probe(health, effect)
       else if (effect.type === 'report') sendHeartbeat()
-      else if (effect.type === 'dismissClients') dismissClients(health.standing)
+      else if (effect.type === 'dismissClients') this.#dismissClients(health.standing, effect.mobility)
       else this.#enter(effect.standing)
     }
   }
@@ -178,16 +189,27 @@ export class PeerWatch implements MetadataSubscriber {
     const probe = { brokerId: replicas.nodeId, alerts, padding: Buffer.alloc(isPadded ? PADDING_BYTES : 0) }
     try {
       const response = await probes.call(id, DescribeLogDirs, 2, { topics: [], ...PROBE_TAG.write(probe) })
-      const isNews = (PROBE_ANSWER_TAG.read(response)?.deposedAtOffset ?? -1) > replicas.image!.offset
-      const isDeposed = isNews && replicas.demotedId !== replicas.nodeId
-      health.step({ type: 'probed', id, outcome: isDeposed ? 'deposed' : 'answered' })
+      const { deposedAtOffset = -1, isFenced = false } = PROBE_ANSWER_TAG.read(response) ?? {}
+      const isNews = deposedAtOffset > replicas.image!.offset && replicas.demotedId !== replicas.nodeId
+      const news = isFenced ? 'fenced' : 'demoted'
+      health.step({ type: 'probed', id, outcome: isNews ? news : 'answered' })
     } catch (error) {
       health.step({ type: 'probed', id, outcome: isConnectionRefused(error) ? 'refused' : 'failed' })
     }
   }
 
+  #dismissClients(standing: Standing, mobility: number): void {
+    const { replicas, dismissClients } = this.#parts
+    const movesCoordinators = INTERNAL_TOPICS.some(name =>
+      replicas.topics
+        .byName(name)
+        ?.hosted.some(partition => partition?.isLeader === true && partition.mobility >= mobility),
+    )
+    dismissClients({ isDeposed: standing === 'deposed', mobility, movesCoordinators })
+  }
+
   #enter(standing: Standing): void {
     this.#parts.logger[standing === 'connected' ? 'info' : 'warn']({}, STANDING_TEXTS[standing])
-    if (standing === 'connected') this.#parts.dismissClients(standing)
+    if (standing === 'connected') this.#parts.dismissClients(null)
   }
 }

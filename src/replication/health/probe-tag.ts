@@ -22,6 +22,7 @@ const ProbeAnswerMessage = message({
   fields: {
     /** The offset of the receiver's metadata if that shows the sender as demoted or fenced; otherwise -1. */
     deposedAtOffset: int64,
+    isFenced: bool,
   },
 })
 

@@ -70,6 +70,8 @@ export interface ProduceHandlerOptions {
   readonly verifier: PartitionVerifier
   readonly retry: VerificationRetry
   readonly checks: ProduceChecks | null
+  /** Whether a peer says that partitions of this Mobility have moved, although the metadata does not show it. */
+  readonly hasMoved?: (mobility: number) => boolean
   readonly firstSequences: FirstSequences
   readonly schemaCheck: () => SchemaCheck
 }
@@ -189,6 +191,7 @@ export class ProduceHandler {
       }
       if (this.#beginVerification(raw, this.#options.clock.wallTime())) return
     }
+    for (const { mobility } of verification.replicas()) raw.channel.noteMobility?.(mobility)
     await verification.complete(this.#options)
   }
 
@@ -412,7 +415,10 @@ export class ProduceHandler {
     const partition = topic!.hosted[index]
     if (partition === undefined) return absenceCode(topic!, index)
     if (partition.isOffline) return ErrorCode.KAFKA_STORAGE_ERROR
-    return partition.isLeader ? ErrorCode.NONE : ErrorCode.NOT_LEADER_OR_FOLLOWER
+    const { mobility } = partition
+    raw.channel.noteMobility?.(mobility)
+    const leads = partition.isLeader && this.#options.hasMoved?.(mobility) !== true
+    return leads ? ErrorCode.NONE : ErrorCode.NOT_LEADER_OR_FOLLOWER
   }
 
   /**

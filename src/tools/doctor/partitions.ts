@@ -100,7 +100,8 @@ export function* partitionFindings(overview: ReplicaOverview, demoted?: number):
     yield newWarning('broker-down', {
       problem: `Stopped, fenced, or without this listener: ${brokersText(down)}.`,
       fix:
-        'Start each one. If it runs, check its log, controller.quorum.voters and listeners. If it is gone for good, ' +
+        'Start each one. If it runs, it probably cannot reach the controllers: check firewalls, its log, ' +
+        'controller.quorum.voters and listeners. If it is gone for good, ' +
         're-create its replicas on the other brokers and remove it:',
       commands: firstFew(down).map(id => `ottla cluster remove ${id}`),
     })

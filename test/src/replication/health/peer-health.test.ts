@@ -6,15 +6,17 @@
  *   wait 1000     lets time pass, and lists the times of each effect
  *   report        shows the delays of the next heartbeat
  */
+
 import { entryOf } from '#src/base/lists.js'
-import { type HealthEffect, PeerHealth, type Traffic } from '#src/replication/health/peer-health.js'
+import { Mobility } from '#src/metadata/demotion.js'
+import { type HealthEffect, PeerHealth, type ProbeOutcome, type Traffic } from '#src/replication/health/peer-health.js'
 import { TICK_MS } from '#src/runtime/ticker.js'
 import { sourceFolder, testTranscripts } from '../../../support/transcript.js'
 
 interface Behaviour {
   responses: Traffic
   fetches: Traffic
-  probes: 'answered' | 'deposed' | 'refused' | 'failed' | 'pending'
+  probes: ProbeOutcome | 'pending'
   connected: string
   lag: string
 }
@@ -23,6 +25,8 @@ const HEALTHY: Behaviour = { responses: 'flowing', fetches: 'flowing', probes: '
 
 function describe(effect: HealthEffect): string {
   if (effect.type === 'standing') return effect.standing
+  if (effect.type === 'dismissClients')
+    return `dismiss clients as if ${effect.mobility === Mobility.AT_FENCING ? 'fenced' : 'demoted'}`
   if (effect.type !== 'probe') return effect.type
   return `${effect.isPadded ? 'padded ' : ''}probe of ${effect.id}${effect.alerts ? ' with alert' : ''}`
 }

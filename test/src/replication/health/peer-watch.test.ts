@@ -120,6 +120,20 @@ test('a leader that gets no metadata learns of its demotion from a peer, and clo
   assert.equal(cluster.state('t'), '3: 1,3')
 })
 
+for (const replicas of [[2], [2, 3]])
+  test(`a deposed broker refuses writes, but not to the replicas ${replicas}, which it still leads`, async t => {
+    const { cluster, two } = await begin(t)
+    await cluster.createTopic('kept', [replicas])
+    const producer = two.connect()
+    cluster.network.cut('node1', 'node2')
+    for (let round = 0; round < 10; round++) {
+      producer.send(Produce, 9, produceRequest(batchOf(['record']), { topic: 'kept' }))
+      await cluster.clock.advance(500)
+      assert.equal(producer.receive(Produce, 9).responses[0]!.partitionResponses[0]!.errorCode, NONE)
+    }
+    assert.equal(await cluster.produce(2, 't', 0, 100), NOT_LEADER_OR_FOLLOWER)
+  })
+
 test('a replica that is handed over ends a waiting fetch with an error', async t => {
   const { cluster, two, demotedId } = await begin(t)
   two.stall(two.pathOf('t'))
@@ -128,12 +142,12 @@ test('a replica that is handed over ends a waiting fetch with an error', async t
 })
 
 test('a demoted leader sets its acks=1 records aside, even if it stays in the ISR', async t => {
-  const { cluster, two, isolate } = await begin(t, { 'min.insync.replicas': '1' }, [2, 1])
-  isolate(2)
-  await cluster.ask(2, [Produce, 9], produceRequest(batchOf(['only here']), { acks: 1 }))
-  await cluster.until(() => cluster.state('t') === '1: 1,2', 3000)
+  const { cluster } = await begin(t, { 'min.insync.replicas': '1' }, [3, 2])
+  cluster.network.cut('node2', 'node3')
+  await cluster.ask(3, [Produce, 9], produceRequest(batchOf(['only here']), { acks: 1 }))
+  await cluster.until(() => cluster.state('t') === '2: 2,3', 3000)
   cluster.network.heal()
-  const { directory } = two.broker.parts!.broker!.replicas.partitionOf('t', 0)
+  const { directory } = cluster.nodes[2].broker.parts!.broker!.replicas.partitionOf('t', 0)
   await cluster.until(() => directory.setAside.entries.length === 1, 8000)
 })
 
