@@ -93,6 +93,8 @@ interface Outcomes {
 /** Drives a FetcherMachine: talks to one leader and applies the responses to the local follower logs. */
 export class Fetcher {
   readonly leaderId: number
+  /** True if a connection was opened, and the leader has not closed it. It may have been reset, or have timed out. */
+  isLeftOpen = false
   /** The local replicas that have appended batches from this leader during its current leader epoch. */
   readonly #appended = new WeakSet<FollowerFetchState>()
   readonly #parts: FetcherParts
@@ -142,10 +144,6 @@ export class Fetcher {
 
   get endpoint(): Address {
     return this.#endpoint
-  }
-
-  get isConnected(): boolean {
-    return this.#connection !== null
   }
 
   /** Returns whether the leader has sent any bytes since the last call. */
@@ -366,6 +364,7 @@ export class Fetcher {
           onClosed: why => this.#onClosed(attempt, why, clock.now()),
         })
         this.#takenReads = 0
+        this.isLeftOpen = true
         network.silence?.watch(this.#connection, { host, port, clientId: this.#clientId })
         this.run({ type: 'connected' })
       },
@@ -387,6 +386,7 @@ export class Fetcher {
 
   #disconnect(): void {
     this.#attempt++
+    if (this.#connection?.isClosedByLeader === true) this.isLeftOpen = false
     this.#connection?.close()
     this.#connection = null
     this.#requests.length = 0

@@ -30,6 +30,8 @@ export interface LeaderConnectionParts {
  */
 export class LeaderConnection implements ConnectionHandler, WatchedConnection {
   reads = 0
+  /** True if the leader has closed the connection in an orderly way, as its machine also does for a killed process. */
+  isClosedByLeader = false
   /** The number of requests that have no response yet. */
   #pending = 0
   readonly #connection: Connection
@@ -103,6 +105,7 @@ export class LeaderConnection implements ConnectionHandler, WatchedConnection {
   onDrain(): void {}
 
   onClose(error: Error | null): void {
+    this.isClosedByLeader = error === null && !this.#isClosed
     this.#fail(error === null ? 'the leader closed the connection' : error.message)
   }
 

@@ -12,8 +12,8 @@ export interface PeerSample {
   /** The peer's responses to our fetches, and the peer's fetches from us. */
   readonly responses: Traffic
   readonly fetches: Traffic
-  /** Whether one of our fetchers has an open connection to the peer. */
-  readonly isConnected: boolean
+  /** Whether one of our fetchers has had a connection to the peer that the peer has not closed. */
+  readonly isLeftOpen: boolean
 }
 
 export interface HealthTick {
@@ -231,8 +231,13 @@ export class PeerHealth {
     if (this.#deposedAt > this.#deposedSince) return 'deposed'
     if (this.#now - this.#heardAt < timeoutMs || peers.some(({ fetches }) => fetches === 'flowing')) return 'connected'
 
-    // A peer that has closed our connections and refuses new ones has stopped, and so has not taken over.
-    const running = peers.filter(({ id, isConnected }) => isConnected || !this.#peers.get(id)!.refuses)
+    // A peer that has closed our connections and refuses new ones has stopped, and so has not taken over. A firewall
+    // may refuse new connections too, but it resets or ignores the old ones.
+    const isFirewalled = peers.some(({ id, isLeftOpen }) => isLeftOpen && this.#peers.get(id)!.refuses)
+    const running = peers.filter(
+      ({ id, isLeftOpen, responses }) =>
+        !this.#peers.get(id)!.refuses || (responses === 'unused' ? isFirewalled : isLeftOpen),
+    )
     const isIsolated = running.length >= 2 && running.some(({ id }) => this.#peers.get(id)!.silence.ms >= timeoutMs)
     return isIsolated ? 'isolated' : 'connected'
   }

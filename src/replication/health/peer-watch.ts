@@ -170,15 +170,15 @@ export class PeerWatch implements MetadataSubscriber {
     ))
     const samples = this.#peerIds.map(id => {
       let responses: Traffic = 'unused'
-      let isConnected = false
+      let isLeftOpen = false
       for (const fetcher of replicas.cluster!.fetchers.fetchers()) {
         if (fetcher.leaderId !== id) continue
         if (fetcher.takeHasRead()) responses = 'flowing'
         else if (responses === 'unused') responses = 'missing'
-        isConnected ||= fetcher.isConnected
+        isLeftOpen ||= fetcher.isLeftOpen
       }
       const fetches: Traffic = this.#fetchedIds.has(id) ? 'flowing' : followerIds.has(id) ? 'missing' : 'unused'
-      return { id, responses, fetches, isConnected }
+      return { id, responses, fetches, isLeftOpen }
     })
     this.#fetchedIds.clear()
     return samples

@@ -42,7 +42,7 @@ testTranscripts(sourceFolder(import.meta.url, 'transcripts'), () => {
   let demotedId = -1
 
   const wait = (ms: number): string[] => {
-    const peers = [...behaviours].map(([id, peer]) => ({ ...peer, id, isConnected: peer.connected === 'yes' }))
+    const peers = [...behaviours].map(([id, peer]) => ({ ...peer, id, isLeftOpen: peer.connected === 'yes' }))
     const lagMs = new Map(peers.map(({ id, lag }) => [id, Number(lag)]))
     const tick = { type: 'tick', peers, lagMs, diskMs: 0, pauseMs: 0, demotedId, timeoutMs: 2000 } as const
     const times = new Map<string, number[]>()
