@@ -9,6 +9,11 @@ const BROKER_PORT = 9092
 const CONTROLLER_PORT = 9093
 /** A connection is idle after this time, which is longer than a fetch waits. */
 const IDLE_MS = 600
+/**
+ * A writer gives up after one second, but a broker is sick only after a delay of two. So random delays between the two
+ * can fail several writes in a row without a verdict.
+ */
+const SLUGGISH_PAUSE_MS = 10_000
 
 export interface Scene {
   readonly world: World
@@ -49,7 +54,11 @@ export const CONDITIONS: Readonly<Record<string, Condition>> = {
   link: { isLink: true, begin: scene => drop(scene, flow => touches(flow, scene.other)) },
   'link-one-way': { isLink: true, begin: scene => drop(scene, ({ server }) => server === scene.other.hostName) },
   flapping: { begin: flap },
-  'heavy-loss': { isErratic: true, begin: scene => drop(scene, () => scene.random.below(5) === 0) },
+  'heavy-loss': {
+    isErratic: true,
+    writePauseMs: SLUGGISH_PAUSE_MS,
+    begin: scene => drop(scene, () => scene.random.below(5) === 0),
+  },
   'all-forgotten': { begin: scene => forget(peerFlows(scene)) },
   'idle-forgotten': {
     begin: scene => forget(peerFlows(scene).filter(({ activeAt }) => activeAt < scene.world.scheduler.now - IDLE_MS)),
@@ -61,7 +70,7 @@ export const CONDITIONS: Readonly<Record<string, Condition>> = {
     isMute: appendsInline,
     begin: scene => dataDevice(scene).stall(scene.durationMs, scene.random.pick([0, 3000])),
   },
-  'crawling-disk': { isMute: appendsInline, begin: crawl },
+  'crawling-disk': { writePauseMs: SLUGGISH_PAUSE_MS, isMute: appendsInline, begin: crawl },
   'short-pauses': { isHiccup: true, begin: pauseBriefly },
   'all-paused': { isHiccup: true, writePauseMs: 5000, begin: pauseAll },
   distant: { isHiccup: true, begin: lengthenRoundTrips },

@@ -19,10 +19,10 @@ const METADATA_INTERVAL_MS = 250
 const GIVE_UP_MS = 1000
 /** The default request timeout of real clients. */
 const PATIENT_MS = 30_000
-/** The longest pause of a writer: three requests that it gives up, and the time between them. */
-const WRITE_PAUSE_MS = 3300
-/** A writer may need one more request if the quorum must elect a leader first. */
-const ELECTION_MS = 1100
+/** The longest pause of a writer: the verdict, the next metadata, and one last request to the old leader. */
+const WRITE_PAUSE_MS = 3600
+/** A writer may pause this much longer if the quorum must elect a leader first. */
+const ELECTION_MS = 800
 /** The longest pause of the other clients. */
 const CLIENT_PAUSE_MS = 10_000
 /** The longest time for the cluster to become whole. A broker that has relapsed must be healthy for a while first. */
