@@ -1,20 +1,24 @@
 import type { DismissalRound } from '../replication/health/peer-watch.js'
 import { CONSOLE_CLIENT_ID } from '../request/audit/request-audit.js'
-import type { Clock, Millis } from '../runtime/ports.js'
 import type { ServerConnection } from './connection.js'
 
-/** What a request needs of this broker, as opposed to any broker. */
-export type RequestTarget = 'replica' | 'coordinator' | 'metadata' | 'findCoordinator' | 'other'
+/** What a request needs of this broker. A `coordinatorWrite` cannot succeed without the coordinator's followers. */
+export type RequestTarget = 'replica' | 'coordinator' | 'coordinatorWrite' | 'metadata' | 'findCoordinator' | 'other'
 
-/** How long a dismissed client is kept from finding this broker again. */
-const SHUNNED_MS: Millis = 1500
-const SHUNNED_MAX = 100_000
+const TARGETS: readonly (readonly [apiName: RegExp, RequestTarget])[] = [
+  [/^(Produce|Fetch|ShareFetch|ShareAcknowledge)$/, 'replica'],
+  [/^InitProducerId$|Heartbeat$/, 'coordinator'],
+  [/^(JoinGroup|SyncGroup)$|(OffsetCommit|Txn)$/, 'coordinatorWrite'],
+  [/^Metadata$/, 'metadata'],
+  [/^FindCoordinator$/, 'findCoordinator'],
+]
 
 export function targetOf(apiName: string): RequestTarget {
-  if (/^(Produce|Fetch|ShareFetch|ShareAcknowledge)$/.test(apiName)) return 'replica'
-  if (apiName === 'Metadata') return 'metadata'
-  if (apiName === 'FindCoordinator') return 'findCoordinator'
-  return /^(JoinGroup|SyncGroup|InitProducerId)$|(Heartbeat|OffsetCommit|Txn)$/.test(apiName) ? 'coordinator' : 'other'
+  return TARGETS.find(([pattern]) => pattern.test(apiName))?.[1] ?? 'other'
+}
+
+export function isForCoordinator(target: RequestTarget): boolean {
+  return target === 'coordinator' || target === 'coordinatorWrite'
 }
 
 /**
@@ -24,22 +28,15 @@ export function targetOf(apiName: string): RequestTarget {
  * - A request to a replica closes its connection. After an error, the client might ask us for the leader again. An idle
  *   connection is closed only at its next request, because clients reopen an idle one without looking anything up.
  * - A request to a coordinator gets NOT_COORDINATOR. After a closed connection, kafkajs would only reconnect.
- * - For a moment, the client's lookups close their connection, so that it asks a broker with newer metadata.
  *
- * Other clients are served as usual: admin tools, and those whose partitions no other broker could have taken over.
+ * A client that finds nothing better can come back, because all brokers may be cut off from each other. In particular,
+ * a kafkajs consumer stops for good if no broker answers its FindCoordinator.
  */
 export class ClientDismissal {
-  readonly #clock: Pick<Clock, 'now'>
   #round: DismissalRound | null = null
-  #dismissed = new WeakSet<ServerConnection>()
-  /** The connections whose last response was our NOT_COORDINATOR. */
-  readonly #redirected = new WeakSet<ServerConnection>()
-  /** Until when each dismissed client is shunned, by its address and client id. */
-  readonly #shunned = new Map<string, Millis>()
-
-  constructor(clock: Pick<Clock, 'now'>) {
-    this.#clock = clock
-  }
+  /** The connections on which the next request to a replica, or to a coordinator, fails. */
+  #toClose = new WeakSet<ServerConnection>()
+  #toRedirect = new WeakSet<ServerConnection>()
 
   /** True from the first round until `end`. */
   get isActive(): boolean {
@@ -47,56 +44,36 @@ export class ClientDismissal {
   }
 
   dismiss(connections: Iterable<ServerConnection>, round: DismissalRound): void {
-    const now = this.#clock.now()
-    for (const [client, until] of this.#shunned) if (until < now) this.#shunned.delete(client)
     this.#round = round
-
     for (const connection of [...connections]) {
-      const { mobility, usesCoordinator, redirect, responses } = connection
-      if (isExempt(connection) || !(mobility >= round.mobility || (usesCoordinator && round.movesCoordinators)))
-        continue
-      this.#shun(connection)
-      connection.usesCoordinator = false
-      if (redirect !== null) {
-        this.#redirected.add(connection)
-        redirect()
-      } else if (responses.pending > 0) connection.close()
-      else this.#dismissed.add(connection)
+      const { mobility, redirect, responses } = connection
+      if (isExempt(connection)) continue
+      if (mobility >= round.mobility) this.#toClose.add(connection)
+      if (redirect === null) this.#toRedirect.add(connection)
+
+      if (redirect !== null && round.movesCoordinators) redirect()
+      else if (mobility >= round.mobility && responses.pending > 0) connection.close()
     }
   }
 
   end(): void {
     this.#round = null
-    this.#dismissed = new WeakSet()
-    this.#shunned.clear()
+    this.#toClose = new WeakSet()
+    this.#toRedirect = new WeakSet()
   }
 
   /** Decides what happens to a request. Call this only while `isActive`. */
   admit(connection: ServerConnection, target: RequestTarget): 'serve' | 'close' | 'redirect' {
     const { isDeposed, movesCoordinators } = this.#round!
-    if (target === 'other' || (target === 'coordinator' && !movesCoordinators) || isExempt(connection)) return 'serve'
-    // kafkajs acts on NOT_COORDINATOR only after it has refreshed its metadata, and gives up if that fails.
-    if (this.#redirected.delete(connection) && target === 'metadata') return 'serve'
-
-    const isDismissed = this.#dismissed.delete(connection) || (isDeposed && target === 'coordinator')
-    if (isDismissed) this.#shun(connection)
-    const isShunned = this.#clock.now() <= (this.#shunned.get(clientOf(connection)) ?? -Infinity)
-    if (!isDismissed && (!isShunned || target === 'replica')) return 'serve'
-    if (target !== 'coordinator') return 'close'
-    this.#redirected.add(connection)
-    return 'redirect'
-  }
-
-  #shun(connection: ServerConnection): void {
-    if (this.#shunned.size < SHUNNED_MAX) this.#shunned.set(clientOf(connection), this.#clock.now() + SHUNNED_MS)
+    if (target === 'replica') return this.#toClose.has(connection) ? 'close' : 'serve'
+    if (!movesCoordinators || isExempt(connection)) return 'serve'
+    if (target === 'findCoordinator') return isDeposed ? 'close' : 'serve'
+    if (!isForCoordinator(target)) return 'serve'
+    return this.#toRedirect.delete(connection) || isDeposed || target === 'coordinatorWrite' ? 'redirect' : 'serve'
   }
 }
 
 /** The console stays, because an operator needs it to examine this broker. */
 function isExempt({ isFollower, clientId }: ServerConnection): boolean {
   return isFollower || clientId === CONSOLE_CLIENT_ID
-}
-
-function clientOf({ clientAddress, clientId }: ServerConnection): string {
-  return `${clientAddress} ${clientId}`
 }

@@ -15,7 +15,7 @@ import type { Clock, Logger, Millis } from '../runtime/ports.js'
 import type { Turn } from '../runtime/turn.js'
 import type { ClientQuotas } from '../security/quota/client-quotas.js'
 import { Throttle } from '../security/quota/throttle.js'
-import { ClientDismissal, type RequestTarget, targetOf } from './client-dismissal.js'
+import { ClientDismissal, isForCoordinator, type RequestTarget, targetOf } from './client-dismissal.js'
 import type { FrameHandler, ServerConnection } from './connection.js'
 import { CurrentRequest } from './current-request.js'
 import { type ApiCounters, newCounters } from './request-metrics.js'
@@ -80,7 +80,7 @@ interface Entry<Services> extends ServedApi<Services>, ResponseObserver {
  * supported versions.
  */
 export class Dispatcher<Services> implements FrameHandler {
-  readonly dismissal: ClientDismissal
+  readonly dismissal = new ClientDismissal()
   readonly #services: Services
   readonly #clock: Clock
   readonly #logger: Logger
@@ -97,7 +97,6 @@ export class Dispatcher<Services> implements FrameHandler {
   #responded: Entry<Services>[] = []
 
   constructor(options: DispatcherOptions<Services>) {
-    this.dismissal = new ClientDismissal(options.clock)
     this.#services = options.services
     this.#clock = options.clock
     this.#logger = options.logger
@@ -214,8 +213,7 @@ export class Dispatcher<Services> implements FrameHandler {
   }
 
   #run(entry: Entry<Services>, request: CurrentRequest): void {
-    if (entry.target === 'coordinator') request.channel.usesCoordinator = true
-    else if (entry.api.key === SHARE_FETCH_KEY) request.channel.noteMobility(Mobility.AT_DEMOTION)
+    if (entry.api.key === SHARE_FETCH_KEY) request.channel.noteMobility(Mobility.AT_DEMOTION)
     if (this.dismissal.isActive && this.#turnAway(entry, request)) return
     const { counters, handler } = entry
     const { responses } = request.channel
@@ -307,7 +305,7 @@ export class Dispatcher<Services> implements FrameHandler {
       channel.redirect = null
       this.#respond(entry, target, body, message, response)
     }
-    if (entry.target === 'coordinator')
+    if (isForCoordinator(entry.target))
       channel.redirect = () => answer(errorResponse(entry.api, apiVersion, body, ErrorCode.NOT_COORDINATOR, null))
     void outcome.then(answer)
   }

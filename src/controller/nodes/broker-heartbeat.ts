@@ -45,7 +45,8 @@ export function processHeartbeat(
     checkBrokerEpoch(context, brokerId, brokerEpoch)
     const broker = context.image.cluster.broker(brokerId)!
     const { ends, damaged } = decodeLogEnds(request)
-    context.health.hear(context, brokerId, decodeHealthReport(request))
+    // A fenced broker may not know that it has lost its partitions, and then it blames its former followers.
+    if (!broker.fenced) context.health.hear(context, brokerId, decodeHealthReport(request))
 
     const session = ensureSession(context, broker)
     const state = stateOf(broker, session)

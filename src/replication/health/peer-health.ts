@@ -58,11 +58,11 @@ const DEMOTION_REPORT_MS: Millis = 1000
 const PEAK_PERIOD_MS: Millis = 2500
 /**
  * An isolated broker cannot know whether the others have failed or it is cut off from them. So it keeps serving, but
- * makes its clients reconnect, which lets them find any new leader. It does so often at first, and then rarely.
+ * makes its clients reconnect, which lets them find any new leader. It does so often at first, and then rarely,
+ * because librdkafka waits up to ten seconds between repeated reconnects. By the late rounds, a session has expired.
  */
-const EARLY_ISOLATION_MS: Millis = 8000
-const EARLY_DISMISSAL = { intervalMs: 1000, mobility: Mobility.AT_DEMOTION }
-const LATE_DISMISSAL = { intervalMs: 5000, mobility: Mobility.AT_FENCING }
+const EARLY_ROUNDS_MS: readonly Millis[] = [0, 1000, 2000, 3000, 4000, 6000]
+const LATE_ROUNDS = { firstMs: 8000, intervalMs: 10_000 }
 
 /** A duration, with its highest value of the last few seconds. */
 class Gauge {
@@ -217,11 +217,16 @@ export class PeerHealth {
       effects.push({ type: 'standing', standing })
     }
 
-    const ageMs = this.#now - this.#standingSince
-    const { intervalMs, mobility } = ageMs < EARLY_ISOLATION_MS ? EARLY_DISMISSAL : LATE_DISMISSAL
-    if (standing === 'deposed') effects.push({ type: 'dismissClients', mobility: this.movedMobility })
-    else if (standing === 'isolated' && ageMs % intervalMs === 0) effects.push({ type: 'dismissClients', mobility })
+    const mobility = this.#mobilityToDismiss
+    if (mobility !== null) effects.push({ type: 'dismissClients', mobility })
     return effects
+  }
+
+  get #mobilityToDismiss(): number | null {
+    if (this.standing !== 'isolated') return this.standing === 'deposed' ? this.movedMobility : null
+    const ageMs = this.#now - this.#standingSince
+    if (EARLY_ROUNDS_MS.includes(ageMs)) return Mobility.AT_DEMOTION
+    return ageMs % LATE_ROUNDS.intervalMs === LATE_ROUNDS.firstMs ? Mobility.AT_FENCING : null
   }
 
   #findStanding({ peers, demotedId, timeoutMs }: HealthTick): Standing {

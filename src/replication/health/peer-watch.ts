@@ -153,6 +153,8 @@ export class PeerWatch implements MetadataSubscriber {
     }
 
     const health = this.#health!
+    // The followers of a deposed leader are right not to copy its records.
+    if (health.standing === 'deposed') this.#waits.clear()
     const { demotedId } = replicas
     const [peers, lagMs, timeoutMs] = [this.#samplePeers(), this.#waits.tick(), this.#timeoutMs]
     for (const effect of health.step({ type: 'tick', peers, lagMs, diskMs, pauseMs, demotedId, timeoutMs })) {

@@ -76,7 +76,6 @@ test('a demoted broker rejoins an ISR that needs it', async t => {
 test('an isolated broker closes the connections of consumers, but still serves them and admin tools', async t => {
   const { cluster, two, isolate } = await begin(t)
   const [waiting, idle, admin] = [two.connect(), two.connect(), two.connect()]
-  admin.clientId = 'admin'
   waiting.send(Fetch, 11, fetchAt(1, 30_000))
   idle.send(Fetch, 11, fetchAt(0, 0))
   admin.send(Metadata, 9, { topics: null })
@@ -84,13 +83,14 @@ test('an isolated broker closes the connections of consumers, but still serves t
   await cluster.until(() => waiting.transport.isDestroyed, 3000)
   assert.equal(idle.transport.isDestroyed, false)
 
-  for (const client of [idle, admin]) client.send(Metadata, 9, { topics: null })
+  idle.send(Fetch, 11, fetchAt(0, 0))
+  admin.send(Metadata, 9, { topics: null })
   assert.deepEqual([idle.transport.isDestroyed, admin.transport.isDestroyed], [true, false])
   const { responses } = await cluster.ask(2, [Fetch, 11], fetchAt(0, 0))
   assert.ok(responses[0]!.partitions[0]!.records!.length > 0)
 })
 
-test('an isolated coordinator answers NOT_COORDINATOR, and does not name itself to that client', async t => {
+test('an isolated coordinator answers NOT_COORDINATOR, but can still be found', async t => {
   const { cluster, isolate } = await begin(t, { 'offsets.topic.num.partitions': '1' })
   const { nodeId } = await cluster.ask(2, [FindCoordinator, 2], { key: 'group' })
   await cluster.clock.advance(500)
@@ -105,10 +105,9 @@ test('an isolated coordinator answers NOT_COORDINATOR, and does not name itself 
   isolate(nodeId)
   assert.deepEqual([await commit(3000), await commit(100)], [ErrorCode.NOT_COORDINATOR, ErrorCode.NOT_COORDINATOR])
 
-  consumer.send(Metadata, 9, { topics: null })
-  await cluster.until(() => consumer.hasFrame, 100)
   consumer.send(FindCoordinator, 2, { key: 'group' })
-  await cluster.until(() => consumer.transport.isDestroyed, 100)
+  await cluster.until(() => consumer.hasFrame, 100)
+  assert.equal(consumer.receive(FindCoordinator, 2).nodeId, nodeId)
 })
 
 test('a leader that gets no metadata learns of its demotion from a peer, and closes its clients', async t => {
