@@ -27,6 +27,7 @@ import { FetchSessions } from './fetch/fetch-session.js'
 import { FutureReplicas } from './future-replicas.js'
 import type { CommitWaits } from './health/commit-waits.js'
 import { awaitClose, type DirectoryWatches, logCloseProgress } from './health/directory-watches.js'
+import type { PeerHealth } from './health/peer-health.js'
 import { BackgroundCleaner } from './housekeeping/background-cleaner.js'
 import { DelayedDeletions } from './housekeeping/delayed-deletions.js'
 import { Housekeeping } from './housekeeping/housekeeping.js'
@@ -114,7 +115,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   /** The broker that the metadata shows as demoted, or -1. */
   demotedId = -1
   /** PeerWatch sets these while it runs. */
-  peerHealth: { readonly movedMobility: number } | null = null
+  peerHealth: PeerHealth | null = null
   commitWaits: CommitWaits | null = null
   /** Replication with other brokers; null if this broker runs alone. */
   readonly cluster: ClusterReplication | null
@@ -223,7 +224,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       work,
       runJob: this.runJob,
       verifier,
-      hasMoved: mobility => this.peerHealth !== null && mobility >= this.peerHealth.movedMobility,
+      refusesWrite: (mobility, needsFollowers) => this.peerHealth?.refusesWrite(mobility, needsFollowers) === true,
       retry: config,
       firstSequences: this.firstSequences,
       schemaCheck: () => this.schemaCheck ?? withoutRegistry(config.hasRegistry === true),

@@ -73,6 +73,8 @@ export interface Channel extends WorkSource {
   keepBuffer?(buffer: Buffer): (() => void) | null
   /** Set by Produce if the client's requests have many partitions. The connection then reads into a larger buffer. */
   hasWideRequests?: boolean
+  /** While the broker sends clients away, this makes the next request to a replica close the connection. */
+  isDismissed?: boolean
   /** Records the Mobility of a partition that the client uses, for ClientDismissal. */
   noteMobility?(mobility: number): void
   /** Whether requests or responses of any connection have to wait for memory. */

@@ -1,9 +1,12 @@
 import type { DismissalRound } from '../replication/health/peer-watch.js'
 import { CONSOLE_CLIENT_ID } from '../request/audit/request-audit.js'
 import type { ServerConnection } from './connection.js'
+import type { CurrentRequest } from './current-request.js'
 
 /** What a request needs of this broker. A `coordinatorWrite` cannot succeed without the coordinator's followers. */
 export type RequestTarget = 'replica' | 'coordinator' | 'coordinatorWrite' | 'metadata' | 'findCoordinator' | 'other'
+
+const TRANSACTION_KEY_TYPE = 1
 
 const TARGETS: readonly (readonly [apiName: RegExp, RequestTarget])[] = [
   [/^(Produce|Fetch|ShareFetch|ShareAcknowledge)$/, 'replica'],
@@ -34,8 +37,7 @@ export function isForCoordinator(target: RequestTarget): boolean {
  */
 export class ClientDismissal {
   #round: DismissalRound | null = null
-  /** The connections on which the next request to a replica, or to a coordinator, fails. */
-  #toClose = new WeakSet<ServerConnection>()
+  /** The connections on which the next request to a coordinator fails. */
   #toRedirect = new WeakSet<ServerConnection>()
 
   /** True from the first round until `end`. */
@@ -48,26 +50,26 @@ export class ClientDismissal {
     for (const connection of [...connections]) {
       const { mobility, redirect, responses } = connection
       if (isExempt(connection)) continue
-      if (mobility >= round.mobility) this.#toClose.add(connection)
+      connection.isDismissed = mobility >= round.mobility
       if (redirect === null) this.#toRedirect.add(connection)
 
       if (redirect !== null && round.movesCoordinators) redirect()
-      else if (mobility >= round.mobility && responses.pending > 0) connection.close()
+      else if (connection.isDismissed && responses.pending > 0) connection.close()
     }
   }
 
   end(): void {
     this.#round = null
-    this.#toClose = new WeakSet()
     this.#toRedirect = new WeakSet()
   }
 
   /** Decides what happens to a request. Call this only while `isActive`. */
-  admit(connection: ServerConnection, target: RequestTarget): 'serve' | 'close' | 'redirect' {
+  admit(request: CurrentRequest, target: RequestTarget): 'serve' | 'close' | 'redirect' {
+    const connection = request.channel
     const { isDeposed, movesCoordinators } = this.#round!
-    if (target === 'replica') return this.#toClose.has(connection) ? 'close' : 'serve'
+    if (target === 'replica') return connection.isDismissed ? 'close' : 'serve'
     if (!movesCoordinators || isExempt(connection)) return 'serve'
-    if (target === 'findCoordinator') return isDeposed ? 'close' : 'serve'
+    if (target === 'findCoordinator') return isDeposed || isProducersLookup(request) ? 'close' : 'serve'
     if (!isForCoordinator(target)) return 'serve'
     return this.#toRedirect.delete(connection) || isDeposed || target === 'coordinatorWrite' ? 'redirect' : 'serve'
   }
@@ -76,4 +78,13 @@ export class ClientDismissal {
 /** The console stays, because an operator needs it to examine this broker. */
 function isExempt({ isFollower, clientId }: ServerConnection): boolean {
   return isFollower || clientId === CONSOLE_CLIENT_ID
+}
+
+/**
+ * Whether a FindCoordinator is for a transaction, in a version that admin tools no longer use. kafkajs asks a random
+ * broker before each step of a transaction, so our answers would keep bringing it back.
+ */
+function isProducersLookup({ apiVersion, buffer, end }: CurrentRequest): boolean {
+  // In these versions, the key type is the last byte.
+  return (apiVersion === 1 || apiVersion === 2) && buffer[end - 1] === TRANSACTION_KEY_TYPE
 }

@@ -122,6 +122,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   hasWideRequests = false
   /** The highest Mobility of the partitions that the client has used. */
   mobility = 0
+  isDismissed = false
   /** While a request waits for its coordinator, this answers it with NOT_COORDINATOR. */
   redirect: (() => void) | null = null
   /** Once this is true, no request starts and no response is sent. It never becomes false again. */

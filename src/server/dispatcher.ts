@@ -237,7 +237,7 @@ export class Dispatcher<Services> implements FrameHandler {
   /** Fails a request if its client must go to another broker. Returns whether it has. */
   #turnAway(entry: Entry<Services>, request: CurrentRequest): boolean {
     const { channel, apiVersion } = request
-    const decision = this.dismissal.admit(channel, entry.target)
+    const decision = this.dismissal.admit(request, entry.target)
     if (decision === 'close') channel.closeAfterResponses()
     const body = decision === 'redirect' ? this.#decode(entry, request) : undefined
     if (body !== undefined) {

@@ -649,7 +649,7 @@ export class PartitionLog {
 
   /** Returns an upper bound of the offsets in the located slice. It is not exact, because the index is sparse. */
   offsetBehind(location: ReadLocation): number {
-    return this.#reader.offsetBehind(location)
+    return this.state.environment.reading(this.state.place.path, () => this.#reader.offsetBehind(location))
   }
 
   /**

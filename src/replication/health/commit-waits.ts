@@ -6,8 +6,6 @@ import type { Partition } from '../partition/partition.js'
 const BUSY_BYTES_PER_MS = 1000
 /** The most time that a follower can save up by copying. A single larger response still gets all of its time. */
 const CREDIT_MS_MAX: Millis = 2 * TICK_MS
-/** Commits stop waiting for a follower outside the ISR after this long. */
-const JOINING_MS_MAX: Millis = 500
 
 /** Records of one partition that are not committed yet. */
 interface Wait {
@@ -47,8 +45,11 @@ export class CommitWaits {
     this.#creditMs.set(followerId, Math.max(earnedMs, Math.min(savedMs + earnedMs, CREDIT_MS_MAX)))
   }
 
-  /** Counts one tick. Returns the longest wait for each broker that holds up records. */
-  tick(): ReadonlyMap<number, Millis> {
+  /**
+   * Counts one tick. Returns the longest wait for each broker that holds up records. After `timeoutMs`, commits stop
+   * waiting for a follower that is only about to join the ISR.
+   */
+  tick(now: Millis, timeoutMs: Millis): ReadonlyMap<number, Millis> {
     const longest = new Map<number, Millis>()
     for (const [partition, wait] of this.#waits) {
       const { leader, leaderEpoch, highWatermark, log } = partition
@@ -57,7 +58,7 @@ export class CommitWaits {
         this.#waits.delete(partition)
       } else if (wait?.leaderEpoch !== leaderEpoch || highWatermark >= wait.endOffset) {
         this.#waits.set(partition, { endOffset: log.logEndOffset, leaderEpoch, waitedMs: null })
-      } else this.#count(partition, wait, longest)
+      } else this.#count(partition, wait, longest, now, timeoutMs)
     }
 
     for (const [id, creditMs] of this.#creditMs) {
@@ -73,20 +74,21 @@ export class CommitWaits {
     this.#creditMs.clear()
   }
 
-  #count(partition: Partition, wait: Wait, longest: Map<number, Millis>): void {
+  #count(partition: Partition, wait: Wait, longest: Map<number, Millis>, now: Millis, timeoutMs: Millis): void {
     const leader = partition.leader!
     const lacking = partition.durability.isStored(wait.endOffset) ? [] : [this.#nodeId]
     for (const [id, { logEndOffset }] of leader.followers()) {
       // A follower that has not fetched yet may still be creating the logs of a large topic.
-      if (logEndOffset !== -1 && logEndOffset < wait.endOffset) lacking.push(id)
+      const lacksRecords = logEndOffset !== -1 && logEndOffset < wait.endOffset
+      if (lacksRecords && leader.waitsFor(id, wait.endOffset, now)) lacking.push(id)
     }
 
     wait.waitedMs ??= new Map()
     for (const id of lacking) {
       const waitedMs = (wait.waitedMs.get(id) ?? 0) + Math.max(0, TICK_MS - (this.#creditMs.get(id) ?? 0))
       wait.waitedMs.set(id, waitedMs)
-      if (leader.isr.mayHave(id)) longest.set(id, Math.max(waitedMs, longest.get(id) ?? 0))
-      else if (waitedMs >= JOINING_MS_MAX) {
+      longest.set(id, Math.max(waitedMs, longest.get(id) ?? 0))
+      if (waitedMs >= timeoutMs && !leader.isr.mayHave(id)) {
         wait.waitedMs.delete(id)
         leader.stopWaitingFor(id)
         partition.advanceHighWatermark()

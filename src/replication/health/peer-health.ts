@@ -103,7 +103,7 @@ class PeerState {
 export class PeerHealth {
   standing: Standing = 'connected'
   /** By the peers' latest answers, the partitions with at least this Mobility have other leaders. */
-  movedMobility: number = Infinity
+  #movedMobility: number = Infinity
   readonly #nodeId: number
   readonly #peers = new Map<number, PeerState>()
   readonly #ownLag = new Gauge()
@@ -139,6 +139,12 @@ export class PeerHealth {
     return { delays, diskMs: this.#disk.peakMs, pauseMs: this.#pause.peakMs }
   }
 
+  /** Whether a write to a partition of this Mobility would be lost, or could only time out. */
+  refusesWrite(mobility: number, needsFollowers: boolean): boolean {
+    if (mobility >= this.#movedMobility) return true
+    return needsFollowers && this.standing === 'isolated' && mobility === Mobility.AT_DEMOTION
+  }
+
   step(event: HealthEvent): readonly HealthEffect[] {
     if (event.type === 'tick') return this.#tick(event)
     if (event.type === 'alerted') this.#alertedAt = this.#now
@@ -152,7 +158,7 @@ export class PeerHealth {
     peer.probe = outcome === 'refused' || outcome === 'failed' ? 'none' : 'answered'
     peer.refuses = outcome === 'refused'
     if (outcome !== 'demoted' && outcome !== 'fenced') return
-    this.movedMobility = outcome === 'fenced' ? Mobility.AT_FENCING : Mobility.AT_DEMOTION
+    this.#movedMobility = outcome === 'fenced' ? Mobility.AT_FENCING : Mobility.AT_DEMOTION
     this.#deposedSince = Math.min(this.#deposedSince, this.#now)
     this.#deposedAt = this.#now
   }
@@ -208,7 +214,7 @@ export class PeerHealth {
   }
 
   #updateStanding(tick: HealthTick): HealthEffect[] {
-    if (this.#now - this.#deposedAt > ALERT_MS) this.#deposedSince = this.movedMobility = Infinity
+    if (this.#now - this.#deposedAt > ALERT_MS) this.#deposedSince = this.#movedMobility = Infinity
     const standing = this.#findStanding(tick)
     const effects: HealthEffect[] = []
     if (standing !== this.standing) {
@@ -223,7 +229,7 @@ export class PeerHealth {
   }
 
   get #mobilityToDismiss(): number | null {
-    if (this.standing !== 'isolated') return this.standing === 'deposed' ? this.movedMobility : null
+    if (this.standing !== 'isolated') return this.standing === 'deposed' ? this.#movedMobility : null
     const ageMs = this.#now - this.#standingSince
     if (EARLY_ROUNDS_MS.includes(ageMs)) return Mobility.AT_DEMOTION
     return ageMs % LATE_ROUNDS.intervalMs === LATE_ROUNDS.firstMs ? Mobility.AT_FENCING : null

@@ -40,7 +40,7 @@ export interface PeerWatchParts {
 /** More than a jumbo frame. */
 const PADDING_BYTES = 10_000
 /** A disk that has made no progress for this long is probably about to count as stalled. */
-const HANGING_MS: Millis = 1400
+const HANGING_MS = { from: 1400, to: 2250 }
 
 const STANDING_TEXTS: Readonly<Record<Standing, string>> = {
   connected: 'this broker no longer sends its clients away',
@@ -132,15 +132,16 @@ export class PeerWatch implements MetadataSubscriber {
   }
 
   /**
-   * Whether HandOver deals with this broker's lagging replicas. It is worth waiting for if it would spare other
+   * Whether HandOver deals with this broker's lagging replicas. We wait long for that only if it would spare other
    * directories, or if the user has chosen its timeout.
    */
   get #isHandingOver(): boolean {
     const { replicas, watches, config } = this.#parts
     const isAwaited = replicas.directories.length > 1 || config().effective.has('log.dir.stall.timeout.ms')
+    const isHanging = (ms: Millis): boolean => ms >= HANGING_MS.from && (isAwaited || ms < HANGING_MS.to)
     const hasStall = replicas.directories
       .map(directory => watches.of(directory))
-      .some(({ state, withoutProgressMs }) => state === 'stalled' || (isAwaited && withoutProgressMs >= HANGING_MS))
+      .some(({ state, withoutProgressMs }) => state === 'stalled' || isHanging(withoutProgressMs))
     return hasStall || replicas.repairs.damaged().length > 0
   }
 
@@ -156,7 +157,8 @@ export class PeerWatch implements MetadataSubscriber {
     // The followers of a deposed leader are right not to copy its records.
     if (health.standing === 'deposed') this.#waits.clear()
     const { demotedId } = replicas
-    const [peers, lagMs, timeoutMs] = [this.#samplePeers(), this.#waits.tick(), this.#timeoutMs]
+    const [peers, timeoutMs] = [this.#samplePeers(), this.#timeoutMs]
+    const lagMs = this.#waits.tick(replicas.now(), timeoutMs)
     for (const effect of health.step({ type: 'tick', peers, lagMs, diskMs, pauseMs, demotedId, timeoutMs })) {
       if (effect.type === 'probe') void this.#probe(health, effect)
       else if (effect.type === 'report') sendHeartbeat()

@@ -194,6 +194,11 @@ export class LeaderState {
     state.lastFetchAt = Math.max(state.lastFetchAt, fetchedAt)
   }
 
+  /** Whether the high watermark waits for this follower. */
+  waitsFor(id: number, leaderEnd: number, now: Millis): boolean {
+    return this.isr.mayHave(id) || this.#isAboutToJoin(id, this.#followers.get(id)!, leaderEnd, now)
+  }
+
   /** Keeps the high watermark from waiting for a follower outside the ISR, until a fetch shows it caught up again. */
   stopWaitingFor(id: number): void {
     const state = this.#followers.get(id)

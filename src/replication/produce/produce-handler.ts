@@ -12,6 +12,7 @@ import type { ParkingPlace } from '../../runtime/parked.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import type { Turn } from '../../runtime/turn.js'
 import { HEAVY_BYTES, type WorkBudget } from '../../runtime/work-budget.js'
+import type { PeerHealth } from '../health/peer-health.js'
 import type { LeaderHint } from '../partition/leader-hint.js'
 import type { Partition } from '../partition/partition.js'
 import type { ProduceChecks } from '../permission-checks.js'
@@ -70,8 +71,8 @@ export interface ProduceHandlerOptions {
   readonly verifier: PartitionVerifier
   readonly retry: VerificationRetry
   readonly checks: ProduceChecks | null
-  /** Whether a peer says that partitions of this Mobility have moved, although the metadata does not show it. */
-  readonly hasMoved?: (mobility: number) => boolean
+  /** Whether a write must go to another broker, although the metadata does not show it. */
+  readonly refusesWrite?: PeerHealth['refusesWrite']
   readonly firstSequences: FirstSequences
   readonly schemaCheck: () => SchemaCheck
 }
@@ -191,7 +192,6 @@ export class ProduceHandler {
       }
       if (this.#beginVerification(raw, this.#options.clock.wallTime())) return
     }
-    for (const { mobility } of verification.replicas()) raw.channel.noteMobility?.(mobility)
     await verification.complete(this.#options)
   }
 
@@ -315,6 +315,7 @@ export class ProduceHandler {
     const pending = this.#pending
     const verification = pending.verification!
     for (const partition of verification.replicas()) {
+      if (this.#turnsAway(raw, partition)) verification.reject(partition, ErrorCode.NOT_LEADER_OR_FOLLOWER)
       const loading = partition.log.prepare()
       if (loading !== null) (pending.skipped ??= new DirectoryWait(this.#options, raw.channel)).add(partition, loading)
     }
@@ -415,10 +416,14 @@ export class ProduceHandler {
     const partition = topic!.hosted[index]
     if (partition === undefined) return absenceCode(topic!, index)
     if (partition.isOffline) return ErrorCode.KAFKA_STORAGE_ERROR
-    const { mobility } = partition
-    raw.channel.noteMobility?.(mobility)
-    const leads = partition.isLeader && this.#options.hasMoved?.(mobility) !== true
-    return leads ? ErrorCode.NONE : ErrorCode.NOT_LEADER_OR_FOLLOWER
+    return this.#turnsAway(raw, partition) || !partition.isLeader ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.NONE
+  }
+
+  #turnsAway({ channel }: RawRequest, { mobility }: Partition): boolean {
+    channel.noteMobility?.(mobility)
+    if (this.#options.refusesWrite?.(mobility, this.#request.acks === ACKS_ALL) !== true) return false
+    channel.isDismissed = true
+    return true
   }
 
   /**

@@ -27,7 +27,7 @@ export const SICK_MUTANTS: readonly Mutant[] = [
     ...during('isolated', 14_000),
     name: 'sick broker keeps its clients while it is cut off',
     file: 'src/replication/health/peer-watch.js',
-    find: 'dismissClients(health.standing)',
+    find: 'this.#dismissClients(health.standing, effect.mobility)',
     put: 'void 0',
     breaks: PROGRESS,
   },

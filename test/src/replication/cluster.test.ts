@@ -4,6 +4,7 @@ import { ErrorCode, errorName } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { registrationChange } from '#src/controller/nodes/broker-changes.js'
+import { CommitWaits } from '#src/replication/health/commit-waits.js'
 import { checkInSync } from '#src/replication/housekeeping/replica-chores.js'
 import type { Partition } from '#src/replication/partition/partition.js'
 import { ThrottledReplicas } from '#src/replication/replication-quota.js'
@@ -560,5 +561,15 @@ test('a record stops waiting for a follower outside the ISR when its log directo
 test('a record stops waiting for a follower outside the ISR when that has lagged for too long', async () => {
   const { cluster, client } = await waitForFormerMember()
   await cluster.clock.advance(14_000)
+  assert.equal(answerOf(client).error, 'NONE')
+})
+
+test('a record stops waiting for a follower outside the ISR at the timeout for sick brokers', async () => {
+  const { cluster, client } = await waitForFormerMember()
+  const waits = new CommitWaits(1)
+  waits.watch(cluster.replica(1, 't', 0))
+  const waitedMs = Array.from({ length: 6 }, () => waits.tick(cluster.clock.now(), 1000).get(3) ?? 0)
+  assert.deepEqual(waitedMs, [0, 250, 500, 750, 1000, 0])
+  await cluster.clock.advance(20)
   assert.equal(answerOf(client).error, 'NONE')
 })

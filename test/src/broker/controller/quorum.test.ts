@@ -11,7 +11,7 @@ test('internal.metadata.log.segment.bytes sets the size of a segment of the meta
   const dataDirectory = scratchFolder(context)
   await using _broker = await startBroker({
     dataDirectory,
-    options: { 'internal.metadata.log.segment.bytes': '700' },
+    options: { 'internal.metadata.log.segment.bytes': '800' },
   })
   const segments = readdirSync(join(dataDirectory, '__cluster_metadata-0')).filter(name => name.endsWith('.log'))
   assert.ok(segments.length > 1, `segments: ${segments.join(', ')}`)

@@ -90,6 +90,20 @@ test('an isolated broker closes the connections of consumers, but still serves t
   assert.ok(responses[0]!.partitions[0]!.records!.length > 0)
 })
 
+test('an isolated broker takes writes with acks=1, but sends a new producer with acks=all away at once', async t => {
+  const { cluster, two, isolate } = await begin(t)
+  isolate(2)
+  await cluster.clock.advance(12_000)
+  const producer = two.connect()
+  const write = async (acks: number) => {
+    producer.send(Produce, 9, produceRequest(batchOf(['record']), { acks }))
+    await cluster.clock.advance(50)
+    if (producer.transport.isDestroyed) return 'closed'
+    return producer.receive(Produce, 9).responses[0]!.partitionResponses[0]!.errorCode
+  }
+  assert.deepEqual([await write(1), await write(-1), await write(-1)], [NONE, NOT_LEADER_OR_FOLLOWER, 'closed'])
+})
+
 test('an isolated coordinator answers NOT_COORDINATOR, but can still be found', async t => {
   const { cluster, isolate } = await begin(t, { 'offsets.topic.num.partitions': '1' })
   const { nodeId } = await cluster.ask(2, [FindCoordinator, 2], { key: 'group' })
@@ -108,6 +122,8 @@ test('an isolated coordinator answers NOT_COORDINATOR, but can still be found', 
   consumer.send(FindCoordinator, 2, { key: 'group' })
   await cluster.until(() => consumer.hasFrame, 100)
   assert.equal(consumer.receive(FindCoordinator, 2).nodeId, nodeId)
+  consumer.send(FindCoordinator, 2, { key: 'transaction', keyType: 1 })
+  assert.ok(consumer.transport.isDestroyed)
 })
 
 test('a leader that gets no metadata learns of its demotion from a peer, and closes its clients', async t => {
