@@ -88,7 +88,10 @@ export class SickBrokers {
     if (last !== null) {
       const { brokerId } = last
       notes.push({ level: 'info', brokerId, message: `broker ${brokerId} is readmitted: ${whyReadmitted}` })
-      if (context.config.get('auto.leader.rebalance.enable')) this.#returning.set(brokerId, context.now)
+      // An earlier controller may have demoted the other end of a link first, and not given its leaderships back.
+      const involved = [brokerId, ...last.evidence.flatMap(({ from, to }) => [from, to])]
+      const balancesLeaders = context.config.get('auto.leader.rebalance.enable')
+      for (const id of balancesLeaders ? involved : []) this.#returning.set(id, context.now)
       this.#restoreAt = context.now + RESTORE_MS
     }
 
