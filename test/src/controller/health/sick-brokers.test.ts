@@ -55,6 +55,7 @@ class Scene {
     if (first === 'wait') return this.#wait(Number(words[0]))
     if (first === 'brokers') {
       this.#controller = new TestController({ options: settingsIn(words) })
+      this.#reports.clear()
       for (let id = 1; id <= Number(words[0]); id++) this.#start(id, true)
     } else if (first === 'topic') {
       const replicas = words.filter(word => /^\d/.test(word)).map(word => word.split(',').map(Number))
