@@ -436,6 +436,14 @@ test('no test sleeps', () => {
   expectNone(problems, 'Wait for the event itself, or use virtual time (test/support).')
 })
 
+test('no test exports a generated key as a JWK', () => {
+  const problems = tests
+    .filter(({ text }) => /\.export\(\{ format: 'jwk'/.test(text))
+    .map(({ path }) => path)
+    .filter(path => path !== 'test/support/fixtures/jwk.ts')
+  expectNone(problems, 'That can deadlock Node.js. Use toJwk.')
+})
+
 test('every test stands where its subject stands', () => {
   const subjects = new Set([...layers, ...page].map(source => source.path.replace(/\.tsx?$/, '')))
   const free =

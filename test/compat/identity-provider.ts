@@ -2,6 +2,7 @@ import { generateKeyPairSync, sign } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { toJwk } from '../support/fixtures/jwk.js'
 import { saslOptions } from './jaas.js'
 
 /** `forged`: signed with another key. `malformed`: not a JWT. */
@@ -17,7 +18,7 @@ export class IdentityProvider {
   readonly #otherKeys = generateKeyPairSync('rsa', { modulusLength: 2048 })
   readonly #server = createServer((request, response) => {
     const [, kind, user = ''] = request.url!.split('/')
-    const key = { ...this.#keys.publicKey.export({ format: 'jwk' }), kid: 'one', alg: 'RS256', use: 'sig' }
+    const key = { ...toJwk(this.#keys.publicKey), kid: 'one', alg: 'RS256', use: 'sig' }
     const body = kind === 'keys' ? { keys: [key] } : { access_token: this.token(user, kind as TokenKind) }
     response.setHeader('content-type', 'application/json').end(JSON.stringify(body))
   })

@@ -1,4 +1,5 @@
 /** Key sets and tokens in the shapes of real providers, and their unusual neighbours. */
+
 import {
   constants,
   createHash,
@@ -16,6 +17,7 @@ import { pathToFileURL } from 'node:url'
 import { OAuthClass } from '#src/security/sasl/classes.js'
 import { runOrThrow } from '../../harness/process.js'
 import { OAUTH_MODULE, type Options } from '../../src/security/sasl/support.js'
+import { toJwk } from '../../support/fixtures/jwk.js'
 import type { Part } from './part.js'
 import { compareListeners, type Login, type Setup } from './sasl-listener.js'
 
@@ -52,7 +54,7 @@ class Key {
   readonly #alg: string
 
   constructor(privateKey: KeyObject, alg: string) {
-    this.jwk = { ...createPublicKey(privateKey).export({ format: 'jwk' }), kid: 'one' }
+    this.jwk = { ...toJwk(createPublicKey(privateKey)), kid: 'one' }
     this.privateKey = privateKey
     this.#alg = alg
   }
@@ -186,7 +188,7 @@ function keyCases({ rsa, other, certificate }: Keys): KeySetCase[] {
     'a type in small letters': { kty: 'rsa' },
     'a modulus with a leading zero': { n: Buffer.concat([Buffer.alloc(1), modulus]).toString('base64url') },
     'a modulus in standard base64': { n: modulus.toString('base64') },
-    'private members': rsa.privateKey.export({ format: 'jwk' }),
+    'private members': toJwk(rsa.privateKey),
     'a certificate': { x5c: certificate.x5c },
     'a certificate with line breaks': { x5c: [certificate.x5c[0]!.replace(/.{64}/g, '$&\n')] },
     'only a certificate': { ...certificate, n: undefined, e: undefined },
@@ -253,7 +255,7 @@ function algorithmCases({ rsa }: Keys): KeySetCase[] {
     'ES384 with P-256': p256.token({}, { alg: 'ES384' }),
     'the name Ed25519': edwards.token({}, { alg: 'Ed25519' }),
   }
-  const exchange = { ...generateKeyPairSync('x25519').publicKey.export({ format: 'jwk' }), kid: 'one' }
+  const exchange = { ...toJwk(generateKeyPairSync('x25519').publicKey), kid: 'one' }
   const longer = Buffer.concat([Buffer.alloc(1), Buffer.from(p256.jwk.x as string, 'base64url')]).toString('base64')
   const shared = `${encode({ alg: 'HS256' })}.${encode(claimsWith({}))}`
   const rsaNames = ['RS384', 'RS512', 'PS384', 'PS512', 'rs256', 'none']

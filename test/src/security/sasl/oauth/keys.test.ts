@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { constants, generateKeyPairSync, sign } from 'node:crypto'
 import { test } from 'node:test'
 import { OAuthClass } from '#src/security/sasl/classes.js'
+import { toJwk } from '../../../../support/fixtures/jwk.js'
 import { logIn, SaslRig } from '../support.js'
 import { bearer, signingKey, unsignedToken } from './support.js'
 
@@ -30,7 +31,7 @@ test('a key works with any members that Kafka accepts', async () => {
     { alg: 'RSA-OAEP' },
     { use: null, alg: null, key_ops: null, ext: 'yes' },
     { n: padded },
-    rsa.privateKey.export({ format: 'jwk' }),
+    toJwk(rsa.privateKey),
   ]) {
     assert.equal(await check([{ ...rsa.jwk, ...change }], rsa.sign(claims)), 'alice', Object.keys(change).join())
   }
@@ -69,7 +70,7 @@ test('PSS and EdDSA work, but a short RSA key and the name Ed25519 do not', asyn
   ] as const) {
     const start = unsignedToken(claims, { alg })
     const signature = sign(hash, Buffer.from(start.slice(0, -1)), { key: pair.privateKey, ...options })
-    const keys = [pair.publicKey.export({ format: 'jwk' })]
+    const keys = [toJwk(pair.publicKey)]
     assert.match(await check(keys, start + signature.toString('base64url')), expected)
   }
 })

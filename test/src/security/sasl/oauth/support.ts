@@ -1,5 +1,6 @@
 import { generateKeyPairSync, sign } from 'node:crypto'
 import { oauthClient } from '#src/security/sasl/oauth/exchange.js'
+import { toJwk } from '../../../../support/fixtures/jwk.js'
 
 const encode = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url')
 
@@ -17,7 +18,7 @@ export function signingKey(kid: string, alg: 'ES256' | 'RS256' = 'ES256') {
       : generateKeyPairSync('rsa', { modulusLength: 2048 })
   return {
     ...pair,
-    jwk: { ...pair.publicKey.export({ format: 'jwk' }), kid },
+    jwk: { ...toJwk(pair.publicKey), kid },
     sign(claims: object, header: object = {}): string {
       const start = unsignedToken(claims, { alg, kid, ...header })
       const key = { key: pair.privateKey, dsaEncoding: 'ieee-p1363' } as const
