@@ -1,7 +1,9 @@
 /** A topic is deleted while librdkafka writes transactions, and is restored into the three running nodes. */
+
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { baseOffset, isControl, recordsCount } from '#protocol/records/batch.js'
+import { DATA } from '#src/tools/backup/format/keys.js'
 import { findBackup, readManifest } from '#src/tools/backup/format/manifest.js'
 import type { SavedPartition } from '#src/tools/transfer/saved.js'
 import { Program } from '../../harness/program.js'
@@ -20,7 +22,7 @@ type Log = ReadonlyMap<number, Buffer>
 
 /** The long form adds clients that create the topic again, a killed restore, and a killed node. */
 export async function deletedTopic(drill: Drill, isLong: boolean): Promise<void> {
-  const { cluster } = drill
+  const { cluster, proxy } = drill
   const python = await confluentPython()
   const url = drill.url('backups')
   const addresses = () => cluster.allAddresses.split(',')
@@ -45,8 +47,11 @@ export async function deletedTopic(drill: Drill, isLong: boolean): Promise<void>
   })
   await drill.step('it is deleted, and restored while the producers run', async () => {
     await drill.ottla('topics delete orders --yes')
-    const command = `restore ${url} -b ${cluster.allAddresses} --topics orders --yes`
-    await (isLong ? restoreWithMishaps(drill, url, command) : drill.ottla(command))
+    const command = `restore ${drill.url('backups', proxy.port)} -b ${cluster.allAddresses} --topics orders --yes`
+    if (isLong) return restoreWithMishaps(drill, url, command, orders.untilRefused)
+    const refused = orders.untilRefused()
+    proxy.holds = path => (path.includes(DATA) ? refused : null)
+    await Promise.all([refused, drill.ottla(command)])
   })
   await drill.step('the old producer commits again, without a restart', async () => {
     await orders.untilProgress()
@@ -92,11 +97,13 @@ export async function deletedTopic(drill: Drill, isLong: boolean): Promise<void>
 function startLoad(python: string, { cluster }: Drill, topic: string) {
   const committed: number[] = []
   const errors: string[] = []
+  const refusingPartitions = new Set<number>()
   const script = join(compatDirectory, 'clients', 'confluent', 'keyed_transactions.py')
   const program = new Program(`backup-${topic}`, [python, '-B', script, cluster.allAddresses, topic], {
     onLine: line => {
-      const event: { committed: number } | { error: string } = JSON.parse(line)
+      const event: { committed: number } | { error: string } | { refusedBy: number } = JSON.parse(line)
       if ('error' in event) errors.push(event.error)
+      else if ('refusedBy' in event) refusingPartitions.add(event.refusedBy)
       else committed.push(event.committed)
     },
   })
@@ -111,6 +118,11 @@ function startLoad(python: string, { cluster }: Drill, topic: string) {
       )
       program.assertRunning()
     },
+    /**
+     * The restore must not end before this. If a marker is a producer's first batch in a new topic, the log expects
+     * sequence 0 next, as Kafka's does. librdkafka survives that only in partitions where one of its writes has failed.
+     */
+    untilRefused: () => eventually(async () => assert.deepEqual(refusingPartitions, new Set(PARTITIONS)), SETTLE_MS),
     async stop() {
       program.endInput()
       assert.equal(await program.ended(SETTLE_MS), 0, `see ${program.logFile}`)
@@ -131,7 +143,12 @@ async function saveOrders(drill: Drill, client: PartitionClient, url: string): P
   return readLogs(client)
 }
 
-async function restoreWithMishaps(drill: Drill, url: string, command: string): Promise<void> {
+async function restoreWithMishaps(
+  drill: Drill,
+  url: string,
+  command: string,
+  untilRefused: () => Promise<void>,
+): Promise<void> {
   await eventually(() => drill.ottla('topics describe orders'), SETTLE_MS)
   await drill.ottla(`backup ${url}`)
   assert.match((await drill.attempt(command)).stderr, /created again.*--backup 1-.*--wait-for-delete/)
@@ -145,7 +162,7 @@ async function restoreWithMishaps(drill: Drill, url: string, command: string): P
     async () => assert.ok((await drill.options('--topic orders'))['ottla.copy.writer']),
     SETTLE_MS,
   ).finally(() => kill())
-  await Promise.all([killed, ...deletions])
+  await Promise.all([killed, ...deletions, untilRefused()])
   drill.note(`deletions until the restore had the name: ${deletions.length}`)
   const { stdout, stderr, code } = await drill.attempt(`backup ${url}`)
   assert.match(`${code} ${stdout}${stderr}`, /^0 .*its restore has not finished/s)

@@ -14,6 +14,8 @@ export interface StoreProxy {
   onUpload(bytes: number): void
   /** If it returns true, the connection breaks after the server has done the work. */
   losesAnswer: (method: string, path: string) => boolean
+  /** If it returns a promise, the request waits for that. */
+  holds: (path: string) => Promise<unknown> | null
   /** Breaks all connections. Until `restore`, new requests are reset, or get no answer. */
   cutOff(how?: 'reset' | 'hang'): void
   restore(): void
@@ -39,7 +41,9 @@ export async function startStoreProxy(serverPort: number, latencyMs = 0): Promis
       answer.on('close', () => answer.writableFinished || sent.destroy())
       asked.on('data', (piece: Buffer) => proxy.onUpload(piece.length)).pipe(sent)
     }
-    if (proxy.latencyMs > 0) setTimeout(forward, proxy.latencyMs)
+    const hold = proxy.holds(path!)
+    if (hold !== null) hold.then(forward, forward)
+    else if (proxy.latencyMs > 0) setTimeout(forward, proxy.latencyMs)
     else forward()
   })
   await once(listener.listen(0, '127.0.0.1'), 'listening')
@@ -49,6 +53,7 @@ export async function startStoreProxy(serverPort: number, latencyMs = 0): Promis
     counts: {},
     onUpload() {},
     losesAnswer: () => false,
+    holds: () => null,
     cutOff(how = 'reset') {
       outage = how
       listener.closeAllConnections()

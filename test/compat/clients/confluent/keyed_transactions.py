@@ -1,19 +1,26 @@
 """The load of backup/deleted-topic.ts. Arguments: bootstrap servers, and a topic with three partitions.
 
 One producer writes a number to all partitions in each transaction until standard input ends, and aborts about every
-fourth one. Keys repeat. Prints one line of JSON for each commit and error, and exits after a fatal error.
+fourth one. Keys repeat. Prints one line of JSON for each commit, error and refusal, and exits after a fatal error.
 """
 
 import select
 import sys
 
-from confluent_kafka import KafkaException, Producer
+from confluent_kafka import KafkaError, KafkaException, Producer
 
 from report import write
 
 PARTITIONS = 3
 KEYS = 5
 PAUSE_S = 0.02
+
+
+def report_refusal(error, message):
+    if error is not None and error.code() == KafkaError.POLICY_VIOLATION:
+        write({"refusedBy": message.partition()})
+
+
 bootstrap, topic = sys.argv[1:]
 producer = Producer(
     {
@@ -21,6 +28,7 @@ producer = Producer(
         "transactional.id": topic,
         "compression.type": "lz4",
         "topic.metadata.refresh.interval.ms": 1000,
+        "on_delivery": report_refusal,
     }
 )
 
@@ -28,7 +36,7 @@ producer = Producer(
 def retry(step):
     while True:
         try:
-            return step(30)
+            return step(2)
         except KafkaException as error:
             if not error.args[0].retriable():
                 raise
