@@ -1,27 +1,33 @@
+import type { ListenerKind } from '#protocol/schema.js'
+import { OFFSETS_TOPIC, TRANSACTION_TOPIC } from '../controller/internal-topics.js'
 import type { DismissalRound } from '../replication/health/peer-watch.js'
 import { CONSOLE_CLIENT_ID } from '../request/audit/request-audit.js'
 import type { ServerConnection } from './connection.js'
 import type { CurrentRequest } from './current-request.js'
 
-/** What a request needs of this broker. A `coordinatorWrite` cannot succeed without the coordinator's followers. */
-export type RequestTarget = 'replica' | 'coordinator' | 'coordinatorWrite' | 'metadata' | 'findCoordinator' | 'other'
+/** What a request needs of this broker. */
+export interface RequestTarget {
+  readonly kind: 'replica' | 'coordinator' | 'metadata' | 'findCoordinator' | 'other'
+  /** For a coordinator, the internal topic that stores its state. */
+  readonly topic?: string
+  /** Whether the request cannot succeed without the coordinator's followers. */
+  readonly isWrite?: boolean
+}
 
 const TRANSACTION_KEY_TYPE = 1
 
 const TARGETS: readonly (readonly [apiName: RegExp, RequestTarget])[] = [
-  [/^(Produce|Fetch|ShareFetch|ShareAcknowledge)$/, 'replica'],
-  [/^InitProducerId$|Heartbeat$/, 'coordinator'],
-  [/^(JoinGroup|SyncGroup)$|(OffsetCommit|Txn)$/, 'coordinatorWrite'],
-  [/^Metadata$/, 'metadata'],
-  [/^FindCoordinator$/, 'findCoordinator'],
+  [/^(Produce|Fetch|ShareFetch|ShareAcknowledge)$/, { kind: 'replica' }],
+  [/Heartbeat$/, { kind: 'coordinator', topic: OFFSETS_TOPIC }],
+  [/^(JoinGroup|SyncGroup)$|OffsetCommit$/, { kind: 'coordinator', topic: OFFSETS_TOPIC, isWrite: true }],
+  [/^InitProducerId$/, { kind: 'coordinator', topic: TRANSACTION_TOPIC }],
+  [/Txn$/, { kind: 'coordinator', topic: TRANSACTION_TOPIC, isWrite: true }],
+  [/^Metadata$/, { kind: 'metadata' }],
+  [/^FindCoordinator$/, { kind: 'findCoordinator' }],
 ]
 
-export function targetOf(apiName: string): RequestTarget {
-  return TARGETS.find(([pattern]) => pattern.test(apiName))?.[1] ?? 'other'
-}
-
-export function isForCoordinator(target: RequestTarget): boolean {
-  return target === 'coordinator' || target === 'coordinatorWrite'
+export function targetOf(apiName: string, listener: ListenerKind): RequestTarget {
+  return TARGETS.find(([pattern]) => listener === 'broker' && pattern.test(apiName))?.[1] ?? { kind: 'other' }
 }
 
 /**
@@ -53,7 +59,7 @@ export class ClientDismissal {
       connection.isDismissed = mobility >= round.mobility
       if (redirect === null) this.#toRedirect.add(connection)
 
-      if (redirect !== null && round.movesCoordinators) redirect()
+      if (redirect !== null && round.coordinatorTopics.includes(redirect.topic)) redirect.answer()
       else if (connection.isDismissed && responses.pending > 0) connection.close()
     }
   }
@@ -64,14 +70,17 @@ export class ClientDismissal {
   }
 
   /** Decides what happens to a request. Call this only while `isActive`. */
-  admit(request: CurrentRequest, target: RequestTarget): 'serve' | 'close' | 'redirect' {
+  admit(request: CurrentRequest, { kind, topic, isWrite }: RequestTarget): 'serve' | 'close' | 'redirect' {
     const connection = request.channel
-    const { isDeposed, movesCoordinators } = this.#round!
-    if (target === 'replica') return connection.isDismissed ? 'close' : 'serve'
-    if (!movesCoordinators || isExempt(connection)) return 'serve'
-    if (target === 'findCoordinator') return isDeposed || isProducersLookup(request) ? 'close' : 'serve'
-    if (!isForCoordinator(target)) return 'serve'
-    return this.#toRedirect.delete(connection) || isDeposed || target === 'coordinatorWrite' ? 'redirect' : 'serve'
+    const { isDeposed, coordinatorTopics } = this.#round!
+    if (kind === 'replica') return connection.isDismissed ? 'close' : 'serve'
+    if (coordinatorTopics.length === 0 || isExempt(connection)) return 'serve'
+    if (kind === 'findCoordinator') {
+      const misleadsProducer = coordinatorTopics.includes(TRANSACTION_TOPIC) && isProducersLookup(request)
+      return isDeposed || misleadsProducer ? 'close' : 'serve'
+    }
+    if (topic === undefined || !coordinatorTopics.includes(topic)) return 'serve'
+    return this.#toRedirect.delete(connection) || isDeposed || isWrite ? 'redirect' : 'serve'
   }
 }
 

@@ -123,8 +123,8 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   /** The highest Mobility of the partitions that the client has used. */
   mobility = 0
   isDismissed = false
-  /** While a request waits for its coordinator, this answers it with NOT_COORDINATOR. */
-  redirect: (() => void) | null = null
+  /** While a request waits for a coordinator of the internal `topic`, `answer` ends it with NOT_COORDINATOR. */
+  redirect: { readonly topic: string; readonly answer: () => void } | null = null
   /** Once this is true, no request starts and no response is sent. It never becomes false again. */
   closed = false
   isClosedByClient = false

@@ -3,7 +3,6 @@ import { ErrorCode, ProtocolError } from '#protocol/errors.js'
 import { Reader } from '#protocol/reader.js'
 import type { ListenerKind } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'
-import { Mobility } from '../metadata/demotion.js'
 import type { MetadataImage } from '../metadata/image.js'
 import type { FirstSequences } from '../replication/produce/first-sequences.js'
 import { type AnyHandler, type ServedApi, servedApis } from '../request/api-table.js'
@@ -15,7 +14,7 @@ import type { Clock, Logger, Millis } from '../runtime/ports.js'
 import type { Turn } from '../runtime/turn.js'
 import type { ClientQuotas } from '../security/quota/client-quotas.js'
 import { Throttle } from '../security/quota/throttle.js'
-import { ClientDismissal, isForCoordinator, type RequestTarget, targetOf } from './client-dismissal.js'
+import { ClientDismissal, type RequestTarget, targetOf } from './client-dismissal.js'
 import type { FrameHandler, ServerConnection } from './connection.js'
 import { CurrentRequest } from './current-request.js'
 import { type ApiCounters, newCounters } from './request-metrics.js'
@@ -25,7 +24,6 @@ const PRODUCE_KEY = 0
 const API_VERSIONS_KEY = 18
 const ADD_PARTITIONS_TO_TXN_KEY = 24
 const WRITE_TXN_MARKERS_KEY = 27
-const SHARE_FETCH_KEY = 78
 /** The first AddPartitionsToTxn version that is sent only by brokers. */
 const VERIFICATION_FROM = 4
 
@@ -118,7 +116,7 @@ export class Dispatcher<Services> implements FrameHandler {
       counters.responseBytes += bytes
       count(counters, 1, this.#clock.now() - startedAt)
     }
-    const target = kind === 'broker' ? targetOf(served.api.name) : 'other'
+    const target = targetOf(served.api.name, kind)
     return { counters, order, target, onResponse, responsesNow: 0, ...served }
   }
 
@@ -213,7 +211,6 @@ export class Dispatcher<Services> implements FrameHandler {
   }
 
   #run(entry: Entry<Services>, request: CurrentRequest): void {
-    if (entry.api.key === SHARE_FETCH_KEY) request.channel.noteMobility(Mobility.AT_DEMOTION)
     if (this.dismissal.isActive && this.#turnAway(entry, request)) return
     const { counters, handler } = entry
     const { responses } = request.channel
@@ -305,8 +302,9 @@ export class Dispatcher<Services> implements FrameHandler {
       channel.redirect = null
       this.#respond(entry, target, body, message, response)
     }
-    if (isForCoordinator(entry.target))
-      channel.redirect = () => answer(errorResponse(entry.api, apiVersion, body, ErrorCode.NOT_COORDINATOR, null))
+    const { topic } = entry.target
+    const redirect = (): void => answer(errorResponse(entry.api, apiVersion, body, ErrorCode.NOT_COORDINATOR, null))
+    if (topic !== undefined) channel.redirect = { topic, answer: redirect }
     void outcome.then(answer)
   }
 
@@ -378,7 +376,7 @@ export class Dispatcher<Services> implements FrameHandler {
 }
 
 function namesLeaders({ target }: Pick<Entry<unknown>, 'target'>): boolean {
-  return target === 'metadata' || target === 'findCoordinator'
+  return target.kind === 'metadata' || target.kind === 'findCoordinator'
 }
 
 /** Whether this is a transaction request between brokers. Quotas skip these, because all clients depend on them. */

@@ -126,6 +126,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
       else {
         fetched.share = share
         led.push(fetched)
+        this.#channel.noteMobility?.(share.partition.mobility)
       }
     }
     // Rotate the first partition with each request, so that a busy partition does not starve the others.

@@ -1,7 +1,10 @@
 import type { MetadataSubscriber } from '#src/metadata/delta.js'
+import { DEMOTION_FEATURE, DEMOTION_OPTION } from '#src/metadata/demotion.js'
+import { ResourceType } from '#src/metadata/image.js'
 import type { MetadataRecord } from '#src/metadata/record.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
 import { NO_PARTITION_CHANGE } from '#src/metadata/state/partition-state.js'
+import { demotionOf } from './fixtures/demotions.js'
 import { brokerRecord, partitionRecord } from './fixtures/metadata-records.js'
 
 /** The metadata of brokers and topics. The test changes it, and subscribers receive each change. */
@@ -18,13 +21,19 @@ export class ClusterMetadata {
       { name: 'CLIENTS', host: 'outside', port: 1, securityProtocol: 0 },
       { name: 'PLAINTEXT', host: 'node', port, securityProtocol: 0 },
     ]
-    this.write(brokerRecord(brokerId, this.#offset + 1, { endPoints }))
+    this.write(brokerRecord(brokerId, this.#offset + 1, { endPoints, features: [DEMOTION_FEATURE] }))
   }
 
   fence(brokerId: number): void {
     const brokerEpoch = this.image.cluster.broker(brokerId)!.epoch
     const value = { brokerId, brokerEpoch, fenced: 1, inControlledShutdown: 0, logDirs: [], cordonedLogDirs: null }
     this.write({ type: 'BrokerRegistrationChangeRecord', version: 2, value } as MetadataRecord)
+  }
+
+  demote(brokerId: number): void {
+    const value = JSON.stringify(demotionOf(brokerId, { brokerEpoch: this.image.cluster.broker(brokerId)!.epoch }))
+    const config = { resourceType: ResourceType.BROKER, resourceName: '', name: DEMOTION_OPTION, value }
+    this.write({ type: 'ConfigRecord', version: 0, value: config })
   }
 
   /** Creates a topic with one partition for each of these leaders; -1 for none. */

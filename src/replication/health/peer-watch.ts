@@ -20,8 +20,8 @@ export interface DismissalRound {
   readonly isDeposed: boolean
   /** The partitions with at least this Mobility are affected. */
   readonly mobility: number
-  /** Whether that includes partitions of this broker's coordinators. */
-  readonly movesCoordinators: boolean
+  /** The internal topics in which this broker leads such a partition. Only their coordinators can move. */
+  readonly coordinatorTopics: readonly string[]
 }
 
 export interface PeerWatchParts {
@@ -204,12 +204,12 @@ export class PeerWatch implements MetadataSubscriber {
 
   #dismissClients(standing: Standing, mobility: number): void {
     const { replicas, dismissClients } = this.#parts
-    const movesCoordinators = INTERNAL_TOPICS.some(name =>
+    const coordinatorTopics = INTERNAL_TOPICS.filter(name =>
       replicas.topics
         .byName(name)
         ?.hosted.some(partition => partition?.isLeader === true && partition.mobility >= mobility),
     )
-    dismissClients({ isDeposed: standing === 'deposed', mobility, movesCoordinators })
+    dismissClients({ isDeposed: standing === 'deposed', mobility, coordinatorTopics })
   }
 
   #enter(standing: Standing): void {

@@ -199,3 +199,21 @@ test('after close, requests fail and nothing is left open', async () => {
   assert.deepEqual([waiting.is, ...later.map(({ is }) => is)], ['PeerError', 'PeerError', 'PeerError'])
   assert.deepEqual([network.openConnections(9002), clock.timerCount], [0, 0])
 })
+
+for (const [demotedId, expected] of [
+  [1, { toTwo: 'PeerError', toThree: 'PeerError', later: 'waiting' }],
+  [2, { toTwo: 'PeerError', toThree: 'waiting', later: 'waiting' }],
+] as const)
+  test(`the demotion of broker ${demotedId} ends the requests to and from it, but only once`, async () => {
+    const { clock, network, metadata, call } = begin()
+    network.serve(9002, silent)
+    network.serve(9003, silent)
+    const [toTwo, toThree] = [call(2), call(3)]
+    await clock.settle()
+    metadata.demote(demotedId)
+    const later = call(2)
+    await clock.settle()
+    metadata.demote(demotedId)
+    await clock.settle()
+    assert.deepEqual({ toTwo: toTwo.is, toThree: toThree.is, later: later.is }, expected)
+  })

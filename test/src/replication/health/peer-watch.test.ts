@@ -3,10 +3,14 @@ import { type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
+import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { Produce } from '#protocol/messages/produce.js'
+import { ShareFetch } from '#protocol/messages/share-fetch.js'
+import { ShareGroupHeartbeat } from '#protocol/messages/share-group-heartbeat.js'
 import { demotionIn } from '#src/metadata/demotion.js'
+import { CONSOLE_CLIENT_ID } from '#src/request/audit/request-audit.js'
 import { batchOf, produceRequest } from '../../handlers/replica-support.js'
 import { StallingCluster } from './stalling-cluster.js'
 
@@ -90,6 +94,16 @@ test('an isolated broker closes the connections of consumers, but still serves t
   assert.ok(responses[0]!.partitions[0]!.records!.length > 0)
 })
 
+test('an isolated broker keeps the connection of the console', async t => {
+  const { cluster, two, isolate } = await begin(t)
+  const [consumer, ofConsole] = [two.connect(), two.connect()]
+  ofConsole.clientId = CONSOLE_CLIENT_ID
+  for (const client of [consumer, ofConsole]) client.send(Fetch, 11, fetchAt(1, 30_000))
+  isolate(2)
+  await cluster.until(() => consumer.transport.isDestroyed, 3000)
+  assert.equal(ofConsole.transport.isDestroyed, false)
+})
+
 test('an isolated broker takes writes with acks=1, but sends a new producer with acks=all away at once', async t => {
   const { cluster, two, isolate } = await begin(t)
   isolate(2)
@@ -107,6 +121,7 @@ test('an isolated broker takes writes with acks=1, but sends a new producer with
 test('an isolated coordinator answers NOT_COORDINATOR, but can still be found', async t => {
   const { cluster, isolate } = await begin(t, { 'offsets.topic.num.partitions': '1' })
   const { nodeId } = await cluster.ask(2, [FindCoordinator, 2], { key: 'group' })
+  await cluster.ask(2, [FindCoordinator, 2], { key: 'transaction', keyType: 1 })
   await cluster.clock.advance(500)
   const consumer = cluster.nodes[nodeId - 1]!.connect()
   const partitions = [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }]
@@ -125,6 +140,36 @@ test('an isolated coordinator answers NOT_COORDINATOR, but can still be found', 
   consumer.send(FindCoordinator, 2, { key: 'transaction', keyType: 1 })
   assert.ok(consumer.transport.isDestroyed)
 })
+
+for (const [unreplicated, expected] of [
+  ['offsets.topic', { commit: NONE, transaction: ErrorCode.NOT_COORDINATOR }],
+  ['transaction.state.log', { commit: ErrorCode.NOT_COORDINATOR, transaction: NONE }],
+] as const)
+  test(`a deposed broker keeps the clients of a coordinator with ${unreplicated}.replication.factor=1`, async t => {
+    const { cluster } = await begin(t, {
+      'offsets.topic.num.partitions': '3',
+      'transaction.state.log.num.partitions': '3',
+      'transaction.state.log.min.isr': '1',
+      [`${unreplicated}.replication.factor`]: '1',
+    })
+    const findKeyOfTwo = async (keyType: number) => {
+      const { coordinators } = await cluster.ask(2, [FindCoordinator, 4], { coordinatorKeys: ['a', 'b', 'c'], keyType })
+      return coordinators.find(({ nodeId }) => nodeId === 2)!.key
+    }
+    const [groupId, transactionalId] = [await findKeyOfTwo(0), await findKeyOfTwo(1)]
+    const topics = [{ name: 't', partitions: [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }] }]
+    const askBoth = async () => {
+      const commit = await cluster.ask(2, [OffsetCommit, 5], { groupId, memberId: '', topics })
+      const init = await cluster.ask(2, [InitProducerId, 1], { transactionalId, transactionTimeoutMs: 60_000 })
+      return { commit: commit.topics[0]!.partitions[0]!.errorCode, transaction: init.errorCode }
+    }
+    await cluster.clock.advance(500)
+    assert.deepEqual(await askBoth(), { commit: NONE, transaction: NONE })
+
+    cluster.network.cut('node1', 'node2')
+    await cluster.clock.advance(4000)
+    assert.deepEqual(await askBoth(), expected)
+  })
 
 test('a leader that gets no metadata learns of its demotion from a peer, and closes its clients', async t => {
   const { cluster, two } = await begin(t)
@@ -148,6 +193,30 @@ for (const replicas of [[2], [2, 3]])
     }
     assert.equal(await cluster.produce(2, 't', 0, 100), NOT_LEADER_OR_FOLLOWER)
   })
+
+test('a deposed broker closes only the share consumers of partitions that have moved', async t => {
+  const { cluster, two } = await begin(t, { 'offsets.topic.num.partitions': '1' })
+  await cluster.createTopic('kept', [[2]])
+  const { nodeId } = await cluster.ask(2, [FindCoordinator, 2], { key: 'group' })
+  await cluster.clock.advance(500)
+  const consume = async (topic: string) => {
+    const member = { groupId: 'group', memberId: topic }
+    await cluster.ask(nodeId, [ShareGroupHeartbeat, 1], { ...member, memberEpoch: 0, subscribedTopicNames: [topic] })
+    await cluster.clock.advance(2000)
+    const topicId = two.broker.parts!.image().topics.byName(topic)!.id
+    const topics = [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] }]
+    const consumer = two.connect()
+    consumer.send(ShareFetch, 1, { ...member, topics, maxWaitMs: 30_000, minBytes: 1, maxRecords: 1, batchSize: 1 })
+    return consumer
+  }
+  const [moved, kept] = [await consume('t'), await consume('kept')]
+  cluster.network.cut('node1', 'node2')
+  await cluster.until(() => moved.transport.isDestroyed, 4000)
+  assert.deepEqual(
+    { isClosed: kept.transport.isDestroyed, isAnswered: kept.hasFrame },
+    { isClosed: false, isAnswered: false },
+  )
+})
 
 test('a replica that is handed over ends a waiting fetch with an error', async t => {
   const { cluster, two, demotedId } = await begin(t)

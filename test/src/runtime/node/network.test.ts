@@ -352,3 +352,12 @@ test('a busy event loop accepts the waiting connections in a few rounds, and the
   for (const each of [...clients, ...connections]) each.destroy()
   await listener.close()
 })
+
+test('discard resets the connection, so that the kernel sends none of its bytes later', async t => {
+  const ends = await accepted(createNodeNetwork({ sharedBuffer: true }))
+  t.after(ends.close)
+  ends.server.start(new Recorder())
+  ends.server.discard!()
+  ends.server.destroy()
+  await assert.rejects(once(ends.client.resume(), 'close'), { code: 'ECONNRESET' })
+})
