@@ -243,7 +243,7 @@ export class BrokerRole {
       partitionVerifier: this.transactions.verifier,
       clock: ports.clock,
       topics: topicLookup(this.#image),
-      coordinators: coordinatorLocator(this.#image, this.#topicMaker),
+      coordinators: coordinatorLocator(this.#image, this.#topicMaker, this.#peerWatch),
     }
   }
 

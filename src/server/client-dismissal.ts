@@ -1,33 +1,33 @@
-import type { ListenerKind } from '#protocol/schema.js'
 import { OFFSETS_TOPIC, TRANSACTION_TOPIC } from '../controller/internal-topics.js'
 import type { DismissalRound } from '../replication/health/peer-watch.js'
 import { CONSOLE_CLIENT_ID } from '../request/audit/request-audit.js'
 import type { ServerConnection } from './connection.js'
-import type { CurrentRequest } from './current-request.js'
 
-/** What a request needs of this broker. */
-export interface RequestTarget {
-  readonly kind: 'replica' | 'coordinator' | 'metadata' | 'findCoordinator' | 'other'
-  /** For a coordinator, the internal topic that stores its state. */
-  readonly topic?: string
+export interface CoordinatorUse {
+  /** The internal topic that stores the coordinator's state. */
+  readonly topic: string
   /** Whether the request cannot succeed without the coordinator's followers. */
-  readonly isWrite?: boolean
+  readonly isWrite: boolean
 }
 
-const TRANSACTION_KEY_TYPE = 1
+/** What the requests of an API need of this broker. */
+export type RequestTarget = 'replica' | CoordinatorUse | 'leaders' | 'other'
 
 const TARGETS: readonly (readonly [apiName: RegExp, RequestTarget])[] = [
-  [/^(Produce|Fetch|ShareFetch|ShareAcknowledge)$/, { kind: 'replica' }],
-  [/Heartbeat$/, { kind: 'coordinator', topic: OFFSETS_TOPIC }],
-  [/^(JoinGroup|SyncGroup)$|OffsetCommit$/, { kind: 'coordinator', topic: OFFSETS_TOPIC, isWrite: true }],
-  [/^InitProducerId$/, { kind: 'coordinator', topic: TRANSACTION_TOPIC }],
-  [/Txn$/, { kind: 'coordinator', topic: TRANSACTION_TOPIC, isWrite: true }],
-  [/^Metadata$/, { kind: 'metadata' }],
-  [/^FindCoordinator$/, { kind: 'findCoordinator' }],
+  [/^(Produce|Fetch|ShareFetch|ShareAcknowledge)$/, 'replica'],
+  [/Heartbeat$/, { topic: OFFSETS_TOPIC, isWrite: false }],
+  [/^(JoinGroup|SyncGroup)$|OffsetCommit$/, { topic: OFFSETS_TOPIC, isWrite: true }],
+  [/^InitProducerId$|Txn$/, { topic: TRANSACTION_TOPIC, isWrite: true }],
+  [/^(Metadata|FindCoordinator)$/, 'leaders'],
 ]
 
-export function targetOf(apiName: string, listener: ListenerKind): RequestTarget {
-  return TARGETS.find(([pattern]) => listener === 'broker' && pattern.test(apiName))?.[1] ?? { kind: 'other' }
+export function targetOf(apiName: string): RequestTarget {
+  return TARGETS.find(([pattern]) => pattern.test(apiName))?.[1] ?? 'other'
+}
+
+/** Returns null if the request is for no coordinator. That includes the InitProducerId of an idempotent producer. */
+export function coordinatorUseOf(target: RequestTarget, body: unknown): CoordinatorUse | null {
+  return typeof target === 'string' || (body as { transactionalId?: unknown }).transactionalId === null ? null : target
 }
 
 /**
@@ -38,18 +38,13 @@ export function targetOf(apiName: string, listener: ListenerKind): RequestTarget
  *   connection is closed only at its next request, because clients reopen an idle one without looking anything up.
  * - A request to a coordinator gets NOT_COORDINATOR. After a closed connection, kafkajs would only reconnect.
  *
- * A client that finds nothing better can come back, because all brokers may be cut off from each other. In particular,
- * a kafkajs consumer stops for good if no broker answers its FindCoordinator.
+ * A client that finds nothing better can come back, because all brokers may be cut off from each other. FindCoordinator
+ * is always answered, because closing its connection can stop kafkajs's consumers and aiokafka's producers for good.
  */
 export class ClientDismissal {
   #round: DismissalRound | null = null
   /** The connections on which the next request to a coordinator fails. */
   #toRedirect = new WeakSet<ServerConnection>()
-
-  /** True from the first round until `end`. */
-  get isActive(): boolean {
-    return this.#round !== null
-  }
 
   dismiss(connections: Iterable<ServerConnection>, round: DismissalRound): void {
     this.#round = round
@@ -69,31 +64,19 @@ export class ClientDismissal {
     this.#toRedirect = new WeakSet()
   }
 
-  /** Decides what happens to a request. Call this only while `isActive`. */
-  admit(request: CurrentRequest, { kind, topic, isWrite }: RequestTarget): 'serve' | 'close' | 'redirect' {
-    const connection = request.channel
-    const { isDeposed, coordinatorTopics } = this.#round!
-    if (kind === 'replica') return connection.isDismissed ? 'close' : 'serve'
-    if (coordinatorTopics.length === 0 || isExempt(connection)) return 'serve'
-    if (kind === 'findCoordinator') {
-      const misleadsProducer = coordinatorTopics.includes(TRANSACTION_TOPIC) && isProducersLookup(request)
-      return isDeposed || misleadsProducer ? 'close' : 'serve'
-    }
-    if (topic === undefined || !coordinatorTopics.includes(topic)) return 'serve'
-    return this.#toRedirect.delete(connection) || isDeposed || isWrite ? 'redirect' : 'serve'
+  /** Whether a request to a replica closes its connection. */
+  closes(connection: ServerConnection): boolean {
+    return this.#round !== null && connection.isDismissed
+  }
+
+  /** Decides whether a request to a coordinator gets NOT_COORDINATOR. */
+  takeRedirect(connection: ServerConnection, { topic, isWrite }: CoordinatorUse): boolean {
+    if (this.#round?.coordinatorTopics.includes(topic) !== true || isExempt(connection)) return false
+    return this.#toRedirect.delete(connection) || this.#round.isDeposed || isWrite
   }
 }
 
 /** The console stays, because an operator needs it to examine this broker. */
 function isExempt({ isFollower, clientId }: ServerConnection): boolean {
   return isFollower || clientId === CONSOLE_CLIENT_ID
-}
-
-/**
- * Whether a FindCoordinator is for a transaction, in a version that admin tools no longer use. kafkajs asks a random
- * broker before each step of a transaction, so our answers would keep bringing it back.
- */
-function isProducersLookup({ apiVersion, buffer, end }: CurrentRequest): boolean {
-  // In these versions, the key type is the last byte.
-  return (apiVersion === 1 || apiVersion === 2) && buffer[end - 1] === TRANSACTION_KEY_TYPE
 }

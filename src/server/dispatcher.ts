@@ -14,7 +14,7 @@ import type { Clock, Logger, Millis } from '../runtime/ports.js'
 import type { Turn } from '../runtime/turn.js'
 import type { ClientQuotas } from '../security/quota/client-quotas.js'
 import { Throttle } from '../security/quota/throttle.js'
-import { ClientDismissal, type RequestTarget, targetOf } from './client-dismissal.js'
+import { ClientDismissal, coordinatorUseOf, type RequestTarget, targetOf } from './client-dismissal.js'
 import type { FrameHandler, ServerConnection } from './connection.js'
 import { CurrentRequest } from './current-request.js'
 import { type ApiCounters, newCounters } from './request-metrics.js'
@@ -116,7 +116,7 @@ export class Dispatcher<Services> implements FrameHandler {
       counters.responseBytes += bytes
       count(counters, 1, this.#clock.now() - startedAt)
     }
-    const target = targetOf(served.api.name, kind)
+    const target = kind === 'broker' ? targetOf(served.api.name) : 'other'
     return { counters, order, target, onResponse, responsesNow: 0, ...served }
   }
 
@@ -211,7 +211,8 @@ export class Dispatcher<Services> implements FrameHandler {
   }
 
   #run(entry: Entry<Services>, request: CurrentRequest): void {
-    if (this.dismissal.isActive && this.#turnAway(entry, request)) return
+    if (entry.target === 'replica' && this.dismissal.closes(request.channel))
+      return request.channel.closeAfterResponses()
     const { counters, handler } = entry
     const { responses } = request.channel
     counters.requests++
@@ -222,27 +223,13 @@ export class Dispatcher<Services> implements FrameHandler {
     if (entry.api.key !== PRODUCE_KEY) this.#writeGathered()
     if ('handleRaw' in handler) this.#runRaw(entry, handler, request)
     else if (handler.rawVariant?.matches(request)) this.#runRaw(entry, handler.rawVariant, request)
-    else if (namesLeaders(entry) && this.#isMetadataOutdated?.() === true) request.channel.closeAfterResponses()
+    else if (entry.target === 'leaders' && this.#isMetadataOutdated?.() === true) request.channel.closeAfterResponses()
     else this.#runDecoded(entry, request)
     // Count only an immediate response here. `onResponse` counts deferred responses.
     const bytes = responses.totalBytes - before
     if (bytes === 0) return
     counters.responseBytes += bytes
     if (entry.responsesNow++ === 0) this.#responded.push(entry)
-  }
-
-  /** Fails a request if its client must go to another broker. Returns whether it has. */
-  #turnAway(entry: Entry<Services>, request: CurrentRequest): boolean {
-    const { channel, apiVersion } = request
-    const decision = this.dismissal.admit(request, entry.target)
-    if (decision === 'close') channel.closeAfterResponses()
-    const body = decision === 'redirect' ? this.#decode(entry, request) : undefined
-    if (body !== undefined) {
-      const message = errorResponse(entry.api, apiVersion, body, ErrorCode.NOT_COORDINATOR, null)
-      const chunks = this.#encode(entry, request, body, message)
-      if (chunks !== null) channel.responses.send(chunks)
-    }
-    return decision !== 'serve'
   }
 
   /** Returns the current time, cached for the rest of the turn. */
@@ -285,7 +272,12 @@ export class Dispatcher<Services> implements FrameHandler {
     const kept = frameBytes < LARGE_FRAME_BYTES && !entry.hasByteFields() ? 0 : decodedBytes
     const body = this.#decode(entry, request)
     if (body === undefined) return
-    const outcome = this.#runner.run(entry, this.#services, body, request.context(), entry.counters)
+    const use = coordinatorUseOf(entry.target, body)
+    const notCoordinator = () => errorResponse(entry.api, apiVersion, body, ErrorCode.NOT_COORDINATOR, null)
+    const outcome =
+      use !== null && this.dismissal.takeRedirect(channel, use)
+        ? notCoordinator()
+        : this.#runner.run(entry, this.#services, body, request.context(), entry.counters)
     const target = { apiVersion, correlationId, channel }
     if (!(outcome instanceof Promise)) {
       if (entry.api.key === API_VERSIONS_KEY && !(outcome as { errorCode?: number }).errorCode)
@@ -302,9 +294,7 @@ export class Dispatcher<Services> implements FrameHandler {
       channel.redirect = null
       this.#respond(entry, target, body, message, response)
     }
-    const { topic } = entry.target
-    const redirect = (): void => answer(errorResponse(entry.api, apiVersion, body, ErrorCode.NOT_COORDINATOR, null))
-    if (topic !== undefined) channel.redirect = { topic, answer: redirect }
+    if (use !== null) channel.redirect = { topic: use.topic, answer: () => answer(notCoordinator()) }
     void outcome.then(answer)
   }
 
@@ -373,10 +363,6 @@ export class Dispatcher<Services> implements FrameHandler {
     const fields = { err: error, api: entry.api.name, version, client: channel.clientAddress }
     this.#logger.error(fields, `unexpected error in ${entry.api.name}`)
   }
-}
-
-function namesLeaders({ target }: Pick<Entry<unknown>, 'target'>): boolean {
-  return target.kind === 'metadata' || target.kind === 'findCoordinator'
 }
 
 /** Whether this is a transaction request between brokers. Quotas skip these, because all clients depend on them. */

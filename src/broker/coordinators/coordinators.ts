@@ -15,6 +15,7 @@ import type { CoordinatorLocator } from '../../handlers/find-coordinator.js'
 import type { TopicLookup } from '../../handlers/support/committed-partitions.js'
 import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
 import type { MetadataImage } from '../../metadata/image.js'
+import type { PeerWatch } from '../../replication/health/peer-watch.js'
 import type { Partition } from '../../replication/partition/partition.js'
 import type { BrokerPorts } from '../ports.js'
 import { createShardLog } from './partition-shard-log.js'
@@ -142,13 +143,18 @@ export class CoordinatorLeadership implements MetadataSubscriber {
 }
 
 /** Finds the leaders of coordinator partitions for FindCoordinator. */
-export function coordinatorLocator(image: () => MetadataImage, topicMaker: TopicMaker): CoordinatorLocator {
+export function coordinatorLocator(
+  image: () => MetadataImage,
+  topicMaker: TopicMaker,
+  peers: Pick<PeerWatch, 'successorOf'>,
+): CoordinatorLocator {
   return {
     topicOf: keyType => TOPICS_BY_KEY_TYPE[keyType] ?? null,
     ensureInternalTopic: name => topicMaker.ensureInternalTopic(name),
     partitionCountOf: topic => image().topics.byName(topic)?.partitions.length ?? 0,
-    leaderOf: (topic, partition, listenerName) => {
-      const leader = image().topics.partition(topic, partition)?.leader ?? -1
+    leaderOf: (topic, partition, listenerName, isForWrite) => {
+      const successor = peers.successorOf(topic, partition, isForWrite)
+      const leader = successor ?? image().topics.partition(topic, partition)?.leader ?? -1
       const broker = image().cluster.broker(leader)
       const endpoint = broker?.fenced === false ? broker.endpoints.find(({ name }) => name === listenerName) : undefined
       return endpoint === undefined ? null : { nodeId: leader, host: endpoint.host, port: endpoint.port }

@@ -3,6 +3,7 @@ import { NO_LEADER, ResourceType } from '../../metadata/image.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { effectiveMinIsr, hasOnlineReplica, isActiveBroker } from '../cluster-view.js'
 import type { ControllerContext } from '../command.js'
+import { INTERNAL_TOPICS } from '../internal-topics.js'
 import { partitionChanger } from '../partitions/partition-changer.js'
 import type { Judge } from './judge.js'
 
@@ -36,7 +37,9 @@ export function demoteInPartitions(
       if (!isSpared && !(getsMetadata && fit.some(cannotReach))) continue
 
       // Prefer a successor that could still reach the leader, because it also has the latest acks=1 records.
-      const unaffected = fit.filter(id => !affected.has(id))
+      // Coordinators have none, and move in the order of their replicas, so that a cut-off broker knows its successor.
+      const movesInOrder = isSpared && INTERNAL_TOPICS.includes(topic.name)
+      const unaffected = movesInOrder ? [] : fit.filter(id => !affected.has(id))
       const leaders = partition.leader === brokerId && unaffected.length > 0 ? unaffected : fit
       const record = change(topic, partitionId, {
         target: isSpared ? { isr: others } : {},

@@ -86,6 +86,18 @@ export class PeerWatch implements MetadataSubscriber {
     return this.#health?.isCutOff === true
   }
 
+  /**
+   * If this broker refuses the clients of one of its coordinators, returns the broker that the controller elects in its
+   * place. If that is wrong, the client gets NOT_COORDINATOR there, as it would here.
+   */
+  successorOf(topic: string, index: number, needsFollowers: boolean): number | undefined {
+    const { topics, nodeId } = this.#parts.replicas
+    const partition = topics.byName(topic)?.hosted[index]
+    if (partition?.isLeader !== true || !this.#health?.refusesWrite(partition.mobility, needsFollowers))
+      return undefined
+    return partition.replicas.find(id => id !== nodeId && partition.isr.includes(id))
+  }
+
   /** Returns the report for the next heartbeat, or null if this broker watches nobody. */
   report(): HealthReport | null {
     if (this.#health === null) return null

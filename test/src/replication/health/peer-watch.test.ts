@@ -9,6 +9,7 @@ import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { ShareFetch } from '#protocol/messages/share-fetch.js'
 import { ShareGroupHeartbeat } from '#protocol/messages/share-group-heartbeat.js'
+import { TRANSACTION_TOPIC } from '#src/controller/internal-topics.js'
 import { demotionIn } from '#src/metadata/demotion.js'
 import { CONSOLE_CLIENT_ID } from '#src/request/audit/request-audit.js'
 import { batchOf, produceRequest } from '../../handlers/replica-support.js'
@@ -121,7 +122,6 @@ test('an isolated broker takes writes with acks=1, but sends a new producer with
 test('an isolated coordinator answers NOT_COORDINATOR, but can still be found', async t => {
   const { cluster, isolate } = await begin(t, { 'offsets.topic.num.partitions': '1' })
   const { nodeId } = await cluster.ask(2, [FindCoordinator, 2], { key: 'group' })
-  await cluster.ask(2, [FindCoordinator, 2], { key: 'transaction', keyType: 1 })
   await cluster.clock.advance(500)
   const consumer = cluster.nodes[nodeId - 1]!.connect()
   const partitions = [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }]
@@ -137,8 +137,46 @@ test('an isolated coordinator answers NOT_COORDINATOR, but can still be found', 
   consumer.send(FindCoordinator, 2, { key: 'group' })
   await cluster.until(() => consumer.hasFrame, 100)
   assert.equal(consumer.receive(FindCoordinator, 2).nodeId, nodeId)
-  consumer.send(FindCoordinator, 2, { key: 'transaction', keyType: 1 })
-  assert.ok(consumer.transport.isDestroyed)
+
+  cluster.network.heal()
+  await cluster.clock.advance(20_000)
+  assert.equal(await commit(500), NONE)
+})
+
+/** Lets broker 2 coordinate the transactional ids 'b' and 'a', with different orders of replicas, and cuts its links. */
+async function beginCutOff(t: TestContext, peers: readonly number[]) {
+  const { cluster } = await begin(t)
+  await cluster.createTopic(TRANSACTION_TOPIC, [
+    [2, 1, 3],
+    [2, 3, 1],
+  ])
+  const initIdempotent = async () =>
+    (await cluster.ask(2, [InitProducerId, 4], { transactionalId: null, transactionTimeoutMs: -1 })).errorCode
+  assert.equal(await initIdempotent(), NONE)
+  for (const id of peers) cluster.network.cut('node2', `node${id}`)
+  await cluster.clock.advance(4000)
+  return { cluster, initIdempotent }
+}
+
+for (const [standing, peers] of Object.entries({ deposed: [1], isolated: [1, 3] })) {
+  test(`a broker that is ${standing} names the new coordinators of transactional producers`, async t => {
+    const { cluster } = await beginCutOff(t, peers)
+    for (const [key, successor] of Object.entries({ a: 3, b: 1 })) {
+      const find = async (id: number) => (await cluster.ask(id, [FindCoordinator, 1], { key, keyType: 1 })).nodeId
+      assert.deepEqual({ named: await find(2), elected: await find(3) }, { named: successor, elected: successor })
+    }
+  })
+
+  test(`a broker that is ${standing} gives ids to idempotent producers, which have no coordinator`, async t => {
+    const { initIdempotent } = await beginCutOff(t, peers)
+    assert.equal(await initIdempotent(), NONE)
+  })
+}
+
+test('an isolated transaction coordinator can still be found by admin tools', async t => {
+  const { cluster } = await beginCutOff(t, [1, 3])
+  const { coordinators } = await cluster.ask(2, [FindCoordinator, 4], { coordinatorKeys: ['a'], keyType: 1 })
+  assert.equal(coordinators[0]!.nodeId, 2)
 })
 
 for (const [unreplicated, expected] of [
@@ -205,8 +243,9 @@ test('a deposed broker closes only the share consumers of partitions that have m
     await cluster.clock.advance(2000)
     const topicId = two.broker.parts!.image().topics.byName(topic)!.id
     const topics = [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] }]
+    const limits = { maxWaitMs: 30_000, minBytes: 1, maxRecords: 1, batchSize: 1 }
     const consumer = two.connect()
-    consumer.send(ShareFetch, 1, { ...member, topics, maxWaitMs: 30_000, minBytes: 1, maxRecords: 1, batchSize: 1 })
+    consumer.send(ShareFetch, 1, { ...member, topics, ...limits, shareSessionEpoch: 0, forgottenTopicsData: [] })
     return consumer
   }
   const [moved, kept] = [await consume('t'), await consume('kept')]
