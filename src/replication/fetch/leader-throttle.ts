@@ -29,8 +29,8 @@ export class LeaderThrottle {
   }
 
   isThrottled(partition: Partition, followerId: number): boolean {
-    if (!this.#hasThrottle(partition)) return false
-    return partition.leader?.isr.has(followerId) === false && this.#quota.isExceeded(this.#parts.clock.now())
+    if (!this.#hasThrottle(partition) || !partition.isLeader) return false
+    return !partition.isExemptFromThrottle(followerId) && this.#quota.isExceeded(this.#parts.clock.now())
   }
 
   /** Charges the bytes sent to a follower to the replication quota. */

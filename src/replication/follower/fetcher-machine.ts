@@ -555,6 +555,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
       // Never throttle a replica that is caught up, because it would drop out of the ISR.
       if (
         state.replica.isThrottled &&
+        !state.replica.isExemptFromThrottle &&
         state.lag !== 0 &&
         state.delayedUntil <= now &&
         this.#options.isThrottling(now)

@@ -53,6 +53,10 @@ export class FollowerPartition implements FollowerReplica {
     return this.partition.log.isTiered
   }
 
+  get isExemptFromThrottle(): boolean {
+    return this.partition.isExemptFromThrottle(this.#nodeId)
+  }
+
   get isThrottled(): boolean {
     return this.partition.config.followerThrottledReplicas?.has(this.partition.index, this.#nodeId) === true
   }

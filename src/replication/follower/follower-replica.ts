@@ -17,6 +17,8 @@ export interface FollowerReplica extends FollowerEpochs {
   readonly isReady?: boolean
   /** The replica is in `follower.replication.throttled.replicas`. */
   readonly isThrottled: boolean
+  /** The replica never pauses for that throttle, although its bytes count. */
+  readonly isExemptFromThrottle?: boolean
   readonly isTiered?: boolean
 }
 

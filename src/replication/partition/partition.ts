@@ -6,6 +6,7 @@ import type { LocalBeginning } from '#storage/log/tiering-types.js'
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import { SHARE_TOPIC } from '../../controller/internal-topics.js'
 import { canSpareReplica, Mobility } from '../../metadata/demotion.js'
+import { DirectoryId } from '../../metadata/directory-id.js'
 import type { PartitionImage } from '../../metadata/image.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { BrokerView } from '../broker-view.js'
@@ -116,6 +117,8 @@ export class Partition {
   readonly #host: PartitionHost
   /** The latest leader and ISR from the controller. Epochs never decrease, and each leader epoch has one leader. */
   #state: ControllerState = { leader: -1, leaderEpoch: -1, partitionEpoch: -1, replicas: [], isr: [] }
+  /** The replicas that are outside the ISR since a demotion or a hand-over, with their broker epochs. */
+  #sidelinedEpochs: Map<number, number> | null = null
   /** False while the current leader epoch may be missing in the log's epoch history. See `logWithEpoch`. */
   #isEpochAssigned = true
   /** The last leader epoch that `resign` ended. This broker never leads in that epoch again. */
@@ -230,6 +233,7 @@ export class Partition {
     const leads = image.leader === this.#host.nodeId && image.leaderEpoch !== this.#resignedEpoch
     // Write the staged records before the epoch ends, because they already have offsets and the old epoch.
     if (isNewEpoch || !leads) this.log.writeGathered()
+    this.#trackSidelined(image)
     const { leader, leaderEpoch, partitionEpoch, replicas } = image
     this.#state = { leader, leaderEpoch, partitionEpoch, replicas, isr: this.isr }
     if (leads) this.copiedCleanedBelow = 0
@@ -238,6 +242,27 @@ export class Partition {
     this.#state = { ...this.#state, isr: this.leader?.isr.committed ?? image.isr }
     if (leads) this.advanceHighWatermark()
     this.wakeLater()
+  }
+
+  #trackSidelined({ replicas, isr, directories }: PartitionImage): void {
+    const { brokers } = this.#host
+    for (const id of this.isr) {
+      const isSick = brokers.isDemoted?.(id) || directories[replicas.indexOf(id)] === DirectoryId.LOST
+      if (isSick) (this.#sidelinedEpochs ??= new Map()).set(id, brokers.liveEpochOf(id))
+    }
+    for (const id of this.#sidelinedEpochs?.keys() ?? []) {
+      if (isr.includes(id) || !replicas.includes(id)) this.#sidelinedEpochs!.delete(id)
+    }
+  }
+
+  /**
+   * Replication throttles spare the ISR, and a replica that has left it by a demotion or a hand-over. Kafka would
+   * have kept that one in the ISR, and under a throttle below the write rate it could never return.
+   */
+  isExemptFromThrottle(brokerId: number): boolean {
+    return (
+      this.isr.includes(brokerId) || this.#sidelinedEpochs?.get(brokerId) === this.#host.brokers.liveEpochOf(brokerId)
+    )
   }
 
   #lead(image: PartitionImage, isNewEpoch: boolean): void {

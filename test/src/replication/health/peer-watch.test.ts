@@ -3,6 +3,7 @@ import { type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
+import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
@@ -11,6 +12,7 @@ import { ShareFetch } from '#protocol/messages/share-fetch.js'
 import { ShareGroupHeartbeat } from '#protocol/messages/share-group-heartbeat.js'
 import { TRANSACTION_TOPIC } from '#src/controller/internal-topics.js'
 import { demotionIn } from '#src/metadata/demotion.js'
+import { ResourceType } from '#src/metadata/image.js'
 import { CONSOLE_CLIENT_ID } from '#src/request/audit/request-audit.js'
 import { batchOf, produceRequest } from '../../handlers/replica-support.js'
 import { StallingCluster } from './stalling-cluster.js'
@@ -77,6 +79,42 @@ test('a demoted broker rejoins an ISR that needs it', async t => {
   await cluster.until(() => cluster.state('t') === `1: 1,${sickId}`, 1000)
   assert.equal(demotedId(), sickId)
 })
+
+for (const side of ['leader', 'follower'])
+  test(`a ${side} throttle spares a replica after a demotion or a hand-over, but not after a restart`, async t => {
+    const { cluster, two, isolate } = await begin(t)
+    const configs = [{ name: `${side}.replication.throttled.rate`, configOperation: 0, value: '1' }]
+    const resources = [{ resourceType: ResourceType.BROKER, resourceName: '', configs }]
+    await cluster.ask(3, [IncrementalAlterConfigs, 1], { resources, validateOnly: false })
+    await cluster.createTopic('slow', [[1, 2, 3]], { [`${side}.replication.throttled.replicas`]: '*' })
+    const writeFor = async (seconds: number) => {
+      for (let second = 0; second < seconds; second++) {
+        assert.equal(await cluster.produce(1, 'slow', 0, 3000, batchOf(['x'.repeat(600_000)])), NONE)
+        await cluster.clock.advance(1000)
+      }
+    }
+    isolate(2)
+    await writeFor(4)
+    assert.equal(cluster.state('slow'), '1: 1,3')
+    cluster.network.heal()
+    await writeFor(12)
+    assert.equal(cluster.state('slow'), '1: 1,2,3')
+
+    two.stall(two.pathOf('slow'))
+    await writeFor(4)
+    assert.equal(cluster.state('slow'), '1: 1,3')
+    two.recover()
+    await writeFor(15)
+    assert.equal(cluster.state('slow'), '1: 1,2,3')
+
+    isolate(2)
+    await writeFor(4)
+    two.kill()
+    cluster.network.heal()
+    await cluster.finish(two.start())
+    await writeFor(3)
+    assert.equal(cluster.state('slow'), '1: 1,3')
+  })
 
 test('an isolated broker closes the connections of consumers, but still serves them and admin tools', async t => {
   const { cluster, two, isolate } = await begin(t)
