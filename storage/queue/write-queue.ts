@@ -50,6 +50,8 @@ export class FolderLane {
 /** The queue is full when it reaches either limit. It has room again when both counts have dropped to half. */
 const BYTES_MAX = 32 * 1024 * 1024
 const OPERATIONS_MAX = 16_384
+/** Each busy lane raises that limit, so that creating or deleting thousands of logs does not stop all appends. */
+const OPERATIONS_PER_LANE = 32
 /** Lanes with at most this many operations get threads first. This favors appends over segment rolls. */
 const SHORT_LANE_MAX = 3
 
@@ -260,7 +262,8 @@ export class WriteQueue {
   #grow(operations: number, bytes: number): void {
     this.operations += operations
     this.bytes += bytes
-    const fill = Math.max(this.operations / OPERATIONS_MAX, this.bytes / BYTES_MAX)
+    const operationsMax = OPERATIONS_MAX + OPERATIONS_PER_LANE * this.#busy.size
+    const fill = Math.max(this.operations / operationsMax, this.bytes / BYTES_MAX)
     if (fill >= 1) this.#room ??= newOutcome()
     else if (fill <= 0.5 && this.#room !== null) {
       this.#room.resolve()

@@ -68,3 +68,15 @@ test('an append overtakes housekeeping, and every other operation waits for it',
     ['rename', 'truncate', 'second rename'],
   )
 })
+
+test('thousands of new logs do not fill the queue, but as many operations of a few logs do', async () => {
+  const { queue, fill } = rig()
+  for (let log = 0; log < 2000; log++) fill('create', 10)
+  assert.equal(queue.isFull, false)
+  await queue.whenAllWritten()
+
+  for (let log = 0; log < 10; log++) fill('roll', 2000)
+  assert.equal(queue.isFull, true)
+  await queue.whenRoom()
+  assert.ok(queue.operations < 10_000)
+})
