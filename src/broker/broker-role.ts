@@ -172,7 +172,7 @@ export class BrokerRole {
       image: this.#image,
       ports,
       budget,
-      isCutOff: () => this.#peerWatch.isCutOff,
+      mayBeReplaced: (topic, partition) => this.#peerWatch.mayBeReplaced(topic, partition),
       nextProducerId: () => this.#producerIds.next(),
       ownRequests: parts.ownRequests,
     })

@@ -22,7 +22,7 @@ export interface TransactionsParts {
   readonly config: () => BrokerConfig
   readonly image: () => MetadataImage
   readonly ports: BrokerPorts
-  readonly isCutOff?: () => boolean
+  readonly mayBeReplaced?: (topic: string, partition: number) => boolean
   readonly budget: StateBudget
   readonly nextProducerId: () => Promise<number>
   /** Handles WriteTxnMarkers for the partitions of this broker. */
@@ -59,6 +59,7 @@ export class Transactions {
       transactionVersion: () => image().features.level(TRANSACTION_VERSION),
       nextProducerId,
       markers: this.#markers,
+      mayBeReplaced: partition => parts.mayBeReplaced?.(TRANSACTION_TOPIC, partition) === true,
       commitTimeoutMs: timeoutMs,
       loadBytesMax: start.get('transaction.state.log.load.buffer.size'),
       budget,
@@ -69,7 +70,6 @@ export class Transactions {
     this.verifier = createPartitionVerifier({
       coordinator: this.coordinator,
       nodeId: start.node.nodeId,
-      isCutOff: parts.isCutOff,
       leaderOf: partition => this.#liveLeaderOf(partition),
       clients: verifierConnections,
       clock,

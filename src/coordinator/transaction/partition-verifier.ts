@@ -36,8 +36,6 @@ export interface PartitionVerifierOptions {
   /** The coordinator of this broker. */
   readonly coordinator: Pick<TransactionCoordinator, 'partitionOf' | 'addPartitions' | 'verifyPartitions'>
   readonly nodeId: number
-  /** Whether this broker may have lost its coordinators without knowing it. */
-  readonly isCutOff?: (() => boolean) | undefined
   /** The live leader of a partition of `__transaction_state`; -1 if there is none. */
   readonly leaderOf: (coordinatorPartition: number) => number
   readonly clients: Pick<BrokerClients, 'call'>
@@ -96,18 +94,14 @@ class Verifier implements PartitionVerifier {
     const { transactionalId, producer, adds } = call.asked
     const { producerId, producerEpoch } = producer
     const request = { transactionalId, producerId, producerEpoch, topics: call.topics }
-    // The producer may already use a new coordinator, and a refusal from our outdated state would be fatal to it.
-    const soften = (code: ErrorCode): ErrorCode =>
-      code !== ErrorCode.NONE && this.#options.isCutOff?.() === true ? ErrorCode.COORDINATOR_NOT_AVAILABLE : code
     try {
       if (adds) {
-        call.settleAll(soften(await coordinator.addPartitions({ ...request, transactionVersion: TRANSACTION_VERSION })))
+        call.settleAll(await coordinator.addPartitions({ ...request, transactionVersion: TRANSACTION_VERSION }))
         return
       }
       const codes = new Map<string, ErrorCode>()
       for (const { name, partitions } of await coordinator.verifyPartitions(request)) {
-        for (const { partitionIndex, errorCode } of partitions)
-          codes.set(partitionKey(name, partitionIndex), soften(errorCode))
+        for (const { partitionIndex, errorCode } of partitions) codes.set(partitionKey(name, partitionIndex), errorCode)
       }
       call.settle(codes)
     } catch (error) {

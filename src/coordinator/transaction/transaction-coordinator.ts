@@ -1,4 +1,4 @@
-import { ErrorCode } from '#protocol/errors.js'
+import { ErrorCode, isRetriable } from '#protocol/errors.js'
 import { partitionOf } from '../../base/java-order.js'
 import { inSlices } from '../../base/slices.js'
 import { TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
@@ -137,6 +137,8 @@ export interface TransactionCoordinatorOptions {
   /** Returns an unused producer id. Rejects with ApiError if there is none at the moment. */
   readonly nextProducerId: () => Promise<number>
   readonly markers: MarkerSender
+  /** Whether this broker may have lost a partition of `__transaction_state` without knowing it. */
+  readonly mayBeReplaced?: (partition: number) => boolean
   /** How long a response may wait for the shard's earlier writes to be committed. */
   readonly commitTimeoutMs: Millis
   /** `transaction.state.log.load.buffer.size`. */
@@ -327,7 +329,10 @@ class LocalTransactionCoordinator implements TransactionCoordinator, Transaction
     failed: (code: ErrorCode) => Failure,
   ): Promise<TransactionResponses[Type] | Failure> {
     try {
-      return (await this.#runtime.submit(partition, command)) as TransactionResponses[Type]
+      const response = await this.#runtime.submit(partition, command)
+      // The transaction may have gone on at a new coordinator, and a refusal from our outdated state would end it.
+      const isDoubtful = refusesProducer(command, response) && this.#options.mayBeReplaced?.(partition) === true
+      return isDoubtful ? failed(ErrorCode.COORDINATOR_NOT_AVAILABLE) : (response as TransactionResponses[Type])
     } catch (error) {
       this.#finishers.get(partition)?.hurry()
       return failed(coordinatorError(codeOf(error)))
@@ -348,4 +353,14 @@ class LocalTransactionCoordinator implements TransactionCoordinator, Transaction
     await inSlices(work(), { clock: this.#options.clock, sliceMs: SLICE_MS, isOver: () => false })
     return matching
   }
+}
+
+/** Whether the response gives a producer an error that it does not retry. */
+function refusesProducer({ type }: TransactionCommand, response: TransactionResponse): boolean {
+  const isFinal = ({ errorCode }: { readonly errorCode: ErrorCode }) =>
+    errorCode !== ErrorCode.NONE && !isRetriable(errorCode)
+  if (type === 'verify')
+    return (response as TransactionResponses['verify']).some(({ partitions }) => partitions.some(isFinal))
+  const isOfProducer = type === 'initialize' || type === 'add' || type === 'end'
+  return isOfProducer && response !== null && isFinal(response as TransactionResponses['add'])
 }

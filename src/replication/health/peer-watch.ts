@@ -2,7 +2,7 @@ import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { INTERNAL_TOPICS } from '../../controller/internal-topics.js'
 import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
-import { allowsDemotion, sickTimeoutOf } from '../../metadata/demotion.js'
+import { allowsDemotion, Mobility, sickTimeoutOf } from '../../metadata/demotion.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import type { HealthReport } from '../../metadata/registration/health-tag.js'
 import type { BrokerClients } from '../../peers/broker-clients.js'
@@ -82,8 +82,11 @@ export class PeerWatch implements MetadataSubscriber {
     this.#setRunning(isInCluster && this.#timeoutMs !== Infinity)
   }
 
-  get isCutOff(): boolean {
-    return this.#health?.isCutOff === true
+  /** Whether a demotion may have given a partition another leader, without this broker's metadata showing it. */
+  mayBeReplaced(topic: string, index: number): boolean {
+    const partition = this.#parts.replicas.topics.byName(topic)?.hosted[index]
+    if (this.#health === null || partition === undefined || partition.mobility === Mobility.NEVER) return false
+    return this.#health.isCutOff || partition.isLeadershipInDoubt
   }
 
   /**

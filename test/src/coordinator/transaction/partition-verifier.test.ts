@@ -30,7 +30,7 @@ const PARTITIONS = [
 ]
 
 /** Broker 1 verifies. The last character of a transactional id is the broker that coordinates it; 0 for none. */
-function setting(local: Partial<PartitionVerifierOptions['coordinator']> = {}, isCutOff = false) {
+function setting(local: Partial<PartitionVerifierOptions['coordinator']> = {}) {
   const clock = new VirtualClock()
   const calls: Call[] = []
   const logger = keepingLogger()
@@ -43,7 +43,6 @@ function setting(local: Partial<PartitionVerifierOptions['coordinator']> = {}, i
       ...local,
     },
     nodeId: 1,
-    isCutOff: () => isCutOff,
     leaderOf: partition => (partition === 0 ? -1 : partition),
     clients: {
       call: (nodeId, _api, minVersion, request) =>
@@ -234,9 +233,4 @@ test('verifications behind a failed request fail with it, so that their producer
   const [, queued] = [verify('first2'), verify('second2')]
   calls[0]!.fail(new PeerError('broker 2 was demoted'))
   assert.deepEqual([await queued(), calls.length], [all('NETWORK_EXCEPTION'), 1])
-})
-
-test('a broker that is cut off does not fence a producer', async () => {
-  const { verify } = setting({ addPartitions: () => Promise.resolve(ErrorCode.PRODUCER_FENCED) }, true)
-  assert.deepEqual(await verify('t1', true)(), all('COORDINATOR_NOT_AVAILABLE'))
 })

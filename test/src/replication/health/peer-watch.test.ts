@@ -211,6 +211,29 @@ for (const [standing, peers] of Object.entries({ deposed: [1], isolated: [1, 3] 
   })
 }
 
+for (const [fault, apply] of Object.entries({
+  'misses a peer': (cluster: StallingCluster) => cluster.clock.advance(1500),
+  'was paused': (cluster: StallingCluster) => cluster.clock.jump(3000),
+}))
+  test(`a transaction coordinator that ${fault} refuses no producer for good`, async t => {
+    const { cluster, two } = await begin(t)
+    await cluster.createTopic(TRANSACTION_TOPIC, [[2, 3]])
+    const { transactions } = two.broker.parts!.broker!
+    const unknown = { transactionalId: 'a', producerId: 7, producerEpoch: 0, transactionVersion: 2 }
+    const request = { ...unknown, isCommit: true, topics: [{ name: 't', partitions: [0] }] }
+    const ask = async () =>
+      new Set([
+        await transactions.coordinator.addPartitions(request),
+        (await transactions.coordinator.verifyPartitions(request))[0]!.partitions[0]!.errorCode,
+        (await transactions.coordinator.end(request)).errorCode,
+      ])
+    assert.deepEqual(await cluster.finish(ask()), new Set([ErrorCode.INVALID_PRODUCER_ID_MAPPING]))
+
+    cluster.network.cut('node1', 'node2')
+    await apply(cluster)
+    assert.deepEqual(await cluster.finish(ask()), new Set([ErrorCode.COORDINATOR_NOT_AVAILABLE]))
+  })
+
 test('an isolated transaction coordinator can still be found by admin tools', async t => {
   const { cluster } = await beginCutOff(t, [1, 3])
   const { coordinators } = await cluster.ask(2, [FindCoordinator, 4], { coordinatorKeys: ['a'], keyType: 1 })
