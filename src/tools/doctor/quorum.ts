@@ -75,7 +75,8 @@ function noController(reason: string): Finding {
   return newError('no-controller', {
     problem: `No active controller responds (${reason}). Topics cannot be created, and failed leaders are not replaced. The metadata may be stale, so more brokers and partitions may be down than it shows.`,
     fix:
-      'Start more than half of the voters. All nodes must reach them at the addresses in controller.quorum.voters ' +
+      'More than half of the voters must run. If they do, check the network and firewalls: ' +
+      'all nodes must reach them at the addresses in controller.quorum.voters ' +
       'or controller.quorum.bootstrap.servers. If their disks are gone, see "A lost quorum" in docs/operate/operations.md.',
   })
 }
