@@ -417,6 +417,7 @@ export class BrokerRole {
       replicas: this.replicas,
       watches,
       probes: connectBrokers({ ...this.#parts, config, image: this.#image }, OWN_CLIENT_ID, PROBE_LIMITS),
+      isAwaited: brokerId => this.transactions.isWaitingFor(brokerId),
       sendHeartbeat: () => this.lifecycle.reportSoon(),
       dismissClients,
     })

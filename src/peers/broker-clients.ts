@@ -47,6 +47,8 @@ export interface ConnectedBrokersParts {
 
 /** We close an idle connection after this fraction of the idle timeout, before the peer can close it mid-request. */
 const IDLE_SHARE = 0.9
+/** A caller that still needs a broker repeats a failed request within this time. */
+const RETRY_MS_MAX: Millis = 1500
 
 /**
  * Keeps one connection to each broker, opened by the first request. A connection closes after a long idle time, or when
@@ -59,6 +61,8 @@ export class ConnectedBrokers implements BrokerClients, MetadataSubscriber {
   readonly name: string
   readonly #parts: ConnectedBrokersParts
   readonly #links = new Map<number, Link>()
+  /** When a request to each broker has last failed. */
+  readonly #failedAt = new Map<number, Millis>()
   #demotedId = -1
   #isClosed = false
 
@@ -82,12 +86,20 @@ export class ConnectedBrokers implements BrokerClients, MetadataSubscriber {
       const peer = await link.peer
       return await peer.send(api, minVersion, request)
     } catch (error) {
+      this.#failedAt.set(nodeId, this.#parts.clock.now())
       if (error instanceof PeerError) this.#drop(link, error)
       throw error
     } finally {
       link.calls--
       link.usedAt = this.#parts.clock.now()
     }
+  }
+
+  /** Whether a request to the broker is unanswered, or has just failed. */
+  isWaitingFor(nodeId: number): boolean {
+    const failedAt = this.#failedAt.get(nodeId)
+    if (failedAt !== undefined && this.#parts.clock.now() < failedAt + RETRY_MS_MAX) return true
+    return (this.#links.get(nodeId)?.calls ?? 0) > 0
   }
 
   onMetadata({ brokers, configs }: MetadataDelta): void {

@@ -83,6 +83,11 @@ export class Transactions {
     return [...this.#connections, this.#markers]
   }
 
+  /** Whether markers or verifications wait for another broker. */
+  isWaitingFor(brokerId: number): boolean {
+    return this.#connections.some(connections => connections.isWaitingFor(brokerId))
+  }
+
   /** Closes the coordinator. Open transactions continue on the new leaders of the coordinator's partitions. */
   close(): void {
     this.coordinator.close()

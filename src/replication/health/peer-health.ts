@@ -14,6 +14,8 @@ export interface PeerSample {
   readonly fetches: Traffic
   /** Whether one of our fetchers has had a connection to the peer that the peer has not closed. */
   readonly isLeftOpen: boolean
+  /** Whether transactions wait for the peer. They also use links that carry no replication. */
+  readonly isAwaited?: boolean
 }
 
 export interface HealthTick {
@@ -200,10 +202,10 @@ export class PeerHealth {
    * Updates the gauges of one peer. Silence needs both missing traffic and unanswered probes: a broker that takes no
    * new connections is not sick as long as replication goes on over the old ones.
    */
-  #measure({ id, responses, fetches }: PeerSample, { lagMs }: HealthTick, isSuspect: boolean): PeerState {
+  #measure({ id, responses, fetches, isAwaited }: PeerSample, { lagMs }: HealthTick, isSuspect: boolean): PeerState {
     const peer = entryOf(this.#peers, id, () => new PeerState())
     const isHeard = responses === 'flowing' || peer.probe === 'answered'
-    const isMissed = responses === 'missing' || fetches === 'missing' || isSuspect
+    const isMissed = responses === 'missing' || fetches === 'missing' || isAwaited || isSuspect
     peer.isSuspect = isSuspect
     if (isHeard) this.#heardAt = this.#now
     if (peer.probe === 'answered') peer.probe = 'none'

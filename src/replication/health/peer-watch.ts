@@ -32,6 +32,8 @@ export interface PeerWatchParts {
   readonly watches: Pick<DirectoryWatches, 'of'>
   /** Connections that carry only probes. */
   readonly probes: BrokerClients
+  /** Whether transactions wait for a broker. */
+  readonly isAwaited: (brokerId: number) => boolean
   readonly sendHeartbeat: () => void
   /** Makes producers and consumers look for other brokers. Null ends that. */
   readonly dismissClients: (round: DismissalRound | null) => void
@@ -197,7 +199,7 @@ export class PeerWatch implements MetadataSubscriber {
         isLeftOpen ||= fetcher.isLeftOpen
       }
       const fetches: Traffic = this.#fetchedIds.has(id) ? 'flowing' : followerIds.has(id) ? 'missing' : 'unused'
-      return { id, responses, fetches, isLeftOpen }
+      return { id, responses, fetches, isLeftOpen, isAwaited: this.#parts.isAwaited(id) }
     })
     this.#fetchedIds.clear()
     return samples

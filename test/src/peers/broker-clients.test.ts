@@ -217,3 +217,16 @@ for (const [demotedId, expected] of [
     await clock.settle()
     assert.deepEqual({ toTwo: toTwo.is, toThree: toThree.is, later: later.is }, expected)
   })
+
+test('a broker is awaited until it answers, and for a while after a failed request', async () => {
+  const { clock, network, clients, call } = begin()
+  const awaited = () => [2, 3].filter(id => clients.isWaitingFor(id))
+  network.serve(9002, responds)
+  call(2)
+  assert.deepEqual(awaited(), [2])
+  const refused = call(3)
+  await clock.advance(1000)
+  assert.deepEqual([refused.is, awaited()], ['PeerError', [3]])
+  await clock.advance(1000)
+  assert.deepEqual(awaited(), [])
+})
