@@ -95,9 +95,11 @@ export function transactor(world: World, client: ClusterClient): Attempt {
       await producer.end(t, true)
       return true
     } catch (error) {
-      // A coordinator that does not know yet that it was replaced judges requests by its outdated state.
-      const wasReplaced = world.truth.image.topics.partition('__transaction_state', 0)!.leaderEpoch > 0
-      if (!wasReplaced || !(error instanceof MustAbort || error instanceof Fenced)) throw error
+      // A coordinator that does not know yet that it was fenced judges requests by its outdated state, as in Kafka.
+      const { topics, cluster } = world.truth.image
+      const { replicas, leaderEpoch } = topics.partition('__transaction_state', 0)!
+      const wasFenced = leaderEpoch > 0 && replicas.some(id => cluster.broker(id)?.fenced)
+      if (!wasFenced || !(error instanceof MustAbort || error instanceof Fenced)) throw error
       producer = null
       await client.refreshQuietly([PROBE_TOPIC])
       return false
