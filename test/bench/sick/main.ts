@@ -101,7 +101,7 @@ async function runTrial(plan: Plan): Promise<Outcome | null> {
 }
 
 function printDetails({ keepsFolder, folder }: Plan, outcome: Outcome | null): void {
-  if (keepsFolder) console.error(`  The logs are in ${folder}`)
+  if (keepsFolder || outcome === null) console.error(`  The logs are in ${folder}`)
   if (outcome === null) return
   if (keepsFolder) {
     writeFileSync(join(folder, 'timeline.txt'), formatTimeline(outcome, outcome.changes.timeline))

@@ -67,9 +67,11 @@ async function measure(plan: Plan, fault: Fault, cluster: Cluster): Promise<Outc
 
 const plan = JSON.parse(process.argv[2]!) as Plan
 for (const event of ['SIGINT', 'SIGTERM', 'SIGHUP', 'disconnect']) process.on(event, () => process.exit(1))
+let hasFailed = false
+process.on('uncaughtExceptionMonitor', () => (hasFailed = true))
 process.once('exit', () => {
   endAllProcesses()
-  if (!plan.keepsFolder) removeDirectory(plan.folder)
+  if (!plan.keepsFolder && !hasFailed) removeDirectory(plan.folder)
 })
 const fault = { ...FAULTS, ...VARIANTS, ...HARMLESS }[plan.fault]!
 const cluster = new Cluster(plan, fault)
