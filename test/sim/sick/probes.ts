@@ -95,7 +95,7 @@ export function transactor(world: World, client: ClusterClient): Attempt {
       await producer.end(t, true)
       return true
     } catch (error) {
-      // A coordinator that does not know yet that it was fenced judges requests by its outdated state, as in Kafka.
+      // A coordinator that does not know yet that it was fenced judges requests by its outdated state.
       const { topics, cluster } = world.truth.image
       const { replicas, leaderEpoch } = topics.partition('__transaction_state', 0)!
       const wasFenced = leaderEpoch > 0 && replicas.some(id => cluster.broker(id)?.fenced)
