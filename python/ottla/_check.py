@@ -40,6 +40,7 @@ class Report:
     warnings: list[str]
     counts: dict[str, int] = field(default_factory=dict)
     output: str = field(default="", repr=False)
+    untried: list[str] = field(default_factory=list)
 
     @property
     def passed(self) -> bool:
@@ -55,7 +56,9 @@ def check(
     topic: str,
     group: str,
     done: FilePath | None = None,
+    done_command: str | None = None,
     output: str | None = None,
+    dependencies: Sequence[str] = (),
     dead_letters: Sequence[str] = (),
     input: FilePath | None = None,
     scenarios: Sequence[str] | None = None,
@@ -71,13 +74,13 @@ def check(
     flags: Sequence[str] = (),
 ) -> Report:
     """Crashes a consumer on a temporary broker, and reports lost and repeated records. `env` adds variables."""
-    if isinstance(command, str) or isinstance(scenarios, str) or isinstance(dead_letters, str):
-        raise TypeError("command, scenarios and dead_letters are lists, such as [sys.executable, 'consumer.py']")
+    if any(isinstance(each, str) for each in (command, scenarios, dependencies, dead_letters)):
+        raise TypeError("command, scenarios, dependencies and dead_letters are lists, such as ['python', 'app.py']")
     values = {"topic": topic, "group": group, "done": done, "output": output, "input": input, "random-seed": seed}
     values |= encode_arguments({"timeout": timeout, "partitions": partitions, "seed": seed_file})
-    values |= {"keys": keys, "port": port}
+    values |= {"keys": keys, "port": port, "done-command": done_command}
     pairs = [*values.items(), *(("scenario", name) for name in scenarios or [])]
-    pairs += [("dead-letter", name) for name in dead_letters]
+    pairs += [("dead-letter", name) for name in dead_letters] + [("dependency", name) for name in dependencies]
     named = [word for name, value in pairs if value is not None for word in (f"--{name}", str(value))]
     named += ["--exactly-once"] * exactly_once
     words = [find_node(), COMMAND, "check", "--json", "--stop-with-parent", *named, *flags, "--", *command]

@@ -9,7 +9,9 @@ export function addCheck(program: Command): void {
   const text = once(nonEmpty)
   const separator = (given: string) => nonEmpty(given).replaceAll('\\t', '\t')
   const registry = 'serve a schema registry, at the URL in SCHEMA_REGISTRY_URL'
-  const scenarios = 'only these scenarios: commit-crash, work-crash, rebalance, sigterm, broker-restart, lost-response'
+  const scenarios =
+    'only these scenarios: commit-crash, work-crash, slow-work, work-error, ' +
+    'rebalance, sigterm, broker-restart, lost-response'
   const command = program
     .command('check')
     .description('crash a consumer, and report the records that it loses or repeats (docs/testing/check.md)')
@@ -17,6 +19,19 @@ export function addCheck(program: Command): void {
     .argument('<command...>', 'the command that starts the consumer, which must connect to KAFKA_BOOTSTRAP_SERVERS')
     .requiredOption('--topic <topic>', 'the topic that the consumer reads', text)
     .requiredOption('--group <group>', "the consumer's group", text)
+    .option(
+      '--dependency <variables>',
+      'variables with the URL or HOST:PORT of a database or service; its requests will fail and lag',
+      listed(nonEmpty),
+    )
+    .addOption(
+      new Option(
+        '--done-command <command>',
+        'a shell command that prints the keys of all finished records, one per line',
+      )
+        .argParser(text)
+        .conflicts(['done', 'output']),
+    )
     .option('--done <file>', 'the file to which the consumer appends the key of each finished record', text)
     .addOption(
       new Option('--output <topic>', 'the topic to which the consumer writes the key of each finished record')

@@ -14,6 +14,8 @@ export interface CheckFlags extends ImportFlags {
   readonly topic: string
   readonly group: string
   readonly done?: string
+  readonly doneCommand?: string
+  readonly dependency?: readonly string[]
   readonly output?: string
   readonly deadLetter?: readonly string[]
   readonly stopWithParent?: boolean
@@ -31,6 +33,13 @@ export interface CheckFlags extends ImportFlags {
 }
 
 const STATUSES: Readonly<Record<CheckReport['verdict'], number>> = { pass: 0, fail: 1, 'not shown': 3 }
+/** The flags whose names differ from those of their options. */
+const FLAGS: Readonly<Record<string, string>> = {
+  scenarios: 'scenario',
+  deadLetters: 'dead-letter',
+  doneCommand: 'done-command',
+  dependencies: 'dependency',
+}
 const INPUT_FLAGS = /^(format|encoding|startLine|keySeparator|delimiter|decimalMark|headerLine|\w+Columns?)$/
 
 /** Runs `ottla check`, and returns its exit status: the status of the verdict, or 2 if the check cannot run. */
@@ -58,14 +67,10 @@ export async function runCheck(command: readonly string[], flags: CheckFlags): P
     return status
   } catch (error) {
     const isInterrupted = error instanceof Failure && error.status === Status.INTERRUPTED
-    const message = (error as Error).message.replace(/^check\.(command: )?/, (_, isCommand) => (isCommand ? '' : '--'))
-    return reportFailure(
-      terminal,
-      isInterrupted
-        ? error
-        : usage(message.replace('--scenarios', '--scenario').replace('--deadLetters', '--dead-letter')),
-      flags.json,
-    )
+    const message = (error as Error).message
+      .replace(/^check\.command: /, '')
+      .replace(/^check\.(\w+)/, (_, name) => `--${FLAGS[name] ?? name}`)
+    return reportFailure(terminal, isInterrupted ? error : usage(message), flags.json)
   } finally {
     parent?.close()
   }
@@ -73,8 +78,8 @@ export async function runCheck(command: readonly string[], flags: CheckFlags): P
 
 async function start(flags: CheckFlags): Promise<EmbeddedBroker> {
   const { seed, port = 0, registry } = flags
-  if ((flags.done ?? flags.output) === undefined) {
-    throw usage('add --done FILE or --output TOPIC, to say when a record is finished')
+  if ((flags.done ?? flags.doneCommand ?? flags.output) === undefined) {
+    throw usage('add --done-command COMMAND, --done FILE or --output TOPIC, to say when a record is finished')
   }
   if (flags.input === undefined && Object.keys(flags).some(name => INPUT_FLAGS.test(name))) {
     throw usage('the flags for input formats need --input FILE')
@@ -104,6 +109,8 @@ function check(
   return kafka.check({
     ...same,
     ...rest,
+    doneCommand: flags.doneCommand,
+    dependencies: flags.dependency,
     deadLetters: flags.deadLetter,
     scenarios: flags.scenario,
     seed: flags.randomSeed,

@@ -2,6 +2,7 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { readdirSync, readFileSync } from 'node:fs'
+import { startTimer } from './real-time.js'
 
 export interface TreeOptions {
   readonly env: Readonly<Record<string, string>>
@@ -19,6 +20,17 @@ const MARK = 'OTTLA_PROCESS_TREE'
 const GUARD =
   'while read id; do ids="$ids -$id"; done; kill -s KILL -- $ids; ' +
   'kill -s KILL $(grep -ls "$0" /proc/[0-9]*/environ | cut -d / -f 3)'
+
+/** Matches the command line of a shell or package manager. Some pass a signal on to their child, and some do not. */
+const LAUNCHER = /^(\S*node )?(\S*\/)?((ba|da|a|z|k)?sh|np[mx]|pnpm|yarn)(-cli)?(\.c?js)?( |$)/
+const TERMINATE_POLL_MS = 100
+
+interface ProcessEntry {
+  readonly id: number
+  readonly parent: number
+  readonly group: number
+  readonly command: string
+}
 
 /** A running command and all processes that it starts. They are all killed, even if our own process dies first. */
 export class ProcessTree {
@@ -79,6 +91,33 @@ export class ProcessTree {
     }
   }
 
+  /**
+   * Sends the program exactly one SIGTERM. A signal to the whole tree would arrive twice if a launcher passes it on. So
+   * we signal the topmost processes that are not launchers. When those have ended, we signal what they have left behind.
+   */
+  terminate(): void {
+    this.survey()
+    const list = () => listProcesses().filter(({ group }) => this.#groups.has(group))
+    const unsignalled = new Set(list().map(({ id }) => id))
+    const original = new Set(unsignalled)
+    if (original.size === 0) this.signal('SIGTERM')
+    const signalTopmost = (): void => {
+      const alive = new Map(list().flatMap(each => (original.has(each.id) ? [[each.id, each] as const] : [])))
+      const programs = [...alive.values()].filter(({ command }) => !LAUNCHER.test(command))
+      const isTopmost = ({ parent }: ProcessEntry): boolean =>
+        !alive.has(parent) || (!programs.includes(alive.get(parent)!) && isTopmost(alive.get(parent)!))
+      for (const { id } of programs.length > 0 ? programs.filter(isTopmost) : alive.values()) {
+        try {
+          if (unsignalled.delete(id)) process.kill(id, 'SIGTERM')
+        } catch {
+          // The process has just ended.
+        }
+      }
+      if ([...unsignalled].some(id => alive.has(id))) startTimer(TERMINATE_POLL_MS, signalTopmost)
+    }
+    signalTopmost()
+  }
+
   kill(): void {
     if (IS_WINDOWS && this.outcome === null) spawnSync('taskkill', ['/T', '/F', '/PID', String(this.#child.pid)])
     this.signal('SIGKILL')
@@ -95,4 +134,28 @@ export class ProcessTree {
     this.#groups.add(id)
     this.#guard?.stdin?.write(`${id}\n`)
   }
+}
+
+/** Lists the processes of the machine, without zombies. Slim Linux images have no `ps`, and macOS has no /proc. */
+function listProcesses(): ProcessEntry[] {
+  const fromProc = (id: string): string => {
+    try {
+      const fields = readFileSync(`/proc/${id}/stat`, 'latin1').split(') ').at(-1)!.split(' ', 3)
+      return [id, ...fields, ...readFileSync(`/proc/${id}/cmdline`, 'latin1').split('\0')].join(' ')
+    } catch {
+      return ''
+    }
+  }
+  const columns = ['pid=', 'state=', 'ppid=', 'pgid=', 'args='].flatMap(column => ['-o', column])
+  const lines =
+    process.platform === 'linux'
+      ? readdirSync('/proc')
+          .filter(name => /^\d+$/.test(name))
+          .map(fromProc)
+      : (spawnSync('ps', ['-A', ...columns], { encoding: 'utf8' }).stdout ?? '').split('\n')
+  return lines.flatMap(line => {
+    const [id, state = 'Z', parent, group, ...words] = line.trim().split(/\s+/)
+    if (state.startsWith('Z')) return []
+    return { id: Number(id), parent: Number(parent), group: Number(group), command: words.join(' ') }
+  })
 }

@@ -1,4 +1,5 @@
 /** Recognizes the client library from its requests, and gives advice on how to fix what the check has found. */
+import type { Entry } from './ledger.js'
 import type { Trial } from './trial.js'
 
 interface Client {
@@ -9,6 +10,10 @@ interface Client {
   readonly commit: string
   /** True if the client auto-commits every 5 s by default, even the offset of a record that is still in progress. */
   readonly commitsInBackground?: boolean
+  /** Advice on how to wait for the writes to an output topic, and how to see their errors. */
+  readonly flush?: string
+  /** Advice for an error in the work. */
+  readonly error?: string
   /** Advice for records that are lost at a shutdown or rebalance. */
   readonly stop?: string
   /** Advice on how to resume at the committed offset. */
@@ -16,6 +21,8 @@ interface Client {
 }
 
 const STORE_LATER = 'stores an offset when it hands out the record, and commits it in the background.'
+const DELIVERY_REPORTS =
+  'Call flush(), and check the delivery reports: neither produce() nor flush() raises their errors.'
 
 /** The known client libraries. The first match wins, so a framework must come before the client that it is built on. */
 const CLIENTS: readonly Client[] = [
@@ -23,6 +30,7 @@ const CLIENTS: readonly Client[] = [
     name: 'FastStream',
     sign: /^faststream/,
     commitsInBackground: true,
+    error: 'FastStream retries only with AckPolicy.NACK_ON_ERROR, and only if the handler raises.',
     commit:
       'FastStream commits in the background by default (AckPolicy.ACK_FIRST). Pass ack_policy=AckPolicy.NACK_ON_ERROR ' +
       'to the subscriber, and await all work in the handler.',
@@ -39,6 +47,7 @@ const CLIENTS: readonly Client[] = [
     name: 'confluent-kafka',
     sign: /^confluent-kafka-python/,
     commitsInBackground: true,
+    flush: DELIVERY_REPORTS,
     commit:
       `By default, confluent-kafka ${STORE_LATER} Set 'enable.auto.offset.store': False, and call ` +
       'consumer.store_offsets(message) after the work.',
@@ -54,12 +63,14 @@ const CLIENTS: readonly Client[] = [
     name: 'librdkafka',
     sign: /^confluent-kafka-|rdkafka/,
     commitsInBackground: true,
+    flush: DELIVERY_REPORTS,
     commit: `By default, librdkafka ${STORE_LATER} Set enable.auto.offset.store=false, and store it after the work.`,
   },
   {
     name: 'aiokafka',
     sign: /^aiokafka/,
     commitsInBackground: true,
+    flush: 'send() only queues a record. Await the future that it returns, or use send_and_wait().',
     commit:
       `By default, aiokafka ${STORE_LATER} Pass enable_auto_commit=False, and call await consumer.commit() ` +
       'after the work on all records that you have taken.',
@@ -67,6 +78,7 @@ const CLIENTS: readonly Client[] = [
   {
     name: 'kafka-python',
     sign: /^kafka-python/,
+    flush: 'Call get() on the future that send() returns: flush() does not raise its error.',
     commit:
       'kafka-python commits the records of a poll at the next poll, and on close(). Finish them before that. With ' +
       'threads or a queue, pass enable_auto_commit=False, and commit the offsets of finished records yourself.',
@@ -74,6 +86,8 @@ const CLIENTS: readonly Client[] = [
   {
     name: 'kafkajs',
     sign: /^kafkajs|^RoundRobinAssigner$/,
+    flush: 'Await producer.send().',
+    error: 'kafkajs retries if eachMessage or eachBatch throws.',
     commit:
       'kafkajs commits a record once eachMessage or eachBatch has resolved. Await all work in the handler, and let ' +
       'its errors propagate. If you call commitOffsets() or resolveOffset(), do so after the work.',
@@ -82,6 +96,8 @@ const CLIENTS: readonly Client[] = [
   {
     name: 'the Java client',
     sign: /^apache-kafka-java/,
+    flush: 'Call get() on the Future that send() returns: flush() does not throw its error.',
+    error: "Spring's DefaultErrorHandler skips a record after its last attempt, unless it has a recoverer.",
     commit:
       'The Java client commits the records of a poll at the next poll, and on close(). Finish them before that. With ' +
       'threads or a queue, set enable.auto.commit=false, and commit the offsets of finished records yourself.',
@@ -89,13 +105,20 @@ const CLIENTS: readonly Client[] = [
   {
     name: 'franz-go',
     sign: /^kgo$/,
+    flush: 'Use ProduceSync(), or call Flush() and check the error of each promise.',
     commit: 'Finish all records before the next poll, or use AutoCommitMarks() and MarkCommitRecords() after the work.',
   },
-  { name: 'Sarama', sign: /^sarama/i, commit: 'Call session.MarkMessage() after the work, not before.' },
+  {
+    name: 'Sarama',
+    sign: /^sarama/i,
+    flush: 'Use a SyncProducer, or mark a message when Successes() has its result.',
+    commit: 'Call session.MarkMessage() after the work, not before.',
+  },
   {
     name: 'kafka-go',
     sign: /segmentio\/kafka-go/,
-    commit: 'ReadMessage() commits before the work. Call FetchMessage(), and CommitMessages() after the work.',
+    flush: 'Use a Writer without Async, and check the error of WriteMessages().',
+    commit: 'Call CommitMessages() after the work. Read with FetchMessage(), because ReadMessage() commits at once.',
   },
 ]
 
@@ -107,7 +130,22 @@ const GENERAL = {
   share: 'Acknowledge a record only after the work. Use explicit acknowledgement if the work outlasts the next poll.',
   transaction: 'Write and flush all results of a record before you commit the transaction that has its offset.',
   resume: 'Resume at the committed offset. Do not seek to the end of the log, and set auto.offset.reset=earliest.',
-  flush: 'If the work was done, flush it before the commit: a crash loses what a process has only buffered.',
+  flush:
+    'The offset was committed before the broker had acknowledged the result. Flush the producer, and commit or store ' +
+    'the offset only after the work and the flush.',
+  overtaken:
+    'A later record overtook this one, and its commit covers all earlier offsets of the partition. Commit or store ' +
+    'an offset only when all records before it are finished: wait for the whole batch, or track the lowest ' +
+    'unfinished offset.',
+  error:
+    'The work failed, and the consumer swallowed the error and went on. Any later commit covers the failed record ' +
+    'too. Retry until the work succeeds, write the record to a dead letter topic, or exit without a commit.',
+  outage:
+    'The consumer survives one error, but gives a record up if the errors last for a few seconds. After the last ' +
+    'retry, write the record to a dead letter topic, or exit without a commit.',
+  severalResults:
+    'Records gave several results without any fault. If that is intended, use a --done-command or --done that lists ' +
+    'each record once.',
   repeated:
     'Kafka delivers a record again after a crash. Make the work idempotent, for example with a unique key in the ' +
     'database, or write the results and the offsets in one Kafka transaction. Do not report a duplicate that you ' +
@@ -117,10 +155,11 @@ const GENERAL = {
     'result in one database transaction, or write the mark last.',
   sigterm: 'At shutdown, finish the records in work, or commit only finished ones. Closing a consumer may commit too.',
   rebalance: 'When partitions are revoked, finish the records in work, or commit only finished ones.',
-  parallel:
-    'Several records were unfinished, so the work probably continues in threads, tasks or a queue. Commit or store ' +
-    'an offset only when all records before it are finished.',
-  explicit: 'The commit seems to come from your code, not from a timer. Move it behind the work.',
+  buffered:
+    'The commit covered several unfinished records, which wait in a batch, a queue or tasks. Flush or await them, and ' +
+    'commit or store their offsets only after the work.',
+  inWork: 'The record was committed while it was still in work. Commit or store its offset only after the work.',
+  explicit: 'The commit seems to come from your code, not from a timer.',
   grace: 'If the consumer saves records and finishes them later, allow more time with --grace.',
   order: 'Finish a record before you start the next one with the same key.',
   // https://github.com/confluentinc/librdkafka/issues/5511
@@ -142,33 +181,38 @@ export function adviceFor(trial: Trial): string[] {
   const usesLibrdkafka = [...watch.signs].some(sign => /^confluent-kafka-|rdkafka/.test(sign))
   const mayHangInLibrdkafka = usesLibrdkafka && watch.producers.size > 0 && ledger.scenario === 'broker-restart'
   return [
-    ...(counts.lost > 0 ? adviceForLoss(trial) : []),
+    ...(ledger.firstLost === null ? [] : adviceForLoss(trial, ledger.firstLost)),
     counts.stalled > 0 && (mayHangInLibrdkafka ? GENERAL.rebootstrap : GENERAL.stalled),
+    ledger.hasRepeatedWithoutFault && plan.exactlyOnce === true && GENERAL.severalResults,
     counts.repeated > 0 && plan.exactlyOnce === true && GENERAL.repeated,
     counts['out of order'] > 0 && GENERAL.order,
   ].filter(text => text !== false)
 }
 
 /**
- * Returns the advice for lost records. It begins with specific advice, based on how the records were lost. The general
- * advice on client configs comes later, because the user may have set those configs correctly already.
+ * Returns the advice for a lost record. What we have observed decides the advice, and the client only adds its words.
+ * So a consumer that already commits after the work is not told to do so.
  */
-function adviceForLoss({ ledger, watch, plan, earlyCommit }: Trial): string[] {
+function adviceForLoss({ ledger, watch, plan }: Trial, { offset, passed, fault, isMarkedAsSeen }: Entry): string[] {
   const client = recognize(watch.signs)
-  const passings = [...ledger.open].flatMap(({ passed }) => passed ?? [])
-  if (passings.some(({ kind }) => kind === 'skipped')) return [client?.resume ?? GENERAL.resume]
-  const { scenario, cause = '' } = passings[0] ?? {}
-  if (passings.length > 0 && passings.every(({ kind }) => kind === 'dropped')) return [GENERAL.dropped]
+  const flush = plan.output !== undefined && client?.flush
+  const { kind, scenario, commit, cause = '' } = passed ?? {}
+  const joined = (...parts: (string | false | undefined)[]) => parts.filter(Boolean).join(' ')
+  if (kind === 'skipped') return [client?.resume ?? GENERAL.resume]
+  if (!ledger.hasFinishedLate) {
+    if (isMarkedAsSeen ?? kind === 'dropped') return [GENERAL.dropped]
+    if (scenario === 'work-error' || (scenario === 'slow-work' && fault === 'error')) {
+      return [joined(GENERAL[fault === 'outage' ? 'outage' : 'error'], flush || client?.error)]
+    }
+  }
   if (watch.isShareGroup) return [GENERAL.share]
   if (cause.startsWith('Txn')) return [GENERAL.transaction]
+  if (scenario === 'sigterm' || scenario === 'rebalance') return [joined(GENERAL[scenario], client?.stop)]
 
-  const settings = client?.commit ?? GENERAL.commit
-  let first: string | undefined
-  if (scenario === 'sigterm' || scenario === 'rebalance') first = `${GENERAL[scenario]} ${client?.stop ?? ''}`.trim()
-  else if (client?.commitsInBackground && earlyCommit !== null) {
-    if (earlyCommit.count > 1) first = GENERAL.parallel
-    else if (earlyCommit.gapMs < TIMER_MS_MIN) first = GENERAL.explicit
-  }
-  const last = plan.output === undefined ? GENERAL.grace : GENERAL.flush
-  return first === undefined ? [settings, last] : [first, `If you have not done so yet: ${settings}`, last]
+  const isTimer = commit === undefined || commit.gapMs >= TIMER_MS_MIN
+  const settings = client?.commitsInBackground && !isTimer ? GENERAL.explicit : (client?.commit ?? GENERAL.commit)
+  const ifAutomatic = isTimer ? [`If the client commits automatically: ${settings}`] : []
+  if (offset < (commit?.newestFinished ?? 0) && !ledger.commitsBeforeWork) return [GENERAL.overtaken, ...ifAutomatic]
+  if (plan.output !== undefined) return [joined(GENERAL.flush, flush), ...ifAutomatic]
+  return [joined(commit?.count === 1 ? GENERAL.inWork : GENERAL.buffered, settings), GENERAL.grace]
 }

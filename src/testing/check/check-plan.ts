@@ -7,16 +7,24 @@ import { parseDuration } from '../../runtime/duration.js'
 import type { Millis } from '../../runtime/ports.js'
 import { parseTopicName } from '../controls/data/topic-input.js'
 import type { CheckOptions, CheckScenario } from './check-types.js'
+import { type Dependency, parseDependency } from './dependency-address.js'
 
 export const SCENARIO_NAMES: readonly CheckScenario[] = [
   'commit-crash',
   'work-crash',
+  'slow-work',
+  'work-error',
   'rebalance',
   'sigterm',
   'broker-restart',
   'lost-response',
 ]
+/** The scenarios that need a dependency or an output topic. */
+export const SINK_SCENARIOS: readonly CheckScenario[] = ['slow-work', 'work-error']
+/** This many scenarios at the start of `SCENARIO_NAMES` keep their order. */
+const ORDERED = 4
 const FIELDS = [
+  ...['doneCommand', 'dependencies'],
   ...['command', 'topic', 'group', 'done', 'output', 'finished', 'records', 'keys', 'partitions', 'scenarios'],
   ...['seed', 'exactlyOnce', 'timeout', 'grace', 'deadLetters', 'env', 'cwd', 'onProgress', 'signal'],
 ]
@@ -26,6 +34,9 @@ const PARTITIONS_MAX = 100
 export interface CheckPlan extends CheckOptions {
   /** The scenarios in the order in which they run. */
   readonly scenarios: readonly CheckScenario[]
+  /** True if the user has chosen the scenarios. */
+  readonly isSelection: boolean
+  readonly relayed: readonly Dependency[]
   readonly seed: number
   readonly timeoutMs: Millis
   readonly graceMs: Millis
@@ -46,13 +57,14 @@ export function planOf(options: CheckOptions): CheckPlan {
   place.at('partitions').integer(options.partitions, 1, PARTITIONS_MAX)
   place.at('exactlyOnce').flag(options.exactlyOnce)
   place.at('env').entries(options.env ?? {}, "{ LOG_LEVEL: 'info' }")
-  for (const name of ['done', 'cwd'] as const) if (options[name] !== undefined) place.at(name).text(options[name])
+  for (const name of ['done', 'doneCommand', 'cwd'] as const)
+    if (options[name] !== undefined) place.at(name).text(options[name])
   for (const name of ['finished', 'onProgress'] as const) {
     if (typeof (options[name] ?? planOf) !== 'function') throw place.at(name).error('expected a function')
   }
 
-  if ([done, output, finished].filter(source => source !== undefined).length !== 1) {
-    throw place.error('set exactly one of done, output and finished, to say when a record is finished')
+  if ([done, options.doneCommand, output, finished].filter(source => source !== undefined).length !== 1) {
+    throw place.error('set exactly one of done, output and finished, or doneCommand, to say when a record is finished')
   }
   const deadLetters = place.at('deadLetters').list(options.deadLetters ?? [])
   for (const [name, others] of Object.entries({ output: output === undefined ? [] : [output], deadLetters })) {
@@ -64,12 +76,21 @@ export function planOf(options: CheckOptions): CheckPlan {
     throw place.at('records').error('expected at least one record')
   }
 
+  const names = place.at('dependencies')
+  const variables = { ...process.env, ...options.env }
+  const relayed = unique(names.list(options.dependencies ?? [])).map(name =>
+    parseDependency(names.text(name), variables, names),
+  )
+  const hasSink = relayed.length > 0 || output !== undefined
+
   const seed = place.at('seed').integer(options.seed, 0) ?? randomInt(1_000_000)
   return {
     ...options,
     done: done && resolve(cwd ?? '.', done),
     seed,
-    scenarios: orderOf(options.scenarios, seed, place.at('scenarios')),
+    scenarios: orderOf(options.scenarios, seed, hasSink, place.at('scenarios')),
+    isSelection: options.scenarios !== undefined,
+    relayed,
     timeoutMs: parseDuration(options.timeout ?? '40s', 'timeout'),
     graceMs: parseDuration(options.grace ?? '3s', 'grace'),
   }
@@ -81,17 +102,20 @@ export function chance(seed: number, decision: string): number {
 }
 
 /**
- * Validates the scenario names, and shuffles them by the seed. Two scenarios have a fixed place. 'commit-crash' runs
+ * Validates the scenario names, and shuffles them by the seed. Four scenarios have a fixed place. 'commit-crash' runs
  * first, because it finds most losses. 'work-crash' runs second, because it restarts the consumer many times, and a
- * restart is quick only while the consumer has few records to process again.
+ * restart is quick only while the consumer has few records to process again. 'slow-work' comes before 'work-error',
+ * so that an early commit is not taken for a swallowed error.
  */
-function orderOf(given: unknown, seed: number, place: Place): CheckScenario[] {
+function orderOf(given: unknown, seed: number, hasSink: boolean, place: Place): CheckScenario[] {
   const usual = SCENARIO_NAMES.filter(name => name !== 'sigterm' || process.platform !== 'win32')
-  const names = unique(place.list(given ?? usual)) as CheckScenario[]
+  const applies = (name: CheckScenario) => hasSink || !SINK_SCENARIOS.includes(name)
+  const names = unique(place.list(given ?? usual.filter(applies))) as CheckScenario[]
   if (names.length === 0) throw place.error('expected at least one scenario')
   for (const name of names) {
+    if (!applies(name)) throw place.error(`${name} needs a dependency or an output topic`)
     if (usual.includes(name)) continue
     throw place.error(`allowed are ${usual.join(', ')}${suggestion(String(name), usual)}`)
   }
-  return sortedBy(names, name => (name.endsWith('crash') ? usual.indexOf(name) - 2 : chance(seed, name)))
+  return sortedBy(names, name => (usual.indexOf(name) < ORDERED ? usual.indexOf(name) - ORDERED : chance(seed, name)))
 }

@@ -1,10 +1,18 @@
 import type { RecordToProduce } from '../controls/data/data-types.js'
 
-export type CheckScenario = 'commit-crash' | 'work-crash' | 'rebalance' | 'sigterm' | 'broker-restart' | 'lost-response'
+export type CheckScenario =
+  | 'commit-crash'
+  | 'work-crash'
+  | 'slow-work'
+  | 'work-error'
+  | 'rebalance'
+  | 'sigterm'
+  | 'broker-restart'
+  | 'lost-response'
 
 /**
- * Describes the consumer to check. Set exactly one of `done`, `output` and `finished`: they tell the check which
- * records the consumer has finished processing.
+ * Describes the consumer to check. Set exactly one of `done`, `doneCommand`, `output` and `finished`: they tell the
+ * check which records the consumer has finished processing.
  */
 export interface CheckOptions {
   /** The program and its arguments. It gets KAFKA_BOOTSTRAP_SERVERS in its environment. No shell is used. */
@@ -18,12 +26,19 @@ export interface CheckOptions {
    * ignored.
    */
   readonly done?: string | undefined
+  /** A shell command that prints the keys of all finished records, one per line. If it fails, the call rejects. */
+  readonly doneCommand?: string | undefined
   /** An output topic. For each finished record, the consumer writes a record with the same key to this topic. */
   readonly output?: string | undefined
   /** Returns the keys of all finished records, oldest first. A key appears twice if it was finished twice. */
   readonly finished?: (() => Iterable<string | number> | Promise<Iterable<string | number>>) | undefined
   /** Retry and dead letter topics. A record counts as finished once a record with its key appears in one of them. */
   readonly deadLetters?: readonly string[] | undefined
+  /**
+   * The names of environment variables with the URL or HOST:PORT of a database or service that the work uses. The
+   * consumer gets the address of a relay instead, which delays, holds and cuts its requests.
+   */
+  readonly dependencies?: readonly string[] | undefined
 
   /**
    * The records to write: a list, or a function that returns the record at an index. When the check has used up a list,
@@ -37,7 +52,7 @@ export interface CheckOptions {
   readonly keys?: number | undefined
   /** The number of partitions of `topic`. Default: an existing topic keeps its number, and a new topic gets 3. */
   readonly partitions?: number | undefined
-  /** The scenarios to run. Default: all. */
+  /** The scenarios to run. Default: all that apply. */
   readonly scenarios?: readonly CheckScenario[] | undefined
   /** The random seed for the order of the scenarios and the timing of the crashes. Default: a random number. */
   readonly seed?: number | undefined
@@ -88,8 +103,8 @@ export interface CheckReport {
   readonly verdict: CheckVerdict
   readonly seed: number
   readonly scenarios: readonly CheckedScenario[]
-  /** The number of records that were written, and the number of findings of each kind. */
-  readonly counts: Readonly<Record<'written' | CheckFinding['kind'], number>>
+  /** The number of records that were written and filtered, and the number of findings of each kind. */
+  readonly counts: Readonly<Record<'written' | 'filtered' | CheckFinding['kind'], number>>
   /** The first 1,000 findings of each kind. */
   readonly findings: readonly CheckFinding[]
   /** The client library, if the broker has recognized it. */
@@ -97,6 +112,8 @@ export interface CheckReport {
   /** What to change in the consumer. */
   readonly advice: readonly string[]
   readonly warnings: readonly string[]
+  /** What the check has not tried, so that a pass says nothing about it. */
+  readonly untried: readonly string[]
   /** The end of the command's output. */
   readonly output: string
   readonly durationMs: number

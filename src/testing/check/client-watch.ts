@@ -1,5 +1,7 @@
 /** Reads the requests of the consumer, and finds the commits among them. */
+
 import { entryOf } from '../../base/lists.js'
+import { now } from '../../runtime/node/real-time.js'
 import type { ServerConnection } from '../../server/connection.js'
 import { type ApiBody, type ClientRequest, readRequestBody } from '../../services/trace/client-request.js'
 
@@ -16,6 +18,8 @@ export interface CommittedRange {
 export interface SeenRequest {
   readonly isFetch: boolean
   readonly isProduce: boolean
+  /** True if a member asks to join the checked group. */
+  readonly isJoin: boolean
   /**
    * The offsets that the request commits for the checked topic and group. Empty if the request is not such a commit.
    */
@@ -42,6 +46,8 @@ export class ClientWatch {
   readonly producers = new Map<string, ServerConnection>()
   hasMembers = false
   isShareGroup = false
+  /** When a member left the group, or Infinity if a member has been heard from since. */
+  leftAt = Infinity
   readonly #group: string
   readonly #topic: { readonly name: string; readonly id: string }
   /**
@@ -65,6 +71,7 @@ export class ClientWatch {
     if (body.transactionalId) this.producers.set(body.transactionalId, connection)
     this.hasMembers ||= isOwn && /^JoinGroup|GroupHeartbeat$/.test(api)
     this.isShareGroup ||= isOwn && api.startsWith('Share')
+    if (isOwn) this.leftAt = api === 'LeaveGroup' || body.memberEpoch < 0 ? now() : Infinity
     if (api === 'Produce') this.writers.add(connection)
 
     const isFetch = api === 'Fetch' || api === 'ShareFetch'
@@ -74,7 +81,8 @@ export class ClientWatch {
       if (!this.fetched.has(partition ?? partitionIndex)) starts.push([partition ?? partitionIndex, fetchOffset])
       this.fetched.add(partition ?? partitionIndex)
     }
-    return { isFetch, isProduce: api === 'Produce', starts, ranges: this.#rangesOf(api, body, isOwn) }
+    const isJoin = isOwn && (api === 'JoinGroup' || body.memberEpoch === 0)
+    return { isFetch, isJoin, isProduce: api === 'Produce', starts, ranges: this.#rangesOf(api, body, isOwn) }
   }
 
   #rangesOf(api: string, body: ApiBody, isOwn: boolean): CommittedRange[] {

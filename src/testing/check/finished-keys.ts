@@ -1,9 +1,12 @@
-/** The three ways in which a consumer says that it has finished a record: a file, a topic, and a function. */
+/** The sources that say which records the consumer has finished: a file, a topic, a function, and a command. */
+
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { addCount } from '../../base/lists.js'
-import { pause } from '../../runtime/node/real-time.js'
+import { now, pause } from '../../runtime/node/real-time.js'
+import type { Millis } from '../../runtime/ports.js'
 import type { CheckPlan } from './check-plan.js'
 import type { CheckTarget } from './check-target.js'
+import { runDoneCommand } from './done-command.js'
 
 /**
  * A source of the consumer's reports. Each report is a *line*: the key of a finished record, optionally followed by a
@@ -14,6 +17,10 @@ export interface FinishedKeys {
   readonly name: string
   /** True once the file has become shorter, which means that the consumer overwrites it instead of appending. */
   hasShrunk?: boolean
+  /** The start of the text after the last line break. */
+  rest?: string
+  /** How long a read takes, if reads are too expensive to repeat all the time. */
+  costMs?: Millis
   /** Returns the lines that were added since the previous call. */
   next(): Promise<string[]>
   /** Returns the lines that `next` would return if the open transactions were committed. */
@@ -21,11 +28,19 @@ export interface FinishedKeys {
 }
 
 const READ_BYTES_MAX = 64 * 1024 * 1024
-const RETRIES = { max: 60, pauseMs: 50 }
+const RETRIES = { forMs: 3000, pauseMs: 50 }
+const REST_BYTES_MAX = 1024
 
-export function finishedKeysOf({ done, output, finished }: CheckPlan, target: CheckTarget): FinishedKeys {
+export function finishedKeysOf(plan: CheckPlan, target: CheckTarget): FinishedKeys {
+  const { done, output, finished } = plan
   if (done !== undefined) return fromFile(done)
-  return output === undefined ? fromFunction(finished!) : fromTopics([output], target)
+  if (output !== undefined) return fromTopics([output], target)
+  if (finished === undefined) return fromCommand(plan)
+  return { name: 'the result of finished()', next: additionsTo(() => patiently(finished, plan)) }
+}
+
+function linesOf(text: string): string[] {
+  return text.split('\n').flatMap(line => line.trim() || [])
 }
 
 function fromFile(path: string): FinishedKeys {
@@ -49,10 +64,8 @@ function fromFile(path: string): FinishedKeys {
       const bytes = Buffer.alloc(Math.min(stats.size - position, READ_BYTES_MAX))
       const length = bytes.subarray(0, readSync(file, bytes, 0, bytes.length, position)).lastIndexOf(0x0a) + 1
       position += length
-      return bytes
-        .toString('utf8', 0, length)
-        .split('\n')
-        .flatMap(line => line.trim() || [])
+      source.rest = bytes.toString('utf8', length, length + REST_BYTES_MAX)
+      return linesOf(bytes.toString('utf8', 0, length))
     } finally {
       closeSync(file)
     }
@@ -83,10 +96,33 @@ export function fromTopics(topics: readonly string[], { kafka, inside }: CheckTa
   return { name: `the topic ${topics.join()}`, next: () => read(false), pending: () => read(true) }
 }
 
-function fromFunction(finished: NonNullable<CheckPlan['finished']>): FinishedKeys {
+function fromCommand(plan: CheckPlan): FinishedKeys {
+  let isFirst = true
+  let hadLines = false
+  const read = async (): Promise<string[]> => {
+    const startedAt = now()
+    const lines = linesOf(await runDoneCommand(plan))
+    source.costMs = now() - startedAt
+    // A pipeline has the status of its last command, so it can fail with status 0.
+    if (hadLines && lines.length === 0) throw new TypeError('check.doneCommand: the command no longer prints any key')
+    hadLines = !isFirst && lines.length > 0
+    return lines
+  }
+  const list = async (): Promise<string[]> => {
+    // The first read comes before the consumer has started, which may have to create its tables.
+    const lines = await (isFirst ? read().catch(() => []) : patiently(read, plan))
+    isFirst = false
+    return lines
+  }
+  const source: FinishedKeys = { name: 'the output of the done command', costMs: 1, next: additionsTo(list) }
+  return source
+}
+
+/** Turns a function that lists all keys into one that lists the new keys. */
+function additionsTo(list: NonNullable<CheckPlan['finished']>): FinishedKeys['next'] {
   const reported = new Map<string, number>()
-  const next = async (): Promise<string[]> => {
-    const keys = await patiently(finished)
+  return async () => {
+    const keys = await list()
     if (typeof keys !== 'object' || typeof keys?.[Symbol.iterator] !== 'function') {
       throw new TypeError('check.finished: expected a function that returns a list of keys')
     }
@@ -98,19 +134,20 @@ function fromFunction(finished: NonNullable<CheckPlan['finished']>): FinishedKey
       return true
     })
   }
-  return { name: 'the result of finished()', next }
 }
 
 /**
  * Runs `query`, and retries it for a few seconds if it fails. The check may have paused the consumer while the consumer
  * holds a lock in its database.
  */
-async function patiently<T>(query: () => T | Promise<T>): Promise<T> {
-  for (let retries = 0; ; retries++) {
+async function patiently<T>(query: () => T | Promise<T>, { signal }: CheckPlan): Promise<T> {
+  for (let failedAt: Millis | undefined; ; ) {
     try {
       return await query()
     } catch (error) {
-      if (retries === RETRIES.max) throw error
+      failedAt ??= now()
+      if (signal?.aborted) throw signal.reason ?? error
+      if (now() - failedAt >= RETRIES.forMs) throw error
       await pause(RETRIES.pauseMs)
     }
   }

@@ -5,6 +5,7 @@ import { ProcessTree } from '../../runtime/node/process-tree.js'
 import type { CheckPlan } from './check-plan.js'
 import { type CheckTarget, NotShown } from './check-target.js'
 import type { ClientWatch } from './client-watch.js'
+import type { Relay } from './relay.js'
 
 const OUTPUT_LENGTH_MAX = 8192
 const DISCONNECT_MS_MAX = 10_000
@@ -18,8 +19,10 @@ export class Instances {
   readonly #plan: CheckPlan
   readonly #target: CheckTarget
   readonly #watch: ClientWatch
+  readonly #relays: readonly Relay[]
 
-  constructor(plan: CheckPlan, target: CheckTarget, watch: ClientWatch) {
+  constructor(plan: CheckPlan, target: CheckTarget, watch: ClientWatch, relays: readonly Relay[]) {
+    this.#relays = relays
     this.#plan = plan
     this.#target = target
     this.#watch = watch
@@ -34,6 +37,7 @@ export class Instances {
       OTTLA_CHECK_INSTANCE: String(this.running.length + 1),
       ...this.#plan.env,
     }
+    for (const { variables } of this.#relays) Object.assign(env, variables)
     const onOutput = (text: string): void => {
       this.output = (this.output + text).slice(-OUTPUT_LENGTH_MAX)
     }
@@ -47,13 +51,16 @@ export class Instances {
     }
   }
 
-  signal(name: 'SIGSTOP' | 'SIGCONT' | 'SIGTERM'): void {
-    for (const tree of this.running) tree.signal(name)
+  /** Pauses or resumes the consumer's processes, and its requests in the relays. */
+  freeze(isFrozen: boolean): void {
+    for (const tree of this.running) tree.signal(isFrozen ? 'SIGSTOP' : 'SIGCONT')
+    for (const relay of this.#relays) relay.freeze(isFrozen)
   }
 
   kill(trees = this.running): void {
     for (const tree of trees) tree.kill()
     this.running = this.running.filter(tree => !trees.includes(tree))
+    if (this.running.length === 0) for (const relay of this.#relays) relay.cut()
   }
 
   /**

@@ -1,16 +1,26 @@
-import { entryOf, groupBy } from '../../base/lists.js'
+import { entryOf } from '../../base/lists.js'
 import { shown } from '../../base/place.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { RecordPosition } from '../controls/data/data-types.js'
 import { NotShown } from './check-target.js'
 import type { CheckFinding, CheckScenario } from './check-types.js'
 import type { CommittedRange } from './client-watch.js'
+import type { WorkRecord } from './workload.js'
+
+/** What a record may have met: a held request, one failed request, many failed requests, or any other fault. */
+export type FaultKind = 'hold' | 'error' | 'outage' | 'other'
 
 /** A record that the check has written. */
-export interface Entry extends RecordPosition {
-  readonly key: string
-  readonly isCopy: boolean
+export interface Entry extends RecordPosition, WorkRecord {
   readonly writtenAt: Millis
+  /** True if the record was written to tell a filter from a loss. */
+  readonly isProbe?: boolean
+  /** The number of lines that the consumer has reported for the record. */
+  results?: number
+  /** The latest fault during which the record waited for the consumer. */
+  fault?: FaultKind
+  /** True if the record has no result, and yet the consumer skips it as a duplicate. */
+  isMarkedAsSeen?: boolean
   /** Set if the consumer has committed or skipped the record before processing it. Kafka will not redeliver it. */
   passed?: Passing
   /** True if the consumer may have been processing this record at a crash: it was next in line in its partition. */
@@ -29,14 +39,31 @@ export interface Passing {
   readonly kind: 'early' | 'dropped' | 'skipped'
   readonly scenario: CheckScenario
   readonly cause: string
+  readonly at: Millis
+  /** The commit that has passed the record. */
+  readonly commit?: Commit & {
+    /** The number of unfinished records that it covered. */
+    readonly count: number
+    /** The committed offset, and the highest offset of the partition that was finished then. */
+    readonly to: number
+    readonly newestFinished: number
+  }
+}
+
+export interface Commit {
+  readonly at: Millis
+  /** The time since the previous commit, or since the process began to fetch. */
+  readonly gapMs: Millis
+  /** The records whose results are in the transaction that this commit ends. */
+  readonly inTransaction?: ReadonlySet<Entry | undefined>
 }
 
 const FINDINGS_MAX = 1000
 
 /** Compares what the consumer has finished with what was written and committed, and collects the findings. */
 export class Ledger {
-  readonly counts = { written: 0, lost: 0, repeated: 0, 'out of order': 0, stalled: 0 }
-  readonly findings: CheckFinding[] = []
+  readonly counts = { written: 0, lost: 0, repeated: 0, 'out of order': 0, stalled: 0, filtered: 0 }
+  findings: CheckFinding[] = []
   /** The kinds of problems found in each scenario, including problems that did not fit into the `findings` list. */
   readonly kinds = new Map<CheckScenario, Set<CheckFinding['kind']>>()
   /** The unfinished records, oldest first. */
@@ -49,7 +76,22 @@ export class Ledger {
   /** The shortest time from writing a record to seeing it finished. */
   fastestMs = Infinity
   hasFinishedCopy = false
+  /** True once a record was finished after its commit. That proves an early commit, which no filter can explain. */
+  hasFinishedLate = false
+  /** True once the newest record of a commit was finished after that commit. */
+  commitsBeforeWork = false
+  hasRepeatedWithoutFault = false
   hasSkipped = false
+  /** The most records that were finished between two commits. */
+  largestBatch = 0
+  /** A record is finished when it has this many results. */
+  resultsPerRecord = 1
+  filtersByKey = false
+  firstFiltered: Entry | null = null
+  firstLost: Entry | null = null
+  firstFaultAt = Infinity
+  /** The fault that lasts right now, so that it can hit new records too. */
+  lastingFault: FaultKind | null = null
   /** True if the consumer starts at the log end offset when a partition has no committed offset. */
   startsAtEnd = false
   /** The first key that the consumer reported as processed, but that matches no record written by this check. */
@@ -60,11 +102,17 @@ export class Ledger {
    */
   overtaking: string | null = null
   readonly #byKey = new Map<string, Entry[]>()
-  readonly #repeated = new Set<Entry>()
-  /** The records that count as finished only because they have appeared in a retry or dead letter topic. */
-  readonly #handedOver = new Set<Entry>()
-  readonly #commits = new Map<number, string>()
-  #fault: { readonly text: string; readonly commits: ReadonlyMap<number, string> } | null = null
+  /** The `backlog` of each partition, oldest first. */
+  readonly #backlogs = new Map<number, Set<Entry>>()
+  #waiting: Entry[] = []
+  /** The highest finished offset of each partition. */
+  readonly #newest = new Map<number, number>()
+  #newestWrittenAt = -Infinity
+  #hasSharedKeys = false
+  #seemsToFilter = false
+  readonly #outOfOrder = new Set<Entry>()
+  readonly #commits = new Map<number, CommittedRange>()
+  #fault: { readonly text: string; readonly commits: ReadonlyMap<number, CommittedRange> } | null = null
 
   constructor(scenario: CheckScenario) {
     this.scenario = scenario
@@ -72,24 +120,96 @@ export class Ledger {
 
   /** The unfinished records that the consumer has not committed or skipped yet. */
   get backlog(): Entry[] {
-    return [...this.open].filter(entry => entry.passed === undefined)
+    return [...this.#backlogs.values()].flatMap(entries => [...entries])
+  }
+
+  /** The unfinished records that the consumer has committed or skipped. */
+  get passed(): Entry[] {
+    return [...this.open].filter(entry => entry.passed !== undefined)
+  }
+
+  /** The records that the consumer probably has yet to work on, whether or not it has committed them. */
+  get waiting(): readonly Entry[] {
+    this.#waiting = this.#waiting.filter(entry => this.open.has(entry) && !this.isBehind(entry))
+    return this.#waiting
+  }
+
+  /** True if a filter is the likely reason why a committed record has no result. */
+  get filters(): boolean {
+    return this.#seemsToFilter && !this.hasFinishedLate
+  }
+
+  isInBacklog(entry: Entry): boolean {
+    return this.open.has(entry) && entry.passed === undefined
+  }
+
+  /** Whether the consumer has finished a later record: of the same partition, or of any once this one is committed. */
+  isBehind({ partition, offset, passed, writtenAt }: Entry): boolean {
+    return offset < (this.#newest.get(partition) ?? 0) || (passed !== undefined && writtenAt < this.#newestWrittenAt)
   }
 
   add(entry: Entry): void {
-    entryOf(this.#byKey, entry.key, () => []).push(entry)
+    if (entryOf(this.#byKey, entry.key, () => []).push(entry) > 1) this.#hasSharedKeys = true
+    entryOf(this.#backlogs, entry.partition, () => new Set()).add(entry)
     this.open.add(entry)
+    if (entry.isProbe) return
+    this.#waiting.push(entry)
+    if (this.lastingFault !== null) entry.fault = this.lastingFault
     if (!this.#commits.has(entry.partition)) this.uncommitted.add(entry.partition)
     this.counts.written++
   }
 
-  /** Remembers the fault that the check has just injected, so that later duplicates can name it as their cause. */
-  onFault(text: string): void {
+  /** Stops tracking a record, so that its key can be written again. */
+  forget(entry: Entry): void {
+    this.#close(entry)
+    const others = this.#byKey.get(entry.key)!.filter(other => other !== entry)
+    if (others.length > 0) this.#byKey.set(entry.key, others)
+    else this.#byKey.delete(entry.key)
+  }
+
+  #close(entry: Entry): boolean {
+    this.#backlogs.get(entry.partition)!.delete(entry)
+    return this.open.delete(entry)
+  }
+
+  countFiltered(entry: Entry): void {
+    this.#seemsToFilter = true
+    this.firstFiltered ??= entry
+    this.counts.filtered++
+  }
+
+  /** Learns whether the consumer filters, and how many results a record gives. Does nothing after the first fault. */
+  learn(): void {
+    if (this.#fault !== null) return
+    this.#seemsToFilter = this.passed.length > 0
+    const entries = [...this.#byKey.values()].flat()
+    const complete = entries.filter(each => each.results && each.offset < (this.#commits.get(each.partition)?.to ?? 0))
+    const count = complete[0]?.results ?? 1
+    if (count === 1 || !complete.every(({ results }) => results === count)) return
+    // The further results of each record were taken for repeats.
+    this.resultsPerRecord = count
+    this.counts.repeated = 0
+    this.hasRepeatedWithoutFault = false
+    this.kinds.get(this.scenario)?.delete('repeated')
+    this.findings = this.findings.filter(({ kind }) => kind !== 'repeated')
+  }
+
+  /** Remembers the fault that the check has just injected, so that later findings can name it as their cause. */
+  onFault(text: string, nowMs: Millis, kind: FaultKind = 'other'): void {
     this.#fault = { text, commits: new Map(this.#commits) }
+    this.firstFaultAt = Math.min(this.firstFaultAt, nowMs)
+    for (const entry of this.waiting) if (entry.passed === undefined || entry.fault === undefined) entry.fault = kind
+  }
+
+  /** Notes that a held request has become an error, because the consumer has stopped waiting for it. */
+  onAbandoned(): void {
+    for (const entry of this.backlog) if (entry.fault === 'hold') entry.fault = 'error'
   }
 
   /** Marks the records that the consumer may have been processing when it was killed. */
   onCrash(): void {
-    for (const [oldest] of groupBy(this.backlog, entry => entry.partition).values()) oldest!.wasInterrupted = true
+    for (const [oldest] of this.#backlogs.values()) if (oldest !== undefined) oldest.wasInterrupted = true
+    this.#waiting = this.#waiting.filter(entry => entry.passed === undefined)
   }
 
   /**
@@ -111,18 +231,26 @@ export class Ledger {
 
   /**
    * Marks a record as finished, given the consumer's line for it ('KEY' or 'KEY OFFSET'). Reports a duplicate if the
-   * record was finished already.
+   * record was finished already. Returns the record if this line has finished it.
    */
-  finish(line: string, nowMs: Millis): void {
+  finish(line: string, nowMs: Millis): Entry | undefined {
     const entry = this.entryOf(line)
-    if (entry === undefined) this.strangeLine ??= line
-    else if (this.open.delete(entry)) this.#onFirstFinish(entry, nowMs)
-    else if (!this.#handedOver.delete(entry) && !this.#repeated.has(entry)) {
-      this.#repeated.add(entry)
-      const commit = this.#fault?.commits.get(entry.partition)
+    if (entry === undefined) {
+      this.strangeLine ??= line
+      return
+    }
+    entry.results = (entry.results ?? 0) + 1
+    if (entry.results === this.resultsPerRecord && this.#close(entry)) {
+      this.#onFirstFinish(entry, nowMs)
+      return entry
+    }
+    if (entry.results === this.resultsPerRecord + 1 && !entry.isProbe) {
+      const commit = this.#fault?.commits.get(entry.partition)?.text
+      this.hasRepeatedWithoutFault ||= this.#fault === null
       const after = `after ${this.#fault?.text}; the last commit before that was ${commit ?? 'none'}`
       this.report('repeated', entry, `it was finished again ${this.#fault === null ? 'without any fault' : after}`)
     }
+    return
   }
 
   /**
@@ -131,49 +259,67 @@ export class Ledger {
    */
   handOver(line: string): void {
     const entry = this.entryOf(line)
-    if (entry === undefined || !this.open.delete(entry)) return
-    this.#handedOver.add(entry)
-    this.finishedCount++
+    if (entry !== undefined && this.#close(entry)) this.finishedCount++
   }
 
   #onFirstFinish(entry: Entry, nowMs: Millis): void {
     this.finishedCount++
-    this.finishedSinceCommit++
+    this.largestBatch = Math.max(this.largestBatch, ++this.finishedSinceCommit)
     this.fastestMs = Math.min(this.fastestMs, nowMs - entry.writtenAt)
     this.hasFinishedCopy ||= entry.isCopy
-    const older = this.backlog.filter(other => other.partition === entry.partition && other.offset < entry.offset)
-    const twin = older.find(({ key }) => key === entry.key)
-    if (twin !== undefined) this.report('out of order', entry, `it was finished before offset ${twin.offset}`)
-    else if (older.length > 0 && this.#byKey.size === this.counts.written) {
-      this.overtaking ??= `offset ${entry.offset} of partition ${entry.partition} before offset ${older[0]!.offset}`
+    this.hasFinishedLate ||= entry.passed?.commit !== undefined
+    this.commitsBeforeWork ||= entry.passed?.commit?.to === entry.offset + 1
+    this.#newestWrittenAt = Math.max(this.#newestWrittenAt, entry.writtenAt)
+
+    // Judge the order only when the older record is finished. Until then, it may be filtered.
+    const { partition, offset, key } = entry
+    const newest = this.#newest.get(partition) ?? -1
+    if (offset > newest) this.#newest.set(partition, offset)
+    else if (!this.#hasSharedKeys)
+      this.overtaking ??= `offset ${newest} of partition ${partition} before offset ${offset}`
+    for (const twin of offset > newest ? [] : this.#byKey.get(key)!) {
+      if (twin.partition !== partition || twin.offset <= offset || !twin.results || this.#outOfOrder.has(twin)) continue
+      this.#outOfOrder.add(twin)
+      this.report('out of order', twin, `it was finished before offset ${offset}`)
     }
   }
 
   /** Notes that the consumer has committed `ranges`. Returns the records in them that it has not yet processed. */
-  commit(ranges: readonly CommittedRange[]): Entry[] {
+  commit(ranges: readonly CommittedRange[], { at, gapMs, inTransaction }: Commit): Entry[] {
     this.finishedSinceCommit = 0
-    return ranges.flatMap(({ partition, from, to, text }) => {
-      this.#commits.set(partition, text)
-      this.uncommitted.delete(partition)
-      const entries = this.#within(partition, from, to)
-      const isDropped = entries.length === 1 && entries[0]!.wasInterrupted === true
-      const cause = isDropped
-        ? `it was in work during a crash; then ${text} arrived, but the record was never finished`
-        : `${text} arrived before the record was finished`
-      for (const entry of entries)
-        entry.passed = { kind: isDropped ? 'dropped' : 'early', scenario: this.scenario, cause }
-      return entries
-    })
+    const covered = ranges.map(({ partition, from, to }) => this.#takeFromBacklog(partition, from, to))
+    const early = covered.flat().filter(entry => !inTransaction?.has(entry))
+    for (const [index, range] of ranges.entries()) {
+      const entries = covered[index]!
+      this.#commits.set(range.partition, range)
+      this.uncommitted.delete(range.partition)
+      const kind = entries.length === 1 && entries[0]!.wasInterrupted === true ? 'dropped' : 'early'
+      const cause =
+        kind === 'dropped'
+          ? `it was in work during a crash; then ${range.text} arrived, but the record was never finished`
+          : `${range.text} arrived before the record was finished`
+      const commit = {
+        at,
+        gapMs,
+        count: early.length,
+        to: range.to,
+        newestFinished: this.#newest.get(range.partition) ?? -1,
+      }
+      for (const entry of entries) {
+        entry.passed = { kind, scenario: this.scenario, cause, at, ...(!inTransaction?.has(entry) && { commit }) }
+      }
+    }
+    return early
   }
 
   /**
    * Notes the offset at which a new consumer process starts to fetch a partition. Unfinished records before that offset
    * have been skipped.
    */
-  resume(partition: number, offset: number): void {
-    const commit = this.#commits.get(partition)
+  resume(partition: number, offset: number, at: Millis): void {
+    const commit = this.#commits.get(partition)?.text
     const cause = `the restarted consumer began at offset ${offset}; its last commit was ${commit}`
-    for (const entry of this.#within(partition, 0, offset)) {
+    for (const entry of this.#takeFromBacklog(partition, 0, offset)) {
       if (commit === undefined) {
         // Do not count the record as lost. The group has no committed offset, and the user may have set
         // auto.offset.reset=latest on purpose.
@@ -181,16 +327,24 @@ export class Ledger {
         this.open.delete(entry)
       } else {
         this.hasSkipped = true
-        entry.passed = { kind: 'skipped', scenario: this.scenario, cause }
+        entry.passed = { kind: 'skipped', scenario: this.scenario, cause, at }
       }
     }
   }
 
-  #within(partition: number, from: number, to: number): Entry[] {
-    return this.backlog.filter(each => each.partition === partition && each.offset >= from && each.offset < to)
+  #takeFromBacklog(partition: number, from: number, to: number): Entry[] {
+    const backlog = this.#backlogs.get(partition)
+    const taken = []
+    for (const entry of backlog ?? []) {
+      if (entry.offset >= to) break
+      if (entry.offset >= from && backlog!.delete(entry)) taken.push(entry)
+    }
+    return taken
   }
 
-  report(kind: CheckFinding['kind'], { key, partition, offset }: Entry, cause: string, scenario = this.scenario): void {
+  report(kind: CheckFinding['kind'], entry: Entry, cause: string, scenario = this.scenario): void {
+    const { key, partition, offset } = entry
+    if (kind === 'lost') this.firstLost ??= entry
     entryOf(this.kinds, scenario, () => new Set()).add(kind)
     if (++this.counts[kind] <= FINDINGS_MAX) this.findings.push({ kind, scenario, key, partition, offset, cause })
   }

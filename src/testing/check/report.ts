@@ -1,14 +1,20 @@
+import { stripVTControlCharacters } from 'node:util'
 import { sortedBy } from '../../base/lists.js'
 import { shown } from '../../base/place.js'
 import type { Millis } from '../../runtime/ports.js'
 import { counted, printable } from '../../runtime/text.js'
 import { adviceFor, recognize } from './advice.js'
+import { SCENARIO_NAMES, SINK_SCENARIOS } from './check-plan.js'
 import type { CheckedScenario, CheckFinding, CheckReport, CheckScenario } from './check-types.js'
+import type { Relay } from './relay.js'
+import { RECORD_MS_MIN } from './scenarios.js'
 import type { Trial } from './trial.js'
 
 /** Whether a scenario was carried out, with a note for the report. The `Ledger` holds the problems that it found. */
 export interface Outcome {
   readonly hasHappened: boolean
+  /** True if the scenario does not apply to the consumer, and so does not count. */
+  readonly isLeftOut?: boolean
   readonly note: string
 }
 
@@ -17,6 +23,14 @@ const STARTS_AT_END =
   'The consumer starts at the end of a partition that has no committed offset. So it loses records if it crashes ' +
   'before its first commit, if partitions are added, or if its offsets expire. Set auto.offset.reset=earliest ' +
   "(kafkajs: fromBeginning: true; @platformatic/kafka: fallbackMode: 'earliest')."
+const SAVES =
+  'The consumer commits records before it has finished them. It finished them after a crash, so it seems to save them.'
+const OVERLAPS =
+  'The work on the records of a partition seems to overlap, and it was never held up. If each worker commits its own ' +
+  'offset, a crash loses a slow record. Add --dependency, or let a stub wait for a random time of up to 500 ms.'
+const UNTIMED =
+  'Without --dependency, the check cannot slow the work down. If a record takes under 25 ms, a commit before the ' +
+  'work can go unnoticed.'
 const NOT_RUN = 'not run'
 const FINDINGS_SHOWN = 3
 const OUTPUT_LINES_SHOWN = 15
@@ -27,25 +41,72 @@ const BUSY_LAG_MS = 2
 export function reportOf(trial: Trial, outcomes: ReadonlyMap<CheckScenario, Outcome>, durationMs: Millis): CheckReport {
   const { plan, ledger } = trial
   const failing = KINDS.slice(0, plan.exactlyOnce ? 3 : 2)
-  const scenarios = plan.scenarios.map((name): CheckedScenario => {
+  const hasFailed = (name: CheckScenario) => failing.some(kind => ledger.kinds.get(name)?.has(kind))
+  const counting = plan.scenarios.filter(name => !outcomes.get(name)?.isLeftOut || hasFailed(name))
+  const scenarios = counting.map((name): CheckedScenario => {
     const { hasHappened, note } = outcomes.get(name) ?? { hasHappened: false, note: NOT_RUN }
-    const hasFailed = failing.some(kind => ledger.kinds.get(name)?.has(kind))
-    return { name, verdict: hasFailed ? 'fail' : hasHappened ? 'pass' : 'not shown', note }
+    return { name, verdict: hasFailed(name) ? 'fail' : hasHappened ? 'pass' : 'not shown', note }
   })
   const verdicts = scenarios.map(({ verdict }) => verdict)
-  const report = {
-    verdict: (['fail', 'not shown'] as const).find(verdict => verdicts.includes(verdict)) ?? ('pass' as const),
+  const verdict = (['fail', 'not shown'] as const).find(each => verdicts.includes(each)) ?? 'pass'
+  const report: Omit<CheckReport, 'text'> = {
+    verdict,
     seed: plan.seed,
     scenarios,
     counts: ledger.counts,
     findings: ledger.findings,
     client: recognize(trial.watch.signs)?.name ?? null,
     advice: adviceFor(trial),
-    warnings: warningsOf(trial, durationMs),
-    output: trial.instances.output,
+    warnings: [...warningsOnWork(trial, verdict === 'pass'), ...warningsOf(trial, durationMs)],
+    untried: untriedOf(trial, outcomes),
+    output: stripVTControlCharacters(trial.instances.output),
     durationMs: Math.round(durationMs),
   }
   return { ...report, text: textOf(report, plan.topic) }
+}
+
+function untriedOf({ plan, untried, ledger }: Trial, outcomes: ReadonlyMap<CheckScenario, Outcome>): string[] {
+  const hasSink = plan.relayed.length > 0 || plan.output !== undefined
+  const others = SCENARIO_NAMES.filter(
+    name => !plan.scenarios.includes(name) && (hasSink || !SINK_SCENARIOS.includes(name)),
+  )
+  return [
+    plan.relayed.length === 0 && 'failing and slow work in a database or service. Name its address with --dependency.',
+    others.length > 0 && `${others.join(', ')}.`,
+    ...[...outcomes].map(([name, { isLeftOut, note }]) => isLeftOut === true && `${name}, because ${note}.`),
+    ledger.filtersByKey && 'a record that is marked as seen too early, because that looks like the filter on keys.',
+    ...untried,
+  ].filter(text => text !== false)
+}
+
+function warningsOnWork(trial: Trial, hasPassed: boolean): string[] {
+  const { ledger, plan, watch, sinks, relays } = trial
+  const { firstFiltered, counts, resultsPerRecord, fastestMs } = ledger
+  const overlaps = ledger.overtaking !== null || (fastestMs >= RECORD_MS_MIN && trial.closestMs < fastestMs / 2)
+  return [
+    ...relays.map(relay => problemOf(relay, ledger.finishedCount > 0)),
+    hasPassed && trial.savesRecords && SAVES,
+    hasPassed && overlaps && sinks.length === 0 && !watch.isShareGroup && OVERLAPS,
+    hasPassed && plan.doneCommand !== undefined && relays.length === 0 && UNTIMED,
+    firstFiltered !== null &&
+      `The check counts ${counted(counts.filtered, 'record')} as filtered, such as ${shown(firstFiltered.key)}. ` +
+        'They give no result even without faults. If the consumer has no filter, it drops them.',
+    resultsPerRecord > 1 &&
+      `Each record gave ${resultsPerRecord} results without faults, so the check expects that many.`,
+  ].filter(text => text !== false)
+}
+
+function problemOf({ name, requests, connectError, dependency }: Relay, hasWorked: boolean): string | false {
+  if (connectError !== null) return `The relay could not connect to the address in ${name}: ${connectError}.`
+  if (requests === 0) {
+    return `The consumer never used the address in ${name}. It must read that variable, and no .env file may override it.`
+  }
+  return (
+    !hasWorked &&
+    !['localhost', '127.0.0.1'].includes(dependency.address.host) &&
+    `In ${name}, the consumer gets the host 127.0.0.1. With TLS, the certificate must be valid for that host, or the ` +
+      'consumer must not verify the host name (PostgreSQL: sslmode=verify-ca).'
+  )
 }
 
 function warningsOf({ warnings, ledger, target, waits, watch, lagMs }: Trial, durationMs: Millis): string[] {
@@ -83,9 +144,12 @@ function textOf(report: Omit<CheckReport, 'text'>, topic: string): string {
     blocks.push(['The last output of the command:', ...lines.map(line => `  ${shown(line)}`)])
   }
   const notes = [...report.advice.map(text => `Fix: ${text}`), ...report.warnings.map(text => `Warning: ${text}`)]
+  if (verdict === 'pass') notes.push(...report.untried.map(text => `Not tried: ${text}`))
   blocks.push(notes.flatMap(wrapped))
 
-  const found = KINDS.filter(kind => kind === 'lost' || counts[kind] > 0).map(kind => `${counts[kind]} ${kind}`)
+  const found = [...KINDS, 'filtered' as const]
+    .filter(kind => kind === 'lost' || counts[kind] > 0)
+    .map(kind => `${counts[kind]} ${kind}`)
   const summary = `${counted(counts.written, 'record')}, ${found.join(', ')}`
   blocks.push([`${verdict.toUpperCase()}: ${summary} (seed ${report.seed}, ${Math.round(report.durationMs / 1000)} s)`])
   return blocks.flatMap(lines => (lines.length === 0 ? [] : lines.map(printable).join('\n'))).join('\n\n')

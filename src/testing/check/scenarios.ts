@@ -2,16 +2,15 @@
  * The scenarios of a check. Each injects faults while the consumer is busy, and returns a note on what it has done. It
  * throws Missed if it could not be carried out.
  */
-import { listed, shown } from '../../base/place.js'
+
 import { now, pause } from '../../runtime/node/real-time.js'
 import { counted } from '../../runtime/text.js'
 import { chance } from './check-plan.js'
-import { NotShown } from './check-target.js'
+import { Inapplicable, Missed } from './check-target.js'
 import type { CheckScenario } from './check-types.js'
+import { RARE, within } from './first-run.js'
 import type { Trial } from './trial.js'
-
-/** Thrown if a scenario could not be carried out. The other scenarios still run. */
-export class Missed extends Error {}
+import { failWork, holdWork, stepsOf, strikeWork } from './work-faults.js'
 
 /**
  * How long we watch the consumer's commits before we crash it. Clients auto-commit every 5 s by default, so this time
@@ -29,7 +28,7 @@ const MISS_CHANCE_MAX = 0.001
  * If the consumer processes a record faster than this, we cannot reliably detect that it commits before processing.
  * Such a consumer often finishes the record while the commit is still on its way to the broker.
  */
-const RECORD_MS_MIN = 25
+export const RECORD_MS_MIN = 25
 /** How long a consumer may take to end after SIGTERM. `docker stop` allows the same. */
 const STOP_MS_MAX = 10_000
 const DOWNTIME_MS = 500
@@ -43,41 +42,22 @@ const FRESH_MS = 5
 const FEW_COMMITS =
   'The consumer finishes records out of order, and commits rarely. So the check may have missed a commit that ' +
   'passes an unfinished record. Check again with a commit interval of 100 ms.'
-const RARE = 'If it commits rarely, shorten its commit interval, or raise the timeout'
+/** How long we hold a request, so that work is in progress. A member hears of a rebalance only at its next heartbeat. */
+const HOLD_MS = { sigterm: 1000, rebalance: 3500 }
+/** A second instance may join the group, and only then find that its port is taken. We watch it for this long. */
+const SECOND_WATCHED_MS = 1500
+const ONE_INSTANCE =
+  'two instances at once. If each needs its own port or group.instance.id, derive it from OTTLA_CHECK_INSTANCE.'
 
 export const SCENARIOS: Readonly<Record<CheckScenario, (trial: Trial) => Promise<string>>> = {
   'commit-crash': crashDuringCommit,
   'work-crash': crashDuringWork,
+  'slow-work': holdWork,
+  'work-error': failWork,
   rebalance,
   sigterm,
   'broker-restart': restartBrokers,
   'lost-response': loseResponses,
-}
-
-/** Starts the consumer, and waits until it has committed an offset for each partition that has records. */
-export async function warmUp(trial: Trial): Promise<void> {
-  const { plan, watch, ledger, target } = trial
-  const { partitions } = target.inside.topic(plan.topic)!
-  // A share group ignores the client's auto.offset.reset, so set the group config. For other groups, we write one
-  // record before the consumer starts, to see whether it starts at the beginning or the end.
-  await target.kafka.configureGroup(plan.group, { 'share.auto.offset.reset': 'earliest' })
-  await trial.write(1)
-  await trial.instances.launch()
-  if (!(await trial.until('the consumer to start', () => watch.fetched.size >= partitions))) {
-    const fetched = `it fetched ${watch.fetched.size} of the ${counted(partitions, 'partition')} of ${plan.topic}`
-    const others = watch.topics.size > 0 ? `, and used the topics ${listed([...watch.topics])}` : ''
-    const ignored = 'no client connected. The consumer must use the address in KAFKA_BOOTSTRAP_SERVERS, or a fixed port'
-    throw new NotShown(`${within(trial)}, ${watch.signs.size === 0 ? ignored : fetched + others}`)
-  }
-  if (watch.groups.size > 0 && !watch.groups.has(plan.group)) {
-    throw new NotShown(`the consumer uses the group ${listed([...watch.groups])}, not ${shown(plan.group)}`)
-  }
-
-  trial.isFeeding = true
-  trial.startedAt = now()
-  if (await trial.until('commits', () => ledger.counts.written > 1 && ledger.uncommitted.size === 0)) return
-  const missing = trial.commitCount === 0 ? '' : ` for partition ${listed([...ledger.uncommitted].map(String))}`
-  throw new NotShown(`${within(trial)}, no commit of the group ${shown(plan.group)} was seen${missing}. ${RARE}`)
 }
 
 /** Lets the consumer work for a short random time, which is derived from the check's seed. */
@@ -90,8 +70,10 @@ export async function workAwhile(trial: Trial): Promise<void> {
 async function crashDuringCommit(trial: Trial): Promise<string> {
   const { instances, ledger } = trial
   // Watch more commits if the consumer finishes records out of order, because then only a few of its commits may cover
-  // an unfinished record.
-  const needed = () => (ledger.overtaking === null ? triesNeeded(trial, COMMITS_WATCHED) : COMMITS_WATCHED.max)
+  // an unfinished record. None of this is needed if a later scenario holds the work up.
+  const willHold = trial.sinks.length > 0 && trial.plan.scenarios.includes('slow-work')
+  const usual = () => (ledger.overtaking === null ? triesNeeded(trial, COMMITS_WATCHED) : COMMITS_WATCHED.max)
+  const needed = () => (willHold ? 1 : usual())
   const isDue = () => trial.commitCount + 1 >= needed() && now() - trial.startedAt >= COMMITS_WATCHED_MS
   trial.strike = ({ ranges }) => (ranges.length > 0 && isDue() ? 'crash' : null)
   while (instances.running.length > 0) {
@@ -101,10 +83,10 @@ async function crashDuringCommit(trial: Trial): Promise<string> {
   }
   const isRare = trial.commitCount < (now() - trial.startedAt) / 1000
   const note = `killed during a commit, after ${counted(trial.commitCount, 'commit')} were examined`
-  if (isRare && ledger.overtaking !== null) trial.warnings.add(FEW_COMMITS)
+  if (isRare && ledger.overtaking !== null && !willHold) trial.warnings.add(FEW_COMMITS)
   await trial.restart('a crash during a commit')
-  if (ledger.fastestMs >= RECORD_MS_MIN) return note
-  if (isRare) throw tooFast()
+  if (ledger.fastestMs >= RECORD_MS_MIN || willHold) return note
+  if (isRare && !trial.needsBatches) throw tooFast()
   trial.warnings.add(`A commit in the background could go unnoticed, because ${tooFast().message}.`)
   return note
 }
@@ -123,27 +105,38 @@ function triesNeeded({ lagMs, ledger }: Trial, { min, max }: typeof WORK_CRASHES
 function tooFast(): Missed {
   return new Missed(
     'the consumer finishes a record faster than a commit reaches the broker. ' +
-      'Let it wait 50 ms in each record if OTTLA_CHECK_INSTANCE is set',
+      'Add --dependency, or let it wait 50 ms in each record if OTTLA_CHECK_INSTANCE is set',
   )
 }
 
 /**
  * Crashes the consumer repeatedly while it processes a record. The crashes are timed for the middle of the processing
  * and, with `exactlyOnce`, also for its end. Timing matters because a consumer that deduplicates can lose or repeat a
- * record only at a particular step.
+ * record only at a particular step. A relay shows us the steps, so then we crash the consumer before each request.
  */
 async function crashDuringWork(trial: Trial): Promise<string> {
   const aims = trial.plan.exactlyOnce ? [untilMiddleOfWork, untilEndOfWork] : [untilMiddleOfWork]
   const startedAt = now()
+  // Let a share consumer finish its whole backlog between crashes. Otherwise the crashes could hit the same record each
+  // time, and a share group gives up on a record after a few delivery attempts.
+  const recover = () => trial.recover(trial.watch.isShareGroup ? trial.ledger.backlog : [])
   let crashes = 0
-  while (crashes < triesNeeded(trial, WORK_CRASHES) * aims.length || now() - startedAt < REPEAT_MS) {
+  for (const relay of trial.relays.filter(({ requests }) => requests > 0)) {
+    for (const skip of stepsOf(trial, relay)) {
+      await strikeWork(trial, relay, { holdMs: trial.plan.timeoutMs, skip })
+      await trial.restart('a crash during its work')
+      await recover()
+      crashes++
+    }
+  }
+  // A done command is too slow to time a crash by.
+  const needsTiming = crashes === 0 || trial.plan.doneCommand === undefined
+  while (needsTiming && (crashes < triesNeeded(trial, WORK_CRASHES) * aims.length || now() - startedAt < REPEAT_MS)) {
     await trial.restart(await aims[crashes++ % aims.length]!(trial))
-    // Let a share consumer finish its whole backlog between crashes. Otherwise the crashes could hit the same record
-    // each time, and a share group gives up on a record after a few delivery attempts.
-    await trial.recover(trial.watch.isShareGroup ? trial.ledger.backlog : [])
+    await recover()
   }
   await crashBeforeCommit(trial)
-  return `killed ${crashes} times during its work, and once before the commit`
+  return `killed ${counted(crashes, 'time')} during its work, and once before the commit`
 }
 
 /**
@@ -192,34 +185,61 @@ async function crashBeforeCommit(trial: Trial): Promise<void> {
 }
 
 async function rebalance(trial: Trial): Promise<string> {
-  const { instances, plan, target } = trial
-  if (!trial.watch.hasMembers) throw new Missed('the consumer assigns its partitions itself, and never joins the group')
+  const { instances, ledger, sinks } = trial
+  if (!trial.watch.hasMembers)
+    throw new Inapplicable('the consumer assigns its partitions itself, and never joins the group')
   // Wait until each partition has a committed offset. Otherwise the second instance may start at the end of the log,
   // which would not be a bug.
   await trial.until('commits', () => trial.ledger.uncommitted.size === 0)
-  trial.ledger.onFault('a rebalance')
+  const members = Math.max(trial.members, await trial.countMembers(), 1)
+  ledger.onFault('a rebalance', now())
+  trial.strike = ({ isJoin }) => {
+    for (const sink of isJoin ? sinks.splice(0) : []) trial.addFault(sink, { holdMs: HOLD_MS.rebalance }, 'a rebalance')
+    return null
+  }
   await instances.launch()
   const second = instances.running.at(-1)!
-  const isShared = () => target.kafka.groupStable(plan.group, { members: 2, timeout: 0 }).then(Boolean, () => false)
-  const hasEnded = await trial.until('the rebalance', async () => instances.running.length < 2 || (await isShared()))
-  const hint = 'If each instance needs its own port or group.instance.id, derive it from OTTLA_CHECK_INSTANCE'
-  if (!instances.running.includes(second)) {
-    throw new Missed(`the second instance ended with ${second.outcome}. ${hint}`)
+  const isAlone = () => instances.running.length < 2
+  const hasEnded = await trial.until('the rebalance', async () => isAlone() || (await trial.countMembers()) > members)
+  await trial.until('the rebalance', isAlone, { timeoutMs: SECOND_WATCHED_MS })
+  trial.strike = () => null
+  trial.removeFaults()
+  if (hasEnded && instances.running.includes(second)) {
+    return isAlone() ? 'a second instance took over; the first ended' : 'a second instance joined'
   }
-  if (!hasEnded) throw new Missed(`${within(trial)}, the group did not become stable with two members. ${hint}`)
-  return instances.running.length === 2 ? 'a second instance joined' : 'a second instance took over; the first ended'
+
+  const fate = hasEnded ? `ended with ${second.outcome}` : `did not join ${within(trial)}`
+  if (!hasEnded) await trial.restart('a rebalance')
+  trial.untried.add(ONE_INSTANCE)
+  await forceRebalance(trial)
+  return `the second instance ${fate}, so the check evicted the members, and forced a rebalance`
+}
+
+/** Waits until the members have come back from their eviction, and then makes them rejoin in an orderly way. */
+async function forceRebalance(trial: Trial): Promise<void> {
+  const untilStable = async (): Promise<void> => {
+    if (await trial.until('the rebalance', async () => (await trial.countMembers()) > 0)) return
+    throw new Missed(`${within(trial)}, the group did not become stable after a rebalance`)
+  }
+  await untilStable()
+  for (const sink of trial.sinks) trial.addFault(sink, { holdMs: HOLD_MS.rebalance }, 'a rebalance')
+  await trial.target.kafka.rebalance(trial.plan.group, { timeout: '30s' })
+  await untilStable()
+  trial.removeFaults()
 }
 
 /**
  * Stops the consumer with SIGTERM up to three times. The first stop comes at an arbitrary moment. The others come at
- * the start of a batch, where a careless shutdown loses the most records.
+ * the start of a batch, where a careless shutdown loses the most records. If we can, we also hold a request then.
  */
 async function sigterm(trial: Trial): Promise<string> {
   const { instances } = trial
   const isStopped = () => instances.running.every(({ outcome }) => outcome !== null)
   for (let stops = 1, startedAt = now(); ; stops++) {
+    const sink = stops > 1 ? trial.sinks.at(-1) : undefined
+    if (sink !== undefined) await strikeWork(trial, sink, { holdMs: HOLD_MS.sigterm }, BURST)
     trial.isSupervising = false
-    instances.signal('SIGTERM')
+    for (const tree of instances.running) tree.terminate()
     const hasStopped = await trial.until('the stop after SIGTERM', isStopped, { timeoutMs: STOP_MS_MAX })
     if (!hasStopped) trial.warnings.add(`The consumer still ran ${STOP_MS_MAX / 1000} s after SIGTERM, and was killed.`)
     const isLast = !hasStopped || stops === 3 || (stops === 2 && now() - startedAt > REPEAT_MS)
@@ -233,7 +253,7 @@ async function sigterm(trial: Trial): Promise<string> {
 
 async function restartBrokers(trial: Trial): Promise<string> {
   const nodes = trial.target.inside.runningBrokers()
-  trial.ledger.onFault('a restart of the broker')
+  trial.ledger.onFault('a restart of the broker', now())
   for (const node of nodes) {
     await node.stop()
     await pause(DOWNTIME_MS)
@@ -245,7 +265,7 @@ async function restartBrokers(trial: Trial): Promise<string> {
 async function loseResponses(trial: Trial): Promise<string> {
   const kinds = ['commit', 'fetch', ...(trial.watch.writers.size > 0 ? ['write'] : [])]
   const left = new Set(kinds)
-  trial.ledger.onFault('a lost response')
+  trial.ledger.onFault('a lost response', now())
   trial.strike = ({ ranges, isFetch, isProduce }) => {
     // The request of a share consumer may be both a commit and a fetch.
     const hits = [ranges.length > 0 && left.delete('commit'), isFetch && left.delete('fetch')]
@@ -255,8 +275,4 @@ async function loseResponses(trial: Trial): Promise<string> {
   // Do not insist on having lost a Produce response: a consumer may produce only rarely, such as for dead letters.
   if (left.has('commit') || left.has('fetch')) throw new Missed(`${within(trial)}, no ${[...left][0]} was seen`)
   return `lost the response to ${kinds.flatMap(kind => (left.has(kind) ? [] : `a ${kind}`)).join(', ')}`
-}
-
-function within({ plan }: Trial): string {
-  return `within the timeout of ${plan.timeoutMs / 1000} s`
 }

@@ -1,25 +1,33 @@
 import { OperationError, TimeoutError } from '../../base/errors.js'
+import { sortedBy } from '../../base/lists.js'
 import { listed, shown } from '../../base/place.js'
 import { now, pause, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 import { counted } from '../../runtime/text.js'
-import type { Fault } from '../controls/faults/fault-types.js'
 import type { RequestWatcher } from '../controls/faults/tapped-connection.js'
 import type { CheckPlan } from './check-plan.js'
 import { type CheckTarget, NotShown } from './check-target.js'
 import { ClientWatch, type SeenRequest } from './client-watch.js'
 import { type FinishedKeys, finishedKeysOf, fromTopics } from './finished-keys.js'
 import { Instances } from './instances.js'
-import { Ledger } from './ledger.js'
+import { type Commit, type Entry, Ledger } from './ledger.js'
+import { Relay } from './relay.js'
+import { outputSink, type Sink, type SinkFault, type SinkFaultOptions } from './sink.js'
+import { BACKLOG, Supply } from './supply.js'
 import { type WorkRecord, workloadOf } from './workload.js'
 
 const TICK_MS = 10
 /**
- * The limits on the number of records that wait for the consumer. Within these limits, we keep as many records waiting
- * as the consumer processes in one second. We write more at most once per `FEED_MS`.
+ * We do not run a done command all the time. The pause after it is a multiple of the time that it took, up to `msMax`.
+ * A commit gets the shorter pause, so that most reads happen at a commit.
  */
-const BACKLOG = { min: 8, max: 60 }
-const FEED_MS = 100
+const REST = { beforeCommit: 3, beforePoll: 5, msMax: 1000 }
+/** After the last record is finished, we wait for duplicates until the consumer has been quiet for this long. */
+const QUIET_MS = 500
+/** The default interval of auto-commits. We assume it until we have seen a few commits. */
+const AUTO_COMMIT_MS = 5000
+/** The delay that a relay adds to each request, so that real work is slow enough to be interrupted. */
+const LATENCY_MS = 30
 /** The delay that we add to the consumer's writes. A write to a replicated topic can really take this long. */
 const WRITE_MS = 50
 const RECORDS_MAX = 1_000_000
@@ -51,6 +59,11 @@ interface UntilOptions {
   readonly tickMs?: Millis
 }
 
+/** A commit or a first fetch. It counts only when we have read the results that the consumer had before it. */
+interface Unexamined extends Commit, Pick<SeenRequest, 'ranges' | 'starts'> {
+  readonly wasAlive: boolean
+}
+
 /**
  * The fault that a scenario injects at a request. 'crash' kills the consumer, and the broker still processes the
  * request. 'crash before' kills the consumer, and the broker drops the request.
@@ -68,7 +81,10 @@ export class Trial {
   readonly ledger: Ledger
   readonly instances: Instances
   readonly finished: FinishedKeys
+  readonly supply: Supply
+  readonly relays: readonly Relay[]
   readonly warnings = new Set<string>()
+  readonly untried = new Set<string>()
   /** The total time spent waiting, keyed by the description that was passed to `until`. */
   readonly waits = new Map<string, Millis>()
   /** Chooses the fault for each request, before the broker processes the request. The running scenario sets it. */
@@ -80,11 +96,12 @@ export class Trial {
   commitCount = 0
   /** When we examined the consumer's latest commit, or when a new consumer process began to fetch, if that is later. */
   committedAt = now()
-  /**
-   * The latest commit that covered unfinished records. `count` is the number of those records. `gapMs` is the time
-   * since the previous commit, or since the process began to fetch.
-   */
-  earlyCommit: { readonly count: number; readonly gapMs: Millis } | null = null
+  /** The number of group members in one instance. */
+  members = 0
+  /** True if the consumer has committed unfinished records, and yet finished them after a crash. */
+  savesRecords = false
+  /** The shortest time within which two records of one partition were seen to finish. */
+  closestMs = Infinity
   /**
    * The consumer last reported a finished record at some time between `reportedAfter` and `reportedAt`. We do not know
    * the exact time, because we poll for its reports.
@@ -95,7 +112,8 @@ export class Trial {
   startedAt = 0
   readonly #deadLetters: FinishedKeys
   readonly #recordAt: (index: number) => WorkRecord
-  readonly #faults: Fault[] = []
+  readonly #faults: SinkFault[] = []
+  readonly #unexamined: Unexamined[] = []
   /** The tail of the queue of tasks that use the ledger. They run one at a time. */
   #queue: Promise<unknown> = Promise.resolve()
   #failure: unknown = null
@@ -104,18 +122,19 @@ export class Trial {
   #lag = { totalMs: 0, count: 0 }
   #exits = { count: 0, finishedCount: 0 }
   #collectedAt = 0
-  #fedAt = 0
-  /** The number of records that were committed but unfinished at the last restart. They may be lost. */
-  #openAtRestart = 0
-  /** The times at which records were finished during the last second. */
-  #finishTimes: Millis[] = []
+  #examinedAt = 0
+  /** When the latest commit or first fetch arrived. */
+  #arrivedAt = now()
+  #longestGapMs = 0
 
   constructor(plan: CheckPlan, target: CheckTarget) {
     this.plan = plan
     this.target = target
     this.watch = new ClientWatch(plan.group, { name: plan.topic, id: target.inside.topic(plan.topic)!.id })
     this.ledger = new Ledger(plan.scenarios[0]!)
-    this.instances = new Instances(plan, target, this.watch)
+    this.supply = new Supply(this.ledger, plan.timeoutMs)
+    this.relays = plan.relayed.map(dependency => new Relay(dependency))
+    this.instances = new Instances(plan, target, this.watch, this.relays)
     this.finished = finishedKeysOf(plan, target)
     this.#deadLetters = fromTopics(plan.deadLetters ?? [], target)
     this.#recordAt = workloadOf(plan)
@@ -124,6 +143,30 @@ export class Trial {
   /** The average delay of this process's timers. It grows when the machine is busy. */
   get lagMs(): Millis {
     return this.#lag.totalMs / Math.max(1, this.#lag.count)
+  }
+
+  /** The dependencies that the consumer has used, and the output topic. */
+  get sinks(): Sink[] {
+    const { output } = this.plan
+    const used = this.relays.filter(({ requests }) => requests > 0)
+    return output === undefined ? used : [...used, outputSink(output, this.target)]
+  }
+
+  /** The longest time between two commits before the first fault. */
+  get commitIntervalMs(): Millis {
+    return Math.max(this.#longestGapMs, this.commitCount < 3 ? AUTO_COMMIT_MS : 0)
+  }
+
+  get needsBatches(): boolean {
+    return this.supply.needed > BACKLOG.min && !this.ledger.filters
+  }
+
+  /** Returns the number of members in the group, or 0 while it rebalances. */
+  countMembers(): Promise<number> {
+    return this.target.kafka.groupStable(this.plan.group, { timeout: 0 }).then(
+      ({ members }) => members.length,
+      () => 0,
+    )
   }
 
   /** Keeps the consumer busy until `isDone` returns true. Resolves with false if that takes longer than `timeoutMs`. */
@@ -150,30 +193,73 @@ export class Trial {
     if (!(await this.until('the consumer to start', () => this.reportedAt > reportedAt))) throw this.#stall()
   }
 
+  /** Stops writing records, and waits until the consumer has been quiet: briefly if `isDone`, else for the grace period. */
+  async untilQuiet(isDone: () => boolean): Promise<void> {
+    const { plan, ledger } = this
+    this.isFeeding = false
+    const startedAt = now()
+    // A consumer with its own durable queue may poll it only now and then, so wait longer for it.
+    const graceMs = Math.max(plan.graceMs, 3 * ledger.fastestMs, this.savesRecords ? plan.timeoutMs / 2 : 0)
+    const isQuiet = () => this.#collectedAt - Math.max(this.reportedAt, startedAt) > (isDone() ? QUIET_MS : graceMs)
+    for (let count = -1; count < ledger.finishedCount; ) {
+      count = ledger.finishedCount
+      if (await this.until('the last records', isQuiet, { timeoutMs: plan.timeoutMs + graceMs })) break
+    }
+  }
+
+  /** Reads the consumer's results now. */
+  refresh(): Promise<void> {
+    return this.#inTurn(() => this.#collect({ mayKill: false }))
+  }
+
+  /** Kills the consumer, and drops the writes that the broker has not acknowledged, as a failing machine could. */
+  failMachine(): void {
+    this.instances.kill()
+    for (const connection of this.watch.writers) connection.close()
+  }
+
   /** Kills all instances, and starts a new one. */
   async restart(cause: string): Promise<void> {
     this.instances.kill()
     this.strike = () => null
-    this.removeFaults()
     await this.#inTurn(() => this.#replace(cause))
   }
 
   /**
-   * Waits until the consumer has processed the records in `backlog`, and one more record. Throws Interrupted if the
-   * consumer stops making progress.
+   * Waits until each record in `backlog` is finished or no longer `isAwaited`, and one more record is finished. Throws
+   * Interrupted if the consumer stops making progress.
    */
-  async recover(backlog = this.ledger.backlog): Promise<void> {
+  async recover(backlog = this.ledger.backlog, isAwaited = (entry: Entry) => this.#isAwaited(entry)): Promise<void> {
     const { ledger } = this
     const { finishedCount } = ledger
     let awaited = backlog
+    // The commit of an awaited record is progress too.
+    const weigh = () => awaited.length + awaited.filter(entry => entry.passed === undefined).length
     while (awaited.length > 0 || ledger.finishedCount === finishedCount) {
-      const [count, before] = [awaited.length, ledger.finishedCount]
+      const [count, before] = [weigh(), ledger.finishedCount]
       const hasProgressed = await this.until('the consumer to catch up', () => {
-        awaited = awaited.filter(entry => ledger.open.has(entry) && entry.passed === undefined)
-        return count === 0 ? ledger.finishedCount > before : awaited.length < count
+        awaited = awaited.filter(entry => ledger.open.has(entry) && isAwaited(entry))
+        return count === 0 ? ledger.finishedCount > before : weigh() < count
       })
       if (!hasProgressed) throw this.#stall()
     }
+  }
+
+  #isAwaited(entry: Entry): boolean {
+    return entry.passed === undefined && !(this.ledger.filters && this.ledger.isBehind(entry))
+  }
+
+  /** The error for a consumer that reports nothing, or something other than keys. */
+  noKeysError(): NotShown {
+    const { ledger, finished, plan } = this
+    const [first] = ledger.open
+    const line = ledger.strangeLine ?? finished.rest
+    const lines = plan.done !== undefined && ledger.strangeLine === null ? '. Write whole lines, and flush each' : ''
+    const input = line || plan.records ? '' : '. If the consumer rejects the generated records, pass yours with --input'
+    const expected = `expected keys such as '${shown(first!.key)}' in ${finished.name}`
+    return new NotShown(
+      `no record was finished: ${expected}, and found ${line ? `'${shown(line)}'` : 'nothing new'}${lines}${input}`,
+    )
   }
 
   #stall(): Interrupted {
@@ -181,8 +267,22 @@ export class Trial {
   }
 
   /** Writes `count` extra records to the consumer's topic, in addition to the regular supply. */
-  write(count: number): Promise<void> {
-    return this.#inTurn(() => this.#write(count))
+  async write(count: number): Promise<void> {
+    await this.#inTurn(() => this.#write(this.#nextRecords(count)))
+  }
+
+  writeProbes(work: readonly WorkRecord[]): Promise<Entry[]> {
+    return this.#inTurn(() => this.#write(work, true))
+  }
+
+  /** Makes requests to a sink fail or wait, until `removeFaults` or the next restart. */
+  addFault(sink: Sink, options: SinkFaultOptions, cause?: string): SinkFault {
+    const { ledger } = this
+    const kind = options.holdMs !== undefined ? 'hold' : options.isOutage ? 'outage' : 'error'
+    ledger.onFault(cause ?? `a ${kind === 'hold' ? 'slow' : 'failed'} request to ${sink.name}`, now(), kind)
+    ledger.lastingFault = kind
+    this.#faults.push(sink.fault({ ...options, onAbandoned: () => ledger.onAbandoned() }))
+    return this.#faults.at(-1)!
   }
 
   /**
@@ -195,6 +295,7 @@ export class Trial {
   }
 
   removeFaults(): void {
+    this.ledger.lastingFault = null
     for (const fault of this.#faults.splice(0)) fault.remove()
   }
 
@@ -202,6 +303,7 @@ export class Trial {
   async close(): Promise<void> {
     this.instances.kill()
     this.removeFaults()
+    for (const relay of this.relays) relay.close()
     await this.#queue
   }
 
@@ -211,67 +313,87 @@ export class Trial {
     const blow = isAlive ? this.strike(seen) : null
     // Pause the consumer before we examine its commit. Otherwise it could finish a committed record a millisecond
     // later, and we would not notice that the commit came too early.
-    const mustFreeze = isAlive && (seen.ranges.length > 0 || blow === 'crash' || blow === 'crash before')
-    const thaw = mustFreeze ? this.#freeze() : null
-    if (blow === 'crash' || blow === 'crash before') this.instances.kill()
+    const isCrash = blow === 'crash' || blow === 'crash before'
+    const isDue = isCrash || this.#hasRested(this.#examinedAt, REST.beforeCommit)
+    const thaw = isAlive && isDue && (seen.ranges.length > 0 || isCrash) ? this.#freeze() : null
+    if (isCrash) this.instances.kill()
     if (blow === 'crash before' || blow === 'lose response') {
       const effect = blow === 'crash before' ? { noResponse: true } : { loseResponse: true }
       this.#faults.push(this.target.kafka.fault({ api: request.api.name, nodeId: request.nodeId, times: 1, ...effect }))
     }
-    if (seen.ranges.length === 0 && seen.starts.length === 0) return
-    const applied = blow === 'crash before' ? { ...seen, ranges: [] } : seen
-    this.#inTurn(() => this.#examine(applied, isAlive).finally(thaw)).catch(error => {
-      this.#failure ??= error
+    if (seen.ranges.length === 0 && seen.starts.length === 0) return thaw?.()
+
+    const [at, gapMs] = [now(), now() - this.#arrivedAt]
+    this.#arrivedAt = at
+    if (seen.starts.length > 0) this.#setLatency(LATENCY_MS)
+    else if (at < this.ledger.firstFaultAt) this.#longestGapMs = Math.max(this.#longestGapMs, gapMs)
+    const ranges = blow === 'crash before' ? [] : seen.ranges
+    this.#unexamined.push({ ranges, starts: seen.starts, at, gapMs, wasAlive: isAlive })
+    if (!isDue) return
+    this.#inTurn(() => this.#examineNow().finally(thaw)).catch(error => {
+      // The output or dead letter topics cannot be read during a broker restart. The next read examines the commit.
+      if (!(error instanceof OperationError || error instanceof TimeoutError)) this.#failure ??= error
     })
+  }
+
+  #hasRested(since: Millis, factor: number): boolean {
+    return now() - since >= Math.min(factor * (this.finished.costMs ?? 0), REST.msMax)
+  }
+
+  /** A consumer that needs large batches gets less latency, because it may send a request for each record. */
+  #setLatency(latencyMs: Millis): void {
+    for (const relay of this.relays) relay.latencyMs = latencyMs * Math.min(1, BACKLOG.max / this.supply.needed)
   }
 
   /** Pauses the consumer's processes with SIGSTOP. Returns a function that resumes them. */
   #freeze(): () => void {
-    if (this.#freezes++ === 0) this.instances.signal('SIGSTOP')
+    if (this.#freezes++ === 0) this.instances.freeze(true)
     let isFrozen = true
     const thaw = (): void => {
       cancel()
-      if (isFrozen && --this.#freezes === 0) this.instances.signal('SIGCONT')
+      if (isFrozen && --this.#freezes === 0) this.instances.freeze(false)
       isFrozen = false
     }
     const cancel = startTimer(FROZEN_MS_MAX, thaw)
     return thaw
   }
 
-  /**
-   * Tells the ledger which offsets a request commits, and at which offsets a new consumer process starts to fetch. If
-   * the request commits unprocessed records and `isTrapSet` is true, kills the consumer and throws Interrupted.
-   */
-  async #examine({ ranges, starts }: SeenRequest, wasAlive: boolean): Promise<void> {
-    const { ledger } = this
-    if (starts.length > 0) for (const tree of this.instances.running) tree.survey()
-    let pending: string[]
-    try {
-      await this.#collect()
-      pending = [...((await this.finished.pending?.()) ?? []), ...(await this.#deadLetters.pending!())]
-    } catch (error) {
-      // Ignore this commit if we cannot read the output or dead letter topics, for example during a broker restart. We
-      // will check the same records at a later commit.
-      if (error instanceof OperationError || error instanceof TimeoutError) return
-      throw error
-    }
-    for (const [partition, offset] of starts) ledger.resume(partition, offset)
-    if (starts.length > 0) this.committedAt = now()
-    if (ranges.length === 0) return
+  async #examineNow(): Promise<void> {
+    if (this.#unexamined.length > 0) await this.#collect({ mayKill: true })
+    this.#examinedAt = now()
+  }
 
-    this.commitCount++
-    const gapMs = now() - this.committedAt
+  /**
+   * Reads the consumer's results, and then tells the ledger about the commits and first fetches that came before. If a
+   * commit covers unfinished records and the trap is set, kills the consumer and throws Interrupted.
+   */
+  async #collect({ mayKill }: { readonly mayKill: boolean }): Promise<void> {
+    const { ledger } = this
+    const count = this.#unexamined.length
+    await this.#readResults()
+    if (count === 0) return
+    const pending = [...((await this.finished.pending?.()) ?? []), ...(await this.#deadLetters.pending!())]
+    const inTransaction = new Set(pending.map(line => ledger.entryOf(line)))
+
+    let early = 0
     this.committedAt = now()
-    const inTransactions = new Set(pending.map(line => ledger.entryOf(line)))
-    const early = ledger.commit(ranges).filter(entry => !inTransactions.has(entry))
-    if (early.length > 0 && this.isTrapSet) this.earlyCommit = { count: early.length, gapMs }
-    if (early.length === 0 || !wasAlive || !this.isTrapSet || this.#earlyCrashes >= EARLY_CRASHES_MAX) return
+    for (const { ranges, starts, at, gapMs, wasAlive } of this.#unexamined.splice(0, count)) {
+      if (starts.length > 0) for (const tree of this.instances.running) tree.survey()
+      for (const [partition, offset] of starts) ledger.resume(partition, offset, at)
+      if (ranges.length === 0) continue
+      this.commitCount++
+      const { length } = ledger.commit(ranges, { at, gapMs, inTransaction })
+      if (wasAlive) early += length
+    }
+
+    // A record without a result may be filtered, unless the run without faults has shown that there is no filter.
+    const hasNoFilter = this.plan.done !== undefined || (ledger.firstFaultAt < Infinity && !ledger.filters)
+    const isSuspect = early > 0 && (hasNoFilter || ledger.hasFinishedLate)
+    if (!isSuspect || !mayKill || !this.isTrapSet || this.#earlyCrashes >= EARLY_CRASHES_MAX) return
     this.#earlyCrashes++
     this.isTrapSet = false
-    this.instances.kill()
-    // Drop the writes that the broker has not acknowledged yet, as a failure of the consumer's machine could.
-    for (const connection of this.watch.writers) connection.close()
-    throw new Interrupted(`killed at a commit that covered ${counted(early.length, 'unfinished record')}`, false)
+    this.failMachine()
+    throw new Interrupted(`killed at a commit that covered ${counted(early, 'unfinished record')}`, false)
   }
 
   #inTurn<T>(task: () => Promise<T>): Promise<T> {
@@ -286,46 +408,78 @@ export class Trial {
     const failure = this.#failure
     this.#failure = null
     if (failure !== null) throw failure
-    await this.#collect()
+    const { costMs } = this.finished
+    const isStarting = this.watch.fetched.size === 0
+    if (costMs === undefined || (!isStarting && this.#hasRested(this.#collectedAt + costMs, REST.beforePoll))) {
+      await this.#collect({ mayKill: true })
+    }
+    if (this.ledger.finishedCount === 0) this.#expectKeys()
     if (this.isSupervising) await this.#supervise()
-    if (this.isFeeding && now() - this.#fedAt >= FEED_MS) await this.#feed()
+
+    const { supply } = this
+    const { needed } = supply
+    if (isStarting || !this.isFeeding || this.#faults.some(({ hits }) => hits > 0 && this.ledger.lastingFault))
+      supply.excuse(now())
+    const count = this.isFeeding ? supply.due(now()) : 0
+    if (supply.needed > needed) {
+      // The time for which the consumer has starved is not its commit interval.
+      this.#arrivedAt = now()
+      this.#setLatency(LATENCY_MS)
+    }
+    if (count > 0) await this.#write(this.#nextRecords(count))
   }
 
-  async #collect(): Promise<void> {
+  /** Ends the check if the consumer has dealt with our records, but has reported something other than their keys. */
+  #expectKeys(): void {
+    const { strangeLine, open } = this.ledger
+    const line = strangeLine ?? this.finished.rest
+    if (!line || this.startedAt === 0 || now() - Math.max(this.reportedAt, this.startedAt) < this.plan.graceMs) return
+    if ([...open].some(({ passed }) => passed !== undefined)) throw this.noKeysError()
+  }
+
+  async #readResults(): Promise<void> {
+    const { ledger, plan } = this
     const previous = this.#collectedAt
     this.#collectedAt = now()
-    for (const line of await this.finished.next()) {
+    const lines = await this.finished.next()
+    // A query returns its rows in any order, unless the user wants the order checked.
+    const isUnordered = plan.doneCommand !== undefined && plan.keys === undefined
+    const partitions = new Set<number>()
+    for (const line of isUnordered ? sortedBy(lines, each => ledger.entryOf(each)?.offset ?? 0) : lines) {
       this.reportedAfter = previous
-      const before = this.ledger.finishedCount
       this.reportedAt = now()
-      this.ledger.finish(line, this.reportedAt)
-      if (this.ledger.finishedCount > before) this.#finishTimes.push(this.reportedAt)
+      const entry = ledger.finish(line, this.reportedAt)
+      if (entry === undefined) continue
+      this.supply.onFinish(this.reportedAt)
+      if (partitions.has(entry.partition)) this.closestMs = Math.min(this.closestMs, this.reportedAt - previous)
+      partitions.add(entry.partition)
     }
-    for (const line of await this.#deadLetters.next()) this.ledger.handOver(line)
+    if (lines.length > 0) this.supply.excuse(now())
+    for (const line of await this.#deadLetters.next()) ledger.handOver(line)
   }
 
-  async #feed(): Promise<void> {
-    const { ledger } = this
-    this.#finishTimes = this.#finishTimes.filter(time => time > now() - 1000)
-    const wanted = Math.min(Math.max(this.#finishTimes.length, BACKLOG.min), BACKLOG.max)
-    const length = wanted - ledger.backlog.length
-    if (length < wanted / 2) return
-    // Also limit the number of unprocessed records. `backlog` omits committed records, so a consumer that commits
-    // before processing would otherwise get new records faster than it can process them.
-    if (ledger.open.size - this.#openAtRestart < BACKLOG.max) await this.#write(length)
+  #nextRecords(length: number): WorkRecord[] {
+    const { written } = this.ledger.counts
+    if (written >= RECORDS_MAX) throw new NotShown(`the check has written ${RECORDS_MAX} records`)
+    return Array.from({ length }, (_, index) => this.#recordAt(written + index))
   }
 
-  async #write(length: number): Promise<void> {
-    const { ledger, plan } = this
+  async #write(work: readonly WorkRecord[], isProbe = false): Promise<Entry[]> {
     const writtenAt = now()
-    if (ledger.counts.written >= RECORDS_MAX) throw new NotShown(`the check has written ${RECORDS_MAX} records`)
-    this.#fedAt = writtenAt
-    const work = Array.from({ length }, (_, index) => this.#recordAt(ledger.counts.written + index))
     const positions = await this.target.kafka.produce(
-      plan.topic,
+      this.plan.topic,
       work.map(({ record }) => record),
     )
-    for (const [index, { key, isCopy }] of work.entries()) ledger.add({ key, isCopy, writtenAt, ...positions[index]! })
+    const entries = work.map(({ key, record, isCopy }, index) => ({
+      key,
+      record,
+      isCopy,
+      isProbe,
+      writtenAt,
+      ...positions[index]!,
+    }))
+    for (const entry of entries) this.ledger.add(entry)
+    return entries
   }
 
   /** Restarts a consumer that has exited by itself, as systemd or Kubernetes would. */
@@ -342,17 +496,24 @@ export class Trial {
     const count = ledger.finishedCount === this.#exits.finishedCount ? this.#exits.count + 1 : 1
     this.#exits = { count, finishedCount: ledger.finishedCount }
     if (count > EXITS_MAX) throw new Interrupted(`${exit}, ${count} times in a row`, true)
-    if (instances.running.length > 0) return await instances.expire()
+    if (instances.running.length > 0) {
+      if (ledger.scenario !== 'rebalance')
+        this.warnings.add(`In ${ledger.scenario}, one of two instances ended with ${ended.outcome}.`)
+      return await instances.expire()
+    }
     this.warnings.add(`In ${ledger.scenario}, ${exit}. The check restarted it; in production, a supervisor must.`)
     await this.#replace('the consumer had exited')
   }
 
   async #replace(cause: string): Promise<void> {
+    this.removeFaults()
     await this.instances.expire()
-    await this.#collect()
-    this.ledger.onFault(cause)
+    await this.#collect({ mayKill: false })
+    if (this.plan.done === undefined) this.ledger.learn()
+    this.ledger.onFault(cause, now())
     this.ledger.onCrash()
-    this.#openAtRestart = this.ledger.open.size - this.ledger.backlog.length
+    // A service may send hundreds of requests while it starts.
+    this.#setLatency(0)
     this.watch.fetched.clear()
     await this.instances.launch()
   }

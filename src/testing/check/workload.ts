@@ -14,6 +14,9 @@ export interface WorkRecord {
 }
 
 const NUMBER = /^[1-9]\d*$|^0$/
+const GENERATED = /^[\da-f]{6}-\d+$/
+/** No check reuses its input this often. The number fits into 32 bits, and all numbers up to 16 divide it. */
+const UNUSED_ROUND = 720_720_000
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i
 
 /**
@@ -48,6 +51,13 @@ export function workloadOf({ records, keys = Infinity }: CheckPlan): (index: num
     const round = Math.floor(index / originals.length)
     return round === 0 ? original : copyOf(original, newKey(original.key, round, step))
   }
+}
+
+/** Copies a record with a key that no other record has. The end of the key stays, in case a filter looks at it. */
+export function withNewKey(work: WorkRecord): WorkRecord {
+  const { key } = work
+  if (GENERATED.test(key)) return copyOf(work, (key.startsWith('0') ? '1' : '0') + key.slice(1))
+  return copyOf(work, newKey(key, UNUSED_ROUND, 1n))
 }
 
 /**

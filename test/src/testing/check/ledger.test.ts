@@ -7,35 +7,36 @@ import { Ledger } from '#src/testing/check/ledger.js'
 function ledgerOf(keys: string): Ledger {
   const ledger = new Ledger('work-crash')
   for (const [offset, key] of [...keys].entries())
-    ledger.add({ key, partition: 0, offset, isCopy: false, writtenAt: 0 })
+    ledger.add({ key, record: { key, value: '' }, partition: 0, offset, isCopy: false, writtenAt: 0 })
   return ledger
 }
 
+const TIME = { at: 0, gapMs: 0 }
 const upTo = (to: number, partition = 0) => [{ partition, from: 0, to, text: `commit ${to}` }]
 const keysOf = (entries: readonly { key: string }[]) => entries.map(({ key }) => key).join('')
 
 test('a commit is early for the unfinished records below its offset, and only once', () => {
   const ledger = ledgerOf('abcd')
   ledger.finish('a', 50)
-  assert.equal(keysOf(ledger.commit(upTo(4, 1))), '')
+  assert.equal(keysOf(ledger.commit(upTo(4, 1), TIME)), '')
   assert.deepEqual([...ledger.uncommitted], [0])
-  assert.equal(keysOf(ledger.commit(upTo(1))), '')
-  assert.equal(keysOf(ledger.commit(upTo(3))), 'bc')
-  assert.equal(keysOf(ledger.commit(upTo(3))), '')
+  assert.equal(keysOf(ledger.commit(upTo(1), TIME)), '')
+  assert.equal(keysOf(ledger.commit(upTo(3), TIME)), 'bc')
+  assert.equal(keysOf(ledger.commit(upTo(3), TIME)), '')
   assert.deepEqual([keysOf(ledger.backlog), keysOf([...ledger.open]), ledger.uncommitted.size], ['d', 'bcd', 0])
 })
 
 test('an acknowledgement covers only its own offsets', () => {
-  assert.equal(keysOf(ledgerOf('abcd').commit([{ partition: 0, from: 1, to: 3, text: '' }])), 'bc')
+  assert.equal(keysOf(ledgerOf('abcd').commit([{ partition: 0, from: 1, to: 3, text: '' }], TIME)), 'bc')
 })
 
 test('a repeat is reported once, with the last commit before the fault', () => {
   const ledger = ledgerOf('ab')
   ledger.finish('a', 1)
-  ledger.commit(upTo(1))
+  ledger.commit(upTo(1), TIME)
   ledger.finish('b', 2)
-  ledger.onFault('a crash')
-  ledger.commit(upTo(2))
+  ledger.onFault('a crash', 2)
+  ledger.commit(upTo(2), TIME)
   for (const line of ['b', 'b', 'unknown']) ledger.finish(line, 3)
   const cause = 'it was finished again after a crash; the last commit before that was commit 1'
   assert.deepEqual(ledger.findings, [
@@ -58,17 +59,19 @@ test('order matters only within a key, and a replay does not change it', () => {
 test('with unique keys, overtaking is only noted', () => {
   const ledger = ledgerOf('ab')
   ledger.finish('b', 1)
+  assert.equal(ledger.overtaking, null, 'the older record may be filtered')
+  ledger.finish('a', 2)
   assert.deepEqual([ledger.findings, ledger.overtaking], [[], 'offset 1 of partition 0 before offset 0'])
 })
 
 test('a consumer that resumes behind an unfinished record has skipped it, unless it had no commit', () => {
   const ledger = ledgerOf('abc')
-  ledger.resume(0, 0)
+  ledger.resume(0, 0, 0)
   assert.deepEqual([ledger.hasSkipped, ledger.startsAtEnd], [false, false])
-  ledger.resume(0, 1)
+  ledger.resume(0, 1, 0)
   assert.deepEqual([ledger.hasSkipped, ledger.startsAtEnd, keysOf([...ledger.open])], [false, true, 'bc'])
-  ledger.commit(upTo(1))
-  ledger.resume(0, 2)
+  ledger.commit(upTo(1), TIME)
+  ledger.resume(0, 2, 0)
   assert.deepEqual([ledger.hasSkipped, keysOf(ledger.backlog), keysOf([...ledger.open])], [true, 'c', 'bc'])
 })
 
@@ -76,7 +79,7 @@ test('a record that was in work during a crash, and then only committed, was dro
   const ledger = ledgerOf('abc')
   ledger.onCrash()
   ledger.finish('b', 1)
-  const kinds = [2, 3].map(offset => ledger.commit(upTo(offset))[0]!.passed!.kind)
+  const kinds = [2, 3].map(offset => ledger.commit(upTo(offset), TIME)[0]!.passed!.kind)
   assert.deepEqual(kinds, ['dropped', 'early'])
 })
 

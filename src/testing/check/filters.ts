@@ -1,0 +1,71 @@
+/**
+ * Tells filtered records from lost ones. Both are committed and have no result, so we run an experiment: a fresh
+ * consumer gets each such *suspect* again, without faults.
+ *
+ *   the same record   a copy with a new key   conclusion
+ *   result            -                       lost
+ *   no result         no result               filtered by its content
+ *   no result         result                  lost, because it was marked as seen too early; or filtered by its key
+ *
+ * The *controls* are the suspects from before the first fault. No fault can have lost them, so they show what the
+ * consumer's filter does.
+ */
+import { shown } from '../../base/place.js'
+import { NotShown } from './check-target.js'
+import type { Entry } from './ledger.js'
+import type { Trial } from './trial.js'
+import { withNewKey } from './workload.js'
+
+const CONTROLS_MAX = 40
+const UNCLEAR = 'a filter cannot be told from a loss'
+const USE_DONE = 'If it filters, let it report all records with --done, or pass only records that give a result'
+
+/** Counts the filtered records among `suspects`, and returns the lost ones. Throws NotShown if that is unclear. */
+export async function withoutFiltered(trial: Trial, suspects: readonly Entry[]): Promise<Entry[]> {
+  const { ledger, plan } = trial
+  const isControl = ({ passed }: Entry) => passed !== undefined && passed.at + plan.graceMs <= ledger.firstFaultAt
+  const controls = suspects.filter(isControl).slice(0, CONTROLS_MAX)
+  const repeated = suspects.filter(entry => !isControl(entry) || ledger.hasFinishedLate || controls.includes(entry))
+  const copied = repeated.filter(entry => entry.fault !== undefined || controls.length === 0 || isControl(entry))
+  const { same, copy } = await writeAgain(trial, suspects, repeated, copied)
+
+  // If the consumer commits before the work, a crash can lose a control too.
+  const erratic = ledger.hasFinishedLate ? undefined : controls.find(entry => same.has(entry))
+  if (erratic !== undefined) {
+    const facts = `the record ${shown(erratic.key)} gave no result before any fault, but gave one when written again`
+    throw new NotShown(`${UNCLEAR}: ${facts}. The consumer drops records, or samples them. ${USE_DONE}`)
+  }
+  const dependsOnKey = (entry: Entry) => !same.has(entry) && copy.has(entry)
+  ledger.filtersByKey ||= controls.some(dependsOnKey)
+  const lost = new Set(suspects.filter(entry => same.has(entry) || (dependsOnKey(entry) && !ledger.filtersByKey)))
+  for (const entry of lost) entry.isMarkedAsSeen = dependsOnKey(entry)
+
+  // The user's function may give each record an id that our copy does not change.
+  if (lost.size + controls.length + ledger.counts.filtered === 0 && typeof plan.records === 'function') {
+    const facts = `the record ${shown(suspects[0]!.key)} gives no result, unlike all records before the first fault`
+    throw new NotShown(`${UNCLEAR}: ${facts}. The consumer may mark records as seen too early. ${USE_DONE}`)
+  }
+  for (const entry of suspects) if (!lost.has(entry)) ledger.countFiltered(entry)
+  return [...lost]
+}
+
+/** Runs the experiment. Returns the suspects that gave a result as the `same` record, and as a `copy`. */
+async function writeAgain(trial: Trial, suspects: readonly Entry[], repeated: Entry[], copied: Entry[]) {
+  const { ledger } = trial
+  trial.isTrapSet = false
+  // An earlier fault may have left the process in a state in which all its work fails.
+  await trial.restart('a restart')
+  for (const entry of suspects) ledger.forget(entry)
+  const probes = await trial.writeProbes([...repeated, ...copied.map(withNewKey)])
+
+  // Silence proves nothing. So wait until later records have given results, and then for the grace period.
+  trial.isFeeding = true
+  await trial.recover(probes, entry => !ledger.isBehind(entry))
+  await trial.untilQuiet(() => !probes.some(entry => ledger.open.has(entry)))
+  const hasResult = probes.map(entry => !ledger.open.has(entry))
+  for (const entry of probes) ledger.forget(entry)
+  return {
+    same: new Set(repeated.filter((_, index) => hasResult[index])),
+    copy: new Set(copied.filter((_, index) => hasResult[repeated.length + index])),
+  }
+}

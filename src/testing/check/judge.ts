@@ -1,0 +1,150 @@
+import { unique } from '../../base/lists.js'
+import { counted } from '../../runtime/text.js'
+import { NotShown } from './check-target.js'
+import { withoutFiltered } from './filters.js'
+import { fromTopics } from './finished-keys.js'
+import type { Entry } from './ledger.js'
+import { Interrupted, type Trial } from './trial.js'
+
+const UNFLUSHED =
+  'The last records stayed unfinished and uncommitted when no more arrived. If the consumer waits for a full batch, ' +
+  'let it also flush on a timer.'
+
+/** A topic that the consumer has written to, but that the user has not named. */
+interface OtherTopic {
+  readonly name: string
+  readonly size: number
+  has(entry: Entry): boolean
+}
+
+/** Decides what has become of the unfinished records. */
+export class Judge {
+  readonly #trial: Trial
+  /** The lines that the consumer had already reported as finished before the check began. */
+  readonly #oldLines: ReadonlySet<string>
+
+  constructor(trial: Trial, oldLines: readonly string[]) {
+    this.#trial = trial
+    this.#oldLines = new Set(oldLines)
+  }
+
+  /** Stops writing records, lets the consumer finish what it can, and reports the records that it has lost. */
+  async settle(): Promise<void> {
+    const trial = this.#trial
+    const { ledger } = trial
+    await trial.untilQuiet(() => ledger.open.size === 0)
+    const { backlog } = ledger
+    if (backlog.length > 0) {
+      // These records are stalled only if more records do not move them. They may wait for a batch, or be filtered.
+      trial.isFeeding = true
+      await trial.recover(backlog, entry => ledger.isInBacklog(entry))
+      await trial.untilQuiet(() => ledger.passed.length === 0)
+      if (trial.needsBatches) trial.warnings.add(UNFLUSHED)
+    }
+    await this.#reportLost(await this.#undeliverable())
+  }
+
+  /** Reports each unfinished record of a consumer that makes no progress: as lost, or as stalled. */
+  async onStall(stall: string): Promise<void> {
+    const { ledger } = this.#trial
+    const suspects = new Set(await this.#undeliverable())
+    const stalled = [...ledger.open].filter(entry => !suspects.has(entry))
+    if (ledger.open.size === 0) return
+    this.#expectSoundSetup([...ledger.open], await this.#otherTopics())
+    for (const entry of stalled) ledger.report('stalled', entry, `it was neither finished nor committed: ${stall}`)
+    if (stalled.length === 0 || !ledger.filters) await this.#reportLost([...suspects])
+    if (ledger.counts.lost + ledger.counts.stalled === 0) throw new NotShown(`no record gave a result: ${stall}`)
+  }
+
+  /**
+   * Lists the unfinished records that the group will not receive again. We read the committed offsets from the broker,
+   * because the broker may have rejected a commit that we saw. We read the results afterwards, so that they include
+   * all work before those commits.
+   */
+  async #undeliverable(): Promise<Entry[]> {
+    const { ledger, plan, target } = this.#trial
+    const offsets = await target.kafka.offsets(plan.group, { timeout: '30s' })
+    const own = offsets.filter(({ topic }) => topic === plan.topic)
+    const committed = new Map(own.map(({ partition, offset }) => [partition, offset ?? 0]))
+    const candidates = [...ledger.open].filter(
+      entry => entry.passed?.kind === 'skipped' || entry.offset < (committed.get(entry.partition) ?? 0),
+    )
+    await this.#trial.refresh()
+    return candidates.filter(entry => ledger.open.has(entry))
+  }
+
+  async #reportLost(undeliverable: readonly Entry[]): Promise<void> {
+    const trial = this.#trial
+    const { ledger, plan } = trial
+    if (undeliverable.length === 0) return
+    const topics = await this.#otherTopics()
+    const suspects = undeliverable.filter(entry => !this.#acceptDeadLetter(entry, topics))
+    if (suspects.length === 0) return
+    this.#expectSoundSetup(suspects, topics)
+
+    let lost = suspects
+    try {
+      // A `done` file lists the filtered records too.
+      if (plan.done === undefined) lost = await withoutFiltered(trial, suspects)
+    } catch (error) {
+      if (!(error instanceof Interrupted)) throw error
+      throw new NotShown(`${trial.finished.name} shows no more results, even after a restart: ${error.message}`)
+    }
+    for (const entry of lost) {
+      const cause = entry.passed?.cause ?? 'the group moved past it, although no commit covered it'
+      ledger.report('lost', entry, cause, entry.passed?.scenario)
+    }
+  }
+
+  /**
+   * Counts a record as finished if we made its work fail, and the consumer moved it to another topic. A topic that also
+   * has the finished records, such as an audit log, is no dead letter queue.
+   */
+  #acceptDeadLetter(entry: Entry, topics: readonly OtherTopic[]): boolean {
+    const { ledger, warnings } = this.#trial
+    if (entry.passed?.scenario !== 'work-error' && entry.fault !== 'error') return false
+    const topic = topics.find(each => each.has(entry) && !this.#hasAllRecords(each))
+    if (topic === undefined) return false
+    warnings.add(`The consumer moved failed records to ${topic.name}. The check counts them as finished.`)
+    ledger.handOver(`${entry.key} ${entry.offset}`)
+    return true
+  }
+
+  #hasAllRecords({ size }: OtherTopic): boolean {
+    const { finishedCount, passed } = this.#trial.ledger
+    return finishedCount > 0 && size - passed.length > finishedCount / 2
+  }
+
+  async #otherTopics(): Promise<OtherTopic[]> {
+    const { target, plan } = this.#trial
+    const traced = target.kafka.trace({ api: 'Produce' }).requests.flatMap(request => request.topics)
+    const names = unique(traced).filter(name => name !== plan.topic && name !== plan.output)
+    const topics: OtherTopic[] = []
+    for (const name of names) {
+      const keys = new Set(await fromTopics([name], target).next())
+      topics.push({ name, size: keys.size, has: ({ key, offset }) => keys.has(key) || keys.has(`${key} ${offset}`) })
+    }
+    return topics
+  }
+
+  /** Throws NotShown if a mistake in the setup of the check may be the reason why these records seem unfinished. */
+  #expectSoundSetup(open: readonly Entry[], topics: readonly OtherTopic[]): void {
+    const { ledger, finished, watch } = this.#trial
+    const records = counted(open.length, 'unfinished record')
+    const mayFinishThem = (topic: OtherTopic) => !this.#hasAllRecords(topic) || watch.topics.has(topic.name)
+    const { name } = topics.find(topic => open.every(topic.has) && mayFinishThem(topic)) ?? {}
+    if (name !== undefined) {
+      const advice = `If that counts as finished, add --dead-letter ${name}`
+      throw new NotShown(`the consumer wrote the ${records} to ${name}. ${advice}`)
+    }
+    if (ledger.finishedCount === 0) throw this.#trial.noKeysError()
+    if (finished.hasShrunk)
+      throw new NotShown(`${finished.name} has lost lines. The consumer must open it for appending`)
+    if (open.every(({ key }) => this.#oldLines.has(key))) {
+      throw new NotShown(`${finished.name} had the keys of the ${records} before the check began. Empty it`)
+    }
+    if (open.every(({ isCopy }) => isCopy) && !ledger.hasFinishedCopy) {
+      throw new NotShown("the input was reused with new keys, but none was finished. Report each record's Kafka key")
+    }
+  }
+}

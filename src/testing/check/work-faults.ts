@@ -1,0 +1,135 @@
+/** The scenarios that make the consumer's work lag or fail, at a dependency or at the output topic. */
+import { sortedBy } from '../../base/lists.js'
+import { now } from '../../runtime/node/real-time.js'
+import type { Millis } from '../../runtime/ports.js'
+import { counted } from '../../runtime/text.js'
+import { chance } from './check-plan.js'
+import { Missed } from './check-target.js'
+import { within } from './first-run.js'
+import type { Sink, SinkFault, SinkFaultOptions } from './sink.js'
+import type { Trial } from './trial.js'
+
+/** The most requests of one record's work at which a scenario strikes. */
+const STEPS_MAX = 4
+const DRAIN_MS_MAX = 1500
+/** A held request may belong to no record, like a health check. Then we hold another, up to this many. */
+const HOLDS_MAX = 5
+/** How much longer than the consumer's commit interval we hold a request. */
+const HOLD_MARGIN_MS = 2000
+const OUTAGE_MS = 3000
+/** How much longer than its commit interval a consumer may take to deal with an error. */
+const RETRY_MS_MAX = 10_000
+/** A consumer that has been out of its group for this long after an error has stopped. */
+const LEFT_MS_MAX = 3000
+
+/** Lists how many requests of a record's work pass before each strike. */
+export function stepsOf({ plan }: Trial, { steps: length }: Sink): number[] {
+  const steps = Array.from({ length }, (_, step) => step)
+  return sortedBy(steps, step => chance(plan.seed, `step ${step}`)).slice(0, STEPS_MAX)
+}
+
+/**
+ * Lets the consumer run out of work, adds a fault, writes `count` records, and waits until the fault has hit. So
+ * `options.skip` counts from the first request for those records. Throws Missed if no request arrives.
+ */
+export async function strikeWork(trial: Trial, sink: Sink, options: SinkFaultOptions, count = 1): Promise<SinkFault> {
+  const { ledger } = trial
+  trial.isFeeding = false
+  await trial.until('work', () => ledger.waiting.length === 0, { timeoutMs: DRAIN_MS_MAX })
+
+  const fault = trial.addFault(sink, options)
+  await trial.write(count)
+  // The consumer may filter these records, or wait for a batch. Then it needs more.
+  await trial.until('work', () => fault.hits > 0, { timeoutMs: 200 * (2 + (options.skip ?? 0)) })
+  trial.isFeeding = true
+  if (await trial.until('work', () => fault.hits > 0)) return fault
+  trial.removeFaults()
+  throw new Missed(`${within(trial)}, the work sent no request to ${sink.name}`)
+}
+
+function expectUse({ relays }: Trial): void {
+  const unused = relays.find(({ requests }) => requests === 0)
+  if (unused !== undefined) throw new Missed(`the consumer never used the address in ${unused.name}`)
+}
+
+/** Holds one request until the consumer has had the time to commit, and then crashes the consumer. */
+export async function holdWork(trial: Trial): Promise<string> {
+  const { ledger, plan, sinks } = trial
+  const timeoutMs = Math.min(trial.commitIntervalMs + HOLD_MARGIN_MS, plan.timeoutMs)
+  for (const sink of sinks) {
+    let isHeldUp = false
+    for (let skip = 0; skip < HOLDS_MAX && !isHeldUp; skip++) {
+      trial.removeFaults()
+      await strikeWork(trial, sink, { holdMs: 2 * plan.timeoutMs, skip })
+      const earlier = [...ledger.open]
+      isHeldUp = !(await trial.until('commits', () => !earlier.some(entry => ledger.open.has(entry)), { timeoutMs }))
+    }
+    if (!isHeldUp) trial.untried.add(`slow work in ${sink.name}, because no result waited for a request to it.`)
+    trial.failMachine()
+    await trial.restart('a crash during slow work')
+    await trial.recover([])
+  }
+  expectUse(trial)
+  return `held a request to ${namesOf(sinks)} for ${Math.round(timeoutMs / 1000)} s, and then killed the consumer`
+}
+
+/** Fails single requests. Then it fails all requests to each dependency for a while, to outlast quick retries. */
+export async function failWork(trial: Trial): Promise<string> {
+  const { relays, watch, instances } = trial
+  const notes: string[] = []
+  for (const sink of trial.sinks) {
+    const steps = stepsOf(trial, sink)
+    let hasStopped = false
+    for (const skip of steps) {
+      await strikeWork(trial, sink, { skip })
+      hasStopped = await outlastError(trial, sink)
+    }
+    const isRelay = relays.some(relay => relay === sink)
+    notes.push(
+      isRelay ? `cut ${counted(steps.length, 'connection')} to ${sink.name}` : `refused a write to ${sink.name}`,
+    )
+    // A share group itself gives up on a record after a few deliveries.
+    if (!isRelay || watch.isShareGroup || hasStopped) continue
+
+    const running = [...instances.running]
+    await strikeWork(trial, sink, { isOutage: true })
+    await trial.until('an outage', () => running.some(({ outcome }) => outcome !== null), { timeoutMs: OUTAGE_MS })
+    await outlastError(trial, sink)
+    notes.push(`then all for up to ${OUTAGE_MS / 1000} s`)
+  }
+  expectUse(trial)
+  return notes.join(', ')
+}
+
+/**
+ * Waits until the records that an error may have hit are finished or committed. A consumer that does neither has lost
+ * nothing, so we restart it, as a liveness probe would. Returns true in that case.
+ */
+async function outlastError(trial: Trial, sink: Sink): Promise<boolean> {
+  const { ledger, watch } = trial
+  trial.removeFaults()
+  const { backlog, finishedCount } = ledger
+  const hasRecovered = () => ledger.finishedCount > finishedCount && !backlog.some(entry => ledger.isInBacklog(entry))
+  const patienceMs: Millis = RETRY_MS_MAX + trial.commitIntervalMs
+  let [left, changedAt] = [backlog.length, now()]
+  const isOver = (): boolean => {
+    const count = backlog.filter(entry => ledger.isInBacklog(entry)).length
+    const isStarting = watch.fetched.size === 0
+    if (count < left || isStarting) [left, changedAt] = [count, now()]
+    return hasRecovered() || now() - changedAt > patienceMs || (!isStarting && now() - watch.leftAt > LEFT_MS_MAX)
+  }
+  await trial.until('the consumer to handle an error', isOver, { timeoutMs: trial.plan.timeoutMs + patienceMs })
+  if (hasRecovered()) return false
+
+  trial.warnings.add(
+    `After a request to ${sink.name} failed, the consumer neither finished the record nor exited, so the check ` +
+      'restarted it. Let it reconnect and retry, or exit (kafkajs: on consumer.events.CRASH).',
+  )
+  await trial.restart('a restart after an error')
+  await trial.recover([])
+  return true
+}
+
+function namesOf(sinks: readonly Sink[]): string {
+  return sinks.map(({ name }) => name).join(' and ')
+}
