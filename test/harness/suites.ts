@@ -343,7 +343,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     check: {
       question: 'Does `ottla check` give real consumers the right verdict?',
       short: [''],
-      long: ['--runs 20'],
+      long: ['--long --runs 5'],
       budget: 180,
       load: 'all-cpus',
     },

@@ -1,32 +1,63 @@
 import { check, inParallel, temporaryFolder } from '../../harness/checks.js'
-import { MATCH, number } from '../../harness/flags.js'
-import { defineSuite } from '../../harness/suite.js'
-import { installTools, Project } from './project.js'
-import { SITUATIONS } from './situations.js'
+import { MATCH, number, toggle } from '../../harness/flags.js'
+import { defineSuite, type Selection } from '../../harness/suite.js'
+import { Databases } from './databases.js'
+import { PITFALLS } from './pitfalls.js'
+import { Project } from './project.js'
+import { checkService, PAIRS } from './services.js'
+import { SITUATIONS, type Situation } from './situations.js'
+import { installTools } from './tools.js'
 import { CASES, expectVerdict } from './verdicts.js'
+
+type Job = [name: string, body: Situation]
+
+const FLAGS = {
+  long: toggle('all verdicts and services, including Go and Java; --match also selects from all'),
+  runs: number('how often each program of `verdicts` and `services` is checked', 1),
+  jobs: number('checks that run at the same time', 6),
+  match: MATCH,
+}
+
+function selectJobs({ flags, parts }: Selection<typeof FLAGS>): Job[] {
+  const wantsAll = flags.long || flags.match !== ''
+  const verdicts = CASES.filter(({ isLong }) => wantsAll || !isLong).map(
+    (one): Job => [
+      `${one.consumer} ${one.fix === undefined ? 'passes' : 'fails'}`,
+      create => expectVerdict(create(), one),
+    ],
+  )
+  const services = PAIRS.filter(({ isShort }) => wantsAll || isShort).flatMap((pair): Job[] => [
+    [`${pair.file} ${pair.fix} passes`, (create, databases) => checkService(create(), databases, pair, pair.fix)],
+    [`${pair.file} ${pair.bug} fails`, (create, databases) => checkService(create(), databases, pair, pair.bug)],
+  ])
+  const repeat = (jobs: Job[]) => Array.from({ length: flags.runs }, () => jobs).flat()
+  const byPart: Record<string, Job[]> = {
+    services: repeat(services),
+    verdicts: repeat(verdicts),
+    pitfalls: Object.entries(PITFALLS),
+    situations: Object.entries(SITUATIONS),
+  }
+  return parts.flatMap(part => byPart[part]!).filter(([name]) => name.includes(flags.match))
+}
+
+const install = (selection: Selection<typeof FLAGS>) => installTools(selectJobs(selection).map(([name]) => name))
 
 export const suite = defineSuite({
   about: 'Runs `ottla check` on real consumers with and without bugs.',
-  parts: { verdicts: 'each consumer gets the right verdict and fix', situations: 'unusual consumers and setups' },
-  flags: {
-    runs: number('how often each consumer of `verdicts` is checked', 1),
-    jobs: number('checks that run at the same time', 6),
-    match: MATCH,
+  parts: {
+    services: 'services without test code fail with a bug, and pass with the fix that the first advice names',
+    verdicts: 'each consumer gets the right verdict and fix',
+    pitfalls: 'programs and mistakes that can mislead the check',
+    situations: 'unusual consumers and setups',
   },
-  install: installTools,
-  async run(context, { flags, parts }) {
-    const tools = await installTools()
+  flags: FLAGS,
+  install,
+  async run(context, selection) {
+    const tools = await install(selection)
     const root = temporaryFolder(context, 'check')
-    const jobs: [name: string, body: () => Promise<unknown>][] = []
-    for (let run = 0; parts.includes('verdicts') && run < flags.runs; run++) {
-      for (const one of CASES) {
-        const name = `${one.consumer} ${one.fix === undefined ? 'passes' : 'fails'}`
-        jobs.push([name, () => expectVerdict(new Project(root, tools), one)])
-      }
-    }
-    for (const [name, situation] of parts.includes('situations') ? Object.entries(SITUATIONS) : []) {
-      jobs.push([name, () => situation(files => new Project(root, tools, files))])
-    }
-    await inParallel(jobs, flags.jobs, ([name, body]) => check(context, name, body))
+    const databases = new Databases(context)
+    await inParallel(selectJobs(selection), selection.flags.jobs, ([name, body]) =>
+      check(context, name, () => body(files => new Project(root, tools, files), databases)),
+    )
   },
 })

@@ -6,15 +6,19 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { startCluster } from '#src/index.js'
 import { until } from '../../support/wait.js'
+import type { Databases } from './databases.js'
 import { OTTLA, type Project } from './project.js'
 
-type Situation = (create: (files?: Readonly<Record<string, string>>) => Project) => Promise<void>
+export type Situation = (
+  create: (files?: Readonly<Record<string, string>>) => Project,
+  databases: Databases,
+) => Promise<unknown>
 
-const QUICK = '--done done.txt --scenario lost-response'
+export const QUICK = '--done done.txt --scenario lost-response'
 const AVRO = '{"type":"record","name":"Order","fields":[{"name":"id","type":"string"}]}'
 
 /** Returns the source file of a kafkajs consumer that passes these options to `run`. */
-function consumerWith(options: string): Record<string, string> {
+export function consumerWith(options: string): Record<string, string> {
   return {
     'app.mjs': `
       import { appendFileSync } from 'node:fs'
@@ -42,13 +46,6 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
     const flags = '--done done.txt --scenario commit-crash --partitions 1 --timeout 15s'
     const { verdict, findings, counts, text } = await project.check(project.commandOf('app.mjs'), flags)
     assert.deepEqual([verdict, findings[0]?.kind, findings[0]?.offset, counts.lost], ['fail', 'stalled', 9, 0], text)
-  },
-
-  async 'lines that are no keys are not taken for a loss'(create) {
-    const project = create(consumerWith('eachMessage: ({ message }) => work(message.value)'))
-    const { verdict, text } = await project.check(project.commandOf('app.mjs'), '--done done.txt --timeout 15s')
-    assert.equal(verdict, 'not shown', text)
-    assert.match(text, /no record was finished: expected keys such as '\w+-\d' in .*done\.txt, and found '\{"id"/)
   },
 
   async 'records of one key that overtake each other are out of order'(create) {

@@ -7,6 +7,8 @@ export interface Case {
   readonly flags?: string
   readonly fix?: RegExp
   readonly cause?: RegExp
+  /** True if the case runs only with `--long`, because the short form has a similar one. */
+  readonly isLong?: boolean
 }
 
 const PIPELINE = '--output receipts --exactly-once'
@@ -16,16 +18,16 @@ const EARLY = /^OffsetCommit of offset \d+ arrived before/
 
 /** The consumers to check. Those that pass take longer to check, so they come first. */
 export const CASES: readonly Case[] = [
-  { consumer: 'with_kafka_python.py default' },
-  { consumer: 'with_confluent.py store' },
+  { consumer: 'with_kafka_python.py default', isLong: true },
+  { consumer: 'with_confluent.py store', isLong: true },
   { consumer: 'with_confluent.py kip848-store' },
-  { consumer: 'with_faststream.py nack' },
-  { consumer: 'kafkajs.mjs default' },
-  { consumer: 'platformatic.mjs commit' },
+  { consumer: 'with_faststream.py nack', isLong: true },
+  { consumer: 'kafkajs.mjs default', isLong: true },
+  { consumer: 'platformatic.mjs commit', isLong: true },
   { consumer: 'pipeline.py default', flags: PIPELINE },
   { consumer: 'share.mjs default' },
   { consumer: 'pipeline.py outside', flags: PIPELINE, fix: /one Kafka transaction/, cause: /finished again after/ },
-  { consumer: 'batches.mjs default', flags: STOPS },
+  { consumer: 'batches.mjs default', flags: STOPS, isLong: true },
   { consumer: 'batches.mjs auto-resolve', flags: STOPS, fix: /eachBatchAutoResolve: false/, cause: /OffsetCommit/ },
   {
     consumer: 'deduplicating.py before',
@@ -41,7 +43,7 @@ export const CASES: readonly Case[] = [
   },
   { consumer: 'deduplicating.py early', fix: /from your code/, cause: EARLY },
   { consumer: 'with_confluent.py default', fix: /store_offsets/, cause: EARLY },
-  { consumer: 'with_confluent.py kip848-default', fix: /store_offsets/, cause: EARLY },
+  { consumer: 'with_confluent.py kip848-default', fix: /store_offsets/, cause: EARLY, isLong: true },
   { consumer: 'with_aiokafka.py default', fix: /enable_auto_commit=False/, cause: EARLY },
   { consumer: 'with_faststream.py default', fix: /NACK_ON_ERROR/, cause: EARLY },
   { consumer: 'kafkajs.mjs not-awaited', fix: /Await all work/, cause: EARLY },

@@ -1,4 +1,4 @@
-import { readdirSync } from 'node:fs'
+import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePort } from '../../harness/ports.js'
 import { runOrThrow } from '../../harness/process.js'
@@ -14,7 +14,10 @@ export async function installPostgres(): Promise<void> {
 
 function newestVersion(): string | undefined {
   try {
-    return readdirSync(VERSIONS).sort((a, b) => Number(b) - Number(a))[0]
+    // The client package alone also creates a folder for its version.
+    return readdirSync(VERSIONS)
+      .filter(version => existsSync(join(VERSIONS, version, 'bin', 'initdb')))
+      .sort((a, b) => Number(b) - Number(a))[0]
   } catch {
     return undefined
   }
@@ -23,12 +26,13 @@ function newestVersion(): string | undefined {
 /** A PostgreSQL server on loopback that accepts the user `postgres` without a password. */
 export class Postgres {
   readonly port: number
-  readonly #programs: string
+  /** The folder with `psql` and the other programs. */
+  readonly programs: string
   #server: Program | undefined
 
   private constructor(port: number) {
     this.port = port
-    this.#programs = join(VERSIONS, newestVersion()!, 'bin')
+    this.programs = join(VERSIONS, newestVersion()!, 'bin')
   }
 
   /** `folder` must not exist. The server owns it. */
@@ -43,6 +47,7 @@ export class Postgres {
       'listen_addresses=127.0.0.1',
       `unix_socket_directories=${folder}`,
       'fsync=off',
+      'max_connections=200',
     ]
     const options = ['-D', data, '-p', String(postgres.port), ...settings.flatMap(setting => ['-c', setting])]
     postgres.#server = new Program('postgres', postgres.#command('postgres', options))
@@ -54,12 +59,17 @@ export class Postgres {
   }
 
   /** Runs SQL commands and returns the rows as text. */
-  async ask(sql: string): Promise<string> {
-    const target = ['-h', '127.0.0.1', '-p', String(this.port), '-U', 'postgres']
-    const { stdout } = await runOrThrow(join(this.#programs, 'psql'), [...target, '-qAt', '-c', sql], {
+  async ask(sql: string, database = 'postgres'): Promise<string> {
+    const target = ['-h', '127.0.0.1', '-p', String(this.port), '-U', 'postgres', '-d', database]
+    const { stdout } = await runOrThrow(join(this.programs, 'psql'), [...target, '-qAt', '-c', sql], {
       timeoutMs: 1_200_000,
     })
     return stdout.trim()
+  }
+
+  /** Shuts down at once. Unlike `kill`, this also frees the server's shared memory. */
+  async stop(): Promise<void> {
+    await this.#server?.stop('SIGQUIT')
   }
 
   async kill(): Promise<void> {
@@ -69,7 +79,7 @@ export class Postgres {
   /** PostgreSQL refuses to run as root. */
   #command(name: string, args: readonly string[]): string[] {
     const asPostgres = isRoot() ? ['setpriv', '--reuid=postgres', '--regid=postgres', '--clear-groups'] : []
-    return [...asPostgres, join(this.#programs, name), ...args]
+    return [...asPostgres, join(this.programs, name), ...args]
   }
 }
 

@@ -3,7 +3,7 @@ import { Kafka } from 'kafkajs'
 import { brokers, variant, work } from './work.mjs'
 
 const consumer = new Kafka({ brokers }).consumer({ groupId: 'billing' })
-process.on('SIGTERM', () => consumer.disconnect())
+process.once('SIGTERM', () => consumer.disconnect())
 await consumer.subscribe({ topic: 'orders' })
 await consumer.run({
   eachBatchAutoResolve: variant === 'auto-resolve',

@@ -1,0 +1,104 @@
+/** Programs and mistakes that can mislead the check. Each runs only the scenarios that it needs. */
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { freePort } from '../../harness/ports.js'
+import { describeEnd } from '../../harness/process.js'
+import { WITH_DATABASE } from './services.js'
+import { consumerWith, QUICK, type Situation } from './situations.js'
+
+const REBALANCE = '--done done.txt --scenario rebalance'
+
+/** Bash replaces itself with the program, which then gets the signals that npm forwards. Dash stays in between. */
+function stopThroughNpm(shell: string): Situation {
+  return async create => {
+    const project = create({
+      'package.json': JSON.stringify({ scripts: { start: 'node signals.mjs auto-resolve' } }),
+      '.npmrc': `script-shell=${shell}\nupdate-notifier=false\nlogs-max=0\n`,
+    })
+    const { counts, text } = await project.check(['npm', 'start'], '--done done.txt --scenario sigterm')
+    const receivers = readFileSync(join(project.folder, 'signals.txt'), 'utf8').trim().split('\n')
+    assert.deepEqual(receivers, [...new Set(receivers)], `a process got SIGTERM twice: ${receivers}\n${text}`)
+    assert.ok(counts.lost > 0, text)
+  }
+}
+
+function rebalanceWithFixedPort(consumer: string): Situation {
+  return async create => {
+    const project = create()
+    const command = project.commandOf(`${consumer} ${await freePort()}`)
+    const { verdict, scenarios, text } = await project.check(command, REBALANCE)
+    assert.equal(verdict, 'pass', text)
+    const { note } = scenarios.find(({ name }) => name === 'rebalance')!
+    assert.match(note, /second instance ended/)
+    assert.doesNotMatch(note, /second instance joined$/)
+  }
+}
+
+export const PITFALLS: Readonly<Record<string, Situation>> = {
+  async 'a consumer that commits after every 200 records passes'(create) {
+    const project = create()
+    const { verdict, text } = await project.check(project.commandOf('rare-commits.mjs'), QUICK)
+    assert.equal(verdict, 'pass', text)
+  },
+
+  async 'eight workers with a stub fail, or get a warning that their work overlaps'(create) {
+    const project = create()
+    const flags = '--done done.txt --scenario commit-crash'
+    const { verdict, warnings, text } = await project.check(project.commandOf('workers.mjs'), flags)
+    assert.ok(verdict === 'fail' || (verdict === 'pass' && /overlap/.test(warnings.join())), text)
+  },
+
+  async 'a swallowed database error is a loss'(create, databases) {
+    const project = create()
+    const command = project.commandOf('errors.mjs swallow')
+    const flags = [...WITH_DATABASE, '--scenario', 'work-error']
+    const { counts, advice, text } = await databases.use(env => project.check(command, flags, env))
+    assert.ok(counts.lost > 0, text)
+    assert.match(advice[0] ?? '', /error/, text)
+  },
+
+  'npm start with bash gets one SIGTERM, and its loss is found': stopThroughNpm('bash'),
+  'npm start with dash gets one SIGTERM, and its loss is found': stopThroughNpm('dash'),
+
+  async 'records that a pipeline filters out are counted, and not lost'(create) {
+    const project = create()
+    const flags = '--output receipts --scenario work-crash'
+    const { verdict, counts, text } = await project.check(project.commandOf('filter.py exit'), flags)
+    assert.equal(verdict, 'pass', text)
+    assert.ok((counts as Record<string, number>).filtered! > 0, text)
+  },
+
+  async 'three members in one process pass a rebalance'(create) {
+    const project = create()
+    const { verdict, text } = await project.check(project.commandOf('members.mjs 3'), REBALANCE)
+    assert.equal(verdict, 'pass', text)
+  },
+
+  'a second instance with two members dies of its port': rebalanceWithFixedPort('members.mjs 2 listen-first'),
+  'a second instance joins the group, and then dies of its port': rebalanceWithFixedPort('members.mjs 1 join-first'),
+
+  async 'a wrong format of --done is reported long before the timeout'(create) {
+    const project = create(consumerWith('eachMessage: ({ message }) => work(message.value)'))
+    const flags = '--done done.txt --timeout 60s'
+    const { verdict, durationMs, text } = await project.check(project.commandOf('app.mjs'), flags)
+    assert.equal(verdict, 'not shown', text)
+    assert.match(text, /expected keys such as '\w+-\d+' in .*done\.txt, and found '\{"id"/)
+    assert.ok(durationMs < 20_000, `the check took ${durationMs} ms`)
+  },
+
+  async 'colour codes are stripped from quoted output'(create) {
+    const project = create({ 'app.mjs': `console.error('\\x1b[1;31mERROR\\x1b[0m no config'); process.exit(1)` })
+    const { output, text } = await project.check(project.commandOf('app.mjs'), QUICK)
+    assert.match(output, /^ERROR no config$/m)
+    assert.match(text, /ERROR no config/)
+  },
+
+  async 'a --done-command that fails is an error, not a loss'(create) {
+    const project = create({ 'done.sh': 'echo no such table >&2; exit 1' })
+    const finished = await project.run(project.commandOf('kafkajs.mjs default'), ['--done-command', 'sh done.sh'])
+    assert.equal(finished.code, 2, describeEnd(finished))
+    assert.match(finished.stdout + finished.stderr, /no such table/)
+    assert.deepEqual(project.processes(), [])
+  },
+}
