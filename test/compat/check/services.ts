@@ -63,5 +63,6 @@ export async function checkService(
     assert.match(report.advice[0] ?? '', pair.advice, `the first advice does not match ${pair.advice}\n${shown}`)
   }
   const failed = report.scenarios.find(({ verdict }) => verdict === 'fail')
-  return `${Math.round(report.durationMs / 1000)} s: ${written} records, ${lost} lost${failed ? ` in ${failed.name}` : ''}`
+  const where = failed === undefined ? '' : ` in ${failed.name}`
+  return `${Math.round(report.durationMs / 1000)} s: ${written} records, ${lost} lost${where}`
 }
