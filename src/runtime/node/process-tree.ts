@@ -93,7 +93,7 @@ export class ProcessTree {
 
   /**
    * Sends the program exactly one SIGTERM. A signal to the whole tree would arrive twice if a launcher passes it on. So
-   * we signal the topmost processes that are not launchers. When those have ended, we signal what they have left behind.
+   * we signal the topmost processes that are not launchers. When those have ended, we signal what they left behind.
    */
   terminate(): void {
     this.survey()

@@ -141,7 +141,7 @@ const GENERAL = {
     'The work failed, and the consumer swallowed the error and went on. Any later commit covers the failed record ' +
     'too. Retry until the work succeeds, write the record to a dead letter topic, or exit without a commit.',
   outage:
-    'The consumer survives one error, but gives a record up if the errors last for a few seconds. After the last ' +
+    'The errors lasted for a few seconds, and the consumer gave the record up. Keep retrying, or after the last ' +
     'retry, write the record to a dead letter topic, or exit without a commit.',
   severalResults:
     'Records gave several results without any fault. If that is intended, use a --done-command or --done that lists ' +
@@ -159,7 +159,7 @@ const GENERAL = {
     'The commit covered several unfinished records, which wait in a batch, a queue or tasks. Flush or await them, and ' +
     'commit or store their offsets only after the work.',
   inWork: 'The record was committed while it was still in work. Commit or store its offset only after the work.',
-  explicit: 'The commit seems to come from your code, not from a timer.',
+  explicit: 'The commit seems to come from your code. Without offsets, it covers all polled records.',
   grace: 'If the consumer saves records and finishes them later, allow more time with --grace.',
   order: 'Finish a record before you start the next one with the same key.',
   // https://github.com/confluentinc/librdkafka/issues/5511

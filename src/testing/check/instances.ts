@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { shown } from '../../base/place.js'
 import { poll } from '../../base/retry.js'
 import { ProcessTree } from '../../runtime/node/process-tree.js'
+import { startTimer } from '../../runtime/node/real-time.js'
 import type { CheckPlan } from './check-plan.js'
 import { type CheckTarget, NotShown } from './check-target.js'
 import type { ClientWatch } from './client-watch.js'
@@ -10,16 +11,21 @@ import type { Relay } from './relay.js'
 const OUTPUT_LENGTH_MAX = 8192
 const DISCONNECT_MS_MAX = 10_000
 const OTHER_GROUPS_MS_MAX = 200
+/** The longest time for which we pause the consumer. The user's query may be waiting for a lock that it holds. */
+const FROZEN_MS_MAX = 2000
 
 /** The running instances of the consumer. */
 export class Instances {
   running: ProcessTree[] = []
+  /** A second instance that has yet to join the group. It has no records, and freezing it would delay its start. */
+  joining: ProcessTree | null = null
   /** The latest output of all instances. */
   output = ''
   readonly #plan: CheckPlan
   readonly #target: CheckTarget
   readonly #watch: ClientWatch
   readonly #relays: readonly Relay[]
+  #freezes = 0
 
   constructor(plan: CheckPlan, target: CheckTarget, watch: ClientWatch, relays: readonly Relay[]) {
     this.#relays = relays
@@ -53,7 +59,8 @@ export class Instances {
 
   /** Pauses or resumes the consumer's processes, and its requests in the relays. */
   freeze(isFrozen: boolean): void {
-    for (const tree of this.running) tree.signal(isFrozen ? 'SIGSTOP' : 'SIGCONT')
+    for (const tree of this.running)
+      if (!isFrozen || tree !== this.joining) tree.signal(isFrozen ? 'SIGSTOP' : 'SIGCONT')
     for (const relay of this.#relays) relay.freeze(isFrozen)
   }
 

@@ -64,13 +64,13 @@ export class Relay implements Sink {
     return fault
   }
 
-  /** While the consumer is frozen, its requests wait too. Otherwise they could finish a record that we are examining. */
+  /** While the consumer is frozen, its requests wait too. Otherwise they could finish a record that we examine. */
   freeze(isFrozen: boolean): void {
     this.#isFrozen = isFrozen
     for (const link of this.#links) link.deliver()
   }
 
-  /** Cuts all connections, and drops the requests that are on their way, as a failure of the consumer's machine does. */
+  /** Cuts all connections, and drops the requests on their way, as a failure of the consumer's machine does. */
   cut(): void {
     for (const link of this.#links) link.cut()
   }

@@ -34,15 +34,13 @@ const STOP_MS_MAX = 10_000
 const DOWNTIME_MS = 500
 /** A scenario repeats its faults for this long, so a consumer that restarts quickly gets more faults. */
 const REPEAT_MS = 4000
-/** The number of extra records that we write before a restart, so that the new process begins with a large batch. */
-const BURST = 12
 /** How often and how long we poll for the best moment to crash the consumer. After the timeout, we crash it anyway. */
 const AIMING = { tickMs: 1, timeoutMs: 3000 }
 const FRESH_MS = 5
 const FEW_COMMITS =
   'The consumer finishes records out of order, and commits rarely. So the check may have missed a commit that ' +
   'passes an unfinished record. Check again with a commit interval of 100 ms.'
-/** How long we hold a request, so that work is in progress. A member hears of a rebalance only at its next heartbeat. */
+/** How long we hold a request, so that work is in progress. A member hears of a rebalance at its next heartbeat. */
 const HOLD_MS = { sigterm: 1000, rebalance: 3500 }
 /** A second instance may join the group, and only then find that its port is taken. We watch it for this long. */
 const SECOND_WATCHED_MS = 1500
@@ -122,7 +120,7 @@ async function crashDuringWork(trial: Trial): Promise<string> {
   const recover = () => trial.recover(trial.watch.isShareGroup ? trial.ledger.backlog : [])
   let crashes = 0
   for (const relay of trial.relays.filter(({ requests }) => requests > 0)) {
-    for (const skip of stepsOf(trial, relay)) {
+    for (const skip of stepsOf(trial, relay.steps)) {
       await strikeWork(trial, relay, { holdMs: trial.plan.timeoutMs, skip })
       await trial.restart('a crash during its work')
       await recover()
@@ -194,11 +192,13 @@ async function rebalance(trial: Trial): Promise<string> {
   const members = Math.max(trial.members, await trial.countMembers(), 1)
   ledger.onFault('a rebalance', now())
   trial.strike = ({ isJoin }) => {
+    if (isJoin) instances.joining = null
     for (const sink of isJoin ? sinks.splice(0) : []) trial.addFault(sink, { holdMs: HOLD_MS.rebalance }, 'a rebalance')
     return null
   }
   await instances.launch()
   const second = instances.running.at(-1)!
+  instances.joining = second
   const isAlone = () => instances.running.length < 2
   const hasEnded = await trial.until('the rebalance', async () => isAlone() || (await trial.countMembers()) > members)
   await trial.until('the rebalance', isAlone, { timeoutMs: SECOND_WATCHED_MS })
@@ -234,16 +234,20 @@ async function forceRebalance(trial: Trial): Promise<void> {
  */
 async function sigterm(trial: Trial): Promise<string> {
   const { instances } = trial
+  const { burst } = trial.supply
   const isStopped = () => instances.running.every(({ outcome }) => outcome !== null)
   for (let stops = 1, startedAt = now(); ; stops++) {
     const sink = stops > 1 ? trial.sinks.at(-1) : undefined
-    if (sink !== undefined) await strikeWork(trial, sink, { holdMs: HOLD_MS.sigterm }, BURST)
+    if (sink !== undefined) await strikeWork(trial, sink, { holdMs: HOLD_MS.sigterm }, burst)
     trial.isSupervising = false
+    // Finding the right processes takes time, in which the consumer must not reach the end of its batch.
+    const thaw = instances.freeze()
     for (const tree of instances.running) tree.terminate()
+    thaw()
     const hasStopped = await trial.until('the stop after SIGTERM', isStopped, { timeoutMs: STOP_MS_MAX })
     if (!hasStopped) trial.warnings.add(`The consumer still ran ${STOP_MS_MAX / 1000} s after SIGTERM, and was killed.`)
     const isLast = !hasStopped || stops === 3 || (stops === 2 && now() - startedAt > REPEAT_MS)
-    if (!isLast) await trial.write(BURST)
+    if (!isLast && trial.sinks.length === 0) await trial.write(burst)
     await trial.restart('a stop by SIGTERM')
     trial.isSupervising = true
     if (isLast) return `stopped by SIGTERM ${counted(stops, 'time')}`
@@ -271,8 +275,10 @@ async function loseResponses(trial: Trial): Promise<string> {
     const hits = [ranges.length > 0 && left.delete('commit'), isFetch && left.delete('fetch')]
     return hits.includes(true) || (isProduce && left.delete('write')) ? 'lose response' : null
   }
-  await trial.until('commits', () => left.size === 0)
+  if (!(await trial.until('commits', () => !left.has('commit') && !left.has('fetch')))) {
+    throw new Missed(`${within(trial)}, no ${[...left][0]} was seen`)
+  }
   // Do not insist on having lost a Produce response: a consumer may produce only rarely, such as for dead letters.
-  if (left.has('commit') || left.has('fetch')) throw new Missed(`${within(trial)}, no ${[...left][0]} was seen`)
+  await trial.until('work', () => left.size === 0, trial.plan.output === undefined ? { timeoutMs: REPEAT_MS } : {})
   return `lost the response to ${kinds.flatMap(kind => (left.has(kind) ? [] : `a ${kind}`)).join(', ')}`
 }

@@ -5,6 +5,8 @@ import type { Ledger } from './ledger.js'
 export const BACKLOG = { min: 8, max: 60 }
 /** The most records that we write for a consumer that does nothing until its batch is full. */
 const BATCH_MAX = 4096
+/** The limits of a burst. A fast consumer gets more seconds of work, because our supply has limited its rate. */
+const BURST = { min: 12, max: 1500, seconds: 1.5, secondsIfFast: 4 }
 /** How often we write. A consumer that filters gets fewer records, because the filtered ones are written again. */
 const FEED_MS = { usual: 100, filtered: 400 }
 /** If the consumer has finished nothing for this long, it gets all the records that it may have. */
@@ -23,12 +25,20 @@ export class Supply {
   #learned: number | null = null
   /** The times at which records were finished during the last second. */
   #finishTimes: Millis[] = []
+  /** The most records that were finished within a second. */
+  #peak = 0
   #activeAt = 0
   #fedAt = 0
 
   constructor(ledger: Ledger, timeoutMs: Millis) {
     this.#ledger = ledger
     this.#starvedMs = Math.min(STARVED_MS, timeoutMs / 4)
+  }
+
+  /** The number of records that make a large batch for this consumer. */
+  get burst(): number {
+    const seconds = this.#peak < BACKLOG.max ? BURST.seconds : BURST.secondsIfFast
+    return Math.min(Math.max(Math.round(seconds * this.#peak), BURST.min), BURST.max)
   }
 
   onFinish(nowMs: Millis): void {
@@ -64,7 +74,10 @@ export class Supply {
     const { waiting } = this.#ledger
     const uncommitted = waiting.filter(entry => entry.passed === undefined).length
     this.#finishTimes = this.#finishTimes.filter(time => time > nowMs - 1000)
-    const wanted = Math.max(Math.min(this.#finishTimes.length, BACKLOG.max), this.needed)
+    this.#peak = Math.max(this.#peak, this.#finishTimes.length)
+    // A consumer that has run out of records could have finished more.
+    const rate = this.#finishTimes.length * (waiting.length === 0 ? 1.5 : 1)
+    const wanted = Math.max(Math.min(Math.round(rate), BACKLOG.max), this.needed)
     const count = wanted - uncommitted
     if (count < (idleMs > IDLE_MS ? 1 : wanted / 2)) return 0
     // Also limit the committed records. A consumer that commits before the work would otherwise get new records faster

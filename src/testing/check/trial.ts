@@ -1,7 +1,7 @@
 import { OperationError, TimeoutError } from '../../base/errors.js'
 import { sortedBy } from '../../base/lists.js'
 import { listed, shown } from '../../base/place.js'
-import { now, pause, startTimer } from '../../runtime/node/real-time.js'
+import { now, pause } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 import { counted } from '../../runtime/text.js'
 import type { RequestWatcher } from '../controls/faults/tapped-connection.js'
@@ -31,11 +31,6 @@ const LATENCY_MS = 30
 /** The delay that we add to the consumer's writes. A write to a replicated topic can really take this long. */
 const WRITE_MS = 50
 const RECORDS_MAX = 1_000_000
-/**
- * The longest time for which we pause the consumer. The user's `finished()` may be waiting for a lock that the paused
- * consumer holds.
- */
-const FROZEN_MS_MAX = 2000
 /**
  * The maximum number of times that we crash the consumer because it has committed a record before processing it. A
  * consumer with its own durable queue may always commit like that and lose no records, so we must stop crashing it.
@@ -117,7 +112,6 @@ export class Trial {
   /** The tail of the queue of tasks that use the ledger. They run one at a time. */
   #queue: Promise<unknown> = Promise.resolve()
   #failure: unknown = null
-  #freezes = 0
   #earlyCrashes = 0
   #lag = { totalMs: 0, count: 0 }
   #exits = { count: 0, finishedCount: 0 }
@@ -193,7 +187,7 @@ export class Trial {
     if (!(await this.until('the consumer to start', () => this.reportedAt > reportedAt))) throw this.#stall()
   }
 
-  /** Stops writing records, and waits until the consumer has been quiet: briefly if `isDone`, else for the grace period. */
+  /** Stops writing records, and waits until the consumer is quiet: briefly if `isDone`, else for the grace period. */
   async untilQuiet(isDone: () => boolean): Promise<void> {
     const { plan, ledger } = this
     this.isFeeding = false
@@ -315,7 +309,7 @@ export class Trial {
     // later, and we would not notice that the commit came too early.
     const isCrash = blow === 'crash' || blow === 'crash before'
     const isDue = isCrash || this.#hasRested(this.#examinedAt, REST.beforeCommit)
-    const thaw = isAlive && isDue && (seen.ranges.length > 0 || isCrash) ? this.#freeze() : null
+    const thaw = isAlive && isDue && (seen.ranges.length > 0 || isCrash) ? this.instances.freeze() : null
     if (isCrash) this.instances.kill()
     if (blow === 'crash before' || blow === 'lose response') {
       const effect = blow === 'crash before' ? { noResponse: true } : { loseResponse: true }
@@ -343,19 +337,6 @@ export class Trial {
   /** A consumer that needs large batches gets less latency, because it may send a request for each record. */
   #setLatency(latencyMs: Millis): void {
     for (const relay of this.relays) relay.latencyMs = latencyMs * Math.min(1, BACKLOG.max / this.supply.needed)
-  }
-
-  /** Pauses the consumer's processes with SIGSTOP. Returns a function that resumes them. */
-  #freeze(): () => void {
-    if (this.#freezes++ === 0) this.instances.freeze(true)
-    let isFrozen = true
-    const thaw = (): void => {
-      cancel()
-      if (isFrozen && --this.#freezes === 0) this.instances.freeze(false)
-      isFrozen = false
-    }
-    const cancel = startTimer(FROZEN_MS_MAX, thaw)
-    return thaw
   }
 
   async #examineNow(): Promise<void> {

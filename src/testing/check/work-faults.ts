@@ -23,7 +23,7 @@ const RETRY_MS_MAX = 10_000
 const LEFT_MS_MAX = 3000
 
 /** Lists how many requests of a record's work pass before each strike. */
-export function stepsOf({ plan }: Trial, { steps: length }: Sink): number[] {
+export function stepsOf({ plan }: Trial, length: number): number[] {
   const steps = Array.from({ length }, (_, step) => step)
   return sortedBy(steps, step => chance(plan.seed, `step ${step}`)).slice(0, STEPS_MAX)
 }
@@ -63,6 +63,8 @@ export async function holdWork(trial: Trial): Promise<string> {
       await strikeWork(trial, sink, { holdMs: 2 * plan.timeoutMs, skip })
       const earlier = [...ledger.open]
       isHeldUp = !(await trial.until('commits', () => !earlier.some(entry => ledger.open.has(entry)), { timeoutMs }))
+      // The consumer may have a shorter timeout, and then send the request again.
+      isHeldUp ||= earlier.some(({ fault }) => fault === 'error')
     }
     if (!isHeldUp) trial.untried.add(`slow work in ${sink.name}, because no result waited for a request to it.`)
     trial.failMachine()
@@ -70,7 +72,7 @@ export async function holdWork(trial: Trial): Promise<string> {
     await trial.recover([])
   }
   expectUse(trial)
-  return `held a request to ${namesOf(sinks)} for ${Math.round(timeoutMs / 1000)} s, and then killed the consumer`
+  return `held a request to ${namesOf(sinks)} for up to ${Math.round(timeoutMs / 1000)} s, and then killed the consumer`
 }
 
 /** Fails single requests. Then it fails all requests to each dependency for a while, to outlast quick retries. */
@@ -78,13 +80,14 @@ export async function failWork(trial: Trial): Promise<string> {
   const { relays, watch, instances } = trial
   const notes: string[] = []
   for (const sink of trial.sinks) {
-    const steps = stepsOf(trial, sink)
+    const isRelay = relays.some(relay => relay === sink)
+    // After a pause, a connection pool may send one more request, to test the connection.
+    const steps = stepsOf(trial, sink.steps + Number(isRelay))
     let hasStopped = false
     for (const skip of steps) {
       await strikeWork(trial, sink, { skip })
       hasStopped = await outlastError(trial, sink)
     }
-    const isRelay = relays.some(relay => relay === sink)
     notes.push(
       isRelay ? `cut ${counted(steps.length, 'connection')} to ${sink.name}` : `refused a write to ${sink.name}`,
     )

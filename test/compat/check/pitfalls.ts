@@ -66,7 +66,7 @@ export const PITFALLS: Readonly<Record<string, Situation>> = {
     const flags = '--output receipts --scenario work-crash'
     const { verdict, counts, text } = await project.check(project.commandOf('filter.py exit'), flags)
     assert.equal(verdict, 'pass', text)
-    assert.ok((counts as Record<string, number>).filtered! > 0, text)
+    assert.ok(counts.filtered > 0, text)
   },
 
   async 'three members in one process pass a rebalance'(create) {

@@ -5,11 +5,16 @@ import { planOf, SCENARIO_NAMES } from '#src/testing/check/check-plan.js'
 const plan = (options: object) => planOf({ command: ['app'], topic: 't', group: 'g', done: 'done.txt', ...options })
 
 test('the seed decides the order of the scenarios, and the crash during a commit is first', () => {
-  const orders = [1, 1, 2, 3, 4].map(seed => plan({ seed }).scenarios)
+  const orders = [1, 1, 2, 3, 4].map(seed => plan({ seed, done: undefined, output: 'out' }).scenarios)
   assert.deepEqual(orders[0], orders[1])
   assert.ok(new Set(orders.map(String)).size > 2)
   for (const order of orders)
     assert.deepEqual([order[0], order.toSorted()], ['commit-crash', SCENARIO_NAMES.toSorted()])
+})
+
+test('without a dependency or an output topic, the work cannot fail or lag', () => {
+  const missing = SCENARIO_NAMES.filter(name => !plan({}).scenarios.includes(name))
+  assert.deepEqual(missing, ['slow-work', 'work-error'])
 })
 
 test('invalid options are refused with their name', () => {
@@ -24,6 +29,9 @@ test('invalid options are refused with their name', () => {
     [{ scenarios: ['rebalanse'] }, /did you mean rebalance/],
     [{ deadLetters: ['t'] }, /deadLetters: expected another topic/],
     [{ scenarios: [] }, /at least one scenario/],
+    [{ scenarios: ['slow-work'] }, /needs a dependency/],
+    [{ doneCommand: 'ls' }, /exactly one of/],
+    [{ dependencies: ['NO_SUCH_URL'] }, /NO_SUCH_URL is not set/],
     [{ records: [] }, /at least one record/],
     [{ records: [{ value: '' }], keys: 2 }, /only to generated records/],
     [{ timeout: 'soon' }, /timeout/],

@@ -11,10 +11,10 @@ const check = (script: string, options: Partial<CheckOptions> = {}) =>
   kafka.check({ command: [process.execPath, '-e', script], topic: 't', group: 'g', finished: () => [], ...options })
 
 test('a command that ends at once is not shown, and its output cannot steer the terminal', async () => {
-  const report = await check('console.error("\\x1b[2J", process.env.KAFKA_BOOTSTRAP_SERVERS); process.exit(7)')
+  const report = await check('console.error("\\x1b[2J\\x08", process.env.KAFKA_BOOTSTRAP_SERVERS); process.exit(7)')
   assert.deepEqual(new Set([report.verdict, ...report.scenarios.map(each => each.verdict)]), new Set(['not shown']))
   assert.match(report.scenarios[0]!.note, /ended with status 7 before it began to consume t/)
-  assert.ok(report.text.includes(`\\u001b[2J ${kafka.bootstrapServers}`), report.text)
+  assert.ok(report.text.includes(`  \\u0008 ${kafka.bootstrapServers}`), report.text)
 })
 
 test('a command that never connects is not shown', async () => {

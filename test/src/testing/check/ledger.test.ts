@@ -103,3 +103,30 @@ test('findings beyond the first thousand are counted, and still fail their scena
     [1000, 1001, new Set(['lost'])],
   )
 })
+
+test('a committed record without a result suggests a filter, until such a record is finished', () => {
+  const ledger = ledgerOf('abc')
+  ledger.finish('b', 1)
+  assert.equal(keysOf(ledger.waiting), 'c')
+  ledger.commit(upTo(2), TIME)
+  ledger.learn()
+  assert.equal(ledger.filters, true)
+  ledger.finish('a', 2)
+  assert.equal(ledger.filters, false)
+})
+
+test('a result in the transaction of its commit is not late', () => {
+  const ledger = ledgerOf('a')
+  assert.deepEqual(ledger.commit(upTo(1), { ...TIME, inTransaction: new Set(ledger.open) }), [])
+  ledger.finish('a', 1)
+  assert.equal(ledger.hasFinishedLate, false)
+})
+
+test('if each record gives two results without faults, one is too few, and three are too many', () => {
+  const ledger = ledgerOf('abcd')
+  for (const line of 'aabb') ledger.finish(line, 1)
+  ledger.commit(upTo(2), TIME)
+  ledger.learn()
+  for (const line of 'cddd') ledger.finish(line, 2)
+  assert.deepEqual({ open: keysOf([...ledger.open]), repeated: keysOf(ledger.findings) }, { open: 'c', repeated: 'd' })
+})
