@@ -32,6 +32,7 @@ class StartOptions(TypedDict, total=False):
     registry: bool | int
     console: bool | int
     clock: Literal["real", "virtual"]
+    transient_errors: bool
     port: int
     log: bool
 

@@ -246,3 +246,15 @@ def test_a_cluster(ottla):
     ottla.kill(3)
     ottla.start(3)
     assert values_of(ottla, timeout=30) == ["ink"]
+
+
+@pytest.mark.ottla(transient_errors=True)
+def test_a_producer_retries_transient_errors(ottla):
+    producer = Producer({"bootstrap.servers": ottla.bootstrap_servers, "transactional.id": "till"})
+    producer.init_transactions(30)
+    for value in ("ink", "paper"):
+        producer.begin_transaction()
+        producer.produce("fresh", value, partition=0)
+        producer.commit_transaction(30)
+    assert [record.value for record in ottla.records("fresh", count=2)] == ["ink", "paper"]
+    assert "CONCURRENT_TRANSACTIONS" in ottla.trace_text()

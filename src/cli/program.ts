@@ -173,6 +173,7 @@ function addStart(program: Command, around: ProgramContext): void {
         'virtual',
       ]),
     )
+    .option('--transient-errors', 'make clients retry where Kafka does (docs/testing/faults.md); needs --controls')
     .addOption(logLevel())
     .addOption(
       new Option('--log-format <format>', 'format of log lines (default: text on a terminal, otherwise json)').choices(

@@ -69,6 +69,7 @@ export class Cluster {
     const temporaryStore = this.#store.temporaryPath
     this.#controls = new Controls(this.#nodeSet, ports, {
       clock: options.clock,
+      transientErrors: options.transientErrors,
       keepsAlive,
       schemas,
       temporaryStore,

@@ -25,6 +25,11 @@ export interface ControlOptions extends SeedOptions, ClockOptions {
    * deletes, or the path of a folder, or the URL of a bucket. Uploads and deletions run every 100 ms.
    */
   readonly tieredStorage?: boolean | string
+  /**
+   * Makes clients retry where Kafka does: once for a topic that is created automatically, for a coordinator that is not
+   * ready, and for a transaction that is still ending. Default: false.
+   */
+  readonly transientErrors?: boolean
 }
 
 /** Selects the backup from which a broker or cluster starts, and the parts to restore. */
@@ -61,6 +66,7 @@ export const CONTROL_ARGUMENTS: Readonly<Record<keyof ControlOptions, true>> = {
   console: true,
   restore: true,
   tieredStorage: true,
+  transientErrors: true,
 }
 
 /** Converts `http`, `registry` and `console` to broker options. Throws TypeError if one is invalid. */

@@ -116,7 +116,8 @@ async function start(options: StartBrokerOptions): Promise<EmbeddedBroker> {
     const ports = { ...embeddedPorts(keepsAlive), logger, onRun: servers.onRun }
     const schemas = { registry: servers.registry, usesSubjects: seed.schemas !== null }
     const folders = { temporary: temporary?.path, temporaryStore: store.temporaryPath }
-    const own = new SingleNode(config, ports, { clock: options.clock, ...folders, keepsAlive, schemas, warn })
+    const { clock, transientErrors } = options
+    const own = new SingleNode(config, ports, { clock, transientErrors, ...folders, keepsAlive, schemas, warn })
     node = own
     if (options.restore !== undefined) {
       const { restoreEmbedded } = await import('./embedded-restore.js')

@@ -22,7 +22,8 @@ export async function dockerStart(assignments: readonly string[]): Promise<numbe
   Object.assign(process.env, options.javaVariables)
   const logging = await createLogger(options.logLevel)
   for (const line of [...options.warnings, ...loaded.warnings]) logging.logger.warn({}, line)
-  const choices = { readyNote: READY_NOTE, isImage: true, seed: options.seed ?? undefined, clock: options.clock }
+  const { clock, transientErrors } = options
+  const choices = { readyNote: READY_NOTE, isImage: true, seed: options.seed ?? undefined, clock, transientErrors }
   const clusterId = options.isClusterIdGiven ? { given: options.clusterId } : { assumed: options.clusterId }
   return runBroker(loaded.config, clusterId, logging, stopRequests, choices)
 }

@@ -65,6 +65,8 @@ export type ImageOptions =
       readonly dev: boolean
       /** OTTLA_CLOCK: the same as `ottla start --clock`. */
       readonly clock: 'real' | 'virtual'
+      /** OTTLA_TRANSIENT_ERRORS: the same as `ottla start --transient-errors`. */
+      readonly transientErrors: boolean
       /** Messages about ignored variables. */
       readonly warnings: readonly string[]
       /** The warnings about variables of Bitnami's image. If the config is invalid, they are the likely cause. */
@@ -170,7 +172,7 @@ function variableText(variables: Variables, name: string): string {
 }
 
 /** The variables that stand for flags of `ottla start`. */
-const OWN_VARIABLES = ['OTTLA_SEED', 'OTTLA_DEV', 'OTTLA_CLOCK', 'OTTLA_CONTROLS']
+const OWN_VARIABLES = ['OTTLA_SEED', 'OTTLA_DEV', 'OTTLA_CLOCK', 'OTTLA_CONTROLS', 'OTTLA_TRANSIENT_ERRORS']
 
 function readOwnVariables(variables: Variables, warnings: string[]) {
   for (const name of variables.keys()) {
@@ -186,6 +188,7 @@ function readOwnVariables(variables: Variables, warnings: string[]) {
     seed: variableText(variables, 'OTTLA_SEED').trim() || null,
     dev: isOn('OTTLA_DEV'),
     clock: choiceOf(variables, 'OTTLA_CLOCK', ['real', 'virtual']),
+    transientErrors: isOn('OTTLA_TRANSIENT_ERRORS'),
   }
 }
 

@@ -15,6 +15,7 @@ export interface NodeChoices {
   /** The path of a seed file. */
   readonly seed?: string | undefined
   readonly clock?: ClockOptions['clock']
+  readonly transientErrors?: boolean | undefined
   /** The directory of --ephemeral. */
   readonly temporary?: string | undefined
   readonly isImage?: boolean
@@ -92,13 +93,18 @@ function endDespiteStall({ parts }: Broker, { clock }: BrokerPorts): void {
 async function controlledNode(
   config: BrokerConfig,
   ports: BrokerPorts,
-  { clock, temporary, isImage }: NodeChoices,
+  { clock, transientErrors, temporary, isImage }: NodeChoices,
   schemas: SchemaSupport,
 ): Promise<SingleNode | null> {
   if (config.get('http.controls.enable')) {
     const { SingleNode } = await import('../../testing/controls/single-node.js')
     const { warn } = await import('../../testing/warnings.js')
-    return new SingleNode(config, ports, { clock, temporary, keepsAlive: true, schemas, warn })
+    return new SingleNode(config, ports, { clock, transientErrors, temporary, keepsAlive: true, schemas, warn })
+  }
+  if (transientErrors) {
+    throw new Error(
+      isImage ? 'OTTLA_TRANSIENT_ERRORS needs OTTLA_CONTROLS=true' : '--transient-errors needs --controls',
+    )
   }
   if (clock !== 'virtual') return null
   throw new Error(isImage ? 'OTTLA_CLOCK=virtual needs OTTLA_CONTROLS=true' : '--clock virtual needs --controls')

@@ -29,7 +29,7 @@ import { type ClusterIdChoice, ClusterMembership, type OtherCluster } from './me
 import { PARENT_ENDED, ParentWatch } from './parent-watch.js'
 import { type NodeChoices, openNode, type ProcessNode, readyFields } from './process-node.js'
 
-export interface StartOptions extends ConfigChoices, Pick<NodeChoices, 'seed' | 'clock'> {
+export interface StartOptions extends ConfigChoices, Pick<NodeChoices, 'seed' | 'clock' | 'transientErrors'> {
   readonly ephemeral?: boolean
   readonly stopWithParent?: boolean
   readonly clusterId?: string
@@ -71,7 +71,8 @@ export async function start(file: string | undefined, options: StartOptions, onR
       parent?.ready()
       onReady?.()
     }
-    const choices = { onReady: ready, seed: options.seed, clock: options.clock, temporary: temporary?.path }
+    const { seed, clock, transientErrors } = options
+    const choices = { onReady: ready, seed, clock, transientErrors, temporary: temporary?.path }
     return await runBroker(loaded.config, { given: options.clusterId }, logging, stopRequests, choices)
   } finally {
     parent?.close()

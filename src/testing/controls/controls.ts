@@ -22,6 +22,7 @@ const FENCE_MS_MAX = 30_000
 
 export interface ControlsOptions {
   readonly clock: ClockOptions['clock']
+  readonly transientErrors?: boolean | undefined
   /** Whether running nodes keep the process alive. */
   readonly keepsAlive: boolean
   readonly schemas: SchemaSupport
@@ -45,14 +46,15 @@ export class Controls {
   #releaseProcess: (() => void) | null = null
   #isClosed = false
 
-  /** Throws TypeError if `options.clock` is neither 'real' nor 'virtual'. */
+  /** Throws TypeError if `options.clock` or `options.transientErrors` is invalid. */
   constructor(nodes: NodeSet, ports: Pick<BrokerPorts, 'clock' | 'disk'>, options: ControlsOptions) {
-    const { clock: kind = 'real', temporaryStore } = options
+    const { clock: kind = 'real', transientErrors = false, temporaryStore } = options
     if (kind !== 'real' && kind !== 'virtual') throw new TypeError("clock: allowed are 'real' and 'virtual'")
+    if (typeof transientErrors !== 'boolean') throw new TypeError('transientErrors: allowed are true and false')
     this.#nodes = nodes
     this.#options = options
     this.#producer = new OwnProducer(options.warn)
-    const traffic = new Traffic(ports.clock)
+    const traffic = new Traffic(ports.clock, transientErrors)
     this.#traffic = traffic
     const onRestore = (): void => this.#interrupt('the broker was reset or restored during this call')
     // Clear the trace again after a restore, because removing the snapshot's group members adds rebalances to it.

@@ -17,6 +17,7 @@ import type { RequestEntry, TraceLog } from '../../../services/trace/trace-log.j
 import type { ActiveFault, FaultList } from './fault-list.js'
 import { type FaultPlan, NEW_SESSION, planFaults } from './fault-plan.js'
 import { SessionPartitions } from './session-partitions.js'
+import { hideNewTopics, type TransientErrors } from './transient-errors.js'
 
 /** Is called for a request before faults are applied, so a fault that the watcher adds can hit that same request. */
 export type RequestWatcher = (request: ClientRequest, frame: Buffer, connection: ServerConnection) => void
@@ -24,6 +25,7 @@ export type RequestWatcher = (request: ClientRequest, frame: Buffer, connection:
 export interface TapParts extends TappedNode {
   readonly watchers: ReadonlySet<RequestWatcher>
   readonly faults: FaultList
+  readonly transientErrors: TransientErrors | null
   readonly trace: TraceLog
   /** The real clock. Delays use it, because the timeouts of clients run in real time. */
   readonly clock: Clock
@@ -38,6 +40,8 @@ interface Exchange {
   readonly plan: FaultPlan | null
   /** The value of `FaultList.added` when the request arrived, to detect faults added while it waits. */
   readonly faultsAdded: number
+  /** With transient errors, the topics that this Metadata request may create. */
+  readonly newTopics: ReadonlySet<string> | null
 }
 
 /**
@@ -65,17 +69,24 @@ export class TappedConnection implements ResponseOutput {
 
   /** Traces a request and applies the faults. `frame` must be copied if it is needed after this call. */
   onRequest(request: ClientRequest, frame: Buffer): void {
-    const { faults, trace, wallTime } = this.#parts
+    const { faults, transientErrors, trace, wallTime, image } = this.#parts
     const entry = trace.addRequest(request, frame, wallTime())
     if (request.api.name === 'Produce') trace.examineProduce(entry, frame, this.#connection)
     if (this.isSilent) return
     for (const watcher of this.#parts.watchers) watcher(request, frame, this.#connection)
     if (request.api.name === 'Fetch') this.#session.onFetch(request, frame)
-    const candidates = faults.candidatesFor(request)
+
+    // A request that gets a transient error does not count for the test's own faults. They apply to its retry.
+    const refusal = transientErrors?.planRefusal(request, frame, image().topics) ?? null
+    const candidates = refusal === null ? faults.candidatesFor(request) : []
     const kept = candidates.some(({ rule }) => rule.delayMs > 0) ? Buffer.from(frame) : frame
     const body = candidates.length === 0 ? null : readRequestBody(request, kept)
-    const plan = body === null ? null : this.#plan(request, body, candidates)
-    if (expectsResponse(request, frame)) this.#exchanges.push({ request, entry, plan, faultsAdded: faults.added })
+    const plan = body === null ? refusal : this.#plan(request, body, candidates)
+    if (expectsResponse(request, frame)) {
+      const newTopics = transientErrors?.findNewTopics(request, frame, image().topics) ?? null
+      this.#exchanges.push({ request, entry, plan, faultsAdded: faults.added, newTopics })
+    }
+
     if (plan === null) {
       this.#dispatch(frame)
       return
@@ -183,11 +194,13 @@ export class TappedConnection implements ResponseOutput {
     const correlationId = frame.length < 2 * FRAME_SIZE_BYTES ? null : frame.readInt32BE(FRAME_SIZE_BYTES)
     if (exchange === undefined || exchange.request.correlationId !== correlationId) return frame
     this.#exchanges.shift()
-    const { request, entry, plan } = exchange
+    const { request, entry, plan, newTopics } = exchange
     if (plan?.effect === 'loseResponse') return null
     const amend = plan?.amend ?? (this.#hasMissedFault(exchange) ? withoutRecords : null)
-    const body = amend === null ? null : readResponseBody(request, frame.subarray(FRAME_SIZE_BYTES))
-    const sent = body === null ? frame : responseFrame(request, amend!(body))
+    const body =
+      amend === null && newTopics === null ? null : readResponseBody(request, frame.subarray(FRAME_SIZE_BYTES))
+    if (body !== null && newTopics !== null && hideNewTopics(body, newTopics)) entry.fault = 'error'
+    const sent = body === null ? frame : responseFrame(request, amend?.(body) ?? body)
     this.#parts.trace.addResponse(entry, sent.subarray(FRAME_SIZE_BYTES))
     return sent
   }

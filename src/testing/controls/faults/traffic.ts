@@ -15,20 +15,23 @@ import { NetworkCuts } from './network-cuts.js'
 import { NodeAddresses } from './node-addresses.js'
 import { checkOptions, FILTER_OPTIONS, parseRequestFilter } from './request-filter.js'
 import { type RequestWatcher, type TapParts, TappedConnection } from './tapped-connection.js'
+import { TransientErrors } from './transient-errors.js'
 
 /** A cluster's faults, network cuts and trace. They hook into each node's `BrokerPorts`, and survive restarts. */
 export class Traffic implements FaultControls, PartitionControls, TraceControls {
   readonly #clock: Clock
   readonly #nodeIds = new Set<number>()
   readonly #faults = new FaultList()
+  readonly #transientErrors: TransientErrors | null
   readonly #addresses = new NodeAddresses()
   readonly #cuts = new NetworkCuts(this.#addresses)
   readonly #trace: TraceLog
   readonly #watchers = new Set<RequestWatcher>()
 
   /** `clock` must run in real time. It is used for delays and durations. */
-  constructor(clock: Clock) {
+  constructor(clock: Clock, hasTransientErrors = false) {
     this.#clock = clock
+    this.#transientErrors = hasTransientErrors ? new TransientErrors() : null
     this.#trace = new TraceLog(clock)
   }
 
@@ -41,7 +44,7 @@ export class Traffic implements FaultControls, PartitionControls, TraceControls 
       this.#addresses.onNode(nodeId, node.image, voters)
       trace.topicNames.setImage(nodeId, node.image)
       const shared = { faults: this.#faults, watchers: this.#watchers, clock: this.#clock }
-      return tappedFrames(nodeId, { ...node, ...shared, trace, wallTime })
+      return tappedFrames(nodeId, { ...node, ...shared, transientErrors: this.#transientErrors, trace, wallTime })
     }
     const onRebalance: RebalanceListener = ({ groupId, epoch, reason }) =>
       trace.addRebalance({ timestamp: wallTime(), nodeId, group: groupId, generation: epoch, reason })
@@ -74,6 +77,7 @@ export class Traffic implements FaultControls, PartitionControls, TraceControls 
   /** Clears all faults, network cuts and the trace. Call it before stopping nodes, as a cut keeps sockets open. */
   reset(): void {
     this.#faults.clear()
+    this.#transientErrors?.reset()
     this.#cuts.heal()
     this.#trace.clear()
   }

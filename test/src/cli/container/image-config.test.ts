@@ -83,6 +83,7 @@ test('the variables for tests and monitoring keep the default node', () => {
   assert.deepEqual(loaded.config.node.logDirs, ['/tmp/kraft-combined-logs'])
   assert.equal(loaded.config.get('http.controls.enable'), true)
   assert.equal(loaded.config.get('consumer.fetch.max.wait.ms'), 100)
+  assert.equal(load({ ...own, OTTLA_TRANSIENT_ERRORS: 'true' }).options.transientErrors, true)
   assert.equal(load({ OTTLA_CONTROLS: 'false' }).loaded.config.get('http.controls.enable'), false)
 })
 

@@ -30,6 +30,7 @@ test('mistakes in the flags are reported before a file is written', async t => {
   const config = configOf(t, {})
   const directory = config.node.metadataLogDir
   await assert.rejects(openNode(config, ports, { clock: 'virtual' }), /--clock virtual needs --controls/)
+  await assert.rejects(openNode(config, ports, { transientErrors: true }), /--transient-errors needs --controls/)
   await assert.rejects(openNode(config, ports, { seed: `${directory}/missing.yaml` }), /cannot read the seed file/)
   assert.deepEqual(readdirSync(directory), [])
 })
