@@ -350,6 +350,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     controls: {
       question: 'Do faults work from JavaScript, Python and Java, and do the fixtures for pytest and JUnit run?',
       short: [''],
+      long: ['', '--kafka'],
       budget: 40,
       load: 'cpu',
     },

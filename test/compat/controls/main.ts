@@ -1,5 +1,5 @@
 import { check, inParallel, part } from '../../harness/checks.js'
-import { MATCH } from '../../harness/flags.js'
+import { MATCH, toggle } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
 import { javaPackages } from '../cache.js'
 import { kafkaClasspath } from '../java.js'
@@ -11,21 +11,31 @@ import { kafkajsChecks } from './kafkajs.js'
 import { pageChecks } from './pages.js'
 import { processChecks } from './processes.js'
 import { StartedNodes } from './started-node.js'
+import { checkProgramsOnKafka, transientErrorChecks } from './transient-errors.js'
 
-const CHECKS = { ...faultChecks, ...kafkajsChecks, ...pageChecks, ...fixtureChecks, ...processChecks }
+const CHECKS = {
+  ...faultChecks,
+  ...kafkajsChecks,
+  ...transientErrorChecks,
+  ...pageChecks,
+  ...fixtureChecks,
+  ...processChecks,
+}
 /** The number of checks that run in parallel. They need little CPU, because their clients mostly wait to retry. */
 const JOBS = 2
 
 export const suite = defineSuite({
   about: `Tests seeds and the test controls with real clients: from JavaScript, and over HTTP from Python and Java.
 Runs the manual's fixture for JUnit, and the conftest.py of earlier versions.`,
-  flags: { match: MATCH },
+  flags: { match: MATCH, kafka: toggle('run only the programs that meet transient errors, on Apache Kafka') },
   async install() {
     const installs = [javaPackages, kafkaClasspath, junitJars, confluentPython, pytestPython, kafkajsPackages]
     for (const install of installs) await install()
   },
-  run: parent =>
-    inParallel(Object.entries(CHECKS), JOBS, ([name, body]) =>
-      part(parent, '', context => check(context, name, () => body(new StartedNodes(context)))),
-    ),
+  run: (parent, { flags }) =>
+    flags.kafka
+      ? checkProgramsOnKafka(parent)
+      : inParallel(Object.entries(CHECKS), JOBS, ([name, body]) =>
+          part(parent, '', context => check(context, name, () => body(new StartedNodes(context)))),
+        ),
 })
