@@ -57,8 +57,20 @@ export class Instances {
     }
   }
 
-  /** Pauses or resumes the consumer's processes, and its requests in the relays. */
-  freeze(isFrozen: boolean): void {
+  /** Pauses the consumer's processes, and its requests in the relays. Returns a function that resumes them. */
+  freeze(): () => void {
+    if (this.#freezes++ === 0) this.#setFrozen(true)
+    let isFrozen = true
+    const thaw = (): void => {
+      cancel()
+      if (isFrozen && --this.#freezes === 0) this.#setFrozen(false)
+      isFrozen = false
+    }
+    const cancel = startTimer(FROZEN_MS_MAX, thaw)
+    return thaw
+  }
+
+  #setFrozen(isFrozen: boolean): void {
     for (const tree of this.running)
       if (!isFrozen || tree !== this.joining) tree.signal(isFrozen ? 'SIGSTOP' : 'SIGCONT')
     for (const relay of this.#relays) relay.freeze(isFrozen)
