@@ -50,6 +50,7 @@ export function addCheck(program: Command): void {
     .option('--partitions <count>', 'partitions of the topic; default: as in the seed file, or 3', once(integer(1)))
     .option('--timeout <duration>', 'how long to wait for a start, a commit or a record (default: 40s)', once(timeout))
     .option('--grace <duration>', 'how long a committed record may stay unfinished (default: 3s)', once(duration))
+    .option('--outage <duration>', 'how long all requests to a dependency fail (default: 8s)', once(timeout))
     .option('--json', 'print the report as JSON')
     .option('--stop-with-parent', 'stop when the parent process ends')
     .optionsGroup('The temporary broker:')

@@ -26,6 +26,7 @@ export interface CheckFlags extends ImportFlags {
   readonly partitions?: number
   readonly timeout?: number
   readonly grace?: number
+  readonly outage?: number
   readonly port?: number
   readonly seed?: string
   readonly registry?: number
@@ -111,6 +112,7 @@ function check(
     ...rest,
     doneCommand: flags.doneCommand,
     dependencies: flags.dependency,
+    outage: flags.outage,
     deadLetters: flags.deadLetter,
     scenarios: flags.scenario,
     seed: flags.randomSeed,

@@ -24,7 +24,7 @@ export const SINK_SCENARIOS: readonly CheckScenario[] = ['slow-work', 'work-erro
 /** This many scenarios at the start of `SCENARIO_NAMES` keep their order. */
 const ORDERED = 4
 const FIELDS = [
-  ...['doneCommand', 'dependencies'],
+  ...['doneCommand', 'dependencies', 'outage'],
   ...['command', 'topic', 'group', 'done', 'output', 'finished', 'records', 'keys', 'partitions', 'scenarios'],
   ...['seed', 'exactlyOnce', 'timeout', 'grace', 'deadLetters', 'env', 'cwd', 'onProgress', 'signal'],
 ]
@@ -40,6 +40,7 @@ export interface CheckPlan extends CheckOptions {
   readonly seed: number
   readonly timeoutMs: Millis
   readonly graceMs: Millis
+  readonly outageMs: Millis
 }
 
 /** Validates the options of a check, and fills in the defaults. Throws TypeError if an option is invalid. */
@@ -81,6 +82,7 @@ export function planOf(options: CheckOptions): CheckPlan {
   const relayed = unique(names.list(options.dependencies ?? [])).map(name =>
     parseDependency(names.text(name), variables, names),
   )
+  if (options.outage !== undefined && relayed.length === 0) throw place.at('outage').error('needs a dependency')
   const hasSink = relayed.length > 0 || output !== undefined
 
   const seed = place.at('seed').integer(options.seed, 0) ?? randomInt(1_000_000)
@@ -92,6 +94,7 @@ export function planOf(options: CheckOptions): CheckPlan {
     isSelection: options.scenarios !== undefined,
     relayed,
     timeoutMs: parseDuration(options.timeout ?? '40s', 'timeout'),
+    outageMs: parseDuration(options.outage ?? '8s', 'outage'),
     graceMs: parseDuration(options.grace ?? '3s', 'grace'),
   }
 }

@@ -22,7 +22,7 @@ export async function check(target: CheckTarget, options: CheckOptions): Promise
   try {
     await createTopics(plan, target)
     const trial = new Trial(plan, target)
-    const check = new Check(trial, new Judge(trial, await trial.finished.next()))
+    const check = new Check(trial, new Judge(trial, await trial.examiner.finished.next()))
     const unwatch = target.inside.watch(trial.onRequest)
     return await check.run().finally(unwatch)
   } finally {

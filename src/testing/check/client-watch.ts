@@ -48,6 +48,7 @@ export class ClientWatch {
   isShareGroup = false
   /** When a member left the group, or Infinity if a member has been heard from since. */
   leftAt = Infinity
+  fetchedAt = 0
   readonly #group: string
   readonly #topic: { readonly name: string; readonly id: string }
   /**
@@ -75,6 +76,7 @@ export class ClientWatch {
     if (api === 'Produce') this.writers.add(connection)
 
     const isFetch = api === 'Fetch' || api === 'ShareFetch'
+    if (isFetch) this.fetchedAt = now()
     const starts: [number, number][] = []
     for (const topic of api === 'Fetch' ? (body.topics ?? []) : []) remember(this.topics, topic.topic)
     for (const { partition, partitionIndex, fetchOffset = 0 } of isFetch ? this.#partitionsOf(body) : []) {

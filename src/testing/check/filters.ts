@@ -20,9 +20,15 @@ const CONTROLS_MAX = 40
 const UNCLEAR = 'a filter cannot be told from a loss'
 const USE_DONE = 'If it filters, let it report all records with --done, or pass only records that give a result'
 
-/** Counts the filtered records among `suspects`, and returns the lost ones. Throws NotShown if that is unclear. */
-export async function withoutFiltered(trial: Trial, suspects: readonly Entry[]): Promise<Entry[]> {
+/** Counts the filtered records among `unfinished`, and returns the lost ones. Throws NotShown if that is unclear. */
+export async function withoutFiltered(trial: Trial, unfinished: readonly Entry[]): Promise<Entry[]> {
   const { ledger, plan } = trial
+  trial.isTrapSet = false
+  // An earlier fault may have left the process in a state in which all its work fails.
+  await trial.restart('a restart')
+  const suspects = unfinished.filter(entry => ledger.open.has(entry))
+  if (suspects.length === 0) return []
+
   const isControl = ({ passed }: Entry) => passed !== undefined && passed.at + plan.graceMs <= ledger.firstFaultAt
   const controls = suspects.filter(isControl).slice(0, CONTROLS_MAX)
   const repeated = suspects.filter(entry => !isControl(entry) || ledger.hasFinishedLate || controls.includes(entry))
@@ -52,9 +58,6 @@ export async function withoutFiltered(trial: Trial, suspects: readonly Entry[]):
 /** Runs the experiment. Returns the suspects that gave a result as the `same` record, and as a `copy`. */
 async function writeAgain(trial: Trial, suspects: readonly Entry[], repeated: Entry[], copied: Entry[]) {
   const { ledger } = trial
-  trial.isTrapSet = false
-  // An earlier fault may have left the process in a state in which all its work fails.
-  await trial.restart('a restart')
   for (const entry of suspects) ledger.forget(entry)
   const probes = await trial.writeProbes([...repeated, ...copied.map(withNewKey)])
 

@@ -16,8 +16,11 @@ export async function runWithoutFaults(trial: Trial): Promise<void> {
   trial.isFeeding = true
   trial.startedAt = now()
   try {
-    if (!(await trial.until('commits', () => ledger.counts.written > 1 && ledger.uncommitted.size === 0))) {
-      const missing = trial.commitCount === 0 ? '' : ` for partition ${listed([...ledger.uncommitted].map(String))}`
+    const untilCommits = () => trial.until('commits', () => ledger.counts.written > 1 && ledger.uncommitted.size === 0)
+    // Filling a large batch may have used up most of the timeout.
+    if (!((await untilCommits()) || (trial.needsBatches && ledger.finishedCount > 0 && (await untilCommits())))) {
+      const missing =
+        trial.examiner.commitCount === 0 ? '' : ` for partition ${listed([...ledger.uncommitted].map(String))}`
       throw new NotShown(`${within(trial)}, no commit of the group ${shown(plan.group)} was seen${missing}. ${RARE}`)
     }
     if (ledger.finishedCount === 0) await trial.recover([])

@@ -32,6 +32,7 @@ export class Judge {
   async settle(): Promise<void> {
     const trial = this.#trial
     const { ledger } = trial
+    trial.isTrapSet = false
     await trial.untilQuiet(() => ledger.open.size === 0)
     const { backlog } = ledger
     if (backlog.length > 0) {
@@ -88,7 +89,9 @@ export class Judge {
       if (plan.done === undefined) lost = await withoutFiltered(trial, suspects)
     } catch (error) {
       if (!(error instanceof Interrupted)) throw error
-      throw new NotShown(`${trial.finished.name} shows no more results, even after a restart: ${error.message}`)
+      throw new NotShown(
+        `${trial.examiner.finished.name} shows no more results, even after a restart: ${error.message}`,
+      )
     }
     for (const entry of lost) {
       const cause = entry.passed?.cause ?? 'the group moved past it, although no commit covered it'
@@ -129,7 +132,8 @@ export class Judge {
 
   /** Throws NotShown if a mistake in the setup of the check may be the reason why these records seem unfinished. */
   #expectSoundSetup(open: readonly Entry[], topics: readonly OtherTopic[]): void {
-    const { ledger, finished, watch } = this.#trial
+    const { ledger, examiner, watch } = this.#trial
+    const { finished } = examiner
     const records = counted(open.length, 'unfinished record')
     const mayFinishThem = (topic: OtherTopic) => !this.#hasAllRecords(topic) || watch.topics.has(topic.name)
     const { name } = topics.find(topic => open.every(topic.has) && mayFinishThem(topic)) ?? {}
@@ -137,7 +141,7 @@ export class Judge {
       const advice = `If that counts as finished, add --dead-letter ${name}`
       throw new NotShown(`the consumer wrote the ${records} to ${name}. ${advice}`)
     }
-    if (ledger.finishedCount === 0) throw this.#trial.noKeysError()
+    if (ledger.finishedCount === 0) throw examiner.noKeysError()
     if (finished.hasShrunk)
       throw new NotShown(`${finished.name} has lost lines. The consumer must open it for appending`)
     if (open.every(({ key }) => this.#oldLines.has(key))) {

@@ -19,7 +19,9 @@ export class Relay implements Sink {
   readonly name: string
   steps = 1
   requests = 0
-  /** The delay of each request. */
+  /** True once a request has come from a consumer that had finished starting. */
+  isUsed = false
+  /** The delay of each request. It is 0 while the consumer starts. */
   latencyMs: Millis = 0
   /** The code of the latest error in connecting to the dependency. */
   connectError: string | null = null
@@ -93,6 +95,7 @@ export class Relay implements Sink {
     }
     client.on('data', (bytes: Buffer) => {
       this.requests++
+      this.isUsed ||= this.latencyMs > 0
       for (const strike of this.#faults) strike(link)
       link.send(bytes, now() + this.latencyMs)
     })

@@ -82,9 +82,10 @@ function untriedOf({ plan, untried, ledger }: Trial, outcomes: ReadonlyMap<Check
 function warningsOnWork(trial: Trial, hasPassed: boolean): string[] {
   const { ledger, plan, watch, sinks, relays } = trial
   const { firstFiltered, counts, resultsPerRecord, fastestMs } = ledger
-  const overlaps = ledger.overtaking !== null || (fastestMs >= RECORD_MS_MIN && trial.closestMs < fastestMs / 2)
+  const overlaps =
+    ledger.overtaking !== null || (fastestMs >= RECORD_MS_MIN && trial.examiner.closestMs < fastestMs / 2)
   return [
-    ...relays.map(relay => problemOf(relay, ledger.finishedCount > 0)),
+    ...relays.map(relay => problemOf(relay, trial)),
     hasPassed && trial.savesRecords && SAVES,
     hasPassed && overlaps && sinks.length === 0 && !watch.isShareGroup && OVERLAPS,
     hasPassed && plan.doneCommand !== undefined && relays.length === 0 && UNTIMED,
@@ -96,13 +97,14 @@ function warningsOnWork(trial: Trial, hasPassed: boolean): string[] {
   ].filter(text => text !== false)
 }
 
-function problemOf({ name, requests, connectError, dependency }: Relay, hasWorked: boolean): string | false {
+function problemOf({ name, requests, connectError, dependency }: Relay, { ledger, startedAt }: Trial): string | false {
   if (connectError !== null) return `The relay could not connect to the address in ${name}: ${connectError}.`
   if (requests === 0) {
+    if (startedAt === 0) return false
     return `The consumer never used the address in ${name}. It must read that variable, and no .env file may override it.`
   }
   return (
-    !hasWorked &&
+    ledger.finishedCount === 0 &&
     !['localhost', '127.0.0.1'].includes(dependency.address.host) &&
     `In ${name}, the consumer gets the host 127.0.0.1. With TLS, the certificate must be valid for that host, or the ` +
       'consumer must not verify the host name (PostgreSQL: sslmode=verify-ca).'

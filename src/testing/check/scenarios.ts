@@ -72,15 +72,15 @@ async function crashDuringCommit(trial: Trial): Promise<string> {
   const willHold = trial.sinks.length > 0 && trial.plan.scenarios.includes('slow-work')
   const usual = () => (ledger.overtaking === null ? triesNeeded(trial, COMMITS_WATCHED) : COMMITS_WATCHED.max)
   const needed = () => (willHold ? 1 : usual())
-  const isDue = () => trial.commitCount + 1 >= needed() && now() - trial.startedAt >= COMMITS_WATCHED_MS
+  const isDue = () => trial.examiner.commitCount + 1 >= needed() && now() - trial.startedAt >= COMMITS_WATCHED_MS
   trial.strike = ({ ranges }) => (ranges.length > 0 && isDue() ? 'crash' : null)
   while (instances.running.length > 0) {
-    const before = trial.commitCount
-    const hasCommitted = () => trial.commitCount > before || instances.running.length === 0
+    const before = trial.examiner.commitCount
+    const hasCommitted = () => trial.examiner.commitCount > before || instances.running.length === 0
     if (!(await trial.until('commits', hasCommitted))) throw new Missed(`${within(trial)}, no commit arrived. ${RARE}`)
   }
-  const isRare = trial.commitCount < (now() - trial.startedAt) / 1000
-  const note = `killed during a commit, after ${counted(trial.commitCount, 'commit')} were examined`
+  const isRare = trial.examiner.commitCount < (now() - trial.startedAt) / 1000
+  const note = `killed during a commit, after ${counted(trial.examiner.commitCount, 'commit')} were examined`
   if (isRare && ledger.overtaking !== null && !willHold) trial.warnings.add(FEW_COMMITS)
   await trial.restart('a crash during a commit')
   if (ledger.fastestMs >= RECORD_MS_MIN || willHold) return note
@@ -119,7 +119,7 @@ async function crashDuringWork(trial: Trial): Promise<string> {
   // time, and a share group gives up on a record after a few delivery attempts.
   const recover = () => trial.recover(trial.watch.isShareGroup ? trial.ledger.backlog : [])
   let crashes = 0
-  for (const relay of trial.relays.filter(({ requests }) => requests > 0)) {
+  for (const relay of trial.relays.filter(({ isUsed }) => isUsed)) {
     for (const skip of stepsOf(trial, relay.steps)) {
       await strikeWork(trial, relay, { holdMs: trial.plan.timeoutMs, skip })
       await trial.restart('a crash during its work')
@@ -145,13 +145,13 @@ async function crashDuringWork(trial: Trial): Promise<string> {
 async function untilMiddleOfWork(trial: Trial): Promise<string> {
   const { ledger, plan } = trial
   await trial.nextReport()
-  const before = trial.reportedAt
+  const before = trial.examiner.reportedAt
   await trial.nextReport()
   const share = 0.25 + 0.2 * chance(plan.seed, `record ${ledger.finishedCount}`)
-  const workedMs = share * (trial.reportedAt - before)
-  const commitsEach = trial.commitCount > ledger.finishedCount / 2
+  const workedMs = share * (trial.examiner.reportedAt - before)
+  const commitsEach = trial.examiner.commitCount > ledger.finishedCount / 2
   const isWorking = () =>
-    now() - Math.max(trial.reportedAt, trial.committedAt) >= workedMs &&
+    now() - Math.max(trial.examiner.reportedAt, trial.examiner.committedAt) >= workedMs &&
     !(commitsEach && ledger.finishedSinceCommit > 0)
   await trial.until('work', isWorking, AIMING)
   return 'a crash during its work'
@@ -164,7 +164,7 @@ async function untilMiddleOfWork(trial: Trial): Promise<string> {
  */
 async function untilEndOfWork(trial: Trial): Promise<string> {
   trial.strike = ({ isProduce }) => (isProduce && trial.plan.output !== undefined ? 'crash' : null)
-  const isFresh = () => trial.instances.running.length === 0 || now() - trial.reportedAfter < FRESH_MS
+  const isFresh = () => trial.instances.running.length === 0 || now() - trial.examiner.reportedAfter < FRESH_MS
   if (!(await trial.until('work', isFresh, AIMING))) {
     trial.warnings.add(`A crash came more than ${FRESH_MS} ms after a record was finished, so it may miss a repeat.`)
   }

@@ -5,22 +5,24 @@ import type { Ledger } from './ledger.js'
 export const BACKLOG = { min: 8, max: 60 }
 /** The most records that we write for a consumer that does nothing until its batch is full. */
 const BATCH_MAX = 4096
-/** The limits of a burst. A fast consumer gets more seconds of work, because our supply has limited its rate. */
-const BURST = { min: 12, max: 1500, seconds: 1.5, secondsIfFast: 4 }
+/** A burst is some seconds of work. Only a fast consumer gets more than `usual`, to keep the check short. */
+const BURST = { min: 12, usual: 36, max: 1500, ms: 4000 }
 /** How often we write. A consumer that filters gets fewer records, because the filtered ones are written again. */
 const FEED_MS = { usual: 100, filtered: 400 }
 /** If the consumer has finished nothing for this long, it gets all the records that it may have. */
 const IDLE_MS = 300
-/** After this long, it may be waiting for a full batch. Most consumers with a timer have flushed by then. */
-const STARVED_MS = 5500
-const DOUBLING_MS = 1000
+/**
+ * A consumer that fetches, but finishes nothing, may be waiting for a full batch. After a while, we double its records
+ * again and again. Both times are shares of the timeout, so that a consumer which is merely slow is not flooded.
+ */
+const STARVATION = { after: 1 / 4, doubling: 1 / 25 }
 
 /** Decides how many records to write, so that the consumer is always busy but never far behind. */
 export class Supply {
   /** The number of waiting records that the consumer needs to make progress. It doubles while the consumer starves. */
   needed = BACKLOG.min
   readonly #ledger: Ledger
-  readonly #starvedMs: Millis
+  readonly #timeoutMs: Millis
   /** The value of `needed` that the first run has found. */
   #learned: number | null = null
   /** The times at which records were finished during the last second. */
@@ -32,13 +34,14 @@ export class Supply {
 
   constructor(ledger: Ledger, timeoutMs: Millis) {
     this.#ledger = ledger
-    this.#starvedMs = Math.min(STARVED_MS, timeoutMs / 4)
+    this.#timeoutMs = timeoutMs
   }
 
   /** The number of records that make a large batch for this consumer. */
   get burst(): number {
-    const seconds = this.#peak < BACKLOG.max ? BURST.seconds : BURST.secondsIfFast
-    return Math.min(Math.max(Math.round(seconds * this.#peak), BURST.min), BURST.max)
+    const isFast = this.#peak >= BACKLOG.max
+    const count = isFast ? (this.#peak * BURST.ms) / 1000 : BURST.ms / this.#ledger.fastestMs
+    return Math.round(Math.min(Math.max(count, 3 * this.#peak, BURST.min), isFast ? BURST.max : BURST.usual))
   }
 
   onFinish(nowMs: Millis): void {
@@ -62,12 +65,12 @@ export class Supply {
   }
 
   /** Returns the number of records to write now. */
-  due(nowMs: Millis): number {
+  due(nowMs: Millis, fetchedAt: Millis): number {
     const { filters, fastestMs, finishedCount } = this.#ledger
     if (nowMs - this.#fedAt < (filters ? FEED_MS.filtered : FEED_MS.usual)) return 0
     const idleMs = nowMs - this.#activeAt
-    const isStarved = idleMs > Math.max(this.#starvedMs, finishedCount > 0 ? 2 * fastestMs : 0)
-    if (isStarved && nowMs - this.#fedAt >= DOUBLING_MS) {
+    const isStarved = idleMs > Math.max(STARVATION.after * this.#timeoutMs, finishedCount > 0 ? 2 * fastestMs : 0)
+    if (isStarved && fetchedAt > this.#fedAt && nowMs - this.#fedAt >= STARVATION.doubling * this.#timeoutMs) {
       this.needed = Math.min(2 * this.needed, BATCH_MAX, 8 * (this.#learned ?? BATCH_MAX))
     }
 

@@ -1,5 +1,4 @@
 import { OperationError, TimeoutError } from '../../base/errors.js'
-import { sortedBy } from '../../base/lists.js'
 import { listed, shown } from '../../base/place.js'
 import { now, pause } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
@@ -8,24 +7,17 @@ import type { RequestWatcher } from '../controls/faults/tapped-connection.js'
 import type { CheckPlan } from './check-plan.js'
 import { type CheckTarget, NotShown } from './check-target.js'
 import { ClientWatch, type SeenRequest } from './client-watch.js'
-import { type FinishedKeys, finishedKeysOf, fromTopics } from './finished-keys.js'
+import { Examiner } from './examiner.js'
 import { Instances } from './instances.js'
-import { type Commit, type Entry, Ledger } from './ledger.js'
+import { type Entry, Ledger } from './ledger.js'
 import { Relay } from './relay.js'
 import { outputSink, type Sink, type SinkFault, type SinkFaultOptions } from './sink.js'
 import { BACKLOG, Supply } from './supply.js'
 import { type WorkRecord, workloadOf } from './workload.js'
 
 const TICK_MS = 10
-/**
- * We do not run a done command all the time. The pause after it is a multiple of the time that it took, up to `msMax`.
- * A commit gets the shorter pause, so that most reads happen at a commit.
- */
-const REST = { beforeCommit: 3, beforePoll: 5, msMax: 1000 }
 /** After the last record is finished, we wait for duplicates until the consumer has been quiet for this long. */
 const QUIET_MS = 500
-/** The default interval of auto-commits. We assume it until we have seen a few commits. */
-const AUTO_COMMIT_MS = 5000
 /** The delay that a relay adds to each request, so that real work is slow enough to be interrupted. */
 const LATENCY_MS = 30
 /** The delay that we add to the consumer's writes. A write to a replicated topic can really take this long. */
@@ -54,11 +46,6 @@ interface UntilOptions {
   readonly tickMs?: Millis
 }
 
-/** A commit or a first fetch. It counts only when we have read the results that the consumer had before it. */
-interface Unexamined extends Commit, Pick<SeenRequest, 'ranges' | 'starts'> {
-  readonly wasAlive: boolean
-}
-
 /**
  * The fault that a scenario injects at a request. 'crash' kills the consumer, and the broker still processes the
  * request. 'crash before' kills the consumer, and the broker drops the request.
@@ -75,7 +62,7 @@ export class Trial {
   readonly watch: ClientWatch
   readonly ledger: Ledger
   readonly instances: Instances
-  readonly finished: FinishedKeys
+  readonly examiner: Examiner
   readonly supply: Supply
   readonly relays: readonly Relay[]
   readonly warnings = new Set<string>()
@@ -88,38 +75,20 @@ export class Trial {
   isSupervising = true
   /** Whether we kill the consumer when it commits an unfinished record. */
   isTrapSet = false
-  commitCount = 0
-  /** When we examined the consumer's latest commit, or when a new consumer process began to fetch, if that is later. */
-  committedAt = now()
   /** The number of group members in one instance. */
   members = 0
   /** True if the consumer has committed unfinished records, and yet finished them after a crash. */
   savesRecords = false
-  /** The shortest time within which two records of one partition were seen to finish. */
-  closestMs = Infinity
-  /**
-   * The consumer last reported a finished record at some time between `reportedAfter` and `reportedAt`. We do not know
-   * the exact time, because we poll for its reports.
-   */
-  reportedAfter = 0
-  reportedAt = 0
   /** When the consumer first fetched all partitions; 0 before that. */
   startedAt = 0
-  readonly #deadLetters: FinishedKeys
   readonly #recordAt: (index: number) => WorkRecord
   readonly #faults: SinkFault[] = []
-  readonly #unexamined: Unexamined[] = []
   /** The tail of the queue of tasks that use the ledger. They run one at a time. */
   #queue: Promise<unknown> = Promise.resolve()
   #failure: unknown = null
   #earlyCrashes = 0
   #lag = { totalMs: 0, count: 0 }
   #exits = { count: 0, finishedCount: 0 }
-  #collectedAt = 0
-  #examinedAt = 0
-  /** When the latest commit or first fetch arrived. */
-  #arrivedAt = now()
-  #longestGapMs = 0
 
   constructor(plan: CheckPlan, target: CheckTarget) {
     this.plan = plan
@@ -129,8 +98,7 @@ export class Trial {
     this.supply = new Supply(this.ledger, plan.timeoutMs)
     this.relays = plan.relayed.map(dependency => new Relay(dependency))
     this.instances = new Instances(plan, target, this.watch, this.relays)
-    this.finished = finishedKeysOf(plan, target)
-    this.#deadLetters = fromTopics(plan.deadLetters ?? [], target)
+    this.examiner = new Examiner(plan, target, this.ledger, this.supply)
     this.#recordAt = workloadOf(plan)
   }
 
@@ -142,13 +110,8 @@ export class Trial {
   /** The dependencies that the consumer has used, and the output topic. */
   get sinks(): Sink[] {
     const { output } = this.plan
-    const used = this.relays.filter(({ requests }) => requests > 0)
+    const used = this.relays.filter(({ isUsed }) => isUsed)
     return output === undefined ? used : [...used, outputSink(output, this.target)]
-  }
-
-  /** The longest time between two commits before the first fault. */
-  get commitIntervalMs(): Millis {
-    return Math.max(this.#longestGapMs, this.commitCount < 3 ? AUTO_COMMIT_MS : 0)
   }
 
   get needsBatches(): boolean {
@@ -183,8 +146,8 @@ export class Trial {
 
   /** Waits until the consumer reports a finished record. Throws Interrupted if the consumer stalls. */
   async nextReport(): Promise<void> {
-    const { reportedAt } = this
-    if (!(await this.until('the consumer to start', () => this.reportedAt > reportedAt))) throw this.#stall()
+    const { reportedAt } = this.examiner
+    if (!(await this.until('the consumer to start', () => this.examiner.reportedAt > reportedAt))) throw this.#stall()
   }
 
   /** Stops writing records, and waits until the consumer is quiet: briefly if `isDone`, else for the grace period. */
@@ -194,7 +157,8 @@ export class Trial {
     const startedAt = now()
     // A consumer with its own durable queue may poll it only now and then, so wait longer for it.
     const graceMs = Math.max(plan.graceMs, 3 * ledger.fastestMs, this.savesRecords ? plan.timeoutMs / 2 : 0)
-    const isQuiet = () => this.#collectedAt - Math.max(this.reportedAt, startedAt) > (isDone() ? QUIET_MS : graceMs)
+    const isQuiet = () =>
+      this.examiner.readAt - Math.max(this.examiner.reportedAt, startedAt) > (isDone() ? QUIET_MS : graceMs)
     for (let count = -1; count < ledger.finishedCount; ) {
       count = ledger.finishedCount
       if (await this.until('the last records', isQuiet, { timeoutMs: plan.timeoutMs + graceMs })) break
@@ -202,8 +166,8 @@ export class Trial {
   }
 
   /** Reads the consumer's results now. */
-  refresh(): Promise<void> {
-    return this.#inTurn(() => this.#collect({ mayKill: false }))
+  async refresh(): Promise<void> {
+    await this.#inTurn(() => this.examiner.examine())
   }
 
   /** Kills the consumer, and drops the writes that the broker has not acknowledged, as a failing machine could. */
@@ -241,19 +205,6 @@ export class Trial {
 
   #isAwaited(entry: Entry): boolean {
     return entry.passed === undefined && !(this.ledger.filters && this.ledger.isBehind(entry))
-  }
-
-  /** The error for a consumer that reports nothing, or something other than keys. */
-  noKeysError(): NotShown {
-    const { ledger, finished, plan } = this
-    const [first] = ledger.open
-    const line = ledger.strangeLine ?? finished.rest
-    const lines = plan.done !== undefined && ledger.strangeLine === null ? '. Write whole lines, and flush each' : ''
-    const input = line || plan.records ? '' : '. If the consumer rejects the generated records, pass yours with --input'
-    const expected = `expected keys such as '${shown(first!.key)}' in ${finished.name}`
-    return new NotShown(
-      `no record was finished: ${expected}, and found ${line ? `'${shown(line)}'` : 'nothing new'}${lines}${input}`,
-    )
   }
 
   #stall(): Interrupted {
@@ -308,7 +259,7 @@ export class Trial {
     // Pause the consumer before we examine its commit. Otherwise it could finish a committed record a millisecond
     // later, and we would not notice that the commit came too early.
     const isCrash = blow === 'crash' || blow === 'crash before'
-    const isDue = isCrash || this.#hasRested(this.#examinedAt, REST.beforeCommit)
+    const isDue = isCrash || this.examiner.isReadyForCommit
     const thaw = isAlive && isDue && (seen.ranges.length > 0 || isCrash) ? this.instances.freeze() : null
     if (isCrash) this.instances.kill()
     if (blow === 'crash before' || blow === 'lose response') {
@@ -317,21 +268,17 @@ export class Trial {
     }
     if (seen.ranges.length === 0 && seen.starts.length === 0) return thaw?.()
 
-    const [at, gapMs] = [now(), now() - this.#arrivedAt]
-    this.#arrivedAt = at
-    if (seen.starts.length > 0) this.#setLatency(LATENCY_MS)
-    else if (at < this.ledger.firstFaultAt) this.#longestGapMs = Math.max(this.#longestGapMs, gapMs)
-    const ranges = blow === 'crash before' ? [] : seen.ranges
-    this.#unexamined.push({ ranges, starts: seen.starts, at, gapMs, wasAlive: isAlive })
+    if (seen.starts.length > 0) {
+      this.#setLatency(LATENCY_MS)
+      for (const tree of this.instances.running) tree.survey()
+    }
+    this.examiner.note(blow === 'crash before' ? { ...seen, ranges: [] } : seen, isAlive)
     if (!isDue) return
-    this.#inTurn(() => this.#examineNow().finally(thaw)).catch(error => {
+    const examine = async () => this.#springTrap(await this.examiner.examineAtCommit())
+    this.#inTurn(() => examine().finally(thaw)).catch(error => {
       // The output or dead letter topics cannot be read during a broker restart. The next read examines the commit.
       if (!(error instanceof OperationError || error instanceof TimeoutError)) this.#failure ??= error
     })
-  }
-
-  #hasRested(since: Millis, factor: number): boolean {
-    return now() - since >= Math.min(factor * (this.finished.costMs ?? 0), REST.msMax)
   }
 
   /** A consumer that needs large batches gets less latency, because it may send a request for each record. */
@@ -339,38 +286,13 @@ export class Trial {
     for (const relay of this.relays) relay.latencyMs = latencyMs * Math.min(1, BACKLOG.max / this.supply.needed)
   }
 
-  async #examineNow(): Promise<void> {
-    if (this.#unexamined.length > 0) await this.#collect({ mayKill: true })
-    this.#examinedAt = now()
-  }
-
-  /**
-   * Reads the consumer's results, and then tells the ledger about the commits and first fetches that came before. If a
-   * commit covers unfinished records and the trap is set, kills the consumer and throws Interrupted.
-   */
-  async #collect({ mayKill }: { readonly mayKill: boolean }): Promise<void> {
+  /** Kills the consumer and throws Interrupted, if the trap is set and `early` records were committed unfinished. */
+  #springTrap(early: number): void {
     const { ledger } = this
-    const count = this.#unexamined.length
-    await this.#readResults()
-    if (count === 0) return
-    const pending = [...((await this.finished.pending?.()) ?? []), ...(await this.#deadLetters.pending!())]
-    const inTransaction = new Set(pending.map(line => ledger.entryOf(line)))
-
-    let early = 0
-    this.committedAt = now()
-    for (const { ranges, starts, at, gapMs, wasAlive } of this.#unexamined.splice(0, count)) {
-      if (starts.length > 0) for (const tree of this.instances.running) tree.survey()
-      for (const [partition, offset] of starts) ledger.resume(partition, offset, at)
-      if (ranges.length === 0) continue
-      this.commitCount++
-      const { length } = ledger.commit(ranges, { at, gapMs, inTransaction })
-      if (wasAlive) early += length
-    }
-
     // A record without a result may be filtered, unless the run without faults has shown that there is no filter.
     const hasNoFilter = this.plan.done !== undefined || (ledger.firstFaultAt < Infinity && !ledger.filters)
     const isSuspect = early > 0 && (hasNoFilter || ledger.hasFinishedLate)
-    if (!isSuspect || !mayKill || !this.isTrapSet || this.#earlyCrashes >= EARLY_CRASHES_MAX) return
+    if (!isSuspect || !this.isTrapSet || this.#earlyCrashes >= EARLY_CRASHES_MAX) return
     this.#earlyCrashes++
     this.isTrapSet = false
     this.failMachine()
@@ -389,54 +311,25 @@ export class Trial {
     const failure = this.#failure
     this.#failure = null
     if (failure !== null) throw failure
-    const { costMs } = this.finished
-    const isStarting = this.watch.fetched.size === 0
-    if (costMs === undefined || (!isStarting && this.#hasRested(this.#collectedAt + costMs, REST.beforePoll))) {
-      await this.#collect({ mayKill: true })
-    }
-    if (this.ledger.finishedCount === 0) this.#expectKeys()
+    const { examiner, ledger, watch } = this
+    if (examiner.isPollDue(watch.fetched.size === 0)) this.#springTrap(await examiner.examine())
+    if (ledger.finishedCount === 0 && this.startedAt > 0) examiner.expectKeys(this.startedAt)
     if (this.isSupervising) await this.#supervise()
+    await this.#feed()
+  }
 
-    const { supply } = this
+  async #feed(): Promise<void> {
+    const { supply, ledger, watch } = this
     const { needed } = supply
-    if (isStarting || !this.isFeeding || this.#faults.some(({ hits }) => hits > 0 && this.ledger.lastingFault))
-      supply.excuse(now())
-    const count = this.isFeeding ? supply.due(now()) : 0
+    const isHit = ledger.lastingFault !== null && this.#faults.some(({ hits }) => hits > 0)
+    if (watch.fetched.size === 0 || !this.isFeeding || isHit) supply.excuse(now())
+    const count = this.isFeeding ? supply.due(now(), watch.fetchedAt) : 0
     if (supply.needed > needed) {
       // The time for which the consumer has starved is not its commit interval.
-      this.#arrivedAt = now()
+      this.examiner.arrivedAt = now()
       this.#setLatency(LATENCY_MS)
     }
     if (count > 0) await this.#write(this.#nextRecords(count))
-  }
-
-  /** Ends the check if the consumer has dealt with our records, but has reported something other than their keys. */
-  #expectKeys(): void {
-    const { strangeLine, open } = this.ledger
-    const line = strangeLine ?? this.finished.rest
-    if (!line || this.startedAt === 0 || now() - Math.max(this.reportedAt, this.startedAt) < this.plan.graceMs) return
-    if ([...open].some(({ passed }) => passed !== undefined)) throw this.noKeysError()
-  }
-
-  async #readResults(): Promise<void> {
-    const { ledger, plan } = this
-    const previous = this.#collectedAt
-    this.#collectedAt = now()
-    const lines = await this.finished.next()
-    // A query returns its rows in any order, unless the user wants the order checked.
-    const isUnordered = plan.doneCommand !== undefined && plan.keys === undefined
-    const partitions = new Set<number>()
-    for (const line of isUnordered ? sortedBy(lines, each => ledger.entryOf(each)?.offset ?? 0) : lines) {
-      this.reportedAfter = previous
-      this.reportedAt = now()
-      const entry = ledger.finish(line, this.reportedAt)
-      if (entry === undefined) continue
-      this.supply.onFinish(this.reportedAt)
-      if (partitions.has(entry.partition)) this.closestMs = Math.min(this.closestMs, this.reportedAt - previous)
-      partitions.add(entry.partition)
-    }
-    if (lines.length > 0) this.supply.excuse(now())
-    for (const line of await this.#deadLetters.next()) ledger.handOver(line)
   }
 
   #nextRecords(length: number): WorkRecord[] {
@@ -489,7 +382,7 @@ export class Trial {
   async #replace(cause: string): Promise<void> {
     this.removeFaults()
     await this.instances.expire()
-    await this.#collect({ mayKill: false })
+    await this.examiner.examine()
     if (this.plan.done === undefined) this.ledger.learn()
     this.ledger.onFault(cause, now())
     this.ledger.onCrash()

@@ -16,7 +16,6 @@ const DRAIN_MS_MAX = 1500
 const HOLDS_MAX = 5
 /** How much longer than the consumer's commit interval we hold a request. */
 const HOLD_MARGIN_MS = 2000
-const OUTAGE_MS = 3000
 /** How much longer than its commit interval a consumer may take to deal with an error. */
 const RETRY_MS_MAX = 10_000
 /** A consumer that has been out of its group for this long after an error has stopped. */
@@ -48,14 +47,14 @@ export async function strikeWork(trial: Trial, sink: Sink, options: SinkFaultOpt
 }
 
 function expectUse({ relays }: Trial): void {
-  const unused = relays.find(({ requests }) => requests === 0)
-  if (unused !== undefined) throw new Missed(`the consumer never used the address in ${unused.name}`)
+  const unused = relays.find(({ isUsed }) => !isUsed)
+  if (unused !== undefined) throw new Missed(`the consumer's work never used the address in ${unused.name}`)
 }
 
 /** Holds one request until the consumer has had the time to commit, and then crashes the consumer. */
 export async function holdWork(trial: Trial): Promise<string> {
   const { ledger, plan, sinks } = trial
-  const timeoutMs = Math.min(trial.commitIntervalMs + HOLD_MARGIN_MS, plan.timeoutMs)
+  const timeoutMs = Math.min(trial.examiner.commitIntervalMs + HOLD_MARGIN_MS, plan.timeoutMs)
   for (const sink of sinks) {
     let isHeldUp = false
     for (let skip = 0; skip < HOLDS_MAX && !isHeldUp; skip++) {
@@ -77,7 +76,7 @@ export async function holdWork(trial: Trial): Promise<string> {
 
 /** Fails single requests. Then it fails all requests to each dependency for a while, to outlast quick retries. */
 export async function failWork(trial: Trial): Promise<string> {
-  const { relays, watch, instances } = trial
+  const { relays, watch, instances, plan } = trial
   const notes: string[] = []
   for (const sink of trial.sinks) {
     const isRelay = relays.some(relay => relay === sink)
@@ -96,9 +95,13 @@ export async function failWork(trial: Trial): Promise<string> {
 
     const running = [...instances.running]
     await strikeWork(trial, sink, { isOutage: true })
-    await trial.until('an outage', () => running.some(({ outcome }) => outcome !== null), { timeoutMs: OUTAGE_MS })
-    await outlastError(trial, sink)
-    notes.push(`then all for up to ${OUTAGE_MS / 1000} s`)
+    const hasExited = () => running.some(({ outcome }) => outcome !== null)
+    const isCutShort = await trial.until('an outage', hasExited, { timeoutMs: plan.outageMs })
+    // A consumer with an exponential backoff may now wait for as long again.
+    await outlastError(trial, sink, plan.outageMs)
+    const seconds = `${plan.outageMs / 1000} s`
+    notes.push(isCutShort ? 'then all until the consumer exited' : `then all for ${seconds}`)
+    if (!isCutShort) trial.untried.add(`an outage of more than ${seconds}. If the retries can end, raise --outage.`)
   }
   expectUse(trial)
   return notes.join(', ')
@@ -108,12 +111,12 @@ export async function failWork(trial: Trial): Promise<string> {
  * Waits until the records that an error may have hit are finished or committed. A consumer that does neither has lost
  * nothing, so we restart it, as a liveness probe would. Returns true in that case.
  */
-async function outlastError(trial: Trial, sink: Sink): Promise<boolean> {
+async function outlastError(trial: Trial, sink: Sink, backoffMs: Millis = 0): Promise<boolean> {
   const { ledger, watch } = trial
   trial.removeFaults()
   const { backlog, finishedCount } = ledger
   const hasRecovered = () => ledger.finishedCount > finishedCount && !backlog.some(entry => ledger.isInBacklog(entry))
-  const patienceMs: Millis = RETRY_MS_MAX + trial.commitIntervalMs
+  const patienceMs = RETRY_MS_MAX + backoffMs + trial.examiner.commitIntervalMs
   let [left, changedAt] = [backlog.length, now()]
   const isOver = (): boolean => {
     const count = backlog.filter(entry => ledger.isInBacklog(entry)).length

@@ -8,6 +8,7 @@ import { WITH_DATABASE } from './services.js'
 import { consumerWith, QUICK, type Situation } from './situations.js'
 
 const REBALANCE = '--done done.txt --scenario rebalance'
+const PRODUCER = 'const producer = new Kafka({ brokers }).producer(); await producer.connect()'
 
 /** Bash replaces itself with the program, which then gets the signals that npm forwards. Dash stays in between. */
 function stopThroughNpm(shell: string): Situation {
@@ -27,11 +28,12 @@ function rebalanceWithFixedPort(consumer: string): Situation {
   return async create => {
     const project = create()
     const command = project.commandOf(`${consumer} ${await freePort()}`)
-    const { verdict, scenarios, text } = await project.check(command, REBALANCE)
+    const { verdict, scenarios, untried, text } = await project.check(command, REBALANCE)
     assert.equal(verdict, 'pass', text)
     const { note } = scenarios.find(({ name }) => name === 'rebalance')!
     assert.match(note, /second instance ended/)
     assert.doesNotMatch(note, /second instance joined$/)
+    assert.match(untried.join(), /--dependency.*two instances at once/)
   }
 }
 
@@ -67,6 +69,45 @@ export const PITFALLS: Readonly<Record<string, Situation>> = {
     const { verdict, counts, text } = await project.check(project.commandOf('filter.py exit'), flags)
     assert.equal(verdict, 'pass', text)
     assert.ok(counts.filtered > 0, text)
+  },
+
+  async 'a filter does not hide a record that was marked as seen too early'(create) {
+    const project = create(
+      consumerWith(
+        `eachMessage: async ({ message: { key, value } }) => {
+      if (JSON.parse(value).index % 3 === 0 || existsSync('seen-' + key)) return
+      appendFileSync('seen-' + key, '')
+      await producer.send({ topic: 'receipts', messages: [{ key, value }] })
+    }`,
+        PRODUCER,
+      ),
+    )
+    const flags = '--output receipts --scenario slow-work'
+    const { counts, advice, text } = await project.check(project.commandOf('app.mjs'), flags)
+    assert.ok(counts.lost === 1 && counts.filtered > 0, text)
+    assert.match(advice[0]!, /marks a record as seen/)
+  },
+
+  async 'a consumer that samples records is not shown'(create) {
+    const project = create(
+      consumerWith(`eachMessage: async ({ message: { key, offset } }) => {
+      if (offset > 2 || offset === '0') await work(key)
+    }`),
+    )
+    const flags = ['--done-command', 'cat done.txt', '--scenario', 'lost-response', '--partitions', '1']
+    const { verdict, text } = await project.check(project.commandOf('app.mjs'), flags)
+    assert.equal(verdict, 'not shown', text)
+    assert.match(text, /a filter cannot be told from a loss/)
+  },
+
+  async 'a dependency that the consumer never uses is not shown'(create) {
+    const project = create()
+    const flags = '--done done.txt --dependency API --scenario work-error'
+    const env = { API: `http://app:secret@127.0.0.1:${await freePort()}` }
+    const report = await project.check(project.commandOf('kafkajs.mjs default'), flags, env)
+    assert.equal(report.verdict, 'not shown', report.text)
+    assert.match(report.text, /never used the address in API/)
+    assert.doesNotMatch(JSON.stringify(report), /secret/)
   },
 
   async 'three members in one process pass a rebalance'(create) {

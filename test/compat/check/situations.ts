@@ -18,13 +18,14 @@ export const QUICK = '--done done.txt --scenario lost-response'
 const AVRO = '{"type":"record","name":"Order","fields":[{"name":"id","type":"string"}]}'
 
 /** Returns the source file of a kafkajs consumer that passes these options to `run`. */
-export function consumerWith(options: string): Record<string, string> {
+export function consumerWith(options: string, setup = ''): Record<string, string> {
   return {
     'app.mjs': `
-      import { appendFileSync } from 'node:fs'
+      import { appendFileSync, existsSync } from 'node:fs'
       import { setTimeout } from 'node:timers/promises'
       import { Kafka } from 'kafkajs'
       import { brokers, work } from './work.mjs'
+      ${setup}
       const consumer = new Kafka({ brokers }).consumer({ groupId: 'billing' })
       await consumer.connect()
       await consumer.subscribe({ topic: 'orders' })
