@@ -133,6 +133,14 @@ def test_check_runs_the_real_command(tmp_path):
     assert "ended with status 0" in report.scenarios[0].note
 
 
+def test_check_passes_on_a_done_command_and_dependencies():
+    command = [sys.executable, "-c", "import os; print(os.environ['DB'])"]
+    options = {"done_command": "echo", "dependencies": ["DB"], "env": {"DB": "redis://localhost:1/0"}}
+    report = ottla.check(command, topic="t", group="g", **options)
+    assert report.output.startswith("redis://localhost:") and "localhost:1/" not in report.output
+    assert "error responses" in report.untried[0]
+
+
 def test_check_reports_bad_usage(fake_node):
     fake_node("echo 'name --done or --output' >&2; exit 2")
     with pytest.raises(ottla.OttlaError, match="status 2: name --done or --output"):

@@ -86,8 +86,8 @@ const CLIENTS: readonly Client[] = [
   {
     name: 'kafkajs',
     sign: /^kafkajs|^RoundRobinAssigner$/,
-    flush: 'Await producer.send().',
-    error: 'kafkajs retries if eachMessage or eachBatch throws.',
+    flush: 'Await producer.send(), and do not set acks: 0.',
+    error: 'kafkajs retries a record if the handler throws, unless resolveOffset() has covered it.',
     commit:
       'kafkajs commits a record once eachMessage or eachBatch has resolved. Await all work in the handler, and let ' +
       'its errors propagate. If you call commitOffsets() or resolveOffset(), do so after the work.',
@@ -138,8 +138,12 @@ const GENERAL = {
     'an offset only when all records before it are finished: wait for the whole batch, or track the lowest ' +
     'unfinished offset.',
   error:
-    'The work failed, and the consumer swallowed the error and went on. Any later commit covers the failed record ' +
+    'The work failed with an error, and the record was committed without another attempt. Look for a swallowed ' +
+    'error, a commit in a finally block or at close, or a retry that skips the record. Any later commit covers it ' +
     'too. Retry until the work succeeds, write the record to a dead letter topic, or exit without a commit.',
+  deadLetter:
+    'The broker refused a dead letter, and the consumer ignored that error. Commit only after the dead letter is ' +
+    'acknowledged.',
   outage:
     'The errors lasted for a few seconds, and the consumer gave the record up. Keep retrying, or after the last ' +
     'retry, write the record to a dead letter topic, or exit without a commit.',
@@ -155,10 +159,13 @@ const GENERAL = {
     'result in one database transaction, or write the mark last.',
   sigterm: 'At shutdown, finish the records in work, or commit only finished ones. Closing a consumer may commit too.',
   rebalance: 'When partitions are revoked, finish the records in work, or commit only finished ones.',
+  disconnected:
+    'The consumer committed an unfinished record only after it had lost its connection to the broker. If that ' +
+    'cancels the work or makes it fail, do not commit or mark the record.',
   buffered:
     'The commit covered several unfinished records, which wait in a batch, a queue or tasks. Flush or await them, and ' +
     'commit or store their offsets only after the work.',
-  inWork: 'The record was committed while it was still in work. Commit or store its offset only after the work.',
+  inWork: 'The record was committed before its work was done. Commit or store its offset plus 1 only after the work.',
   explicit: 'The commit seems to come from your code. Without offsets, it covers all polled records.',
   grace: 'If the consumer saves records and finishes them later, allow more time with --grace.',
   order: 'Finish a record before you start the next one with the same key.',
@@ -201,6 +208,7 @@ function adviceForLoss({ ledger, watch, plan }: Trial, { offset, passed, fault, 
   if (kind === 'skipped') return [client?.resume ?? GENERAL.resume]
   if (!ledger.hasFinishedLate) {
     if (isMarkedAsSeen ?? kind === 'dropped') return [GENERAL.dropped]
+    if (fault === 'deadLetter') return [joined(GENERAL.deadLetter, client?.flush)]
     if (scenario === 'work-error' || (scenario === 'slow-work' && fault === 'error')) {
       return [joined(GENERAL[fault === 'outage' ? 'outage' : 'error'], flush || client?.error)]
     }
@@ -213,6 +221,8 @@ function adviceForLoss({ ledger, watch, plan }: Trial, { offset, passed, fault, 
   const settings = client?.commitsInBackground && !isTimer ? GENERAL.explicit : (client?.commit ?? GENERAL.commit)
   const ifAutomatic = isTimer ? [`If the client commits automatically: ${settings}`] : []
   if (offset < (commit?.newestFinished ?? 0) && !ledger.commitsBeforeWork) return [GENERAL.overtaken, ...ifAutomatic]
+  const hasLostBroker = scenario === 'broker-restart' || scenario === 'lost-response'
+  if (hasLostBroker && !ledger.hasFinishedLate && plan.scenarios.includes('slow-work')) return [GENERAL.disconnected]
   if (plan.output !== undefined) return [joined(GENERAL.flush, flush), ...ifAutomatic]
   return [joined(commit?.count === 1 ? GENERAL.inWork : GENERAL.buffered, settings), GENERAL.grace]
 }

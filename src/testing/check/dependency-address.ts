@@ -29,6 +29,8 @@ const FORMS = [
   /^([\w+.:-]+:\/\/(?:[^/?]*@)?)([^/?#]*)(.*)$/s,
   /^()([^/]*)(.*)$/s,
 ]
+/** The settings in a connection string of libpq ('host=db port=5432') or .NET ('Host=db;Port=5432'). */
+const SETTINGS = { host: /(?<=(?:^|[;\s])(?:host|server)=)[^;\s]+/i, port: /(?<=(?:^|[;\s])port=)\d+/i }
 
 /** Reads the variable `name`. Throws TypeError unless it holds exactly one TCP address. */
 export function parseDependency(name: string, variables: Variables, place: Place): Dependency {
@@ -42,6 +44,14 @@ export function parseDependency(name: string, variables: Variables, place: Place
   })
 
   const value = values.join(':')
+  const inSettings = parseAddress(`${SETTINGS.host.exec(value) ?? ''}:${SETTINGS.port.exec(value)}`)
+  if (inSettings !== null) {
+    const redirect = ({ host, port }: Address) => ({
+      [name]: value.replace(SETTINGS.host, host).replace(SETTINGS.port, String(port)),
+    })
+    return { name, address: inSettings, redirect }
+  }
+
   const [, before = '', authority = '', after = ''] = FORMS.find(form => form.test(value))!.exec(value)!
   const scheme = /(\w+)(?:\+\w+)?:\/\//.exec(before)?.[1]?.toLowerCase() ?? ''
   const address = parseAddress(authority) ?? parseAddress(`${authority}:${DEFAULT_PORTS.get(scheme)}`)

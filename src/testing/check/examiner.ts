@@ -53,7 +53,7 @@ export class Examiner {
     this.#ledger = ledger
     this.#supply = supply
     this.finished = finishedKeysOf(plan, target)
-    this.#deadLetters = fromTopics(plan.deadLetters ?? [], target)
+    this.#deadLetters = fromTopics(plan.deadLetters ?? [], target, ledger.isKey)
   }
 
   /** The longest time between two commits before the first fault. */
@@ -115,8 +115,8 @@ export class Examiner {
   /** Ends the check if the consumer has dealt with our records, but has reported something other than their keys. */
   expectKeys(startedAt: Millis): void {
     const { strangeLine, open } = this.#ledger
-    const line = strangeLine ?? this.finished.rest
-    if (!line || now() - Math.max(this.reportedAt, startedAt) < this.#plan.graceMs) return
+    const hasProblem = strangeLine || this.finished.rest || this.finished.error
+    if (!hasProblem || now() - Math.max(this.reportedAt, startedAt) < this.#plan.graceMs) return
     if ([...open].some(({ passed }) => passed !== undefined)) throw this.noKeysError()
   }
 
@@ -142,7 +142,8 @@ export class Examiner {
   }
 
   /** The error for a consumer that reports nothing, or something other than keys. */
-  noKeysError(): NotShown {
+  noKeysError(): unknown {
+    if (this.finished.error !== undefined) return this.finished.error
     const [ledger, finished, plan] = [this.#ledger, this.finished, this.#plan]
     const [first] = ledger.open
     const line = ledger.strangeLine ?? finished.rest

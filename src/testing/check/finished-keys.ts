@@ -19,6 +19,8 @@ export interface FinishedKeys {
   hasShrunk?: boolean
   /** The start of the text after the last line break. */
   rest?: string
+  /** The error of a command that has never succeeded. It may fail until the consumer has created its table or file. */
+  error?: unknown
   /** How long a read takes, if reads are too expensive to repeat all the time. */
   costMs?: Millis
   /** Returns the lines that were added since the previous call. */
@@ -74,7 +76,12 @@ function fromFile(path: string): FinishedKeys {
   return source
 }
 
-export function fromTopics(topics: readonly string[], { kafka, inside }: CheckTarget): FinishedKeys {
+/** With `isKey`, a record with another key stands for the keys in its value and headers, as a dead letter may. */
+export function fromTopics(
+  topics: readonly string[],
+  { kafka, inside }: CheckTarget,
+  isKey?: (text: string) => boolean,
+): FinishedKeys {
   const positions = new Map<string, number>()
   const read = async (uncommitted: boolean): Promise<string[]> => {
     const found = []
@@ -88,8 +95,11 @@ export function fromTopics(topics: readonly string[], { kafka, inside }: CheckTa
     }
     // Advance the positions only after all reads have succeeded. Otherwise one failed read would lose the records that
     // were read from the other partitions.
-    return found.flat().map(({ key, headers, place, offset }) => {
+    return found.flat().flatMap(({ key, value, headers, place, offset }) => {
       if (!uncommitted) positions.set(place, offset + 1)
+      const words =
+        isKey?.(`${key}`) === false && `${value} ${JSON.stringify(headers)}`.match(/[\w~-]+/g)?.filter(isKey)
+      if (words && words.length > 0) return words
       return headers?.offset ? `${key} ${headers.offset}` : `${key}`
     })
   }
@@ -101,16 +111,23 @@ function fromCommand(plan: CheckPlan): FinishedKeys {
   let hadLines = false
   const read = async (): Promise<string[]> => {
     const startedAt = now()
-    const lines = linesOf(await runDoneCommand(plan))
-    source.costMs = now() - startedAt
+    const lines = linesOf(
+      await runDoneCommand(plan).finally(() => {
+        source.costMs = now() - startedAt
+      }),
+    )
+    source.error = undefined
     // A pipeline has the status of its last command, so it can fail with status 0.
     if (hadLines && lines.length === 0) throw new TypeError('check.doneCommand: the command no longer prints any key')
     hadLines = !isFirst && lines.length > 0
     return lines
   }
   const list = async (): Promise<string[]> => {
-    // The first read comes before the consumer has started, which may have to create its tables.
-    const lines = await (isFirst ? read().catch(() => []) : patiently(read, plan))
+    const keep = (error: unknown): string[] => {
+      source.error = error
+      return []
+    }
+    const lines = await (isFirst || source.error !== undefined ? read().catch(keep) : patiently(read, plan))
     isFirst = false
     return lines
   }

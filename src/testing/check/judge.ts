@@ -119,12 +119,12 @@ export class Judge {
   }
 
   async #otherTopics(): Promise<OtherTopic[]> {
-    const { target, plan } = this.#trial
+    const { target, plan, ledger } = this.#trial
     const traced = target.kafka.trace({ api: 'Produce' }).requests.flatMap(request => request.topics)
     const names = unique(traced).filter(name => name !== plan.topic && name !== plan.output)
     const topics: OtherTopic[] = []
     for (const name of names) {
-      const keys = new Set(await fromTopics([name], target).next())
+      const keys = new Set(await fromTopics([name], target, ledger.isKey).next())
       topics.push({ name, size: keys.size, has: ({ key, offset }) => keys.has(key) || keys.has(`${key} ${offset}`) })
     }
     return topics
@@ -141,6 +141,8 @@ export class Judge {
       const advice = `If that counts as finished, add --dead-letter ${name}`
       throw new NotShown(`the consumer wrote the ${records} to ${name}. ${advice}`)
     }
+    if (ledger.hasStrangeDeadLetter)
+      throw new NotShown("a dead letter has no record's key in its own key, value or headers")
     if (ledger.finishedCount === 0) throw examiner.noKeysError()
     if (finished.hasShrunk)
       throw new NotShown(`${finished.name} has lost lines. The consumer must open it for appending`)
@@ -148,7 +150,8 @@ export class Judge {
       throw new NotShown(`${finished.name} had the keys of the ${records} before the check began. Empty it`)
     }
     if (open.every(({ isCopy }) => isCopy) && !ledger.hasFinishedCopy) {
-      throw new NotShown("the input was reused with new keys, but none was finished. Report each record's Kafka key")
+      const advice = "Report each record's Kafka key. If the consumer deduplicates by another field, pass 5,000 records"
+      throw new NotShown(`the input was reused with new keys, but none was finished. ${advice}`)
     }
   }
 }

@@ -7,8 +7,8 @@ import type { CheckFinding, CheckScenario } from './check-types.js'
 import type { CommittedRange } from './client-watch.js'
 import type { WorkRecord } from './workload.js'
 
-/** What a record may have met: a held request, one failed request, many failed requests, or any other fault. */
-export type FaultKind = 'hold' | 'error' | 'outage' | 'other'
+/** What a record may have met: a held request, one or many failed requests, a refused dead letter, or another fault. */
+export type FaultKind = 'hold' | 'error' | 'outage' | 'deadLetter' | 'other'
 
 /** A record that the check has written. */
 export interface Entry extends RecordPosition, WorkRecord {
@@ -73,6 +73,9 @@ export class Ledger {
   scenario: CheckScenario
   finishedCount = 0
   finishedSinceCommit = 0
+  deadLetterCount = 0
+  /** True if failing work has led to a dead letter that names none of our records. */
+  hasStrangeDeadLetter = false
   /** The shortest time from writing a record to seeing it finished. */
   fastestMs = Infinity
   hasFinishedCopy = false
@@ -138,6 +141,8 @@ export class Ledger {
   get filters(): boolean {
     return this.#seemsToFilter && !this.hasFinishedLate
   }
+
+  readonly isKey = (text: string): boolean => this.#byKey.has(text)
 
   isInBacklog(entry: Entry): boolean {
     return this.open.has(entry) && entry.passed === undefined
@@ -259,7 +264,10 @@ export class Ledger {
    */
   handOver(line: string): void {
     const entry = this.entryOf(line)
-    if (entry !== undefined && this.#close(entry)) this.finishedCount++
+    if (entry === undefined) this.hasStrangeDeadLetter ||= this.scenario === 'work-error'
+    if (entry === undefined || !this.#close(entry)) return
+    this.finishedCount++
+    this.deadLetterCount++
   }
 
   #onFirstFinish(entry: Entry, nowMs: Millis): void {

@@ -59,10 +59,19 @@ export function reportOf(trial: Trial, outcomes: ReadonlyMap<CheckScenario, Outc
     advice: adviceFor(trial),
     warnings: [...warningsOnWork(trial, verdict === 'pass'), ...warningsOf(trial, durationMs)],
     untried: untriedOf(trial, outcomes),
-    output: stripVTControlCharacters(trial.instances.output),
+    output: outputOf(trial),
     durationMs: Math.round(durationMs),
   }
   return { ...report, text: textOf(report, plan.topic) }
+}
+
+/** Hides the relays' values that may hold a password. CI systems mask only the original value, with its own port. */
+function outputOf({ instances, relays }: Trial): string {
+  let output = stripVTControlCharacters(instances.output)
+  for (const [name, value] of relays.flatMap(({ variables }) => Object.entries(variables))) {
+    if (/[@=]/.test(value)) output = output.replaceAll(value, `<${name}>`)
+  }
+  return output
 }
 
 function untriedOf({ plan, untried, ledger }: Trial, outcomes: ReadonlyMap<CheckScenario, Outcome>): string[] {
@@ -72,6 +81,7 @@ function untriedOf({ plan, untried, ledger }: Trial, outcomes: ReadonlyMap<Check
   )
   return [
     plan.relayed.length === 0 && 'failing and slow work in a database or service. Name its address with --dependency.',
+    plan.relayed.length > 0 && 'error responses, such as HTTP 503. The relay only holds and cuts connections.',
     others.length > 0 && `${others.join(', ')}.`,
     ...[...outcomes].map(([name, { isLeftOut, note }]) => isLeftOut === true && `${name}, because ${note}.`),
     ledger.filtersByKey && 'a record that is marked as seen too early, because that looks like the filter on keys.',

@@ -9,6 +9,7 @@ import { chance } from './check-plan.js'
 import { Inapplicable, Missed } from './check-target.js'
 import type { CheckScenario } from './check-types.js'
 import { RARE, within } from './first-run.js'
+import type { Sink } from './sink.js'
 import type { Trial } from './trial.js'
 import { failWork, holdWork, stepsOf, strikeWork } from './work-faults.js'
 
@@ -44,6 +45,7 @@ const FEW_COMMITS =
 const HOLD_MS = { sigterm: 1000, rebalance: 3500 }
 /** A second instance may join the group, and only then find that its port is taken. We watch it for this long. */
 const SECOND_WATCHED_MS = 1500
+const TRICKLE_MS = 90
 const ONE_INSTANCE =
   'two instances at once. If each needs its own port or group.instance.id, derive it from OTTLA_CHECK_INSTANCE.'
 
@@ -193,36 +195,47 @@ async function rebalance(trial: Trial): Promise<string> {
   ledger.onFault('a rebalance', now())
   trial.strike = ({ isJoin }) => {
     if (isJoin) instances.joining = null
-    for (const sink of isJoin ? sinks.splice(0) : []) trial.addFault(sink, { holdMs: HOLD_MS.rebalance }, 'a rebalance')
     return null
   }
   await instances.launch()
   const second = instances.running.at(-1)!
   instances.joining = second
   const isAlone = () => instances.running.length < 2
-  const hasEnded = await trial.until('the rebalance', async () => isAlone() || (await trial.countMembers()) > members)
+  const hasEnded =
+    (await trial.until('the consumer to start', () => isAlone() || instances.joining === null)) &&
+    (await untilRebalanced(trial, async () => isAlone() || (await trial.countMembers()) > members))
   await trial.until('the rebalance', isAlone, { timeoutMs: SECOND_WATCHED_MS })
-  trial.strike = () => null
-  trial.removeFaults()
-  if (hasEnded && instances.running.includes(second)) {
-    return isAlone() ? 'a second instance took over; the first ended' : 'a second instance joined'
-  }
 
-  const fate = hasEnded ? `ended with ${second.outcome}` : `did not join ${within(trial)}`
-  if (!hasEnded) await trial.restart('a rebalance')
-  trial.untried.add(ONE_INSTANCE)
-  await forceRebalance(trial)
-  return `the second instance ${fate}, so the check evicted the members, and forced a rebalance`
+  let note = isAlone() ? 'a second instance took over; the first ended' : 'a second instance joined'
+  if (!hasEnded || !instances.running.includes(second)) {
+    const fate = hasEnded ? `ended with ${second.outcome}` : `did not join ${within(trial)}`
+    note = `the second instance ${fate}, so the check evicted the members, and forced a rebalance`
+    if (!hasEnded) await trial.restart('a rebalance')
+    trial.untried.add(ONE_INSTANCE)
+    await forceRebalance(trial, [])
+  }
+  if (sinks.length > 0) await forceRebalance(trial, sinks)
+  return note
 }
 
-/** Waits until the members have come back from their eviction, and then makes them rejoin in an orderly way. */
-async function forceRebalance(trial: Trial): Promise<void> {
+/** Waits for a rebalance, and writes a trickle of records, so that a consumer's buffer is not empty when it comes. */
+function untilRebalanced(trial: Trial, isDone: () => Promise<boolean>): Promise<boolean> {
+  let left = trial.supply.burst
+  const step = async () => {
+    if (left-- > 0) await trial.write(1)
+    return await isDone()
+  }
+  return trial.until('the rebalance', step, { tickMs: TRICKLE_MS })
+}
+
+/** Makes the members of a stable group rejoin, while a request to each of `sinks` is held. */
+async function forceRebalance(trial: Trial, sinks: readonly Sink[]): Promise<void> {
   const untilStable = async (): Promise<void> => {
-    if (await trial.until('the rebalance', async () => (await trial.countMembers()) > 0)) return
+    if (await untilRebalanced(trial, async () => (await trial.countMembers()) > 0)) return
     throw new Missed(`${within(trial)}, the group did not become stable after a rebalance`)
   }
   await untilStable()
-  for (const sink of trial.sinks) trial.addFault(sink, { holdMs: HOLD_MS.rebalance }, 'a rebalance')
+  for (const sink of sinks) trial.addFault(sink, { holdMs: HOLD_MS.rebalance }, 'a rebalance')
   await trial.target.kafka.rebalance(trial.plan.group, { timeout: '30s' })
   await untilStable()
   trial.removeFaults()

@@ -9,7 +9,7 @@ import { type CheckTarget, NotShown } from './check-target.js'
 import { ClientWatch, type SeenRequest } from './client-watch.js'
 import { Examiner } from './examiner.js'
 import { Instances } from './instances.js'
-import { type Entry, Ledger } from './ledger.js'
+import { type Entry, type FaultKind, Ledger } from './ledger.js'
 import { Relay } from './relay.js'
 import { outputSink, type Sink, type SinkFault, type SinkFaultOptions } from './sink.js'
 import { BACKLOG, Supply } from './supply.js'
@@ -221,9 +221,9 @@ export class Trial {
   }
 
   /** Makes requests to a sink fail or wait, until `removeFaults` or the next restart. */
-  addFault(sink: Sink, options: SinkFaultOptions, cause?: string): SinkFault {
+  addFault(sink: Sink, options: SinkFaultOptions, cause?: string, kind?: FaultKind): SinkFault {
     const { ledger } = this
-    const kind = options.holdMs !== undefined ? 'hold' : options.isOutage ? 'outage' : 'error'
+    kind ??= options.holdMs !== undefined ? 'hold' : options.isOutage ? 'outage' : 'error'
     ledger.onFault(cause ?? `a ${kind === 'hold' ? 'slow' : 'failed'} request to ${sink.name}`, now(), kind)
     ledger.lastingFault = kind
     this.#faults.push(sink.fault({ ...options, onAbandoned: () => ledger.onAbandoned() }))
@@ -269,7 +269,7 @@ export class Trial {
     if (seen.ranges.length === 0 && seen.starts.length === 0) return thaw?.()
 
     if (seen.starts.length > 0) {
-      this.#setLatency(LATENCY_MS)
+      this.#updateLatency()
       for (const tree of this.instances.running) tree.survey()
     }
     this.examiner.note(blow === 'crash before' ? { ...seen, ranges: [] } : seen, isAlive)
@@ -281,9 +281,15 @@ export class Trial {
     })
   }
 
-  /** A consumer that needs large batches gets less latency, because it may send a request for each record. */
-  #setLatency(latencyMs: Millis): void {
-    for (const relay of this.relays) relay.latencyMs = latencyMs * Math.min(1, BACKLOG.max / this.supply.needed)
+  /**
+   * Sets the latency of the relays. There is none while an instance starts, which may take thousands of requests. A
+   * consumer that needs large batches gets less, because it may send a request for each record.
+   */
+  #updateLatency(): void {
+    const { joining, running } = this.instances
+    const isStarting = this.watch.fetched.size === 0 || running.some(tree => tree === joining)
+    const latencyMs = isStarting ? 0 : LATENCY_MS * Math.min(1, BACKLOG.max / this.supply.needed)
+    for (const relay of this.relays) relay.latencyMs = latencyMs
   }
 
   /** Kills the consumer and throws Interrupted, if the trap is set and `early` records were committed unfinished. */
@@ -324,11 +330,9 @@ export class Trial {
     const isHit = ledger.lastingFault !== null && this.#faults.some(({ hits }) => hits > 0)
     if (watch.fetched.size === 0 || !this.isFeeding || isHit) supply.excuse(now())
     const count = this.isFeeding ? supply.due(now(), watch.fetchedAt) : 0
-    if (supply.needed > needed) {
-      // The time for which the consumer has starved is not its commit interval.
-      this.examiner.arrivedAt = now()
-      this.#setLatency(LATENCY_MS)
-    }
+    // The time for which the consumer has starved is not its commit interval.
+    if (supply.needed > needed) this.examiner.arrivedAt = now()
+    this.#updateLatency()
     if (count > 0) await this.#write(this.#nextRecords(count))
   }
 
@@ -386,8 +390,6 @@ export class Trial {
     if (this.plan.done === undefined) this.ledger.learn()
     this.ledger.onFault(cause, now())
     this.ledger.onCrash()
-    // A service may send hundreds of requests while it starts.
-    this.#setLatency(0)
     this.watch.fetched.clear()
     await this.instances.launch()
   }

@@ -6,7 +6,7 @@ import { counted } from '../../runtime/text.js'
 import { chance } from './check-plan.js'
 import { Missed } from './check-target.js'
 import { within } from './first-run.js'
-import type { Sink, SinkFault, SinkFaultOptions } from './sink.js'
+import { outputSink, type Sink, type SinkFault, type SinkFaultOptions } from './sink.js'
 import type { Trial } from './trial.js'
 
 /** The most requests of one record's work at which a scenario strikes. */
@@ -16,6 +16,8 @@ const DRAIN_MS_MAX = 1500
 const HOLDS_MAX = 5
 /** How much longer than the consumer's commit interval we hold a request. */
 const HOLD_MARGIN_MS = 2000
+/** An outage ends early after this many dead letters. */
+const DEAD_LETTERS_MAX = 20
 /** How much longer than its commit interval a consumer may take to deal with an error. */
 const RETRY_MS_MAX = 10_000
 /** A consumer that has been out of its group for this long after an error has stopped. */
@@ -76,7 +78,7 @@ export async function holdWork(trial: Trial): Promise<string> {
 
 /** Fails single requests. Then it fails all requests to each dependency for a while, to outlast quick retries. */
 export async function failWork(trial: Trial): Promise<string> {
-  const { relays, watch, instances, plan } = trial
+  const { relays, watch, instances, plan, ledger } = trial
   const notes: string[] = []
   for (const sink of trial.sinks) {
     const isRelay = relays.some(relay => relay === sink)
@@ -93,18 +95,35 @@ export async function failWork(trial: Trial): Promise<string> {
     // A share group itself gives up on a record after a few deliveries.
     if (!isRelay || watch.isShareGroup || hasStopped) continue
 
+    const { deadLetterCount } = ledger
     const running = [...instances.running]
     await strikeWork(trial, sink, { isOutage: true })
     const hasExited = () => running.some(({ outcome }) => outcome !== null)
-    const isCutShort = await trial.until('an outage', hasExited, { timeoutMs: plan.outageMs })
+    const hasGivenUp = () => hasExited() || ledger.deadLetterCount > deadLetterCount + DEAD_LETTERS_MAX
+    const isCutShort = await trial.until('an outage', hasGivenUp, { timeoutMs: plan.outageMs })
     // A consumer with an exponential backoff may now wait for as long again.
     await outlastError(trial, sink, plan.outageMs)
     const seconds = `${plan.outageMs / 1000} s`
-    notes.push(isCutShort ? 'then all until the consumer exited' : `then all for ${seconds}`)
+    notes.push(isCutShort ? 'then all until the consumer gave up' : `then all for ${seconds}`)
     if (!isCutShort) trial.untried.add(`an outage of more than ${seconds}. If the retries can end, raise --outage.`)
+    if (ledger.deadLetterCount > deadLetterCount && (await refuseDeadLetter(trial, sink)))
+      notes.push('refused a dead letter')
   }
   expectUse(trial)
   return notes.join(', ')
+}
+
+/** Repeats the outage of `sink`, and refuses the dead letter that follows. Returns whether there was one. */
+async function refuseDeadLetter(trial: Trial, sink: Sink): Promise<boolean> {
+  const { plan, target } = trial
+  const topics = plan.deadLetters!.map(topic => outputSink(topic, target))
+  trial.addFault(sink, { isOutage: true })
+  const refusals = topics.map(topic => trial.addFault(topic, {}, 'a refused dead letter', 'deadLetter'))
+  const hasHit = await trial.until('an outage', () => refusals.some(({ hits }) => hits > 0), {
+    timeoutMs: plan.outageMs,
+  })
+  await outlastError(trial, topics.find((_, index) => refusals[index]!.hits > 0) ?? sink, plan.outageMs)
+  return hasHit
 }
 
 /**

@@ -14,6 +14,8 @@ export interface WorkRecord {
 }
 
 const NUMBER = /^[1-9]\d*$|^0$/
+/** The usual names of a field by which consumers deduplicate. */
+const EVENT_ID = /^(event|message|msg|request|idempotency)[_-]?(id|key)$/i
 const GENERATED = /^[\da-f]{6}-\d+$/
 /** No check reuses its input this often. The number fits into 32 bits, and all numbers up to 16 divide it. */
 const UNUSED_ROUND = 720_720_000
@@ -72,22 +74,28 @@ function newKey(key: string, round: number, step: bigint): string {
 
 /**
  * Copies a record with a new key. Fields of the value that equal the old key get the new key too, because they usually
- * hold the record's id.
+ * hold the record's id. An event id changes too, or the consumer would skip the copy as a duplicate.
  */
 function copyOf({ key: old, record }: WorkRecord, key: string): WorkRecord {
+  const renew = <T>(name: string, id: T): T | string =>
+    EVENT_ID.test(name) && typeof id === 'string' && id !== key ? newKey(id, murmur2(Buffer.from(key)) >>> 2, 1n) : id
   const replace = (content: unknown): unknown => {
     if (typeof content === 'string') return content === old ? key : content
     if (typeof content === 'number') return String(content) === old ? Number(key) : content
     if (typeof content === 'bigint') return String(content) === old ? BigInt(key) : content
     if (kindOf(content) !== 'Object') return content
-    return Object.fromEntries(Object.entries(content as object).map(([name, field]) => [name, replace(field)]))
+    return Object.fromEntries(
+      Object.entries(content as object).map(([name, field]) => [name, renew(name, replace(field))]),
+    )
   }
   // Edit JSON without parsing it, because JSON.parse would round large numbers.
   const replaceInJson = (json: string): string =>
-    json.replace(/("(?:[^"\\]|\\.)*"|[\d.eE+-]+)(\s*:)?/g, (token, content: string, colon?: string) => {
-      if (colon !== undefined) return token
-      return content === old && NUMBER.test(old) ? key : content === JSON.stringify(old) ? JSON.stringify(key) : token
-    })
+    json
+      .replace(/("(?:[^"\\]|\\.)*"|[\d.eE+-]+)(\s*:)?/g, (token, content: string, colon?: string) => {
+        if (colon !== undefined) return token
+        return content === old && NUMBER.test(old) ? key : content === JSON.stringify(old) ? JSON.stringify(key) : token
+      })
+      .replace(/"([\w-]+)"(\s*:\s*)"([^"\\]+)"/g, (_, name, colon, id) => `"${name}"${colon}"${renew(name, id)}"`)
   const text = typeof record.value === 'number' ? null : textOf(record.value)
   const value = (
     text?.trimStart().startsWith('{') ? replaceInJson(text) : replace(text ?? record.value)

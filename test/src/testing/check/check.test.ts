@@ -17,6 +17,11 @@ test('a command that ends at once is not shown, and its output cannot steer the 
   assert.ok(report.text.includes(`  \\u0008 ${kafka.bootstrapServers}`), report.text)
 })
 
+test('the report does not repeat the password of a dependency', async () => {
+  const options = { dependencies: ['DB'], env: { DB: 'redis://:secret@localhost' } }
+  assert.equal((await check('console.log(process.env.DB)', options)).output, '<DB>\n')
+})
+
 test('a command that never connects is not shown', async () => {
   const { verdict, text } = await check('setInterval(() => {}, 1000)', { timeout: 100 })
   assert.equal(verdict, 'not shown')

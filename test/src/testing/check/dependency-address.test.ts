@@ -16,6 +16,8 @@ test('only the address in a value is replaced', () => {
     ['jdbc:mysql://db/shop?ssl=true', 'db', 3306, 'jdbc:mysql://relay:1/shop?ssl=true'],
     ['jdbc:sqlserver://db:1434;password=a@b', 'db', 1434, 'jdbc:sqlserver://relay:1;password=a@b'],
     ['app:$&@tcp(db:3307)/shop', 'db', 3307, 'app:$&@tcp(relay:1)/shop'],
+    ['user=a host=db port=5433', 'db', 5433, 'user=a host=relay port=1'],
+    ['Host=db;Port=5433;Password=a', 'db', 5433, 'Host=relay;Port=1;Password=a'],
     ['HTTPS://api.test', 'api.test', 443, 'HTTPS://relay:1'],
     ['redis://:secret@cache\r', 'cache', 6379, 'redis://:secret@relay:1'],
   ] as const) {

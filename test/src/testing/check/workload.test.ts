@@ -45,3 +45,12 @@ test('a key that cannot be a line is refused', () => {
     assert.throws(() => workload({ records: [{ key, value: '' }] }), /^TypeError: check\.records\[0\]\.key: expected/)
   }
 })
+
+test('each copy gets its own event id, and keeps its other ids', () => {
+  const value = { id: 'a', eventId: '0b9c1c0e-6f0a-4a53-9a54-3c1d2e4f5a6b', customerId: 'c' }
+  const records = [{ key: 'a', value: JSON.stringify(value) }]
+  const recordAt = workloadOf(planOf({ command: ['app'], topic: 't', group: 'g', done: 'done.txt', records }))
+  const values = [0, 1, 2].map(index => JSON.parse(recordAt(index).record.value as string))
+  const distinct = (name: string) => new Set(values.map(each => each[name])).size
+  assert.deepEqual({ events: distinct('eventId'), customers: distinct('customerId') }, { events: 3, customers: 1 })
+})
