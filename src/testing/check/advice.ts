@@ -77,6 +77,7 @@ const CLIENTS: readonly Client[] = [
   },
   {
     name: 'kafka-python',
+    error: 'After an error, call close(autocommit=False).',
     sign: /^kafka-python/,
     flush: 'Call get() on the future that send() returns: flush() does not raise its error.',
     commit:

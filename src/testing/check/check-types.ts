@@ -68,7 +68,7 @@ export interface CheckOptions {
    * has been idle for this long. Default: 3 s.
    */
   readonly grace?: number | string | undefined
-  /** How long all requests to a dependency fail in 'work-error'. Default: 8 s. */
+  /** How long all requests to a dependency fail in 'work-error'. Default: 8 s. If set, 'slow-work' lasts as long. */
   readonly outage?: number | string | undefined
   /** Variables that are added to the environment of the command. */
   readonly env?: Readonly<Record<string, string>> | undefined

@@ -56,12 +56,13 @@ function expectUse({ relays }: Trial): void {
 /** Holds one request until the consumer has had the time to commit, and then crashes the consumer. */
 export async function holdWork(trial: Trial): Promise<string> {
   const { ledger, plan, sinks } = trial
-  const timeoutMs = Math.min(trial.examiner.commitIntervalMs + HOLD_MARGIN_MS, plan.timeoutMs)
+  const intervalMs = Math.min(trial.examiner.commitIntervalMs, plan.timeoutMs)
+  const timeoutMs = intervalMs + (plan.outage === undefined ? HOLD_MARGIN_MS : plan.outageMs)
   for (const sink of sinks) {
     let isHeldUp = false
     for (let skip = 0; skip < HOLDS_MAX && !isHeldUp; skip++) {
       trial.removeFaults()
-      await strikeWork(trial, sink, { holdMs: 2 * plan.timeoutMs, skip })
+      await strikeWork(trial, sink, { holdMs: timeoutMs + plan.timeoutMs, skip })
       const earlier = [...ledger.open]
       isHeldUp = !(await trial.until('commits', () => !earlier.some(entry => ledger.open.has(entry)), { timeoutMs }))
       // The consumer may have a shorter timeout, and then send the request again.
@@ -93,7 +94,9 @@ export async function failWork(trial: Trial): Promise<string> {
       isRelay ? `cut ${counted(steps.length, 'connection')} to ${sink.name}` : `refused a write to ${sink.name}`,
     )
     // A share group itself gives up on a record after a few deliveries.
-    if (!isRelay || watch.isShareGroup || hasStopped) continue
+    const skipsOutage = watch.isShareGroup || hasStopped
+    if (isRelay && skipsOutage) trial.untried.add(`an outage of ${sink.name}.`)
+    if (!isRelay || skipsOutage) continue
 
     const { deadLetterCount } = ledger
     const running = [...instances.running]
@@ -147,8 +150,8 @@ async function outlastError(trial: Trial, sink: Sink, backoffMs: Millis = 0): Pr
   if (hasRecovered()) return false
 
   trial.warnings.add(
-    `After a request to ${sink.name} failed, the consumer neither finished the record nor exited, so the check ` +
-      'restarted it. Let it reconnect and retry, or exit (kafkajs: on consumer.events.CRASH).',
+    `After a request to ${sink.name} failed, the consumer neither finished the record nor exited soon, so the check ` +
+      'restarted it. Unless it has a long backoff, it must reconnect and retry, or exit.',
   )
   await trial.restart('a restart after an error')
   await trial.recover([])
