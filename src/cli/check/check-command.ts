@@ -44,6 +44,7 @@ export function addCheck(program: Command): void {
       listed(nonEmpty),
     )
     .option('--exactly-once', 'fail if a record is finished twice')
+    .option('--no-filter', 'fail if a record gives no result, even without faults')
     .option('--scenario <names>', scenarios, listed(nonEmpty))
     .option('--random-seed <number>', 'repeat the order and timing of an earlier check', once(integer(0)))
     .option('--keys <count>', "use only this many keys; the consumer must then report 'KEY OFFSET'", once(integer(1)))

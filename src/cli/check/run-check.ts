@@ -27,6 +27,7 @@ export interface CheckFlags extends ImportFlags {
   readonly timeout?: number
   readonly grace?: number
   readonly outage?: number
+  readonly filter?: boolean
   readonly port?: number
   readonly seed?: string
   readonly registry?: number
@@ -113,6 +114,7 @@ function check(
     doneCommand: flags.doneCommand,
     dependencies: flags.dependency,
     outage: flags.outage,
+    filter: flags.filter,
     deadLetters: flags.deadLetter,
     scenarios: flags.scenario,
     seed: flags.randomSeed,

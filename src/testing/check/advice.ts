@@ -142,6 +142,8 @@ const GENERAL = {
     'The work failed with an error, and the record was committed without another attempt. Look for a swallowed ' +
     'error, a commit in a finally block or at close, or a retry that skips the record. Any later commit covers it ' +
     'too. Retry until the work succeeds, write the record to a dead letter topic, or exit without a commit.',
+  noResult: 'The record was passed over before any fault. Look for a filter, or an error that the handler swallows.',
+  aborted: 'After you abort a transaction, seek back to the committed offsets.',
   deadLetter:
     'The broker refused a dead letter, and the consumer ignored that error. Commit only after the dead letter is ' +
     'acknowledged.',
@@ -176,7 +178,7 @@ const GENERAL = {
     'Set metadata.recovery.strategy=none for the producer.',
   stalled:
     'Look for an error that ended the consumer but not its process, and for work that never ends. ' +
-    'If the consumer is only slow, raise the timeout.',
+    'If the consumer is only slow, raise --timeout.',
 }
 
 export function recognize(signs: ReadonlySet<string>): Client | undefined {
@@ -201,16 +203,27 @@ export function adviceFor(trial: Trial): string[] {
  * Returns the advice for a lost record. What we have observed decides the advice, and the client only adds its words.
  * So a consumer that already commits after the work is not told to do so.
  */
-function adviceForLoss({ ledger, watch, plan }: Trial, { offset, passed, fault, isMarkedAsSeen }: Entry): string[] {
+function adviceForLoss(
+  { ledger, watch, plan, examiner }: Trial,
+  { offset, passed, fault, isMarkedAsSeen }: Entry,
+): string[] {
   const client = recognize(watch.signs)
   const flush = plan.output !== undefined && client?.flush
   const { kind, scenario, commit, cause = '' } = passed ?? {}
   const joined = (...parts: (string | false | undefined)[]) => parts.filter(Boolean).join(' ')
   if (kind === 'skipped') return [client?.resume ?? GENERAL.resume]
   if (!ledger.hasFinishedLate) {
+    if (
+      plan.filter === false &&
+      passed !== undefined &&
+      passed.at < ledger.firstFaultAt &&
+      offset < (commit?.newestFinished ?? 0)
+    )
+      return [GENERAL.noResult, GENERAL.overtaken]
     if (isMarkedAsSeen ?? kind === 'dropped') return [GENERAL.dropped]
     if (fault === 'deadLetter') return [joined(GENERAL.deadLetter, client?.flush)]
     if (scenario === 'work-error' || (scenario === 'slow-work' && fault === 'error')) {
+      if (cause.startsWith('Txn')) return [joined(GENERAL.aborted, GENERAL.error)]
       return [joined(GENERAL[fault === 'outage' ? 'outage' : 'error'], flush || client?.error)]
     }
   }
@@ -218,12 +231,14 @@ function adviceForLoss({ ledger, watch, plan }: Trial, { offset, passed, fault, 
   if (cause.startsWith('Txn')) return [GENERAL.transaction]
   if (scenario === 'sigterm' || scenario === 'rebalance') return [joined(GENERAL[scenario], client?.stop)]
 
-  const isTimer = commit === undefined || commit.gapMs >= TIMER_MS_MIN
+  // A consumer that commits about once per record has no timer, even if it was idle before this commit.
+  const isTimer =
+    commit === undefined || (commit.gapMs >= TIMER_MS_MIN && examiner.commitCount < ledger.finishedCount / 2 + 3)
   const settings = client?.commitsInBackground && !isTimer ? GENERAL.explicit : (client?.commit ?? GENERAL.commit)
   const ifAutomatic = isTimer ? [`If the client commits automatically: ${settings}`] : []
   if (offset < (commit?.newestFinished ?? 0) && !ledger.commitsBeforeWork) return [GENERAL.overtaken, ...ifAutomatic]
   const hasLostBroker = scenario === 'broker-restart' || scenario === 'lost-response'
   if (hasLostBroker && !ledger.hasFinishedLate && plan.scenarios.includes('slow-work')) return [GENERAL.disconnected]
   if (plan.output !== undefined) return [joined(GENERAL.flush, flush), ...ifAutomatic]
-  return [joined(commit?.count === 1 ? GENERAL.inWork : GENERAL.buffered, settings), GENERAL.grace]
+  return [joined(ledger.mostEarly === 1 ? GENERAL.inWork : GENERAL.buffered, settings), GENERAL.grace]
 }

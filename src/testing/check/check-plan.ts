@@ -24,7 +24,7 @@ export const SINK_SCENARIOS: readonly CheckScenario[] = ['slow-work', 'work-erro
 /** This many scenarios at the start of `SCENARIO_NAMES` keep their order. */
 const ORDERED = 4
 const FIELDS = [
-  ...['doneCommand', 'dependencies', 'outage'],
+  ...['doneCommand', 'dependencies', 'outage', 'filter'],
   ...['command', 'topic', 'group', 'done', 'output', 'finished', 'records', 'keys', 'partitions', 'scenarios'],
   ...['seed', 'exactlyOnce', 'timeout', 'grace', 'deadLetters', 'env', 'cwd', 'onProgress', 'signal'],
 ]
@@ -36,6 +36,8 @@ export interface CheckPlan extends CheckOptions {
   readonly scenarios: readonly CheckScenario[]
   /** True if the user has chosen the scenarios. */
   readonly isSelection: boolean
+  /** Whether a record without a result may be filtered. A `done` file lists the filtered records too. */
+  readonly mayFilter: boolean
   readonly relayed: readonly Dependency[]
   readonly seed: number
   readonly timeoutMs: Millis
@@ -57,6 +59,7 @@ export function planOf(options: CheckOptions): CheckPlan {
   place.at('keys').integer(keys, 1)
   place.at('partitions').integer(options.partitions, 1, PARTITIONS_MAX)
   place.at('exactlyOnce').flag(options.exactlyOnce)
+  place.at('filter').flag(options.filter)
   place.at('env').entries(options.env ?? {}, "{ LOG_LEVEL: 'info' }")
   for (const name of ['done', 'doneCommand', 'cwd'] as const)
     if (options[name] !== undefined) place.at(name).text(options[name])
@@ -92,6 +95,7 @@ export function planOf(options: CheckOptions): CheckPlan {
     seed,
     scenarios: orderOf(options.scenarios, seed, hasSink, place.at('scenarios')),
     isSelection: options.scenarios !== undefined,
+    mayFilter: done === undefined && options.filter !== false,
     relayed,
     timeoutMs: parseDuration(options.timeout ?? '40s', 'timeout'),
     outageMs: parseDuration(options.outage ?? '8s', 'outage'),

@@ -56,6 +56,8 @@ export interface CheckOptions {
   readonly scenarios?: readonly CheckScenario[] | undefined
   /** The random seed for the order of the scenarios and the timing of the crashes. Default: a random number. */
   readonly seed?: number | undefined
+  /** Set it to false if every record must give a result. A record without one is then lost, never filtered. */
+  readonly filter?: boolean | undefined
   /** If true, the check fails when the consumer processes a record twice. */
   readonly exactlyOnce?: boolean | undefined
   /**

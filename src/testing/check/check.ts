@@ -67,6 +67,7 @@ class Check {
     } finally {
       await trial.close()
     }
+    this.#judge.noteUntried()
     return reportOf(trial, this.#outcomes, now() - startedAt)
   }
 

@@ -149,9 +149,9 @@ export class Examiner {
     const line = ledger.strangeLine ?? finished.rest
     const lines = plan.done !== undefined && ledger.strangeLine === null ? '. Write whole lines, and flush each' : ''
     const input = line || plan.records ? '' : '. If the consumer rejects the generated records, pass yours with --input'
+    const rekeyed = line && plan.output !== undefined ? ". A result must have its record's key" : ''
     const expected = `expected keys such as '${shown(first!.key)}' in ${finished.name}`
-    return new NotShown(
-      `no record was finished: ${expected}, and found ${line ? `'${shown(line)}'` : 'nothing new'}${lines}${input}`,
-    )
+    const found = line ? `'${shown(line)}'` : 'nothing new'
+    return new NotShown(`no record was finished: ${expected}, and found ${found}${lines || rekeyed}${input}`)
   }
 }

@@ -42,7 +42,7 @@ export function finishedKeysOf(plan: CheckPlan, target: CheckTarget): FinishedKe
 }
 
 function linesOf(text: string): string[] {
-  return text.split('\n').flatMap(line => line.trim() || [])
+  return text.split(/[\r\n]/).flatMap(line => line.trim() || [])
 }
 
 function fromFile(path: string): FinishedKeys {
@@ -124,6 +124,7 @@ function fromCommand(plan: CheckPlan): FinishedKeys {
   }
   const list = async (): Promise<string[]> => {
     const keep = (error: unknown): string[] => {
+      if (source.costMs! >= plan.timeoutMs) throw error
       source.error = error
       return []
     }
@@ -131,7 +132,10 @@ function fromCommand(plan: CheckPlan): FinishedKeys {
     isFirst = false
     return lines
   }
-  const source: FinishedKeys = { name: 'the output of the done command', costMs: 1, next: additionsTo(list) }
+  // After a failure, the reads that still wait fail at once.
+  let latest = Promise.resolve<string[]>([])
+  const next = additionsTo(() => (latest = latest.then(list)))
+  const source: FinishedKeys = { name: 'the output of the done command', costMs: 1, next }
   return source
 }
 
@@ -157,14 +161,15 @@ function additionsTo(list: NonNullable<CheckPlan['finished']>): FinishedKeys['ne
  * Runs `query`, and retries it for a few seconds if it fails. The check may have paused the consumer while the consumer
  * holds a lock in its database.
  */
-async function patiently<T>(query: () => T | Promise<T>, { signal }: CheckPlan): Promise<T> {
+async function patiently<T>(query: () => T | Promise<T>, { signal, timeoutMs }: CheckPlan): Promise<T> {
+  const startedAt = now()
   for (let failedAt: Millis | undefined; ; ) {
     try {
       return await query()
     } catch (error) {
       failedAt ??= now()
       if (signal?.aborted) throw signal.reason ?? error
-      if (now() - failedAt >= RETRIES.forMs) throw error
+      if (now() - failedAt >= RETRIES.forMs || failedAt - startedAt >= timeoutMs) throw error
       await pause(RETRIES.pauseMs)
     }
   }

@@ -19,11 +19,17 @@ export async function runWithoutFaults(trial: Trial): Promise<void> {
     const untilCommits = () => trial.until('commits', () => ledger.counts.written > 1 && ledger.uncommitted.size === 0)
     // Filling a large batch may have used up most of the timeout.
     if (!((await untilCommits()) || (trial.needsBatches && ledger.finishedCount > 0 && (await untilCommits())))) {
+      if (ledger.finishedCount === 0 && ledger.open.size > 0) throw trial.examiner.noKeysError()
       const missing =
         trial.examiner.commitCount === 0 ? '' : ` for partition ${listed([...ledger.uncommitted].map(String))}`
       throw new NotShown(`${within(trial)}, no commit of the group ${shown(plan.group)} was seen${missing}. ${RARE}`)
     }
     if (ledger.finishedCount === 0) await trial.recover([])
+    if (!(await trial.until('a result', () => ledger.hasResults))) {
+      throw new NotShown(
+        'every record went to a dead letter topic. Pass records that the consumer accepts with --input',
+      )
+    }
     if (plan.done === undefined || trial.relays.length > 0) await learnResults(trial)
     trial.members = await trial.countMembers()
   } finally {
@@ -61,7 +67,7 @@ async function learnResults(trial: Trial): Promise<void> {
   for (const [index, relay] of relays.entries()) {
     relay.steps = Math.max(1, Math.round((relay.requests - requestsBefore[index]!) / finished))
   }
-  if (plan.done === undefined) ledger.learn()
+  if (plan.done === undefined) ledger.learn(plan.mayFilter)
 }
 
 export function within({ plan }: Trial): string {

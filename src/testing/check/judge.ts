@@ -1,4 +1,5 @@
 import { unique } from '../../base/lists.js'
+import { listed } from '../../base/place.js'
 import { counted } from '../../runtime/text.js'
 import { NotShown } from './check-target.js'
 import { withoutFiltered } from './filters.js'
@@ -50,8 +51,7 @@ export class Judge {
     const { ledger } = this.#trial
     const suspects = new Set(await this.#undeliverable())
     const stalled = [...ledger.open].filter(entry => !suspects.has(entry))
-    if (ledger.open.size === 0) return
-    this.#expectSoundSetup([...ledger.open], await this.#otherTopics())
+    if (ledger.open.size > 0) this.#expectSoundSetup([...ledger.open], await this.#otherTopics())
     for (const entry of stalled) ledger.report('stalled', entry, `it was neither finished nor committed: ${stall}`)
     if (stalled.length === 0 || !ledger.filters) await this.#reportLost([...suspects])
     if (ledger.counts.lost + ledger.counts.stalled === 0) throw new NotShown(`no record gave a result: ${stall}`)
@@ -85,8 +85,7 @@ export class Judge {
 
     let lost = suspects
     try {
-      // A `done` file lists the filtered records too.
-      if (plan.done === undefined) lost = await withoutFiltered(trial, suspects)
+      if (plan.mayFilter) lost = await withoutFiltered(trial, suspects)
     } catch (error) {
       if (!(error instanceof Interrupted)) throw error
       throw new NotShown(
@@ -118,12 +117,27 @@ export class Judge {
     return finishedCount > 0 && size - passed.length > finishedCount / 2
   }
 
-  async #otherTopics(): Promise<OtherTopic[]> {
-    const { target, plan, ledger } = this.#trial
+  /** Lists the topics that the consumer has written to, but whose records the check has not followed. */
+  noteUntried(): void {
+    const { plan, untried } = this.#trial
+    const { deadLetters = [] } = plan
+    const others = this.#writtenTopics().filter(
+      name => !deadLetters.includes(name) && !name.startsWith(`${plan.group}-`),
+    )
+    if (others.length > 0) untried.add(`the writes to ${listed(others)}. Check them separately with --output.`)
+    if (deadLetters.length > 0) untried.add(`what becomes of the records in ${listed(deadLetters)}.`)
+  }
+
+  #writtenTopics(): string[] {
+    const { target, plan } = this.#trial
     const traced = target.kafka.trace({ api: 'Produce' }).requests.flatMap(request => request.topics)
-    const names = unique(traced).filter(name => name !== plan.topic && name !== plan.output)
+    return unique(traced).filter(name => name !== plan.topic && name !== plan.output)
+  }
+
+  async #otherTopics(): Promise<OtherTopic[]> {
+    const { target, ledger } = this.#trial
     const topics: OtherTopic[] = []
-    for (const name of names) {
+    for (const name of this.#writtenTopics()) {
       const keys = new Set(await fromTopics([name], target, ledger.isKey).next())
       topics.push({ name, size: keys.size, has: ({ key, offset }) => keys.has(key) || keys.has(`${key} ${offset}`) })
     }

@@ -42,8 +42,6 @@ export interface Passing {
   readonly at: Millis
   /** The commit that has passed the record. */
   readonly commit?: Commit & {
-    /** The number of unfinished records that it covered. */
-    readonly count: number
     /** The committed offset, and the highest offset of the partition that was finished then. */
     readonly to: number
     readonly newestFinished: number
@@ -74,6 +72,9 @@ export class Ledger {
   finishedCount = 0
   finishedSinceCommit = 0
   deadLetterCount = 0
+  hasResults = false
+  /** The most unfinished records that one commit has covered. */
+  mostEarly = 0
   /** True if failing work has led to a dead letter that names none of our records. */
   hasStrangeDeadLetter = false
   /** The shortest time from writing a record to seeing it finished. */
@@ -179,14 +180,15 @@ export class Ledger {
 
   countFiltered(entry: Entry): void {
     this.#seemsToFilter = true
+    if (entry.results !== undefined) return
     this.firstFiltered ??= entry
     this.counts.filtered++
   }
 
   /** Learns whether the consumer filters, and how many results a record gives. Does nothing after the first fault. */
-  learn(): void {
+  learn(mayFilter = true): void {
     if (this.#fault !== null) return
-    this.#seemsToFilter = this.passed.length > 0
+    this.#seemsToFilter = mayFilter && this.passed.length > 0
     const entries = [...this.#byKey.values()].flat()
     const complete = entries.filter(each => each.results && each.offset < (this.#commits.get(each.partition)?.to ?? 0))
     const count = complete[0]?.results ?? 1
@@ -230,7 +232,7 @@ export class Ledger {
     if (entries.length === 1) return entries[0]
     throw new NotShown(
       `several records have the key ${shown(line)}, so the consumer must report their offsets too: ` +
-        "as a line 'KEY OFFSET', or in the header 'offset' of its output",
+        "as a line 'KEY OFFSET', or in the header 'offset' of its output. Or use a unique field as --key-column",
     )
   }
 
@@ -244,6 +246,7 @@ export class Ledger {
       this.strangeLine ??= line
       return
     }
+    this.hasResults = true
     entry.results = (entry.results ?? 0) + 1
     if (entry.results === this.resultsPerRecord && this.#close(entry)) {
       this.#onFirstFinish(entry, nowMs)
@@ -309,7 +312,6 @@ export class Ledger {
       const commit = {
         at,
         gapMs,
-        count: early.length,
         to: range.to,
         newestFinished: this.#newest.get(range.partition) ?? -1,
       }
@@ -317,6 +319,7 @@ export class Ledger {
         entry.passed = { kind, scenario: this.scenario, cause, at, ...(!inTransaction?.has(entry) && { commit }) }
       }
     }
+    this.mostEarly = Math.max(this.mostEarly, early.length)
     return early
   }
 

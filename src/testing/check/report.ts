@@ -85,6 +85,7 @@ function untriedOf({ plan, untried, ledger }: Trial, outcomes: ReadonlyMap<Check
     others.length > 0 && `${others.join(', ')}.`,
     ...[...outcomes].map(([name, { isLeftOut, note }]) => isLeftOut === true && `${name}, because ${note}.`),
     ledger.filtersByKey && 'a record that is marked as seen too early, because that looks like the filter on keys.',
+    ledger.hasRepeatedWithoutFault && 'whether a record gets all its results, because their number varies.',
     ...untried,
   ].filter(text => text !== false)
 }
@@ -101,7 +102,7 @@ function warningsOnWork(trial: Trial, hasPassed: boolean): string[] {
     hasPassed && plan.doneCommand !== undefined && relays.length === 0 && UNTIMED,
     firstFiltered !== null &&
       `The check counts ${counted(counts.filtered, 'record')} as filtered, such as ${shown(firstFiltered.key)}. ` +
-        'They give no result even without faults. If the consumer has no filter, it drops them.',
+        'They give no result even without faults. If the consumer has no filter, add --no-filter.',
     resultsPerRecord > 1 &&
       `Each record gave ${resultsPerRecord} results without faults, so the check expects that many.`,
   ].filter(text => text !== false)

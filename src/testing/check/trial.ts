@@ -296,7 +296,7 @@ export class Trial {
   #springTrap(early: number): void {
     const { ledger } = this
     // A record without a result may be filtered, unless the run without faults has shown that there is no filter.
-    const hasNoFilter = this.plan.done !== undefined || (ledger.firstFaultAt < Infinity && !ledger.filters)
+    const hasNoFilter = !this.plan.mayFilter || (ledger.firstFaultAt < Infinity && !ledger.filters)
     const isSuspect = early > 0 && (hasNoFilter || ledger.hasFinishedLate)
     if (!isSuspect || !this.isTrapSet || this.#earlyCrashes >= EARLY_CRASHES_MAX) return
     this.#earlyCrashes++
@@ -387,7 +387,7 @@ export class Trial {
     this.removeFaults()
     await this.instances.expire()
     await this.examiner.examine()
-    if (this.plan.done === undefined) this.ledger.learn()
+    if (this.plan.done === undefined) this.ledger.learn(this.plan.mayFilter)
     this.ledger.onFault(cause, now())
     this.ledger.onCrash()
     this.watch.fetched.clear()

@@ -1,4 +1,5 @@
 /** The scenarios that make the consumer's work lag or fail, at a dependency or at the output topic. */
+
 import { sortedBy } from '../../base/lists.js'
 import { now } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
@@ -7,6 +8,7 @@ import { chance } from './check-plan.js'
 import { Missed } from './check-target.js'
 import { within } from './first-run.js'
 import { outputSink, type Sink, type SinkFault, type SinkFaultOptions } from './sink.js'
+import { BACKLOG } from './supply.js'
 import type { Trial } from './trial.js'
 
 /** The most requests of one record's work at which a scenario strikes. */
@@ -137,6 +139,8 @@ async function outlastError(trial: Trial, sink: Sink, backoffMs: Millis = 0): Pr
   const { ledger, watch } = trial
   trial.removeFaults()
   const { backlog, finishedCount } = ledger
+  // The supply has stopped if the consumer has committed many records without a result.
+  if (ledger.waiting.length >= BACKLOG.max) await trial.write(BACKLOG.min)
   const hasRecovered = () => ledger.finishedCount > finishedCount && !backlog.some(entry => ledger.isInBacklog(entry))
   const patienceMs = RETRY_MS_MAX + backoffMs + trial.examiner.commitIntervalMs
   let [left, changedAt] = [backlog.length, now()]

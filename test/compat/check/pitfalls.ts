@@ -71,6 +71,19 @@ export const PITFALLS: Readonly<Record<string, Situation>> = {
     assert.ok(counts.filtered > 0, text)
   },
 
+  async 'with --no-filter, a record without a result is lost'(create) {
+    const project = create()
+    const { counts, text } = await project.check(project.commandOf('filter.py exit'), '--output receipts --no-filter')
+    assert.ok(counts.lost > 0 && counts.filtered === 0, text)
+  },
+
+  async 'a consumer that moves every record to a dead letter topic is not shown'(create) {
+    const handler = `eachMessage: ({ message: { value } }) => producer.send({ topic: 'dead', messages: [{ value }] })`
+    const project = create(consumerWith(handler, PRODUCER))
+    const { text } = await project.check(project.commandOf('app.mjs'), `${QUICK} --dead-letter dead --timeout 15s`)
+    assert.match(text, /not shown .* every record went to a dead letter topic/)
+  },
+
   async 'a filter does not hide a record that was marked as seen too early'(create) {
     const project = create(
       consumerWith(
