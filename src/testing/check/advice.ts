@@ -213,13 +213,7 @@ function adviceForLoss(
   const joined = (...parts: (string | false | undefined)[]) => parts.filter(Boolean).join(' ')
   if (kind === 'skipped') return [client?.resume ?? GENERAL.resume]
   if (!ledger.hasFinishedLate) {
-    if (
-      plan.filter === false &&
-      passed !== undefined &&
-      passed.at < ledger.firstFaultAt &&
-      offset < (commit?.newestFinished ?? 0)
-    )
-      return [GENERAL.noResult, GENERAL.overtaken]
+    if (passed !== undefined && passed.at + plan.graceMs <= ledger.firstFaultAt) return [GENERAL.noResult]
     if (isMarkedAsSeen ?? kind === 'dropped') return [GENERAL.dropped]
     if (fault === 'deadLetter') return [joined(GENERAL.deadLetter, client?.flush)]
     if (scenario === 'work-error' || (scenario === 'slow-work' && fault === 'error')) {

@@ -26,8 +26,9 @@ export interface Sink {
 /**
  * Clients do not retry this error, so it reaches the consumer's code. It does not blame the record either, as
  * MESSAGE_TOO_LARGE would, so a correct consumer has no reason to drop the record.
+ * TOPIC_AUTHORIZATION_FAILED would make librdkafka avoid the whole topic for many seconds.
  */
-const REFUSAL = 'TOPIC_AUTHORIZATION_FAILED'
+const REFUSAL = 'UNKNOWN_SERVER_ERROR'
 
 export function outputSink(topic: string, { kafka }: CheckTarget): Sink {
   return {

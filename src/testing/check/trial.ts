@@ -296,7 +296,7 @@ export class Trial {
   #springTrap(early: number): void {
     const { ledger } = this
     // A record without a result may be filtered, unless the run without faults has shown that there is no filter.
-    const hasNoFilter = !this.plan.mayFilter || (ledger.firstFaultAt < Infinity && !ledger.filters)
+    const hasNoFilter = this.plan.done !== undefined || (ledger.firstFaultAt < Infinity && !ledger.filters)
     const isSuspect = early > 0 && (hasNoFilter || ledger.hasFinishedLate)
     if (!isSuspect || !this.isTrapSet || this.#earlyCrashes >= EARLY_CRASHES_MAX) return
     this.#earlyCrashes++

@@ -73,7 +73,8 @@ export const PITFALLS: Readonly<Record<string, Situation>> = {
 
   async 'with --no-filter, a record without a result is lost'(create) {
     const project = create()
-    const { counts, text } = await project.check(project.commandOf('filter.py exit'), '--output receipts --no-filter')
+    const flags = '--output receipts --no-filter --scenario lost-response'
+    const { counts, text } = await project.check(project.commandOf('filter.py exit'), flags)
     assert.ok(counts.lost > 0 && counts.filtered === 0, text)
   },
 
