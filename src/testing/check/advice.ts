@@ -144,9 +144,8 @@ const GENERAL = {
     'too. Retry until the work succeeds, write the record to a dead letter topic, or exit without a commit.',
   noResult: 'The record was passed over before any fault. Look for a filter, or an error that the handler swallows.',
   aborted: 'After you abort a transaction, seek back to the committed offsets.',
-  deadLetter:
-    'The broker refused a dead letter, and the consumer ignored that error. Commit only after the dead letter is ' +
-    'acknowledged.',
+  deadLetter: 'The broker refused a dead letter, and the consumer ignored that error.',
+  awaitDeadLetter: 'Commit only after the dead letter is acknowledged.',
   outage:
     'The errors lasted for a few seconds, and the consumer gave the record up. Keep retrying, or after the last ' +
     'retry, write the record to a dead letter topic, or exit without a commit.',
@@ -215,8 +214,9 @@ function adviceForLoss(
   if (!ledger.hasFinishedLate) {
     if (passed !== undefined && passed.at + plan.graceMs <= ledger.firstFaultAt) return [GENERAL.noResult]
     if (isMarkedAsSeen ?? kind === 'dropped') return [GENERAL.dropped]
-    if (fault === 'deadLetter') return [joined(GENERAL.deadLetter, client?.flush)]
+    if (fault === 'deadLetter') return [joined(GENERAL.deadLetter, GENERAL.awaitDeadLetter, client?.flush)]
     if (scenario === 'work-error' || (scenario === 'slow-work' && fault === 'error')) {
+      if (plan.deadLetters?.length && !flush) return [GENERAL.error, joined(GENERAL.awaitDeadLetter, client?.flush)]
       if (cause.startsWith('Txn')) return [joined(GENERAL.aborted, GENERAL.error)]
       return [joined(GENERAL[fault === 'outage' ? 'outage' : 'error'], flush || client?.error)]
     }

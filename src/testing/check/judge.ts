@@ -100,13 +100,15 @@ export class Judge {
 
   /**
    * Counts a record as finished if we made its work fail, and the consumer moved it to another topic. A topic that also
-   * has the finished records, such as an audit log, is no dead letter queue.
+   * has the finished records, such as an audit log, is no dead letter queue. The topic may also be a mere error log, so
+   * we ask the user, unless that would take the verdict from a check with only an output topic.
    */
   #acceptDeadLetter(entry: Entry, topics: readonly OtherTopic[]): boolean {
-    const { ledger, warnings } = this.#trial
+    const { ledger, warnings, relays } = this.#trial
     if (entry.passed?.scenario !== 'work-error' && entry.fault !== 'error') return false
     const topic = topics.find(each => each.has(entry) && !this.#hasAllRecords(each))
     if (topic === undefined) return false
+    if (relays.length > 0) throw unnamedTopicError('failed records', topic.name)
     warnings.add(`The consumer moved failed records to ${topic.name}. The check counts them as finished.`)
     ledger.handOver(`${entry.key} ${entry.offset}`)
     return true
@@ -151,10 +153,7 @@ export class Judge {
     const records = counted(open.length, 'unfinished record')
     const mayFinishThem = (topic: OtherTopic) => !this.#hasAllRecords(topic) || watch.topics.has(topic.name)
     const { name } = topics.find(topic => open.every(topic.has) && mayFinishThem(topic)) ?? {}
-    if (name !== undefined) {
-      const advice = `If that counts as finished, add --dead-letter ${name}`
-      throw new NotShown(`the consumer wrote the ${records} to ${name}. ${advice}`)
-    }
+    if (name !== undefined) throw unnamedTopicError(`the ${records}`, name)
     if (ledger.hasStrangeDeadLetter)
       throw new NotShown("a dead letter has no record's key in its own key, value or headers")
     if (ledger.finishedCount === 0) throw examiner.noKeysError()
@@ -168,4 +167,9 @@ export class Judge {
       throw new NotShown(`the input was reused with new keys, but none was finished. ${advice}`)
     }
   }
+}
+
+function unnamedTopicError(records: string, topic: string): NotShown {
+  const advice = `If that counts as finished, add --dead-letter ${topic}. If not, they are lost`
+  return new NotShown(`the consumer wrote ${records} to ${topic}. ${advice}`)
 }

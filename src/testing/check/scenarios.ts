@@ -122,7 +122,7 @@ async function crashDuringWork(trial: Trial): Promise<string> {
   const recover = () => trial.recover(trial.watch.isShareGroup ? trial.ledger.backlog : [])
   let crashes = 0
   for (const relay of trial.relays.filter(({ isUsed }) => isUsed)) {
-    for (const skip of stepsOf(trial, relay.steps)) {
+    for (const skip of stepsOf(trial, relay.steps, 'crashes')) {
       await strikeWork(trial, relay, { holdMs: trial.plan.timeoutMs, skip })
       await trial.restart('a crash during its work')
       await recover()

@@ -11,9 +11,10 @@ import { outputSink, type Sink, type SinkFault, type SinkFaultOptions } from './
 import { BACKLOG } from './supply.js'
 import type { Trial } from './trial.js'
 
-/** The most requests of one record's work at which a scenario strikes. */
-const STEPS_MAX = 4
-const DRAIN_MS_MAX = 1500
+/** The most requests of one record's work at which we crash the consumer, and which we make fail. */
+const STEPS_MAX = { crashes: 4, errors: 16 }
+/** How long we wait for the consumer to run out of work. */
+const DRAIN_MS = { base: 1200, perStep: 300, max: 10_000 }
 /** A held request may belong to no record, like a health check. Then we hold another, up to this many. */
 const HOLDS_MAX = 5
 /** How much longer than the consumer's commit interval we hold a request. */
@@ -26,9 +27,10 @@ const RETRY_MS_MAX = 10_000
 const LEFT_MS_MAX = 3000
 
 /** Lists how many requests of a record's work pass before each strike. */
-export function stepsOf({ plan }: Trial, length: number): number[] {
+export function stepsOf({ plan, untried }: Trial, length: number, kind: keyof typeof STEPS_MAX): number[] {
+  if (length > STEPS_MAX[kind]) untried.add(`${kind} at more than ${STEPS_MAX[kind]} of the requests for a record.`)
   const steps = Array.from({ length }, (_, step) => step)
-  return sortedBy(steps, step => chance(plan.seed, `step ${step}`)).slice(0, STEPS_MAX)
+  return sortedBy(steps, step => chance(plan.seed, `step ${step}`)).slice(0, STEPS_MAX[kind])
 }
 
 /**
@@ -38,7 +40,8 @@ export function stepsOf({ plan }: Trial, length: number): number[] {
 export async function strikeWork(trial: Trial, sink: Sink, options: SinkFaultOptions, count = 1): Promise<SinkFault> {
   const { ledger } = trial
   trial.isFeeding = false
-  await trial.until('work', () => ledger.waiting.length === 0, { timeoutMs: DRAIN_MS_MAX })
+  const drainMs = Math.min(DRAIN_MS.base + DRAIN_MS.perStep * sink.steps, DRAIN_MS.max)
+  await trial.until('work', () => ledger.waiting.length === 0, { timeoutMs: drainMs })
 
   const fault = trial.addFault(sink, options)
   await trial.write(count)
@@ -86,7 +89,7 @@ export async function failWork(trial: Trial): Promise<string> {
   for (const sink of trial.sinks) {
     const isRelay = relays.some(relay => relay === sink)
     // After a pause, a connection pool may send one more request, to test the connection.
-    const steps = stepsOf(trial, sink.steps + Number(isRelay))
+    const steps = stepsOf(trial, sink.steps + Number(isRelay), 'errors')
     let hasStopped = false
     for (const skip of steps) {
       await strikeWork(trial, sink, { skip })
