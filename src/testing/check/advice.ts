@@ -175,6 +175,8 @@ const GENERAL = {
   rebootstrap:
     'After all brokers were down, librdkafka can hang in send_offsets_to_transaction(), also with Apache Kafka. ' +
     'Set metadata.recovery.strategy=none for the producer.',
+  crashEvent:
+    'kafkajs stops after some errors. Listen for consumer.events.CRASH, and exit unless payload.restart is true.',
   stalled:
     'Look for an error that ended the consumer but not its process, and for work that never ends. ' +
     'If the consumer is only slow, raise --timeout.',
@@ -193,6 +195,7 @@ export function adviceFor(trial: Trial): string[] {
     ...(ledger.firstLost === null ? [] : adviceForLoss(trial, ledger.firstLost)),
     counts.stalled > 0 && (mayHangInLibrdkafka ? GENERAL.rebootstrap : GENERAL.stalled),
     ledger.hasRepeatedWithoutFault && plan.exactlyOnce === true && GENERAL.severalResults,
+    counts.stalled > 0 && recognize(watch.signs)?.name === 'kafkajs' && GENERAL.crashEvent,
     counts.repeated > 0 && plan.exactlyOnce === true && GENERAL.repeated,
     counts['out of order'] > 0 && GENERAL.order,
   ].filter(text => text !== false)

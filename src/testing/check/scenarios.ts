@@ -32,6 +32,7 @@ const MISS_CHANCE_MAX = 0.001
 export const RECORD_MS_MIN = 25
 /** How long a consumer may take to end after SIGTERM. `docker stop` allows the same. */
 const STOP_MS_MAX = 10_000
+const SILENCE_MS = 100
 const DOWNTIME_MS = 500
 /** A scenario repeats its faults for this long, so a consumer that restarts quickly gets more faults. */
 const REPEAT_MS = 4000
@@ -272,7 +273,11 @@ async function restartBrokers(trial: Trial): Promise<string> {
   const nodes = trial.target.inside.runningBrokers()
   trial.ledger.onFault('a restart of the broker', now())
   for (const node of nodes) {
-    await node.stop()
+    // A stopping broker answers NOT_COORDINATOR for a few milliseconds. If no other broker exists, kafkajs then stops
+    // for good. That race would fail a check at random, so a single broker falls silent first.
+    const silence = nodes.length === 1 ? trial.target.kafka.fault({ noResponse: true }) : null
+    await pause(SILENCE_MS)
+    await node.stop().finally(() => silence?.remove())
     await pause(DOWNTIME_MS)
     await node.start()
   }
