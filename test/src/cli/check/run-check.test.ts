@@ -7,7 +7,7 @@ const check = (flags: string) =>
 
 test('a check that cannot run has status 2, so that nobody takes it for a loss', async () => {
   for (const [flags, message] of [
-    ['-- app', /add --done FILE or --output TOPIC/],
+    ['-- app', /add --done-command COMMAND, --done FILE or --output TOPIC/],
     ['--done d --seed 123 -- app', /use --random-seed 123/],
     ['--done d --key-column id -- app', /need --input FILE/],
     ['--done d --input absent.jsonl -- app', /absent\.jsonl/],
