@@ -50,7 +50,7 @@ export const listOffsets = handler(
   ListOffsets,
   async ({ replicas }: { readonly replicas: ReplicaManager }, request, { apiVersion }, permissions) => {
     const { isolationLevel } = request
-    const asked = { ...request, version: apiVersion, startedAt: replicas.now() }
+    const asked = { version: apiVersion, startedAt: replicas.now(), ...request }
     if (isolationLevel !== READ_UNCOMMITTED && isolationLevel !== READ_COMMITTED) {
       // Kafka has no specific error code for an unknown isolation level.
       throw new ApiError(ErrorCode.UNKNOWN_SERVER_ERROR, `unknown isolation level ${isolationLevel}`)
@@ -68,7 +68,7 @@ export const listOffsets = handler(
         const at = responses.push({ partitionIndex, errorCode: ErrorCode.INVALID_REQUEST }) - 1
         if (partition === REPEATED) continue
         lookups.push(async () => {
-          responses[at] = { partitionIndex, ...(await lookUp(replicas, name, partition, asked)) }
+          responses[at] = await lookUp(replicas, name, partition, asked)
         })
       }
       topics.push({ name, partitions: responses })
@@ -112,9 +112,9 @@ async function lookUp(
   topic: string,
   { partitionIndex, timestamp, currentLeaderEpoch }: PartitionRequest,
   request: ListOffsetsRequest & { readonly version: number; readonly startedAt: Millis },
-): Promise<FoundOffset & { readonly errorCode: number }> {
+): Promise<PartitionResponse> {
   const { replicaId, isolationLevel, version, startedAt, timeoutMs } = request
-  const nothing = { timestamp: -1, offset: -1, leaderEpoch: -1 }
+  const nothing = { partitionIndex, timestamp: -1, offset: -1, leaderEpoch: -1 }
 
   if (timestamp < 0 && (SPECIAL_FROM.get(timestamp) ?? Infinity) > version) {
     return { errorCode: ErrorCode.UNSUPPORTED_VERSION, ...nothing }
@@ -131,12 +131,14 @@ async function lookUp(
       startedAt,
       timeoutMs,
     })
-    if (!LAST_EPOCH_TAG.isIn(request)) return { errorCode: ErrorCode.NONE, ...found }
+    const { offset, leaderEpoch } = found
+    const response = { partitionIndex, errorCode: ErrorCode.NONE, timestamp: found.timestamp, offset, leaderEpoch }
+    if (!LAST_EPOCH_TAG.isIn(request)) return response
 
     const { log } = partition
     await log.prepareEpochs()
     const last = listLastEpochs(log).at(-1)
-    return { errorCode: ErrorCode.NONE, ...found, ...(last && LAST_EPOCH_TAG.write(last.epoch)) }
+    return { ...response, ...(last && LAST_EPOCH_TAG.write(last.epoch)) }
   } catch (error) {
     const code = readErrorCode(error, partition)
     if (code === ErrorCode.UNKNOWN_SERVER_ERROR && !(error instanceof ApiError)) throw error

@@ -14,9 +14,10 @@ import { batchPositions } from '#protocol/records/batch.js'
 import { readControlMarker } from '#protocol/records/control.js'
 import { describeBatch } from '#protocol/records/reader.js'
 import type { UnknownTaggedField } from '#protocol/schema.js'
+import { entryOf } from '../base/lists.js'
 import { LAST_EPOCH_TAG } from '../replication/private-tags.js'
 import type { ApiOutcome } from './failure.js'
-import { byTopic, nameOf, type TopicPartition } from './partitions.js'
+import { byTopic, type TopicPartition } from './partitions.js'
 import type { PartitionWithLeader, Transport } from './transport.js'
 
 /** The timestamps with which ListOffsets asks for the end and the start of a log. */
@@ -87,11 +88,11 @@ async function list(
       timestamp,
     })),
   })
-  const results = new Map<string, ListedOffset>()
-  for (const { name: topic, partitions: listed } of topics) {
-    for (const result of listed) results.set(nameOf({ topic, partition: result.partitionIndex }), result)
+  const results = new PartitionResults<ListedOffset>()
+  for (const { name, partitions: listed } of topics) {
+    for (const result of listed) results.set(name, result.partitionIndex, result)
   }
-  return partitions.map(partition => results.get(nameOf(partition)) ?? { ...LEFT_OUT, offset: UNKNOWN })
+  return partitions.map(partition => results.get(partition) ?? { ...LEFT_OUT, offset: UNKNOWN })
 }
 
 export interface FetchPosition extends PartitionWithLeader {
@@ -141,10 +142,10 @@ export async function fetchFromLeader(
     isolationLevel: Number(isCommitted),
     topics: topics.map(({ name, partitions }) => ({ topic: name, topicId: ids.of(name), partitions })),
   })
-  const results = new Map<string, LeaderFetch>()
+  const results = new PartitionResults<LeaderFetch>()
   for (const { topic, topicId, partitions } of response.responses) {
     for (const one of partitions) {
-      results.set(ids.partitionName(topic, topicId, one.partitionIndex), {
+      results.set(ids.topicName(topic, topicId), one.partitionIndex, {
         errorCode: one.errorCode,
         records: one.records ?? new Uint8Array(),
         abortedTransactions: one.abortedTransactions,
@@ -155,7 +156,7 @@ export async function fetchFromLeader(
     }
   }
   const errorCode = response.errorCode || ErrorCode.THROTTLING_QUOTA_EXCEEDED
-  return positions.map(position => results.get(nameOf(position)) ?? nothingFetched(errorCode))
+  return positions.map(position => results.get(position) ?? nothingFetched(errorCode))
 }
 
 /** Fetches the batch that has `offset`, or the next one, without waiting. Raise `partitionBytes` to get more. */
@@ -196,14 +197,14 @@ export async function produceToLeader(
     timeoutMs,
     topicData: topics.map(({ name, partitions }) => ({ name, topicId: ids.of(name), partitionData: partitions })),
   })
-  const results = new Map<string, Produced>()
+  const results = new PartitionResults<Produced>()
   for (const { name, topicId, partitionResponses } of responses) {
     for (const { index, errorCode, baseOffset, errorMessage, recordErrors } of partitionResponses) {
       const message = recordErrors[0]?.batchIndexErrorMessage ?? errorMessage
-      results.set(ids.partitionName(name, topicId, index), { errorCode, errorMessage: message, baseOffset })
+      results.set(ids.topicName(name, topicId), index, { errorCode, errorMessage: message, baseOffset })
     }
   }
-  return batches.map(batch => results.get(nameOf(batch)) ?? { ...LEFT_OUT, baseOffset: UNKNOWN })
+  return batches.map(batch => results.get(batch) ?? { ...LEFT_OUT, baseOffset: UNKNOWN })
 }
 
 /** Maps between the topic names and topic ids of one request. */
@@ -222,9 +223,22 @@ class TopicIds {
     return this.#ids.get(name)!
   }
 
-  /** The name of a partition in a response, which identifies its topic either by name or by id. */
-  partitionName(name: string, topicId: string, partition: number): string {
-    return nameOf({ topic: name || (this.#names.get(topicId) ?? ''), partition })
+  /** The name of a topic in a response, which identifies it either by name or by id. */
+  topicName(name: string, topicId: string): string {
+    return name || (this.#names.get(topicId) ?? '')
+  }
+}
+
+/** The results of one response. A map by `nameOf` would build and hash two strings for each partition. */
+class PartitionResults<T> {
+  readonly #topics = new Map<string, T[]>()
+
+  set(topic: string, partition: number, result: T): void {
+    entryOf(this.#topics, topic, (): T[] => [])[partition] = result
+  }
+
+  get({ topic, partition }: TopicPartition): T | undefined {
+    return this.#topics.get(topic)?.[partition]
   }
 }
 

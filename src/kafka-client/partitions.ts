@@ -30,8 +30,7 @@ export function nameOf({ topic, partition }: TopicPartition): string {
 }
 
 export function inOrder<T extends TopicPartition>(partitions: Iterable<T>): T[] {
-  const byNumber = sortedBy(partitions, ({ partition }) => partition)
-  return sortedBy(byNumber, ({ topic }) => topic)
+  return [...partitions].sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1))
 }
 
 /** Groups partitions by topic, in the shape that most requests need. */
