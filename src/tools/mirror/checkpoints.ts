@@ -24,7 +24,15 @@ import { GroupReading } from './source/group-reading.js'
 import { listAll } from './source/requests.js'
 import type { SourceLog } from './source/source-log.js'
 import { release } from './target/staging.js'
-import { type CutRow, type MirrorState, type OffsetRow, offsetKey, paddedEndOf, type TopicRow } from './target/state.js'
+import {
+  type CutRow,
+  isSameCut,
+  type MirrorState,
+  type OffsetRow,
+  offsetKey,
+  paddedEndOf,
+  type TopicRow,
+} from './target/state.js'
 import type { TopicFollower } from './topic-follower.js'
 
 /** The pause between checkpoints while batches are staged, and while none are. */
@@ -32,6 +40,8 @@ const BUSY_PAUSE_MS = 100
 const IDLE_PAUSE_MS = 800
 /** Each checkpoint lists all partitions and all offsets of groups, so a large source is asked less often. */
 const PAUSE_MS_PER_ROW = 0.1
+/** An idle partition adds less to the pause, because its high watermark is sampled only once. */
+const PAUSE_MS_PER_IDLE_ROW = 0.03
 /** The shortest time without a new record after which the source counts as quiet. */
 const QUIET_MS = 750
 /** If the last checkpoint is older than this, the status lists what the next one is waiting for. */
@@ -130,7 +140,9 @@ export class Checkpointer {
     const { clock } = session.job
     const takenAt = this.#takenAt
     const rows = sum([...this.#topics.listed.values()].map(({ partitions }) => partitions.length)) + state.offsets.size
-    await session.pause(takenAt + Math.max(BUSY_PAUSE_MS, rows * PAUSE_MS_PER_ROW) - clock.now())
+    const idleRows = session.logs.filter(log => log.stopped === null && log.transactions.isIdle).length
+    const pauseMs = (rows - idleRows) * PAUSE_MS_PER_ROW + idleRows * PAUSE_MS_PER_IDLE_ROW
+    await session.pause(takenAt + Math.max(BUSY_PAUSE_MS, pauseMs) - clock.now())
     const isIdle = () => staging.neededOffset === staging.endOffset && !session.signal.aborted
     while (isIdle() && clock.now() - takenAt < IDLE_PAUSE_MS) await session.pause(BUSY_PAUSE_MS)
   }
@@ -153,8 +165,7 @@ export class Checkpointer {
     const { job, target } = session
     const { state } = target
     const [timeMs, startedAt] = [job.clock.wallTime(), job.clock.now()]
-    const covered = new Set(logs)
-    const leftOut = session.logs.filter(log => !covered.has(log))
+    const leftOut = listLeftOut(session.logs, logs)
     // The markers that were fetched before the first sample are in every cut, also those of a partition left out.
     const otherCuts = leftOut.map(log => cutRow(log, state.cuts.get(log.name)?.startOffset ?? 0, log.storedOffset, []))
     const gapCounts = logs.map(log => log.gapCounts.ofTransactions)
@@ -182,7 +193,8 @@ export class Checkpointer {
     const absentTopics = this.#topics.listAbsent()
     await this.#schemas.sync()
 
-    this.#receiving = logs.filter((log, at) => paddedEndOf(cuts[at]![1]) !== paddedEndOf(state.cuts.get(log.name)))
+    const before = logs.map(log => state.cuts.get(log.name))
+    this.#receiving = logs.filter((_, at) => paddedEndOf(cuts[at]![1]) !== paddedEndOf(before[at]))
     const isBusy = logs.some(log => this.#isUnchecked(log)) || leftOut.some(log => log.stopped === null)
     if (this.#receiving.length > 0 || isBusy || cut.late.size > 0) this.#changedAt = job.clock.now()
     const isStill = startedAt - this.#changedAt >= QUIET_MS
@@ -196,7 +208,7 @@ export class Checkpointer {
       isQuiet,
       hasExactOffsets: hasAllGroups && (groups.isExact || isStill) && cut.isCausal,
       unprovenProducers: [...cut.guessed, ...cut.assumed],
-      openProducers: unique(logs.flatMap(log => [...log.transactions.open.keys()])).slice(0, OPEN_PRODUCERS_MAX),
+      openProducers: listOpenProducers(logs),
       unprovenTables,
       selection: job.settings.selection,
       absentTopics,
@@ -206,7 +218,7 @@ export class Checkpointer {
     // and must be able to report what is missing from it.
     const change = () => ({
       checkpoint,
-      cuts: [...cuts, ...otherCuts],
+      cuts: [...cuts.filter((entry, at) => !isSameCut(entry[1], before[at])), ...otherCuts],
       offsets,
       topics: topicRows(state, logs, leftOut),
       ...describeProblems(session),
@@ -231,16 +243,29 @@ export class Checkpointer {
   }
 }
 
+function listLeftOut(all: readonly SourceLog[], chosen: readonly SourceLog[]): SourceLog[] {
+  if (chosen.length === all.length) return []
+  const covered = new Set(chosen)
+  return all.filter(log => !covered.has(log))
+}
+
 function cutRow(log: SourceLog, startOffset: number, sample: number, lateCommits: number[]): [string, CutRow] {
   const endOffset = Math.min(sample, log.storedOffset)
-  const padding = endOffset < sample && { paddedEndOffset: sample }
-  return [log.name, { ...partitionOf(log), startOffset, endOffset, lateCommits, ...padding }]
+  const row = { topic: log.topic, partition: log.partition, startOffset, endOffset, lateCommits }
+  return [log.name, endOffset < sample ? { ...row, paddedEndOffset: sample } : row]
+}
+
+function listOpenProducers(logs: readonly SourceLog[]): number[] {
+  const withOpen = logs.filter(log => log.transactions.open.size > 0)
+  return unique(withOpen.flatMap(log => [...log.transactions.open.keys()])).slice(0, OPEN_PRODUCERS_MAX)
 }
 
 function topicRows(state: MirrorState, covered: readonly SourceLog[], leftOut: readonly SourceLog[]) {
   const rows = new Map<string, TopicRow>()
-  for (const { topic } of covered) {
-    if (!rows.has(topic)) rows.set(topic, { ...state.topics.get(topic)!, isUnfinished: false, leftOutSinceMs: null })
+  for (const topic of unique(covered.map(log => log.topic))) {
+    const old = state.topics.get(topic)!
+    if (old.isUnfinished || old.leftOutSinceMs !== null)
+      rows.set(topic, { ...old, isUnfinished: false, leftOutSinceMs: null })
   }
   for (const { topic } of leftOut) {
     const old = state.topics.get(topic)!

@@ -10,7 +10,7 @@ import { type MirrorSession, PATIENCE_MS } from './session.js'
 import { positionAt } from './source/requests.js'
 import type { SourceLog } from './source/source-log.js'
 import { describeStatus } from './status.js'
-import type { HistoryRow, ProgressRow } from './target/state.js'
+import { type HistoryRow, isSameProgress, type ProgressRow } from './target/state.js'
 
 const SOURCE_SILENCE_MS = 4000
 /** A partition that was complete this recently has no lag. Its row then stays the same while it is idle. */
@@ -35,11 +35,12 @@ export async function reportStatus(session: MirrorSession, told: Set<string>, is
       isCatchingUp: !session.hasCheckpoint,
       waitsFor: session.listWaits().slice(0, WAITS_MAX),
     }
-    return {
-      heartbeat,
-      ...describeProblems(session),
-      progress: session.logs.map(log => [log.name, progressOf(log, timeMs)]),
+    const progress: [string, ProgressRow][] = []
+    for (const log of session.logs) {
+      const row = progressOf(log, timeMs)
+      if (!isSameProgress(row, target.state.progress.get(log.name))) progress.push([log.name, row])
     }
+    return { heartbeat, ...describeProblems(session), progress }
   })
   if (isRunning) job.onStatus?.(describeStatus(job.name, target.state, target.writer, job.clock.wallTime()))
 }
@@ -71,11 +72,11 @@ export async function commitMark({ job, target }: MirrorSession): Promise<void> 
 }
 
 function progressOf(log: SourceLog, nowMs: number): ProgressRow {
-  const { sourceEndOffset, stopped } = log
+  const { topic, partition, sourceEndOffset, stopped } = log
   const endOffset = log.withEmptyTail(log.copy.endOffset)
   const currentMs = log.freshness.currentMs(endOffset)
   const isFresh = endOffset >= sourceEndOffset && nowMs - currentMs < FRESH_MS
-  return { ...partitionOf(log), endOffset, sourceEndOffset, currentMs: isFresh ? null : currentMs, stopped }
+  return { topic, partition, endOffset, sourceEndOffset, currentMs: isFresh ? null : currentMs, stopped }
 }
 
 function isSourceReachable({ job, sourceSeenAt }: MirrorSession): boolean {

@@ -20,7 +20,7 @@ const ONLINE = { skipsOffline: true }
 
 export async function findEarlyDeletions({ job, target, logs }: MirrorSession): Promise<Problem[]> {
   const copying = logs.filter(log => log.stage.name === 'copying' && target.state.cuts.has(log.name))
-  const starts = await listOffsets(target.client, copying, EARLIEST, ONLINE)
+  const starts = await listOffsets(target.client, copying.map(partitionOf), EARLIEST, ONLINE)
   const ahead = copying.filter(({ name }) => (starts.get(name) ?? 0) > target.state.cuts.get(name)!.startOffset)
   const { found } = await readOptions(target.client, 'topic', unique(ahead.map(({ topic }) => topic)))
   const problems: Problem[] = []

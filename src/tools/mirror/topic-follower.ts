@@ -272,14 +272,16 @@ export class TopicFollower {
   }
 
   #setLeaders(): void {
+    const now = this.#clock.now()
     for (const [name, logs] of this.#session.topics) {
       const found = this.listed.get(name)
       const partitions = new Map(found?.partitions.map(one => [one.partitionIndex, one]))
+      const isWanted = this.#isSelected(name)
       for (const log of logs) {
         const { leaderId = -1, leaderEpoch = -1 } = partitions.get(log.partition) ?? {}
-        const absence = this.#findAbsence(log, found)
+        const absence = isWanted ? this.#findAbsence(log, found) : 'the topic is no longer selected'
         if (absence !== null) log.setAbsent(absence)
-        else log.setLeader(leaderId < 0 ? null : leaderId, leaderEpoch, this.#clock.now())
+        else log.setLeader(leaderId < 0 ? null : leaderId, leaderEpoch, now)
       }
       this.#setCompaction(name)
     }
@@ -301,8 +303,7 @@ export class TopicFollower {
     }
   }
 
-  #findAbsence({ topic, topicId, partition }: SourceLog, found: TopicMetadata | undefined): string | null {
-    if (!this.#isSelected(topic)) return 'the topic is no longer selected'
+  #findAbsence({ topicId, partition }: SourceLog, found: TopicMetadata | undefined): string | null {
     if (found === undefined) return DELETED
     if (found.partitions.length === 0) return null
     if (topicId !== ZERO_UUID && found.topicId !== topicId)

@@ -81,7 +81,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'a checkpoint does not wait for its records',
     breaks: 'promoted transactions are whole',
     episode: 'checkpoint',
-    seed: 6,
+    seed: 15,
     edits: [
       { file: 'src/tools/mirror/source/cut-search.js', find: 'this.#logs.every(isStored)', put: 'true' },
       { file: 'src/tools/mirror/checkpoints.js', find: 'unstored !== undefined', put: 'false' },

@@ -2,6 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { sum } from '../../../base/lists.js'
 import { Failure, Status } from '../../../kafka-client/failure.js'
 import { LATEST } from '../../../kafka-client/leader-requests.js'
+import type { PartitionWithLeader } from '../../../kafka-client/transport.js'
 import { Coordinators } from '../../transfer/source/coordinators.js'
 import { type Cut, findCut, type IdleCoordinatorSample } from '../../transfer/source/cut.js'
 import type { MirrorSession } from '../session.js'
@@ -25,12 +26,19 @@ export function checkpointAbandoned(reason: string): Failure {
  * Finds a cut: an end offset for each partition, chosen so that the target gets each committed transaction completely
  * or not at all (see transfer/source/cut.ts). It samples the source's high watermarks until they yield a cut, and waits
  * until the target has all records before the cut.
+ *
+ * Idle partitions are sampled only once, after the cut is found. The cut depends only on transactions. If an idle
+ * partition has no new transactional batch up to that late sample, it had none at the earlier samples either, so
+ * sampling it each time would have given the same cut.
  */
 export class CutSearch {
   /** The sampled high watermarks of each log. */
   readonly samples: readonly number[][]
   readonly #session: MirrorSession
   readonly #logs: readonly SourceLog[]
+  /** The indexes in `#logs` of the busy partitions and of the idle ones. */
+  readonly #busy: number[] = []
+  readonly #idle: number[] = []
   readonly #groups: GroupReading
   readonly #generations: readonly number[]
   readonly #idleSamples: IdleCoordinatorSample[] = []
@@ -43,7 +51,11 @@ export class CutSearch {
     this.#logs = logs
     this.#groups = groups
     this.#generations = logs.map(log => log.generation)
-    for (const log of logs) log.transactions.windowOffset = log.endOffset
+    logs.forEach(({ transactions, endOffset }, at) => {
+      transactions.windowOffset = endOffset
+      if (transactions.isIdle) this.#idle.push(at)
+      else this.#busy.push(at)
+    })
   }
 
   close(): void {
@@ -51,8 +63,21 @@ export class CutSearch {
   }
 
   async run(): Promise<Cut> {
+    const cut = await this.#searchBusy()
+    if (this.#idle.length === 0) return cut
+
+    await this.#listEnds(this.#idle, [])
+    await this.#untilStored()
+    const woken = this.#idle.find(at => this.#logs[at]!.transactions.size > 0)
+    if (woken === undefined) return cut
+    // The next attempts sample all partitions. Otherwise each attempt could fail because of another idle partition.
+    for (const log of this.#logs) log.transactions.markBusy()
+    throw checkpointAbandoned(`${this.#logs[woken]!.name} was idle, and has a new transaction`)
+  }
+
+  async #searchBusy(): Promise<Cut> {
     const { clock } = this.#session.job
-    let unproven = this.#logs.flatMap(log => [...log.transactions.open.keys()])
+    let unproven = this.#busy.flatMap(at => [...this.#logs[at]!.transactions.open.keys()])
     let unprovenSince: number | null = null
     await this.#sample()
     for (let count = 1; ; count = Math.min(2 * count + 1, SAMPLES_PER_STEP_MAX)) {
@@ -91,27 +116,39 @@ export class CutSearch {
 
   async #sample(): Promise<void> {
     const offsetLogs = this.#groups.logs
-    const fetched = this.#logs.map(log => log.endOffset)
-    const ends = await listAll(this.#session.job.source.client, [...this.#logs, ...offsetLogs], LATEST)
-    for (const [at, log] of this.#logs.entries()) {
-      if (ends[at]! < Math.max(fetched[at]!, this.samples[at]!.at(-1) ?? 0)) log.requireRecheck()
+    const ends = await this.#listEnds(this.#busy, offsetLogs)
+    for (const [at, log] of offsetLogs.entries()) log.setSample(this.#slots, ends[at]!)
+    this.#slots++
+    this.expectValid()
+  }
+
+  /** Adds a sample to the logs at `indexes`. Returns the high watermarks of `others`, from the same requests. */
+  async #listEnds(indexes: readonly number[], others: readonly PartitionWithLeader[]): Promise<number[]> {
+    const logs = indexes.map(at => this.#logs[at]!)
+    const fetched = logs.map(log => log.endOffset)
+    const ends = await listAll(this.#session.job.source.client, [...logs, ...others], LATEST)
+    logs.forEach((log, at) => {
+      const samples = this.samples[indexes[at]!]!
+      if (ends[at]! < Math.max(fetched[at]!, samples.at(-1) ?? 0)) log.requireRecheck()
       if (this.#slots === 0) log.transactions.windowOffset = ends[at]!
-      this.samples[at]!.push(ends[at]!)
+      samples.push(ends[at]!)
       log.neededOffset = ends[at]!
       log.sourceEndOffset = Math.max(log.sourceEndOffset, ends[at]!)
-    }
-    for (const [at, log] of offsetLogs.entries()) log.setSample(this.#slots, ends[this.#logs.length + at]!)
-    this.#slots++
+    })
+    return ends.slice(logs.length)
+  }
+
+  async #untilStored(): Promise<void> {
+    const isStored = (log: SourceLog, at: number) =>
+      log.stage.name === 'copying' && log.withEmptyTail(log.storedOffset) >= (this.samples[at]!.at(-1) ?? 0)
+    await this.#session.until(() => this.#logs.every(isStored) || this.#findChange() !== null)
     this.expectValid()
   }
 
   async #findCut(): Promise<Cut> {
     await this.#groups.catchUp()
-    const isStored = (log: SourceLog, at: number) =>
-      log.stage.name === 'copying' && log.withEmptyTail(log.storedOffset) >= this.samples[at]!.at(-1)!
-    await this.#session.until(() => this.#logs.every(isStored) || this.#findChange() !== null)
-    this.expectValid()
-    const parts = this.#logs.flatMap((log, at) => log.transactions.parts(log.name, this.samples[at]!))
+    await this.#untilStored()
+    const parts = this.#busy.flatMap(at => this.#logs[at]!.transactions.parts(this.#logs[at]!.name, this.samples[at]!))
     return findCut([...parts, ...this.#groups.logs.flatMap(log => log.parts)], this.#idleSamples, this.#slots - 1)
   }
 }

@@ -4,6 +4,13 @@ import { foreignProducerIdAt, sourceProducerId } from '#protocol/records/foreign
 import { bisect, unique } from '../../../base/lists.js'
 import type { Marker, TxnPart } from '../../transfer/source/cut.js'
 
+/**
+ * A partition is idle after this many windows without a batch. The wait is longer after a transactional batch, because
+ * a transaction in an idle partition abandons the checkpoint in progress.
+ */
+const WINDOWS_UNTIL_IDLE = 4
+const WINDOWS_AFTER_TRANSACTION = 100
+
 /** The records of one transaction in one partition. */
 export interface TrackedPart {
   readonly producerId: number
@@ -29,13 +36,25 @@ export class TransactionTracker {
   /** Batches before this offset are certainly in the first sample. It is Infinity while there is no window. */
   windowOffset = Infinity
   #closed: TrackedPart[] = []
+  #windowsUntilIdle = WINDOWS_UNTIL_IDLE
+
+  /** Whether the partition has no open transaction, and will probably get no batch in the next window. */
+  get isIdle(): boolean {
+    return this.#windowsUntilIdle === 0 && this.open.size === 0
+  }
+
+  markBusy(): void {
+    this.#windowsUntilIdle = Math.max(this.#windowsUntilIdle, WINDOWS_UNTIL_IDLE)
+  }
 
   begin(producerId: number, epoch: number, firstOffset: number): void {
     this.open.set(producerId, { producerId, firstOffset, batches: [{ offset: firstOffset, epoch }], marker: null })
   }
 
   add(bytes: Uint8Array, at: number): void {
+    this.markBusy()
     if (!batch.isTransactional(bytes, at)) return
+    this.#windowsUntilIdle = WINDOWS_AFTER_TRANSACTION
     const producerId = producerOf(bytes, at)
     const offset = batch.baseOffset(bytes, at)
     const epoch = batch.producerEpoch(bytes, at)
@@ -57,6 +76,7 @@ export class TransactionTracker {
 
   closeWindow(): void {
     this.windowOffset = Infinity
+    this.#windowsUntilIdle = Math.max(0, this.#windowsUntilIdle - 1)
     this.size = 0
     this.#closed = []
     for (const part of this.open.values()) part.batches = part.batches.slice(-1)

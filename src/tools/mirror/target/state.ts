@@ -165,6 +165,29 @@ export function paddedEndOf(cut: CutRow | undefined): number {
   return cut?.paddedEndOffset ?? cut?.endOffset ?? 0
 }
 
+/**
+ * Compares two cuts of one partition. Writers use it and `isSameProgress` to leave out the rows of idle partitions,
+ * because the general comparison of `encodeChange` is too slow for thousands of rows.
+ */
+export function isSameCut(row: CutRow, old: CutRow | undefined): boolean {
+  return (
+    row.endOffset === old?.endOffset &&
+    row.startOffset === old.startOffset &&
+    row.paddedEndOffset === old.paddedEndOffset &&
+    row.lateCommits.length === old.lateCommits.length &&
+    row.lateCommits.every((offset, at) => offset === old.lateCommits[at])
+  )
+}
+
+export function isSameProgress(row: ProgressRow, old: ProgressRow | undefined): boolean {
+  return (
+    row.endOffset === old?.endOffset &&
+    row.sourceEndOffset === old.sourceEndOffset &&
+    row.currentMs === old.currentMs &&
+    row.stopped === old.stopped
+  )
+}
+
 export class MirrorState {
   values: Partial<Singles> = {}
   readonly topics = new Map<string, TopicRow>()
@@ -217,7 +240,7 @@ export class MirrorState {
   }
 }
 
-/** Compares JSON values without encoding them, because it runs for every row several times a second. */
+/** Compares JSON values without encoding them, because it runs for many rows several times a second. */
 function differs(a: unknown, b: unknown): boolean {
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return (a ?? null) !== (b ?? null)
   const [one, other] = [a as Record<string, unknown>, b as Record<string, unknown>]

@@ -6,12 +6,13 @@ import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { batches } from '../../../base/lists.js'
 import { COPY_WRITER_OPTION, type CopyWriter, parseCopyWriter } from '../../../config/copy-writer.js'
 import { findOption } from '../../../config/options.js'
-import { RESOURCES_PER_REQUEST } from '../../../kafka-client/admin/configs.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, isTemporary, refusal } from '../../../kafka-client/failure.js'
 import type { SavedTopic } from '../saved.js'
 
 const DAY_MS = 86_400_000
+/** A topic has about 40 configs. A larger response would hold up a mirror's checkpoints, which share the connection. */
+const RESOURCES_PER_REQUEST = 100
 export const KINDS = {
   topic: { resourceType: 2, ownSource: 1 },
   group: { resourceType: 32, ownSource: 8 },

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import { LATEST } from '#src/kafka-client/leader-requests.js'
 import { Checkpointer } from '#src/tools/mirror/checkpoints.js'
 import type { SettingsFollower } from '#src/tools/mirror/settings-follower.js'
 import { COMPACTED, edits, fails, failure, Models, outage } from './models.js'
@@ -98,6 +99,7 @@ test('a checkpoint is quiet after 750 ms without records, if schemas and setting
   assert.deepEqual([await isQuietAfter(1000), waits()], [true, []])
   session.withDeletedKeys.clear()
   source.write('t', '+b')
+  await clock.advance(600)
   assert.deepEqual([await isQuietAfter(0), await isQuietAfter(1000)], [false, true], 'a transaction delays the check')
 })
 
@@ -308,4 +310,58 @@ test('a share group without lag has finished what the mirror had seen before it 
     return [...state.offsets.values()].map(({ offset }) => offset).join()
   }
   assert.deepEqual([await offsetWith(1), await offsetWith(0), await offsetWith(-1)], ['1', '3', '1'])
+})
+
+/** Takes checkpoints until the partitions of topic 'u' are idle. Topic 't' stays busy, because it had a transaction. */
+async function setUpIdle(partitions = 1) {
+  const models = new Models('+a COMMIT')
+  models.source.create('u', partitions)
+  const opened = await setUp(models)
+  await opened.clock.advance(1000)
+  for (let count = 0; count < 4; count++) await opened.take()
+  /** Takes a checkpoint, and returns the topics of each request for high watermarks. */
+  const listSampled = async () => {
+    const sampled: string[][] = []
+    opened.source.on.ListOffsets = edits((_, { topics }) => {
+      if (topics[0].partitions[0].timestamp === LATEST) sampled.push(topics.map((one: { name: string }) => one.name))
+    })
+    await opened.take()
+    return sampled
+  }
+  return { ...opened, listSampled }
+}
+
+test('an idle partition is sampled once, after the busy ones, and its new records are in the checkpoint', async () => {
+  const { source, target, state, logOf, listSampled } = await setUpIdle()
+  source.write('u', 'x')
+  assert.deepEqual(await listSampled(), [['t'], ['t'], ['u']])
+  assert.equal(state.cuts.get('u-0')!.endOffset, 1)
+  assert.equal(target.read('u'), 'x')
+  assert.equal(logOf('u').transactions.isIdle, false)
+})
+
+test('a transaction in an idle partition abandons one checkpoint, and the next one samples all partitions', async () => {
+  const { source, target, take } = await setUpIdle(2)
+  source.write('u', '+x COMMIT', 0)
+  await assert.rejects(take(), /u-0 was idle, and has a new transaction/)
+  assert.equal(target.read('u', 0), '')
+  source.write('u', '+y COMMIT', 1)
+  await take()
+  assert.deepEqual([target.read('u', 0), target.read('u', 1)], ['x COMMIT', 'y COMMIT'])
+})
+
+test('a partition with an open transaction never becomes idle', async () => {
+  const { transactions } = (await setUp(new Models('+a'))).logOf()
+  for (let count = 0; count < 1000; count++) transactions.closeWindow()
+  assert.equal(transactions.isIdle, false)
+})
+
+test('idle partitions add less to the pause between checkpoints', async () => {
+  const { source, state, clock, checkpointer, take } = await setUpIdle(100)
+  await take()
+  const startedAt = clock.now()
+  source.write('t', '+b COMMIT')
+  const row = { ...at(0)[0]!, group: 'g', type: 'classic', highest: 0, goneSinceMs: null }
+  for (let key = 0; key < 9999; key++) state.offsets.set(`${key}`, row)
+  assert.equal((await clock.run(checkpointer.rest().then(() => clock.now()))) - startedAt, 1003)
 })

@@ -1,6 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { MirrorState, type StateChange } from '#src/tools/mirror/target/state.js'
+import {
+  type CutRow,
+  isSameCut,
+  isSameProgress,
+  MirrorState,
+  type ProgressRow,
+  type StateChange,
+} from '#src/tools/mirror/target/state.js'
 
 function stateOf(change: StateChange): MirrorState {
   const state = new MirrorState()
@@ -52,4 +59,27 @@ test('the sentences of earlier versions become problems, with their advice as th
     { kind: 'other', text: 'Plain.' },
     { kind: 'other', text: 'Stopped.', remedy },
   ])
+})
+
+/** The type of `changes` needs every field, so a new field cannot be forgotten in the comparison. */
+function expectEachFieldCompared<Row>(
+  isSame: (row: Row, old: Row | undefined) => boolean,
+  row: Row,
+  changes: Required<Omit<Row, 'topic' | 'partition'>>,
+): void {
+  assert.equal(isSame(row, structuredClone(row)), true)
+  assert.equal(isSame(row, undefined), false)
+  for (const [name, value] of Object.entries(changes)) assert.equal(isSame(row, { ...row, [name]: value }), false, name)
+}
+
+test('two cuts of a partition differ if any field does', () => {
+  const row = { topic: 't', partition: 0, startOffset: 0, endOffset: 5, lateCommits: [3] }
+  for (const lateCommits of [[4], [3, 4]])
+    expectEachFieldCompared<CutRow>(isSameCut, row, { startOffset: 1, endOffset: 6, paddedEndOffset: 7, lateCommits })
+})
+
+test('two progress rows of a partition differ if any field does', () => {
+  const row = { topic: 't', partition: 0, endOffset: 1, sourceEndOffset: 2, currentMs: null, stopped: null }
+  const changes = { endOffset: 2, sourceEndOffset: 3, currentMs: 1, stopped: 'why' }
+  expectEachFieldCompared<ProgressRow>(isSameProgress, row, changes)
 })
