@@ -251,6 +251,27 @@ function compileBytes(compact: boolean, nullable: boolean, path: string): ValueC
   }
 }
 
+/** Shorter arrays are always encoded anew, so that most arrays need no lookup in `constantEncodings`. */
+const CONSTANT_LENGTH_MIN = 16
+/** The encoded elements of each constant array, by the codec that has encoded them. */
+const constantEncodings = new WeakMap<readonly unknown[], Map<ValueCodec, Buffer>>()
+
+/** Returns a copy that is encoded only once for each version of a message. Its elements must never change. */
+export function constantArray<T>(items: readonly T[]): readonly T[] {
+  const constant = [...items]
+  constantEncodings.set(constant, new Map())
+  return constant
+}
+
+function encodeOnce(encodings: Map<ValueCodec, Buffer>, element: ValueCodec, values: readonly unknown[]): Buffer {
+  if (!encodings.has(element)) {
+    const writer = new Writer()
+    for (const item of values) element.write(writer, item)
+    encodings.set(element, writer.toBuffer())
+  }
+  return encodings.get(element)!
+}
+
 function compileArray(element: ValueCodec, compact: boolean, nullable: boolean, path: string): ValueCodec {
   return {
     read: reader => {
@@ -268,7 +289,10 @@ function compileArray(element: ValueCodec, compact: boolean, nullable: boolean, 
       const count = values === null ? -1 : values.length
       if (compact) writer.unsignedVarint(count + 1)
       else writer.int32(count)
-      if (values !== null) for (const item of values) element.write(writer, item)
+      if (values === null) return
+      const encodings = count < CONSTANT_LENGTH_MIN ? undefined : constantEncodings.get(values)
+      if (encodings === undefined) for (const item of values) element.write(writer, item)
+      else writer.bytes(encodeOnce(encodings, element, values))
     },
   }
 }

@@ -1,3 +1,4 @@
+import { constantArray } from '#protocol/codec.js'
 import type { AdvertisedVersions } from '../../handlers/api-versions.js'
 import { type BrokerServices, brokerHandlers } from '../../handlers/broker.js'
 import { type ControllerServices, controllerHandlers } from '../../handlers/controller.js'
@@ -21,16 +22,19 @@ export function advertisedVersions(
   clusterId: string,
   offersTelemetry: () => boolean,
 ): AdvertisedVersions {
+  const listsOf = (all: ReturnType<AdvertisedVersions['apis']>) => ({
+    all: constantArray(all),
+    withoutTelemetry: constantArray(all.filter(({ apiKey }) => !TELEMETRY_KEYS.includes(apiKey))),
+  })
   const apis = {
-    broker: advertisedApis<BrokerServices>(brokerHandlers, { unstableVersions }),
-    controller: advertisedApis<ControllerServices>(controllerHandlers, { unstableVersions }),
+    broker: listsOf(advertisedApis<BrokerServices>(brokerHandlers, { unstableVersions })),
+    controller: listsOf(advertisedApis<ControllerServices>(controllerHandlers, { unstableVersions })),
   }
   const features = supportedFeatures.map(({ name, min, max }) => ({ name, minVersion: min, maxVersion: max }))
   return {
     clusterId,
     nodeId: quorum.nodeId,
-    apis: kind =>
-      offersTelemetry() ? apis[kind] : apis[kind].filter(({ apiKey }) => !TELEMETRY_KEYS.includes(apiKey)),
+    apis: kind => (offersTelemetry() ? apis[kind].all : apis[kind].withoutTelemetry),
     supportedFeatures: () => features,
     finalizedFeatures: () => {
       const { features, offset } = image()

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { constantArray, encodeMessage } from '#protocol/codec.js'
 import { errorName } from '#protocol/errors.js'
 import { decodeResponse } from '#protocol/frame.js'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
@@ -55,4 +56,17 @@ test('a client that expects another cluster or node must bootstrap again, and an
   assert.equal(ask({ clusterId: CLUSTER, nodeId: 2 }), 'REBOOTSTRAP_REQUIRED')
   assert.equal(ask({ clusterId: CLUSTER }), 'INVALID_REQUEST')
   assert.equal(ask({ nodeId: 1 }), 'INVALID_REQUEST')
+})
+
+test('a constant list of APIs is encoded once for each version, with the same bytes as a plain list', () => {
+  const plain = Array.from({ length: 80 }, (_, apiKey) => ({ apiKey, minVersion: 0, maxVersion: 1 }))
+  const constant = constantArray(plain)
+  const encode = (apiKeys: typeof constant) =>
+    [0, 3].map(version => encodeMessage(ApiVersions.response, version, { errorCode: 0, apiKeys }))
+  const expected = encode(plain)
+  assert.deepEqual(encode(constant), expected)
+
+  plain[0]!.maxVersion = 2
+  assert.deepEqual(encode(constant), expected)
+  assert.notDeepEqual(encode(plain), expected)
 })
