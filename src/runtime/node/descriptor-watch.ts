@@ -5,6 +5,8 @@ import type { Millis } from '../ports.js'
 import { now, startTimer } from './real-time.js'
 
 const PROBE_MS: Millis = 5000
+/** Connections that arrive within this time share one probe. */
+const GATHER_MS: Millis = 20
 const REPEAT_MS: Millis = 60_000
 
 const PROBLEMS: Readonly<Record<string, string>> = {
@@ -20,8 +22,8 @@ const PROBLEMS: Readonly<Record<string, string>> = {
  * Reports, at most once a minute, that a server is dropping connections for lack of file descriptors. Returns a
  * function that stops watching.
  *
- * libuv drops such connections silently, so we probe by opening a file. The probe runs after each accepted connection,
- * which may have taken the last descriptor. It also runs periodically, because log segments use descriptors too.
+ * libuv drops such connections silently, so we probe by opening a file. The probe runs soon after an accepted
+ * connection, which may have taken the last descriptor. It also runs periodically, because log segments use them too.
  */
 export function watchDescriptors(server: Server, onProblem: (error: Error) => void): () => void {
   // Windows has no per-process limit on file descriptors to watch.
@@ -38,11 +40,22 @@ export function watchDescriptors(server: Server, onProblem: (error: Error) => vo
       onProblem(new Error(problem, { cause }))
     }
   }
+  let isGathering = false
   const tick = (): void => {
+    isGathering = false
     cancel = startTimer(PROBE_MS, tick)
     probe()
   }
   let cancel = startTimer(PROBE_MS, tick)
-  server.on('connection', probe)
-  return () => cancel()
+  const probeSoon = (): void => {
+    if (isGathering || !server.listening) return
+    isGathering = true
+    cancel()
+    cancel = startTimer(GATHER_MS, tick)
+  }
+  server.on('connection', probeSoon)
+  return () => {
+    server.off('connection', probeSoon)
+    cancel()
+  }
 }

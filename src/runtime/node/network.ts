@@ -102,11 +102,13 @@ async function startListener(
   rewrap: boolean,
   onConnection: (connection: Connection) => void,
 ): Promise<Listener> {
+  // Accepted connections take the port of the listener, which saves a system call for each.
+  let localPort: number | undefined
   const server = net.createServer({ pauseOnConnect: true, noDelay: true, keepAlive: true }, socket => {
-    const wrapped = rewrap ? wrap(socket, shared) : null
+    const wrapped = rewrap ? wrap(socket, shared, localPort) : null
     onConnection(wrapped ?? new NodeConnection(socket, shared, true))
   })
-  if (rewrap) acceptBacklog(server, fd => onConnection(adopt({ fd }, shared)))
+  if (rewrap) acceptBacklog(server, fd => onConnection(adopt({ fd }, shared, localPort)))
   if (!shared.keepAlive) server.unref()
 
   const { port, backlog } = options
@@ -121,8 +123,9 @@ async function startListener(
   server.on('error', error => options.onAcceptError?.(error))
   const stopWatch = watchDescriptors(server, error => options.onAcceptError?.(error))
 
+  localPort = (server.address() as net.AddressInfo).port
   return {
-    port: (server.address() as net.AddressInfo).port,
+    port: localPort,
     close: () =>
       new Promise(resolve => {
         stopWatch()
@@ -219,27 +222,27 @@ export function plainAddress(address: string): string {
 }
 
 /** Wraps the handle of an accepted socket in a new Socket that reads into our buffers; null if unsupported. */
-function wrap(accepted: net.Socket, shared: Shared): NodeConnection | null {
+function wrap(accepted: net.Socket, shared: Shared, localPort?: number): NodeConnection | null {
   const owner = accepted as unknown as { _handle: Handle | null }
   const handle = owner._handle
   if (handle === null || typeof handle !== 'object' || typeof handle.useUserBuffer !== 'function') return null
   owner._handle = null
-  const connection = adopt({ handle }, shared)
+  const connection = adopt({ handle }, shared, localPort)
   // Destroy the original socket too, or the server would keep counting it as an open connection.
   NodeConnection.socketOf(connection).on('close', () => accepted.destroy())
   return connection
 }
 
 /** Creates the connection of an accepted handle or descriptor. */
-function adopt(source: { handle: Handle } | { fd: number }, shared: Shared): NodeConnection {
+function adopt(source: { handle: Handle } | { fd: number }, shared: Shared, localPort?: number): NodeConnection {
   let connection: NodeConnection | null = null
   const onread: OnRead = {
     buffer: () => connection?.aim() ?? shared.buffer,
     callback: length => connection!.received(length),
   }
-  const socket = new net.Socket({ ...source, onread, pauseOnCreate: true } as unknown as net.SocketConstructorOpts)
+  const socket = new net.Socket({ onread, pauseOnCreate: true, ...source } as unknown as net.SocketConstructorOpts)
   if ('fd' in source) socket.setNoDelay(true).setKeepAlive(true)
-  connection = new NodeConnection(socket, shared, false)
+  connection = new NodeConnection(socket, shared, false, localPort)
   return connection
 }
 
@@ -276,7 +279,7 @@ class NodeConnection implements Connection {
   #endsAfterFiles = false
 
   /** With `usesData`, bytes arrive through 'data' events instead of in the buffer that `aim` returns. */
-  constructor(socket: net.Socket, shared: Shared, usesData: boolean) {
+  constructor(socket: net.Socket, shared: Shared, usesData: boolean, localPort = socket.localPort ?? 0) {
     this.#socket = socket
     this.#shared = shared
     if (!shared.keepAlive) socket.unref()
@@ -284,7 +287,7 @@ class NodeConnection implements Connection {
     this.#target = shared.buffer
     this.remoteAddress = plainAddress(socket.remoteAddress ?? '')
     this.remotePort = socket.remotePort ?? 0
-    this.localPort = socket.localPort ?? 0
+    this.localPort = localPort
     socket.on('error', error => {
       this.#error = error
     })
@@ -311,6 +314,9 @@ class NodeConnection implements Connection {
       // The stream ends even while it is paused, but the handler must process its input before we close too.
       this.#socket.allowHalfOpen = true
       this.#socket.on('end', () => this.#endAfterPeer())
+    } else {
+      // With nothing left to send, skip the shutdown that Node.js would wait for before it closes the socket.
+      this.#socket.on('end', () => this.#idleDescriptor() >= 0 && this.destroy())
     }
     this.#socket.resume()
     this.#socket.read(0)
