@@ -1,3 +1,5 @@
+import { parseSync, transformSync } from 'rolldown/utils'
+import { withoutPrivateNames } from './dist/src/cli/packaging/plain-fields.js'
 import { createHash } from 'node:crypto'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -51,6 +53,26 @@ const startModules =
 const dataModules =
   /dist\/src\/(kafka-client\/(leader-requests|partitions)|testing\/controls\/data\/(encoding-input|json-input|operation|record-input|topic-input)|testing\/warnings)\.js/
 
+/** The modules that run for each request, record or tick. */
+const isHot = matching(
+  /dist\/protocol\/(reader|writer)\.js/,
+  /dist\/storage\/(log|producers|queue|segment|system)\//,
+  /dist\/src\/(raft|server)\//,
+  /dist\/src\/replication\/(?!tiered)/,
+  /dist\/src\/runtime\/([\w-]+|node\/(network|busy-poll))\.js/,
+)
+
+/** See src/cli/packaging/plain-fields.ts. */
+const plainFields = {
+  name: 'plain-fields',
+  transform(source, id) {
+    if (!isHot(id) || !/^(export )?class /m.test(source)) return null
+    const renamed = withoutPrivateNames(source, parseSync(id, source).program)
+    const { code, errors } = transformSync(id, renamed, { target: 'es2021', assumptions: { setPublicClassFields: true } })
+    return errors.length === 0 ? code : this.error(errors[0].message)
+  },
+}
+
 const EXPORT_GETTER =
   /^Object\.defineProperty\(exports, "([\w$]+)", \{\s+enumerable: true,\s+get: function\(\) \{\s+return ([\w$]+);\s+\}\s+\}\);$/gm
 const CONSTANT = /(?<=^(?:const|(?:async )?function\*?) )[\w$]+|(?<=^var )[\w$]+(?= = class )/gm
@@ -68,12 +90,17 @@ function withPlainNamespaces(code) {
   return code.replace(/^(node_\w+) = \w+\.__toESM\(\1, 1\);$/gm, '$1 = { __proto__: $1, default: $1 };')
 }
 
+/** Rolldown declares classes with `var`, which makes optimized code load and check the class at each use. */
+function withConstantClasses(code) {
+  return code.replace(/^var (?=[\w$]+ = class )/gm, 'const ')
+}
+
 /** Puts the hash of each script into its first line, and replaces all characters that are not ASCII. */
 const asScripts = {
   name: 'as-scripts',
   generateBundle(_options, bundle) {
     for (const chunk of Object.values(bundle)) {
-      const code = withPlainNamespaces(withPlainExports(chunk.code)).replace(
+      const code = withConstantClasses(withPlainNamespaces(withPlainExports(chunk.code))).replace(
         /[\u0080-\uffff]/g,
         character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
       )
@@ -250,7 +277,7 @@ const bundles = [
     },
     platform: 'node',
     external,
-    plugins: [asScripts, entries],
+    plugins: [plainFields, asScripts, entries],
     output: {
       dir,
       format: 'cjs',

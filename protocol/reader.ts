@@ -127,6 +127,7 @@ export class Reader {
   }
 
   string(length: number): string {
+    if (length === 0) return ''
     const at = this.take(length)
     return textAt(this.buffer, at, at + length)
   }

@@ -53,6 +53,8 @@ export interface DirectoryIo {
   readonly load: IoLoad
   /** What is known about the device. In 'adaptive' mode, appends are queued while it is 'doubtful'. */
   device: 'fast' | 'busy' | 'doubtful'
+  /** From this time on, the device counts as 'doubtful', whatever `device` says. */
+  doubtfulFrom: number
   /** Whether the queue has reached its limit. The limit is not enforced: heavy writers must await `whenRoom`. */
   readonly isFull: boolean
   /** Called with the duration of each operation that ran off the event loop. */
@@ -121,6 +123,7 @@ export function inlineIo(disk: Disk): DirectoryIo {
     disk,
     load: idle,
     device: 'fast',
+    doubtfulFrom: Infinity,
     isFull: false,
     mustNotWait: false,
     onTime: null,

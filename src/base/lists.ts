@@ -60,3 +60,8 @@ export function addCount<K>(counts: Map<K, number>, key: K, change: number): voi
   if (count === 0) counts.delete(key)
   else counts.set(key, count)
 }
+
+/** Empties a list that is usually short. Setting its length would be slower, and would free its memory. */
+export function emptyList(list: unknown[]): void {
+  while (list.length > 0) list.pop()
+}

@@ -21,8 +21,16 @@ export interface BrokerView {
 
 /** Creates a view that reads the latest metadata at each call. `image` returns null before the first metadata. */
 export function createBrokerView(image: () => MetadataImage | null): BrokerView {
+  // A follower asks for each append, so do not search the features each time.
+  const keepsRecords = new WeakMap<object, boolean>()
   return {
-    keepsIntegrityRecords: brokerId => findLineageId(image()?.cluster.broker(brokerId)) !== null,
+    keepsIntegrityRecords: brokerId => {
+      const broker = image()?.cluster.broker(brokerId)
+      if (broker === undefined) return false
+      let keeps = keepsRecords.get(broker)
+      if (keeps === undefined) keepsRecords.set(broker, (keeps = findLineageId(broker) !== null))
+      return keeps
+    },
     liveEpochOf: brokerId => {
       const broker = image()?.cluster.broker(brokerId)
       return broker === undefined || broker.fenced ? -1 : broker.epoch

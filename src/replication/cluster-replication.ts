@@ -61,7 +61,8 @@ export class ClusterReplication {
       windowCount: config.quotaWindowCount,
       windowMs: config.quotaWindowMs,
     })
-    const versions = () => fetchVersionsOf(image()?.features.metadataVersion ?? 0)
+    const byLevel: ReturnType<typeof fetchVersionsOf>[] = []
+    const versions = (level = image()?.features.metadataVersion ?? 0) => (byLevel[level] ??= fetchVersionsOf(level))
     this.fetchers = new FetcherManager({ ...parts, network, quota, brokerEpoch, interBrokerListener, versions })
     const onSettled = (): void => turn.request()
     this.isrManager = new IsrManager({ nodeId, brokerEpoch, controller, clock, logger, onSettled })

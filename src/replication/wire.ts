@@ -5,11 +5,22 @@ import type { Reader } from '#protocol/reader.js'
 import { writeInt16, writeInt32 } from '#protocol/records/batch.js'
 import { writeUnsignedVarint } from '#protocol/writer.js'
 
+/** For text of up to this length, and for ids, a loop is cheaper than a call of native code. */
+const SHORT_TEXT_MAX = 64
+const UUID_DIGITS = 22
+const BASE64_URL = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
+const DIGIT_VALUES = new Uint8Array(128).map((_, code) => Math.max(0, BASE64_URL.indexOf(String.fromCharCode(code))))
+
 /** Skips tagged fields. Throws ProtocolError if they are malformed. */
 export function skipTaggedFields(reader: Reader): void {
-  readTaggedFields(reader, (_tag, size) => {
-    reader.take(size)
-  })
+  if (!skipEmptyTags(reader)) readTaggedFields(reader, (_tag, size) => void reader.take(size))
+}
+
+/** Skips the tagged fields if there are none, as usual, and returns whether it did. */
+export function skipEmptyTags(reader: Reader): boolean {
+  if (reader.remaining <= 0 || reader.buffer[reader.position] !== 0) return false
+  reader.position++
+  return true
 }
 
 /** Calls `read` for each tagged field. The callback must consume exactly `size` bytes. Throws ProtocolError. */
@@ -42,14 +53,34 @@ export function writeText(target: Buffer, at: number, text: string | null, flexi
     writeInt16(target, at, -1)
     return at + 2
   }
-  const bytes = Buffer.byteLength(text)
+  const isPlain = isShortAscii(text)
+  const bytes = isPlain ? text.length : Buffer.byteLength(text)
   if (flexible) at = writeUnsignedVarint(target, at, bytes + 1)
   else {
     writeInt16(target, at, bytes)
     at += 2
   }
-  target.utf8Write(text, at, bytes)
+  if (isPlain) for (let i = 0; i < bytes; i++) target[at + i] = text.charCodeAt(i)
+  else target.utf8Write(text, at, bytes)
   return at + bytes
+}
+
+function isShortAscii(text: string): boolean {
+  if (text.length > SHORT_TEXT_MAX) return false
+  for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) > 0x7f) return false
+  return true
+}
+
+/** Writes the 16 bytes of a topic id, and returns the position after them. */
+export function writeUuid(target: Buffer, at: number, id: string): number {
+  for (let i = 0, word = 0, bits = 0; i < UUID_DIGITS; i++) {
+    word = (word << 6) | DIGIT_VALUES[id.charCodeAt(i)]!
+    bits += 6
+    if (bits < 8) continue
+    bits -= 8
+    target[at++] = word >> bits
+  }
+  return at
 }
 
 export function readCount(reader: Reader, flexible: boolean): number {

@@ -161,6 +161,8 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   /** The timer that ends quota throttling, or null. It fires at `#mutedUntil`, which never decreases. */
   #unmute: Timer | null = null
   #mutedUntil: Millis = 0
+  /** A listener that has no others before it. Each waiting fetch adds one, and a Set would be slow for that. */
+  #firstCloseListener: (() => void) | null = null
   readonly #closeListeners = new Set<() => void>()
 
   constructor(id: number, transport: Connection, listenerName: string, kind: ListenerKind, host: ConnectionHost) {
@@ -274,9 +276,11 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
       forget()
       return () => {}
     }
-    this.#closeListeners.add(forget)
+    if (this.#firstCloseListener === null && this.#closeListeners.size === 0) this.#firstCloseListener = forget
+    else if (this.#firstCloseListener !== forget) this.#closeListeners.add(forget)
     return () => {
-      this.#closeListeners.delete(forget)
+      if (this.#firstCloseListener === forget) this.#firstCloseListener = null
+      else this.#closeListeners.delete(forget)
     }
   }
 
@@ -346,6 +350,8 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     this.responses.close()
     this.#partial.release()
     this.#held.release(budget)
+    this.#firstCloseListener?.()
+    this.#firstCloseListener = null
     for (const forget of this.#closeListeners) forget()
     this.#closeListeners.clear()
     // Wake the next connection that waits for memory, in case this closing connection was the one woken.

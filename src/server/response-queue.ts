@@ -1,3 +1,4 @@
+import { emptyList } from '../base/lists.js'
 import type { RequestOrder, Response, Responses } from '../request/raw-handler.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
@@ -264,7 +265,7 @@ export class ResponseQueue implements Responses {
       }
     }
     if (this.#head === slots.length) {
-      slots.length = 0
+      emptyList(slots)
       this.#head = 0
     } else if (this.#head >= SLOTS_COMPACTED) {
       slots.splice(0, this.#head)

@@ -1,3 +1,4 @@
+import { LastWrite } from './last-write.js'
 import * as batch from '#protocol/records/batch.js'
 import { coordinatorEpochOf, readControlMarker } from '#protocol/records/control.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
@@ -32,6 +33,7 @@ const NO_EPOCH = -2
  */
 export class Appender {
   readonly recent = new RecentBatches()
+  readonly lastWrite: LastWrite
   readonly #state: LogState
   readonly #syncer: Syncer
   readonly #info: AppendInfo = {
@@ -65,6 +67,7 @@ export class Appender {
   constructor(state: LogState, syncer: Syncer) {
     this.#state = state
     this.#syncer = syncer
+    this.lastWrite = new LastWrite(state.environment.lastWrites)
   }
 
   get bytes(): number {
@@ -111,6 +114,7 @@ export class Appender {
       throw environment.fail(`appending to ${segment.file.path}`, error)
     }
     segment.size += this.#bytes
+    if (pieces === 1) this.lastWrite.note(segment, this.#buffers[0]!, this.#starts[0]!, this.#ends[0]!)
     state.bytesAppended += this.#bytes
     environment.bytesAppended += this.#bytes
     segment.appendMark = environment.bytesAppended

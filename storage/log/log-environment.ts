@@ -1,3 +1,4 @@
+import { WriteRing } from './last-write.js'
 import type { CheckpointFile } from '../checkpoints/checkpoint-file.js'
 import type { Lineage } from '../checkpoints/lineage.js'
 import { ColdRead, type DirectoryIo } from '../directory-io.js'
@@ -52,6 +53,7 @@ export class LogEnvironment {
   readonly scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES)
   /** A shared cursor that reads batch headers into `scratch`. Only one caller may use it at a time. */
   readonly cursor = new HeaderCursor(this.scratch)
+  readonly lastWrites = new WriteRing()
   /** A record is assumed to stay in the page cache until this many newer bytes have been appended. */
   readonly recentBytesMax: number = 1024 * 1024 * 1024
   readonly checkpointRecoveryPoints: () => void

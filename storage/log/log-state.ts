@@ -40,6 +40,7 @@ export class LogState {
   readonly place: LogPlace
   readonly topic: string
   readonly partition: number
+  readonly name: string
   readonly folder: LogFolder
   readonly snapshots: SnapshotFiles
   readonly integrity: IntegrityRecord
@@ -93,6 +94,7 @@ export class LogState {
     this.place = options.place
     this.topic = options.topic
     this.partition = options.partition
+    this.name = `${options.topic}-${options.partition}`
     this.folder = new LogFolder(this, options.topicId)
     this.snapshots = new SnapshotFiles(this, options.snapshots)
     this.integrity = new IntegrityRecord(this)
@@ -218,10 +220,6 @@ export class LogState {
     return this.#wasTiered || logStartOffset > segments[0]!.baseOffset || mayReappear
   }
 
-  get name(): string {
-    return `${this.topic}-${this.partition}`
-  }
-
   /** Whether the folder is named `topic-partition`. Only such logs have lines in the checkpoint files. */
   get hasPlainName(): boolean {
     return this.place.path === `${this.environment.path}/${this.name}`
@@ -229,7 +227,8 @@ export class LogState {
 
   /** The offset up to which the log is compacted. Below it, gaps between batches are normal. */
   get cleanedOffset(): number {
-    return this.hasPlainName ? (this.environment.cleanerOffsets.offsets.get(this.name) ?? 0) : 0
+    const offset = this.environment.cleanerOffsets.offsets.get(this.name)
+    return offset !== undefined && this.hasPlainName ? offset : 0
   }
 
   /** Increments the truncation count, and lowers the cleaner's checkpoint to `offset` if it is higher. */

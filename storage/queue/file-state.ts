@@ -67,7 +67,8 @@ export class FileState {
 
   /** The size of the file, including queued appends. May throw ColdRead. */
   get size(): number {
-    const last = this.#pieces[this.#pieces.length - 1]
+    // The index -1 would be a property name, which is slow to look up.
+    const last = this.#pieces.length === 0 ? undefined : this.#pieces[this.#pieces.length - 1]
     if (last !== undefined) return last.position + last.length
     if (this.stored.size < 0) this.stored.measure()
     return this.stored.size

@@ -58,6 +58,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   readonly now: () => number
   readonly wallTime: () => number
   device: DirectoryIo['device'] = 'fast'
+  doubtfulFrom = Infinity
   mustNotWait = false
   usesPageCache = true
   sharedSync: SharedSync | null = null
@@ -68,14 +69,15 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   readonly #metadata: ThreadShares
   /** The threads for the root folder: checkpoint files, and creating or renaming partition folders. */
   readonly #root: ThreadShares
-  readonly #prober: ThreadShare
   readonly #readers = new Limiter(READERS_MAX)
   /** A separate limit for metadata log reads, so that they do not queue behind partition reads. */
   readonly #metadataReaders = new Limiter(METADATA_READERS_MAX)
   /** Runs background jobs one at a time. Their latency is not reported, as they can be slow on a healthy disk. */
   readonly #background = new Limiter(1)
   readonly #metadataPath: string
-  #probe: Promise<void> | null = null
+  readonly #probedPath: string
+  #probe = done
+  #probingSince = Infinity
   #readAt = -Infinity
 
   constructor(options: QueuedIoOptions) {
@@ -94,7 +96,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     this.#data = writer === null ? data : { ...data, groups: new AppendGroups(data.write, writer) }
     this.#metadata = this.#newShares(metadataThreads)
     this.#root = { ...this.#data, sync: this.#newShare('sync', 1) }
-    this.#prober = this.#newShare('probe', 1)
+    this.#probedPath = `${options.path}/${metaPropertiesName}`
     this.disk = new QueuedDisk(options.path, this)
     void this.disk.measureSpace()
     if (this.mode === 'queued') void this.#checkFileSystem()
@@ -142,7 +144,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
       bytes: this.queue.bytes,
       writingSince: Math.min(data.write.busySince, metadata.write.busySince),
       readingSince: Math.min(data.read.busySince, metadata.read.busySince),
-      probingSince: this.#prober.busySince,
+      probingSince: this.#probingSince,
     }
   }
 
@@ -152,6 +154,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
    */
   get isFast(): boolean {
     if (this.mode !== 'adaptive' || this.device === 'doubtful') return false
+    if (this.doubtfulFrom !== Infinity && this.now() >= this.doubtfulFrom) return false
     // On a busy device, some sync is running most of the time, and it waits for the device more than for the journal.
     return this.#metadata.sync.size + this.#root.sync.size === 0 || this.device === 'busy'
   }
@@ -240,14 +243,18 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   }
 
   probe(): Promise<void> {
-    if (this.now() - this.#readAt > CACHE_IDLE_MS) this.cache.clear()
-    return (this.#probe ??= this.#prober
-      .run(() => this.threads.probe(`${this.#path}/${metaPropertiesName}`))
-      // Ignore errors, because the probe measures only speed. The next read or write reports a failure.
-      .catch(() => {})
-      .finally(() => {
-        this.#probe = null
-      }))
+    const now = this.now()
+    if (now - this.#readAt > CACHE_IDLE_MS) this.cache.clear()
+    if (this.#probingSince !== Infinity) return this.#probe
+    this.#probingSince = now
+    // Ignore errors, because the probe measures only speed. The next read or write reports a failure.
+    return (this.#probe = this.threads.probe(this.#probedPath).then(this.#endProbe, this.#endProbe))
+  }
+
+  readonly #endProbe = (): void => {
+    const elapsedMs = this.now() - this.#probingSince
+    this.#probingSince = Infinity
+    this.onTime?.('probe', elapsedMs)
   }
 
   async shareSyncs(): Promise<boolean> {

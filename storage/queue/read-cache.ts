@@ -28,7 +28,7 @@ export class ReadCache {
 
   /** Removes the blocks of one file, or all blocks. */
   clear(blocks: Iterable<Block> = this.#blocks): void {
-    for (const block of [...blocks]) this.#remove(block)
+    if (this.#blocks.size > 0) for (const block of [...blocks]) this.#remove(block)
   }
 
   #remove(block: Block): void {

@@ -1,3 +1,4 @@
+import { NodeProbe } from './node-probe.js'
 import * as fs from 'node:fs'
 import {
   type DirectoryEntry,
@@ -16,7 +17,7 @@ import { makeFolders, readWholeFile, removeTree, secondsOf } from './node-files.
 import { loadFileLocks, lockFile } from './node-lock.js'
 import { Replacement } from './node-replacement.js'
 import { readSpace } from './node-space.js'
-import { nodeThreads } from './node-threads.js'
+import { type LockedDirectory, nodeThreads } from './node-threads.js'
 import { OpenFiles } from './open-files.js'
 import { movedError, PathSteps } from './path-steps.js'
 import { WindowsDisk } from './windows-disk.js'
@@ -47,7 +48,7 @@ function lacksFolderSync(error: unknown): boolean {
 class NodeDisk implements Disk {
   readonly #table: FileTable
   /** The file descriptors that hold the operating system's file locks, keyed by the locked directory. */
-  readonly #locks = new Map<string, number | undefined>()
+  readonly #locks = new Map<string, LockedDirectory>()
 
   constructor(openFilesMax: number) {
     // Reserve some descriptors for files that are being closed in the background. Windows closes files synchronously
@@ -206,11 +207,13 @@ class NodeDisk implements Disk {
     if (lock === null) return null
     // A locked folder is an active log directory. Give it its own system call queues until it is unlocked.
     const removeLanes = addLanes(parentOf(path))
-    this.#locks.set(parentOf(path), lock.descriptor)
+    const probe = new NodeProbe()
+    this.#locks.set(parentOf(path), { descriptor: lock.descriptor, probe })
     return {
       release: () => {
         removeLanes()
         this.#locks.delete(parentOf(path))
+        probe.close()
         lock.release()
       },
     }

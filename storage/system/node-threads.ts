@@ -1,19 +1,24 @@
-import { constants } from 'node:fs'
+import { NodeProbe } from './node-probe.js'
+import { parentOf } from '../durable-directory.js'
 import { release } from 'node:os'
-import { type DiskThreads, hasCode, ignoreMissing, isMissing } from '../disk.js'
+import { type DiskThreads, isMissing } from '../disk.js'
 import { offLoop } from './node-calls.js'
-import { flagsOf, openOffLoop } from './node-descriptors.js'
+import { flagsOf } from './node-descriptors.js'
 import { type FileTable, NodeFile } from './node-file.js'
 import { secondsOf } from './node-files.js'
 import { NodeGroupWriter } from './node-group-writer.js'
 import { loadLinuxCalls } from './node-linux-calls.js'
 import { readSpaceOffLoop } from './node-space.js'
 
-/**
- * Creates the asynchronous disk operations that a write queue uses. Opened files are tracked in `table`. `locks` has
- * the descriptor of each log directory's lock.
- */
-export function nodeThreads(table: FileTable, locks: ReadonlyMap<string, number | undefined>): DiskThreads {
+/** What a disk keeps for a log directory while it holds its lock. */
+export interface LockedDirectory {
+  /** The descriptor of the lock. */
+  readonly descriptor: number | undefined
+  readonly probe: NodeProbe
+}
+
+/** Creates the asynchronous disk operations that a write queue uses. Opened files are tracked in `table`. */
+export function nodeThreads(table: FileTable, locks: ReadonlyMap<string, LockedDirectory>): DiskThreads {
   return {
     open: (path, options = {}) => NodeFile.openAsync(table, path, flagsOf(options)),
     append: (file, chunks) => (file as NodeFile).appendAsync(chunks),
@@ -27,8 +32,8 @@ export function nodeThreads(table: FileTable, locks: ReadonlyMap<string, number 
     setModifiedTime: (path, timeMs) => offLoop('utimes', path, secondsOf(timeMs), secondsOf(timeMs)),
     space: readSpaceOffLoop,
     isRemote,
-    probe: path => probe(path).catch(ignoreMissing),
-    fileSystemSync: path => findFileSystemSync(path, () => locks.get(path)),
+    probe: path => locks.get(parentOf(path))?.probe.run(path) ?? probeOnce(path),
+    fileSystemSync: path => findFileSystemSync(path, () => locks.get(path)?.descriptor),
     // The threads of Deno do not share descriptors.
     groupWriter: () => (process.versions.deno === undefined ? new NodeGroupWriter() : null),
   }
@@ -80,39 +85,8 @@ async function findFileSystemSync(path: string, descriptorOf: () => number | und
   return () => calls.syncFileSystem(descriptorOf() ?? -1)
 }
 
-/** The alignment that O_DIRECT requires for a read's file position, length and buffer. */
-const BLOCK_BYTES = 4096
-/** The buffer into which all probes read. Its content is never used. */
-let block: Uint8Array | undefined
-
-async function probe(path: string): Promise<void> {
-  if (!(await readDirectly(path))) await readStart(path, constants.O_RDONLY, new Uint8Array(1))
-}
-
-/** Reads the start of a file with O_DIRECT, bypassing the page cache. Returns false if that is not supported. */
-async function readDirectly(path: string): Promise<boolean> {
-  if (constants.O_DIRECT === undefined) return false
-  block ??= alignedBlock()
-  try {
-    await readStart(path, constants.O_RDONLY | constants.O_DIRECT, block)
-    return true
-  } catch (error) {
-    if (hasCode(error, 'EINVAL')) return false
-    throw error
-  }
-}
-
-/** Allocates a page-aligned buffer for O_DIRECT. Only growable buffers are guaranteed to be page-aligned. */
-function alignedBlock(): Uint8Array {
-  const pages: SharedArrayBuffer = Reflect.construct(SharedArrayBuffer, [BLOCK_BYTES, { maxByteLength: BLOCK_BYTES }])
-  return new Uint8Array(pages, 0, BLOCK_BYTES)
-}
-
-async function readStart(path: string, flags: number, target: Uint8Array): Promise<void> {
-  const descriptor = await openOffLoop(path, flags)
-  try {
-    await offLoop('read', descriptor, target, 0, target.length, 0)
-  } finally {
-    await offLoop('close', descriptor)
-  }
+function probeOnce(path: string): Promise<void> {
+  const probe = new NodeProbe()
+  probe.close()
+  return probe.run(path)
 }

@@ -435,7 +435,7 @@ export class FetchHandler {
   /** Decides which partitions and session id to return. A throttled consumer gets no partitions or new session. */
   #outcome({ partitions, unknown, context, channel, parameters }: FetchOperation): FetchOutcome {
     const throttleMs = parameters.replicaId >= 0 ? 0 : (channel.throttle?.onFetch(totalBytes(partitions)) ?? 0)
-    const results = throttleMs > 0 ? [] : [...partitions, ...unknown]
+    const results = throttleMs > 0 ? [] : unknown.length === 0 ? partitions.slice() : partitions.concat(unknown)
     if (throttleMs > 0 && context.kind === 'full')
       return { results, sessionId: 0, errorCode: ErrorCode.NONE, throttleMs }
     const { sessionId, errorCode } = this.#options.sessions.close(context, results, this.#options.clock.now())

@@ -137,6 +137,7 @@ function compareHistories(asked: FetchPartition, partition: Partition): void {
 
 /** Narrows a location to `length` bytes, starting `from` bytes after its start. */
 export function sliceLocation(location: ReadLocation, from: number, length: number): ReadLocation {
+  if (length === location.length) return location
   return { ...location, position: location.position + from, length }
 }
 

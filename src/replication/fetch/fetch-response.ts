@@ -1,3 +1,4 @@
+import { emptyList } from '../../base/lists.js'
 import { writeInt16, writeInt32, writeInt64 } from '#protocol/records/batch.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { LogFileRange } from '#storage/log/log-range.js'
@@ -6,7 +7,7 @@ import type { FileRange } from '../../runtime/ports.js'
 import { CURRENT_LEADER_BYTES, encodeEndpoints, writeCurrentLeader, writeEndpoints } from '../partition/leader-hint.js'
 import { DELETION_NOTES_BYTES, writeDeletionNotes } from '../repair/deletion-notes.js'
 import type { Loan } from '../tiered/reading/chunk-cache.js'
-import { writeCount, writeText } from '../wire.js'
+import { writeCount, writeText, writeUuid } from '../wire.js'
 import type { FetchPartition } from './fetch-partition.js'
 
 const LOG_START_FROM = 5
@@ -119,7 +120,7 @@ export class FetchResponseWriter {
   /** Returns the buffers to the pool. */
   release(): void {
     for (const chunk of this.chunks) this.#pool.give(chunk)
-    this.chunks.length = 0
+    emptyList(this.chunks)
     if (this.#loans !== null) for (const loan of this.#loans.values()) loan.release()
     this.#loans = null
   }
@@ -186,11 +187,10 @@ export class FetchResponseWriter {
   #writeTopicKey({ topicName, topicId }: FetchPartition, version: number): void {
     if (version >= TOPIC_IDS_FROM) {
       const at = this.#need(16)
-      this.#chunk.base64urlWrite(topicId, at, 16)
-      this.#at = at + 16
+      this.#at = writeUuid(this.#chunk, at, topicId)
       return
     }
-    const at = this.#need(Buffer.byteLength(topicName) + VARINT_BYTES_MAX)
+    const at = this.#need(3 * topicName.length + VARINT_BYTES_MAX)
     this.#at = writeText(this.#chunk, at, topicName, version >= FLEXIBLE_FROM)
   }
 

@@ -57,8 +57,10 @@ export type FetchContext =
   | { readonly kind: 'error'; readonly errorCode: number }
 
 /** Builds a partition's key within a session. Uses the topic id if the request has one, otherwise the name. */
-function sessionKey(partition: ForgottenPartition): string {
-  return `${partition.index}:${partition.topicId === ZERO_UUID ? partition.topicName : partition.topicId}`
+function sessionKey({ index, topicId, topicName, topic }: ForgottenPartition & Partial<FetchPartition>): string {
+  if (topicId === ZERO_UUID) return `${index}:${topicName}`
+  const waiting = topic?.id === topicId ? topic.hosted[index]?.waiting : undefined
+  return waiting === undefined ? `${index}:${topicId}` : (waiting.sessionKey ??= `${index}:${topicId}`)
 }
 
 /**
@@ -172,7 +174,7 @@ export class FetchSessions {
           if (mustInclude(session, partition)) results[kept++] = partition
           session.followerSession?.settle(partition)
         }
-        results.length = kept
+        while (results.length > kept) results.pop()
         return { sessionId: session.id, errorCode: ErrorCode.NONE }
       }
     }
@@ -291,24 +293,18 @@ function mustInclude(session: FetchSession, partition: FetchPartition): boolean 
   return must
 }
 
-/** Up to this number of partitions, comparing all pairs is faster than a map. */
-const PAIRWISE_PARTITIONS_MAX = 8
+let lastCheck = 0
 
 /** Removes duplicate partitions. Each keeps the position of its first entry and the values of its last entry. */
 export function withoutRepeats(partitions: FetchPartition[]): FetchPartition[] {
-  if (partitions.length <= PAIRWISE_PARTITIONS_MAX) {
-    for (let i = 1; i < partitions.length; i++) {
-      for (let j = 0; j < i; j++) {
-        if (isSame(partitions[i]!, partitions[j]!)) return unique(partitions)
-      }
-    }
-    return partitions
+  // librdkafka and kafkajs name all their partitions in each fetch. Marking the replicas is much faster than a map.
+  const check = ++lastCheck
+  for (const { topic, index } of partitions) {
+    const waiting = topic?.hosted[index]?.waiting
+    if (waiting === undefined || waiting.lastCheck === check) return unique(partitions)
+    waiting.lastCheck = check
   }
-  return unique(partitions)
-}
-
-function isSame(a: FetchPartition, b: FetchPartition): boolean {
-  return a.index === b.index && a.topicId === b.topicId && a.topicName === b.topicName
+  return partitions
 }
 
 function unique(partitions: readonly FetchPartition[]): FetchPartition[] {

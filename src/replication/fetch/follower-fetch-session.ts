@@ -64,7 +64,7 @@ export class FollowerFetchSession {
   /** Updates a partition after a response. If the follower is up to date, later fetches skip the partition. */
   settle(asked: FetchPartition): void {
     if (this.#isSettled(asked)) this.unsettled.delete(asked)
-    else if (asked.bytes > 0) {
+    else if (asked.bytes > 0 && this.unsettled.size > 1) {
       this.unsettled.delete(asked)
       this.unsettled.add(asked)
     }

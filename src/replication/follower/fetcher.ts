@@ -88,6 +88,8 @@ interface Outcomes {
   readonly syncing: FollowerFetchState[]
   readonly writing: FollowerFetchState[]
   readonly deferred: FollowerFetchState[]
+  /** The time of all appends of the step; null before the first. */
+  wallTime: Millis | null
 }
 
 /** Drives a FetcherMachine: talks to one leader and applies the responses to the local follower logs. */
@@ -95,8 +97,6 @@ export class Fetcher {
   readonly leaderId: number
   /** True if a connection was opened, and the leader has not closed it. It may have been reset, or have timed out. */
   isLeftOpen = false
-  /** The local replicas that have appended batches from this leader during its current leader epoch. */
-  readonly #appended = new WeakSet<FollowerFetchState>()
   readonly #parts: FetcherParts
   readonly #clientId: string
   readonly #machine: FetcherMachine
@@ -155,10 +155,11 @@ export class Fetcher {
 
   /** Handles an event. Events that arrive meanwhile are handled afterwards. */
   run(event: FetcherEvent): void {
-    this.#events.push(event)
-    if (this.#isRunning || this.#isClosed) return
+    if (this.#isClosed) return
+    if (this.#isRunning) return void this.#events.push(event)
     this.#isRunning = true
-    for (let next = this.#events.shift(); next !== undefined; next = this.#events.shift()) this.#step(next)
+    this.#step(event)
+    while (this.#events.length > 0) this.#step(this.#events.shift()!)
     this.#isRunning = false
     this.#watch()
   }
@@ -182,7 +183,7 @@ export class Fetcher {
     let applied: Outcomes | null = null
     for (const effect of effects) {
       if (effect.type === 'append' || effect.type === 'truncate' || effect.type === 'restart') {
-        applied ??= { type: 'applied', failures: [], syncing: [], writing: [], deferred: [] }
+        applied ??= { type: 'applied', failures: [], syncing: [], writing: [], deferred: [], wallTime: null }
         this.#change(effect, applied)
       } else this.#perform(effect)
     }
@@ -284,8 +285,9 @@ export class Fetcher {
     const { deletionNotes: notes, logStartOffset } = part
     const isOutdated = notes !== undefined && hasMissedTombstones(partition, notes, logStartOffset)
     if (isOutdated && this.#parts.onMissedTombstones?.(partition) === true) part = { ...part, records: null }
-    const needsSync = appendFetched(partition, state.leaderEpoch, part, clock.wallTime())
-    if (log.logEndOffset !== endOffset) this.#appended.add(state)
+    if (state.expectsRecords) outcomes.wallTime ??= clock.wallTime()
+    const needsSync = appendFetched(partition, state.leaderEpoch, part, outcomes.wallTime ?? 0)
+    if (log.logEndOffset !== endOffset) state.hasAppended = true
     if (needsSync) {
       outcomes.syncing.push(state)
       this.#continueAfter(state, log.sync())
@@ -304,7 +306,7 @@ export class Fetcher {
     }
     // The leader tells us to truncate, although we have already appended batches from it in its current epoch. That
     // happens only if one of those batches had a damaged leader epoch.
-    if (this.#appended.has(state)) this.#parts.onBadBatches?.(partition)
+    if (state.hasAppended) this.#parts.onBadBatches?.(partition)
     const cause = truncationCause(partition, nodeId, offset, clock.wallTime())
     partition.truncateTo(offset, cause)
     // Wait until the truncated records have left the log files. The follower must not join the ISR before that.
@@ -443,7 +445,8 @@ export class Fetcher {
   }
 
   #onFrame(buffer: Buffer, start: number, end: number): void {
-    const request = this.#requests.shift()
+    // There is usually one request, and `pop` is much cheaper.
+    const request = this.#requests.length === 1 ? this.#requests.pop() : this.#requests.shift()
     try {
       if (request === undefined || readCorrelationId(buffer, start, end) !== request.correlationId) {
         this.#refuse('unexpected correlation id')

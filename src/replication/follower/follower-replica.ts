@@ -56,6 +56,10 @@ export class FollowerFetchState {
   isDirty = false
   /** True once the replica has stopped following this leader. */
   isOver = false
+  /** True once the replica has appended batches from this leader in this leader epoch. */
+  hasAppended = false
+  /** True while FollowerSession must name the replica in its next request. */
+  isChanged = false
 
   /** Whether the replica is in the fetch session. The `sent` fields hold the values last sent to the leader. */
   isInSession = false

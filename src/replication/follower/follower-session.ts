@@ -29,7 +29,8 @@ export class FollowerSession {
   readonly #topics = new Map<string, Map<number, FollowerFetchState>>()
   /** The partitions in the leader's session. */
   readonly #members = new Set<FollowerFetchState>()
-  readonly #changed = new Set<FollowerFetchState>()
+  /** The states that the next request must name, and those that have lost `isChanged` since they were added. */
+  #changed: FollowerFetchState[] = []
   /** Partitions to remove from the session. */
   readonly #forgotten = new Map<string, FollowedPartitionId>()
 
@@ -54,7 +55,7 @@ export class FollowerSession {
   }
 
   #drop(state: FollowerFetchState): void {
-    this.#changed.delete(state)
+    state.isChanged = false
     if (!this.#members.delete(state)) return
     state.isInSession = false
     const { topicId, index } = state.replica
@@ -68,7 +69,12 @@ export class FollowerSession {
   /** If `isWanted`, queues the replica's changes for the next request. Otherwise removes it from the session. */
   update(state: FollowerFetchState, isWanted: boolean): void {
     if (!isWanted) this.#drop(state)
-    else if (state.differs) this.#changed.add(state)
+    else if (state.differs) this.#markChanged(state)
+  }
+
+  #markChanged(state: FollowerFetchState): void {
+    if (!state.isChanged) this.#changed.push(state)
+    state.isChanged = true
   }
 
   /** Handles the session id of a response. The id 0 means that the leader's session cache is full. */
@@ -86,20 +92,23 @@ export class FollowerSession {
   /** Returns the next request and marks its contents as sent. Returns null if there is nothing to fetch. */
   next(): SessionRequest | null {
     if (this.isFull) {
-      for (const state of this.#members) this.#changed.add(state)
+      for (const state of this.#members) this.#markChanged(state)
       this.#forgotten.clear()
     }
-    const named = [...this.#changed]
-    this.#changed.clear()
-    for (const state of named) {
+    const named: FollowerFetchState[] = []
+    for (const state of this.#changed) {
+      if (!state.isChanged) continue
+      state.isChanged = false
+      named.push(state)
       // Cancel any pending removal from the session, because this request adds the partition again.
-      this.#forgotten.delete(sessionKey(state))
-      this.#members.add(state)
+      if (this.#forgotten.size > 0) this.#forgotten.delete(sessionKey(state))
+      if (!state.isInSession) this.#members.add(state)
       state.markSent()
     }
+    this.#changed = []
     if (this.#members.size === 0) return null
-    const forgotten = [...this.#forgotten.values()]
-    this.#forgotten.clear()
+    const forgotten = this.#forgotten.size === 0 ? [] : [...this.#forgotten.values()]
+    if (forgotten.length > 0) this.#forgotten.clear()
     return { sessionId: this.#sessionId, sessionEpoch: this.#epoch, named, forgotten }
   }
 }

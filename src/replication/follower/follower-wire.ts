@@ -4,7 +4,7 @@ import { writeUnsignedVarint } from '#protocol/writer.js'
 import { groupBy } from '../../base/lists.js'
 import { DELETION_NOTES_TAG, readDeletionNotes } from '../repair/deletion-notes.js'
 import type { TopicIndex } from '../topic-index.js'
-import { readCount, readTaggedFields, skipTaggedFields } from '../wire.js'
+import { readCount, readTaggedFields, skipEmptyTags, skipTaggedFields, writeText, writeUuid } from '../wire.js'
 import type { FetchedPart, FollowerFetchResponse } from './fetcher-machine.js'
 import type { FollowerFetchState } from './follower-replica.js'
 import type { SessionRequest } from './follower-session.js'
@@ -30,6 +30,7 @@ const FORGOTTEN_BYTES = 4
 const FRAME_BYTES = 96
 
 const DIVERGING_EPOCH_TAG = 0
+const NO_RECORDS = Buffer.alloc(0)
 
 /** The parameters of every fetch. */
 export interface FollowerFetchParameters {
@@ -60,8 +61,7 @@ export function encodeFollowerFetch(terms: FollowerFetchParameters, request: Ses
   writeInt16(target, 4, FETCH_KEY)
   writeInt16(target, 6, version)
   writeInt32(target, 8, terms.correlationId)
-  writeInt16(target, 12, clientId.length)
-  let at = 14 + target.utf8Write(clientId, 14, clientId.length)
+  let at = writeText(target, 12, clientId, false)
   target[at++] = 0
 
   if (version < REPLICA_STATE_FROM) {
@@ -123,10 +123,10 @@ function writeTopics<P>(
   write: (at: number, partition: P) => void,
 ): number {
   const topics = byTopic(partitions, topicIdOf)
-  at = writeUnsignedVarint(target, at, topics.size + 1)
-  for (const [topicId, members] of topics) {
-    target.base64urlWrite(topicId, at, UUID_BYTES)
-    at = writeUnsignedVarint(target, at + UUID_BYTES, members.length + 1)
+  at = writeUnsignedVarint(target, at, topics.length + 1)
+  for (const members of topics) {
+    at = writeUuid(target, at, topicIdOf(members[0]!))
+    at = writeUnsignedVarint(target, at, members.length + 1)
     for (const each of members) {
       write(at, each)
       at += bytes
@@ -136,10 +136,12 @@ function writeTopics<P>(
   return at
 }
 
-function byTopic<P>(partitions: readonly P[], topicIdOf: (partition: P) => string): Map<string, readonly P[]> {
-  // The usual case of a follower that is nearly caught up: one changed partition.
-  if (partitions.length === 1) return new Map([[topicIdOf(partitions[0]!), partitions]])
-  return groupBy(partitions, topicIdOf)
+function byTopic<P>(partitions: readonly P[], topicIdOf: (partition: P) => string): (readonly P[])[] {
+  if (partitions.length === 0) return []
+  // A follower that keeps up usually names the partitions of one topic.
+  const topicId = topicIdOf(partitions[0]!)
+  if (partitions.every(each => topicIdOf(each) === topicId)) return [partitions]
+  return [...groupBy(partitions, topicIdOf).values()]
 }
 
 function writePartition(target: Buffer, at: number, state: FollowerFetchState, maxBytes: number): void {
@@ -206,7 +208,8 @@ function readPart(reader: Reader): FetchedPart {
   // Skip the preferred replica.
   reader.take(4)
   const bytes = reader.unsignedVarint() - 1
-  const records = bytes < 0 ? null : reader.bytes(bytes)
+  const records = bytes < 0 ? null : bytes === 0 ? NO_RECORDS : reader.bytes(bytes)
+  if (skipEmptyTags(reader)) return { errorCode, highWatermark, logStartOffset, diverging: null, records }
 
   let diverging: FetchedPart['diverging'] = null
   let deletionNotes: FetchedPart['deletionNotes']

@@ -21,15 +21,18 @@ type Directory = Pick<LogDirectory, 'io' | 'bytesAppended'>
  * a late answer during heavy appends opens the gate too, and gives the next probes more time.
  *
  * The wait is counted in timer steps instead of being read from the clock. The event loop collects finished I/O between
- * two steps, so a busy loop does not make a probe look late.
+ * two steps, so a busy loop does not make a probe look late. But even a cancelled timer wakes the process. So
+ * while traffic is light and answers are prompt, the clock decides: a mistake then only queues a few appends.
  */
 export class InlineGate {
   readonly #directory: Directory
   readonly #clock: Clock
-  /** The next step of the wait; null unless a probe is running that may open the gate. */
+  /** The next step of the wait, or null. */
   #timer: Timer | null = null
   #waitedMs: Millis = 0
   #bytesAtProbe = 0
+  #probedAt: Millis = -Infinity
+  #wasPrompt = false
   #busyUntil: Millis = -Infinity
 
   constructor(directory: Directory, clock: Clock) {
@@ -39,15 +42,26 @@ export class InlineGate {
 
   /** Starts to wait for a probe that was just sent. */
   onProbe(): void {
-    this.#bytesAtProbe = this.#directory.bytesAppended
-    this.#wait(0)
+    const { io, bytesAppended } = this.#directory
+    const now = this.#clock.now()
+    const isLight = bytesAppended - this.#bytesAtProbe < (now - this.#probedAt) * HEAVY_BYTES_PER_MS
+    this.#bytesAtProbe = bytesAppended
+    this.#probedAt = now
+    if (isLight && this.#wasPrompt && now >= this.#busyUntil) io.doubtfulFrom = now + LATE_MS
+    else this.#wait(0)
   }
 
   onAnswer(): void {
-    if (this.#timer === null) return
-    this.close()
     const { io, bytesAppended } = this.#directory
     const now = this.#clock.now()
+    const isCounted = this.#timer !== null
+    const isInTime = io.doubtfulFrom !== Infinity && now < io.doubtfulFrom
+    this.#wasPrompt = now - this.#probedAt < STEP_MS
+    if (!isCounted && io.doubtfulFrom === Infinity) return
+    this.close()
+    if (isInTime) io.device = 'fast'
+    if (!isCounted) return
+
     const isLate = this.#waitedMs >= LATE_MS
     if (isLate && bytesAppended - this.#bytesAtProbe >= this.#waitedMs * HEAVY_BYTES_PER_MS)
       this.#busyUntil = now + BUSY_MS
@@ -60,6 +74,7 @@ export class InlineGate {
     this.#timer?.cancel()
     this.#timer = null
     this.#directory.io.device = 'doubtful'
+    this.#directory.io.doubtfulFrom = Infinity
   }
 
   #wait(waitedMs: Millis): void {

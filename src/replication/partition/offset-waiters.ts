@@ -1,3 +1,4 @@
+import { emptyList } from '../../base/lists.js'
 import type { ErrorCode } from '#protocol/errors.js'
 
 /** A request that waits until all records before `endOffset` are committed or stored on disk. */
@@ -49,7 +50,7 @@ export class OffsetWaiters {
       this.#waiters[this.#first++]!.onReached()
     }
     if (this.#first === this.#waiters.length) {
-      this.#waiters.length = 0
+      emptyList(this.#waiters)
       this.#first = 0
     } else if (this.#first >= COMPACT_WAITERS_MIN) {
       this.#waiters.splice(0, this.#first)

@@ -21,6 +21,10 @@ export class WaitingRequests {
   readonly lossListeners = new Set<() => void>()
   /** True while a wake-up of the partition's fetches is scheduled for the end of the turn. */
   isWaking = false
+  /** The partition's key in fetch sessions. A new string would have to be hashed for each fetch. */
+  sessionKey: string | null = null
+  /** The last search for repeated partitions in a fetch that has seen this one. */
+  lastCheck = 0
   /** The head of the linked list of fetches, which are added and removed in constant time. */
   #first: WaitingFetch | null = null
 

@@ -1,3 +1,4 @@
+import { emptyList } from '../../base/lists.js'
 import { ErrorCode } from '#protocol/errors.js'
 import type { Channel } from '../../request/raw-handler.js'
 import type { Partition } from '../partition/partition.js'
@@ -69,8 +70,7 @@ export class GatheredAppends {
       // Check the log itself too, because it may have failed in an earlier write during this event loop turn.
       failed ||= partition.log.failure !== null
     }
-    // Setting the length to 0 would be slower, and would free the array's memory in every turn.
-    while (partitions.length > 0) partitions.pop()
+    emptyList(partitions)
     if (failed) this.#correctResponses()
     this.#forget()
   }

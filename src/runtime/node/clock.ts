@@ -3,6 +3,8 @@ import { now, soon, startTimer, wallTime } from './real-time.js'
 
 /** The longest delay that a Node.js timer supports. */
 const TIMER_MS_MAX = 0x7fffffff
+/** From this delay on, a timer gets one more millisecond, so that it is not early and needs no second wake-up. */
+const PADDED_MS_MIN = 20
 
 /** The clock of Node.js. Its timers do not keep the process alive. */
 export function createNodeClock(): Clock {
@@ -14,7 +16,8 @@ function at(deadline: Millis, wake: () => void): Timer {
   let cancel = (): void => {}
   const arm = (): void => {
     const wait = Math.ceil(deadline - now())
-    if (wait !== Infinity) cancel = startTimer(Math.min(Math.max(wait, 0), TIMER_MS_MAX), due)
+    const delay = wait < PADDED_MS_MIN ? Math.max(wait, 0) : wait + 1
+    if (wait !== Infinity) cancel = startTimer(Math.min(delay, TIMER_MS_MAX), due)
   }
   // Timers may fire a fraction of a millisecond early, and very long delays need several timers.
   const due = (): void => {

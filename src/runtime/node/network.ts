@@ -43,6 +43,8 @@ const DONES_COMPACTED = 256
 /** From this size on, a response's first WAKING_BYTES are sent separately, to wake the peer early. */
 const WAKING_BYTES_MIN = 16 * 1024
 const WAKING_BYTES = 512
+/** Node.js takes smaller buffers from a shared one. */
+const JOINED_BYTES_MAX = 4096
 
 /** `write` returns false when at least this many bytes are waiting. */
 const HIGH_WATER_BYTES = 64 * 1024
@@ -246,6 +248,13 @@ function adopt(source: { handle: Handle } | { fd: number }, shared: Shared, loca
   return connection
 }
 
+/** Copying a few small responses into one is cheaper than passing them through the stream of Node.js. */
+function joinedIfSmall(chunks: readonly Uint8Array[]): readonly Uint8Array[] {
+  let bytes = 0
+  for (const chunk of chunks) bytes += chunk.length
+  return bytes < JOINED_BYTES_MAX ? [Buffer.concat(chunks, bytes)] : chunks
+}
+
 class NodeConnection implements Connection {
   readonly remoteAddress: string
   readonly remotePort: number
@@ -384,6 +393,7 @@ class NodeConnection implements Connection {
       return false
     }
 
+    if (chunks.length > 1) chunks = joinedIfSmall(chunks)
     const sent = chunks.length === 1 ? this.#writeDirectly(chunks[0]!) : 0
     if (sent > 0 && sent === chunks[0]!.length) {
       done?.()

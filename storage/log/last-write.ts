@@ -1,0 +1,77 @@
+import type { Segment } from '../segment/segment.js'
+import type { ReadLocation } from './log-types.js'
+
+const RING_BYTES = 128 * 1024
+/** For a larger write, a system call is a small part of the cost of reading it. */
+const WRITE_BYTES_MAX = 8 * 1024
+
+/** The memory in which all logs of a directory keep their last writes. New writes overwrite the oldest. */
+export class WriteRing {
+  #bytes: Buffer | null = null
+  /** How many bytes have passed through the ring. A *mark* is a value of this counter. */
+  #end = 0
+
+  /** Copies `source[start, end)` into the ring, and returns the mark of its first byte. */
+  add(source: Buffer, start: number, end: number): number {
+    const room = RING_BYTES - (this.#end % RING_BYTES)
+    const mark = end - start > room ? this.#end + room : this.#end
+    this.#bytes ??= Buffer.allocUnsafeSlow(RING_BYTES)
+    this.#end = mark + source.copy(this.#bytes, mark % RING_BYTES, start, end)
+    return mark
+  }
+
+  has(mark: number): boolean {
+    return this.#end - mark <= RING_BYTES
+  }
+
+  copy(mark: number, length: number, target: Buffer, at: number): number {
+    const start = mark % RING_BYTES
+    return this.#bytes!.copy(target, at, start, start + length)
+  }
+}
+
+/**
+ * Keeps the last write of a log if it is small, so that followers and consumers that keep up get it without a system
+ * call. A write is copied only if somebody has read the one before it, so a log without such readers pays nothing.
+ */
+export class LastWrite {
+  readonly #ring: WriteRing
+  #segment: Segment | null = null
+  #truncations = 0
+  #position = 0
+  #end = 0
+  /** Where the write is in the ring; -1 if it was not copied. */
+  #mark = -1
+  #wasRead = false
+
+  constructor(ring: WriteRing) {
+    this.#ring = ring
+  }
+
+  /** Notes that `segment` now ends with `source[start, end)`. */
+  note(segment: Segment, source: Buffer, start: number, end: number): void {
+    this.#mark = this.#wasRead && end - start <= WRITE_BYTES_MAX ? this.#ring.add(source, start, end) : -1
+    this.#wasRead = false
+    this.#segment = segment
+    this.#truncations = segment.truncations
+    this.#end = segment.size
+    this.#position = segment.size - (end - start)
+  }
+
+  has(location: ReadLocation): boolean {
+    return this.#mark !== -1 && this.#covers(location) && this.#ring.has(this.#mark)
+  }
+
+  /** Copies the located bytes if they are kept, and returns whether it did. */
+  readInto(location: ReadLocation, target: Buffer, at: number): boolean {
+    this.#wasRead ||= this.#covers(location)
+    if (!this.has(location)) return false
+    const { position, length } = location
+    return this.#ring.copy(this.#mark + position - this.#position, length, target, at) === length
+  }
+
+  #covers({ segment, truncations, position, length }: ReadLocation): boolean {
+    const isSameFile = segment === this.#segment && truncations === this.#truncations
+    return isSameFile && position >= this.#position && position + length <= this.#end
+  }
+}
