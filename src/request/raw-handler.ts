@@ -71,6 +71,8 @@ export interface Channel extends WorkSource {
    * the memory limit for requests. Returns null if the request is in the shared receive buffer, which cannot be kept.
    */
   keepBuffer?(buffer: Buffer): (() => void) | null
+  /** Lends a pooled buffer of at least `bytes`. After `release`, it is freed when staged records have been written. */
+  borrowBuffer?(bytes: number): { readonly buffer: Buffer; readonly release: () => void }
   /** Set by Produce if the client's requests have many partitions. The connection then reads into a larger buffer. */
   hasWideRequests?: boolean
   /** While the broker sends clients away, this makes the next request to a replica close the connection. */

@@ -7,8 +7,7 @@ const SMALLEST_LOG2 = 14
 const LARGEST_LOG2 = 24
 const CLASSES = LARGEST_LOG2 - SMALLEST_LOG2 + 1
 
-/** Limits the number of unused buffers of one size, and the bytes of all. A fetch response of 50 MiB must fit. */
-const KEPT_MAX = 64
+/** Limits the bytes of all unused buffers. A fetch response of 50 MiB must fit. */
 const KEPT_BYTES_MAX = 64 * 1024 * 1024
 
 /**
@@ -42,7 +41,7 @@ export class BufferPool {
     bufferGuard()?.onRelease(buffer)
     const free = this.#free[index]!
     // Always keep one buffer of a size, so that other sizes cannot crowd it out.
-    if (free.length >= KEPT_MAX || (free.length > 0 && this.idleBytes + buffer.length > KEPT_BYTES_MAX)) return
+    if (free.length > 0 && this.idleBytes + buffer.length > KEPT_BYTES_MAX) return
     free.push(buffer)
     this.idleBytes += buffer.length
   }

@@ -198,6 +198,12 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     return this.#partial.keep(buffer)
   }
 
+  borrowBuffer(bytes: number): { readonly buffer: Buffer; readonly release: () => void } {
+    const buffer = this.#host.pool.take(bytes)
+    this.#host.budget.take(buffer.length)
+    return { buffer, release: () => this.#host.releaseAfterWrites(buffer, 0) }
+  }
+
   yieldReading(): (() => void) | null {
     if (this.#isYielding) return null
     this.#isYielding = true

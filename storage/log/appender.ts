@@ -1,4 +1,3 @@
-import { LastWrite } from './last-write.js'
 import * as batch from '#protocol/records/batch.js'
 import { coordinatorEpochOf, readControlMarker } from '#protocol/records/control.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
@@ -8,6 +7,7 @@ import { baseOffsetAt, lastOffsetAt, leaderEpochAt, maxTimestampAt } from '../se
 import { RELATIVE_OFFSET_MAX, type Segment } from '../segment/segment.js'
 import type { EpochEntry } from './epoch-history.js'
 import { expectOrderedBounds } from './invariants.js'
+import { LastWrite } from './last-write.js'
 import type { LogConfig } from './log-config.js'
 import { newSegment } from './log-loader.js'
 import type { LogState } from './log-state.js'

@@ -1,4 +1,3 @@
-import { WriteRing } from './last-write.js'
 import type { CheckpointFile } from '../checkpoints/checkpoint-file.js'
 import type { Lineage } from '../checkpoints/lineage.js'
 import { ColdRead, type DirectoryIo } from '../directory-io.js'
@@ -10,6 +9,7 @@ import { DamageError } from '../segment/damage.js'
 import { HeaderCursor } from '../segment/header-cursor.js'
 import { IndexPageCache } from '../segment/index-page-cache.js'
 import { SetAsideStore } from '../set-aside/store.js'
+import { WriteRing } from './last-write.js'
 
 export interface LogEnvironmentOptions {
   readonly io: DirectoryIo

@@ -163,6 +163,10 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     return this.queue.isFull
   }
 
+  get hasBacklog(): boolean {
+    return this.#data.write.waiting > 0
+  }
+
   onInlineAppend(startedAt: number, endedAt: number): void {
     if (endedAt - startedAt < SLOW_APPEND_MS) return
     this.device = 'doubtful'

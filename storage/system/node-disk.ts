@@ -1,4 +1,3 @@
-import { NodeProbe } from './node-probe.js'
 import * as fs from 'node:fs'
 import {
   type DirectoryEntry,
@@ -15,6 +14,7 @@ import { DescriptorCloser, flagsOf, isWindows, writeFully } from './node-descrip
 import { type FileTable, NodeFile } from './node-file.js'
 import { makeFolders, readWholeFile, removeTree, secondsOf } from './node-files.js'
 import { loadFileLocks, lockFile } from './node-lock.js'
+import { NodeProbe } from './node-probe.js'
 import { Replacement } from './node-replacement.js'
 import { readSpace } from './node-space.js'
 import { type LockedDirectory, nodeThreads } from './node-threads.js'

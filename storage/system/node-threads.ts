@@ -1,13 +1,13 @@
-import { NodeProbe } from './node-probe.js'
-import { parentOf } from '../durable-directory.js'
 import { release } from 'node:os'
 import { type DiskThreads, isMissing } from '../disk.js'
+import { parentOf } from '../durable-directory.js'
 import { offLoop } from './node-calls.js'
 import { flagsOf } from './node-descriptors.js'
 import { type FileTable, NodeFile } from './node-file.js'
 import { secondsOf } from './node-files.js'
 import { NodeGroupWriter } from './node-group-writer.js'
 import { loadLinuxCalls } from './node-linux-calls.js'
+import { NodeProbe } from './node-probe.js'
 import { readSpaceOffLoop } from './node-space.js'
 
 /** What a disk keeps for a log directory while it holds its lock. */

@@ -1,7 +1,7 @@
-import { emptyList } from '../../base/lists.js'
 import { writeInt16, writeInt32, writeInt64 } from '#protocol/records/batch.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { LogFileRange } from '#storage/log/log-range.js'
+import { emptyList } from '../../base/lists.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
 import type { FileRange } from '../../runtime/ports.js'
 import { CURRENT_LEADER_BYTES, encodeEndpoints, writeCurrentLeader, writeEndpoints } from '../partition/leader-hint.js'

@@ -60,11 +60,11 @@ export class LogRetention {
     return log.planRetention(this.#replicas.expiryTime(), highWatermark)
   }
 
-  #delete(partition: Partition): void {
+  #delete(partition: Partition, endOffset = Infinity): void {
     const { log, name } = partition
     const deleted = log.deleteOldSegments(
       this.#replicas.wallTime(),
-      partition.highWatermark,
+      Math.min(partition.highWatermark, endOffset),
       this.#replicas.expiryTime(),
     )
     if (deleted.length === 0) return
@@ -122,9 +122,11 @@ export class LogRetention {
         if (preparing === null) break
         await preparing
       }
+      // Segments that have expired meanwhile stay until the next check. Releasing them now would make appends wait.
+      const hasGrown = released > 0 && plan !== null && releasedOffset(log, plan) > 0
       // Leave a compacted log to the log cleaner, so that deletion cannot overlap a compaction. Its next round will
       // find the data that was just loaded in memory.
-      if (!isGone() && !partition.config.cleanupPolicy.compact) this.#delete(partition)
+      if (!isGone() && !partition.config.cleanupPolicy.compact) this.#delete(partition, hasGrown ? released : Infinity)
     } finally {
       // The retention may have been raised meanwhile.
       log.relistKept()

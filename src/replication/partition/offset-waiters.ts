@@ -1,5 +1,5 @@
-import { emptyList } from '../../base/lists.js'
 import type { ErrorCode } from '#protocol/errors.js'
+import { emptyList } from '../../base/lists.js'
 
 /** A request that waits until all records before `endOffset` are committed or stored on disk. */
 export interface OffsetWaiter {

@@ -1,5 +1,5 @@
-import { emptyList } from '../../base/lists.js'
 import { ErrorCode } from '#protocol/errors.js'
+import { emptyList } from '../../base/lists.js'
 import type { Channel } from '../../request/raw-handler.js'
 import type { Partition } from '../partition/partition.js'
 import { changeToError } from './produce-response.js'

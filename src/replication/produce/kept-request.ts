@@ -1,6 +1,9 @@
 import type { Channel, RawRequest } from '../../request/raw-handler.js'
 import type { RequestContext } from '../../request/request-context.js'
 
+/** A larger copy uses a pooled buffer. New buffers of that size would cause one full garbage collection after another. */
+const BORROWED_BYTES_MIN = 12 * 1024
+
 /**
  * Keeps a request's bytes valid across event loop turns. Takes over the request's own buffer if there is one, and
  * otherwise copies the bytes out of the shared receive buffer.
@@ -14,18 +17,21 @@ export class KeptRequest implements RawRequest {
   readonly clientIdAt: number
   readonly clientIdBytes: number
   readonly channel: Channel
-  /** The size of the copied request; 0 if the request kept its own buffer. */
+  /** The memory that the caller must account for; 0 if the connection does that. */
   readonly copiedBytes: number
   readonly #context: RequestContext
   readonly #release: (() => void) | null
 
   constructor(request: RawRequest) {
     const { buffer, clientIdAt, end, channel } = request
-    this.#release = channel.keepBuffer?.(buffer) ?? null
-    const isCopied = this.#release === null
+    const release = channel.keepBuffer?.(buffer) ?? null
+    const isCopied = release === null
     const shift = isCopied ? clientIdAt : 0
-    this.buffer = isCopied ? Buffer.from(buffer.subarray(clientIdAt, end)) : buffer
-    this.copiedBytes = isCopied ? this.buffer.length : 0
+    const loan = isCopied && end - shift >= BORROWED_BYTES_MIN ? channel.borrowBuffer?.(end - shift) : undefined
+    this.#release = loan?.release ?? release
+    this.buffer = isCopied ? (loan?.buffer ?? Buffer.allocUnsafe(end - shift)) : buffer
+    if (isCopied) buffer.copy(this.buffer, 0, shift, end)
+    this.copiedBytes = this.#release === null ? this.buffer.length : 0
     this.start = request.start - shift
     this.end = end - shift
     this.apiVersion = request.apiVersion
