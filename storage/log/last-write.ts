@@ -4,6 +4,8 @@ import type { ReadLocation } from './log-types.js'
 const RING_BYTES = 128 * 1024
 /** For a larger write, a system call is a small part of the cost of reading it. */
 const WRITE_BYTES_MAX = 8 * 1024
+/** A reader that comes this long after the first one gets the file's bytes, and so reveals any damage of them. */
+const SERVED_MS = 50
 
 /** The memory in which all logs of a directory keep their last writes. New writes overwrite the oldest. */
 export class WriteRing {
@@ -42,7 +44,7 @@ export class LastWrite {
   #end = 0
   /** Where the write is in the ring; -1 if it was not copied. */
   #mark = -1
-  #wasRead = false
+  #firstReadAt = Infinity
 
   constructor(ring: WriteRing) {
     this.#ring = ring
@@ -50,28 +52,26 @@ export class LastWrite {
 
   /** Notes that `segment` now ends with `source[start, end)`. */
   note(segment: Segment, source: Buffer, start: number, end: number): void {
-    this.#mark = this.#wasRead && end - start <= WRITE_BYTES_MAX ? this.#ring.add(source, start, end) : -1
-    this.#wasRead = false
+    const isWanted = this.#firstReadAt !== Infinity && end - start <= WRITE_BYTES_MAX
+    this.#mark = isWanted ? this.#ring.add(source, start, end) : -1
+    this.#firstReadAt = Infinity
     this.#segment = segment
     this.#truncations = segment.truncations
     this.#end = segment.size
     this.#position = segment.size - (end - start)
   }
 
-  has(location: ReadLocation): boolean {
-    return this.#mark !== -1 && this.#covers(location) && this.#ring.has(this.#mark)
-  }
-
-  /** Copies the located bytes if they are kept, and returns whether it did. */
-  readInto(location: ReadLocation, target: Buffer, at: number): boolean {
-    this.#wasRead ||= this.#covers(location)
-    if (!this.has(location)) return false
+  /** Copies the located bytes if they are kept, and returns whether it did. `now` is monotonic time. */
+  readInto(location: ReadLocation, target: Buffer, at: number, now: number): boolean {
+    if (!this.#covers(location)) return false
+    this.#firstReadAt = Math.min(this.#firstReadAt, now)
+    if (this.#mark === -1 || !this.#ring.has(this.#mark) || now > this.#firstReadAt + SERVED_MS) return false
     const { position, length } = location
     return this.#ring.copy(this.#mark + position - this.#position, length, target, at) === length
   }
 
-  #covers({ segment, truncations, position, length }: ReadLocation): boolean {
-    const isSameFile = segment === this.#segment && truncations === this.#truncations
+  #covers({ segment, position, length }: ReadLocation): boolean {
+    const isSameFile = segment === this.#segment && segment?.truncations === this.#truncations
     return isSameFile && position >= this.#position && position + length <= this.#end
   }
 }

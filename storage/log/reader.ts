@@ -61,9 +61,7 @@ export class LogReader {
   }
 
   /** Whether the slice is in the page cache. Uses an estimate if the operating system cannot tell. */
-  isCached(location: ReadLocation): boolean {
-    if (this.#appender.lastWrite.has(location)) return true
-    const { segment, position, length } = location
+  isCached({ segment, position, length }: ReadLocation): boolean {
     try {
       const isCached = segment!.file.isCached?.(position, length) ?? null
       return isCached ?? this.#state.environment.isCached(segment!.appendMark - segment!.size + position)
@@ -176,7 +174,6 @@ export class LogReader {
 
   readInto(location: ReadLocation, target: Buffer, at: number): number {
     if (isOutdated(location)) throw outdatedError(this.#state)
-    if (this.#appender.lastWrite.readInto(location, target, at)) return location.length
     try {
       return this.#whole(location, location.segment!.file.readInto(target, at, location.length, location.position))
     } catch (error) {

@@ -172,7 +172,7 @@ export class FetchHandler {
       if (operation.park(deadline)) return
     }
     operation.leaveLoads()
-    this.#respond(operation)
+    this.#respond(operation, now)
   }
 
   /** Responds to an unknown isolation level with an error, as Kafka does. */
@@ -360,9 +360,9 @@ export class FetchHandler {
     return bytes > 0 && isOnOlderSegment(asked, log, bound) ? parameters.minBytes : Math.min(bytes, asked.maxBytes)
   }
 
-  #respond(operation: FetchOperation): void {
+  #respond(operation: FetchOperation, now: Millis): void {
     const { version, correlationId } = operation
-    const { results, sessionId, errorCode, throttleMs } = (operation.outcome ??= this.#outcome(operation))
+    const { results, sessionId, errorCode, throttleMs } = (operation.outcome ??= this.#outcome(operation, now))
     // Old versions have no top-level error code. They need none, because only fetch sessions cause such errors.
     const head = {
       version,
@@ -375,9 +375,9 @@ export class FetchHandler {
     const rangeBytesMin = sendsFiles(operation, partitions) ? RANGE_BYTES_MIN : Infinity
     const response = new FetchResponseWriter(this.#options.pool, head, partitions, rangeBytesMin)
     this.#options.budget.take(response.bufferBytes)
-    if (!this.#fill(operation, response)) {
+    if (!this.#fill(operation, response, now)) {
       this.#release(response)
-      this.#respond(operation)
+      this.#respond(operation, now)
       return
     }
     if (operation.parameters.replicaId >= 0) {
@@ -403,14 +403,14 @@ export class FetchHandler {
   }
 
   /** Copies the records into the response. Returns false if the records of a partition could not be read. */
-  #fill(operation: FetchOperation, response: FetchResponseWriter): boolean {
+  #fill(operation: FetchOperation, response: FetchResponseWriter, now: Millis): boolean {
     let isComplete = true
     for (const piece of response.pieces) {
       const { partition: asked, from, length, target, at } = piece
       try {
         if (asked.load !== null) asked.load.buffer!.copy(target, at, from, from + length)
         else if (asked.remote !== null) asked.remote.copy(target, at, from, length)
-        else if (asked.bytes > 0 && !this.#takeAhead(piece)) readPiece(piece)
+        else if (asked.bytes > 0 && !this.#takeAhead(piece)) readPiece(piece, now)
       } catch (error) {
         isComplete = false
         this.#withdraw(operation, asked, error)
@@ -433,12 +433,12 @@ export class FetchHandler {
   }
 
   /** Decides which partitions and session id to return. A throttled consumer gets no partitions or new session. */
-  #outcome({ partitions, unknown, context, channel, parameters }: FetchOperation): FetchOutcome {
+  #outcome({ partitions, unknown, context, channel, parameters }: FetchOperation, now: Millis): FetchOutcome {
     const throttleMs = parameters.replicaId >= 0 ? 0 : (channel.throttle?.onFetch(totalBytes(partitions)) ?? 0)
     const results = throttleMs > 0 ? [] : unknown.length === 0 ? partitions.slice() : partitions.concat(unknown)
     if (throttleMs > 0 && context.kind === 'full')
       return { results, sessionId: 0, errorCode: ErrorCode.NONE, throttleMs }
-    const { sessionId, errorCode } = this.#options.sessions.close(context, results, this.#options.clock.now())
+    const { sessionId, errorCode } = this.#options.sessions.close(context, results, now)
     return { results, sessionId, errorCode, throttleMs }
   }
 
@@ -508,8 +508,10 @@ function totalBytes(partitions: readonly FetchPartition[]): number {
   return bytes
 }
 
-function readPiece({ partition, from, length, target, at }: RecordPiece): void {
+function readPiece({ partition, from, length, target, at }: RecordPiece, now: Millis): void {
   const log = partition.log!
-  const read = log.io.withoutWaiting(() => log.readInto(sliceLocation(partition.location!, from, length), target, at))
+  const slice = sliceLocation(partition.location!, from, length)
+  if (log.readLastWrite(slice, target, at, now)) return
+  const read = log.io.withoutWaiting(() => log.readInto(slice, target, at))
   if (read !== length) throw shortRead(read, length)
 }

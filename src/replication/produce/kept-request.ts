@@ -1,7 +1,7 @@
 import type { Channel, RawRequest } from '../../request/raw-handler.js'
 import type { RequestContext } from '../../request/request-context.js'
 
-/** A larger copy uses a pooled buffer. New buffers of that size would cause one full garbage collection after another. */
+/** A larger copy uses a pooled buffer. New buffers of that size would cause frequent full garbage collections. */
 const BORROWED_BYTES_MIN = 12 * 1024
 
 /**

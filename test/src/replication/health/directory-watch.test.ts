@@ -63,29 +63,30 @@ async function watched() {
     run('write', 1)
     await clock.advance(500)
   }
-  return { clock, logger, device, directory, io, watch, changes, run, repeat, recover, use }
+  const verdict = () => (clock.now() >= io.doubtfulFrom ? 'doubtful' : io.device)
+  return { clock, logger, device, directory, io, verdict, watch, changes, run, repeat, recover, use }
 }
 
 test('an idle directory is probed once a second, and queues appends until a fresh probe is answered', async () => {
-  const { clock, device, io, run } = await watched()
+  const { clock, device, verdict, run } = await watched()
   await clock.advance(5000)
-  assert.deepEqual([device.probes, io.device], [6, 'doubtful'])
+  assert.deepEqual([device.probes, verdict()], [6, 'doubtful'])
   run('write', 1)
   await clock.advance(1)
-  assert.deepEqual([device.probes, io.device], [7, 'doubtful'])
+  assert.deepEqual([device.probes, verdict()], [7, 'doubtful'])
   await clock.advance(1)
-  assert.equal(io.device, 'fast')
+  assert.equal(verdict(), 'fast')
   await clock.advance(500)
-  assert.deepEqual([device.probes, io.device], [7, 'doubtful'])
+  assert.deepEqual([device.probes, verdict()], [7, 'doubtful'])
 })
 
 test('a device that stands still makes appends queue within 75 ms, is stalled at the limit, and recovers', async () => {
-  const { clock, logger, device, io, watch, changes, recover, use } = await watched()
+  const { clock, logger, device, verdict, watch, changes, recover, use } = await watched()
   await use()
-  assert.deepEqual([io.device, watch.state], ['fast', 'healthy'])
+  assert.deepEqual([verdict(), watch.state], ['fast', 'healthy'])
   device.probeMs = Infinity
   await clock.advance(75)
-  assert.equal(io.device, 'doubtful')
+  assert.equal(verdict(), 'doubtful')
   await clock.advance(1875)
   assert.equal(watch.state, 'slow')
   await clock.advance(150)
@@ -94,9 +95,9 @@ test('a device that stands still makes appends queue within 75 ms, is stalled at
   await clock.advance(1000)
   assert.equal(watch.state, 'stalled')
   await clock.advance(1000)
-  assert.deepEqual([io.device, watch.state], ['fast', 'slow'])
+  assert.deepEqual([verdict(), watch.state], ['fast', 'slow'])
   await clock.advance(4000)
-  assert.deepEqual([io.device, watch.state, changes], ['fast', 'healthy', ['stalled', 'slow']])
+  assert.deepEqual([verdict(), watch.state, changes], ['fast', 'healthy', ['stalled', 'slow']])
   assert.deepEqual(
     logger.lines.map(({ level }) => level),
     ['info', 'warn', 'info'],
@@ -155,14 +156,14 @@ test('a saturated device is only slow, also if writes and syncs take seconds', a
 })
 
 test('a busy or frozen event loop does not look like a slow disk, and does not hide a stalled one', async () => {
-  const { clock, device, watch, logger, io, use } = await watched()
+  const { clock, device, watch, logger, verdict, use } = await watched()
   await use()
   for (const turnMs of [300, 10_000]) {
     // A probe needs a turn of the loop for each of its three steps.
     device.timersLateMs = turnMs
     device.probeMs = 3.5 * turnMs
     await clock.advance(8 * turnMs)
-    assert.deepEqual([watch.state, logger.lines, io.device], ['healthy', [], 'fast'])
+    assert.deepEqual([watch.state, logger.lines, verdict()], ['healthy', [], 'fast'])
   }
   device.timersLateMs = 300
   device.probeMs = Infinity
@@ -171,17 +172,17 @@ test('a busy or frozen event loop does not look like a slow disk, and does not h
 })
 
 test('one short block of an append is tolerated, and further ones queue appends for 20 times as long', async () => {
-  const { clock, io, watch, use } = await watched()
+  const { clock, io, verdict, watch, use } = await watched()
   await use()
   io.onBlocked!(200)
-  assert.equal(io.device, 'doubtful')
+  assert.equal(verdict(), 'doubtful')
   await clock.advance(100)
-  assert.equal(io.device, 'fast')
+  assert.equal(verdict(), 'fast')
   io.onBlocked!(105)
   await clock.advance(900)
-  assert.deepEqual([io.device, watch.state], ['doubtful', 'healthy'])
+  assert.deepEqual([verdict(), watch.state], ['doubtful', 'healthy'])
   await clock.advance(200)
-  assert.equal(io.device, 'fast')
+  assert.equal(verdict(), 'fast')
 })
 
 for (const [traffic, appendedBytes, probeMs, expected] of [
@@ -192,29 +193,29 @@ for (const [traffic, appendedBytes, probeMs, expected] of [
   ['heavy', 1_000_000, 600, 'doubtful'],
 ] as const) {
   test(`under ${traffic} traffic, a device whose probes take ${probeMs} ms stays ${expected}`, async () => {
-    const { clock, device, io, use } = await watched()
+    const { clock, device, verdict, use } = await watched()
     Object.assign(device, { appendedBytes, probeMs })
     await use()
     for (let step = 0; step < 500; step++) {
       await clock.advance(7)
-      assert.equal(io.device, expected)
+      assert.equal(verdict(), expected)
     }
     device.probeMs = Infinity
     await clock.advance(expected === 'busy' ? 300 : 75)
-    assert.equal(io.device, 'doubtful')
+    assert.equal(verdict(), 'doubtful')
   })
 }
 
 test('appends are queued while a write hangs, although probes are answered', async () => {
-  const { clock, io, run, use } = await watched()
+  const { clock, verdict, run, use } = await watched()
   await use()
   run('write', 1000)
   await clock.advance(110)
-  assert.equal(io.device, 'doubtful')
+  assert.equal(verdict(), 'doubtful')
   await clock.advance(880)
-  assert.equal(io.device, 'doubtful')
+  assert.equal(verdict(), 'doubtful')
   await clock.advance(110)
-  assert.equal(io.device, 'fast')
+  assert.equal(verdict(), 'fast')
 })
 
 test('the watch of a directory that fails ends, and with it the stall', async () => {
