@@ -36,6 +36,7 @@ export function positive(help: string, fallback: number): Flag<number> {
 /** The flags that several benchmarks have. */
 export const ONLY = text('WORD,...', 'only rows whose name contains one of the words', '')
 export const EXCEPT = text('WORD,...', 'leave out the rows whose name contains one of the words', '')
+export const BESIDE = text('REV', 'also measure the load of this commit, or of a folder that is already built')
 export const SKIP_KAFKA = toggle('only measure Ottla')
 export const roundsFlag = (fallback: number) => positive('the number of rounds', fallback)
 

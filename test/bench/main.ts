@@ -2,6 +2,7 @@
  * npm run bench -- [options]             compares one broker with Apache Kafka
  * npm run bench -- cluster [options]     compares three nodes with Apache Kafka
  * npm run bench -- production [options]  compares three nodes with Apache Kafka: TLS, real clients and catch-ups
+ * npm run bench -- everyday [options]    compares three nodes with Apache Kafka: small records and default clients
  * npm run bench -- sick [options]        measures how long clients pause while one node, disk or link is sick
  * npm run bench -- volume [options]      compares a node that has 3 GiB with one that has 30 GiB
  * npm run bench -- transactions [options] compares one broker with Apache Kafka, with transactional producers
@@ -32,6 +33,7 @@ import { compareWithCommit } from './against/main.js'
 import { autoBalanceBench } from './auto-balance/main.js'
 import { backupBench } from './backup.js'
 import { clusterBench } from './cluster/main.js'
+import { everydayBench } from './everyday/main.js'
 import { filterBench } from './filter/main.js'
 import { groupsBench } from './groups/main.js'
 import { mirrorBench } from './mirror/main.js'
@@ -71,6 +73,7 @@ const args = process.argv.slice(2).filter(arg => arg !== '--write')
 if (args.some(arg => /^--against(=|$)/.test(arg))) await compareWithCommit(args)
 else if (args[0] === 'cluster') await clusterBench(args.slice(1))
 else if (args[0] === 'production') await productionBench(args.slice(1))
+else if (args[0] === 'everyday') await everydayBench(args.slice(1))
 else if (args[0] === 'sick') await sickBench(args.slice(1))
 else if (args[0] === 'volume') await volumeBench(args.slice(1))
 else if (args[0] === 'transactions') await transactionBench(args.slice(1))

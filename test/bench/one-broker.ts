@@ -1,10 +1,11 @@
 import { join } from 'node:path'
 import { number, toggle } from '../harness/flags.js'
+import { kindsBeside } from './against/build.js'
 import { alternate, byName, describeTiming, type Timing, turns, warmUp } from './alternate.js'
 import { discard, floorOf, type Kind, kafka, ottla, type Running, start } from './brokers.js'
 import { CATCH_UP_WORKS } from './catch-up.js'
 import { EVENT_WORKS } from './events.js'
-import { EXCEPT, readFlags, turnFlags } from './flags.js'
+import { BESIDE, EXCEPT, readFlags, turnFlags } from './flags.js'
 import { MANY_PRODUCER_WORKS } from './many-producers.js'
 import { describeRounds } from './page.js'
 import { createPartitions, untilServed } from './partitions.js'
@@ -25,6 +26,7 @@ the other. All works share --warm. The rows are the works of TABLES, "start" and
 
 const FLAGS = {
   ...turnFlags(6, 60),
+  beside: BESIDE,
   'run-in': number('seconds of the same work before each measurement; see works.ts', RUN_IN_SECONDS),
   except: EXCEPT,
   floor: toggle('also measure the C program in floor.c, which can only produce and fetch'),
@@ -54,7 +56,7 @@ export async function brokerBench(args: readonly string[]): Promise<void> {
     seconds: values.seconds,
     warmSeconds: values.warm,
     runInSeconds: values['run-in'],
-    kinds: [ottla, ...(values['skip-kafka'] ? [] : [kafka]), ...floor],
+    kinds: [ottla, ...(values['skip-kafka'] ? [] : [kafka]), ...floor, ...kindsBeside(values.beside, folder)],
     folder,
     load: compileLoad(folder),
     isAlone: values.alone,

@@ -28,6 +28,7 @@ export async function createTopics(
   partitions: number,
   replicationFactor = 1,
   onCreated: (topics: number) => void = () => {},
+  configs: Readonly<Record<string, string>> = {},
 ): Promise<void> {
   const peer = await connectTo(port, { clientId: 'bench', requestTimeoutMs: 120_000 })
   try {
@@ -35,7 +36,7 @@ export async function createTopics(
       const some = names.slice(from, from + TOPICS_OF_A_REQUEST)
       const response = await peer.send(CreateTopics, 7, {
         timeoutMs: 120_000,
-        topics: some.map(name => newTopic(name, partitions, replicationFactor)),
+        topics: some.map(name => newTopic(name, partitions, replicationFactor, configs)),
       })
       // If a controller fails, the broker sends the request to the next one, where the topics may already exist.
       const failed = response.topics.find(({ errorCode }) => !EXISTS.has(errorCode))

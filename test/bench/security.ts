@@ -8,9 +8,10 @@ import { writeCertificates } from '#src/cli/certificates.js'
 import type { Peer } from '#src/peers/peer.js'
 import { number } from '../harness/flags.js'
 import { connectTo } from '../support/cluster-client.js'
+import { kindsBeside } from './against/build.js'
 import { alternate, describeTiming, type Timing, warmUp } from './alternate.js'
 import { discard, type Kind, kafka, LOG_OPTIONS, OTTLA_MAIN, ottla, ottlaOf, type Running, start } from './brokers.js'
-import { readFlags, turnFlags } from './flags.js'
+import { BESIDE, readFlags, turnFlags } from './flags.js'
 import { describeRounds, publish } from './page.js'
 import { compileSecureLoad, formatTable, publishRows, type Row, temporaryFolder } from './table.js'
 import { type Figure, fill, type Measurable, perCpu, rate, requestsPerCpuSecond, type Work } from './works.js'
@@ -20,6 +21,7 @@ The brokers take turns. --warm applies to each work.`
 
 const FLAGS = {
   ...turnFlags(2, 20),
+  beside: BESIDE,
   'run-in': number('seconds of the same work before each measurement; see works.ts', 3),
 }
 
@@ -80,7 +82,8 @@ export async function securityBench(args: readonly string[]): Promise<void> {
     load: compileSecureLoad(folder),
   }
   const works = AGAINST_KAFKA.filter(isWanted)
-  const compared = await kafkaRows(setting, values['skip-kafka'] ? [ottla] : [ottla, kafka], works)
+  const kinds = [ottla, ...(values['skip-kafka'] ? [] : [kafka]), ...kindsBeside(values.beside, folder)]
+  const compared = await kafkaRows(setting, kinds, works)
   publishRows('security', compared, `${describeTiming(setting)} with each work`, works.length === AGAINST_KAFKA.length)
   const rows: Row[] = []
   for (const feature of FEATURES.filter(isWanted)) rows.push(...(await featureRows(setting, feature)))

@@ -29,9 +29,12 @@ export function publishRows(marker: string, rows: readonly Row[], method: string
 
 /** A ratio above 1 means that `ourName` is better. */
 export function formatTable(rows: readonly Row[], ourName = 'Ottla', theirName = 'Kafka'): string {
+  const hasEarlier = rows.some(({ values }) => values.has('Earlier'))
+  const more = [...(theirName === 'Kafka' ? ['Better'] : []), ...(hasEarlier ? ['Earlier', 'Ratio to it'] : [])]
+  const earlier = (one: Row) => (hasEarlier ? compare(one, ourName, 'Earlier').slice(-2) : [])
   return formatCells(
-    ['Work', 'Figure', ourName, theirName, 'Ratio', ...(theirName === 'Kafka' ? ['Better'] : [])],
-    rows.map(one => compare(one, ourName, theirName)),
+    ['Work', 'Figure', ourName, theirName, 'Ratio', ...more],
+    rows.map(one => [...compare(one, ourName, theirName), ...earlier(one)]),
   )
 }
 

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import { toGitCommit } from '../../releases/commits.js'
-import { commandOf } from '../brokers.js'
+import { commandOf, type Kind, ottla, ottlaOf } from '../brokers.js'
 
 /** A version of Ottla that can be started. */
 export interface Version {
@@ -17,6 +17,11 @@ export function findOrBuild(source: string, folder: string): Version {
   const main = commandOf(source)
   if (!existsSync(main)) throw new Error(`${source} is not built: ${main} is missing`)
   return { name: basename(resolve(source)), main }
+}
+
+/** Returns the brokers that the flag `--beside` adds to a comparison. */
+export function kindsBeside(source: string | undefined, folder: string): Kind[] {
+  return source === undefined ? [] : [ottlaOf('Earlier', findOrBuild(source, folder).main, ottla.port + 50)]
 }
 
 /**

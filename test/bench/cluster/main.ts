@@ -1,8 +1,9 @@
 import { join } from 'node:path'
 import { number, toggle } from '../../harness/flags.js'
+import { findOrBuild } from '../against/build.js'
 import { alternate, byName, describeTiming, type Timing, warmUp } from '../alternate.js'
 import { discard } from '../brokers.js'
-import { readFlags, turnFlags } from '../flags.js'
+import { BESIDE, readFlags, turnFlags } from '../flags.js'
 import { describeRounds } from '../page.js'
 import {
   compileFloor,
@@ -28,6 +29,7 @@ Words for --only: produce, latency, start, gap, partitions.`
 const FLAGS = {
   ...turnFlags(6, 60),
   partitions: number('the number of partitions for the rows about them', 10_000),
+  beside: BESIDE,
   'skip-ottla': toggle('only measure Kafka'),
   floor: toggle('also measure the C program in floor.c, which can only produce'),
   alone: toggle('run one cluster at a time: each round starts it, warms it up and stops it'),
@@ -44,6 +46,8 @@ const settle = (ms = SETTLE_MS) => new Promise(resolve => setTimeout(resolve, ms
 interface Options extends Timing {
   readonly names: readonly Name[]
   readonly partitions: number
+  /** The script that starts the version of `--beside`. */
+  readonly earlierMain: string | undefined
   readonly hasFloor: boolean
   readonly isAlone: boolean
   readonly isWanted: (name: string) => boolean
@@ -90,6 +94,7 @@ export async function clusterBench(args: readonly string[]): Promise<void> {
     warmSeconds: values.warm,
     names: NAMES.filter(name => !values[`skip-${name === 'Kafka' ? 'kafka' : 'ottla'}`]),
     partitions: values.partitions,
+    earlierMain: values.beside && findOrBuild(values.beside, folder).main,
     hasFloor: values.floor,
     isAlone: values.alone,
     isWanted: name =>
@@ -148,8 +153,9 @@ async function loadRows(folder: string, options: Options): Promise<Row[]> {
   const works = CLUSTER_WORKS.filter(work => options.isWanted(work.name))
   if (works.length === 0) return []
   const measured = new Measurements()
+  const all: readonly Name[] = options.earlierMain === undefined ? options.names : [...options.names, 'Earlier']
   if (options.isAlone) {
-    const turns: (readonly Name[])[] = options.names.map(name => [name])
+    const turns: (readonly Name[])[] = all.map(name => [name])
     if (options.hasFloor) turns.push([])
     for (let round = 0; round < options.rounds; round++) {
       for (const names of turns) {
@@ -157,7 +163,7 @@ async function loadRows(folder: string, options: Options): Promise<Row[]> {
         await measureRounds(folder, names, works, once, measured)
       }
     }
-  } else await measureRounds(folder, options.names, works, options, measured)
+  } else await measureRounds(folder, all, works, options, measured)
   return measured.rows()
 }
 
@@ -187,7 +193,12 @@ async function measureRounds(
   const clusters: Cluster[] = []
   try {
     for (const name of names) {
-      const cluster = startNodes(name, join(folder, `load-${name}`))
+      const cluster = startNodes(
+        name,
+        join(folder, `load-${name}`),
+        {},
+        name === 'Earlier' ? options.earlierMain : undefined,
+      )
       clusters.push(cluster)
       await prepareTopics(name, works)
       await warmUp(options, cluster, works)

@@ -1,4 +1,4 @@
-// A producer and two groups of kafkajs. main.ts describes the input and output.
+// A producer and two groups of kafkajs. application.ts describes the input and output.
 import { createRequire } from 'node:module'
 import { createInterface } from 'node:readline'
 import { setTimeout as pause } from 'node:timers/promises'

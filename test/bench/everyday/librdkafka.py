@@ -1,4 +1,4 @@
-"""A producer and two groups of librdkafka. main.ts describes the input and output."""
+"""A producer and two groups of librdkafka. application.ts describes the input and output."""
 
 import json
 import struct

@@ -1,8 +1,8 @@
-import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { writeCertificates } from '#src/cli/certificates.js'
 import { removeDirectory } from '../brokers.js'
-import { type Cluster, type Name, NODES, type NodeId, portOf, portsOf, startNodesWith } from '../cluster/nodes.js'
+import { CpuMeter } from '../cluster/cpu-meter.js'
+import { type Cluster, type Name, type NodeId, portOf, portsOf, startNodesWith } from '../cluster/nodes.js'
 import { createTopic } from '../cluster/producer.js'
 import type { Row } from '../table.js'
 import { runLoad } from '../works.js'
@@ -27,7 +27,6 @@ export interface Setting {
 /** The topic of the producers, with three replicas. */
 const LIVE_TOPIC = 'live'
 const TLS_PORT_OFFSET = 2
-const TICKS_PER_SECOND = 100
 
 /** Three nodes with default options, and their clients. */
 export class Deployment {
@@ -39,8 +38,7 @@ export class Deployment {
   readonly #folder: string
   readonly #hasTls: boolean
   readonly #clients: Clients[] = []
-  /** CPU seconds by process and thread. Threads that have ended stay, because their process still counts their time. */
-  readonly #compilerThreads = new Map<number, Map<string, number>>()
+  readonly #meter: CpuMeter
 
   constructor(name: Name, setting: Setting, hasTls: boolean) {
     this.name = name
@@ -51,6 +49,7 @@ export class Deployment {
     this.cluster = startNodesWith(name, this.#folder, node =>
       hasTls ? tlsOptions(portOf(name, node), setting.folder) : {},
     )
+    this.#meter = new CpuMeter(this.cluster)
     this.live = this.connect(LIVE_TOPIC)
   }
 
@@ -79,35 +78,14 @@ export class Deployment {
     return join(this.#folder, String(node), 'data')
   }
 
-  /**
-   * The CPU time of nodes, without that of the JVM's compiler threads. Three JVMs on a small machine go on compiling
-   * for longer than any affordable warm-up, whereas a broker in production has long finished.
-   */
-  cpuSeconds(nodes: readonly NodeId[] = NODES): number {
-    return nodes
-      .map(node => this.cluster.processes.get(node)!)
-      .reduce((sum, node) => sum + node.cpuSeconds() - (this.name === 'Kafka' ? this.#compilerSeconds(node.pid) : 0), 0)
+  cpuSeconds(nodes?: readonly NodeId[]): number {
+    return this.#meter.seconds(nodes)
   }
 
   async remove(): Promise<void> {
     for (const clients of this.#clients) clients.close()
     await this.cluster.stop('SIGKILL')
     removeDirectory(this.#folder)
-  }
-
-  #compilerSeconds(pid: number): number {
-    const threads = this.#compilerThreads.get(pid) ?? new Map<string, number>()
-    this.#compilerThreads.set(pid, threads)
-    for (const thread of readdirSync(`/proc/${pid}/task`)) {
-      try {
-        const stat = readFileSync(`/proc/${pid}/task/${thread}/stat`, 'utf8')
-        const fields = /\(C[12] Compiler.*\) (.*)/.exec(stat)?.[1]?.split(' ')
-        if (fields !== undefined) threads.set(thread, (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND)
-      } catch {
-        // The thread has just ended.
-      }
-    }
-    return [...threads.values()].reduce((sum, seconds) => sum + seconds, 0)
   }
 }
 
