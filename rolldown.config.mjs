@@ -1,10 +1,10 @@
-import { parseSync, transformSync } from 'rolldown/utils'
-import { withoutPrivateNames } from './dist/src/cli/packaging/plain-fields.js'
 import { createHash } from 'node:crypto'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { parseSync, transformSync } from 'rolldown/utils'
 import { collectLicenses } from './dist/src/cli/packaging/licenses.js'
 import { findBundledPackages, findInstalledPackages, readManifest } from './dist/src/cli/packaging/packages.js'
+import { withoutPrivateNames } from './dist/src/cli/packaging/plain-fields.js'
 import { buildSbom, SBOM_PATH } from './dist/src/cli/packaging/sbom.js'
 import { consolePage } from './web/build.mjs'
 
@@ -68,7 +68,10 @@ const plainFields = {
   transform(source, id) {
     if (!isHot(id) || !/^(export )?class /m.test(source)) return null
     const renamed = withoutPrivateNames(source, parseSync(id, source).program)
-    const { code, errors } = transformSync(id, renamed, { target: 'es2021', assumptions: { setPublicClassFields: true } })
+    const { code, errors } = transformSync(id, renamed, {
+      target: 'es2021',
+      assumptions: { setPublicClassFields: true },
+    })
     return errors.length === 0 ? code : this.error(errors[0].message)
   },
 }

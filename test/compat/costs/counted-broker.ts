@@ -44,6 +44,8 @@ export interface Variant {
   readonly overrides?: Readonly<Record<string, string>>
   /** A system call that always fails, as if the kernel lacked it. */
   readonly missingCall?: string
+  /** The port of a node of a cluster. Such a node is killed at the end, because a clean stop needs a quorum. */
+  readonly clusterPort?: number
 }
 
 /** Installs strace, and compiles copies.c into the folder. */
@@ -61,9 +63,9 @@ export async function startCountedBroker(
   context: SuiteContext,
   folder: string,
   data: string,
-  { overrides = {}, missingCall }: Variant,
+  { overrides = {}, missingCall, clusterPort }: Variant,
 ): Promise<CountedBroker> {
-  const port = await freePort(2)
+  const port = clusterPort ?? (await freePort(2))
   const traceFile = join(folder, `trace-${port}`)
   const copyCountFile = join(folder, `copies-${port}`)
   writeFileSync(copyCountFile, Buffer.alloc(8))
@@ -78,7 +80,7 @@ export async function startCountedBroker(
   ]
   const nodeOptions = ['--require', join(compatDirectory, 'costs', 'hand-overs.cjs')]
   const broker = await spawnBroker({ port, data, overrides, launcher, nodeOptions })
-  context.defer(() => broker.stop())
+  context.defer(() => broker.stop(clusterPort === undefined ? undefined : 'SIGKILL'))
   const producer = await connectTo(`127.0.0.1:${port}`)
   const consumer = await connectTo(`127.0.0.1:${port}`)
   return {

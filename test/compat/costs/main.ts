@@ -15,6 +15,7 @@ import { cacheDirectory } from '../../harness/folders.js'
 import { defineSuite } from '../../harness/suite.js'
 import { type Budget, budgets, costNames } from './budgets.js'
 import { type CountedBroker, installCounters, startCountedBroker, type Variant } from './counted-broker.js'
+import { startCountedCluster } from './counted-cluster.js'
 import { fillDirectory, type Window, type Work, waitForLeaders, works } from './works.js'
 
 const WINDOWS_MIN = 3
@@ -45,6 +46,8 @@ const setups: readonly Setup[] = [
   },
 ]
 
+const CLUSTER: Setup = { title: 'three nodes together', mode: 'cluster' }
+
 interface Result {
   readonly best: Window
   readonly passed: boolean
@@ -69,11 +72,14 @@ Each figure is the count per request / its budget. ! marks an exceeded budget.`,
         checkSetup(context, await startCountedBroker(context, folder, data, setup), setup, flags.calls),
       )
     }
+    await part(parent, CLUSTER.title, async context =>
+      checkSetup(context, await startCountedCluster(context, folder), CLUSTER, flags.calls),
+    )
   },
 })
 
 async function checkSetup(context: SuiteContext, broker: CountedBroker, { mode, proof }: Setup, listsCalls: boolean) {
-  await waitForLeaders(broker.producer)
+  if (mode !== 'cluster') await waitForLeaders(broker.producer)
   for (const budget of budgets) {
     const [work, budgetMode] = budget
     const isProof = budgetMode === 'default' && proof?.works.includes(work)

@@ -48,6 +48,8 @@ export const works = {
   'catch-up 8 x 256 KiB, cold': broker => countCatchUp(broker, 0),
   'refetch 8 x 16 KiB, all cached': broker => countRefetch(broker, OLD.fileBytes),
   'refetch 8 x 16 KiB, start cached': broker => countRefetch(broker, 2 * MIB),
+  'replicate and tail fetch 300 bytes': broker => countTail(broker, 300, 40),
+  'one idle second': async broker => ({ requests: 1, ...(await broker.count(() => pause(1000))) }),
 } satisfies Record<string, (broker: CountedBroker) => Promise<Window>>
 
 export type Work = keyof typeof works

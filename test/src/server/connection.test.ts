@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { KeptRequest } from '#src/replication/produce/kept-request.js'
 import type { RequestOrder, Response } from '#src/request/raw-handler.js'
 import type { FrameHandler, ServerConnection } from '#src/server/connection.js'
+import { CurrentRequest } from '#src/server/current-request.js'
 import type { ServerLimits } from '#src/server/server.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
 import { TEST_LIMITS } from '../../support/replica-broker.js'
@@ -620,4 +622,32 @@ test('a connection that yields handles what it has read, and reads on only when 
   assert.deepEqual([frames.started.at(-1), transport.isPaused], [4, true])
   readOn[3]!()
   assert.equal(transport.isPaused, false)
+})
+
+test('a close calls the listeners that are still registered, in the order of their registration', async () => {
+  const { server } = await setting()
+  const [connection] = server.connections()
+  const called: string[] = []
+  const listen = (name: string) => connection!.onceClosed(() => called.push(name))
+  listen('alone')()
+  listen('first')
+  listen('dropped')()
+  listen('last')
+  connection!.close()
+  assert.deepEqual(called, ['first', 'last'])
+})
+
+test('a large request that must wait is copied into a pooled buffer, which is charged until its release', async () => {
+  const { server, budget, pool, clock } = await setting()
+  const [connection] = server.connections()
+  const received = Buffer.alloc(70_000, 'record').fill(0, 0, 10)
+  const request = new CurrentRequest()
+  request.begin(connection!, received, 0, received.length)
+  const { left } = budget
+  const kept = new KeptRequest(request)
+  assert.ok(kept.buffer.subarray(kept.start, kept.end).equals(received.subarray(request.start)))
+  assert.deepEqual([left - budget.left, kept.copiedBytes], [kept.buffer.length, 0])
+  kept.release()
+  await clock.settle()
+  assert.deepEqual([budget.left, pool.idleBytes], [left, kept.buffer.length])
 })
