@@ -21,6 +21,7 @@ const HEADLINES = [
   ['Start of a broker', 'an empty broker', 'process start to first response, ms'],
   ['Memory of an idle broker', 'an empty broker', 'idle resident memory, MiB'],
   ['Pause when a leader is killed', '`kill -9` of a leader', 'longest gap, ms'],
+  ['CPU for 100 records/s, 3 nodes', 'librdkafka, 100 records/s', 'share of a core, %'],
   ['Produce 16 KiB batches', 'produce 16 KiB batches', 'throughput, MiB/s'],
   ['Produce 1 MiB batches', 'produce 1 MiB batches', 'throughput, MiB/s'],
   ['Consume from the page cache', 'fetch 1 MiB at a time', 'throughput, MiB/s'],
