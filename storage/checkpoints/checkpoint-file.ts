@@ -87,6 +87,11 @@ export class CheckpointFile {
     await written
   }
 
+  /** Resolves when no asynchronous write is running. */
+  async whenWritten(): Promise<void> {
+    while (this.#writing !== null) await this.#writing
+  }
+
   async #replaceAsync(content: Buffer, isStale: () => boolean): Promise<void> {
     const removeEarlierSeals = addSeal(this.#disk, this.lineage, this.#path, content)
     if (this.lineage !== null) await this.#disk.syncDirectoryAsync(folderOf(this.#path))

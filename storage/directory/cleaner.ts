@@ -164,7 +164,8 @@ export class LogCleaner {
       const result = await compact(log, plan, { nowMs, expiryMs, holdMs, map: createMap(), pace, runJob })
       this.#failures.delete(log)
       if (log.state.integrity.isDirty) log.syncInBackground()
-      if (directory.get(log.topic, log.partition) === log) directory.checkpointCleanerOffset(log, result.endOffset)
+      if (directory.get(log.topic, log.partition) === log)
+        await directory.checkpointCleanerOffsetAsync(log, result.endOffset)
       return { ...report, result }
     } catch (error) {
       if (error instanceof CompactionAbortedError) return report

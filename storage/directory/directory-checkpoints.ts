@@ -107,8 +107,17 @@ export class DirectoryCheckpoints {
   }
 
   writeCleanerOffset(logs: Logs, log: PartitionLog, offset: number): void {
-    const file = this.cleanerOffsets
-    file.write(offsetsOf(logs, (other, name) => (other === log ? offset : file.offsets.get(name))))
+    this.cleanerOffsets.write(this.#withCleanerOffset(logs, log, offset))
+  }
+
+  /** Like `writeCleanerOffset`, but holds up no appends. A truncation that comes before the write voids `offset`. */
+  writeCleanerOffsetAsync(logs: Logs, log: PartitionLog, offset: number): Promise<void> {
+    const isCut = log.state.watchCuts()
+    return this.cleanerOffsets.writeAsync(() => this.#withCleanerOffset(logs, isCut() ? null : log, offset))
+  }
+
+  #withCleanerOffset(logs: Logs, log: PartitionLog | null, offset: number): Offsets {
+    return offsetsOf(logs, (other, name) => (other === log ? offset : this.cleanerOffsets.offsets.get(name)))
   }
 
   get #files(): readonly CheckpointFile[] {

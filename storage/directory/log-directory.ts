@@ -446,6 +446,12 @@ export class LogDirectory {
     this.#guarded('writing cleaner offsets', write)
   }
 
+  /** Like `checkpointCleanerOffset`, but holds up no appends. */
+  checkpointCleanerOffsetAsync(log: PartitionLog, offset: number): Promise<void> {
+    const write = () => this.#checkpoints.writeCleanerOffsetAsync(this.#logs, log, offset)
+    return this.#environment.guardedAsync('writing cleaner offsets', write)
+  }
+
   space(): { totalBytes: number; usableBytes: number } {
     return this.#guarded('reading the free space', () => this.#disk.space(this.path))
   }
@@ -468,6 +474,7 @@ export class LogDirectory {
       this.#guarded('removing the resume points', () => this.#resumeCheckpoint.remove())
       this.checkpoint()
       await this.checkpointHighWatermarks(highWatermarkOf)
+      await this.#checkpoints.cleanerOffsets.whenWritten()
       this.#guarded('writing the clean-shutdown marker', () => writeCleanShutdown(this.#disk, this.path, brokerEpoch))
       await this.#whenWritten()
     } finally {

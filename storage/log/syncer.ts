@@ -90,7 +90,12 @@ export class Syncer {
   }
 
   #queueInBackground(): void {
-    if (!this.#isRunning) this.#state.environment.backgroundSyncs.add(this.#backgroundTask)
+    if (this.#isRunning) return
+    const { backgroundSyncs } = this.#state.environment
+    // A sync for `flush.ms` must not wait behind the rolled segments of all other logs.
+    const isUrgent = this.#background === 'whole'
+    if (isUrgent) backgroundSyncs.promote(this.#backgroundTask)
+    backgroundSyncs.add(this.#backgroundTask, isUrgent)
   }
 
   #wait(): Promise<void> {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { configOf, put, rig, startMs, topicId } from '../support.js'
 import { tiered } from '../tiered-support.js'
-import { segmentsOf } from './support.js'
+import { isPending, reopened, segmentsOf, settled } from './support.js'
 
 test('an offset belongs to the last segment that begins at or below it', () => {
   const { log } = rig()
@@ -80,4 +80,33 @@ test('one scan runs at a time', async () => {
   assert.equal(scans, 1)
   await state.scanOnce(scan)
   assert.equal(scans, 2)
+})
+
+test('a truncation lowers a cleaner offset that is being written, and voids one that waits for its write', async () => {
+  const { log, directory, disk } = await segmentsOf([0, 0, 0, 0])
+  const writes = [2, 3].map(offset => directory.checkpointCleanerOffsetAsync(log, offset))
+  log.truncateTo(1)
+  await Promise.all(writes)
+  assert.equal(disk.readFile('/data/cleaner-offset-checkpoint').toString(), '0\n1\nevents 0 1\n')
+})
+
+test('the write of a cleaner offset holds up no append', async () => {
+  const { log, directory, device } = await reopened(await segmentsOf([0, 0]), 'queued')
+  const release = device.hold('cleaner-offset-checkpoint.async.tmp')
+  const writing = directory.checkpointCleanerOffsetAsync(log, 1)
+  await settled()
+  put(log, ['a'])
+  assert.deepEqual([await isPending(log.whenWritten()), await isPending(writing)], [false, true])
+  release()
+  await writing
+})
+
+test('a shutdown waits for the write of a cleaner offset', async () => {
+  const { log, directory, device } = await segmentsOf([0, 0])
+  const release = device.hold('cleaner-offset-checkpoint.async.tmp')
+  const writing = directory.checkpointCleanerOffsetAsync(log, 1)
+  const closing = directory.close(1, () => 2)
+  assert.equal(await isPending(closing), true)
+  release()
+  await Promise.all([writing, closing])
 })

@@ -387,3 +387,16 @@ test('a flush stays due for a batch that was gathered before a sync began, and w
   await Promise.all([first, second])
   assert.deepEqual([log.recoveryPoint, log.logEndOffset, log.nextFlushDueMs], [3, 4, startMs + 100])
 })
+
+test('a timed flush overtakes the syncs of rolled segments', async () => {
+  const { log } = await segmentsOf([0])
+  const [running, waiting] = [deferred(), deferred()]
+  for (const { promise } of [running, running, waiting, waiting])
+    log.state.environment.backgroundSyncs.add({ run: () => promise })
+  log.roll(startMs)
+  put(log, ['a'])
+  log.syncInBackground()
+  running.resolve()
+  await settled()
+  assert.equal(log.recoveryPoint, log.logEndOffset)
+})
