@@ -548,7 +548,7 @@ export class LogWatcher {
       // Also stop tracking earlier segments whose files a fault has deleted. We get no disk event when retention drops
       // such a segment, because it has no file left to delete.
       const earlier = log?.inOrder().filter(({ baseOffset }) => baseOffset < place.baseOffset) ?? []
-      const isPruned = this.#tieredTopics.has(splitPartition(place.partition)[0]) && isRetention
+      const isPruned = isRetention && !this.isCompacted(place.partition)
       if (isPruned && earlier.every(({ loss }) => loss === 'deleted'))
         for (const { baseOffset } of earlier) log?.files.delete(baseOffset)
       // Also stop tracking the log's last segments if a fault has deleted their files. We get no disk event when
