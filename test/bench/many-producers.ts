@@ -19,6 +19,7 @@ function workOf(name: string, args: readonly string[], figures: Work['figures'],
     topic,
     args: [...ARGS, ...args],
     figures,
+    startsClean: true,
     async prepare(load, broker) {
       await createTopics(broker.kind.port, [topic], PRODUCERS, 1, undefined, configs)
       await runLoad(load, broker, topic, ['ready'], 60)

@@ -41,6 +41,8 @@ export interface Work {
   readonly args: readonly string[]
   /** A comparison with an older commit uses the first two. */
   readonly figures: readonly Figure[]
+  /** Whether the system first writes back all dirty pages, so that no broker pays for those of the one before it. */
+  readonly startsClean?: boolean
   /** Creates the files and topics of the work. It is called once per broker, before the warm-up. */
   prepare?(load: string, broker: Measurable): Promise<void>
   /** Replaces the usual measurement, which is a run-in and then one run of the load generator. */
@@ -133,6 +135,7 @@ export async function measure(
   runInSeconds = RUN_IN_SECONDS,
 ): Promise<Measured> {
   if (work.measure !== undefined) return work.measure(load, broker, seconds)
+  if (work.startsClean) await run('sync')
   // The load generator reads an exact clock of one process. The CPU time of a cluster has steps of 10 ms.
   const args = broker.pid === undefined ? work.args : [...work.args, '--pid', String(broker.pid)]
   const runFor = (time: number) => runLoad(load, broker, work.topic, args, time)
