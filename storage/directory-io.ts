@@ -57,8 +57,6 @@ export interface DirectoryIo {
   doubtfulFrom: number
   /** Whether the queue has reached its limit. The limit is not enforced: heavy writers must await `whenRoom`. */
   readonly isFull: boolean
-  /** Whether operations wait for a thread. */
-  readonly hasBacklog: boolean
   /** Called with the duration of each operation that ran off the event loop. */
   onTime: ((kind: IoKind, elapsedMs: number) => void) | null
   /** Called when an inline append has blocked the event loop. `device` is already 'doubtful'. */
@@ -127,7 +125,6 @@ export function inlineIo(disk: Disk): DirectoryIo {
     device: 'fast',
     doubtfulFrom: Infinity,
     isFull: false,
-    hasBacklog: false,
     mustNotWait: false,
     onTime: null,
     onBlocked: null,

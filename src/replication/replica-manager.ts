@@ -148,7 +148,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.sessions = new FetchSessions(config.fetchSessionSlots, options.random)
     this.appends = new GatheredAppends((partition, error) => this.#onWriteFailure(partition, error))
 
-    const work = new WorkBudget(clock, () => this.directories.some(({ io }) => io.hasBacklog))
+    const work = new WorkBudget(clock)
     this.runJob = batchJobRunner(options.batchThreads, work, logger)
     const acknowledgements = new Acknowledgements(this, this.parking, turn)
     this.produceHandler = this.#createProduceHandler(work, acknowledgements)

@@ -2,11 +2,6 @@ import type { Clock, Millis } from './ports.js'
 
 /** The CPU time for new requests per event loop round. Waiting work has a separate budget of the same size. */
 const BUDGET_MS: Millis = 8
-/**
- * The budget while disk operations wait for a thread. A thread gets one operation per round, so long rounds would make
- * the rolls of many logs take seconds.
- */
-const HURRIED_BUDGET_MS: Millis = 0.25
 /** Work shorter than this is negligible: it neither makes its connection heavy nor schedules a budget reset. */
 const NOTED_MS: Millis = 1
 /** A request of at least this size makes its connection heavy, however little time it takes. */
@@ -41,8 +36,6 @@ interface Waiter {
  */
 export class WorkBudget {
   readonly #clock: Clock
-  readonly #hasDiskBacklog: () => boolean
-  #budgetMs = BUDGET_MS
   #spentMs: Millis = 0
   /** When the current request began its first step; -1 outside of requests. */
   #since: Millis = -1
@@ -54,15 +47,14 @@ export class WorkBudget {
   readonly #heavy: Waiter[] = []
   #wasLight = false
 
-  constructor(clock: Clock, hasDiskBacklog = () => false) {
-    this.#hasDiskBacklog = hasDiskBacklog
+  constructor(clock: Clock) {
     this.#clock = clock
   }
 
   /** Whether the current request may do another step in this round. */
   admit(): boolean {
-    if (this.#since >= 0) return this.#spentMs + this.#clock.now() - this.#since < this.#budgetMs
-    if (this.#spentMs >= this.#budgetMs) return false
+    if (this.#since >= 0) return this.#spentMs + this.#clock.now() - this.#since < BUDGET_MS
+    if (this.#spentMs >= BUDGET_MS) return false
     this.begin()
     return true
   }
@@ -86,7 +78,7 @@ export class WorkBudget {
     if (elapsedMs < NOTED_MS && bytes < HEAVY_BYTES) return void this.#servedAt.delete(source)
 
     this.#servedAt.set(source, now)
-    const isOverloaded = this.#spentMs >= this.#budgetMs || this.#heavy.length > 0
+    const isOverloaded = this.#spentMs >= BUDGET_MS || this.#heavy.length > 0
     const readOn = isOverloaded ? source.yieldReading?.() : null
     if (readOn == null) return
     const resume = (): void => {
@@ -124,17 +116,15 @@ export class WorkBudget {
 
   #nextRound(): void {
     const [light, heavy] = [this.#light, this.#heavy]
-    this.#budgetMs = heavy.length > 0 && this.#hasDiskBacklog() ? HURRIED_BUDGET_MS : BUDGET_MS
-    const until = this.#clock.now() + this.#budgetMs
+    const until = this.#clock.now() + BUDGET_MS
     this.#spentMs = 0
     for (let left = light.length + heavy.length; left > 0; left--) {
       this.#wasLight = heavy.length === 0 || (light.length > 0 && !this.#wasLight)
       ;(this.#wasLight ? light : heavy).shift()!.resume()
-      if (this.#spentMs >= this.#budgetMs || this.#clock.now() >= until) break
+      if (this.#spentMs >= BUDGET_MS || this.#clock.now() >= until) break
     }
     this.#spentMs = 0
     this.#isScheduled = false
     if (light.length + heavy.length > 0) this.#schedule()
-    else this.#budgetMs = BUDGET_MS
   }
 }

@@ -163,10 +163,6 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     return this.queue.isFull
   }
 
-  get hasBacklog(): boolean {
-    return this.#data.write.waiting > 0
-  }
-
   onInlineAppend(startedAt: number, endedAt: number): void {
     if (endedAt - startedAt < SLOW_APPEND_MS) return
     this.device = 'doubtful'

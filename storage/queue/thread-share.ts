@@ -20,10 +20,6 @@ export class ThreadShare {
     return this.#starts[0] ?? Infinity
   }
 
-  get waiting(): number {
-    return this.#limiter.waiting
-  }
-
   /** The number of queued and running operations. */
   get size(): number {
     return this.#limiter.waiting + this.#limiter.running

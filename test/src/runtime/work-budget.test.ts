@@ -2,18 +2,15 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { HEAVY_BYTES, WorkBudget } from '#src/runtime/work-budget.js'
 
-function setting(hasDiskBacklog = () => false) {
+function setting() {
   let now = 0
   let tasks: (() => void)[] = []
-  const budget = new WorkBudget(
-    {
-      now: () => now,
-      wallTime: () => now,
-      at: () => assert.fail('the budget needs no timer'),
-      soon: task => void tasks.push(task),
-    },
-    hasDiskBacklog,
-  )
+  const budget = new WorkBudget({
+    now: () => now,
+    wallTime: () => now,
+    at: () => assert.fail('the budget needs no timer'),
+    soon: task => void tasks.push(task),
+  })
   const done: string[] = []
   /** One step of a request. Returns whether it was admitted. */
   const step = (name: string, ms: number): boolean => {
@@ -126,20 +123,4 @@ test('an error of waiting work reaches its caller only', async () => {
   void budget.later({}, 2, () => step('next', 1))
   assert.deepEqual(round(), ['next'])
   await assert.rejects(failed, /broken/)
-})
-
-test('while disk operations wait for a thread, a round serves one heavy request', () => {
-  let hasBacklog = true
-  const { budget, step, round } = setting(() => hasBacklog)
-  for (const name of ['a', 'b', 'c', 'd']) void budget.later({}, HEAVY_BYTES, () => step(name, 0.3))
-  assert.deepEqual([round(), round()], [['a'], ['b']])
-  hasBacklog = false
-  assert.deepEqual(round(), ['c', 'd'])
-})
-
-test('a backlog of the disk does not shorten the rounds of a node that is not overloaded', () => {
-  const { budget, step, round } = setting(() => true)
-  void budget.later({}, HEAVY_BYTES, () => step('last', 0.3))
-  round()
-  assert.deepEqual([step('new', 3), step('new', 3)], [true, true])
 })

@@ -103,17 +103,6 @@ test('appends are queued from the time at which a probe is overdue', async () =>
   assert.equal(a.reserveInline!(), false)
 })
 
-test('a directory has a backlog while more folders wait to write than it has threads', async () => {
-  const { io, threads } = await stalled()
-  for (let number = 0; number < 6; number++) io.disk.makeDirectory(`/data/${number}`)
-  while (io.load.operations > 0) await threads.step()
-  for (let number = 0; number < 6; number++) io.disk.writeFile(`/data/${number}/file`, bytes('x'))
-  await threads.step()
-  assert.equal(io.hasBacklog, true)
-  await threads.release()
-  assert.equal(io.hasBacklog, false)
-})
-
 test('an inline append that takes long marks the directory as slow', async () => {
   const { io, disk, time, a } = await stalled('adaptive')
   const { writeNode } = disk
