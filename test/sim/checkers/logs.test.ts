@@ -70,6 +70,19 @@ function writeTo(watcher: LogWatcher, folder: string, baseOffset: number): strin
   return path
 }
 
+test('retention drops a lost segment before the deleted one, but hides no gap behind an intact segment', () => {
+  const remainingAfterLossOf = (lostOffset: number) => {
+    const watcher = new LogWatcher()
+    const path = [0, 1, 2].map(offset => writeTo(watcher, '/one/topic-0', offset))[1]!
+    const { files } = watcher.log(1, 'topic-0')!
+    files.get(lostOffset)!.loss = 'deleted'
+    watcher.changed(1, disk, { kind: 'rename', path, to: `${path}.deleted` })
+    return [...files.keys()]
+  }
+  assert.deepEqual(remainingAfterLossOf(0), [2])
+  assert.deepEqual(remainingAfterLossOf(1), [0, 2])
+})
+
 const FUTURE = '/two/topic-0.0000018bcfe571840000000000000008-future'
 
 test('a future replica counts when it replaces the current one', () => {
