@@ -185,7 +185,7 @@ export function describePackages() {
 const entries = {
   name: 'entries',
   generateBundle(_options, bundle) {
-    const types = bundleTypes('dist/src/index.d.ts')
+    const types = bundleTypes('dist/types/src/index.d.ts')
     this.emitFile({ type: 'asset', fileName: 'index.cjs', source: requireEntry })
     this.emitFile({ type: 'asset', fileName: 'index.js', source: importEntry(bundle['library.cjs'].exports) })
     for (const fileName of ['index.d.ts', 'index.d.cts']) this.emitFile({ type: 'asset', fileName, source: types })
@@ -241,7 +241,7 @@ function runnerEntry(name, extension) {
     resolveId: id => (id === '../../index.js' ? { id: `./index.${extension}`, external: true } : null),
     generateBundle() {
       if (extension !== 'js') return
-      const source = readFileSync(`dist/src/testing/runners/${name}.d.ts`, 'utf8')
+      const source = readFileSync(`dist/types/src/testing/runners/${name}.d.ts`, 'utf8')
       this.emitFile({ type: 'asset', fileName: `${name}.d.ts`, source: source.replace('../../index.js', './index.js') })
       this.emitFile({
         type: 'asset',

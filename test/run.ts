@@ -4,19 +4,22 @@
  * test/slow-tests.txt does not list. `--all` adds the slow tests. `--simulated` runs only the slow tests that never
  * wait for real time, and `--slow` only the other slow ones. Other options go to the test runner of Node.js.
  * Tests with random input get the same seed in each run, so that the result depends only on the code. With
- * `--new-seeds`, each of them chooses a new one.
+ * `--new-seeds`, each of them chooses a new one. `--watch` runs the tests again whenever a file changes.
  */
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { readdirSync, readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { resolve } from 'node:path'
+import { needsBundle } from './harness/imports.js'
+import { runOnChanges } from './harness/watch.js'
 import { compiledPath, scriptsOf } from './support/shared-processes.js'
 import { GUARDING_BUFFERS } from './support/spawned-broker.js'
 
 const NEW_SEEDS = '--new-seeds'
 const OWN_OPTIONS = [NEW_SEEDS, '--all', '--slow', '--simulated']
 const SLOW_LIST = 'test/slow-tests.txt'
+const WATCHED = ['protocol', 'storage', 'src', 'web', 'test', 'docs', 'config']
 const REPEATED_MAX = 10
 const REPEATED_LENGTH_MAX = 2000
 /**
@@ -67,6 +70,19 @@ const lacksValue = options.find(word => /^--test-(?!only|force-exit|update-snaps
 if (lacksValue !== undefined || unused !== undefined) {
   console.error(lacksValue ? `Write ${lacksValue}=VALUE.` : `No test file has a path with "${unused}" in it.`)
   process.exit(1)
+}
+if (options.includes('--watch')) {
+  if (process.env.UPDATE) {
+    console.error('UPDATE=1 writes files, so it cannot be combined with --watch.')
+    process.exit(1)
+  }
+  const build = ['build.mjs', process.argv.includes('--all') ? 'tests' : 'modules']
+  await runOnChanges(WATCHED, [build, process.argv.slice(1).filter(word => word !== '--watch')])
+}
+// `npm run test:all` has built the bundle already. In `.ci/run` it must not build, because other suites are running.
+if (!process.argv.includes('--all') && (patterns.length === 0 || needsBundle(files.map(compiledPath)))) {
+  const { status } = spawnSync(process.execPath, ['build.mjs', 'package'], { stdio: 'inherit' })
+  if (status !== 0) process.exit(status ?? 1)
 }
 // By default, Node.js runs one file at a time on two cores.
 const cores = Math.max(2, availableParallelism() - 1)

@@ -12,6 +12,7 @@ import {
 } from 'node:fs'
 import { homedir } from 'node:os'
 import { join, posix } from 'node:path'
+import { importsOf } from '../harness/imports.js'
 import { hashOf } from './mutants.js'
 import { compiledPathOf, type Times } from './sandbox.js'
 
@@ -53,13 +54,7 @@ const modules = new Map<string, { hash: string; imports: string[] }>()
 function readModule(path: string): { hash: string; imports: string[] } {
   if (!modules.has(path)) {
     const text = existsSync(path) ? readFileSync(path, 'utf8') : ''
-    const names = [...text.matchAll(/(?:from |import ?\(?|new URL\()['"](node:\w+|[.#][^'"]+\.js)['"]/g)].map(
-      match => match[1]!,
-    )
-    const imports = names.map(name =>
-      name.startsWith('.') ? posix.join(path, '..', name) : name.replace('#', 'dist/'),
-    )
-    modules.set(path, { hash: hashOf(text), imports })
+    modules.set(path, { hash: hashOf(text), imports: importsOf(path, text) })
   }
   return modules.get(path)!
 }

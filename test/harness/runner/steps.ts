@@ -8,7 +8,7 @@ import type { Job } from './schedule.js'
  * The build step that is removed from npm scripts. Everything is built already, and building again could change files
  * that other suites are running.
  */
-const BUILD = 'node build.mjs tests && '
+const BUILD = /^node build\.mjs \w+ && /
 
 /** One command of a suite. */
 export interface Step extends Job {
