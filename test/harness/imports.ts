@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { posix } from 'node:path'
 
 const IMPORT = /(?:from |import ?\(?|new URL\()['"](node:\w+|[.#][^'"]+\.js)['"]/g
+const USE = /[/']bundle[/'`]|consoleUrl/
 /** These use the bundle without naming it: a console serves its page, and released programs import the package. */
 const IMPLICIT_USERS = /console|^dist\/test\/releases\//
 
@@ -18,7 +19,7 @@ export function needsBundle(tests: readonly string[]): boolean {
   for (const path of paths) {
     if (!path.startsWith('dist/test/') || !existsSync(path)) continue
     const text = readFileSync(path, 'utf8')
-    if (IMPLICIT_USERS.test(path) || /[/']bundle[/'`]/.test(text)) return true
+    if (IMPLICIT_USERS.test(path) || USE.test(text)) return true
     for (const imported of importsOf(path, text)) paths.add(imported)
   }
   return false

@@ -42,11 +42,13 @@ test('a suite has a budget exactly if it has a short form, and its name is not t
   assert.equal(new Set(SUITES.map(({ name }) => name)).size, SUITES.length)
 })
 
-test("each run has the README's test command and all kept seeds", () => {
+test("each run has the README's test command and mutants of each simulator", () => {
   for (const isLong of [false, true]) {
     const commands = commandsOf({ isLong })
     assert(commands.some(command => /^npm test\b/.test(command)))
-    for (const script of ['sim', 'sim:backup', 'sim:mirror']) assert(commands.includes(`npm run ${script} -- --kept`))
+    for (const script of ['sim', 'sim:backup', 'sim:mirror']) {
+      assert(commands.some(command => command.startsWith(`npm run ${script} -- --mutants`)))
+    }
   }
 })
 

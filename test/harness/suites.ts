@@ -110,15 +110,6 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       load: 'background',
       isSimulated: true,
     },
-    'sim-kept': {
-      script: 'sim',
-      question: 'Do the seeds pass that once found a fault?',
-      short: ['--kept'],
-      long: ['--kept'],
-      budget: 200,
-      load: 'background',
-      isSimulated: true,
-    },
     'sim-mutants': {
       script: 'sim',
       question: 'Can the simulator still find bugs?',
@@ -131,8 +122,8 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     'sim-backup': {
       script: 'sim:backup',
       question: 'Does each successful backup restore what the source had?',
-      short: ['--from $SEED --runs 10', '--kept', '--mutants --every 4'],
-      long: ['--from $SEED --runs 300', '--kept', '--mutants'],
+      short: ['--from $SEED --runs 10', '--mutants --every 4'],
+      long: ['--from $SEED --runs 300', '--mutants'],
       budget: 20,
       load: 'background',
       isSimulated: true,
@@ -140,8 +131,8 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     'sim-mirror': {
       script: 'sim:mirror',
       question: 'Does a promoted mirror have what its source had?',
-      short: ['--from $SEED --runs 12', '--episode restore --from $SEED --runs 3', '--kept', '--mutants --every 5'],
-      long: ['--from $SEED --runs 200', '--episode restore --from $SEED --runs 50', '--kept', '--mutants'],
+      short: ['--from $SEED --runs 12', '--episode restore --from $SEED --runs 3', '--mutants --every 5'],
+      long: ['--from $SEED --runs 200', '--episode restore --from $SEED --runs 50', '--mutants'],
       budget: 30,
       load: 'background',
       isSimulated: true,

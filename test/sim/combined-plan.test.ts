@@ -1,7 +1,20 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { DRAWN } from './kept.js'
 import { drawPlan, type Wanted } from './plan.js'
+
+/** The options of a run whose seed decides everything. */
+const DRAWN: Wanted = {
+  nodes: null,
+  faults: null,
+  directories: null,
+  transactions: null,
+  groups: null,
+  io: 'mixed',
+  drill: null,
+  balance: null,
+  tiered: null,
+  damage: null,
+}
 
 function combinedShare(choices: Partial<Wanted>): number {
   const plans = Array.from({ length: 64 }, (_, seed) => drawPlan(seed, { ...DRAWN, ...choices }))

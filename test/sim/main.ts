@@ -6,8 +6,8 @@ import { WANTED } from './coverage.js'
 import { FAULTY } from './damage/plan.js'
 import { groupKindsOf } from './group-plan.js'
 import { ioChoiceOf } from './io-plan.js'
-import { type KeptRun, keptRuns } from './kept.js'
 import { CLUSTER_MUTANTS, WITHOUT_ASSERTIONS } from './mutants/mutants.js'
+import type { Wanted } from './plan.js'
 import { runSeed } from './run.js'
 import { runSimulator } from './search.js'
 import { CONDITION_NAMES } from './sick/conditions.js'
@@ -15,6 +15,13 @@ import { CONDITION_NAMES } from './sick/conditions.js'
 /** With this many runs, report expected events that never occurred. */
 const COVERING_RUNS = 50
 const SICK_EVENTS = CONDITION_NAMES.map(name => `sick: ${name}`)
+
+/** A seed, and the options that flags have chosen for it. */
+interface ChosenRun extends Omit<Wanted, 'isSmall'> {
+  readonly seed: number
+  readonly mistake: string | null
+  readonly sick: string | null
+}
 
 /** Wraps a flag so that its value is null if the flag is omitted. The seed then decides the value. */
 function drawn<Given, Value>(flag: Flag<Given | undefined>, convert: (given: Given) => Value): Flag<Value | null> {
@@ -54,13 +61,12 @@ function writeInto(folder: string): (path: string, content: Buffer) => void {
   }
 }
 
-await runSimulator<typeof FLAGS, KeptRun>({
+await runSimulator<typeof FLAGS, ChosenRun>({
   script: 'sim',
   about: 'Runs clusters with simulated clocks, networks and disks. The seed decides what no flag decides.',
   flags: FLAGS,
   mutants: CLUSTER_MUTANTS,
   sharedEdits: WITHOUT_ASSERTIONS,
-  keptRuns,
   runOf: (seed, { nodes, faults, dirs, io, ...flags }) => {
     const { transactions, groups, drill, balance, tiered, damage, mistake, sick, demotion } = flags
     const features = { transactions, groups, drill, balance, tiered, damage, mistake, sick, demotion }

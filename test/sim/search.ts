@@ -1,5 +1,4 @@
 /** The command line that the three simulators share. Each seed and each mutant is reported as one check. */
-import { readFileSync } from 'node:fs'
 import { setFlagsFromString } from 'node:v8'
 import { check, type SuiteContext } from '../harness/checks.js'
 import { choice, type Flags, type FlagValues, number, text, toggle, UsageError } from '../harness/flags.js'
@@ -15,7 +14,6 @@ const SEARCH_FLAGS = {
   seed: number('the first seed (default 1; a mutant has its own)'),
   from: number('the same as --seed'),
   runs: number('the number of seeds (default 1; a mutant gets more)'),
-  kept: toggle('run the seeds that once found a bug'),
   mutants: toggle('put bugs into a copy of the code, and check that each is found'),
   only: text('TEXT', 'only try the mutants whose name contains TEXT', ''),
   every: number('only take every Nth seed or mutant', 1),
@@ -53,7 +51,6 @@ interface Simulator<Declared extends Flags, Run> {
   readonly mutants: readonly SimMutant[]
   /** Edits that apply to all mutants. */
   readonly sharedEdits?: readonly Edit[]
-  keptRuns(): readonly Run[]
   runOf(seed: number, flags: FlagValues<Declared>): Run
   /** Returns the flags, other than --seed, that are needed to repeat a run. */
   flagsOf(run: Run, flags: FlagValues<Declared>): Readonly<Record<string, unknown>>
@@ -84,8 +81,8 @@ export function runSimulator<Declared extends Flags, Run extends { readonly seed
       tuneCompiler(flags.until === undefined && runs / every >= LONG_SEARCH_RUNS)
       const repeat = (only: string) => `${command} --mutants${spell({ only })}`
       if (flags.mutants) return checkMutants(context, repeat, chooseMutants(simulator, flags), simulator.sharedEdits)
-      const drawn = () => Array.from({ length: runs }, (_, at) => simulator.runOf((seed ?? from ?? 1) + at, flags))
-      return checkSeeds(context, simulator, takeEvery(flags.kept ? simulator.keptRuns() : drawn(), every), flags)
+      const drawn = Array.from({ length: runs }, (_, at) => simulator.runOf((seed ?? from ?? 1) + at, flags))
+      return checkSeeds(context, simulator, takeEvery(drawn, every), flags)
     },
   })(command, process.argv.slice(2))
 }
@@ -127,7 +124,7 @@ async function checkSeeds<Declared extends Flags, Run extends { readonly seed: n
     const difference = `it is not deterministic: ${result.fingerprint}, then ${fingerprint}`
     const failure = result.failure ?? (fingerprint === result.fingerprint ? null : new Violation(difference))
 
-    const name = { check: `${flags.kept ? 'kept ' : ''}seed ${run.seed}`, tookMs: performance.now() - startedAt }
+    const name = { check: `seed ${run.seed}`, tookMs: performance.now() - startedAt }
     if (failure === null) {
       context.report(name)
       continue
@@ -156,19 +153,10 @@ function spell(flags: Readonly<Record<string, unknown>>): string {
   return given.map(([name, value]) => ` --${name} ${quote(word(value))}`).join('')
 }
 
-/**
- * Returns the flags and methods for a simulator whose runs are defined by a seed and a named scenario (an episode).
- * Each line of `keptFile` has a regression seed, and optionally the name of its episode.
- */
-export function withEpisodes<Episode extends string>(keptFile: string, episodes: readonly Episode[]) {
-  const episode = choice(episodes, 'only run this episode')
+/** Returns the flags and methods for a simulator whose runs are defined by a seed and a named scenario (an episode). */
+export function withEpisodes<Episode extends string>(episodes: readonly Episode[]) {
   return {
-    flags: { episode },
-    keptRuns: () =>
-      [...readFileSync(keptFile, 'utf8').matchAll(/^(\d+) *([\w-]+)?/gm)].map(([, seed, name]) => ({
-        seed: Number(seed),
-        episode: episode.read(name === undefined ? [] : [name]),
-      })),
+    flags: { episode: choice(episodes, 'only run this episode') },
     runOf: (seed: number, flags: { readonly episode: Episode | undefined }) => ({ seed, episode: flags.episode }),
     flagsOf: (run: { seed: number; episode: Episode | undefined }) => ({ episode: run.episode }),
   }

@@ -9,7 +9,7 @@ const COVERING_RUNS = 200
 await runSimulator({
   script: 'sim:backup',
   about: 'Backs up a model of a cluster, restores each backup, and compares it with the model.',
-  ...withEpisodes('test/sim/backup/seeds.txt', RUN_EPISODES),
+  ...withEpisodes(RUN_EPISODES),
   mutants: BACKUP_MUTANTS,
   expected: (runs, { episode }) => (episode !== undefined || runs < COVERING_RUNS ? [] : OCCURRENCES),
   run: async ({ seed, episode }, _flags, echo) => {

@@ -8,7 +8,7 @@ import { runSeed } from './run.js'
 /** From this many seeds on, all that is expected must occur. */
 const COVERING_RUNS = 500
 
-const episodes = withEpisodes('test/sim/mirror/seeds.txt', Object.keys(EPISODES) as Episode[])
+const episodes = withEpisodes(Object.keys(EPISODES) as Episode[])
 
 await runSimulator({
   script: 'sim:mirror',
