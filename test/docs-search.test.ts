@@ -36,7 +36,7 @@ const REDPANDA_TERMS = {
   'Rack Awareness': 'operate/replication',
   'Rolling Restart': 'operate/quorum',
   'Schema ID Validation': 'use/registry',
-  Sizing: 'internals/performance',
+  Sizing: 'operate/performance',
   'TLS Encryption': 'operate/tls',
   'Topic Recovery': 'operate/restore',
 }

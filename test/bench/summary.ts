@@ -8,7 +8,7 @@ import { formatCells } from './cells.js'
 import { drawRatios } from './chart.js'
 
 export const RESULTS = 'test/bench/RESULTS.md'
-export const PAGE = 'docs/internals/performance.md'
+export const PAGE = 'docs/operate/performance.md'
 const CHART = 'docs/images/performance.svg'
 
 /** How much a ratio varies between runs, as a factor. Ratios of p99 latencies vary more. */

@@ -31,7 +31,7 @@ const PARTS: Readonly<Record<string, { about: string; run: Part }>> = {
 
 export const suite = defineSuite({
   about: `Tests TLS, SASL, ACLs and quotas with real clients, Kafka's tools and nodes of Apache Kafka. With UPDATE=1,
-the part clients rewrites its table in docs/internals/client-logins.md.`,
+the part clients rewrites its table in docs/reference/client-logins.md.`,
   parts: PARTS,
   flags: { kafka: toggle('test Apache Kafka in the parts that allow it, to validate the checks themselves') },
   async install() {

@@ -54,7 +54,7 @@ export async function matrixChecks(context: SecurityContext, nodes: NodeGroup): 
     assert.equal((await tools.succeed(admin, `get-offsets --topic ${UNTOUCHED}`)).trim(), `${UNTOUCHED}:0:0`)
   })
   if (context.kind === 'kafka') process.stdout.write(table.render())
-  else await check(context, 'docs/internals/client-logins.md shows these outcomes', async () => table.compareWithDocs())
+  else await check(context, 'docs/reference/client-logins.md shows these outcomes', async () => table.compareWithDocs())
 }
 
 async function tryCases(

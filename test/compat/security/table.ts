@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { projectDirectory } from '../broker.js'
 
-const PAGE = join(projectDirectory, 'docs/internals/client-logins.md')
+const PAGE = join(projectDirectory, 'docs/reference/client-logins.md')
 const SECTION = /(?<=<!-- clients -->\n).*(?=<!-- \/clients -->)/s
 
 interface Row {
@@ -13,7 +13,7 @@ interface Row {
   readonly outcome: string
 }
 
-/** The table in docs/internals/client-logins.md of what each client shows. */
+/** The table in docs/reference/client-logins.md of what each client shows. */
 export class ClientTable {
   readonly #rows: Row[] = []
 

@@ -1,4 +1,4 @@
-/** The innocent users who come closest to a rule that Kafka lacks. docs/internals/own-rules.md lists the rules. */
+/** The innocent users who come closest to a rule that Kafka lacks. docs/reference/own-rules.md lists the rules. */
 import { cpSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { AlterConfigs } from '#protocol/messages/alter-configs.js'
