@@ -24,7 +24,7 @@ function store(disk: SimDisk, folder: string, epochs: readonly (number | null)[]
 }
 
 /** Two replicas. Node 1 has committed its whole log. */
-function cluster(first: readonly number[], second: readonly number[], isFlushed = false) {
+function cluster(first: readonly (number | null)[], second: readonly number[], isFlushed = false) {
   const logs = new LogWatcher()
   const nodes = [first, second].map((epochs, index) => {
     const disk = new SimDisk()
@@ -53,7 +53,7 @@ function cluster(first: readonly number[], second: readonly number[], isFlushed 
   }
   const elect = (leader: number, isClean = false) =>
     losses.elected(NAME, { leader, leaderEpoch: 6, replicas } as PartitionImage, isClean)
-  return { losses, nodes, excused, damage, elect, broker }
+  return { losses, logs, nodes, excused, damage, elect, broker }
 }
 
 test('a lost disk excuses nothing while another replica has the records', () => {
@@ -83,6 +83,15 @@ test('a power failure excuses nothing if every write had to be synced', () => {
   const { damage, elect } = cluster([0, 0], [0, 0], true)
   for (const nodeId of [1, 2]) damage(nodeId, 'power', [0])
   assert.throws(() => elect(1), /with 1 of 2/)
+})
+
+test('a log is torn in a deleted segment that a power failure has brought back incomplete', () => {
+  const { losses, logs } = cluster([null, 0], [])
+  const disk = new SimDisk()
+  const revived = store(disk, `/data/${NAME}`, [0, 0])[0]!
+  disk.writeFile(revived.path, revived.bytes.subarray(0, -1))
+  losses.damaged(1, 'power', () => logs.rescan(1, disk, ['/data']))
+  assert.equal(losses.tornAt(1, NAME), 0)
 })
 
 test('a longer log of an older epoch is no copy', () => {
