@@ -84,6 +84,27 @@ test('the SBOM lists the packages in the scripts, those in the console and the i
   assert.ok(!listed.includes('typescript'))
 })
 
+/** Returns the package names in the first column of a section's table. `-arm64` is a variant of the name before it. */
+function packagesInTable(page: string, heading: string): string[] {
+  const section = readFileSync(page, 'utf8').split(`\n## ${heading}\n`)[1]!.split('\n## ')[0]!
+  const column = section.match(/^\| `[^|]+/gm)!.join('')
+  const spelledOut = column.replace(/`([^`]+)-x64`, `-arm64`/, '`$1-x64`, `$1-arm64`')
+  return [...spelledOut.matchAll(/`([^`]+)`/g)].map(([, name]) => name!).sort()
+}
+
+test('the table of bundled dependencies names the development dependencies that the SBOM has', () => {
+  const { components }: Sbom = JSON.parse(readFileSync('dist/bundle/sbom.cdx.json', 'utf8'))
+  const { devDependencies } = JSON.parse(readFileSync('package.json', 'utf8'))
+  const bundled = Object.keys(devDependencies).filter(name => components.some(one => one.name === name))
+  assert.deepEqual(packagesInTable('docs/internals/dependencies.md', 'Bundled dependencies'), bundled.sort())
+})
+
+test('the table of installed dependencies names those of package.json', () => {
+  const { dependencies, optionalDependencies } = JSON.parse(readFileSync('package.json', 'utf8'))
+  const installed = Object.keys({ ...dependencies, ...optionalDependencies })
+  assert.deepEqual(packagesInTable('docs/start/install.md', 'Dependencies'), installed.sort())
+})
+
 const folderOf = (context: TestContext) => scratchFolder(context, join('dist', 'package-'))
 
 test('the types compile in strict programs of both module systems that have no types of Node.js', context => {
