@@ -34,11 +34,15 @@ export function publish(marker: string, table: string, method: string, options: 
   const [, script = '', ...args] = process.argv
   const words = args.filter(arg => arg !== '--write').map(arg => (arg.includes(' ') ? `"${arg}"` : arg))
   const command = ['npm run', basename(dirname(script)), '--', ...words].join(' ')
-  const text = `${table}\n\n${method}; Node.js ${node}, ${machine}.\n\`${command}\``
-  console.log(`\n${text}\n`)
+  const platform = `Node.js ${node}, ${machine}`
+  const withFooter = (note: string) => `${table}\n\n${note}.\n\`${command}\``
+  console.log(`\n${withFooter(`${method}; ${platform}`)}\n`)
   if (!args.includes('--write')) return
   if (options.isComplete === false) return console.error(`The table "${marker}" is incomplete, so it was not written.`)
 
-  const results = replaceBetween(readFileSync(RESULTS, 'utf8'), marker, text)
+  // The page names its usual platform once, at the top.
+  const page = readFileSync(RESULTS, 'utf8')
+  const note = page.includes(`measured with ${platform}.`) ? method : `${method}; ${platform}`
+  const results = replaceBetween(page, marker, withFooter(note))
   for (const [file, content] of summarize(results)) writeFileSync(file, content)
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { listLosses, PAGE, RESULTS, replaceBetween, summarize } from './summary.js'
+import { judge, listLosses, PAGE, RESULTS, replaceBetween, summarize } from './summary.js'
 import { formatTable } from './table.js'
 
 const results = readFileSync(RESULTS, 'utf8')
@@ -20,6 +20,12 @@ test('Kafka wins with more work or lower costs, unless the ratio is within the n
   assert.deepEqual(findLosses(200, 100), ['idle memory'])
   assert.deepEqual(findLosses(100, 120), [])
   assert.deepEqual(findLosses(120, 100), [])
+})
+
+test('a large difference of a p99 is no tie, even if it is within the noise', () => {
+  assert.equal(judge('p99', '0.36'), 'maybe Kafka')
+  assert.equal(judge('p99', '2.96'), 'maybe Ottla')
+  assert.equal(judge('p99', '0.93'), 'tie')
 })
 
 test('a table replaces only the text between its markers, and is refused without them', () => {

@@ -42,12 +42,14 @@ interface Comparison {
   readonly better: string
 }
 
-/** Returns the cell of the column "Better". A ratio within the noise is a tie. */
+/** Returns the cell of the column "Better". A difference that only the noise of a p99 could explain is a "maybe". */
 export function judge(figure: string, ratio: string): string {
   if (ratio === '') return ''
   const noise = figure.startsWith('p99') ? NOISE_OF_P99 : NOISE
   if (Number(ratio) > noise) return 'Ottla'
-  return Number(ratio) < 1 / noise ? KAFKA_WINS : 'tie'
+  if (Number(ratio) < 1 / noise) return KAFKA_WINS
+  if (Number(ratio) > NOISE) return 'maybe Ottla'
+  return Number(ratio) < 1 / NOISE ? 'maybe Kafka' : 'tie'
 }
 
 /** Takes the text of RESULTS.md, and returns the content of each generated file by path. */
@@ -91,7 +93,7 @@ function readComparisons(results: string): Comparison[] {
   for (const line of results.split('\n')) {
     section = /^##+ (.*)/.exec(line)?.[1] ?? section
     const [work = '', figure = '', ottla = '', kafka = '', ratio = '', better = ''] = line.slice(2, -2).split(' | ')
-    if (['Ottla', 'tie', KAFKA_WINS].includes(better)) {
+    if (['Ottla', 'maybe Ottla', 'tie', 'maybe Kafka', KAFKA_WINS].includes(better)) {
       comparisons.push({ section, work, figure, ottla, kafka, ratio, better })
     }
   }

@@ -142,6 +142,7 @@ export async function sickBench(args: readonly string[]): Promise<void> {
 
   const table = `${formatCells(headerOf(libraries), rows)}\n\n${notes.join('\n')}`.trimEnd()
   const marker = `sick${flags.harmless ? '-harmless' : ''}${flags.kafka ? '-kafka' : ''}`
-  const method = `${LEGEND}.\n${flags.kafka ? 'Kafka' : 'Ottla'}, ${flags.nodes} nodes, faults of ${flags.seconds} s`
+  console.log(`\n${LEGEND}.`)
+  const method = `${flags.kafka ? 'Kafka' : 'Ottla'}, ${flags.nodes} nodes, faults of ${flags.seconds} s`
   publish(marker, table, method, { isComplete: flags.faults === undefined && flags.victim === undefined })
 }
