@@ -50,9 +50,7 @@ function isDead(path: string, anchor?: string): boolean {
 }
 
 test('files and folders that a page names exist', () => {
-  // The scores name the test files of other projects.
-  const ours = pages.filter(path => !path.endsWith('SCORES.md'))
-  const missing = findAll(ours, PATH, ([, path], page) => isDead(path!) && isDead(posix.join(page, '..', path!)))
+  const missing = findAll(pages, PATH, ([, path], page) => isDead(path!) && isDead(posix.join(page, '..', path!)))
   assert.deepEqual(missing, [], 'Name the file that has the subject now.')
 })
 

@@ -94,7 +94,7 @@ function renderScores(records: readonly SuiteRecord[]): string {
     "# Results of the clients' own test suites",
     '',
     'Generated from the JSON files next to this page by `npm run compat -- upstream --render`. A case that passes on Apache',
-    'Kafka must pass on Ottla. Excluded cases are listed with their reasons. [README.md](../README.md) explains how to run',
+    'Kafka must pass on Ottla. The JSON files name the cases of each reason. [README.md](../README.md) explains how to run',
     'the suites. `franz-go`, `librdkafka` and `librdkafka-groups` use one broker, the others three.',
     '',
     '| suite | version | broker | passed | failed | skipped | excluded | missing in Ottla |',
@@ -109,8 +109,11 @@ function renderScores(records: readonly SuiteRecord[]): string {
       lines.push(`| [${record.suite}](${record.suite}.json) | ${record.version} | ${broker} | ${counts} |`)
     }
   }
-  for (const record of records)
-    lines.push('', `## ${record.suite}`, ...worseOnOttla(record), ...notPassing(record), ...leftOut(record))
+  for (const record of records) {
+    const reasons = [...notPassing(record), ...countReasons('Excluded', Object.values(record.leftOut))]
+    const details = [...reasons, ...worseOnOttla(record)]
+    if (details.length > 0) lines.push('', `## ${record.suite}`, '', ...details)
+  }
   return `${lines.join('\n')}\n`
 }
 
@@ -128,36 +131,17 @@ function notPassing(record: SuiteRecord): string[] {
     ['skip', 'Skipped on Apache Kafka'],
   ] as const) {
     const names = Object.keys(kafka.cases).filter(name => kafka.cases[name] === outcome)
-    const mark = (name: string) => `${item(name)}${ottla.cases[name] === 'pass' ? ' (passes on Ottla)' : ''}`
-    lines.push(...byReason(title, names, name => reasonFor(record.notPassing, name), mark))
+    const reasonOf = (name: string) => reasonFor(record.notPassing, name) ?? 'unknown reason'
+    const reasons = names.map(name => `${reasonOf(name)}${ottla.cases[name] === 'pass' ? ' (passes on Ottla)' : ''}`)
+    lines.push(...countReasons(title, reasons))
   }
   return lines
 }
 
-function leftOut({ leftOut: reasons }: SuiteRecord): string[] {
-  return byReason('Excluded', Object.keys(reasons), name => reasons[name], item)
-}
-
-function byReason(
-  title: string,
-  names: readonly string[],
-  reasonOf: (name: string) => string | undefined,
-  show: (name: string) => string,
-): string[] {
-  const groups = new Map<string, string[]>()
-  for (const name of names) {
-    const reason = reasonOf(name) ?? 'unknown reason'
-    const group = groups.get(reason)
-    if (group === undefined) groups.set(reason, [name])
-    else group.push(name)
-  }
-  const inOrderOfReasons = [...groups].sort(([a], [b]) => (a < b ? -1 : 1))
-  return inOrderOfReasons.flatMap(([reason, group]) => [
-    '',
-    `${title} (${group.length}): ${reason}`,
-    '',
-    ...group.map(show),
-  ])
+/** Takes the reason of each case, and returns a line for each distinct reason. */
+function countReasons(title: string, reasons: readonly string[]): string[] {
+  const countOf = (reason: string) => reasons.filter(one => one === reason).length
+  return [...new Set(reasons)].sort().map(reason => `- ${title} (${countOf(reason)}): ${reason}`)
 }
 
 function item(name: string): string {
