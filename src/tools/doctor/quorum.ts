@@ -37,7 +37,8 @@ export async function readQuorum({ peer }: BrokerLink, client: ExaminedClient): 
   try {
     response = await peer.send(DescribeQuorum, 1, { ...QUORUM_REQUEST, ...foreignNodesFields([]) })
   } catch (error) {
-    if (error instanceof PeerError) return noController(error.message)
+    // Do not blame the broker: it has answered the earlier checks, and only forwards this request to the controller.
+    if (error instanceof PeerError) return noController(`asked through the broker at ${peer.address}`)
     throw error
   }
   const receivedAt = client.wallTime()

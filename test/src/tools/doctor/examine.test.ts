@@ -109,6 +109,7 @@ test('a cluster without its voters', async context => {
   const report = await diagnose(second.bootstrapServers, {}, { timeoutMs: 12_000 })
   second.kill()
   assert.match(expectFindings(report, 'error no-controller', 'error advertised-unreachable').problem, /may be stale/)
+  assert.match(report.findings[0]!.problem, /^No active controller responds \(asked through the broker at \S+\)/)
   assert.match(report.findings[1]!.fix, /broker runs/)
   assert.match(report.checks.find(({ name }) => name === 'integrity')!.detail, /; no response from \w+ 1$/)
 })
