@@ -6,7 +6,7 @@ import { isLoopback } from '../runtime/host-addresses.js'
 import { whileAlive } from '../runtime/node/real-next-tick.js'
 import { printable } from '../runtime/text.js'
 import { remoteRegistry } from '../serde/registry/remote-registry.js'
-import { CLUSTER_NAME_LENGTH_MAX, parseClusterName } from '../services/console/cluster-name.js'
+import { CLUSTER_NAME_LENGTH_MAX, parseClusterName, readClusterName } from '../services/console/cluster-name.js'
 import { CLIENT, startConsole } from '../services/console/server.js'
 import { type ConsoleIdentity, User } from '../services/console/user.js'
 import { parseAddress } from '../services/http/address.js'
@@ -50,10 +50,7 @@ async function serve(bootstrapServer: string | undefined, flags: ConsoleFlags, s
   const target = await resolveTarget(named, withoutVariablesIfNamed(named, process.env), CLIENT.timeoutMs)
   const { properties, settings: given, commandConfig, profile } = target
   const settings = properties.has('client.id') ? given : { ...given, ...CLIENT }
-  const clusterName = parseClusterName(
-    flags.clusterName ?? profile?.slice(0, CLUSTER_NAME_LENGTH_MAX),
-    '--cluster-name',
-  )
+  const givenName = parseClusterName(flags.clusterName ?? profile?.slice(0, CLUSTER_NAME_LENGTH_MAX), '--cluster-name')
   const remote = await target.registry()
   const access = { settings, registry: remote && remoteRegistry(remote, signal) }
   const identity: ConsoleIdentity = {
@@ -62,7 +59,7 @@ async function serve(bootstrapServer: string | undefined, flags: ConsoleFlags, s
     node: () => null,
     connect: async () => access,
   }
-  await expectCluster(identity)
+  const clusterName = (await visitCluster(identity, flags.clusterName === undefined)) ?? givenName
   // If the console uses the user's credentials, require a token even on loopback. Otherwise any other user of this
   // machine could act with those credentials.
   const needsToken = !isLoopback(address.host) || commandConfig !== undefined || flags.mskIam !== undefined
@@ -78,9 +75,17 @@ async function serve(bootstrapServer: string | undefined, flags: ConsoleFlags, s
   await server.close()
 }
 
-/** Tests the connection, so that a wrong address or login fails at startup instead of on every console page. */
-async function expectCluster(identity: ConsoleIdentity): Promise<void> {
+/**
+ * Tests the connection, so that a wrong address or login fails at startup instead of on every console page. If
+ * `needsName` is set, returns the cluster name from the configs of the brokers.
+ */
+async function visitCluster(identity: ConsoleIdentity, needsName: boolean): Promise<string | null> {
   const user = new User(identity)
   const { client } = await user.context()
-  await client.metadata([]).finally(() => user.close())
+  try {
+    const brokers = (await client.metadata([])).brokers.map(({ nodeId }) => nodeId)
+    return needsName ? await readClusterName(client, brokers) : null
+  } finally {
+    user.close()
+  }
 }

@@ -1,6 +1,6 @@
-import { readFileSync } from 'node:fs'
 import { Command, Option } from 'commander'
 import { hasFolderCalls } from '../runtime/node/folder-calls.js'
+import { readPackageVersion } from '../runtime/node/package-version.js'
 import { parseAddress } from '../services/http/address.js'
 import type { CertificatesOptions } from './certificates.js'
 import type { ConsoleFlags } from './console.js'
@@ -21,11 +21,6 @@ export interface ProgramContext {
   readonly root: URL
   /** Called when the started node serves clients. */
   onReady?(): void
-}
-
-function version(root: URL): string {
-  const manifest = readFileSync(new URL('package.json', root), 'utf8')
-  return (JSON.parse(manifest) as { version: string }).version
 }
 
 type Pairs = Record<string, string>
@@ -92,7 +87,7 @@ const service = (flag: string, description: string, port: number) =>
 function createStartProgram(around: ProgramContext): Command {
   const program = new Command('ottla')
     .description('A broker compatible with Apache Kafka: same protocol, same files')
-    .version(version(around.root))
+    .version(readPackageVersion() ?? 'unknown')
     .showHelpAfterError()
     // Subcommands inherit this exit status for usage errors.
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : USAGE_STATUS))
@@ -258,7 +253,7 @@ function addConsole(program: Command): void {
     .option('--command-config <file>', "client configs for TLS and SASL, as for Kafka's tools")
     .option('--msk-iam <region>', 'authenticate to Amazon MSK with IAM in this region; auto detects the region')
     .option('--read-only', 'refuse all changes')
-    .option('--cluster-name <name>', "the cluster name to show on every page; default: the profile's name")
+    .option('--cluster-name <name>', "the name on every page; default: console.cluster.name, or the profile's name")
     .action(async (address: string | undefined, flags: ConsoleFlags) => {
       const { runConsole } = await import('./console.js')
       process.exitCode = await runConsole(address, flags)

@@ -10,7 +10,8 @@ import { bearer, webCall } from '../../support/web-call.js'
 const COMMAND = ['dist/bundle/main.cjs', 'console']
 
 test('a console with the credentials of a file asks for the token that it prints', { timeout: 60_000 }, async t => {
-  await using kafka = await startBroker({ registry: true, users: { alice: 'a' } })
+  const options = { 'console.cluster.name': 'prod-eu' }
+  await using kafka = await startBroker({ registry: true, users: { alice: 'a' }, options })
   const path = scratchFolder(t)
   const lines = [
     `bootstrap.servers=${kafka.bootstrapServers}`,
@@ -27,6 +28,7 @@ test('a console with the credentials of a file asks for the token that it prints
     String(await once(child.stdout, 'data')),
   )!
   assert.equal((await webCall(`${url}/api/groups`)).status, 401)
+  assert.equal((await webCall(`${url}/api/session`)).body.clusterName, 'prod-eu')
   const session = bearer((await webCall(`${url}/api/session`, {}, { token })).body.key)
   for (const area of ['groups', 'schemas']) assert.equal((await webCall(`${url}/api/${area}`, session)).status, 200)
   child.kill()

@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises'
 import { ErrorCode } from '#protocol/errors.js'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
@@ -8,6 +7,7 @@ import { Survey } from '../../../../kafka-client/admin/survey.js'
 import type { Client } from '../../../../kafka-client/client.js'
 import { readIdentity } from '../../../../kafka-client/cluster-identity.js'
 import { METADATA_VERSION, metadataVersionName } from '../../../../metadata/metadata-version.js'
+import { readPackageVersion } from '../../../../runtime/node/package-version.js'
 import { traitsOfNode } from '../../expected-cluster.js'
 import { type ConsoleContext, type ConsoleRoute, route } from '../../route.js'
 import type { ClusterInfo, MirroredTopics, TieringSupport } from './types.js'
@@ -16,12 +16,12 @@ const TIERING_CONFIG = 'remote.log.storage.system.enable'
 
 export function clusterRoutes(name: string | null): ConsoleRoute[] {
   // Read the version at the start, because an upgrade may replace the package while the node keeps running.
-  const ownVersion = readOwnVersion()
+  const ottlaVersion = readPackageVersion()
   return [
     route('GET', '/api/cluster', async (_request, { client, node }): Promise<ClusterInfo> => {
       if (node === null) return { name, ...(await describeRemoteCluster(client)) }
       const metadataVersion = nameOfLevel(node.parts?.image().features.metadataVersion)
-      return { name, id: node.clusterId, traits: traitsOfNode(node), ottlaVersion: await ownVersion, metadataVersion }
+      return { name, id: node.clusterId, traits: traitsOfNode(node), ottlaVersion, metadataVersion }
     }),
     route(
       'GET',
@@ -35,16 +35,6 @@ export function clusterRoutes(name: string | null): ConsoleRoute[] {
 async function listMirroredTopics(client: Client): Promise<MirroredTopics> {
   const states = await readCopyStates(client, await client.topics(null))
   return { topics: [...states].flatMap(([topic, { mirror }]) => (mirror === null ? [] : topic)) }
-}
-
-/** Finds package.json both from a bundled script in dist/bundle and from the unbundled module in dist/src. */
-async function readOwnVersion(): Promise<string | null> {
-  const root = import.meta.url.endsWith('.cjs') ? '../../' : '../../../../../../'
-  try {
-    return JSON.parse(await readFile(new URL(`${root}package.json`, import.meta.url), 'utf8')).version ?? null
-  } catch {
-    return null
-  }
 }
 
 async function describeRemoteCluster(client: Client): Promise<Omit<ClusterInfo, 'name'>> {
