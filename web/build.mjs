@@ -30,10 +30,10 @@ const page = {
     const emit = (name, source) => this.getFileName(this.emitFile({ type: 'asset', name, source }))
     const main = Object.values(bundle).find(chunk => chunk.isEntry)
     const tags = [
-      `<link rel="icon" href="/assets/${emit('icon.svg', readFileSync('web/icon.svg'))}">`,
-      `<link rel="stylesheet" href="/assets/${emit('styles.css', styles())}">`,
-      `<script type="module" src="/assets/${main.fileName}"></script>`,
-      ...main.imports.map(name => `<link rel="modulepreload" href="/assets/${name}">`),
+      `<link rel="icon" href="./assets/${emit('icon.svg', readFileSync('web/icon.svg'))}">`,
+      `<link rel="stylesheet" href="./assets/${emit('styles.css', styles())}">`,
+      `<script type="module" src="./assets/${main.fileName}"></script>`,
+      ...main.imports.map(name => `<link rel="modulepreload" href="./assets/${name}">`),
     ]
     const source = readFileSync('web/index.html', 'utf8').replace('<!-- assets -->', tags.join('\n    '))
     this.emitFile({ type: 'asset', fileName: 'index.html', source })

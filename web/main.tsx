@@ -2,7 +2,7 @@ import { render } from 'preact'
 import { App } from './frame/app.js'
 import { preloadArea } from './frame/areas.js'
 import { escapeInvisibleText } from './ui/invisible.js'
-import { startRouter } from './ui/router.js'
+import { pathOf, startRouter } from './ui/router.js'
 import { watchOtherTabs } from './ui/session.js'
 import { startTheme } from './ui/theme.js'
 
@@ -10,7 +10,7 @@ escapeInvisibleText()
 startTheme()
 startRouter()
 watchOtherTabs()
-preloadArea(location.pathname)
+preloadArea(pathOf(location))
 const root = document.getElementById('app')!
 root.replaceChildren()
 render(<App />, root)

@@ -1,4 +1,5 @@
 import type { ClusterInfo } from '#src/services/console/api/cluster/types.js'
+import { addressOf } from './path-prefix.js'
 import { credentials, type SessionInfo, setKey } from './session.js'
 import { describeTabCluster, hasClusterChanged, noteCluster } from './tab-cluster.js'
 
@@ -30,7 +31,9 @@ export async function api<T = unknown>(method: Method, path: string, body?: unkn
     signal?.throwIfAborted()
     throw new RequestError(0, "Cannot reach the console's server.")
   }
-  const response = await fetch(path, { method, headers, body: JSON.stringify(body), signal }).catch(unreachable)
+  const response = await fetch(addressOf(path), { method, headers, body: JSON.stringify(body), signal }).catch(
+    unreachable,
+  )
   const text = await response.text().catch(unreachable)
   const { status } = response
   if (status === 401 && path !== SESSION_PATH && key === credentials.value.key) setKey(null, { hasExpired: true })

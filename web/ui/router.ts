@@ -2,6 +2,8 @@
  * Client-side routing. The URL path selects a view, such as /topics, and the query holds everything else. Resource
  * names stay out of the path, because a group or subject may be called "..", which browsers remove from paths.
  */
+import { options } from 'preact'
+import { addressOf, PATH_PREFIX } from './path-prefix.js'
 import { SharedState, useStore } from './store.js'
 
 /** URL query parameters. A parameter whose value is null, undefined or false is omitted. */
@@ -18,11 +20,11 @@ export function url(path: string, params: Params = {}): string {
 
 /** The current URL with some parameters changed. */
 export function urlWith(changes: Params): string {
-  return url(current.value.pathname, { ...Object.fromEntries(current.value.searchParams), ...changes })
+  return url(pathOf(current.value), { ...Object.fromEntries(current.value.searchParams), ...changes })
 }
 
 export function navigate(to: string, { replace = false } = {}): void {
-  const target = new URL(to, location.href)
+  const target = new URL(addressOf(to), location.href)
   if (replace || target.href === location.href) history.replaceState(null, '', target)
   else history.pushState(null, '', target)
   current.set(target)
@@ -33,8 +35,13 @@ export function setParams(changes: Params, { push = false } = {}): void {
   navigate(urlWith(changes), { replace: !push })
 }
 
+/** The path within the console, without the prefix of a reverse proxy. */
+export function pathOf({ pathname }: { readonly pathname: string }): string {
+  return pathname.slice(PATH_PREFIX.length)
+}
+
 export function usePath(): string {
-  return useStore(current).pathname
+  return pathOf(useStore(current))
 }
 
 export function useParams(): URLSearchParams {
@@ -48,14 +55,27 @@ export function useParam(name: string, byDefault = ''): [string, (value: string)
 
 /** Intercepts clicks on links within the console, so that they navigate without reloading the page. */
 export function startRouter(): void {
+  if (PATH_PREFIX !== '') keepLinksBelowPrefix()
   addEventListener('popstate', () => current.set(new URL(location.href)))
   addEventListener('click', event => {
     if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return
-    const link = (event.target as Element).closest<HTMLAnchorElement>('a[href^="/"]:not([download], [target])')
+    const link = (event.target as Element).closest<HTMLAnchorElement>(
+      'a:is([href^="/"], [href^="./"]):not([download], [target])',
+    )
     if (link === null) return
     event.preventDefault()
     navigate(link.href)
   })
+}
+
+/** Installs a Preact hook that adapts all rendered links, so that views need not know about the prefix. */
+function keepLinksBelowPrefix(): void {
+  const previous = options.vnode
+  options.vnode = vnode => {
+    const props = vnode.props as { href?: unknown }
+    if (vnode.type === 'a' && typeof props.href === 'string') props.href = addressOf(props.href)
+    previous?.(vnode)
+  }
 }
 
 /** Builds the URLs for links between views. */

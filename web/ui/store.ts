@@ -1,4 +1,5 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
+import { PATH_PREFIX } from './path-prefix.js'
 
 /** An observable value that components share. `useStore` renders a component again when the value changes. */
 export class SharedState<T> {
@@ -34,10 +35,13 @@ export function useStore<T>(store: SharedState<T>): T {
   return store.value
 }
 
+/** Consoles under different prefixes of one host share its localStorage, but must not mix up their sessions. */
+const storageKey = (name: string) => `ottla${PATH_PREFIX}.${name}`
+
 /** Reads a value from localStorage. Returns null if it is missing or the browser forbids access. */
 export function recall(name: string): string | null {
   try {
-    return localStorage.getItem(`ottla.${name}`)
+    return localStorage.getItem(storageKey(name))
   } catch {
     return null
   }
@@ -45,8 +49,8 @@ export function recall(name: string): string | null {
 
 export function remember(name: string, value: string | null): void {
   try {
-    if (value === null) localStorage.removeItem(`ottla.${name}`)
-    else localStorage.setItem(`ottla.${name}`, value)
+    if (value === null) localStorage.removeItem(storageKey(name))
+    else localStorage.setItem(storageKey(name), value)
   } catch {
     // The browser may forbid localStorage. The setting is then lost when the page closes.
   }

@@ -7,7 +7,7 @@ import { HttpError } from '../../base/http.js'
 import type { HttpRequest, HttpResponse, Route } from '../http/route.js'
 
 /** The paths that serve index.html. They must match AREAS in web/frame/areas.tsx. */
-const PAGE_PATHS = [
+export const PAGE_PATHS = [
   '/',
   '/topics',
   '/messages',

@@ -7,6 +7,7 @@ import type { Logger } from '../../runtime/ports.js'
 import { checkOrigin } from '../http/access.js'
 import type { HttpAddress } from '../http/address.js'
 import { type HttpRequest, json, type Route } from '../http/route.js'
+import { Router } from '../http/router.js'
 import type { ServerTls } from '../http/secure-server.js'
 import { type HttpServer, startHttpServer } from '../http/server.js'
 import { assetRoutes } from './assets.js'
@@ -15,6 +16,7 @@ import { expectClusterId, expectClusterName } from './expected-cluster.js'
 import { ConsoleLogins, type PersonalLogin, type SharedLogin } from './logins.js'
 import type { ConsoleRoute } from './route.js'
 import { consoleRoutes } from './routes.js'
+import { withTypedAddresses } from './typed-addresses.js'
 import type { User } from './user.js'
 
 /** The settings of the console's Kafka clients. */
@@ -42,7 +44,7 @@ export async function startConsole(options: ConsoleOptions): Promise<HttpServer>
   const views = consoleRoutes(end.signal, logger, options.clusterName).map(route =>
     'takesTicket' in route ? route : forUsers(route, logins, options),
   )
-  const routes = [...assetRoutes(), ...sessionRoutes(logins, options), ...views]
+  const routes = withTypedAddresses(new Router([...assetRoutes(), ...sessionRoutes(logins, options), ...views]))
   // Without a login, check the origin to block cross-site requests. With a login, such requests fail anyway: the
   // session key is not a cookie, so browsers do not send it automatically.
   const guard = (request: HttpRequest): void => {

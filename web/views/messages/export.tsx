@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { ExportFormat, ExportProgress, ScanRequest } from '#src/services/console/api/messages/types.js'
 import {
+  addressOf,
   api,
   Button,
   Dialog,
@@ -57,7 +58,8 @@ function ExportDialog({ topic, request, onClose }: ExportProps & { onClose(): vo
         ? { ...search, format: 'csv', columns: [...new Set(['partition', 'offset', 'timestamp', 'key', ...columns])] }
         : { ...search, format: choice }
     const started = await api<{ ticket: string }>('POST', url('/api/messages/exports', { topic }), body)
-    Object.assign(document.createElement('a'), { href: url('/api/messages/download', started), download: '' }).click()
+    const href = addressOf(url('/api/messages/download', started))
+    Object.assign(document.createElement('a'), { href, download: '' }).click()
     setTicket(started.ticket)
     return false
   }
