@@ -138,7 +138,7 @@ export class Node {
     this.#forwarder = this.#makeForwarder()
 
     this.#broker = this.#makeBroker(incarnationId, controllerChannel)
-    this.#services = this.#makeServices()
+    this.#services = this.#makeServices(incarnationId)
     this.#overrides = new AddressOverrides(ports.network)
 
     this.parts = this.#makeParts()
@@ -481,7 +481,7 @@ export class Node {
     for (const subscriber of subscribers) this.#publisher.subscribe(subscriber)
   }
 
-  #makeServices(): NodeServices {
+  #makeServices(incarnationId: string): NodeServices {
     const { nodeId } = this.#config.node
     const controller = this.#controller?.driver ?? noController
     const deadBrokers = this.#controller?.deadBrokers ?? null
@@ -512,7 +512,13 @@ export class Node {
     }
 
     // The cast is safe: a controller-only node serves no API that needs the broker's services.
-    return this.#broker === null ? (ofAll as unknown as NodeServices) : { ...ofAll, ...this.#broker.services }
+    if (this.#broker === null) return ofAll as unknown as NodeServices
+    const apis = () => this.parts.dispatcher.counters('broker')
+    return {
+      ...ofAll,
+      ...this.#broker.services,
+      traffic: { incarnationId, topics: this.#broker.replicas.topics, apis },
+    }
   }
 
   #makeRequestAudit(): RequestAudit {

@@ -5,6 +5,7 @@ import { handler, requireCluster } from '../request/handler.js'
 import type { RequestContext } from '../request/request-context.js'
 import { clusterOperations } from '../security/acl/authorizer.js'
 import { controllerForClients, endpointOf } from './support/cluster-endpoints.js'
+import { readTrafficCounters, TRAFFIC_TAG, type TrafficSources } from './support/traffic-tag.js'
 
 export interface DescribeClusterServices {
   readonly brokerId: number
@@ -12,6 +13,8 @@ export interface DescribeClusterServices {
   readonly metadata: PublishedMetadata
   /** The id of the active controller; waits for an election, and returns -1 if that takes too long. */
   readonly knownController: (onClose: RequestContext['onClose']) => Promise<number>
+  /** Absent on a node that is only a controller. */
+  readonly traffic?: TrafficSources
 }
 
 const EndpointType = { BROKER: 1, CONTROLLER: 2 } as const
@@ -23,7 +26,8 @@ const typeNames: Readonly<Record<number, string>> = { 1: 'BROKER', 2: 'CONTROLLE
  * Behaviour: returns the nodes of the cluster: brokers on a broker listener, controllers on a controller listener, and
  *            MISMATCHED_ENDPOINT_TYPE if the client asks for the other kind. On a broker listener, the reported
  *            controller is a broker. On a controller listener it is the active controller, and the response waits if an
- *            election is in progress.
+ *            election is in progress. On request, a tagged field (not in Kafka) has those traffic counters of this
+ *            broker that the client may see.
  * Needs:     nothing on a broker listener, ALTER on the cluster on a controller listener.
  * Versions:  1 endpoint type, 2 optionally fenced brokers.
  */
@@ -32,7 +36,7 @@ export const describeCluster = handler(
   async (services: DescribeClusterServices, request, { listenerKind, listenerName, onClose }, permissions) => {
     if (listenerKind === 'controller') requireCluster(permissions, DescribeCluster, 'ALTER')
 
-    const { brokerId, clusterId, metadata, knownController } = services
+    const { brokerId, clusterId, metadata, knownController, traffic } = services
     const { endpointType, includeFencedBrokers } = request
     const own = listenerKind === 'broker' ? EndpointType.BROKER : EndpointType.CONTROLLER
     const typeName = typeNames[endpointType]
@@ -70,6 +74,7 @@ export const describeCluster = handler(
       controllerId: isBroker ? controllerForClients(cluster, listenerName, brokerId) : activeController,
       brokers,
       clusterAuthorizedOperations: clusterOperations(permissions, request.includeClusterAuthorizedOperations),
+      ...(traffic && TRAFFIC_TAG.isIn(request) && TRAFFIC_TAG.write(readTrafficCounters(traffic, permissions))),
     }
   },
 )

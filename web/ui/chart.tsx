@@ -23,10 +23,12 @@ interface ChartProps {
   axisSteps?: number[]
   /** A sentence below the chart, such as what its values cover. */
   note?: string
+  /** For each item of `times`, what its values lack, or null. The caption shows such values as lower bounds. */
+  gaps?: readonly (string | null)[]
 }
 
 /** A line chart over time. Its caption shows the values under the pointer, or else the latest values. */
-export function Chart({ label, times, series, format = formatNumber, axisTop = 4, axisSteps, note }: ChartProps) {
+export function Chart({ label, times, series, format = formatNumber, axisTop = 4, axisSteps, note, gaps }: ChartProps) {
   const box = useRef<HTMLDivElement>(null)
   const [plot, setPlot] = useState<Plot | 'failed' | null>(null)
   const [pointed, setPointed] = useState<number | null>(null)
@@ -43,7 +45,8 @@ export function Chart({ label, times, series, format = formatNumber, axisTop = 4
   useEffect(() => {
     if (plot !== 'failed') plot?.show(times, series)
   }, [plot, times, series])
-  const textAt = (value: number | null = null) => (value === null ? NONE : format(value))
+  const gap = gaps?.at(pointed ?? -1)
+  const textAt = (value: number | null = null) => (value === null ? NONE : `${gap ? '≥ ' : ''}${format(value)}`)
   return (
     <figure class="chart">
       <figcaption>
@@ -53,6 +56,7 @@ export function Chart({ label, times, series, format = formatNumber, axisTop = 4
             {line.label} <strong>{textAt(line.values.at(pointed ?? -1))}</strong>
           </span>
         ))}
+        {gap && <span class="warning">{gap}</span>}
         {pointed !== null && <span>{formatTime(times[pointed]).slice(-8)}</span>}
         {plot === 'failed' && <span>Reload the page to see the chart.</span>}
       </figcaption>

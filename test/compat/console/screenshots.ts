@@ -75,7 +75,7 @@ async function photographCluster({ check, defer }: ConsoleSuite): Promise<void> 
     await tab.see("highest age of a partition's next unread message")
     await tab.seeStat(/^Lag in time\d/)
     await save(tab, 'group')
-    await tab.open('/nodes?node=1')
+    await tab.open('/nodes?node=2')
     await tab.useTheme('dark')
     await tab.see('Mean produce latency')
     await save(tab, 'broker')

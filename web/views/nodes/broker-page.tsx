@@ -110,7 +110,7 @@ function Details({ row, gaps }: { row: BrokerRow; gaps: readonly string[] }) {
         <Stat label="Out of sync" value={formatNumber(row.outOfSync)} tone={row.outOfSync > 0 ? 'bad' : undefined} />
         <Stat label="Size" value={formatBytes(sizeOf(row))} />
       </Stats>
-      {row.state === 'up' && <BrokerCharts broker={row.broker} />}
+      <BrokerCharts broker={row.broker} />
       {row.disks && (
         <Card title="Log directories">
           <Table

@@ -88,8 +88,6 @@ function Overview({ id, topic, partitions, groups, history, gaps }: TopicDetail)
         </Stats>
       )}
       <Settings topic={topic.name} />
-      <ActivityCharts history={history} />
-      <TopicCharts topic={topic.name} />
       <Card title="Partitions">
         <Table
           label="Partitions"
@@ -110,6 +108,8 @@ function Overview({ id, topic, partitions, groups, history, gaps }: TopicDetail)
           empty={<Empty title="No group that you may see reads this topic" />}
         />
       </Card>
+      <ActivityCharts history={history} />
+      <TopicCharts topic={topic.name} />
       <p class="hint">
         Topic id <code>{id}</code>
       </p>

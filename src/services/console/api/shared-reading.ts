@@ -11,11 +11,13 @@ const FRESH_FACTOR = 3
 export class SharedReading<T> {
   readonly #read: () => Promise<T>
   readonly #now: () => Millis
+  readonly #freshMsMin: Millis
   #latest: { readonly result: Promise<T>; freshUntil: Millis } | null = null
 
-  constructor(read: () => Promise<T>, now: () => Millis) {
+  constructor(read: () => Promise<T>, now: () => Millis, freshMsMin = FRESH_MS_MIN) {
     this.#read = read
     this.#now = now
+    this.#freshMsMin = freshMsMin
   }
 
   get(): Promise<T> {
@@ -26,7 +28,7 @@ export class SharedReading<T> {
     latest.result.then(
       () => {
         const end = this.#now()
-        latest.freshUntil = end + Math.min(FRESH_MS_MAX, Math.max(FRESH_MS_MIN, FRESH_FACTOR * (end - start)))
+        latest.freshUntil = end + Math.min(FRESH_MS_MAX, Math.max(this.#freshMsMin, FRESH_FACTOR * (end - start)))
       },
       () => {
         latest.freshUntil = -Infinity

@@ -32,7 +32,7 @@ export interface HistoryOptions {
 }
 
 /**
- * Measures message rates, consumer lags and the local broker's traffic in the background, and keeps the last ten
+ * Measures message rates, consumer lags and the traffic of all brokers in the background, and keeps the last ten
  * minutes. It covers all topics and groups. The routes filter the result by the permissions of each user.
  */
 export class History {
@@ -47,7 +47,7 @@ export class History {
   #last: { readonly at: Millis; readonly totals: ReadonlyMap<string, number> } | null = null
   /** The groups that have committed offsets, by name. */
   #groups = new Map<string, KnownGroup>()
-  #traffic = new TrafficHistory()
+  #traffic = new TrafficHistory(null)
 
   constructor(options: HistoryOptions) {
     this.#options = options
@@ -58,8 +58,8 @@ export class History {
     return this.#node === this.#options.broker() ? this.#snapshots : []
   }
 
-  /** The traffic of the local broker. Null if the node has restarted since the last measurement. */
-  get traffic(): Pick<TrafficHistory, 'ofBroker' | 'ofTopic'> | null {
+  /** The traffic of all brokers. Null if the node has restarted since the last measurement. */
+  get traffic(): Omit<TrafficHistory, 'add'> | null {
     return this.#node === this.#options.broker() ? this.#traffic : null
   }
 
@@ -90,8 +90,8 @@ export class History {
     const pace = new Pace(node.parts!.ports.clock, this.#end.signal)
     const measurement = new Measurement(node, pace)
     const [at, time] = [clock.now(), clock.wallTime()]
-    await this.#traffic.measure(node.parts!, at, time, pace)
-    const ends = await measurement.ends()
+    const [readings, ends] = await Promise.all([measurement.traffic(() => clock.now()), measurement.ends()])
+    await this.#traffic.add(readings, time, pace)
     const last = this.#last
     const totals = new Map<string, number>()
     const rates = { topicIds: [] as string[], values: [] as number[] }
@@ -130,7 +130,7 @@ export class History {
     this.#node = node
     this.#snapshots = []
     this.#groups = new Map()
-    this.#traffic = new TrafficHistory()
+    this.#traffic = new TrafficHistory(node?.nodeId ?? null)
     this.#last = null
     this.#rounds = 0
   }

@@ -1,4 +1,4 @@
-/** Reads the end offsets and the lags of the whole cluster, with the permissions of a node. */
+/** Reads the traffic counters, end offsets and lags of the whole cluster, with the permissions of a node. */
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeShareGroupOffsets } from '#protocol/messages/describe-share-group-offsets.js'
 import { ListGroups } from '#protocol/messages/list-groups.js'
@@ -14,6 +14,7 @@ import { NodeTransport } from '../../../kafka-client/node-transport.js'
 import type { PartitionWithLeader } from '../../../kafka-client/transport.js'
 import { NO_LEADER } from '../../../metadata/image.js'
 import type { Millis } from '../../../runtime/ports.js'
+import { type Reading, readTraffic } from './traffic-readings.js'
 
 const WAIT_MS: Millis = 2000
 /** Requests are kept small, so that they do not block the event loop of the broker that serves them. */
@@ -35,6 +36,14 @@ export class Measurement {
     this.#node = node
     this.#transport = new NodeTransport(() => node, { clock: node.parts!.ports.clock, timeoutMs: WAIT_MS })
     this.#pace = pace
+  }
+
+  /** Reads the counters of all registered brokers. Fenced peers are not asked, because they would delay every round. */
+  async traffic(now: () => Millis): Promise<Map<number, Reading>> {
+    const brokers = [...this.#node.parts!.image().cluster.brokers.values()]
+    const asked = brokers.flatMap(({ id, fenced }) => (fenced && id !== this.#node.nodeId ? [] : id))
+    const readings = await readTraffic(this.#transport, asked, now)
+    return new Map(brokers.map(({ id }) => [id, readings.get(id) ?? 'silent']))
   }
 
   /** Reads all end offsets: from the local high watermark if this node is in the ISR, otherwise from the leader. */

@@ -1,99 +1,157 @@
-import { sum } from '../../../base/lists.js'
+import { entryOf, sum } from '../../../base/lists.js'
 import type { Pace } from '../../../base/pace.js'
-import type { NodeParts } from '../../../broker/node-parts.js'
-import { addTraffic, type TopicTraffic } from '../../../replication/topic-index.js'
 import type { Millis } from '../../../runtime/ports.js'
-import type { BrokerTrafficPoint, TopicTrafficPoint, TrafficRates } from '../api/traffic/types.js'
+import type {
+  BrokerRates,
+  ClientRates,
+  MissingBroker,
+  TopicTrafficPoint,
+  TrafficInterval,
+  TrafficRates,
+} from '../api/traffic/types.js'
 import { HISTORY_MS, roundedRate } from './snapshot.js'
+import type { Reading, TimedCounters } from './traffic-readings.js'
 
-/** The limit on stored topic rates, at about 150 bytes each. Above it, the oldest measurements are dropped. */
+/** The limit on stored topic rates, at up to 300 bytes each. Above it, the oldest measurements are dropped. */
 const ENTRIES_MAX = 60_000
-const IDLE: TrafficRates = { bytesIn: 0, bytesOut: 0, replicationBytesIn: 0, failedProduces: 0, failedFetches: 0 }
+/** No rate is computed from readings further apart than this: such a long average is not the current rate. */
+const INTERVAL_MS_MAX: Millis = 120_000
+const CLIENT_RATES = ['bytesIn', 'bytesOut', 'failedProduces', 'failedFetches'] as const
+const NO_CLIENTS: ClientRates = { bytesIn: 0, bytesOut: 0, failedProduces: 0, failedFetches: 0 }
+const IDLE: TrafficRates = { ...NO_CLIENTS, replicationBytesIn: 0 }
 
-/** The values of the broker's counters at one time. */
-interface Counters {
-  readonly at: Millis
-  /** By topic id. Topics that have never had traffic on this broker are left out. */
-  readonly topics: ReadonlyMap<string, TopicTraffic>
-  readonly total: TopicTraffic
-  readonly produce: Responses
-  readonly fetch: Responses
-  readonly failedRequests: number
+interface TopicEntry extends Record<keyof ClientRates, number> {
+  /** The share of the broker that serves the console. */
+  local?: TrafficRates
+  /** The brokers whose share is unknown, because their previous reading may have hidden this topic. */
+  pending?: readonly number[]
 }
 
-interface Responses {
-  readonly count: number
-  readonly totalMs: Millis
+interface BrokerEntry {
+  readonly rates: BrokerRates | null
+  /** Why the sums of topics lack this broker. Null if they cover it. */
+  readonly reason: MissingBroker['reason'] | null
 }
 
 interface TrafficSnapshot {
-  readonly broker: BrokerTrafficPoint
-  /** By topic id. Idle topics are left out, so they take no memory. */
-  readonly topics: ReadonlyMap<string, TrafficRates>
+  readonly time: Millis
+  readonly brokers: ReadonlyMap<number, BrokerEntry>
+  /** The sums over all brokers, by topic id. Idle topics are left out, so they take no memory. */
+  readonly topics: ReadonlyMap<string, TopicEntry>
 }
 
 /**
- * Keeps the recent traffic, latency and errors of the local broker, for one run of its node. It only reads counters
- * that the broker updates anyway, so it adds no work to requests. No request can read the counters of other brokers.
+ * Keeps the recent traffic, latency and errors of all brokers. A rate needs two consecutive readings from the same run
+ * of a broker. Without them, the broker is missing from that interval.
  */
 export class TrafficHistory {
+  readonly #localBroker: number | null
   readonly #entriesMax: number
-  #last: Counters | null = null
+  #last: ReadonlyMap<number, Reading> = new Map()
   #snapshots: readonly TrafficSnapshot[] = []
 
-  constructor(entriesMax = ENTRIES_MAX) {
+  constructor(localBroker: number | null, entriesMax = ENTRIES_MAX) {
+    this.#localBroker = localBroker
     this.#entriesMax = entriesMax
   }
 
-  ofBroker(): BrokerTrafficPoint[] {
-    return this.#snapshots.map(({ broker }) => broker)
+  ofBroker(broker: number): TrafficInterval<BrokerRates>[] {
+    return this.#snapshots.map(({ time, brokers }) => {
+      const { rates = null, reason = 'silent' } = brokers.get(broker) ?? {}
+      return { time, rates, missing: rates === null ? [{ broker, reason: reason ?? 'pending' }] : [] }
+    })
   }
 
-  ofTopic(topicId: string): TopicTrafficPoint[] {
-    return this.#snapshots.map(({ broker: { time }, topics }) => ({ time, ...(topics.get(topicId) ?? IDLE) }))
+  /** Sums a topic's traffic over all brokers. Only `replicas`, the brokers that host the topic, can be missing. */
+  ofTopic(topicId: string, replicas: readonly number[]): TrafficInterval<ClientRates>[] {
+    // A broker is not missing from the time before it joined the cluster.
+    const joinedAt = replicas.map(broker => this.#snapshots.findIndex(({ brokers }) => brokers.has(broker)))
+    return this.#snapshots.map(({ time, brokers, topics }, index) => {
+      const entry = topics.get(topicId)
+      const expected = replicas.filter((_, at) => index >= joinedAt[at]!)
+      const missing = expected.flatMap((broker): MissingBroker[] => {
+        const { reason = 'silent' } = brokers.get(broker) ?? {}
+        if (reason !== null) return [{ broker, reason }]
+        return entry?.pending?.includes(broker) ? [{ broker, reason: 'pending' }] : []
+      })
+
+      const rates = { ...NO_CLIENTS }
+      for (const name of CLIENT_RATES) rates[name] = roundedRate(entry?.[name] ?? 0)
+      const isUnknown = missing.length === expected.length && CLIENT_RATES.every(name => rates[name] === 0)
+      return { time, rates: isUnknown ? null : rates, missing }
+    })
   }
 
-  /** Stores the rates since the previous call. `at` is the monotonic time, and `time` is the wall time. */
-  async measure(parts: NodeParts, at: Millis, time: Millis, pace: Pace): Promise<void> {
-    const [last, current] = [this.#last, await readCounters(parts, at, pace)]
-    this.#last = current
-    if (last === null || at <= last.at) return
+  /** A topic's traffic on the broker that serves the console. */
+  ofLocalReplicas(topicId: string): TopicTrafficPoint[] {
+    return this.#snapshots.flatMap(({ time, brokers, topics }) => {
+      const isCovered = this.#localBroker !== null && brokers.get(this.#localBroker)?.reason === null
+      const rates = topics.get(topicId)?.local ?? (isCovered ? IDLE : null)
+      return rates === null ? [] : { time, ...rates }
+    })
+  }
 
-    const rate: Rate = (now, before) => roundedRate((Math.max(0, now - before) * 1000) / (at - last.at))
-    const topics = new Map<string, TrafficRates>()
-    for (const [topicId, traffic] of current.topics) {
-      const rates = ratesOf(traffic, last.topics.get(topicId) ?? IDLE, rate)
-      if (Object.values(rates).some(value => value > 0)) topics.set(topicId, rates)
-      if (pace.isDue) await pace.pause()
+  /** Stores the rates since the previous readings. `time` is the console's wall time. Calls must not overlap. */
+  async add(readings: ReadonlyMap<number, Reading>, time: Millis, pace: Pace): Promise<void> {
+    const brokers = new Map<number, BrokerEntry>()
+    const topics = new Map<string, TopicEntry>()
+    for (const [broker, now] of readings) {
+      const before = this.#last.get(broker)
+      if (typeof now === 'string') brokers.set(broker, { rates: null, reason: now })
+      else if (!isBaseline(before, now)) brokers.set(broker, { rates: null, reason: 'pending' })
+      else {
+        brokers.set(broker, { rates: brokerRatesOf(now, before), reason: now.isTruncated ? 'truncated' : null })
+        await this.#addTopics(topics, broker, now, before, pace)
+      }
     }
+    this.#last = readings
 
-    const broker = {
-      time,
-      ...ratesOf(current.total, last.total, rate),
-      replicationBytesOut: rate(current.total.replicationBytesOut, last.total.replicationBytesOut),
-      produceRequests: rate(current.produce.count, last.produce.count),
-      fetchRequests: rate(current.fetch.count, last.fetch.count),
-      failedRequests: rate(current.failedRequests, last.failedRequests),
-      produceMs: meanMs(current.produce, last.produce),
-      fetchMs: meanMs(current.fetch, last.fetch),
-    }
-    this.#add({ broker, topics })
-  }
-
-  #add(snapshot: TrafficSnapshot): void {
-    const { time } = snapshot.broker
     // Drop expired measurements, and those in the future in case the clock was set back.
-    const older = this.#snapshots.filter(({ broker }) => broker.time < time && broker.time >= time - HISTORY_MS)
-    let entries = snapshot.topics.size + sum(older.map(({ topics }) => topics.size))
+    const older = this.#snapshots.filter(one => one.time < time && one.time >= time - HISTORY_MS)
+    let entries = topics.size + sum(older.map(one => one.topics.size))
     while (entries > this.#entriesMax && older.length > 0) entries -= older.shift()!.topics.size
-    this.#snapshots = [...older, snapshot]
+    this.#snapshots = [...older, { time, brokers, topics }]
   }
+
+  async #addTopics(
+    sums: Map<string, TopicEntry>,
+    broker: number,
+    now: TimedCounters,
+    before: TimedCounters,
+    pace: Pace,
+  ): Promise<void> {
+    const rate = rateOver(now.at - before.at)
+    const baselines = new Map(before.topics.map(topic => [topic.topicId, topic]))
+    for (const topic of now.topics) {
+      if (pace.isDue) await pace.pause()
+      const baseline = baselines.get(topic.topicId)
+      const rates = ratesOf(topic, baseline ?? IDLE, rate)
+      if (Object.values(rates).every(value => value === 0)) continue
+
+      const entry = entryOf(sums, topic.topicId, (): TopicEntry => ({ ...NO_CLIENTS }))
+      if (baseline === undefined && (before.isFiltered || before.isTruncated)) {
+        entry.pending = [...(entry.pending ?? []), broker]
+        continue
+      }
+      for (const name of CLIENT_RATES) entry[name] += rates[name]
+      if (broker === this.#localBroker) entry.local = rates
+    }
+  }
+}
+
+function isBaseline(before: Reading | undefined, now: TimedCounters): before is TimedCounters {
+  if (typeof before !== 'object' || before.incarnationId !== now.incarnationId) return false
+  return now.at > before.at && now.at - before.at <= INTERVAL_MS_MAX
 }
 
 /** Converts two values of a counter to its increase per second. */
 type Rate = (now: number, before: number) => number
 
-function ratesOf(now: TopicTraffic, before: Pick<TopicTraffic, keyof TrafficRates>, rate: Rate): TrafficRates {
+function rateOver(elapsedMs: Millis): Rate {
+  return (now, before) => roundedRate((Math.max(0, now - before) * 1000) / elapsedMs)
+}
+
+function ratesOf(now: TrafficRates, before: TrafficRates, rate: Rate): TrafficRates {
   return {
     bytesIn: rate(now.bytesIn, before.bytesIn),
     bytesOut: rate(now.bytesOut, before.bytesOut),
@@ -103,26 +161,25 @@ function ratesOf(now: TopicTraffic, before: Pick<TopicTraffic, keyof TrafficRate
   }
 }
 
-function meanMs(now: Responses, before: Responses): Millis | null {
-  return now.count > before.count ? (now.totalMs - before.totalMs) / (now.count - before.count) : null
+function brokerRatesOf({ total: now, at }: TimedCounters, { total: before, at: since }: TimedCounters) {
+  if (now === null || before === null) return null
+  const rate = rateOver(at - since)
+  return {
+    ...ratesOf(now, before, rate),
+    replicationBytesOut: rate(now.replicationBytesOut, before.replicationBytesOut),
+    produceRequests: rate(now.produce.count, before.produce.count),
+    fetchRequests: rate(now.fetch.count, before.fetch.count),
+    failedRequests: rate(now.failedRequests, before.failedRequests),
+    produceMs: meanMs(now.produce, before.produce),
+    fetchMs: meanMs(now.fetch, before.fetch),
+  }
 }
 
-async function readCounters({ broker, dispatcher }: NodeParts, at: Millis, pace: Pace): Promise<Counters> {
-  const apis = [...dispatcher.counters('broker')]
-  const responsesOf = (name: string): Responses => {
-    const api = apis.find(({ apiName }) => apiName === name)
-    return { count: api?.responses ?? 0, totalMs: api?.timeMs ?? 0 }
-  }
-  const [produce, fetch] = [responsesOf('Produce'), responsesOf('Fetch')]
-  const failedRequests = sum(apis.map(({ errors }) => errors))
+interface Responses {
+  readonly count: number
+  readonly totalMs: Millis
+}
 
-  const index = broker!.replicas.topics
-  const total = { ...index.removedTraffic }
-  const topics = new Map<string, TopicTraffic>()
-  for (const { id, traffic } of [...index.all()]) {
-    addTraffic(total, traffic)
-    if (Object.values(traffic).some(count => count > 0)) topics.set(id, { ...traffic })
-    if (pace.isDue) await pace.pause()
-  }
-  return { at, topics, total, produce, fetch, failedRequests }
+function meanMs(now: Responses, before: Responses): Millis | null {
+  return now.count > before.count ? (now.totalMs - before.totalMs) / (now.count - before.count) : null
 }

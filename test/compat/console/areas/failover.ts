@@ -1,23 +1,17 @@
 import assert from 'node:assert/strict'
-import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
-import { freePort } from '../../../harness/ports.js'
-import { Program } from '../../../harness/program.js'
 import { clientOf } from '../../../support/clients/kafka-client.js'
 import { eventually } from '../../../support/wait.js'
 import { registryClient } from '../registry-client.js'
 import type { ConsoleSuite } from '../suite.js'
 import type { Tab } from '../tab.js'
-import { type Defer, OTTLA } from '../target.js'
+import { startThreeNodes } from '../three-nodes.js'
 
 const WAIT_MS = 60_000
-/** Controllers listen 100 above the ports for clients. */
-const PORTS = 103
-const READY = /^\D*(\d).*schema registry on (\S+); console on (\S+); process (\d+)/gm
 
 export async function checks({ check, defer, isKafka }: ConsoleSuite): Promise<void> {
   if (isKafka) return
   await check('registry and console of three processes work after one is killed', async tab => {
-    const { port, nodes } = await startNodes(defer)
+    const { port, nodes } = await startThreeNodes(defer)
     const client = await clientOf(`127.0.0.1:${port}`)
     defer(() => client.close())
     await tab.open('/topics', nodes[0]!.consoleUrl)
@@ -55,18 +49,4 @@ async function registerAndProduce(tab: Tab, name: string): Promise<void> {
   await tab.click('Produce')
   await tab.fill({ Value: `{"${name}":7}`, 'Value format': 'schema', 'Value subject': name })
   await tab.submit('Send')
-}
-
-async function startNodes(defer: Defer) {
-  const { path, remove } = makeTemporaryDirectory()
-  defer(remove)
-  const port = await freePort(PORTS)
-  const args = `cluster --nodes 3 --host 127.0.0.1 --port ${port} --registry 0 --console 0`.split(' ')
-  const program = new Program(`console-cluster-${port}`, [process.execPath, OTTLA, ...args, '--data', path])
-  defer(() => program.stop())
-  await program.until(() => program.output().match(READY)?.length === 3)
-  const nodes = [...program.output().matchAll(READY)].map(([, id, registryUrl = '', consoleUrl = '', pid]) => {
-    return { id: Number(id), registryUrl, consoleUrl, pid: Number(pid) }
-  })
-  return { port, nodes }
 }

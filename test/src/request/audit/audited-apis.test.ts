@@ -43,6 +43,7 @@ const PRIVATE_TAGS: Record<string, readonly TaggedAction[] | 'reads' | 'between 
   SCRUB_STATUS_TAG: 'reads',
   SET_ASIDE_TAG: 'reads',
   TIER_TAG: 'reads',
+  TRAFFIC_TAG: 'reads',
   UNCLEANABLE_TAG: 'reads',
   ANSWER_TAG: 'between nodes',
   DELETION_NOTES_TAG: 'between nodes',

@@ -16,7 +16,7 @@ export interface TopicTrafficPoint extends TrafficRates {
   readonly time: number
 }
 
-export interface BrokerTrafficPoint extends TopicTrafficPoint {
+export interface BrokerRates extends TrafficRates {
   /** Bytes that followers have fetched from this broker. */
   readonly replicationBytesOut: number
   readonly produceRequests: number
@@ -28,14 +28,37 @@ export interface BrokerTrafficPoint extends TopicTrafficPoint {
   readonly fetchMs: number | null
 }
 
+export type ClientRates = Omit<TrafficRates, 'replicationBytesIn'>
+
+export interface MissingBroker {
+  readonly broker: number
+  /**
+   * 'silent': the broker is stopped or fenced, or did not respond in time. 'unsupported': it runs Apache Kafka or an
+   * older Ottla. 'pending': a rate needs a second reading, as after a restart. 'truncated': it has too many topics to
+   * report them all.
+   */
+  readonly reason: 'silent' | 'unsupported' | 'pending' | 'truncated'
+}
+
+export interface TrafficInterval<Rates> {
+  /** The end of the interval, in Unix milliseconds on the console's clock. */
+  readonly time: number
+  /** Null if nothing was measured. If brokers are missing, the rates are lower bounds. */
+  readonly rates: Rates | null
+  readonly missing: readonly MissingBroker[]
+}
+
 export interface BrokerTraffic {
-  /** The broker that serves the console, which is the only one that it measures. Null for `ottla console`. */
+  readonly intervals: readonly TrafficInterval<BrokerRates>[]
+  /** The broker that serves the console, which is the only one that `points` covers. Null for `ottla console`. */
   readonly measuredBroker: number | null
   /** Empty unless the request names the measured broker. */
-  readonly points: readonly BrokerTrafficPoint[]
+  readonly points: readonly (BrokerRates & TopicTrafficPoint)[]
 }
 
 export interface TopicTraffic extends Pick<BrokerTraffic, 'measuredBroker'> {
+  /** The sums over all brokers. */
+  readonly intervals: readonly TrafficInterval<ClientRates>[]
   readonly partitions: number
   /** How many of the partitions have a replica on the measured broker, and how many it leads. */
   readonly hosted: number
