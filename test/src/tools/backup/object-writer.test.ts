@@ -15,9 +15,11 @@ test('at most 32 MiB are held, as copies, and the chunks of a log reach the writ
   const bytes: Uint8Array = Buffer.alloc(12 * 1024 * 1024)
   for (const number of [0, 1, 2, 3])
     await chunks.hold(logs[number % 2]!, { bytes: bytes.fill(number, 0, 1) } as TakenBatches)
-  assert.deepEqual([written, chunks.hasOverflowed], [[0, 2], true])
+  assert.deepEqual(written, [0, 2])
+  assert.equal(chunks.hasOverflowed, true)
   await chunks.flush()
-  assert.deepEqual([written, chunks.hasOverflowed], [[0, 2, 1, 3], false])
+  assert.deepEqual(written, [0, 2, 1, 3])
+  assert.equal(chunks.hasOverflowed, false)
 })
 
 /** Returns a writer of 32-byte objects. `puts` collects the started uploads, and `gate` can delay or fail each one. */
@@ -33,20 +35,37 @@ function writerWith(gate: (name: string) => unknown = () => {}) {
     const bytes: Uint8Array = Buffer.alloc(size)
     return writer.add(lifetime, { bytes, after: { endOffset: size } } as TakenBatches, origin)
   }
-  return { writer, puts, add, names: () => [...puts.keys()].sort().join() }
+  return { writer, puts, add, names: () => [...puts.keys()].sort() }
 }
 
-test('objects are filled exactly, kept apart by lifetime, and get receipts unless the run is tiny', async () => {
-  for (const [sizes, objects, names] of [
-    [[1], [1], 'data 0'],
-    [[2], [2], 'data 0,progress 0'],
-    [[30, 2, 33, -1, 1], [32, 33, 1, 1], 'data 0,data 1,data 2,data 3,progress 0,progress 1,progress 2,progress 3'],
-  ] as const) {
-    const found = writerWith()
-    for (const size of sizes) await found.add(Math.abs(size), String(size < 0))
-    await found.writer.finish()
-    assert.deepEqual([found.writer.objects.map(({ size }) => size), found.names()], [objects, names])
-  }
+const sizesOf = (writer: ObjectWriter) => writer.objects.map(({ size }) => size)
+
+for (const { title, size, uploads } of [
+  { title: 'the object of a tiny run gets no receipt', size: 1, uploads: ['data 0'] },
+  { title: 'the object of a larger run gets a receipt', size: 2, uploads: ['data 0', 'progress 0'] },
+]) {
+  test(title, async () => {
+    const { writer, add, names } = writerWith()
+    await add(size)
+    await writer.finish()
+    assert.deepEqual(sizesOf(writer), [size])
+    assert.deepEqual(names(), uploads)
+  })
+}
+
+test('objects are filled exactly, and a chunk that is too large gets its own', async () => {
+  const { writer, add, names } = writerWith()
+  for (const size of [30, 2, 33, 1]) await add(size)
+  await writer.finish()
+  assert.deepEqual(sizesOf(writer), [32, 33, 1])
+  assert.deepEqual(names(), ['data 0', 'data 1', 'data 2', 'progress 0', 'progress 1', 'progress 2'])
+})
+
+test('chunks with different lifetimes share no object', async () => {
+  const { writer, add } = writerWith()
+  for (const lifetime of ['short', 'long']) await add(1, lifetime)
+  await writer.finish()
+  assert.deepEqual(sizesOf(writer), [1, 1])
 })
 
 test('a receipt has the last state of each partition, and tells whether any has commits', async () => {
@@ -57,7 +76,9 @@ test('a receipt has the last state of each partition, and tells whether any has 
   await writer.finish()
   const { topics, hasCommits } = JSON.parse(String(gunzipSync(puts.get('progress 0')!)))
   const logs = [4, 2].map((endOffset, partition) => ({ partition, after: { endOffset } }))
-  assert.deepEqual([topics.length, topics[0].logs, hasCommits], [1, logs, true])
+  assert.equal(topics.length, 1)
+  assert.deepEqual(topics[0].logs, logs)
+  assert.equal(hasCommits, true)
 })
 
 test('four uploads run at once, none of data before the first receipt, and `settle` waits for them', async () => {
@@ -68,7 +89,8 @@ test('four uploads run at once, none of data before the first receipt, and `sett
   for (let count = 0; count < 5; count++) await add(32)
   const waiting = add(32)
   await until(() => puts.size >= 4)
-  assert.deepEqual([names(), writer.objects.length], ['progress 0,progress 1,progress 2,progress 3', 4])
+  assert.deepEqual(names(), ['progress 0', 'progress 1', 'progress 2', 'progress 3'])
+  assert.equal(writer.objects.length, 4)
   open()
   await writer.settle()
   assert.equal(ended, 10)

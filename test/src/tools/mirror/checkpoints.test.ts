@@ -33,15 +33,21 @@ test('the first checkpoint waits for the first copy, and then finishes the topic
   const models = new Models('a b c')
   models.source.log('t').isSilent = () => true
   const { source, session, state, clock, take, waits } = await setUp(models)
-  assert.deepEqual([await take(), session.hasCheckpoint, waits()], [undefined, false, ['partition-behind t']])
+  assert.equal(await take(), undefined)
+  assert.equal(session.hasCheckpoint, false)
+  assert.deepEqual(waits(), ['partition-behind t'])
   source.log('t').isSilent = () => false
   await clock.advance(200)
   assert.deepEqual(waits(), [])
   source.log('t').start = 1
-  assert.deepEqual([(await take()).number, session.hasCheckpoint, waits()], [1, true, ['partition-receiving t']])
+  assert.equal((await take()).number, 1)
+  assert.equal(session.hasCheckpoint, true)
+  assert.deepEqual(waits(), ['partition-receiving t'])
   assert.deepEqual(state.cuts.get('t-0'), { topic: 't', partition: 0, startOffset: 1, endOffset: 3, lateCommits: [] })
-  assert.deepEqual([state.topics.get('t')!.isUnfinished, state.topics.get('t')!.leftOutSinceMs], [false, null])
-  assert.deepEqual([(await take()).number, waits()], [2, []])
+  assert.equal(state.topics.get('t')!.isUnfinished, false)
+  assert.equal(state.topics.get('t')!.leftOutSinceMs, null)
+  assert.equal((await take()).number, 2)
+  assert.deepEqual(waits(), [])
 })
 
 test('later checkpoints go on without an unfinished topic, but are not quiet', async () => {
@@ -57,7 +63,10 @@ test('later checkpoints go on without an unfinished topic, but are not quiet', a
   await take()
   clock.jump(1000)
   const { number, isQuiet, absentTopics } = await take()
-  assert.deepEqual([number, isQuiet, absentTopics, state.topics.get('u')!.isUnfinished], [3, false, [], true])
+  assert.equal(number, 3)
+  assert.equal(isQuiet, false)
+  assert.deepEqual(absentTopics, [])
+  assert.equal(state.topics.get('u')!.isUnfinished, true)
   assert.deepEqual(waits(), ['partition-behind u'])
 })
 
@@ -75,52 +84,88 @@ test('a stopped partition keeps its cut and its offsets, and its topic is left o
   source.groups.set('g', [{ ...at(2)[0]!, topic: 'u', partition: 1 }])
   for (const _ of [1, 2]) {
     clock.jump(3000)
-    assert.deepEqual([(await take()).isQuiet, state.topics.get('u')!.leftOutSinceMs], [true, timeMs])
+    assert.equal((await take()).isQuiet, true)
+    assert.equal(state.topics.get('u')!.leftOutSinceMs, timeMs)
   }
   clock.jump(3000)
-  assert.deepEqual([[state.cuts.get('u-1'), ...state.offsets], waits()], [before, []])
+  assert.deepEqual([state.cuts.get('u-1'), ...state.offsets], before)
+  assert.deepEqual(waits(), [])
 })
 
-test('a checkpoint is quiet after 750 ms without records, if schemas and settings were read again', async () => {
-  const { source, session, clock, others, logOf, take, waits } = await setUp()
+/** Takes a first checkpoint, which has a new record. `isQuietAfter` takes the next one after a pause. */
+async function setUpQuiet() {
+  const opened = await setUp()
   const isQuietAfter = async (ms: number) => {
-    clock.jump(ms)
-    return (await take()).isQuiet
+    opened.clock.jump(ms)
+    return (await opened.take()).isQuiet
   }
-  assert.deepEqual([await isQuietAfter(1000), await isQuietAfter(749), await isQuietAfter(1)], [false, false, true])
+  assert.equal(await isQuietAfter(1000), false)
+  return { ...opened, isQuietAfter }
+}
+
+test('a checkpoint is quiet after 750 ms without records, if schemas and settings were read again', async () => {
+  const { others, isQuietAfter } = await setUpQuiet()
+  assert.equal(await isQuietAfter(749), false)
+  assert.equal(await isQuietAfter(1), true)
   for (const part of ['hasSchemas', 'hasSettings'] as const) {
     others[part] = false
     assert.equal(await isQuietAfter(0), false, part)
     others[part] = true
   }
-  logOf().suspectTombstones()
-  assert.deepEqual([await isQuietAfter(1000), waits()], [false, ['unproven-tombstones t']])
-  session.withDeletedKeys.add(logOf())
-  assert.deepEqual([await isQuietAfter(1000), waits()], [true, []])
-  session.withDeletedKeys.clear()
-  source.write('t', '+b')
-  await clock.advance(600)
-  assert.deepEqual([await isQuietAfter(0), await isQuietAfter(1000)], [false, true], 'a transaction delays the check')
 })
 
-test('offsets of groups end at the cut, remember their highest value, and are forgotten after 8 days', async () => {
+test('a checkpoint is not quiet until a partition that may lack tombstones has been checked', async () => {
+  const { session, logOf, waits, isQuietAfter } = await setUpQuiet()
+  logOf().suspectTombstones()
+  assert.equal(await isQuietAfter(1000), false)
+  assert.deepEqual(waits(), ['unproven-tombstones t'])
+  session.withDeletedKeys.add(logOf())
+  assert.equal(await isQuietAfter(1000), true)
+  assert.deepEqual(waits(), [])
+})
+
+test('a quiet checkpoint does not wait for a check of tombstones that an open transaction delays', async () => {
+  const { source, clock, logOf, isQuietAfter } = await setUpQuiet()
+  assert.equal(await isQuietAfter(1000), true)
+  logOf().suspectTombstones()
+  source.write('t', '+b')
+  await clock.advance(600)
+  assert.equal(await isQuietAfter(0), false)
+  assert.equal(await isQuietAfter(1000), true)
+})
+
+/** Mirrors three records. `rowsAfter` commits or deletes a group's offset, and returns the next checkpoint's rows. */
+async function setUpGroup() {
   const { source, state, clock, take } = await setUp(new Models('a b c'))
-  const rowsAfter = async (offset: number | null, ms = 0) => {
-    source.groups.set('g', offset === null ? [] : at(offset))
-    clock.jump(ms)
+  const rowsAfter = async (committed: number | 'deleted') => {
+    source.groups.set('g', committed === 'deleted' ? [] : at(committed))
     await take()
-    return [...state.offsets.values()].map(row => `${row.offset} ${row.highest} ${row.goneSinceMs !== null}`).join()
+    return [...state.offsets.values()].map(({ offset, highest, goneSinceMs }) => ({
+      offset,
+      highest,
+      isGone: goneSinceMs !== null,
+    }))
   }
-  const steps = [
-    [-1, 0, ''],
-    [0, 0, '0 0 false'],
-    [9, 0, '3 3 false'],
-    [1, 0, '1 3 false'],
-    [null, 0, '1 3 true'],
-    [null, 8 * 86_400_000, '1 3 true'],
-    [null, 1, ''],
-  ] as const
-  for (const [offset, ms, expected] of steps) assert.equal(await rowsAfter(offset, ms), expected, `${offset} ${ms}`)
+  return { clock, rowsAfter }
+}
+
+test("a group's offset is stored from 0 up to the cut, with its highest value", async () => {
+  const { rowsAfter } = await setUpGroup()
+  assert.deepEqual(await rowsAfter(-1), [])
+  assert.deepEqual(await rowsAfter(0), [{ offset: 0, highest: 0, isGone: false }])
+  assert.deepEqual(await rowsAfter(9), [{ offset: 3, highest: 3, isGone: false }])
+  assert.deepEqual(await rowsAfter(1), [{ offset: 1, highest: 3, isGone: false }])
+})
+
+test('a deleted offset is forgotten after 8 days', async () => {
+  const { clock, rowsAfter } = await setUpGroup()
+  for (const offset of [3, 1]) await rowsAfter(offset)
+  const gone = { offset: 1, highest: 3, isGone: true }
+  assert.deepEqual(await rowsAfter('deleted'), [gone])
+  clock.jump(8 * 86_400_000)
+  assert.deepEqual(await rowsAfter('deleted'), [gone])
+  clock.jump(1)
+  assert.deepEqual(await rowsAfter('deleted'), [])
 })
 
 test('the offsets of a group are gone only if its coordinator says so', async () => {
@@ -139,7 +184,9 @@ test('the offsets of a group are gone only if its coordinator says so', async ()
   for (const group of ['hidden', 'unreadable']) refused.add(group)
   await take()
   const reported = session.problems.get('groups')!.map(({ group }) => group)
-  assert.deepEqual([state.offsets.size, listGone(), reported], [4, ['deleted'], ['unreadable', 'hidden']])
+  assert.equal(state.offsets.size, 4)
+  assert.deepEqual(listGone(), ['deleted'])
+  assert.deepEqual(reported, ['unreadable', 'hidden'])
 
   asked.length = 0
   await take()
@@ -161,14 +208,21 @@ test('offsets are exact only if all groups were read, and their commits are read
   clock.jump(750)
   assert.equal(await isExact(), true)
   source.on.OffsetFetch = edits(({ groups }) => (groups[0].errorCode = ErrorCode.GROUP_AUTHORIZATION_FAILED))
-  assert.deepEqual([await isExact(), state.problems.map(({ kind }) => kind)], [false, ['group-not-copied']])
+  assert.equal(await isExact(), false)
+  assert.deepEqual(
+    state.problems.map(({ kind }) => kind),
+    ['group-not-copied'],
+  )
   source.on = {}
   session.problems.set('hidden', [{ kind: 'source-hides-groups', text: 'Hidden.' }])
   assert.equal(await isExact(), false)
+})
 
-  const without = await setUp(new Models('a', {}, { copiesGroups: false }))
-  without.source.groups.set('g', at(1))
-  assert.deepEqual([(await without.take()).hasExactOffsets, without.state.offsets.size], [false, 0])
+test('a mirror that copies no groups stores no offsets, and does not call them exact', async () => {
+  const { source, state, take } = await setUp(new Models('a', {}, { copiesGroups: false }))
+  source.groups.set('g', at(1))
+  assert.equal((await take()).hasExactOffsets, false)
+  assert.equal(state.offsets.size, 0)
 })
 
 test('what changes after the cut abandons the checkpoint, and the status tells why once it is overdue', async () => {
@@ -189,7 +243,8 @@ test('what changes after the cut abandons the checkpoint, and the status tells w
     const { number } = await take()
     afterCut(change)
     await assert.rejects(take(), reason)
-    assert.deepEqual([state.values.checkpoint!.number, waits()], [number, []])
+    assert.equal(state.values.checkpoint!.number, number)
+    assert.deepEqual(waits(), [])
   }
   clock.jump(2000)
   assert.deepEqual(waits(), [])
@@ -214,55 +269,75 @@ test('an overdue checkpoint names the partition whose records it waits for', asy
   assert.deepEqual(waits(), ['partition-behind t'])
 })
 
-test('a checkpoint needs the schemas, releases its commits, and ends the session if the target fails', async () => {
-  for (const failingWrite of [null, 1, 2]) {
-    const { source, target, session, state, clock, others, logOf, take } = await setUp()
-    await take()
-    source.write('t', '+b COMMIT')
-    await clock.advance(200)
-    others.syncSchemas = fails(outage())
-    await assert.rejects(take(), /no answer/)
-    assert.deepEqual([target.read('t'), logOf().transactions.windowOffset], ['a', Infinity])
-    others.syncSchemas = async () => {}
+/** Takes a checkpoint, and then lets the mirror fetch a committed transaction. */
+async function setUpStagedCommit() {
+  const opened = await setUp()
+  await opened.take()
+  opened.source.write('t', '+b COMMIT')
+  await opened.clock.advance(200)
+  return opened
+}
+
+test('a checkpoint releases its commits and stores the histories only once it has the schemas', async () => {
+  const { target, session, state, others, logOf, take } = await setUpStagedCommit()
+  others.syncSchemas = fails(outage())
+  await assert.rejects(take(), /no answer/)
+  assert.equal(target.read('t'), 'a')
+  assert.equal(logOf().transactions.windowOffset, Infinity)
+
+  others.syncSchemas = async () => {}
+  logOf().remember({ skippedBefore: 1 })
+  await take()
+  assert.equal(target.read('t'), 'a b COMMIT')
+  assert.equal(state.histories.get('t-0')!.skippedBefore, 1)
+  assert.equal(session.signal.aborted, false)
+})
+
+for (const failingWrite of [1, 2]) {
+  test(`the session ends if the target refuses write ${failingWrite} of a checkpoint`, async () => {
+    const { target, session, take } = await setUpStagedCommit()
     let writes = 0
     const refuse = fails(failure(ErrorCode.POLICY_VIOLATION))
     target.on.WriteCopies = send => (++writes === failingWrite ? refuse() : send())
-    if (failingWrite !== null) await assert.rejects(take(), /error 44/)
-    else {
-      logOf().remember({ skippedBefore: 1 })
-      await take()
-      assert.deepEqual([target.read('t'), state.histories.get('t-0')!.skippedBefore], ['a b COMMIT', 1])
-    }
-    assert.equal(session.signal.aborted, failingWrite !== null)
-  }
-})
-
-test('gaps beside transactions abandon three checkpoints of a table in a row, and none of a stream', async () => {
-  for (const [options, expected] of [
-    [COMPACTED, 'failed 0 failed failed failed 1 0'],
-    [{}, '0 0 0 0 0 0 0'],
-  ] as const) {
-    const { source, clock, take, afterCut } = await setUp(new Models('+a COMMIT', options))
-    const results = []
-    for (const hasGap of [true, false, true, true, true, true, false]) {
-      if (hasGap) afterCut(() => Promise.all([source.write('t', '_ +b COMMIT'), clock.pause(200)]))
-      results.push(await take().then(({ unprovenTables }) => unprovenTables!.length, failedForGap))
-    }
-    assert.equal(results.join(' '), expected)
-  }
-})
-
-function failedForGap({ message }: Error): string {
-  assert.equal(message, 'records were removed from t-0')
-  return 'failed'
+    await assert.rejects(take(), /error 44/)
+    assert.equal(session.signal.aborted, true)
+  })
 }
+
+/** Returns a function that takes a checkpoint. With `hasGap`, a gap and a transaction arrive just after its cut. */
+async function setUpGaps(options: Record<string, string>) {
+  const { source, clock, take, afterCut } = await setUp(new Models('+a COMMIT', options))
+  return async ({ hasGap }: { hasGap: boolean }) => {
+    if (hasGap) afterCut(() => Promise.all([source.write('t', '_ +b COMMIT'), clock.pause(200)]))
+    return { unprovenTables: (await take()).unprovenTables!.length }
+  }
+}
+
+test('gaps beside transactions abandon at most three checkpoints of a compacted topic in a row', async () => {
+  const take = await setUpGaps(COMPACTED)
+  const abandoned = { message: 'records were removed from t-0' }
+  await assert.rejects(take({ hasGap: true }), abandoned)
+  assert.deepEqual(await take({ hasGap: false }), { unprovenTables: 0 })
+
+  for (let count = 0; count < 3; count++) await assert.rejects(take({ hasGap: true }), abandoned)
+  assert.deepEqual(await take({ hasGap: true }), { unprovenTables: 1 })
+  assert.deepEqual(await take({ hasGap: false }), { unprovenTables: 0 })
+})
+
+test('gaps beside transactions abandon no checkpoint of a topic without compaction', async () => {
+  const take = await setUpGaps({})
+  for (const hasGap of [true, false, true, true, true, true, false]) {
+    assert.deepEqual(await take({ hasGap }), { unprovenTables: 0 })
+  }
+})
 
 test('an empty tail becomes padding, unless records turn up that are not stored yet', async () => {
   const { source, target, state, clock, logOf, take, afterCut } = await setUp(new Models('+a COMMIT _'))
   logOf().seeEmptyTail(3, clock.wallTime())
   await clock.advance(250)
   await take()
-  assert.deepEqual([state.cuts.get('t-0')!.endOffset, state.cuts.get('t-0')!.paddedEndOffset], [2, 3])
+  assert.equal(state.cuts.get('t-0')!.endOffset, 2)
+  assert.equal(state.cuts.get('t-0')!.paddedEndOffset, 3)
   target.on.WriteCopies = send => clock.pause(1000).then(send)
   afterCut(() => Promise.all([source.write('t', '+b'), clock.pause(200)]))
   await assert.rejects(take(), /t-0 has new records after a gap/)
@@ -295,21 +370,25 @@ test('commits that come too late for the cut are listed, and stay out of the cop
   source.on.ListOffsets = edits(() => source.write('t', writes.shift() ?? ''))
   await take()
   const { lateCommits, endOffset } = state.cuts.get('t-0')!
-  assert.deepEqual([lateCommits, endOffset, target.read('t')], [[4], 5, 'a b COMMIT c'])
+  assert.deepEqual(lateCommits, [4])
+  assert.equal(endOffset, 5)
+  assert.equal(target.read('t'), 'a b COMMIT c')
 })
 
 test('a share group without lag has finished what the mirror had seen before it asked', async () => {
   const { source, state, take } = await setUp(new Models('a b c'))
   source.on.ListGroups = () => ({ errorCode: 0, groups: [{ groupId: 's', groupType: 'Share' }] })
-  const offsetWith = async (lag: number) => {
+  const offsetsWithLag = async (lag: number) => {
     source.on.DescribeShareGroupOffsets = () => {
       const partitions = [{ errorCode: 0, partitionIndex: 0, startOffset: 1, lag }]
       return { groups: [{ errorCode: 0, topics: [{ topicName: 't', partitions }] }] }
     }
     await take()
-    return [...state.offsets.values()].map(({ offset }) => offset).join()
+    return [...state.offsets.values()].map(({ offset }) => offset)
   }
-  assert.deepEqual([await offsetWith(1), await offsetWith(0), await offsetWith(-1)], ['1', '3', '1'])
+  assert.deepEqual(await offsetsWithLag(1), [1])
+  assert.deepEqual(await offsetsWithLag(0), [3])
+  assert.deepEqual(await offsetsWithLag(-1), [1])
 })
 
 /** Takes checkpoints until the partitions of topic 'u' are idle. Topic 't' stays busy, because it had a transaction. */
@@ -347,7 +426,8 @@ test('a transaction in an idle partition abandons one checkpoint, and the next o
   assert.equal(target.read('u', 0), '')
   source.write('u', '+y COMMIT', 1)
   await take()
-  assert.deepEqual([target.read('u', 0), target.read('u', 1)], ['x COMMIT', 'y COMMIT'])
+  assert.equal(target.read('u', 0), 'x COMMIT')
+  assert.equal(target.read('u', 1), 'y COMMIT')
 })
 
 test('a partition with an open transaction never becomes idle', async () => {

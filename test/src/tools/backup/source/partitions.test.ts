@@ -4,6 +4,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { COPY_WRITER_OPTION } from '#src/config/copy-writer.js'
 import type { BackupManifest } from '#src/tools/backup/format/manifest.js'
+import type { MarkState } from '#src/tools/backup/mark.js'
 import type { SavedPartition } from '#src/tools/transfer/saved.js'
 import type { SavedLog } from '#src/tools/transfer/source/saved-log.js'
 import { MemoryStore } from '../../../../support/stores/memory-store.js'
@@ -14,7 +15,8 @@ import { answer, editMetadata, fill, partsOf, refused } from './parts.js'
 const namesOf = (all: Iterable<{ readonly name: string }>) => [...all].map(({ name }) => name).join(' ')
 const COMPACT = { 'cleanup.policy': 'compact' }
 
-test('internal topics, unfinished restores and topics without partitions are not saved', async () => {
+/** Discovers the topics of a cluster. 'half' is being restored, 'other' is not selected, and 'new' does not exist. */
+async function discoverMixedTopics() {
   const cluster = new ModelCluster()
   for (const name of ['t', 'internal', 'failing', 'other']) cluster.create(name, 2)
   const restoring = { [COPY_WRITER_OPTION]: 'restore:1:n:x' }
@@ -26,17 +28,32 @@ test('internal topics, unfinished restores and topics without partitions are not
     if (topic.name === 'failing') Object.assign(topic, { partitions: [], errorCode: ErrorCode.LEADER_NOT_AVAILABLE })
   })
   const { partitions } = await partsOf(cluster, { topics: ['t', 'internal', 'failing', 'half', 'copy', 'new'] })
-  assert.deepEqual([namesOf(partitions.logs), [...partitions.mirrored]], ['t-0 t-1 copy-0', ['copy']])
-  assert.equal(partitions.topics[0]!.replicationFactor, 2)
   const missing = async () => partitions.findMissing((await cluster.client.metadata(null)).topics).sort()
-  assert.deepEqual([partitions.findMissing([]), await missing()], [['failing'], ['failing']])
+  return { cluster, partitions, restoring, missing }
+}
+
+test('internal topics, unfinished restores and topics without partitions are not saved', async () => {
+  const { partitions, missing } = await discoverMixedTopics()
+  assert.equal(namesOf(partitions.logs), 't-0 t-1 copy-0')
+  assert.deepEqual([...partitions.mirrored], ['copy'])
+  assert.equal(partitions.topics[0]!.replicationFactor, 2)
+  assert.deepEqual(partitions.findMissing([]), ['failing'])
+  assert.deepEqual(await missing(), ['failing'])
+})
+
+test('topics that are new, created again or grown are missing, and the next discovery adds them', async () => {
+  const { cluster, partitions, restoring, missing } = await discoverMixedTopics()
   cluster.create('new')
   cluster.create('copy')
   cluster.topics.get('t')!.logs.push(...cluster.create('other'))
   assert.deepEqual(await missing(), ['copy', 'failing', 'new', 't'])
   restoring[COPY_WRITER_OPTION] = ''
   const added = await partitions.rediscover(partitions.logs)
-  assert.deepEqual([namesOf(added), added.map(({ leader }) => leader)], ['t-2 half-0 copy-0 new-0', [1, 1, 1, 1]])
+  assert.equal(namesOf(added), 't-2 half-0 copy-0 new-0')
+  assert.deepEqual(
+    added.map(({ leader }) => leader),
+    [1, 1, 1, 1],
+  )
 })
 
 test('a topic that is deleted, created again, shrunk or forbidden is no longer used', async () => {
@@ -51,7 +68,8 @@ test('a topic that is deleted, created again, shrunk or forbidden is no longer u
   await partitions.refresh([])
   assert.equal(namesOf((await partitions.offsets(logs, -1)).keys()), 'shrunk-0')
   assert.equal(namesOf(logs.filter(log => partitions.isUsable(log))), 'shrunk-0')
-  assert.deepEqual([namesOf(partitions.topics), partitions.unavailable.size], ['shrunk', 0])
+  assert.equal(namesOf(partitions.topics), 'shrunk')
+  assert.equal(partitions.unavailable.size, 0)
   assert.deepEqual(partitions.findMissing((await cluster.client.metadata(null)).topics), ['again'])
 })
 
@@ -64,69 +82,115 @@ test('options that cannot be read stay as they were last known, until they can b
   const results = () => [{ resourceName: 't', errorCode }]
   answer(cluster, 'DescribeConfigs', (_, pass) => (errorCode === 0 ? pass() : { results: results() }))
   const { partitions } = await partsOf(cluster, { base })
-  const state = () => `${partitions.topics[0]!.options['retention.ms']} ${[...partitions.refusedOptions.values()]}`
-  assert.match(state(), /^1 The options of topic 't' cannot be read: TOPIC_AUTH/)
+  const retentionMs = () => partitions.topics[0]!.options['retention.ms']
+  const refusals = () => [...partitions.refusedOptions.values()]
+  assert.equal(retentionMs(), '1')
+  assert.match(refusals()[0]!, /^The options of topic 't' cannot be read: TOPIC_AUTH/)
+
   options['retention.ms'] = '2'
   errorCode = 0
   await partitions.discover()
-  assert.match(state(), /^1 The options/, 'only the end of an attempt reads the options of known topics')
+  assert.equal(retentionMs(), '1', 'only the end of an attempt reads the options of known topics')
+  assert.match(refusals()[0]!, /^The options/)
   await partitions.rediscover([])
-  assert.equal(state(), '2 ')
+  assert.equal(retentionMs(), '2')
+  assert.deepEqual(refusals(), [])
+
   errorCode = ErrorCode.INVALID_REQUEST
   await partitions.rediscover([])
-  assert.equal(state(), "2 The options of topic 't' cannot be read.")
+  assert.equal(retentionMs(), '2')
+  assert.deepEqual(refusals(), ["The options of topic 't' cannot be read."])
+
   cluster.create('t')
   await partitions.discover()
-  assert.match(state(), /^undefined /)
+  assert.equal(retentionMs(), undefined, 'a topic that is created again has no known options')
 })
 
-test('a partition is retried until its timeout, and again only under a new leader', async () => {
-  for (const [code, isRetried, isUnreachable] of [
-    [ErrorCode.UNKNOWN_SERVER_ERROR, false, false],
-    [ErrorCode.KAFKA_STORAGE_ERROR, true, false],
-    [ErrorCode.NETWORK_EXCEPTION, true, true],
-    [ErrorCode.REQUEST_TIMED_OUT, true, true],
-  ] as const) {
-    for (const change of [{}, { leader: -1 }, { leader: 2 }, { epoch: 1 }]) {
-      const cluster = new ModelCluster()
-      const [source] = cluster.create('t')
-      const { partitions } = await partsOf(cluster)
-      const log = partitions.logs[0]!
-      let count = 0
-      cluster.before = api => api === 'ListOffsets' && ++count && assert.fail(refused(code))
-      assert.equal((await partitions.offsets([log], -1)).size, 0)
-      const state = () => [partitions.logs.length, partitions.isUnreachable(log)]
-      assert.deepEqual([count, ...state()], [isRetried ? 21 : 1, 0, isUnreachable])
-      Object.assign(source!, change)
-      await partitions.discover()
-      const isBack = isRetried && (source!.leader === 2 || source!.epoch === 1)
-      assert.deepEqual(state(), [Number(isBack), isUnreachable && !isBack])
-    }
+/** Fails requests for offsets until the partition is given up. `stateAfter` changes the source, and discovers again. */
+async function givenUp(errorCode: number) {
+  const cluster = new ModelCluster()
+  const [source] = cluster.create('t')
+  const { partitions } = await partsOf(cluster)
+  const log = partitions.logs[0]!
+  let requests = 0
+  cluster.before = api => api === 'ListOffsets' && ++requests && assert.fail(refused(errorCode))
+  assert.equal((await partitions.offsets([log], -1)).size, 0)
+  const state = () => ({ usedLogs: partitions.logs.length, isUnreachable: partitions.isUnreachable(log) })
+  const stateAfter = (change: { leader?: number; epoch?: number }) => {
+    Object.assign(source!, change)
+    return partitions.discover().then(state)
+  }
+  return { requests, state, stateAfter }
+}
+
+test('after UNKNOWN_SERVER_ERROR, a partition is not retried, even under a new leader', async () => {
+  const { requests, state, stateAfter } = await givenUp(ErrorCode.UNKNOWN_SERVER_ERROR)
+  const unused = { usedLogs: 0, isUnreachable: false }
+  assert.equal(requests, 1)
+  assert.deepEqual(state(), unused)
+  for (const change of [{}, { leader: -1 }, { leader: 2 }, { leader: 1, epoch: 1 }]) {
+    assert.deepEqual(await stateAfter(change), unused)
   }
 })
 
-test('progress restarts the timeout, and an interruption or an unknown error ends the retries', async () => {
+for (const { error, isUnreachable } of [
+  { error: 'KAFKA_STORAGE_ERROR', isUnreachable: false },
+  { error: 'NETWORK_EXCEPTION', isUnreachable: true },
+  { error: 'REQUEST_TIMED_OUT', isUnreachable: true },
+] as const) {
+  test(`after ${error}, a partition is retried until its timeout, and then waits for a new leader`, async () => {
+    const { requests, state, stateAfter } = await givenUp(ErrorCode[error])
+    const unused = { usedLogs: 0, isUnreachable }
+    assert.equal(requests, 21)
+    assert.deepEqual(state(), unused)
+    assert.deepEqual(await stateAfter({}), unused)
+    assert.deepEqual(await stateAfter({ leader: -1 }), unused)
+  })
+
+  test(`after ${error}, a partition is used again under a new leader or leader epoch`, async () => {
+    for (const change of [{ leader: 2 }, { epoch: 1 }]) {
+      const { stateAfter } = await givenUp(ErrorCode[error])
+      assert.deepEqual(await stateAfter(change), { usedLogs: 1, isUnreachable: false })
+    }
+  })
+}
+
+/** `failWith` runs a task that fails until its 50th attempt. Each attempt calls `work`, which reports any progress. */
+async function withFailingTask() {
   const cluster = new ModelCluster()
   cluster.create('t')
   const { partitions, stop } = await partsOf(cluster)
-  const { logs } = partitions
-  let count = 0
-  const failing = (error: Error, during = () => false) =>
-    partitions.atLeaders(logs, async ([log], fail) => {
-      const hasProgress = during()
-      if (++count < 50) fail(log!, error)
+  let attempts = 0
+  const failWith = (error: Error, work = () => false) =>
+    partitions.atLeaders(partitions.logs, async ([log], fail) => {
+      const hasProgress = work()
+      if (++attempts < 50) fail(log!, error)
       return hasProgress
     })
-  await failing(refused(ErrorCode.NOT_LEADER_OR_FOLLOWER), () => true)
-  assert.deepEqual([count, partitions.unavailable.size], [50, 0])
-  count = 0
-  await assert.rejects(failing(new TypeError('bug')), TypeError)
-  await assert.rejects(
-    failing(refused(ErrorCode.UNKNOWN_SERVER_ERROR), () => Boolean(stop.abort('stop'))),
-    /UNKNOWN/,
-  )
-  await assert.rejects(failing(new TypeError('bug')), /^stop$/)
-  assert.deepEqual([count, partitions.unavailable.size], [2, 0])
+  return { failWith, stop, outcome: () => ({ attempts, unavailable: partitions.unavailable.size }) }
+}
+
+test('progress restarts the timeout', async () => {
+  const { failWith, outcome } = await withFailingTask()
+  await failWith(refused(ErrorCode.NOT_LEADER_OR_FOLLOWER), () => true)
+  assert.deepEqual(outcome(), { attempts: 50, unavailable: 0 })
+})
+
+test('an error that does not come from the source ends the retries', async () => {
+  const { failWith, outcome } = await withFailingTask()
+  await assert.rejects(failWith(new TypeError('bug')), TypeError)
+  assert.deepEqual(outcome(), { attempts: 1, unavailable: 0 })
+})
+
+test('an interruption ends the retries, and no later task starts', async () => {
+  const { failWith, stop, outcome } = await withFailingTask()
+  const interrupt = () => {
+    stop.abort('stop')
+    return false
+  }
+  await assert.rejects(failWith(refused(ErrorCode.UNKNOWN_SERVER_ERROR), interrupt), /UNKNOWN/)
+  await assert.rejects(failWith(new TypeError('bug')), /^stop$/)
+  assert.deepEqual(outcome(), { attempts: 1, unavailable: 0 })
 })
 
 test('broker 0 can be a leader', async () => {
@@ -150,8 +214,8 @@ test('the logs of __consumer_offsets are none if it is absent, and null if it is
   cluster.create('__consumer_offsets', 2)
   const logs = (await partitions.offsetLogs())!
   assert.deepEqual(
-    logs.map(log => `${log.leader} ${log.isCompacted} ${partitions.isUsable(log)}`),
-    ['1 true true', '2 true true'],
+    logs.map(log => ({ leader: log.leader, isCompacted: log.isCompacted, isUsable: partitions.isUsable(log) })),
+    [1, 2].map(leader => ({ leader, isCompacted: true, isUsable: true })),
   )
   partitions.forbidden.add('__consumer_offsets')
   assert.equal(await partitions.offsetLogs(), null)
@@ -172,34 +236,57 @@ async function saved(options: Record<string, string> = {}, isModern = true) {
   return { cluster, source, base, changed }
 }
 
-test('a compacted partition is copied anew when its saved size has more than doubled', async () => {
-  const limit = 2 * 1000 + 256 * 1024
-  for (const [options, changes, isAnew] of [
-    [COMPACT, { bytes: limit }, false],
-    [COMPACT, { bytes: limit + 1 }, true],
-    [COMPACT, { bytes: limit + 1, isStale: true }, false],
-    [{}, { bytes: limit + 1 }, false],
-  ] as const) {
+const FIRST_BYTES = 1000
+const BYTES_MAX = 2 * FIRST_BYTES + 256 * 1024
+const OVERGROWN = { bytes: BYTES_MAX + 1 }
+
+for (const { title, options = COMPACT, changes, isAnew } of [
+  { title: 'a compacted partition is continued until its size doubles', changes: { bytes: BYTES_MAX }, isAnew: false },
+  {
+    title: 'a compacted partition is copied anew once its size has more than doubled',
+    changes: OVERGROWN,
+    isAnew: true,
+  },
+  {
+    title: 'a stale partition is continued at any size',
+    changes: { ...OVERGROWN, isStale: true as const },
+    isAnew: false,
+  },
+  { title: 'a partition without compaction is continued at any size', options: {}, changes: OVERGROWN, isAnew: false },
+]) {
+  test(title, async () => {
     const { cluster, changed } = await saved(options)
-    const { partitions } = await partsOf(cluster, { base: changed({ firstBytes: 1000, ...changes }) })
-    assert.deepEqual([partitions.logs[0]!.isFirstCopy, partitions.logs[0]!.createdAfterMs], [isAnew, null])
-  }
+    const { partitions } = await partsOf(cluster, { base: changed({ firstBytes: FIRST_BYTES, ...changes }) })
+    assert.equal(partitions.logs[0]!.isFirstCopy, isAnew)
+    assert.equal(partitions.logs[0]!.createdAfterMs, null)
+  })
+}
+
+/** Returns how far the next backup trusts a saved log. */
+async function trustWith(mark: MarkState, { hasEpochs = true, epoch = 0, isUnfinished = false } = {}) {
+  const { cluster, source, changed } = await saved({}, hasEpochs)
+  source.epoch = epoch
+  const { partitions } = await partsOf(cluster, { base: changed(isUnfinished ? { isUnfinished } : {}), mark })
+  const { needsCheck, mayBeRolledBack } = partitions.logs[0]!
+  return { needsCheck, mayBeRolledBack }
+}
+
+test('a saved log is checked after a change of its leader epoch', async () => {
+  assert.deepEqual(await trustWith('found'), { needsCheck: false, mayBeRolledBack: false })
+  assert.deepEqual(await trustWith('found', { epoch: 1 }), { needsCheck: true, mayBeRolledBack: false })
 })
 
-test('a saved log is checked after a change of its leader epoch, without epochs, and if its mark is gone', async () => {
-  for (const [mark, isModern, epoch, changes, expected] of [
-    ['found', true, 0, {}, [false, false]],
-    ['found', true, 1, {}, [true, false]],
-    ['found', false, 0, {}, [true, false]],
-    ['missing', true, 0, { isUnfinished: true }, [true, true]],
-    ['unknown', true, 0, {}, [false, true]],
-    ['unknown', true, 0, { isUnfinished: true }, [false, false]],
-  ] as const) {
-    const { cluster, source, changed } = await saved({}, isModern)
-    source.epoch = epoch
-    const [log] = (await partsOf(cluster, { base: changed(changes), mark })).partitions.logs
-    assert.deepEqual([log!.needsCheck, log!.mayBeRolledBack], expected, `${mark} ${isModern} ${epoch}`)
-  }
+test('a saved log is checked if the source has no leader epochs', async () => {
+  assert.deepEqual(await trustWith('found', { hasEpochs: false }), { needsCheck: true, mayBeRolledBack: false })
+})
+
+test("even an unfinished log is checked for a rollback if the backup's mark is gone", async () => {
+  assert.deepEqual(await trustWith('missing', { isUnfinished: true }), { needsCheck: true, mayBeRolledBack: true })
+})
+
+test('if the state of the mark is unknown, only a finished log is suspected of a rollback', async () => {
+  assert.deepEqual(await trustWith('unknown'), { needsCheck: false, mayBeRolledBack: true })
+  assert.deepEqual(await trustWith('unknown', { isUnfinished: true }), { needsCheck: false, mayBeRolledBack: false })
 })
 
 test('a partition counts as new only if the previous backup would have had it', async () => {
@@ -209,7 +296,8 @@ test('a partition counts as new only if the previous backup would have had it', 
   cluster.create('new-copy', 1, { [COPY_WRITER_OPTION]: 'mirror:1:n:x' })
   const selection = { topics: ['t', 'new*'], exclude: [], without: [] }
   const { partitions, report } = await partsOf(cluster, { base: { ...base, selection } })
-  assert.deepEqual([namesOf(partitions.logs.filter(log => log.createdAfterMs !== null)), report.notes], ['new-0', []])
+  assert.equal(namesOf(partitions.logs.filter(log => log.createdAfterMs !== null)), 'new-0')
+  assert.deepEqual(report.notes, [])
 })
 
 test('a topic with another id, or with fewer partitions, does not continue its previous backup', async () => {
@@ -219,7 +307,8 @@ test('a topic with another id, or with fewer partitions, does not continue its p
     const base = await cluster.backUp(new MemoryStore())
     cluster.create('t', isModern ? 2 : 1)
     const { partitions, report } = await partsOf(cluster, { base })
-    assert.deepEqual([partitions.topics[0]!.previous, report.notes], [undefined, ["Topic 't' was created again."]])
+    assert.equal(partitions.topics[0]!.previous, undefined)
+    assert.deepEqual(report.notes, ["Topic 't' was created again."])
   }
 })
 
@@ -233,7 +322,9 @@ test('a log remembers the shortest life of tombstones, and whether its topic was
     Object.assign(options, { 'cleanup.policy': 'delete', 'delete.retention.ms': now })
     cluster.create('new')
     const [log, other] = (await partsOf(cluster, { base })).partitions.logs
-    assert.deepEqual([log!.holes.progress.tombstoneMs, log!.wasCompacted, other!.wasCompacted], [5, true, false])
+    assert.equal(log!.holes.progress.tombstoneMs, 5)
+    assert.equal(log!.wasCompacted, true)
+    assert.equal(other!.wasCompacted, false)
   }
 })
 
@@ -269,5 +360,6 @@ test('the partitions of a source count the regular gaps of transactions together
     saved.take(Buffer.concat(log.batches.map(({ bytes }) => bytes)), 0, 0)
     return saved.holes.areNew
   }
-  assert.deepEqual([takeTransactions(a!, first!, 5), takeTransactions(b!, second!, 1)], [true, false])
+  assert.equal(takeTransactions(a!, first!, 5), true)
+  assert.equal(takeTransactions(b!, second!, 1), false)
 })

@@ -1,39 +1,41 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
-import { type BatchOptions, buildBatch } from '#protocol/records/build.js'
+import { buildBatch } from '#protocol/records/build.js'
 import { identifyBatch, isAdded } from '#src/tools/mirror/source/batch-identity.js'
 import { checkHistory } from '#src/tools/mirror/source/history-check.js'
 import { fill, logAt, modelSession } from './sources.js'
 
 type World = ReturnType<typeof modelSession>
 
+/** The batches are in the notation of batches.ts. Leader epochs are 0 by default. */
 interface Case {
-  /**
-   * `last` is the leader epoch of the last copied batch, and `now` the source's current leader epoch. `end` is the
-   * offset at which epoch `last` ends in the source.
-   */
-  readonly epochs?: readonly [last: number, now: number, end?: number]
+  /** The batches of the copy. The default is '0 1'. */
+  readonly copied?: string
+  readonly source: string
+  /** The leader epoch of the last copied batch. */
+  readonly lastEpoch?: number
+  readonly sourceEpoch?: number
+  /** The offset at which `lastEpoch` ends in the source. By default, the source does not know. */
+  readonly epochEnd?: number
   readonly stopped?: string
   change?(world: World): unknown
 }
 
-/**
- * Checks whether `source` is still the log from which the batches `copied` came. Resolves with the check's verdict, or
- * with its error message.
- */
-function check(copied: string, source: string, { epochs = [0, 0], stopped, change }: Case = {}): Promise<string> {
+const NO_EPOCHS = { lastEpoch: -1, sourceEpoch: -1 }
+
+/** Checks whether the source is still the log from which the copied batches came. */
+function check({ copied = '0 1', source, lastEpoch = 0, sourceEpoch = 0, epochEnd = -1, stopped, change }: Case) {
   const world = modelSession()
-  const [last, now, endOffset = -1] = epochs
-  const log = logAt(fill(world.copy, copied).end, { history: { epochs: [[last, 0]], stopped: stopped ?? null } })
-  log.setLeader(1, now, 0)
-  fill(world.model, source).epoch = now
+  const log = logAt(fill(world.copy, copied).end, { history: { epochs: [[lastEpoch, 0]], stopped: stopped ?? null } })
+  log.setLeader(1, sourceEpoch, 0)
+  fill(world.model, source).epoch = sourceEpoch
   world.source.handlers.OffsetForLeaderEpoch = () => ({
-    topics: [{ topic: 't', partitions: [{ errorCode: 0, partition: 0, endOffset }] }],
+    topics: [{ topic: 't', partitions: [{ errorCode: 0, partition: 0, endOffset: epochEnd }] }],
   })
   change?.(world)
   log.copy.startOffset = world.copy.batches.length === 0 ? log.endOffset : 0
-  return checkHistory(world.session, log).catch(error => error.message)
+  return checkHistory(world.session, log)
 }
 
 const deleteBefore = (start: number) => (world: World) => Object.assign(world.model, { start })
@@ -46,76 +48,100 @@ const asKafka4 = (allowGaps: string[]) => (world: World) => [
   Object.assign(world.settings, { allowGaps }),
 ]
 
-const VERDICTS: Record<string, [string, string, Case?][]> = {
-  same: [
-    ['', '0'],
-    ['0 1', '0 1'],
-    ['0 1p7C', '0 1p7C 2'],
-    ['0 1e5', '0 1e2', { epochs: [2, 3] }],
-    ['0 1', '0 1e2', { epochs: [-1, 3] }],
-    ['0 1', '0-1e-1', { epochs: [-1, -1] }],
-    ['0 1', '0 1 2', { change: damage(2) }],
-    ['0 1', '0 1 2 3', { change: damage(3), stopped: 'damage' }],
-  ],
-  plausible: [
-    ['0 1', '0-1'],
-    ['0-1', '0 1'],
-    ['0 1=a', '0-1e-1=b', { epochs: [-1, -1], change: emptyCopy }],
-    ['0 1=a', '0-1=b', { epochs: [-1, 0] }],
-    ['0 1=a', '0 1=b', { change: world => Object.assign(world.copy, { start: 2 }) }],
-    ['0 1F', '0 1F'],
-    ['0 1F', '0 2'],
-    ['0 1F', '0 1 2', { change: deleteBefore(2) }],
-    ['0 1', '0 2e1', { epochs: [0, 1, 2] }],
-    ['0 1', '0 2e1', { epochs: [0, 1] }],
-    ['0 1', '0 2e1', { epochs: [-1, 1, 1] }],
-    ['0 1', '0 2e1', { epochs: [0, -1, 1] }],
-    ['0 1', '0 1=b 2', { change: deleteBefore(2) }],
-    ['0 1', '0', { change: withTail }],
-    ['0 1', '0', { change: asKafka4(['t']) }],
-  ],
-  skipped: [['0 1F', '0 1']],
-  diverged: [
-    ['0 1', '0'],
-    ['0 1=a', '0 1=b'],
-    ['0 1', '0 1e1', { epochs: [0, 1] }],
-    ['0 1', '0 1-2'],
-    ['0 1=a', '0-1e-1=b', { epochs: [-1, -1] }],
-    ['0 1', '0 2e1', { epochs: [0, 1, 1] }],
-    ['0 1', '2e1', { epochs: [0, 1, 0] }],
-    ['0 1', '0 2', { epochs: [1, 0] }],
-  ],
-  'sends no records at offset 1': [['0 1', '0', { change: asKafka4([]) }]],
-  'wrong checksum': [
-    ['0 1', '0 1', { change: damage(1) }],
-    ['0 1', '0 1 2', { change: damage(2), stopped: 'damage' }],
-  ],
+const VERDICTS: Record<string, Record<string, Case>> = {
+  same: {
+    'nothing is copied yet': { copied: '', source: '0' },
+    'the source ends with the last copied batch': { source: '0 1' },
+    'the source continues after the last copied marker': { copied: '0 1p7C', source: '0 1p7C 2' },
+    'the target has stamped its own leader epoch': { copied: '0 1e5', source: '0 1e2', lastEpoch: 2, sourceEpoch: 3 },
+    'the batch matches, and its leader epoch was unknown': { source: '0 1e2', lastEpoch: -1, sourceEpoch: 3 },
+    'a source without epochs has the last record in another batch': { source: '0-1e-1', ...NO_EPOCHS },
+    'only the next batch is damaged': { source: '0 1 2', change: damage(2) },
+    'the next batch of a stopped partition is intact': { source: '0 1 2 3', change: damage(3), stopped: 'damage' },
+  },
+  plausible: {
+    'compaction has rewritten the batch in the source': { source: '0-1' },
+    'compaction has rewritten the batch in the copy': { copied: '0-1', source: '0 1' },
+    'the copy has no batch left to compare': { copied: '0 1=a', source: '0-1e-1=b', ...NO_EPOCHS, change: emptyCopy },
+    'the batch is rewritten, and only the source knows its epoch': { copied: '0 1=a', source: '0-1=b', lastEpoch: -1 },
+    'the target has just deleted the batch': {
+      copied: '0 1=a',
+      source: '0 1=b',
+      change: world => Object.assign(world.copy, { start: 2 }),
+    },
+    'both logs end with a filler': { copied: '0 1F', source: '0 1F' },
+    'a filler stands for a gap in the source': { copied: '0 1F', source: '0 2' },
+    'a filler stands for a deleted record': { copied: '0 1F', source: '0 1 2', change: deleteBefore(2) },
+    'the batch is gone, and its epoch ends right after it': { source: '0 2e1', sourceEpoch: 1, epochEnd: 2 },
+    'the batch is gone, and the end of its epoch is unknown': { source: '0 2e1', sourceEpoch: 1 },
+    'the batch is gone, and had no epoch': { source: '0 2e1', lastEpoch: -1, sourceEpoch: 1, epochEnd: 1 },
+    'the batch is gone, and the leader has no epoch': { source: '0 2e1', sourceEpoch: -1, epochEnd: 1 },
+    "the batch is below the source's start offset": { source: '0 1=b 2', change: deleteBefore(2) },
+    'the batch was in a tail that is now empty': { source: '0', change: withTail },
+    'Kafka 4 sends no batch, and gaps are allowed': { source: '0', change: asKafka4(['t']) },
+  },
+  skipped: { 'the source has a record where the copy has a filler': { copied: '0 1F', source: '0 1' } },
+  diverged: {
+    'the source is shorter than the copy': { source: '0' },
+    'the batch has another value': { copied: '0 1=a', source: '0 1=b' },
+    'the batch has another leader epoch': { source: '0 1e1', sourceEpoch: 1 },
+    'the batch ends at another offset': { source: '0 1-2' },
+    'a source without epochs has another last record': { copied: '0 1=a', source: '0-1e-1=b', ...NO_EPOCHS },
+    'the batch is gone, and its epoch ends before it': { source: '0 2e1', sourceEpoch: 1, epochEnd: 1 },
+    'the batch is gone, and its epoch ends at offset 0': { source: '2e1', sourceEpoch: 1, epochEnd: 0 },
+    'the batch is gone, and the leader epoch went back': { source: '0 2', lastEpoch: 1, sourceEpoch: 0 },
+  },
 }
 
 for (const [verdict, cases] of Object.entries(VERDICTS)) {
-  test(`the check of a history ends with: ${verdict}`, async () => {
-    for (const one of cases) assert.match(await check(...one), new RegExp(verdict), JSON.stringify(one))
-  })
+  for (const [condition, scenario] of Object.entries(cases)) {
+    test(`the verdict is '${verdict}' if ${condition}`, async () => assert.equal(await check(scenario), verdict))
+  }
 }
 
-test('an error of the fetch proves nothing, unless the start offset shows that the batch is deleted', async () => {
-  for (const [name, start] of [
-    ['OFFSET_OUT_OF_RANGE', 1],
-    ['NOT_LEADER_OR_FOLLOWER', 2],
-  ] as const) {
-    const errorOf = (api: string) => (api === 'Fetch' ? ErrorCode[name] : 0)
-    const change = (world: World) => [Object.assign(world.source, { errorOf }), deleteBefore(start)(world)]
-    assert.match(await check('0 1', '0 1', { change }), new RegExp(name))
-  }
+test('the check fails if Kafka 4 sends no batch, and gaps are not allowed', async () => {
+  await assert.rejects(check({ source: '0', change: asKafka4([]) }), /sends no records at offset 1/)
 })
 
-test('only a batch without a leader epoch that ends with a record is known by that record', () => {
-  const records = [{ timestamp: 1, key: null, value: null }]
-  const isKnown = (epoch: number, options: Partial<BatchOptions> = {}) =>
-    identifyBatch(buildBatch({ records, ...options }), 0, epoch).lastRecord !== null
-  assert.deepEqual([isKnown(-1), isKnown(0), isKnown(-1, { lastOffset: 1 })], [true, false, false])
-  // Set the compression bits to zstd, which the old message formats do not support.
-  assert.equal(identifyBatch(buildBatch({ records }).fill(4, 22, 23), 0, -1).lastRecord, null)
+test('the check fails if the last copied batch is damaged in the source', async () => {
+  await assert.rejects(check({ source: '0 1', change: damage(1) }), /wrong checksum/)
+})
+
+test('the check of a stopped partition fails if the next batch is damaged', async () => {
+  await assert.rejects(check({ source: '0 1 2', change: damage(2), stopped: 'damage' }), /wrong checksum/)
+})
+
+function checkWithFetchError(errorCode: number, { startOffset }: { startOffset: number }) {
+  const change = ({ source, model }: World) => {
+    source.errorOf = api => (api === 'Fetch' ? errorCode : 0)
+    model.start = startOffset
+  }
+  return check({ source: '0 1', change })
+}
+
+test('a fetch out of range proves nothing if the batch is not below the start offset', async () => {
+  await assert.rejects(checkWithFetchError(ErrorCode.OFFSET_OUT_OF_RANGE, { startOffset: 1 }), /OFFSET_OUT_OF_RANGE/)
+})
+
+test('other fetch errors prove nothing, even if the batch is below the start offset', async () => {
+  const checking = checkWithFetchError(ErrorCode.NOT_LEADER_OR_FOLLOWER, { startOffset: 2 })
+  await assert.rejects(checking, /NOT_LEADER_OR_FOLLOWER/)
+})
+
+const records = [{ timestamp: 1, key: null, value: null }]
+
+test('a batch is known by its last record only if it has no leader epoch', () => {
+  assert.notEqual(identifyBatch(buildBatch({ records }), 0, -1).lastRecord, null)
+  assert.equal(identifyBatch(buildBatch({ records }), 0, 0).lastRecord, null)
+})
+
+test('a batch without a record at its last offset is not known by a record', () => {
+  assert.equal(identifyBatch(buildBatch({ records, lastOffset: 1 }), 0, -1).lastRecord, null)
+})
+
+test('a batch with zstd, which the old message formats lack, is not known by a record', () => {
+  const withZstdAttribute = buildBatch({ records }).fill(4, 22, 23)
+  assert.equal(identifyBatch(withZstdAttribute, 0, -1).lastRecord, null)
 })
 
 test('a record without a timestamp is not taken for a batch that the mirror has added', () => {

@@ -9,24 +9,33 @@ import { ModelCluster, type ModelLog } from '../../backup/model-cluster.js'
 import { batchesOf, batchList } from '../../transfer/batches.js'
 
 export interface Start {
-  readonly history?: Partial<HistoryRow>
+  readonly topic?: string
+  readonly leader?: number
+  /** Null means that the target has stored no history for the partition. */
+  readonly history?: Partial<HistoryRow> | null
   readonly isCompacted?: boolean
   readonly wasComplete?: boolean
   /** The producers with open transactions. */
   readonly open?: readonly number[]
 }
 
-/** Returns the log of t-0, ready to fetch from broker 1 at time 0. The topic retains tombstones for 1000 ms. */
+/** Returns a log that is ready to fetch at time 0, by default t-0 from broker 1. Tombstones last 1000 ms. */
 export function logAt(endOffset: number, start: Start = {}): SourceLog {
   const open = (start.open ?? []).map(id => {
     return { producerId: foreignProducerIdAt(batchesOf(`0p${id}`), 0), producerEpoch: 0, firstOffset: 0 }
   })
-  const id = { topic: 't', partition: 0 }
-  const copy = { ...id, topicId: 'id', name: 't-0', startOffset: 0, endOffset, open }
+  const id = { topic: start.topic ?? 't', partition: 0 }
+  const copy = { ...id, topicId: 'id', name: `${id.topic}-0`, startOffset: 0, endOffset, open }
   const history = { ...id, epochs: [], firstLeader: 1, stopped: null, mayLackTombstones: false, ...start.history }
-  const log = new SourceLog(copy, ZERO_UUID, history, 0, start.wasComplete ?? false)
+  const log = new SourceLog(
+    copy,
+    ZERO_UUID,
+    start.history === null ? undefined : history,
+    0,
+    start.wasComplete ?? false,
+  )
   log.compaction = { isOn: start.isCompacted ?? false, tombstoneMs: 1000 }
-  log.setLeader(1, 0, 0)
+  log.setLeader(start.leader ?? 1, 0, 0)
   log.passCheck(false)
   return log
 }

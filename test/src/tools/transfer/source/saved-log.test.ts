@@ -9,8 +9,10 @@ import { listBatches } from '../../../../support/copied-batches.js'
 import { batchesOf } from '../batches.js'
 
 const NONE = new Set<never>()
+const COMPACTED = { isCompacted: true }
 const range = (startOffset: number, endOffset: number) => ({ startOffset, endOffset })
 
+/** Returns a log that has sampled these high watermarks. The last one is its target. */
 function logTo(samples: number[], previous: SavedPartition | null = null, fields: Partial<SavedLog> = {}): SavedLog {
   const log = new SavedLog({ topic: 't', partition: 0, knownTopicId: 'id' }, previous)
   Object.assign(log, { leaderEpoch: 0, ...fields })
@@ -37,22 +39,46 @@ test('a log takes the new batches that begin before its target', () => {
   log.startAt(1)
   const first = log.take(batchesOf('0 1 2'), 0, 0)
   assert.ok(typeof first === 'object' && first !== null)
-  assert.deepEqual([first.baseOffset, first.endOffset, first.maxTimestamp, first.after], [1, 3, 1, log.after])
-  assert.deepEqual([first.bytes, first.after.bytes, log.isDone], [batchesOf('1 2'), first.bytes.length, false])
-  assert.deepEqual([take(log, '1 2'), take(log, '2 3 4'), log.isDone, log.endOffset], [null, '3', true, 4])
-  assert.deepEqual([log.holes.areNew, 'missing' in log.saved(NONE, 0), 'unread' in log.after!], [false, false, false])
+  assert.equal(first.baseOffset, 1)
+  assert.equal(first.endOffset, 3)
+  assert.equal(first.maxTimestamp, 1)
+  assert.deepEqual(first.after, log.after)
+  assert.deepEqual(first.bytes, batchesOf('1 2'))
+  assert.equal(first.after.bytes, first.bytes.length)
+  assert.equal(log.isDone, false)
+  assert.equal(take(log, '1 2'), null)
+  assert.equal(take(log, '2 3 4'), '3')
+  assert.equal(log.isDone, true)
+  assert.equal(log.endOffset, 4)
+  assert.equal(log.holes.areNew, false)
+  assert.equal('missing' in log.saved(NONE, 0), false)
+  assert.equal('unread' in log.after!, false)
+})
+
+test('a saved log without new records is done, unless it needs a check', () => {
+  const previous = savedOf('0 1', 2)
+  assert.equal(logTo([2], previous).isDone, true)
+  assert.equal(logTo([2], previous, { needsCheck: true }).isDone, false)
 })
 
 test('a saved log is continued only after the source has shown its last batch again', () => {
-  const previous = savedOf('0 1', 2)
-  assert.deepEqual([logTo([2], previous).isDone, logTo([2], previous, { needsCheck: true }).isDone], [true, false])
-  const log = logTo([4], previous, { mayBeRolledBack: true })
-  assert.deepEqual([log.fetchOffset, take(log, '0 1=other 2'), log.takeNothing()], [1, 'diverged', 'unproven'])
-  assert.deepEqual([take(log, '0 1'), log.fetchOffset, log.mayBeRolledBack], [null, 2, false])
+  const log = logTo([4], savedOf('0 1', 2), { mayBeRolledBack: true })
+  assert.equal(log.fetchOffset, 1)
+  assert.equal(take(log, '0 1=other 2'), 'diverged')
+  assert.equal(log.takeNothing(), 'unproven')
+
+  assert.equal(take(log, '0 1'), null)
+  assert.equal(log.fetchOffset, 2)
+  assert.equal(log.mayBeRolledBack, false)
+
   assert.equal(take(log, '2'), '2')
   log.setSample(1, 5)
-  assert.equal(log.fetchOffset, 3)
-  assert.deepEqual([logTo([2], null, { needsCheck: true }).fetchOffset, logTo([2]).needsCheck], [0, false])
+  assert.equal(log.fetchOffset, 3, 'a later sample needs no second check')
+})
+
+test('a new log has no batch to check', () => {
+  assert.equal(logTo([2], null, { needsCheck: true }).fetchOffset, 0)
+  assert.equal(logTo([2]).needsCheck, false)
 })
 
 test('a log is unfinished until a backup has completed it, and remembers its first size', () => {
@@ -63,133 +89,223 @@ test('a log is unfinished until a backup has completed it, and remembers its fir
     const log = logTo([3], previous)
     take(log, '0 1')
     const { isUnfinished, bytes, firstBytes } = log.after!
-    return [isUnfinished, bytes / size, firstBytes / size]
+    return { isUnfinished, batches: bytes / size, firstBatches: firstBytes / size }
   }
-  assert.deepEqual(describe(first.after!), [true, 2, 2])
-  assert.deepEqual(describe(first.saved(NONE, 0)), [undefined, 2, 1])
+  assert.deepEqual(describe(first.after!), { isUnfinished: true, batches: 2, firstBatches: 2 })
+  assert.deepEqual(describe(first.saved(NONE, 0)), { isUnfinished: undefined, batches: 2, firstBatches: 1 })
 })
 
-test('a log begins again if the start offset has passed its end or gone back', () => {
-  const previous = { ...savedOf('1p7 3', 4), startOffset: 1, missing: range(2, 3), unread: range(1, 3) }
-  const startAt = (offset: number) => {
-    const log = logTo([9], previous)
-    log.startAt(offset)
-    const { log: id, endOffset, openTransactions } = log.saved(NONE, 0)
-    return [id === previous.log, endOffset, openTransactions.length, log.missing, log.unread]
-  }
-  assert.deepEqual([1, 2, 4, 5, 0].map(startAt), [
-    [true, 4, 1, range(2, 3), range(1, 3)],
-    [true, 4, 1, range(2, 3), range(2, 3)],
-    [true, 4, 0, null, null],
-    [false, 5, 0, null, null],
-    [false, 0, 0, null, null],
-  ])
+const AS_SAVED = { isSameLog: true, endOffset: 4, openTransactions: 1, missing: range(2, 3), unread: range(1, 3) }
+const EMPTY = { openTransactions: 0, missing: null, unread: null }
+
+/** Describes a log that was saved from offset 1 on, after the source has reported this start offset. */
+function startedAt(offset: number) {
+  const previous = { ...savedOf('1p7 3', 4), startOffset: 1, missing: AS_SAVED.missing, unread: AS_SAVED.unread }
+  const log = logTo([9], previous)
+  log.startAt(offset)
+  const { log: id, endOffset, openTransactions } = log.saved(NONE, 0)
+  const { missing, unread } = log
+  return { isSameLog: id === previous.log, endOffset, openTransactions: openTransactions.length, missing, unread }
+}
+
+test('a start offset within the saved log drops only what lies before it', () => {
+  assert.deepEqual(startedAt(1), AS_SAVED)
+  assert.deepEqual(startedAt(2), { ...AS_SAVED, unread: range(2, 3) })
+  assert.deepEqual(startedAt(4), { ...EMPTY, isSameLog: true, endOffset: 4 })
 })
 
-test('a restart forgets the batches, the samples, the transactions and the doubts', () => {
+test('a log begins again if the start offset has passed its end', () => {
+  assert.deepEqual(startedAt(5), { ...EMPTY, isSameLog: false, endOffset: 5 })
+})
+
+test('a log begins again if the start offset has gone back', () => {
+  assert.deepEqual(startedAt(0), { ...EMPTY, isSameLog: false, endOffset: 0 })
+})
+
+test('a restart forgets the batches, the samples, the transactions and that tombstones may be missing', () => {
   const log = logTo([9], null, { isCompacted: true })
   log.holes.limitTombstones(10)
   take(log, '0p7')
   take(log, '5', 5)
   assert.equal(log.holes.mayLackTombstones, true)
   log.restart()
-  assert.deepEqual([log.offset, log.sampleCount, log.parts, log.holes.mayLackTombstones], [0, 0, [], false])
+  assert.equal(log.offset, 0)
+  assert.equal(log.sampleCount, 0)
+  assert.deepEqual(log.parts, [])
+  assert.equal(log.holes.mayLackTombstones, false)
 })
 
-test('a gap is a hole, and also a loss unless compaction or transactions explain it', () => {
-  const cases: [string, Partial<SavedLog>, boolean, object | null][] = [
-    ['0 2 3 5', {}, true, range(1, 5)],
-    ['0 7', {}, true, range(1, 6)],
-    ['0 2', { isCompacted: true }, true, null],
-    ['0 2', { wasCompacted: true }, true, null],
-    ['0-1 3', {}, true, null],
-    ['0p7C 2p7', {}, false, null],
-    ['0p7C 2p7', { isCompacted: true }, true, null],
-    ['0 1 2 3 4 5 7', {}, false, null],
-  ]
-  for (const [words, fields, isHole, missing] of cases) {
-    const log = logTo([6], null, fields)
-    take(log, words)
-    assert.deepEqual([log.holes.areNew, log.saved(NONE, 0).missing ?? null], [isHole, missing], words)
-  }
+/** Describes the gaps that a log with the target offset 6 finds in these batches. */
+function gapsIn(batches: string, fields: Partial<SavedLog> = {}) {
+  const log = logTo([6], null, fields)
+  take(log, batches)
+  return { isHole: log.holes.areNew, missing: log.saved(NONE, 0).missing ?? null }
+}
+
+test('unexplained gaps are holes, and are reported as one missing range', () => {
+  assert.deepEqual(gapsIn('0 2 3 5'), { isHole: true, missing: range(1, 5) })
+})
+
+test('a gap counts only up to the target', () => {
+  assert.deepEqual(gapsIn('0 7'), { isHole: true, missing: range(1, 6) })
+  assert.deepEqual(gapsIn('0 1 2 3 4 5 7'), { isHole: false, missing: null })
+})
+
+test('a gap is no loss if the topic is or was compacted', () => {
+  assert.deepEqual(gapsIn('0 2', COMPACTED), { isHole: true, missing: null })
+  assert.deepEqual(gapsIn('0 2', { wasCompacted: true }), { isHole: true, missing: null })
+})
+
+test('a gap is no loss after a batch that compaction has rewritten', () => {
+  assert.deepEqual(gapsIn('0-1 3'), { isHole: true, missing: null })
+})
+
+test('a gap between transactions is no loss, and is a hole only in a compacted topic', () => {
+  assert.deepEqual(gapsIn('0p7C 2p7'), { isHole: false, missing: null })
+  assert.deepEqual(gapsIn('0p7C 2p7', COMPACTED), { isHole: true, missing: null })
 })
 
 test('gaps of this run are no losses if compaction is turned on meanwhile, but earlier ones stay', () => {
   const log = logTo([9], savedOf('0 2', 3))
   take(log, '2 5')
-  assert.deepEqual([log.missing, Object.assign(log, { isCompacted: true }).missing], [range(1, 5), range(1, 2)])
+  assert.deepEqual(log.missing, range(1, 5))
+  log.isCompacted = true
+  assert.deepEqual(log.missing, range(1, 2))
 })
 
-test('an empty tail must be shown again in each run, and is a new hole only on another leader', () => {
-  const table = { isCompacted: true }
-  const previous = savedOf('0', 3, table)
-  const after = (words: string, end: number, leaderEpoch = 0) => {
-    const log = logTo([end], previous, { ...table, leaderEpoch })
-    assert.deepEqual([log.isDone, log.endOffset], [false, 3])
-    return [words ? take(log, words) : log.takeNothing(), log.isDone, log.holes.areNew]
-  }
-  assert.deepEqual(after('', 3), [null, true, false])
-  assert.deepEqual(after('', 4), [null, true, true])
-  assert.deepEqual(after('0 3', 4), ['3', true, false])
-  assert.deepEqual(after('0 3', 4, 1), ['3', true, true])
-  assert.deepEqual(after('0 2', 4), ['skipped', false, false])
+/** Continues a compacted log that was saved with a batch at offset 0, and an empty tail up to offset 3. */
+function afterEmptyTail({ fetched = '', target = 4, leaderEpoch = 0 }) {
+  const log = logTo([target], savedOf('0', 3, COMPACTED), { ...COMPACTED, leaderEpoch })
+  assert.equal(log.isDone, false)
+  assert.equal(log.endOffset, 3)
+  const taken = fetched ? take(log, fetched) : log.takeNothing()
+  return { taken, isDone: log.isDone, isNewHole: log.holes.areNew }
+}
+
+test('an empty tail must be shown again in each run, and is a new hole only if it has grown', () => {
+  assert.deepEqual(afterEmptyTail({ target: 3 }), { taken: null, isDone: true, isNewHole: false })
+  assert.deepEqual(afterEmptyTail({ target: 4 }), { taken: null, isDone: true, isNewHole: true })
+})
+
+test('an empty tail before a new batch is a new hole only on another leader', () => {
+  assert.deepEqual(afterEmptyTail({ fetched: '0 3' }), { taken: '3', isDone: true, isNewHole: false })
+  assert.deepEqual(afterEmptyTail({ fetched: '0 3', leaderEpoch: 1 }), { taken: '3', isDone: true, isNewHole: true })
+})
+
+test('a batch within an empty tail shows that the previous backup has skipped records', () => {
+  assert.deepEqual(afterEmptyTail({ fetched: '0 2' }), { taken: 'skipped', isDone: false, isNewHole: false })
 })
 
 test('a new leader of a table whose first copy is unfinished may lack tombstones', () => {
   const first = logTo([3])
   take(first, '0')
-  const after = (leaderEpoch: number) => {
+  const continuedInEpoch = (leaderEpoch: number) => {
     const log = logTo([3], first.after, { isCompacted: true, leaderEpoch })
     take(log, '0 1')
-    return [log.holes.mayLackTombstones, log.holes.areNew]
+    return { mayLackTombstones: log.holes.mayLackTombstones, isNewHole: log.holes.areNew }
   }
-  assert.deepEqual([...after(0), ...after(1)], [false, false, true, false])
+  assert.deepEqual(continuedInEpoch(0), { mayLackTombstones: false, isNewHole: false })
+  assert.deepEqual(continuedInEpoch(1), { mayLackTombstones: true, isNewHole: false })
 })
 
 test('the age of a hole counts from the first batch, or from the last complete snapshot', () => {
-  const isDoubtful = (completeMs: number | null, holeMs: number) => {
+  const mayLackTombstones = ({ completeMs, holeMs }: { completeMs?: number; holeMs: number }) => {
     const log = logTo([9])
     log.holes.limitTombstones(100)
     take(log, '0', 1000)
     log.beginCut(completeMs ?? 0)
     log.setSample(0, 9)
-    if (completeMs !== null) log.complete()
+    if (completeMs !== undefined) log.complete()
     take(log, '2', holeMs)
     return log.holes.mayLackTombstones
   }
-  assert.deepEqual([isDoubtful(null, 1049), isDoubtful(null, 1050), isDoubtful(1001, 1050)], [false, true, false])
+  assert.equal(mayLackTombstones({ holeMs: 1049 }), false)
+  assert.equal(mayLackTombstones({ holeMs: 1050 }), true)
+  assert.equal(mayLackTombstones({ completeMs: 1001, holeMs: 1050 }), false)
 })
 
 test('a batch from a later leader than the one that was sampled beyond it shows a divergence', () => {
-  const after = (words: string, leaderEpoch: number) => {
+  // The high watermark 1 is sampled in epoch 0, and the high watermark 2 in `leaderEpoch`.
+  const takeInEpoch = (leaderEpoch: number, words: string) => {
     const log = Object.assign(logTo([1]), { leaderEpoch })
     log.setSample(1, 2)
     return take(log, words)
   }
-  assert.deepEqual([after('0 1e1', 1), after('0e1', 1), after('0e1 1e1', 0)], ['0,1', 'diverged', '0,1'])
+  assert.equal(takeInEpoch(1, '0 1e1'), '0,1')
+  assert.equal(takeInEpoch(1, '0e1'), 'diverged')
+  assert.equal(takeInEpoch(0, '0e1 1e1'), '0,1')
 })
 
 test('skipped records are remembered as unread, and a later run continues after them', () => {
   const log = logTo([9], savedOf('0', 1))
   for (const offset of [3, 5]) log.skipUnread(offset)
   const saved = log.savedAsStale(NONE)
-  assert.deepEqual([log.fetchOffset, saved.unread, logTo([9], saved).offset], [5, range(1, 5), 5])
+  assert.equal(log.fetchOffset, 5)
+  assert.deepEqual(saved.unread, range(1, 5))
+  assert.equal(logTo([9], saved).offset, 5)
 })
 
+/**
+ * Returns a log with three samples. Producer 1 commits within the first. In the last, producer 2 commits, 3 continues
+ * with a new epoch, 4 aborts, and 9 has a marker without records.
+ */
+function withTransactions(fields: Partial<SavedLog> = {}): SavedLog {
+  const log = logTo([3, 7, 12], null, fields)
+  const batchesOfSamples = ['0p1 1p1C 2p2', '3p2 4p2 5p3 6p4', '7p2C 8p3/1 9p4A 10p9C 11']
+  take(log, batchesOfSamples.join(' '))
+  return log
+}
+
+function transactionsOf({ parts }: SavedLog) {
+  return parts.map(({ producerId, slots, marker }) => ({
+    producerId,
+    slots,
+    marker: marker && { isCommit: marker.isCommit, slot: marker.slot },
+  }))
+}
+
 test('transactions are followed with the samples that include their batches', () => {
-  const log = logTo([3, 7, 12])
-  const seen: string[] = []
-  log.onBatch = (bytes, at, part) => seen.push(`${baseOffset(bytes, at)}:${part?.producerId ?? ''}`)
-  take(log, '0p1 1p1C 2p2 3p2 4p2 5p3 6p4 7p2C 8p3/1 9p4A 10p9C 11')
-  const describe = () =>
-    log.parts.map(one => [one.producerId, one.slots, one.marker?.isCommit, one.marker?.slot].join(' '))
-  assert.deepEqual(describe(), ['2 0,1 true 2', '4 1 false 2', '3 2  '])
-  assert.deepEqual([seen.join(' '), log.hasCommits, log.producerIdMax], ['0:1 2:2 3:2 4:2 5:3 6:4 8:3 11:', true, 9])
-  const saved = log.saved(new Set(log.parts.slice(0, 1)), 0)
+  const log = withTransactions()
+  assert.deepEqual(transactionsOf(log), [
+    { producerId: 2, slots: [0, 1], marker: { isCommit: true, slot: 2 } },
+    { producerId: 4, slots: [1], marker: { isCommit: false, slot: 2 } },
+    { producerId: 3, slots: [2], marker: null },
+  ])
+  assert.equal(log.hasCommits, true)
+  assert.equal(log.producerIdMax, 9)
+})
+
+test('each data batch is reported with its transaction', () => {
+  const seen: { offset: number; producerId: number | undefined }[] = []
+  withTransactions({
+    onBatch: (bytes, at, part) => seen.push({ offset: baseOffset(bytes, at), producerId: part?.producerId }),
+  })
+  assert.deepEqual(seen, [
+    { offset: 0, producerId: 1 },
+    { offset: 2, producerId: 2 },
+    { offset: 3, producerId: 2 },
+    { offset: 4, producerId: 2 },
+    { offset: 5, producerId: 3 },
+    { offset: 6, producerId: 4 },
+    { offset: 8, producerId: 3 },
+    { offset: 11, producerId: undefined },
+  ])
+})
+
+test('the manifest lists late commits and open transactions', () => {
+  const log = withTransactions()
+  const late = new Set(log.parts.filter(part => part.producerId === 2))
+  const saved = log.saved(late, 0)
   assert.deepEqual(saved.lateCommits, [7])
   assert.deepEqual(saved.openTransactions, [{ producerId: 3, producerEpoch: 1, firstOffset: 5 }])
+})
+
+test('the next snapshot begins with only the open transactions, as does the next backup', () => {
+  const log = withTransactions()
+  const nextBackup = logTo([12], log.saved(NONE, 0))
   log.beginCut(0)
-  assert.deepEqual([describe(), logTo([12], saved).parts], [['3 0  '], log.parts])
+  assert.deepEqual(transactionsOf(log), [{ producerId: 3, slots: [0], marker: null }])
+  assert.deepEqual(nextBackup.parts, log.parts)
 })
 
 test('the ids of producers from another cluster do not count as used', () => {
@@ -203,26 +319,43 @@ test('messages of an old format are saved with their gaps, and belong to no prod
   const log = logTo([3])
   log.onBatch = () => assert.fail('a message is no batch')
   log.take(Buffer.concat([0, 2, 3].map(offset => legacyMessage(offset))), 0, 0)
-  assert.deepEqual([log.offset, log.missing, log.producerIdMax], [3, range(1, 2), -1])
+  assert.equal(log.offset, 3)
+  assert.deepEqual(log.missing, range(1, 2))
+  assert.equal(log.producerIdMax, -1)
 })
 
+function logWith(batches: string, fields: Partial<SavedLog> = {}): SavedLog {
+  const log = logTo([20], null, fields)
+  take(log, batches)
+  return log
+}
+
 test('after a loss behind an open transaction, the source must show the last saved batch again', () => {
-  const afterGap = (first: string, next: string, fields = {}) => {
-    const log = logTo([20], null, fields)
-    take(log, first)
-    return [log, take(log, next)] as const
-  }
-  const [log, taken] = afterGap('0 1p7', '9p7')
-  assert.deepEqual([taken, log.fetchOffset, take(log, '1p7'), take(log, '9p7')], [null, 1, null, '9'])
-  assert.equal(take(afterGap('0 1p7', '9p7')[0], '9p7'), 'unproven')
-  const harmless = [
-    afterGap('0 1', '9'),
-    afterGap('0p7', '2'),
-    afterGap('0p7', '1 9'),
-    afterGap('0p7', '9', { isCompacted: true }),
-  ]
-  assert.deepEqual(
-    harmless.map(([, taken]) => taken),
-    ['9', '2', '1,9', '9'],
-  )
+  const log = logWith('0 1p7')
+  assert.equal(take(log, '9p7'), null)
+  assert.equal(log.fetchOffset, 1)
+  assert.equal(take(log, '1p7'), null)
+  assert.equal(take(log, '9p7'), '9')
+})
+
+test('a log is unproven if a loss behind an open transaction includes the last saved batch', () => {
+  const log = logWith('0 1p7')
+  take(log, '9p7')
+  assert.equal(take(log, '9p7'), 'unproven')
+})
+
+test('a gap needs no check if no transaction is open', () => {
+  assert.equal(take(logWith('0 1'), '9'), '9')
+})
+
+test('a gap of one offset behind an open transaction needs no check', () => {
+  assert.equal(take(logWith('0p7'), '2'), '2')
+})
+
+test('a gap in the middle of a response needs no check', () => {
+  assert.equal(take(logWith('0p7'), '1 9'), '1,9')
+})
+
+test('a gap in a compacted topic needs no check', () => {
+  assert.equal(take(logWith('0p7', COMPACTED), '9'), '9')
 })
