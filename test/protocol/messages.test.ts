@@ -31,7 +31,7 @@ function rangeText(range: { from: number; to: number }): string {
 }
 
 test('every message that Kafka declares is declared with the same versions', () => {
-  let declared = 0
+  const declared: string[] = []
   for (const message of Object.values(kafka).flat()) {
     if (message.validVersions === 'none') {
       assert.ok(
@@ -45,9 +45,9 @@ test('every message that Kafka declares is declared with the same versions', () 
     assert.equal(rangeText(ours.versions), message.validVersions, message.name)
     assert.equal(rangeText(ours.flexible), message.flexibleVersions, message.name)
     if (message.apiKey !== undefined) assert.equal(ours.key, message.apiKey, message.name)
-    declared++
+    declared.push(message.name)
   }
-  assert.equal(ALL_MESSAGES.size, declared)
+  assert.deepEqual([...ALL_MESSAGES.keys()].sort(), declared.sort())
 })
 
 test('every API knows its listeners and whether its latest version is unstable', () => {
@@ -64,7 +64,15 @@ test('every message in every version is read and written as Kafka does it, to th
     return difference === null ? [] : [`${vector.name} v${vector.version}: ${difference}`]
   })
   assert.deepEqual(failures, [])
-  assert.equal(vectors.length, 4464)
+})
+
+test('every version of every message has a vector', () => {
+  const covered = new Set(vectors.map(({ name, version }) => `${name} v${version}`))
+  for (const { name, versions } of ALL_MESSAGES.values()) {
+    for (let version = versions.from; version <= versions.to; version++) {
+      assert.ok(covered.has(`${name} v${version}`), `${name} v${version}`)
+    }
+  }
 })
 
 test('unknown tagged fields survive a round trip in every flexible message', () => {

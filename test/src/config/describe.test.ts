@@ -14,7 +14,7 @@ import {
   undescribable,
 } from '#src/config/describe.js'
 import type { ConfigMap } from '#src/config/layers.js'
-import { RECORDED_PROPERTIES, recorded, started } from './recorded.js'
+import { kafkaConfigNames, RECORDED_PROPERTIES, recorded, started } from './recorded.js'
 
 type RecordedSynonym = readonly [name: string, value: string | null, source: number]
 
@@ -142,7 +142,8 @@ test('synonyms and documentation are returned only on request', () => {
 
 test('no keys request all options, unknown keys none', () => {
   const broker = started(RECORDED_PROPERTIES)
-  assert.equal(describeTopic(broker, new Map(), { ...SHORT, keys: [] }).length, 37)
+  const all = describeTopic(broker, new Map(), { ...SHORT, keys: [] })
+  assert.deepEqual(all.map(({ name }) => name).sort(), kafkaConfigNames('topic'))
   assert.deepEqual(describeTopic(broker, new Map(), { ...SHORT, keys: ['made.up'] }), [])
 })
 

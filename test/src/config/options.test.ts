@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import type { AnyOption, OptionScope } from '#src/config/option.js'
 import { brokerOptionOf, brokerSynonyms, findOption, listenerBaseName, optionsOf } from '#src/config/options.js'
 import { parseValue } from '#src/config/values.js'
+import { kafkaConfigNames } from './recorded.js'
 
 const SCOPES: readonly OptionScope[] = ['broker', 'topic', 'group', 'client-metrics']
 
@@ -12,11 +13,34 @@ function everyOption(): readonly (readonly [OptionScope, string, AnyOption])[] {
   )
 }
 
+/** Kafka's configs that DescribeConfigs leaves out unless they are set. */
+const UNDESCRIBED = {
+  broker: `remote.log.index.file.cache.ttl.ms remote.log.manager.task.retry.backoff.ms
+    remote.log.manager.task.retry.backoff.max.ms remote.log.manager.task.retry.jitter super.users
+    allow.everyone.if.no.acl.found unstable.api.versions.enable unstable.feature.versions.enable
+    controller.performance.sample.period.ms controller.performance.always.log.threshold.ms
+    server.max.startup.time.ms internal.metadata.log.segment.bytes internal.metadata.max.batch.size.in.bytes
+    internal.metadata.delete.delay.millis unclean.leader.election.interval.ms group.consumer.assignor.offload.enable
+    group.consumer.regex.refresh.interval.ms group.share.assignor.offload.enable
+    group.share.initialize.retry.interval.ms group.streams.assignor.offload.enable
+    group.streams.task.offset.interval.ms group.streams.min.task.offset.interval.ms
+    group.streams.num.warmup.replicas group.streams.max.warmup.replicas group.streams.acceptable.recovery.lag
+    log.initial.task.delay.ms group.share.persister.class.name group.share.dlq.manager.class.name
+    share.coordinator.state.topic.prune.interval.ms share.coordinator.cold.partition.snapshot.interval.ms
+    producer.id.expiration.check.interval.ms leader.replication.throttled.rate follower.replication.throttled.rate
+    replica.alter.log.dirs.io.max.bytes.per.second`.split(/\s+/),
+  topic: ['internal.segment.bytes'],
+  group: `consumer.assignor.offload.enable share.assignor.offload.enable
+    streams.assignor.offload.enable streams.task.offset.interval.ms streams.num.warmup.replicas
+    streams.acceptable.recovery.lag`.split(/\s+/),
+  'client-metrics': [],
+}
+
 test('the tables contain every option of Kafka 4.4', () => {
-  const counts = SCOPES.map(scope => Object.keys(optionsOf(scope)).length)
-  // Brokers have 379 configs of Kafka's properties files, 3 dynamic rates, 2 authorizer configs and 46 of Ottla's own.
-  // Topics have Kafka's 38 configs, 4 of Confluent Server and 1 of Ottla's own.
-  assert.deepEqual(counts, [379 + 3 + 2 + 46, 38 + 4 + 1, 27, 3])
+  for (const scope of SCOPES) {
+    const missing = [...kafkaConfigNames(scope), ...UNDESCRIBED[scope]].filter(name => findOption(scope, name) === null)
+    assert.deepEqual(missing, [])
+  }
 })
 
 test('every option has a description, and a partly effective one says what is supported', () => {

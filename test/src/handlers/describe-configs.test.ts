@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { describeConfigs } from '#src/handlers/describe-configs.js'
+import { kafkaConfigNames } from '../config/recorded.js'
 import { call, TestCluster } from './admin-support.js'
 
 const levels = new Map([['root', 'INFO']])
@@ -63,11 +64,15 @@ test('every resource type has options', async () => {
       [32, 0, ''],
     ],
   )
-  assert.deepEqual(
-    results.map(result => result.configs.length),
-    [37, results[1]!.configs.length, 0, 1, 3, 21],
-  )
-  assert.ok(results[1]!.configs.length > 200)
+  const names = results.map(({ configs }) => configs.map(({ name }) => name).sort())
+  const [topic, broker, clusterDefault, logger, clientMetrics, group] = names
+  assert.deepEqual(topic, kafkaConfigNames('topic'))
+  assert.deepEqual(broker, kafkaConfigNames('broker'))
+  assert.deepEqual(clusterDefault, [])
+  assert.deepEqual(logger, ['root'])
+  assert.deepEqual(clientMetrics, kafkaConfigNames('client-metrics'))
+  assert.deepEqual(group, kafkaConfigNames('group'))
+
   assert.deepEqual(results[3]!.configs[0], {
     name: 'root',
     value: 'INFO',

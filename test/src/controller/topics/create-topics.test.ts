@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTopics } from '#src/controller/topics/create-topics.js'
+import { kafkaConfigNames } from '../../config/recorded.js'
 import { TestController } from '../support.js'
 
 type Topic = Parameters<typeof createTopics>[0]['topics'][number]
@@ -193,12 +194,11 @@ test('the response has id, partition count, replication factor and all options o
   assert.equal(answer.errorCode, 0)
   assert.equal(answer.topicId, controller.image.topics.byName('t')!.id)
   assert.deepEqual([answer.numPartitions, answer.replicationFactor], [3, 1])
-  assert.equal(answer.configs!.length, 37)
   const retention = answer.configs!.find(entry => entry.name === 'retention.ms')
   const expected = { name: 'retention.ms', value: '5', readOnly: false, configSource: 1, isSensitive: false }
   assert.deepEqual(retention, expected)
   const names = answer.configs!.map(entry => entry.name)
-  assert.deepEqual(names, names.toSorted())
+  assert.deepEqual(names, kafkaConfigNames('topic'))
 })
 
 test('-1 means the defaults of the cluster', () => {

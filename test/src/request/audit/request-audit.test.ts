@@ -213,7 +213,13 @@ test('the refusal of every administrative API is logged with its error, and othe
     }
   }
   // These are all audited APIs except LeaveGroup. Its sample request comes from a group member, which is not audited.
-  assert.equal(actions.size, 28, [...actions].join())
+  const audited = `OffsetCommit CreateTopics DeleteTopics DeleteRecords InitProducerId WriteTxnMarkers
+    CreateAcls DeleteAcls AlterConfigs AlterReplicaLogDirs CreatePartitions CreateDelegationToken
+    RenewDelegationToken ExpireDelegationToken DeleteGroups ElectLeaders IncrementalAlterConfigs
+    AlterPartitionReassignments OffsetDelete AlterClientQuotas AlterUserScramCredentials UpdateFeatures
+    UnregisterBroker AddRaftVoter RemoveRaftVoter AlterShareGroupOffsets DeleteShareGroupOffsets
+    UnregisterController`.split(/\s+/)
+  assert.deepEqual([...actions].sort(), audited.sort())
 })
 
 test('a dry run that lacks the permission is logged once, so a refused command is too', async context => {

@@ -68,7 +68,8 @@ test('a request without a response fails only its own check', async context => {
   const { port } = await broker(context, { options: { 'advertised.listeners': `PLAINTEXT://${address}` } })
   const report = await diagnose(address, {}, { timeoutMs: 12_000 })
   assert.match(expectFindings(report, 'error incomplete').problem, /disks .* DescribeLogDirs/)
-  assert.equal(report.checks.filter(({ status }) => status === 'ok').length, 10)
+  const notOk = report.checks.filter(({ status }) => status !== 'ok').map(({ name, status }) => `${name}: ${status}`)
+  assert.deepEqual(notOk, ['disks: error', 'integrity: skipped', 'balance: skipped'])
 })
 
 test('a stopped broker leaves partitions offline, blocked and under-replicated until it is back', async context => {

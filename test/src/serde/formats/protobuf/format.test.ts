@@ -73,8 +73,19 @@ test('the name of a type may continue on the next line, as formatters write long
   }
 })
 
+test('the common files of Google and Confluent are built in', () => {
+  const folders = {
+    'google/protobuf': 'any api descriptor duration empty field_mask source_context struct timestamp type wrappers',
+    'google/type': `calendar_period color date datetime dayofweek decimal expr fraction interval latlng money month
+      phone_number postal_address quaternion timeofday`,
+    confluent: 'meta type/decimal type/variant',
+  }
+  for (const [folder, names] of Object.entries(folders)) {
+    for (const name of names.split(/\s+/)) assert.ok(builtInFiles().has(`${folder}/${name}.proto`), `${folder}/${name}`)
+  }
+})
+
 test('each type of each built-in file can be used', () => {
-  assert.equal(builtInFiles().size, 30)
   for (const [path, file] of builtInFiles()) {
     const types = [...file.messages, ...file.enums]
     const fields = times(types.length, n => `optional ${file.package}.${types[n - 1]!.name} f${n} = ${n};`)
