@@ -411,31 +411,35 @@ test('a future replica does not restore records that the log lost in a crash and
   assert.deepEqual([text.includes('lost'), text.match(/kept/g)?.length], [false, 3])
 })
 
-test('if a restart finds two future replicas, the later move continues and the other is removed', async () => {
-  const logDirs = ['/one', '/two', '/three']
-  const { broker, client, clock, disk } = await replicaSetting({
-    logDirs,
-    config: { moveBytesPerSecondMax: 1_500_000 },
+for (const [earlier, later] of [
+  ['/two', '/three'],
+  ['/three', '/two'],
+]) {
+  test(`of two future replicas, a restart resumes the later one in ${later}, and removes the other`, async () => {
+    const logDirs = ['/one', '/two', '/three']
+    const { broker, client, clock, disk } = await replicaSetting({
+      logDirs,
+      config: { moveBytesPerSecondMax: 1_500_000 },
+    })
+    broker.createTopic('t', 1)
+    for (let i = 0; i < 30; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
+    const [failing, other] = [earlier, later].map(path => broker.directories.find(each => each.path === path))
+    move(client, failing!.path, 't', [0])
+    await clock.settle()
+    disk.failAt(1, 'EIO')
+    assert.throws(() => failing!.writeMetaProperties(failing!.metaProperties!), { code: 'KAFKA_STORAGE_ERROR' })
+    move(client, other!.path, 't', [0])
+    await clock.settle()
+    const id = broker.topicIds.get('t')!
+    const prepare = (renewed: typeof broker) => renewed.createTopic('t', 1, { id })
+    const again = await replicaSetting({ logDirs, disk: disk.killed(), clock, prepare })
+    assert.equal(places(again.client).length, 2)
+    await clock.settle()
+    const moved = again.broker.replicas.partitionOf('t', 0)
+    assert.deepEqual([moved.log.logEndOffset, moved.future, moved.directory.path], [30, null, other!.path])
+    assert.deepEqual(places(again.client), [`t-0 in ${moved.directory.path}`])
   })
-  broker.createTopic('t', 1)
-  for (let i = 0; i < 30; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
-  const { directory } = broker.replicas.partitionOf('t', 0)
-  const [failing, other] = broker.directories.filter(each => each !== directory)
-  move(client, failing!.path, 't', [0])
-  await clock.settle()
-  disk.failAt(1, 'EIO')
-  assert.throws(() => failing!.writeMetaProperties(failing!.metaProperties!), { code: 'KAFKA_STORAGE_ERROR' })
-  move(client, other!.path, 't', [0])
-  await clock.settle()
-  const id = broker.topicIds.get('t')!
-  const prepare = (renewed: typeof broker) => renewed.createTopic('t', 1, { id })
-  const again = await replicaSetting({ logDirs, disk: disk.killed(), clock, prepare })
-  assert.equal(places(again.client).length, 2)
-  await clock.settle()
-  const moved = again.broker.replicas.partitionOf('t', 0)
-  assert.deepEqual([moved.log.logEndOffset, moved.future, moved.directory.path], [30, null, other!.path])
-  assert.deepEqual(places(again.client), [`t-0 in ${moved.directory.path}`])
-})
+}
 
 /** Fails the target of a move, replaces records that were already copied, and restarts the broker with both disks. */
 async function restartWithStaleCopy(isCancellationRecorded: boolean) {

@@ -79,6 +79,23 @@ test('a follower reports only written records, and goes on fetching for its othe
   assert.equal(resultOf(waiting), 'NONE')
 })
 
+test("a follower that restarts at the leader's log start offset reports it only when it is written", async () => {
+  const cluster = await clusterWith([1])
+  send(cluster)
+  await cluster.clock.advance(50)
+  cluster.replica(1, 't').deleteRecords(1)
+  const threads = new HeldThreads(cluster.node(2).disk)
+  threads.holds = () => cluster.replica(2, 't').log.logStartOffset === 1
+  cluster.change('t', 0, { replicas: [1, 2] })
+  await cluster.clock.advance(1500)
+  assert.equal(cluster.replica(2, 't').log.logStartOffset, 1)
+  assert.deepEqual(cluster.partition('t').isr, [1])
+
+  await threads.release()
+  await cluster.clock.advance(1500)
+  assert.deepEqual(cluster.partition('t').isr, [1, 2])
+})
+
 test('a follower that becomes leader commits its queued records only when they are written', async () => {
   const cluster = await clusterWith([1, 2])
   const threads = new HeldThreads(cluster.node(2).disk)

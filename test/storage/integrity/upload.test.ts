@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { SegmentRewrite } from '#storage/integrity/rewrite.js'
 import { prepareUpload } from '#storage/integrity/upload.js'
 import { fileOf } from '../log/support.js'
 import { startMs } from '../support.js'
 import { tiered } from '../tiered-support.js'
-import { BATCH_BYTES, corrupt, examineAll, filled, flip } from './support.js'
+import { BATCH_BYTES, batchAt, corrupt, examineAll, filled, flip } from './support.js'
 
 const NEWEST_MS = startMs + 3
 
@@ -44,4 +45,18 @@ test('new damage in a log that is beyond repair is found before the upload', asy
   const { log, disk } = await filled({ config: tiered({ localRetentionBytes: 0 }) })
   flip(disk, fileOf(0, '.log'), BATCH_BYTES - 2)
   await assert.rejects(prepareUpload(log, 0, startMs), corrupt)
+})
+
+test('an upload is not confirmed if its segment was damaged and repaired meanwhile', async () => {
+  const { log, disk } = await filled({ config: tiered({}) })
+  const upload = await prepareUpload(log, 0)
+  flip(disk, fileOf(0, '.log'), BATCH_BYTES - 2)
+  await upload.read(0, Buffer.alloc(BATCH_BYTES))
+
+  await examineAll(log)
+  const repair = new SegmentRewrite(log, log.state.segments.slice(0, 1), startMs)
+  await repair.add([0, 1, 2, 3].map(offset => batchAt(offset)))
+  await repair.finish({ kind: 'precaution', reason: 'a flipped bit', timeMs: startMs }, 0)
+  repair.discard()
+  await assert.rejects(upload.confirm(), { name: 'LogError', code: 'OFFSET_OUT_OF_RANGE' })
 })

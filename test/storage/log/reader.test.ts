@@ -187,6 +187,15 @@ test('an error of the disk takes the directory offline', () => {
   assert.ok(directory.offline !== null)
 })
 
+test('a failed read of the index for the offset behind a slice is a storage error', t => {
+  const { log } = rig()
+  put(log, ['a'])
+  const location = readLocation()
+  log.locate(0, 100, 1, true, location)
+  t.mock.method(location.segment!.indexes, 'offsetBehind', () => assert.fail(diskError('EIO')))
+  assert.throws(() => log.offsetBehind(location), offline)
+})
+
 test('an index that is wrong is made anew when it is used', async () => {
   let now = rig({ indexIntervalBytes: 100 })
   for (let index = 0; index < 300; index++) put(now.log, [`value ${index}`])

@@ -4,6 +4,7 @@ import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { suggestRemedy } from '#src/broker/directories/directories.js'
 import { markRestoring } from '#storage/meta-properties.js'
+import { diskError } from '../../../storage/log/support.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 import { startVirtualNode } from '../../../support/virtual-node.js'
 
@@ -131,4 +132,16 @@ test('a node does not start without the disk of its metadata, or without any dis
   await assert.rejects(startWithout(t, disk, '/metadata'), /no working disk is mounted at \/metadata/)
   assert.equal(disk.exists('/metadata'), false)
   await assert.rejects(startWithout(t, used.crashed(1), '/one', '/two/'), /no directory of log.dirs can be used/)
+})
+
+test('a node stops although its metadata directory fails while it is closed', async t => {
+  const disk = new SimDisk('posix')
+  const { broker, clock, logger } = await startVirtualNode(t, { ...OPTIONS, 'log.dir.io.mode': 'inline' }, disk)
+  const writeFile = disk.writeFile.bind(disk)
+  disk.writeFile = (path, content) => {
+    if (path.startsWith('/metadata/')) throw diskError('EIO')
+    writeFile(path, content)
+  }
+  await Promise.all([broker.stop(), clock.advance(1000)])
+  assert.ok(logger.lines.some(({ message }) => message === 'a log directory was not closed cleanly'))
 })

@@ -507,6 +507,9 @@ test('if no broker reports its disks, it says why and balances by the number of 
 
 test('a repaired node is filled when it returns, although balancing was switched off and on during a check', async () => {
   const cluster = await calm(3, 2, { 'auto.balance.node.timeout.ms': '-1' })
+  // Node 3 keeps the partitions that are on all nodes. An empty node would count as new in any case.
+  for (const [partition, replicas] of ring(3, 3).entries()) cluster.reassign(partition, replicas)
+  await cluster.pass(5)
   cluster.fence(3)
   await cluster.pass(20)
   cluster.onDescribe = () => {
@@ -516,10 +519,10 @@ test('a repaired node is filled when it returns, although balancing was switched
     cluster.set('auto.balance.parallel.moves', '100')
   }
   await cluster.pass(20)
-  assert.deepEqual(cluster.counts, [12, 12, 0])
+  assert.deepEqual(cluster.counts, [12, 12, 3])
   cluster.unfence(3)
   await cluster.pass(30)
-  assert.deepEqual(cluster.counts, [8, 8, 8])
+  assert.deepEqual(cluster.counts, [9, 9, 9])
 })
 
 for (const isRedirected of [false, true]) {

@@ -5,7 +5,7 @@
  *   topic t 1,2,3 2,3 [NAME=VALUE] creates a topic with these replicas and configs
  *   2 reports silence:3=2000 disk=700
  *                                  sets what broker 2 reports from now on; `=0/1500` is a delay with an earlier peak
- *   2 is mute | restarts | runs Kafka | catches up
+ *   2 is mute | is fenced | restarts | runs Kafka | catches up
  *   set NAME=VALUE | fail over | elect preferred
  *   wait 1000                      lets time pass, with four heartbeats a second
  *
@@ -72,6 +72,7 @@ class Scene {
 
   #act(id: number, [verb, ...words]: readonly string[]): void {
     if (verb === 'reports') this.#reports.set(id, parseReport(words))
+    else if (words[0] === 'fenced') this.#controller.heartbeat(id, { wantFence: true })
     else if (verb === 'is') this.#reports.delete(id)
     else if (verb === 'catches') this.#catchUp(id)
     else this.#start(id, verb === 'restarts')

@@ -323,3 +323,13 @@ test('with quick elections, an observer asks a further voter while the first is 
   node.wait(1)
   assert.deepEqual(node.awaited, ['2 fetch', '3 fetch'])
 })
+
+test('with quick elections, an observer whose search picks its silent leader goes on to another voter', () => {
+  const node = follower({ config: { nodeId: 7, quickElections: true }, holdsSyncs: true })
+  node.now += 2000
+  node.sync()
+  node.wait(249)
+  assert.deepEqual(node.awaited, ['2 fetch'])
+  node.wait(1)
+  assert.deepEqual(node.awaited, ['2 fetch', '3 fetch'])
+})

@@ -64,6 +64,22 @@ test("with sick.broker.timeout.ms=0, a cut link changes nothing before Kafka's t
   assert.equal(cluster.state('t'), '2: 1,2,3')
 })
 
+test('a cut link that only transaction markers use leads to a demotion', async t => {
+  const { cluster, two, demotedId } = await begin(t, {}, [3, 1])
+  await cluster.createTopic(TRANSACTION_TOPIC, [[2, 1]])
+  const init = { transactionalId: 'a', transactionTimeoutMs: 60_000 }
+  const { producerId, producerEpoch } = await cluster.ask(2, [InitProducerId, 1], init)
+  const producer = { transactionalId: 'a', producerId, producerEpoch, transactionVersion: 2 }
+  const { coordinator } = two.broker.parts!.broker!.transactions
+  await cluster.finish(coordinator.addPartitions({ ...producer, topics: [{ name: 't', partitions: [0] }] }))
+  cluster.network.cut('node2', 'node3')
+  await cluster.clock.advance(3000)
+  assert.equal(demotedId(), null)
+
+  await cluster.finish(coordinator.end({ ...producer, isCommit: true }))
+  await cluster.until(() => demotedId() === 3, 3000)
+})
+
 test('a demoted broker rejoins an ISR that needs it', async t => {
   const { cluster, demotedId } = await begin(t, {}, [1, 2, 3])
   await cluster.createTopic('other', [[2, 3, 1]])
@@ -277,6 +293,19 @@ test('a leader that gets no metadata learns of its demotion from a peer, and clo
   cluster.network.cut('node1', 'node2')
   await cluster.until(() => consumer.transport.isDestroyed, 4000)
   assert.equal(cluster.state('t'), '3: 1,3')
+})
+
+test('a deposed leader counts no lag against its former followers', async t => {
+  const { cluster, two } = await begin(t)
+  const tick = t.mock.method(two.broker.parts!.broker!.replicas.commitWaits!, 'tick')
+  const laggingIds = () => [...tick.mock.calls.at(-1)!.result!.keys()]
+  cluster.network.cut('node1', 'node2')
+  two.connect().send(Produce, 9, produceRequest(batchOf(['record'])))
+  await cluster.clock.advance(1500)
+  assert.deepEqual(laggingIds(), [1])
+
+  await cluster.clock.advance(2500)
+  assert.deepEqual(laggingIds(), [])
 })
 
 for (const replicas of [[2], [2, 3]])
