@@ -59,16 +59,28 @@ export function builtOttla(): string {
 }
 
 const classpaths = new Map<string, Promise<string>>()
+/** The class archive of each class path that is installed. */
+const archives = new Map<string, string>()
 
 /** Installs Java and Kafka's jars, and returns their class path: `core` for the broker, `all` for clients and tools. */
 export function kafkaJars(set: 'core' | 'all'): Promise<string> {
   const install = async () => {
     await ([...classpaths.values()][0] ?? javaPackages())
     const options = { env: { KAFKA: set }, timeoutMs: 900_000 }
-    return (await withInstallLock(() => runOrThrow('bash', [oracleScript, 'classpath'], options))).stdout.trim()
+    const oracle = async (...args: string[]) =>
+      (await withInstallLock(() => runOrThrow('bash', [oracleScript, ...args], options))).stdout.trim()
+    const classpath = await oracle('classpath')
+    archives.set(classpath, join(await oracle('archive', String(await freePort(2))), `${set}.jsa`))
+    return classpath
   }
   if (!classpaths.has(set)) classpaths.set(set, install())
   return classpaths.get(set)!
+}
+
+/** Returns Java's flags for a class path. One that begins with Kafka's jars gets their archive, and starts faster. */
+export function classpathFlags(classpath: string): string[] {
+  const archive = archives.get(classpath.split(':')[0]!)
+  return [...(archive === undefined ? [] : [`-XX:SharedArchiveFile=${archive}`, '-Xlog:cds=off']), '-cp', classpath]
 }
 
 /** Uses a broker that is already running. */

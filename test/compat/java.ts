@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { runOrThrow } from '../harness/process.js'
 import { Program } from '../harness/program.js'
-import { kafkaJars } from './broker.js'
+import { classpathFlags, kafkaJars } from './broker.js'
 import { installed } from './cache.js'
 import { loggerJar } from './mixed/programs.js'
 
@@ -13,16 +13,16 @@ const LOGGING = ['-Dorg.slf4j.simpleLogger.showDateTime=true', '-Dorg.slf4j.simp
 /** Returns the class path of Kafka's clients, Streams, Connect and MirrorMaker, with a logger. */
 export async function kafkaClasspath(): Promise<string> {
   const jars = await kafkaJars('all')
-  return `${await loggerJar()}/*:${jars}`
+  return `${jars}:${await loggerJar()}/*`
 }
 
-/** Compiles Java files. Returns the class path that contains them and `classpath`. */
+/** Compiles Java files. Returns the class path that has `classpath` and then them. */
 export async function compileJava(name: string, files: readonly string[], classpath: string): Promise<string> {
   const texts = files.map(file => readFileSync(file, 'utf8'))
   const classes = await installed(`java-${name}`, texts, async directory => {
     await runOrThrow('javac', ['-cp', classpath, '-d', directory, ...files], { timeoutMs: 300_000 })
   })
-  return `${classes}:${classpath}`
+  return `${classpath}:${classes}`
 }
 
 /** Installs Java packages (`group:artifact:version`) with their dependencies. Returns the folder with their jars. */
@@ -52,5 +52,5 @@ export function startJava(
   args: readonly string[],
   onLine?: (line: string) => void,
 ): Program {
-  return new Program(name, ['java', ...JAVA_FLAGS, ...LOGGING, '-cp', classpath, ...args], { onLine })
+  return new Program(name, ['java', ...JAVA_FLAGS, ...LOGGING, ...classpathFlags(classpath), ...args], { onLine })
 }

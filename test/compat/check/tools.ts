@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { runOrThrow } from '../../harness/process.js'
-import { kafkaJars } from '../broker.js'
+import { classpathFlags, kafkaJars } from '../broker.js'
 import { goCommand, installed, newNode, npmPackages, pythonPackages } from '../cache.js'
 import { installPostgres } from '../connect/postgres.js'
 import { compileJava } from '../java.js'
@@ -51,7 +51,8 @@ async function buildGo(): Promise<string> {
 async function buildJava(): Promise<string[]> {
   const kafka = await kafkaJars('core')
   const driver = await mavenJar('postgres-jdbc', `org.postgresql:postgresql:${versions.postgresJdbc}`)
-  return ['java', ...JAVA_FLAGS, '-cp', await compileJava('check', listFiles(JAVA_SOURCE), `${driver}/*:${kafka}`)]
+  const classpath = await compileJava('check', listFiles(JAVA_SOURCE), `${kafka}:${driver}/*`)
+  return ['java', ...JAVA_FLAGS, ...classpathFlags(classpath)]
 }
 
 function listFiles(folder: string): string[] {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { runOrThrow } from '../../harness/process.js'
-import { builtOttla, kafkaJars } from '../broker.js'
+import { builtOttla, classpathFlags, kafkaJars } from '../broker.js'
 import { installed } from '../cache.js'
 
 /** The commands that start Ottla and Apache Kafka. */
@@ -46,7 +46,7 @@ export async function installPrograms(): Promise<Programs> {
   await kafkaJars('all')
   const jars = await kafkaJars('core')
   const logger = await loggerJar()
-  const withLogger = `${logger}/*:${jars}`
+  const withLogger = `${jars}:${logger}/*`
   return {
     ottla,
     kafkaServer: (properties, javaFlags = []) => [
@@ -54,11 +54,10 @@ export async function installPrograms(): Promise<Programs> {
       ...SERVER_FLAGS,
       ...LOGGING,
       ...javaFlags,
-      '-cp',
-      withLogger,
+      ...classpathFlags(withLogger),
       'kafka.Kafka',
       properties,
     ],
-    kafkaTool: (main, args) => ['java', [...SERVER_FLAGS, '-cp', jars, main, ...args]],
+    kafkaTool: (main, args) => ['java', [...SERVER_FLAGS, ...classpathFlags(jars), main, ...args]],
   }
 }

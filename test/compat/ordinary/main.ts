@@ -3,11 +3,10 @@ import { check, inParallel, part, type SuiteContext } from '../../harness/checks
 import { number, text, toggle } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
 import { installCommit } from '../lifecycle/earlier-version.js'
-import { withoutJava } from '../mixed/programs.js'
+import { installPrograms, withoutJava } from '../mixed/programs.js'
 import { installLibraries } from './clients/application.js'
 import { Day, type DayPlan } from './day.js'
 import { findWorse } from './outcome.js'
-import { installQuickKafka } from './quick-kafka.js'
 import { readRecording, writeRecording } from './recording.js'
 import { STORIES } from './stories/all.js'
 import type { Story } from './story.js'
@@ -29,7 +28,7 @@ Ottla's outcome may not be worse than the recorded outcome of Apache Kafka, and 
   },
   async install({ flags }) {
     await installLibraries()
-    if (flags.long || flags.record) await installQuickKafka()
+    if (flags.long || flags.record) await installPrograms()
   },
   async run(context, { flags, parts }) {
     // Stories with three nodes take longest, so they begin first.
@@ -39,7 +38,7 @@ Ottla's outcome may not be worse than the recorded outcome of Apache Kafka, and 
       inParallel(stories, flags.jobs ?? jobs, story => part(context, story.name, own => run(own, story)))
 
     if (flags.long || flags.record) {
-      const plan: DayPlan = { ...common, kind: 'kafka', programs: await installQuickKafka(), kafka: null }
+      const plan: DayPlan = { ...common, kind: 'kafka', programs: await installPrograms(), kafka: null }
       await runAll(JOBS.kafka, (own, story) => runOnKafka(own, story, plan, flags.record))
     }
     const ottla = flags.release ? await installCommit(flags.release) : flags.ottla && resolve(flags.ottla)
