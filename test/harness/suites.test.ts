@@ -58,7 +58,7 @@ test('names choose parts and suites, and the commands get the seed', () => {
   assert.deepEqual(commandsOf({ names: ['docker'], isLong: true, mayPull: false }), [
     'npm run compat -- docker --no-pull',
   ])
-  assert.equal(commandsOf({ names: ['stores'], isLong: true }).length, 6)
+  assert.deepEqual(commandsOf({ names: ['tests'] }), ['npm test', 'npm run test:all -- --slow'])
   assert.deepEqual(
     commandsOf({ isLong: true }).filter(command => /\$|undefined/.test(command)),
     [],
