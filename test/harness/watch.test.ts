@@ -33,7 +33,7 @@ function watchScript(context: TestContext, text: string) {
     await closed
     rmSync(folder, { recursive: true })
   })
-  return { save, child, closed, prints: (pattern: RegExp) => eventually(() => assert.match(output, pattern)) }
+  return { save, child, closed, prints: (pattern: RegExp) => eventually(async () => assert.match(output, pattern)) }
 }
 
 test('a failed script runs again when an editor has replaced it', async context => {
