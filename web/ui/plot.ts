@@ -4,6 +4,8 @@ import type { Series } from './chart.js'
 import { formatTime } from './format.js'
 
 const SPAN_MS_MIN = 30_000
+/** uPlot's own steps jump from one minute to five, which leaves a narrow chart with one label. */
+const TIME_STEPS_MS = [5, 10, 15, 30, 60, 120, 180, 300, 600, 1800, 3600].map(seconds => seconds * 1000)
 
 export interface Plot {
   show(times: readonly number[], series: readonly Series[]): void
@@ -35,6 +37,8 @@ export function createPlot(
   const options: uPlot.Options = {
     ...size(),
     ms: 1,
+    // Leave room for half of the last time label.
+    padding: [null, 30, null, null],
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false } },
     scales: {
@@ -45,7 +49,8 @@ export function createPlot(
       {
         ...axis,
         size: 24,
-        space: 90,
+        space: 70,
+        incrs: TIME_STEPS_MS,
         grid: { show: false },
         values: (_, times) => times.map(time => formatTime(time).slice(-8)),
       },

@@ -1,4 +1,5 @@
 /** Redirects a browser from an address that a person would type, such as /topics/orders, to the page that it means. */
+import querystring from 'node:querystring'
 import type { Route } from '../http/route.js'
 import type { Router } from '../http/router.js'
 import { PAGE_PATHS } from './assets.js'
@@ -31,14 +32,11 @@ export function withTypedAddresses(router: Router): Pick<Router, 'find'> {
 }
 
 function findPage(path: string): { area: string; params: Record<string, string> } | null {
-  const [, area, encoded = ''] = /^\/(\w+)\/(.*?)\/?$/.exec(path) ?? []
-  if (area === undefined || !PAGE_PATHS.includes(`/${area}`)) return null
-  let name: string
-  try {
-    name = decodeURIComponent(encoded)
-  } catch {
-    return null
-  }
+  const [, typed, encoded = ''] = /^\/(\w+)(?:\/(.*?))?\/?$/.exec(path) ?? []
+  const area = typed?.toLowerCase().replace(/^brokers$/, 'nodes')
+  if (area === undefined || !PAGE_PATHS.includes(`/${area}`) || PAGE_PATHS.includes(path)) return null
+  // Unlike decodeURIComponent, this keeps a percent sign that begins no escape.
+  const name = querystring.unescape(encoded)
   if (name === '') return { area, params: {} }
 
   // Unlike other names, a topic name has no slash, so a tab may follow it.

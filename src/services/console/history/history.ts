@@ -40,6 +40,8 @@ export class History {
   readonly #end = new AbortController()
   #timer: Timer | null = null
   #rounds = 0
+  /** How long the last measurement took in which all brokers responded. Waiting for a frozen one costs nothing. */
+  #durationMs: Millis = 0
   /** The broker instance that was measured. The history is cleared when a restart or reset replaces it. */
   #node: Broker | null = null
   #snapshots: readonly ActivitySnapshot[] = []
@@ -61,6 +63,11 @@ export class History {
   /** The traffic of all brokers. Null if the node has restarted since the last measurement. */
   get traffic(): Omit<TrafficHistory, 'add'> | null {
     return this.#node === this.#options.broker() ? this.#traffic : null
+  }
+
+  /** The pause before the next measurement. */
+  get pauseMs(): Millis {
+    return Math.max(backOffMs(PAUSES, this.#rounds), Math.min(PAUSE_FACTOR * this.#durationMs, PAUSE_MS_MAX))
   }
 
   /** Returns a group's total lag in these topics, for each measurement since the group's first commit. */
@@ -89,6 +96,13 @@ export class History {
     if (!node?.isServing) return
     const pace = new Pace(node.parts!.ports.clock, this.#end.signal)
     const measurement = new Measurement(node, pace)
+    const since = clock.now()
+    await this.#record(node, measurement, pace)
+    if (!measurement.hasMissedBroker) this.#durationMs = clock.now() - since
+  }
+
+  async #record(node: Broker, measurement: Measurement, pace: Pace): Promise<void> {
+    const { clock } = this.#options
     const [at, time] = [clock.now(), clock.wallTime()]
     const [readings, ends] = await Promise.all([measurement.traffic(() => clock.now()), measurement.ends()])
     await this.#traffic.add(readings, time, pace)
@@ -133,6 +147,7 @@ export class History {
     this.#traffic = new TrafficHistory(node?.nodeId ?? null)
     this.#last = null
     this.#rounds = 0
+    this.#durationMs = 0
   }
 
   #add(snapshot: ActivitySnapshot): void {
@@ -150,12 +165,10 @@ export class History {
   #schedule(pauseMs: Millis): void {
     const { clock, logger } = this.#options
     this.#timer = clock.at(clock.now() + pauseMs, async () => {
-      const since = clock.now()
       // Log failures only at debug level: they are expected if the node stops during a measurement.
       await this.measure().catch(error => logger.debug({ err: error }, 'cannot measure rates and lags for the console'))
       if (this.#end.signal.aborted) return
-      const usualMs = backOffMs(PAUSES, this.#rounds)
-      this.#schedule(Math.max(usualMs, Math.min(PAUSE_FACTOR * (clock.now() - since), PAUSE_MS_MAX)))
+      this.#schedule(this.pauseMs)
       if (this.#last !== null) this.#rounds++
     })
   }

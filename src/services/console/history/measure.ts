@@ -31,6 +31,7 @@ export class Measurement {
   readonly #node: Broker
   readonly #transport: NodeTransport
   readonly #pace: Pace
+  #hasMissedBroker = false
 
   constructor(node: Broker, pace: Pace) {
     this.#node = node
@@ -38,11 +39,17 @@ export class Measurement {
     this.#pace = pace
   }
 
+  /** True if a broker that was asked has not responded. */
+  get hasMissedBroker(): boolean {
+    return this.#hasMissedBroker
+  }
+
   /** Reads the counters of all registered brokers. Fenced peers are not asked, because they would delay every round. */
   async traffic(now: () => Millis): Promise<Map<number, Reading>> {
     const brokers = [...this.#node.parts!.image().cluster.brokers.values()]
     const asked = brokers.flatMap(({ id, fenced }) => (fenced && id !== this.#node.nodeId ? [] : id))
     const readings = await readTraffic(this.#transport, asked, now)
+    this.#hasMissedBroker ||= [...readings.values()].includes('silent')
     return new Map(brokers.map(({ id }) => [id, readings.get(id) ?? 'silent']))
   }
 
@@ -134,6 +141,7 @@ export class Measurement {
       hasFailed = true
     }
     await allFinished(brokers.map(broker => ask(broker).catch(note)))
+    this.#hasMissedBroker ||= hasFailed
     return !hasFailed
   }
 }

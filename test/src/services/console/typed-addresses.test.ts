@@ -20,6 +20,10 @@ test('a browser is sent from a typed address to its page, also behind a path pre
     '/topics/orders/messages?partition=1': '/messages?partition=1&topic=orders',
     '/topics/orders/configs': '/configs?type=topic&name=orders',
     '/groups/a/b%26c%0A': '/groups?group=a%2Fb%26c%0A',
+    '/groups/100%': '/groups?group=100%25',
+    '/Topics/Orders': '/topics?topic=Orders',
+    '/brokers': '/nodes',
+    '/brokers/2': '/nodes?node=2',
     '/nodes/2': '/nodes?node=2',
     '/nodes/quorum': '/nodes?tab=quorum',
   })) {
@@ -32,10 +36,11 @@ test('a browser is sent from a typed address to its page, also behind a path pre
 })
 
 test('other clients, methods and paths are not redirected', async () => {
+  assert.equal((await send('/topics')).status, 200)
   assert.equal((await send('/topics/', { accept: '*/*' })).status, 200)
   await assert.rejects(send('/topics/orders', { accept: '*/*' }), { status: 404 })
   await assert.rejects(send('/topics/orders', { method: 'POST' }), { status: 404 })
-  await assert.rejects(send('/topics/100%'), { status: 400 })
+  await assert.rejects(send('/topics/100%', { accept: '*/*' }), { status: 400 })
   for (const path of ['/api/topics/orders', '/assets/a.js', '/subjects/a', '/metrics']) {
     await assert.rejects(send(path), { status: 404 })
   }

@@ -3,6 +3,8 @@ import { test } from 'node:test'
 import { poll } from '#src/base/retry.js'
 import type { Broker } from '#src/broker/create-broker.js'
 import { groupOffsets } from '#src/kafka-client/admin/group-offsets.js'
+import { Failure, Status } from '#src/kafka-client/failure.js'
+import { NodeTransport } from '#src/kafka-client/node-transport.js'
 import { silentLogger } from '#src/runtime/logger.js'
 import type { Overview } from '#src/services/console/api/health/types.js'
 import type { HistoryPoint } from '#src/services/console/api/topics/types.js'
@@ -93,6 +95,30 @@ test("a group's history begins with its first commit, and has zeros while it has
     history.lagsOf('late', topicIds).map(({ lag }) => lag),
     [2, 0],
   )
+})
+
+test('a slow measurement delays the next one', async t => {
+  const { broker } = await startNodes(t)
+  const { clock, history } = historyOf(() => broker)
+  const { toBroker } = NodeTransport.prototype
+  t.mock.method(NodeTransport.prototype, 'toBroker', async function (this: NodeTransport, ...args: unknown[]) {
+    await clock.advance(2000)
+    return await Reflect.apply(toBroker, this, args)
+  })
+  await history.measure()
+  assert.equal(history.pauseMs, 40_000)
+})
+
+test('the wait for a frozen broker does not delay the next measurement', async t => {
+  const { broker } = await startNodes(t)
+  const { clock, history } = historyOf(() => broker)
+  const usualMs = history.pauseMs
+  t.mock.method(NodeTransport.prototype, 'toBroker', async () => {
+    await clock.advance(2000)
+    throw new Failure('no response', Status.UNREACHABLE)
+  })
+  await history.measure()
+  assert.equal(history.pauseMs, usualMs)
 })
 
 test('a history that was closed leaves no timer', async t => {
