@@ -27,7 +27,7 @@ function versionsOf(paths, excluded = []) {
     if (excluded.includes(path) || path.endsWith('/node_modules')) return
     const stats = statSync(path, { throwIfNoEntry: false })
     if (stats?.isDirectory()) for (const name of readdirSync(path)) add(`${path}/${name}`)
-    else if (stats !== undefined) versions.set(path, `${stats.size} ${stats.mtimeMs}`)
+    else if (stats !== undefined) versions.set(path, `${stats.size} ${stats.mtimeMs} ${stats.ctimeMs}`)
   }
   paths.forEach(add)
   return versions

@@ -1,11 +1,4 @@
-/**
- * npm test [-- PATTERN... | --OPTION...]
- * Runs the test files whose path contains one of the patterns. Without a pattern, it runs the quick tests: those that
- * test/slow-tests.txt does not list. `--all` adds the slow tests. `--simulated` runs only the slow tests that never
- * wait for real time, and `--slow` only the other slow ones. Other options go to the test runner of Node.js.
- * Tests with random input get the same seed in each run, so that the result depends only on the code. With
- * `--new-seeds`, each of them chooses a new one. `--watch` runs the tests again whenever a file changes.
- */
+/** The program behind `npm test`. */
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { readdirSync, readFileSync } from 'node:fs'
@@ -15,6 +8,14 @@ import { needsBundle } from './harness/imports.js'
 import { runOnChanges } from './harness/watch.js'
 import { compiledPath, scriptsOf } from './support/shared-processes.js'
 import { GUARDING_BUFFERS } from './support/spawned-broker.js'
+
+const USAGE = `npm test [-- PATTERN... | --OPTION...]
+
+Runs the test files whose path contains one of the patterns. Without a pattern, it runs the quick tests: those that
+test/slow-tests.txt does not list. --all adds the slow tests. --simulated runs only the slow tests that never
+wait for real time, and --slow only the other slow ones. Other options go to the test runner of Node.js.
+Tests with random input get the same seed in each run, so that the result depends only on the code. With
+--new-seeds, each of them chooses a new one. --watch runs the tests again whenever a file changes.`
 
 const NEW_SEEDS = '--new-seeds'
 const OWN_OPTIONS = [NEW_SEEDS, '--all', '--slow', '--simulated']
@@ -27,7 +28,13 @@ const REPEATED_LENGTH_MAX = 2000
  * threads, and optimize only very hot functions. Newer versions of Node.js do not have the last flag.
  * A compiler thread can also deadlock a process that is ending: https://github.com/nodejs/node/issues/54918
  */
-const V8_FLAGS = ['--min-semi-space-size=16', '--single-threaded-gc', '--no-concurrent-recompilation']
+const V8_FLAGS = [
+  '--min-semi-space-size=16',
+  '--initial-old-space-size=512',
+  '--no-flush-bytecode',
+  '--single-threaded-gc',
+  '--no-concurrent-recompilation',
+]
 if (process.version.startsWith('v20.')) V8_FLAGS.push('--interrupt-budget=1000000')
 
 // No test may depend on the authorities that this machine trusts, and reading them delays each new process.
@@ -40,6 +47,7 @@ const options = process.argv.slice(2).filter(word => word.startsWith('--') && !O
 const patterns = process.argv
   .slice(2)
   .filter(word => !word.startsWith('--'))
+  .map(word => word.replace(`${process.cwd()}/`, ''))
   .map(word => word.replace(/^(\.\/)?test\//, '').replace(/(\.test)?\.[jt]s$/, ''))
 
 // The sources name the tests: dist may still have tests that were moved or deleted.
@@ -62,6 +70,10 @@ function chooseFiles(): string[] {
   return allFiles.filter(path => chosen.includes(kinds.get(path) ?? 'quick'))
 }
 
+if (options.includes('--help')) {
+  console.log(USAGE)
+  process.exit(0)
+}
 const files = chooseFiles()
 const unused = patterns.find(pattern => !files.some(path => path.includes(pattern)))
 // Refuse a flag without `=VALUE`, because it would take the next test file as its value. If no file were left, Node.js

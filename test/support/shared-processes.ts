@@ -4,8 +4,8 @@
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 
-/** Enough processes that the cores are evenly used. */
-const PROCESSES_PER_CORE = 4
+/** Each process loads and compiles the broker again. The files that run alone come last, and even out the load. */
+const PROCESSES_PER_CORE = 2
 const NEEDS_OWN_PROCESS = [
   // The test file changes global state, listens to process events, or inspects the process's resources.
   /\bprocess\.(?!(env|execPath|platform|versions?|pid|cwd|roles|js)\b)\w|process\.env\S* =[^=]|\(process\b(\.env)?,/,

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { entryOf } from '#src/base/lists.js'
 
 const PAGE = 'docs/internals/invariants.md'
 const SIMULATOR_ONLY = 'checked by the simulator'
@@ -58,9 +59,12 @@ function stringsOf(code: string): { all: string[]; asserted: string[] } {
   return strings
 }
 
+const stringsByPath = new Map<string, ReturnType<typeof stringsOf>>()
+
 /** Whether a file has a message of this kind that begins with the name. */
 function says(path: string, kind: 'all' | 'asserted', name: string): boolean {
-  return existsSync(path) && stringsOf(readFileSync(path, 'utf8'))[kind].some(text => text.startsWith(name))
+  const read = () => stringsOf(existsSync(path) ? readFileSync(path, 'utf8') : '')
+  return entryOf(stringsByPath, path, read)[kind].some(text => text.startsWith(name))
 }
 
 test('comments are not taken for messages, and only messages of assertions count as asserted', () => {
