@@ -20,7 +20,6 @@ Tests with random input get the same seed in each run, so that the result depend
 const NEW_SEEDS = '--new-seeds'
 const OWN_OPTIONS = [NEW_SEEDS, '--all', '--slow', '--simulated']
 const SLOW_LIST = 'test/slow-tests.txt'
-const WATCHED = ['protocol', 'storage', 'src', 'web', 'test', 'docs', 'config']
 const REPEATED_MAX = 10
 const REPEATED_LENGTH_MAX = 2000
 /**
@@ -89,7 +88,7 @@ if (options.includes('--watch')) {
     process.exit(1)
   }
   const build = ['build.mjs', process.argv.includes('--all') ? 'tests' : 'modules']
-  await runOnChanges(WATCHED, [build, process.argv.slice(1).filter(word => word !== '--watch')])
+  await runOnChanges('.', [build, process.argv.slice(1).filter(word => word !== '--watch')])
 }
 // `npm run test:all` has built the bundle already. In `.ci/run` it must not build, because other suites are running.
 if (!process.argv.includes('--all') && (patterns.length === 0 || needsBundle(files.map(compiledPath)))) {

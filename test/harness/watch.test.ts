@@ -21,8 +21,7 @@ function watchScript(context: TestContext, text: string) {
   }
   save(text)
 
-  const loop =
-    'const [, url, folder, script] = process.argv; import(url).then(m => m.runOnChanges([folder], [[script]]))'
+  const loop = 'const [, url, folder, script] = process.argv; import(url).then(m => m.runOnChanges(folder, [[script]]))'
   const child = spawn(process.execPath, ['-e', loop, new URL('./watch.js', import.meta.url).href, folder, script])
   let output = ''
   child.stdout.on('data', bytes => (output += bytes))

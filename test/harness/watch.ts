@@ -7,13 +7,15 @@ import { setTimeout as pause } from 'node:timers/promises'
 /** Editors and git change several files in a row. */
 const SETTLE_MS = 50
 /** What editors, Python and npm write beside the sources. */
-const IGNORED = /^[.#]|~$|^(node_modules|__pycache__)$/
+const IGNORED = /^(\.(?!ci$|github$)|#)|~$|^(node_modules|__pycache__)$/
+/** The output of the build and of running nodes, and what people redirect a test's output to. */
+const OUTPUT = /^\.\/(dist|data|ottla-data|ottla-cluster|[^/]*\.(log|txt|out|cpuprofile))$/
 
 /**
- * Runs Node.js with each list of arguments in turn, until one fails, and starts again when a file in the folders
+ * Runs Node.js with each list of arguments in turn, until one fails, and starts again when a file in the folder
  * changes. A change also stops the current run, so that a test that hangs can be corrected.
  */
-export async function runOnChanges(folders: readonly string[], commands: readonly string[][]): Promise<never> {
+export async function runOnChanges(folder: string, commands: readonly string[][]): Promise<never> {
   let round = new AbortController()
   process.on('exit', () => round.abort())
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(0))
@@ -21,7 +23,7 @@ export async function runOnChanges(folders: readonly string[], commands: readonl
   for (; ; round = new AbortController()) {
     setMaxListeners(0, round.signal)
     const changed = once(round.signal, 'abort')
-    for (const folder of folders) abortOnChange(folder, round)
+    abortOnChange(folder, round)
     let hasPassed = true
     for (const args of commands) hasPassed &&= !round.signal.aborted && (await succeeds(args, round.signal))
     if (!round.signal.aborted) console.log(`\n${hasPassed ? 'Passed' : 'FAILED'}. Waiting for a change; Ctrl-C ends.`)
@@ -33,11 +35,12 @@ export async function runOnChanges(folders: readonly string[], commands: readonl
 
 /** Watches each folder by itself. On Linux, `recursive` watches each file, and loses one that an editor replaces. */
 function abortOnChange(folder: string, round: AbortController): void {
+  const isIgnored = (name: string) => IGNORED.test(name) || OUTPUT.test(`${folder}/${name}`)
   try {
-    const watcher = watch(folder, (_, name) => IGNORED.test(name ?? '') || round.abort(`${folder}/${name}`))
+    const watcher = watch(folder, (_, name) => isIgnored(name ?? '') || round.abort(`${folder}/${name}`))
     round.signal.addEventListener('abort', () => watcher.close())
     for (const entry of readdirSync(folder, { withFileTypes: true })) {
-      if (entry.isDirectory() && !IGNORED.test(entry.name)) abortOnChange(`${folder}/${entry.name}`, round)
+      if (entry.isDirectory() && !isIgnored(entry.name)) abortOnChange(`${folder}/${entry.name}`, round)
     }
   } catch (error) {
     // The watcher of the parent reports a folder that has just been deleted.

@@ -56,7 +56,7 @@ function TrafficChart<Rates>({ intervals, unit, lines, ...chart }: TrafficChartP
 }
 
 function nameBrokers(missing: readonly MissingBroker[]): string {
-  const ids = [...new Set(missing.map(({ broker }) => broker))]
+  const ids = [...new Set(missing.map(({ broker }) => broker))].sort((left, right) => left - right)
   return `${ids.length === 1 ? 'broker' : 'brokers'} ${ids.join(', ')}`
 }
 
