@@ -11,7 +11,7 @@ import { TrafficHistory } from './traffic.js'
 /** The pauses between measurements. They start short, so that a new node soon has data for its charts. */
 const PAUSES = doubling(1000, 10_000)
 const PAUSE_MS_MAX: Millis = 40_000
-/** After a slow measurement, pause for its duration times this factor, but at most for PAUSE_MS_MAX. */
+/** After slow measurements, pause for their duration times this factor, but at most for PAUSE_MS_MAX. */
 const PAUSE_FACTOR = 100
 /** The limit on stored rate and lag values, at about 30 bytes each. Above it, the oldest measurements are dropped. */
 const ENTRIES_MAX = 300_000
@@ -40,8 +40,11 @@ export class History {
   readonly #end = new AbortController()
   #timer: Timer | null = null
   #rounds = 0
-  /** How long the last measurement took in which all brokers responded. Waiting for a frozen one costs nothing. */
-  #durationMs: Millis = 0
+  /**
+   * How long the last two measurements took in which all brokers responded. The shorter one counts as the cost, because
+   * a single one may have waited for new connections or a busy machine.
+   */
+  #durationsMs: readonly [Millis, Millis] = [0, 0]
   /** The broker instance that was measured. The history is cleared when a restart or reset replaces it. */
   #node: Broker | null = null
   #snapshots: readonly ActivitySnapshot[] = []
@@ -67,7 +70,8 @@ export class History {
 
   /** The pause before the next measurement. */
   get pauseMs(): Millis {
-    return Math.max(backOffMs(PAUSES, this.#rounds), Math.min(PAUSE_FACTOR * this.#durationMs, PAUSE_MS_MAX))
+    const costMs = Math.min(...this.#durationsMs)
+    return Math.max(backOffMs(PAUSES, this.#rounds), Math.min(PAUSE_FACTOR * costMs, PAUSE_MS_MAX))
   }
 
   /** Returns a group's total lag in these topics, for each measurement since the group's first commit. */
@@ -98,7 +102,7 @@ export class History {
     const measurement = new Measurement(node, pace)
     const since = clock.now()
     await this.#record(node, measurement, pace)
-    if (!measurement.hasMissedBroker) this.#durationMs = clock.now() - since
+    if (!measurement.hasMissedBroker) this.#durationsMs = [this.#durationsMs[1], clock.now() - since]
   }
 
   async #record(node: Broker, measurement: Measurement, pace: Pace): Promise<void> {
@@ -147,7 +151,7 @@ export class History {
     this.#traffic = new TrafficHistory(node?.nodeId ?? null)
     this.#last = null
     this.#rounds = 0
-    this.#durationMs = 0
+    this.#durationsMs = [0, 0]
   }
 
   #add(snapshot: ActivitySnapshot): void {

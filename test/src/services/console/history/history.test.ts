@@ -97,7 +97,7 @@ test("a group's history begins with its first commit, and has zeros while it has
   )
 })
 
-test('a slow measurement delays the next one', async t => {
+test('only a second slow measurement delays the next one', async t => {
   const { broker } = await startNodes(t)
   const { clock, history } = historyOf(() => broker)
   const { toBroker } = NodeTransport.prototype
@@ -105,6 +105,9 @@ test('a slow measurement delays the next one', async t => {
     await clock.advance(2000)
     return await Reflect.apply(toBroker, this, args)
   })
+  const usualMs = history.pauseMs
+  await history.measure()
+  assert.equal(history.pauseMs, usualMs)
   await history.measure()
   assert.equal(history.pauseMs, 40_000)
 })
@@ -117,6 +120,7 @@ test('the wait for a frozen broker does not delay the next measurement', async t
     await clock.advance(2000)
     throw new Failure('no response', Status.UNREACHABLE)
   })
+  await history.measure()
   await history.measure()
   assert.equal(history.pauseMs, usualMs)
 })
