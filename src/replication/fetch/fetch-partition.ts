@@ -11,7 +11,10 @@ import type { FetchOperation } from './fetch-operation.js'
 import type { FollowerFetchSession } from './follower-fetch-session.js'
 import type { RecordLoad } from './record-load.js'
 
-/** One partition of a fetch: the request, the state in the fetch session, and the result. */
+/**
+ * One partition of a fetch: the request, the state in the fetch session, and the result. They share one object,
+ * because separate objects make a fetch of many idle partitions about 5 % slower.
+ */
 export class FetchPartition implements WaitingFetch {
   /** The name of the topic, or '' if the request has an unknown topic id. */
   topicName: string
