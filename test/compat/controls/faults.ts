@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { FaultOptions } from '#src/testing/controls/faults/fault-types.js'
 import { runOrThrow } from '../../harness/process.js'
-import { compatDirectory } from '../broker.js'
+import { classpathFlags, compatDirectory } from '../broker.js'
 import { compileJava, kafkaClasspath } from '../java.js'
 import { confluentPython } from '../suites/confluent.js'
 import { PATIENT, withKafkajs } from './kafkajs.js'
@@ -59,7 +59,7 @@ export const faultChecks: Checks = {
   'faults over HTTP from Python': async nodes => overHttp(nodes, await confluentPython(), ['-B', 'faults.py']),
   'faults over HTTP from Java': async nodes => {
     const classpath = await compileJava('controls', [join(cwd, 'Faults.java')], await kafkaClasspath())
-    await overHttp(nodes, 'java', [...JAVA_FLAGS, '-cp', classpath, 'Faults'])
+    await overHttp(nodes, 'java', [...JAVA_FLAGS, ...classpathFlags(classpath), 'Faults'])
   },
   'faults from JavaScript': () =>
     withKafkajs(async (kafka, { send, consume }) => {

@@ -1,7 +1,6 @@
 import { basename, join } from 'node:path'
 import { runOrThrow } from '../../harness/process.js'
-import { compatDirectory, oracleScript } from '../broker.js'
-import { javaPackages } from '../cache.js'
+import { classpathFlags, compatDirectory, kafkaJars } from '../broker.js'
 import { compileJava } from '../java.js'
 
 const JAVA_FLAGS = ['-Xmx256M', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xshare:auto']
@@ -9,9 +8,7 @@ const RUN_MS_MAX = 900_000
 
 /** Compiles a Java file of the suites with the jars of Kafka's broker, which include Jackson. Returns the class path. */
 export async function compileWithKafka(file: string): Promise<string> {
-  await javaPackages()
-  const jars = await runOrThrow('bash', [oracleScript, 'classpath'], { env: { KAFKA: 'core' }, timeoutMs: RUN_MS_MAX })
-  return compileJava(basename(file, '.java'), [join(compatDirectory, file)], jars.stdout.trim())
+  return compileJava(basename(file, '.java'), [join(compatDirectory, file)], await kafkaJars('core'))
 }
 
 /**
@@ -20,7 +17,7 @@ export async function compileWithKafka(file: string): Promise<string> {
  */
 export async function askKafkaCode<Result>(file: string, inputs: readonly object[]): Promise<Result[]> {
   const classpath = await compileWithKafka(join('setups', file))
-  const { stdout } = await runOrThrow('java', [...JAVA_FLAGS, '-cp', classpath, basename(file, '.java')], {
+  const { stdout } = await runOrThrow('java', [...JAVA_FLAGS, ...classpathFlags(classpath), basename(file, '.java')], {
     input: inputs.map(input => `${JSON.stringify(input)}\n`).join(''),
     timeoutMs: RUN_MS_MAX,
   })
