@@ -38,9 +38,7 @@ export class Project {
   run(command: readonly string[], flags: CheckFlags, added?: RunOptions['env']): Promise<Finished> {
     const listed = typeof flags === 'string' ? flags.split(' ') : flags
     const args = [OTTLA, ...'check --topic orders --group billing --json'.split(' '), ...listed, '--', ...command]
-    // The consumers start hundreds of times, so they share their compiled libraries.
-    const NODE_COMPILE_CACHE = join(this.folder, '..', 'compiled')
-    const env = { NODE_EXTRA_CA_CERTS: undefined, NODE_COMPILE_CACHE, KAFKAJS_NO_PARTITIONER_WARNING: '1', ...added }
+    const env = { NODE_EXTRA_CA_CERTS: undefined, KAFKAJS_NO_PARTITIONER_WARNING: '1', ...added }
     return run(process.execPath, args, { cwd: this.folder, env, timeoutMs: 300_000 })
   }
 
