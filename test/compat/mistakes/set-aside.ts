@@ -76,7 +76,9 @@ async function electThird(site: Site): Promise<void> {
   }
   await eventually(elect, PATIENCE_MS, 1000)
   await start(site, 2)
-  await site.node(3).logged(/"isr":\[3,2\].*updated the ISR/)
+  // Ask for the ISR. The leader logs no update if the metadata arrives before the controller's response.
+  const hasRejoined = async () => assert.match(await site.ottla('topics describe orders --json'), /"isr":\[(3,2|2,3)\]/)
+  await eventually(hasRejoined, PATIENCE_MS, 200)
 }
 
 /** Returns the export. */
