@@ -86,8 +86,11 @@ async function deleteFromFullDisk(ledger: Ledger, counts: Readonly<Record<number
   return cluster.withFreeSpace(ids, FREED_BYTES, async () => {
     await cluster.site.start(...ids)
     await cluster.site.attempt(`cluster scrub --topic ${topic} --timeout 10s`)
+    const servesAll = async () => ledger.compare(await consume(await leaderAddress(cluster, topic), topic))
+    // A damaged leader hands over first. The producer is not idempotent, so a retry during that could write twice.
+    await cluster.eventually(servesAll)
     await ledger.write(20)
-    await cluster.eventually(async () => ledger.compare(await consume(await leaderAddress(cluster, topic), topic)))
+    await cluster.eventually(servesAll)
     // The victim still has room to lead a new topic.
     await untilRetentionCheck(cluster)
   })
