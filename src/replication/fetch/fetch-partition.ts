@@ -13,7 +13,7 @@ import type { RecordLoad } from './record-load.js'
 
 /**
  * One partition of a fetch: the request, the state in the fetch session, and the result. They share one object,
- * because separate objects make a fetch of many idle partitions about 5 % slower.
+ * so that a fetch of many idle partitions allocates and visits only one object for each.
  */
 export class FetchPartition implements WaitingFetch {
   /** The name of the topic, or '' if the request has an unknown topic id. */
