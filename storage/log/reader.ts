@@ -128,10 +128,16 @@ export class LogReader {
   /** Finds the first batch whose last offset is at least `offset`. */
   #find(segment: Segment, offset: number, into: FoundBatch): boolean {
     if (segment.damage.length > 0) return segment.find(offset, into)
+    if (this.#findInMemory(segment, offset, into) && !this.#followsDeletedRecords(into.baseOffset)) return true
+    return segment.find(offset, into, this.#state.endOffsetOf(segment))
+  }
+
+  /** Looks for the batch of `offset` among the recent batches and the remembered one, without checking its header. */
+  #findInMemory(segment: Segment, offset: number, into: FoundBatch): boolean {
     if (segment === this.#state.active) {
       const { recent } = this.#appender
       const slot = recent.slotOf(offset)
-      if (slot >= 0 && !this.#followsDeletedRecords(recent.baseOffsetAt(slot))) {
+      if (slot >= 0) {
         into.position = recent.positionAt(slot)
         into.size = recent.endOf(slot, segment.size + this.#appender.bytes) - into.position
         into.baseOffset = recent.baseOffsetAt(slot)
@@ -139,7 +145,7 @@ export class LogReader {
       }
     }
     const known = this.#knownBatch(segment, offset)
-    if (known === null) return segment.find(offset, into, this.#state.endOffsetOf(segment))
+    if (known === null) return false
     into.position = known.position
     into.size = known.size
     into.baseOffset = known.baseOffset

@@ -133,6 +133,21 @@ for (const [where, startOffset] of Object.entries({ at: 6, inside: 7 })) {
   })
 }
 
+test('a lowered base offset at the log start is found although a read-ahead has remembered that batch', async () => {
+  let now = rig()
+  for (let index = 0; index < 4; index++) put(now.log, ['a', 'b', 'c'])
+  now = await restarted(now)
+  const { log } = now
+  const location = locate(log, 6)
+  log.advanceStart(6)
+
+  const damaged = Buffer.alloc(location.length)
+  log.state.active.file.writeAt(location.position + 7, Buffer.of(4))
+  log.readInto(location, damaged, 0)
+  log.rememberBatch(location, damaged)
+  assert.throws(() => locate(log, 6), { code: 'CORRUPT_MESSAGE' })
+})
+
 test('records stop being recent when enough was appended after them', () => {
   const disk = rig().disk
   const { directory } = rig({}, disk.killed())
