@@ -1,4 +1,7 @@
-/** Tests the comparison of two live logs through `verifyMirror`. The tests in backup/compare cover logs in a backup. */
+/**
+ * Tests the comparison of two live logs through `verifyMirror`. The tests in backup/compare cover logs in a backup.
+ * `write` in mirror/verifying.ts explains the notation of the logs.
+ */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
@@ -10,30 +13,84 @@ import { SeededRandom, testSeed } from '../../../../support/random.js'
 import { HOUR_MS } from '../../backup/model-cluster.js'
 import { promotedAt, setUp, write } from '../../mirror/verifying.js'
 
+const NO_FINDING = /^$/
 const gap = (count: number) => '_ '.repeat(count)
 
-test('the first difference of a partition is named', async () => {
-  for (const [source, target, expected] of [
-    ['a b,c +d COMMIT', 'a b,c +d COMMIT', /^$/],
-    ['a b,c', 'a,b c', /^$/],
-    ['a b c', 'a x y', /^t-0: the target and the source have different records from offset 1 on\.$/],
-    ['a b c d', 'a _ c x', /^t-0: the target lacks 1 record \(offset 1\)\.\n.* from offset 3 on\.$/],
-    ['a b c', 'a b FILLER', /^t-0: the target lacks 1 record \(offset 2\)\.$/],
-    ['a b c', 'a', /^t-0: the target lacks offsets 1 to 2\. The mirror has not copied them\.$/],
-    ['a', 'a b', /^t-0: the target has offset 1, but the log ends at 1 in the source\.$/],
-    ['a _ c', 'a b c', /^t-0: the source lacks 1 record \(offset 1\), although the topic is not compacted/],
-    ['+a COMMIT', '+a ABORT', /from offset 1 on \(ABORT instead of COMMIT\)\.$/],
-    ['+a ABORT +b COMMIT', '+a _ +b COMMIT', /^t-0: the target lacks 1 record \(offset 1\)\.$/],
-    ['+a +b', '+a ABORT', /from offset 1 on\.$/],
-    ['a b', 'x _ c', /^[^\n]* from offset 0 on\.$/],
-    ['+a COMMIT', 'a _ ', /from offset 0 on/],
-  ] as const) {
-    assert.match(await setUp('delete', source, target).verify(), expected, `${source} | ${target}`)
+interface Scenario {
+  readonly source: string
+  readonly target: string
+  readonly finding?: RegExp
+}
+
+function testLogs(policy: string, scenarios: Record<string, Scenario>): void {
+  for (const [name, { source, target, finding = NO_FINDING }] of Object.entries(scenarios)) {
+    test(`cleanup.policy=${policy}: ${name}`, async () => {
+      assert.match(await setUp(policy, source, target).verify(), finding)
+    })
   }
-  assert.equal((await setUp('delete', 'a b,c +d COMMIT e', 'a b,c +d COMMIT e').compare()).records, 5)
+}
+
+testLogs('delete', {
+  'equal logs have no finding': { source: 'a b,c +d COMMIT', target: 'a b,c +d COMMIT' },
+  'the batches may differ': { source: 'a b,c', target: 'a,b c' },
+  'the first different record is named': {
+    source: 'a b c',
+    target: 'a x y',
+    finding: /^t-0: the target and the source have different records from offset 1 on\.$/,
+  },
+  'a missing record before the first different one is named too': {
+    source: 'a b c d',
+    target: 'a _ c x',
+    finding: /^t-0: the target lacks 1 record \(offset 1\)\.\n.* from offset 3 on\.$/,
+  },
+  'nothing after the first different record is named': {
+    source: 'a b',
+    target: 'x _ c',
+    finding: /^[^\n]* from offset 0 on\.$/,
+  },
+  'a filler is no record': {
+    source: 'a b c',
+    target: 'a b FILLER',
+    finding: /^t-0: the target lacks 1 record \(offset 2\)\.$/,
+  },
+  'a shorter target is behind': {
+    source: 'a b c',
+    target: 'a',
+    finding: /^t-0: the target lacks offsets 1 to 2\. The mirror has not copied them\.$/,
+  },
+  'a longer target is wrong': {
+    source: 'a',
+    target: 'a b',
+    finding: /^t-0: the target has offset 1, but the log ends at 1 in the source\.$/,
+  },
+  'a record that only the target has is a loss of the source': {
+    source: 'a _ c',
+    target: 'a b c',
+    finding: /^t-0: the source lacks 1 record \(offset 1\), although the topic is not compacted/,
+  },
+  'different markers are named': {
+    source: '+a COMMIT',
+    target: '+a ABORT',
+    finding: /from offset 1 on \(ABORT instead of COMMIT\)\.$/,
+  },
+  'an ABORT marker may not be missing': {
+    source: '+a ABORT +b COMMIT',
+    target: '+a _ +b COMMIT',
+    finding: /^t-0: the target lacks 1 record \(offset 1\)\.$/,
+  },
+  'a marker differs from a record': { source: '+a +b', target: '+a ABORT', finding: /from offset 1 on\.$/ },
+  'a transactional record differs from a plain one': {
+    source: '+a COMMIT',
+    target: 'a _',
+    finding: /from offset 0 on/,
+  },
 })
 
-test('every field of a record counts, but not its encoding or format', async () => {
+test('equal records are counted, and markers are not', async () => {
+  assert.equal((await setUp('delete', 'a b,c +d COMMIT e').compare()).records, 5)
+})
+
+test('every field of a record counts, but not its compression', async () => {
   const bytes = (text: string) => Buffer.from(text)
   const header = { key: 'h', value: bytes('1') }
   const record = { timestamp: 5, key: bytes('k'), value: bytes('v'), headers: [header] }
@@ -53,78 +110,114 @@ test('every field of a record counts, but not its encoding or format', async () 
     ;[original.batches, copy.batches] = [copy.batches, original.batches]
     assert.match(await verify(), /from offset 1 on\.$/, `the source has ${JSON.stringify(change)}`)
   }
+})
+
+test('a message in an old format equals its upgraded copy', async () => {
   const { original, copy, compare } = setUp('delete', '_ _')
   original.batches = [0, 1].map(offset => ({ bytes: legacyMessage(offset), end: offset + 1 }))
   copy.batches = original.batches.map(one => ({ ...one, bytes: Buffer.from(upgradeLegacyBatches(one.bytes)) }))
   const { wrong, unchecked, records } = await compare()
-  assert.deepEqual([wrong, unchecked, records], [[], [], 2])
+  assert.deepEqual({ wrong, unchecked, records }, { wrong: [], unchecked: [], records: 2 })
 })
 
-test('a gap on both sides is a loss, unless compaction, transactions or the user explain it', async () => {
-  for (const [policy, words, expected] of [
-    ['delete', 'a _ c', /^\? t-0: both sides lack 1 record \(offset 1\), although the topic is not compacted/],
-    ['delete', '_ b', /both sides lack 1 record \(offset 0\)/],
-    ['compact', 'a=1 _ c=1', /^$/],
-    ['delete', '_ +a COMMIT b _ c +d', /^$/],
-    ['delete', `+a ${gap(16)} COMMIT _ b`, /^$/],
-    ['delete', `+a ${gap(16)} COMMIT _ _ b`, /both sides lack 18 records/],
-    ['delete', `+a ${gap(17)} COMMIT`, /both sides lack 17 records \(offsets 1 to 17\)/],
-  ] as const) {
-    const { verify } = setUp(policy, words)
-    assert.match(await verify(), expected, words)
+const SHARED_GAPS: Record<string, { policy?: string; log: string; finding?: RegExp }> = {
+  'is a loss': {
+    log: 'a _ c',
+    finding: /^\? t-0: both sides lack 1 record \(offset 1\), although the topic is not compacted/,
+  },
+  'is a loss at the log start too': { log: '_ b', finding: /both sides lack 1 record \(offset 0\)/ },
+  'is normal in a compacted topic': { policy: 'compact', log: 'a=1 _ c=1' },
+  'is normal if it has one offset for each transaction': { log: '_ +a COMMIT b _ c +d' },
+  'may have 16 offsets more than there are transactions': { log: `+a ${gap(16)} COMMIT _ b` },
+  'may not have 17 offsets more': { log: `+a ${gap(16)} COMMIT _ _ b`, finding: /both sides lack 18 records/ },
+  'is a loss if it has 17 offsets in a row': {
+    log: `+a ${gap(17)} COMMIT`,
+    finding: /both sides lack 17 records \(offsets 1 to 17\)/,
+  },
+}
+
+for (const [name, { policy = 'delete', log, finding = NO_FINDING }] of Object.entries(SHARED_GAPS)) {
+  test(`a gap on both sides ${name}; --allow-gaps accepts it`, async () => {
+    const { verify } = setUp(policy, log)
+    assert.match(await verify(), finding)
     assert.equal(await verify({ allowsGaps: topic => topic === 't' }), '')
-  }
+  })
+}
+
+test('--allow-gaps does not accept a gap that only the target has', async () => {
   assert.match(await setUp('delete', 'a b c', 'a _ c').verify({ allowsGaps: () => true }), /target lacks 1 record/)
 })
 
-test('compacted logs may differ in their records, but not in their tables', async () => {
-  for (const [source, target, expected] of [
-    ['a=1 a=2 _ b=2', '_ a=2 b=1 b=2', /^$/],
-    ['a=1 a= z=1', '_ _ z=1', /^$/],
-    ['_ _ z=1', 'a=1 a= z=1', /^$/],
-    ['+a=1 ABORT z=1', '_ _ z=1', /^$/],
-    ['_ _ z=1', '+a=1 ABORT z=1', /^$/],
-    ['+a=1 ABORT a= z=1', '+a=1 ABORT _ z=1', /^$/],
-    ['a=1 a= a= z=1', 'a=1 a= _ z=1', /^$/],
-    ['keyless z=1', '_ z=1', /^$/],
-    ['b=1 +a=1 COMMIT b=2', '_ +a=1 _ b=2', /^t-0: the target lacks 1 record \(offset 2\)/],
-    ['a=1 +a=2', '_ +a=2', /^$/],
-    ['_ z=1 a=2', 'a=1 z=1 a=2', /^$/],
-    ['a=1 b=1', '_ FILLER', /^t-0: the target lacks the last value of 2 keys \(offsets 0 to 1\)/],
-    ['a=1 +a=2 ABORT', '_ +a=2 ABORT', /lacks the last value of 1 key \(offset 0\)/],
-    ['a=1 a= z=1', 'a=1 _ z=1', /^t-0: the target lacks 1 tombstone \(offset 1\)\.$/],
-    ['_ a= z=1', 'a=1 _ z=1', /^t-0: the target lacks 1 tombstone \(offset 1\)\.$/],
-    ['+a=1 COMMIT a= z=1', '+a=1 COMMIT _ z=1', /lacks 1 tombstone \(offset 2\)/],
-    ['_ _ z=1', 'a=1 _ z=1', /^t-0: the target has values for 1 key \(offset 0\) that the source lacks/],
-  ] as const) {
-    assert.match(await setUp('compact', source, target).verify(), expected, `${source} | ${target}`)
-  }
+const LACKS_TOMBSTONE = /^t-0: the target lacks 1 tombstone \(offset 1\)\.$/
+
+testLogs('compact', {
+  'each side may have removed other old values': { source: 'a=1 a=2 _ b=2', target: '_ a=2 b=1 b=2' },
+  'the source may have removed an old value': { source: '_ z=1 a=2', target: 'a=1 z=1 a=2' },
+  'the target may have removed a deleted key': { source: 'a=1 a= z=1', target: '_ _ z=1' },
+  'the source may have removed a deleted key': { source: '_ _ z=1', target: 'a=1 a= z=1' },
+  'the target may have removed an aborted transaction': { source: '+a=1 ABORT z=1', target: '_ _ z=1' },
+  'the source may have removed an aborted transaction': { source: '_ _ z=1', target: '+a=1 ABORT z=1' },
+  'an aborted value needs no tombstone': { source: '+a=1 ABORT a= z=1', target: '+a=1 ABORT _ z=1' },
+  'a second tombstone may be missing': { source: 'a=1 a= a= z=1', target: 'a=1 a= _ z=1' },
+  'a record without a key may be missing': { source: 'keyless z=1', target: '_ z=1' },
+  'a value may be missing while its successor is uncommitted': { source: 'a=1 +a=2', target: '_ +a=2' },
+  'the COMMIT marker of a remaining record may not be missing': {
+    source: 'b=1 +a=1 COMMIT b=2',
+    target: '_ +a=1 _ b=2',
+    finding: /^t-0: the target lacks 1 record \(offset 2\)/,
+  },
+  'last values may not be missing': {
+    source: 'a=1 b=1',
+    target: '_ FILLER',
+    finding: /^t-0: the target lacks the last value of 2 keys \(offsets 0 to 1\)/,
+  },
+  'an aborted value replaces no other': {
+    source: 'a=1 +a=2 ABORT',
+    target: '_ +a=2 ABORT',
+    finding: /lacks the last value of 1 key \(offset 0\)/,
+  },
+  'a value of both sides needs its tombstone': { source: 'a=1 a= z=1', target: 'a=1 _ z=1', finding: LACKS_TOMBSTONE },
+  'a value of the target needs its tombstone': { source: '_ a= z=1', target: 'a=1 _ z=1', finding: LACKS_TOMBSTONE },
+  'a committed value needs its tombstone': {
+    source: '+a=1 COMMIT a= z=1',
+    target: '+a=1 COMMIT _ z=1',
+    finding: /lacks 1 tombstone \(offset 2\)/,
+  },
+  'the target may have no key that the source lacks': {
+    source: '_ _ z=1',
+    target: 'a=1 _ z=1',
+    finding: /^t-0: the target has values for 1 key \(offset 0\) that the source lacks/,
+  },
+})
+
+test('tables are unchecked if more keys differ than the limit', async () => {
   const { verify } = setUp('compact', 'a=1 b=1 a=2 b=2', '_ _ a=2 b=2')
   assert.match(await verify({ keysMax: 1 }), /^\? t-0: too many keys/)
   assert.equal(await verify({ keysMax: 2 }), '')
 })
 
-test('only a committed later record of the same side explains a missing value', async () => {
-  for (const [later, expected] of [
-    ['a=2', /^$/],
-    ['+a=2 COMMIT', /^$/],
-    ['+a=2 ABORT', /^t-0: the target lacks the last value/],
-    ['b=2', /^t-0: the target lacks the last value/],
-    ['_ b=2', /^\? .* Compaction may have removed their later records/],
-  ] as const) {
-    const pair = setUp('compact', 'a=1 z=1', '_ z=1')
-    write(pair.copy, later)
-    assert.match(await pair.verify(promotedAt(2)), expected, later)
+test('only a committed later record of a promoted target explains that it lacks a value', async () => {
+  const findingsAfter = (later: string) => {
+    const { copy, verify } = setUp('compact', 'a=1 z=1', '_ z=1')
+    write(copy, later)
+    return verify(promotedAt(2))
   }
-  for (const [later, expected] of [
-    ['a=2', /^$/],
-    ['+a=2 ABORT', /has values for 1 key/],
-    ['_ b=1', /no later record explains/],
-  ] as const) {
+  assert.equal(await findingsAfter('a=2'), '')
+  assert.equal(await findingsAfter('+a=2 COMMIT'), '')
+  assert.match(await findingsAfter('+a=2 ABORT'), /^t-0: the target lacks the last value/)
+  assert.match(await findingsAfter('b=2'), /^t-0: the target lacks the last value/)
+  assert.match(await findingsAfter('_ b=2'), /^\? .* Compaction may have removed their later records/)
+})
+
+test('only a committed later record of the source explains that it lacks a value', async () => {
+  const findingsAfter = (later: string) => {
     const { target, original, verify } = setUp('compact', '_ z=1', 'a=1 z=1')
     target.before = api => api === 'checking Fetch' && original.end === 2 && write(original, later)
-    assert.match(await verify(), expected, later)
+    return verify()
   }
+  assert.equal(await findingsAfter('a=2'), '')
+  assert.match(await findingsAfter('+a=2 ABORT'), /has values for 1 key/)
+  assert.match(await findingsAfter('_ b=1'), /no later record explains/)
 })
 
 test('a value whose tombstone expires during the comparison is not called wrong', async () => {
@@ -157,45 +250,55 @@ test('a partition that runs out of keys leaves them to the others', async () => 
   assert.equal(await verify({ keysMax: 2 }), '? t-0: too many keys differ by compaction to compare the tables.')
 })
 
-test('a slow source is compared in full, and empty responses prove nothing', async () => {
-  const { source, original, verify } = setUp('compact', 'a=1 b=1', '_ FILLER')
-  const { batches } = original
-  let emptyResponses = 10
-  source.before = api => api === 'checking Fetch' && (original.batches = emptyResponses-- > 0 ? [] : batches)
-  assert.match(await verify(), /^t-0: the target lacks the last value of 2 keys/)
-  emptyResponses = Infinity
-  const unread = '? t-0 cannot be read: in the source, no records arrive from offset 0 on.'
-  assert.equal(await verify(), unread)
+const UNREAD = '? t-0 cannot be read: in the source, no records arrive from offset 0 on.'
 
-  // With --allow-gaps, the comparison uses ListOffsets by timestamp to find out whether records exist at the offsets
-  // that it could not fetch.
-  const { ListOffsets } = source.handlers
-  for (const [offset, expected] of [
-    [1, unread],
-    [-1, ''],
-  ] as const) {
+/** The source's first responses are empty, although it has two values that the target lacks. */
+function setUpSlowSource(emptyResponses: number) {
+  const pair = setUp('compact', 'a=1 b=1', '_ FILLER')
+  const { batches } = pair.original
+  pair.source.before = api => api === 'checking Fetch' && (pair.original.batches = emptyResponses-- > 0 ? [] : batches)
+  return pair
+}
+
+test('a slow source is compared in full', async () => {
+  assert.match(await setUpSlowSource(10).verify(), /^t-0: the target lacks the last value of 2 keys/)
+})
+
+test('empty responses prove nothing', async () => {
+  assert.equal(await setUpSlowSource(Infinity).verify(), UNREAD)
+})
+
+test('with --allow-gaps, empty responses are a gap if ListOffsets finds no record by timestamp', async () => {
+  const findings = (found: { offset: number }, job = { allowsGaps: () => true }) => {
+    const { source, verify } = setUpSlowSource(Infinity)
+    const { ListOffsets } = source.handlers
     source.handlers.ListOffsets = (request: { topics: [{ partitions: [{ timestamp: number }] }] }) =>
       request.topics[0].partitions[0].timestamp < 0
         ? ListOffsets!(request as never)
-        : { topics: [{ name: 't', partitions: [{ partitionIndex: 0, errorCode: 0, offset }] }] }
-    assert.equal(await verify({ allowsGaps: () => true }), expected)
-    assert.equal(await verify(), unread)
+        : { topics: [{ name: 't', partitions: [{ partitionIndex: 0, errorCode: 0, ...found }] }] }
+    return verify(job)
   }
+  assert.equal(await findings({ offset: -1 }), '')
+  assert.equal(await findings({ offset: 1 }), UNREAD)
+  for (const offset of [-1, 1]) assert.equal(await findings({ offset }, { allowsGaps: () => false }), UNREAD)
 })
 
-test('a wrong base offset or checksum is damage, also if both sides have it', async () => {
-  for (const [claimed, responseBytes] of [
-    [3, Infinity],
-    [3, 1],
-    [0, Infinity],
-    [64, Infinity],
-    [64, 1],
-  ] as const) {
+for (const { baseOffset, responseBytes } of [
+  { baseOffset: 3, responseBytes: Infinity },
+  { baseOffset: 3, responseBytes: 1 },
+  { baseOffset: 0, responseBytes: Infinity },
+  { baseOffset: 64, responseBytes: Infinity },
+  { baseOffset: 64, responseBytes: 1 },
+]) {
+  test(`base offset ${baseOffset} instead of 1 on both sides is damage (responseBytes ${responseBytes})`, async () => {
     const { source, target, original, copy, verify } = setUp('compact', 'a=1 b=1 c=1 d=1 e=1')
-    for (const log of [original, copy]) batch.stamp(log.batches[1]!.bytes, 0, claimed, 0)
+    for (const log of [original, copy]) batch.stamp(log.batches[1]!.bytes, 0, baseOffset, 0)
     source.responseBytes = target.responseBytes = responseBytes
-    assert.equal(await verify(), '? t-0 cannot be read: in the target, the batch at offset 1 is damaged.', `${claimed}`)
-  }
+    assert.equal(await verify(), '? t-0 cannot be read: in the target, the batch at offset 1 is damaged.')
+  })
+}
+
+test('a wrong checksum is damage', async () => {
   const { original, verify } = setUp('delete', 'a b')
   original.batches[1]!.bytes[17]! ^= 1
   assert.equal(await verify(), '? t-0 cannot be read: in the source, the batch at offset 1 is damaged.')
@@ -257,10 +360,14 @@ test('records before the start of the target are lost, unless the source deletes
   assert.equal(await verify(), '')
 })
 
-test('a log that refuses its own start offset is unchecked, and a bug is not taken for an unreadable log', async () => {
+test('a log that refuses its own start offset is unchecked', async () => {
   const { source, verify } = setUp('delete', 'a b')
   source.errorOf = api => (api === 'Fetch' ? ErrorCode.OFFSET_OUT_OF_RANGE : 0)
   assert.match(await verify(), /^\? t-0 cannot be read: in the source, offset 0: OFFSET_OUT_OF_RANGE\.$/)
+})
+
+test('a bug is not taken for an unreadable log', async () => {
+  const { source, verify } = setUp('delete', 'a b')
   source.handlers.Fetch = () => assert.fail('a bug')
   await assert.rejects(verify(), { name: 'AssertionError', message: 'a bug' })
 })

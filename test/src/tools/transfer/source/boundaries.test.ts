@@ -1,72 +1,140 @@
 /**
  * Shows by example which transactions `findCut` includes in a backup. cut.test.ts checks only that it never includes a
  * transaction that must be left out.
+ *
+ * Time is measured in slots: a backup samples the end offsets repeatedly, and a batch is in slot N if sample N is the
+ * first to include it.
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { findCut, type TxnPart } from '#src/tools/transfer/source/cut.js'
+import { findCut, type Marker, type TxnPart } from '#src/tools/transfer/source/cut.js'
 
-/**
- * Parses a word that describes what a transaction has written to one partition. Time is measured in slots: a backup
- * reads the end offsets repeatedly, and a batch is in slot N if reading N is the first to include it.
- *
- * In `a12C3/1@7`:
- * - `a` is the partition
- * - `12` means data batches in slots 1 and 2
- * - `C3` is a COMMIT marker in slot 3. `A3` would be an ABORT marker. Without a marker, the transaction is open.
- * - `/1` is the producer epoch
- * - `@7` is the marker's timestamp
- */
-function partOf(word: string, producerId = 1, firstOffset = 0): TxnPart {
-  const [, partition, slots, type, slot, epoch = 0, time = 0] = /^(\w)(\d+)(?:([AC])(\d))?(?:\/(\d))?(?:@(\d+))?$/.exec(
-    word,
-  )!
-  const marker = type ? { isCommit: type === 'C', offset: 0, slot: Number(slot), timestamp: Number(time) } : null
-  const place = { partition: partition!, producerId, firstOffset, slots: [...slots!].map(Number) }
-  return { ...place, epoch: Number(epoch), marker, consumed: [] }
+const PRODUCER = 1
+/** A result without late commits, and without a producer for which the cut lacks proof. */
+const PROVEN = { late: [], guessed: [], assumed: [] }
+
+/** What a transaction has written to one partition. It is open unless `changes` has a marker. */
+function part(partition: string, changes: Partial<TxnPart> & Pick<TxnPart, 'slots'>): TxnPart {
+  return { partition, producerId: PRODUCER, firstOffset: 0, epoch: 0, marker: null, consumed: [], ...changes }
 }
 
-test('a cut keeps the fewest transactions that it can prove, or else guesses by the pauses between markers', () => {
-  // Each case has four fields:
-  // - what the producer has written, in the notation of `partOf`
-  // - the number of the last reading of the end offsets
-  // - the readings just before which the producer's coordinator was known not to be writing markers
-  // - the expected result, which lists the commits that are too late for the backup. 'guessed' means that a
-  //   transaction's end was inferred from marker timestamps. 'assumed' means that an open transaction is taken to be
-  //   uncommitted, without proof.
-  const cases: [string, number, number[], string][] = [
-    ['a0', 1, [], 'assumed'],
-    ['a0', 1, [1], ''],
-    ['a0', 1, [0], 'assumed'],
-    ['a0A1', 1, [], ''],
-    ['a02', 2, [], ''],
-    ['a0 b2', 2, [], 'assumed'],
-    ['a0 b2', 3, [], ''],
-    ['a0C1', 2, [], ''],
-    ['a0C1', 1, [1], 'guessed a0C1'],
-    ['a0C2', 2, [1], 'a0C2'],
-    ['a0C1 a3C3', 3, [], 'a3C3'],
-    ['a0C1 a12C2/1 b2C3/2 a3C3/2', 3, [], 'b2C3/2 a3C3/2'],
-    ['a0C1 a12C2/1 b2C3/1 a3C3/2', 3, [], 'guessed'],
-    ['a0C1 a1C2/1 b1C2/2', 2, [], 'guessed'],
-    ['a0C1@1 b0C1@2 a1C2@9 b1C2@20', 2, [], 'guessed a1C2@9 b1C2@20'],
-    ['a0C1@10 a1C1@40 a1C1@60 a1C2@70', 2, [], 'guessed a1C1@60 a1C2@70'],
-    ['a0C1@10 a1C1@20 a1C2@40', 2, [], 'guessed a1C2@40'],
-  ]
-  for (const [words, lastSlot, idle, expected] of cases) {
-    const parts = new Map(words.split(' ').map(word => [partOf(word), word]))
-    const samples = idle.map(slot => ({ producerId: 1, slot }))
-    const { late, guessed, assumed } = findCut([...parts.keys()], samples, lastSlot)
-    const doubts = [...guessed.map(() => 'guessed'), ...assumed.map(() => 'assumed')]
-    assert.equal([...doubts, ...[...late].map(part => parts.get(part))].join(' '), expected, words)
-  }
+function commitIn(slot: number, timestamp = 0): Marker {
+  return { isCommit: true, offset: 0, slot, timestamp }
+}
+
+/** `idleBefore` is a sample just before which the producer's coordinator was known not to be writing markers. */
+function cut(parts: TxnPart[], { lastSlot, idleBefore }: { lastSlot: number; idleBefore?: number }) {
+  const samples = idleBefore === undefined ? [] : [{ producerId: PRODUCER, slot: idleBefore }]
+  const { late, guessed, assumed } = findCut(parts, samples, lastSlot)
+  return { late: [...late], guessed, assumed }
+}
+
+test('a silent open transaction is only assumed to be uncommitted, unless its coordinator was idle later', () => {
+  const parts = [part('a', { slots: [0] })]
+  assert.deepEqual(cut(parts, { lastSlot: 1 }), { ...PROVEN, assumed: [PRODUCER] })
+  assert.deepEqual(cut(parts, { lastSlot: 1, idleBefore: 0 }), { ...PROVEN, assumed: [PRODUCER] })
+  assert.deepEqual(cut(parts, { lastSlot: 1, idleBefore: 1 }), PROVEN)
 })
 
-test('a cut also keeps the transactions whose records a kept one has consumed, if it can', () => {
-  const after = (offset: number) => {
-    const consumer = { ...partOf('c0C1', 2), consumed: [{ partition: 'a', offset }] }
-    const { late, isCausal } = findCut([consumer, partOf('a2C2', 1, 5), partOf('a4C4', 1, 8)], [], 4)
-    return `${late.size} ${isCausal}`
-  }
-  assert.deepEqual([5, 6, 9].map(after), ['2 true', '1 true', '1 false'])
+test('an aborted transaction needs no proof', () => {
+  const aborted = part('a', { slots: [0], marker: { ...commitIn(1), isCommit: false } })
+  assert.deepEqual(cut([aborted], { lastSlot: 1 }), PROVEN)
+})
+
+test('a record two slots later proves that a transaction was still open', () => {
+  assert.deepEqual(cut([part('a', { slots: [0, 2] })], { lastSlot: 2 }), PROVEN)
+})
+
+test('a later record in another partition is proof only after one more sample', () => {
+  const parts = [part('a', { slots: [0] }), part('b', { slots: [2] })]
+  assert.deepEqual(cut(parts, { lastSlot: 2 }), { ...PROVEN, assumed: [PRODUCER] })
+  assert.deepEqual(cut(parts, { lastSlot: 3 }), PROVEN)
+})
+
+test('a commit before the last slot is kept', () => {
+  assert.deepEqual(cut([part('a', { slots: [0], marker: commitIn(1) })], { lastSlot: 2 }), PROVEN)
+})
+
+test('a commit in the last slot is late, which is proven only if the coordinator was idle before that slot', () => {
+  const early = part('a', { slots: [0], marker: commitIn(1) })
+  assert.deepEqual(cut([early], { lastSlot: 1, idleBefore: 1 }), { ...PROVEN, late: [early], guessed: [PRODUCER] })
+  const later = part('a', { slots: [0], marker: commitIn(2) })
+  assert.deepEqual(cut([later], { lastSlot: 2, idleBefore: 1 }), { ...PROVEN, late: [later] })
+})
+
+test('a pause of two slots separates two transactions', () => {
+  const first = part('a', { slots: [0], marker: commitIn(1) })
+  const second = part('a', { slots: [3], marker: commitIn(3) })
+  assert.deepEqual(cut([first, second], { lastSlot: 3 }), { ...PROVEN, late: [second] })
+})
+
+const EPOCHS_0_AND_1 = [
+  part('a', { slots: [0], marker: commitIn(1) }),
+  part('a', { epoch: 1, slots: [1, 2], marker: commitIn(2) }),
+]
+
+test('a record of a newer epoch before the last slot separates transactions', () => {
+  const late = [
+    part('b', { epoch: 2, slots: [2], marker: commitIn(3) }),
+    part('a', { epoch: 2, slots: [3], marker: commitIn(3) }),
+  ]
+  assert.deepEqual(cut([...EPOCHS_0_AND_1, ...late], { lastSlot: 3 }), { ...PROVEN, late })
+})
+
+test('a newer epoch that begins in the last slot proves nothing', () => {
+  const parts = [
+    ...EPOCHS_0_AND_1,
+    part('b', { epoch: 1, slots: [2], marker: commitIn(3) }),
+    part('a', { epoch: 2, slots: [3], marker: commitIn(3) }),
+  ]
+  assert.deepEqual(cut(parts, { lastSlot: 3 }), { ...PROVEN, guessed: [PRODUCER] })
+})
+
+test('epochs prove nothing without a committed record in slot 2 or later', () => {
+  const parts = [
+    part('a', { slots: [0], marker: commitIn(1) }),
+    part('a', { epoch: 1, slots: [1], marker: commitIn(2) }),
+    part('b', { epoch: 2, slots: [1], marker: commitIn(2) }),
+  ]
+  assert.deepEqual(cut(parts, { lastSlot: 2 }), { ...PROVEN, guessed: [PRODUCER] })
+})
+
+test('without proof, the cut guesses a pause that follows a marker before the last slot', () => {
+  const kept = [part('a', { slots: [0], marker: commitIn(1, 1) }), part('b', { slots: [0], marker: commitIn(1, 2) })]
+  const late = [part('a', { slots: [1], marker: commitIn(2, 9) }), part('b', { slots: [1], marker: commitIn(2, 20) })]
+  assert.deepEqual(cut([...kept, ...late], { lastSlot: 2 }), { ...PROVEN, late, guessed: [PRODUCER] })
+})
+
+test('among three pauses, the guess is the second longest', () => {
+  const kept = [part('a', { slots: [0], marker: commitIn(1, 10) }), part('a', { slots: [1], marker: commitIn(1, 40) })]
+  const late = [part('a', { slots: [1], marker: commitIn(1, 60) }), part('a', { slots: [1], marker: commitIn(2, 70) })]
+  assert.deepEqual(cut([...kept, ...late], { lastSlot: 2 }), { ...PROVEN, late, guessed: [PRODUCER] })
+})
+
+test('among two pauses, the guess is the longer', () => {
+  const kept = [part('a', { slots: [0], marker: commitIn(1, 10) }), part('a', { slots: [1], marker: commitIn(1, 20) })]
+  const late = [part('a', { slots: [1], marker: commitIn(2, 40) })]
+  assert.deepEqual(cut([...kept, ...late], { lastSlot: 2 }), { ...PROVEN, late, guessed: [PRODUCER] })
+})
+
+const AT_OFFSET_5 = part('a', { firstOffset: 5, slots: [2], marker: commitIn(2) })
+const IN_LAST_SLOT = part('a', { firstOffset: 8, slots: [4], marker: commitIn(4) })
+
+/** Cuts while another producer's kept transaction has consumed partition a up to `offset`. */
+function cutWithConsumer(offset: number) {
+  const consumer = part('c', { producerId: 2, slots: [0], marker: commitIn(1), consumed: [{ partition: 'a', offset }] })
+  const { late, isCausal } = findCut([consumer, AT_OFFSET_5, IN_LAST_SLOT], [], 4)
+  return { late: [...late], isCausal }
+}
+
+test('a cut keeps the fewest transactions that it can prove', () => {
+  assert.deepEqual(cutWithConsumer(5), { late: [AT_OFFSET_5, IN_LAST_SLOT], isCausal: true })
+})
+
+test('a cut also keeps a transaction whose records a kept one has consumed', () => {
+  assert.deepEqual(cutWithConsumer(6), { late: [IN_LAST_SLOT], isCausal: true })
+})
+
+test('a cut is not causal if a consumed transaction cannot be kept', () => {
+  assert.deepEqual(cutWithConsumer(9), { late: [IN_LAST_SLOT], isCausal: false })
 })
