@@ -144,6 +144,13 @@ export class Day {
     })
   }
 
+  /** Like `untilInSync`, but if the nodes do not get there by themselves, the outcome says that a person has to act. */
+  async expectInSync(): Promise<void> {
+    await this.untilInSync().catch((error: Error) =>
+      this.#interventions.push(`act, as ${error.message.split('\n')[0]}`),
+    )
+  }
+
   #eventually(body: () => Promise<void>): Promise<void> {
     return eventually(body, this.#plan.patienceMs, POLL_MS)
   }

@@ -18,7 +18,9 @@ async function whileStopped(day: Day, ids: readonly number[], change: (folder: s
   await nodes.stop(ids)
   await Promise.all(ids.map(id => change(nodes.dataFolder(id), id)))
   await nodes.start(ids)
-  await day.untilInSync()
+  // Kafka sometimes elects no leader after a directory id has changed: it does so only if the broker has reported the new
+  // directory before it is unfenced.
+  await day.expectInSync()
 }
 
 async function observeAnswer(day: Day, name: string, request: Promise<unknown>): Promise<void> {
