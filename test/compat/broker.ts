@@ -9,7 +9,7 @@ import { runOrThrow } from '../harness/process.js'
 import { Program } from '../harness/program.js'
 import { responds } from '../harness/wire.js'
 import { eventually } from '../support/wait.js'
-import { javaPackages } from './cache.js'
+import { installed, javaPackages } from './cache.js'
 
 /** The root of the project. This file runs as dist/test/compat/broker.js. */
 export const projectDirectory = join(dirname(fileURLToPath(import.meta.url)), '..', '..', '..')
@@ -77,9 +77,22 @@ export function kafkaJars(set: 'core' | 'all'): Promise<string> {
   return classpaths.get(set)!
 }
 
-/** Returns Java's flags for a class path. One that begins with Kafka's jars gets their archive, and starts faster. */
+/** Returns a class path in which `first` takes precedence over Kafka's jars, and makes a class archive for it. */
+export async function beforeKafkaJars(first: string, set: 'core' | 'all'): Promise<string> {
+  const jars = await kafkaJars(set)
+  const classpath = `${first}:${jars}`
+  const classList = join(dirname(archives.get(jars)!), 'classes')
+  const folder = await installed('class-archive', [classpath, classList], async cwd => {
+    const flags = ['-Xshare:dump', `-XX:SharedClassListFile=${classList}`, '-XX:SharedArchiveFile=classes.jsa']
+    await runOrThrow('java', [...flags, '-cp', classpath], { cwd, timeoutMs: 900_000 })
+  })
+  archives.set(classpath, join(folder, 'classes.jsa'))
+  return classpath
+}
+
+/** Returns Java's flags for a class path. If the path begins with one that has an archive, Java starts faster. */
 export function classpathFlags(classpath: string): string[] {
-  const archive = archives.get(classpath.split(':')[0]!)
+  const archive = [...archives].find(([archived]) => classpath.startsWith(archived))?.[1]
   return [...(archive === undefined ? [] : [`-XX:SharedArchiveFile=${archive}`, '-Xlog:cds=off']), '-cp', classpath]
 }
 

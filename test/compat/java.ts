@@ -2,18 +2,17 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { runOrThrow } from '../harness/process.js'
 import { Program } from '../harness/program.js'
-import { classpathFlags, kafkaJars } from './broker.js'
+import { classpathFlags } from './broker.js'
 import { installed } from './cache.js'
-import { loggerJar } from './mixed/programs.js'
+import { loggingKafkaJars } from './mixed/programs.js'
 
 /** Small, because several programs and brokers run on the same machine. */
 const JAVA_FLAGS = ['-Xmx256M', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xshare:auto']
 const LOGGING = ['-Dorg.slf4j.simpleLogger.showDateTime=true', '-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS']
 
 /** Returns the class path of Kafka's clients, Streams, Connect and MirrorMaker, with a logger. */
-export async function kafkaClasspath(): Promise<string> {
-  const jars = await kafkaJars('all')
-  return `${jars}:${await loggerJar()}/*`
+export function kafkaClasspath(): Promise<string> {
+  return loggingKafkaJars('all')
 }
 
 /** Compiles Java files. Returns the class path that has `classpath` and then them. */

@@ -34,6 +34,8 @@ const LINE_CHARS_MAX = 600
 /** Returns unexpected errors in the log of a node. */
 export function complaintsOf(node: MixedNode): string[] {
   const lines = readFileSync(node.logFile, 'utf8').split('\n')
+  if (node.kind === 'kafka' && !lines.some(line => line.includes(' INFO ')))
+    return [`${node.name}: Kafka has logged nothing, so its errors would be hidden`]
   const isError = node.kind === 'kafka' ? / (ERROR|FATAL) / : /^\[[\d:.]+\] (ERROR|FATAL):/
   const found = lines.filter((line, index) => {
     // The exception is on the next line.

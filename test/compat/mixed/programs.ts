@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { runOrThrow } from '../../harness/process.js'
-import { builtOttla, classpathFlags, kafkaJars } from '../broker.js'
+import { beforeKafkaJars, builtOttla, classpathFlags, kafkaJars } from '../broker.js'
 import { installed } from '../cache.js'
 
 /** The commands that start Ottla and Apache Kafka. */
@@ -32,6 +32,12 @@ export function mavenJar(name: string, artifact: string): Promise<string> {
 
 export const loggerJar = () => mavenJar('slf4j-simple', SLF4J_SIMPLE)
 
+/** Returns the class path of Kafka's jars with a logger. It must come first, because those jars have a silent one. */
+export async function loggingKafkaJars(set: 'core' | 'all'): Promise<string> {
+  await kafkaJars(set)
+  return beforeKafkaJars(`${await loggerJar()}/*`, set)
+}
+
 export { builtOttla }
 
 /** Returns the programs for a suite that runs only Ottla. An attempt to start Kafka fails the test. */
@@ -45,8 +51,7 @@ export async function installPrograms(): Promise<Programs> {
   const ottla = builtOttla()
   await kafkaJars('all')
   const jars = await kafkaJars('core')
-  const logger = await loggerJar()
-  const withLogger = `${jars}:${logger}/*`
+  const withLogger = await loggingKafkaJars('core')
   return {
     ottla,
     kafkaServer: (properties, javaFlags = []) => [
