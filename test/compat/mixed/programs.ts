@@ -34,6 +34,7 @@ export const loggerJar = () => mavenJar('slf4j-simple', SLF4J_SIMPLE)
 
 /** Returns the class path of Kafka's jars with a logger. It must come first, because those jars have a silent one. */
 export async function loggingKafkaJars(set: 'core' | 'all'): Promise<string> {
+  // This also installs Maven, which fetches the logger.
   await kafkaJars(set)
   return beforeKafkaJars(`${await loggerJar()}/*`, set)
 }

@@ -18,8 +18,8 @@ async function whileStopped(day: Day, ids: readonly number[], change: (folder: s
   await nodes.stop(ids)
   await Promise.all(ids.map(id => change(nodes.dataFolder(id), id)))
   await nodes.start(ids)
-  // Kafka sometimes elects no leader after a directory id has changed: it does so only if the broker has reported the new
-  // directory before it is unfenced.
+  // After a directory id has changed, Kafka sometimes stays without a leader. The probable cause is that its controller
+  // unfences the broker before it learns the new id.
   await day.expectInSync()
 }
 
