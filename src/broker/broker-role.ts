@@ -11,7 +11,7 @@ import { ShareGroups } from '../coordinator/group/share/share-groups.js'
 import { StreamsTopics } from '../coordinator/group/streams/streams-topics.js'
 import { StateBudget } from '../coordinator/state-budget.js'
 import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
-import { DEMOTION_FEATURE } from '../metadata/demotion.js'
+import { DEMOTION_FEATURE, isFastFailover } from '../metadata/demotion.js'
 import type { MetadataImage } from '../metadata/image.js'
 import { ProducerIdBlocks } from '../metadata/producer-id-blocks.js'
 import type { MetadataPublisher } from '../metadata/publisher.js'
@@ -84,7 +84,7 @@ export interface BrokerRoleParts {
   readonly budget: MemoryBudget
   /** The channel to the controller for registration and heartbeats. */
   readonly lifecycleChannel: ControllerChannel
-  /** The channel to the controller for AlterPartition, AssignReplicasToDirs and ElectLeaders. */
+  /** The channel to the controller for AlterPartition and AssignReplicasToDirs. */
   readonly replicationChannel: ControllerChannel
   /** The general-purpose channel to the controller, for everything except lifecycle and replication requests. */
   readonly controllerChannel: ControllerChannel
@@ -469,13 +469,18 @@ export class BrokerRole {
   }
 
   #makeStalls(): StallLink {
-    const { config, directories, watches, quorum } = this.#parts
+    const { config, directories, watches, quorum, dynamic } = this.#parts
     // Create the link even if stall detection is off. An earlier process may have given up replicas because their disk
     // stalled, and this process must bring them back.
     const isOff = config.get('log.dir.stall.timeout.ms') === 0
     const servingStates = new ServingStates({
       ...directories,
       stalledAt: directory => (isOff ? Infinity : watches.stalledAt(directory)),
+      stuckMs: directory => watches.of(directory).stuckMs,
+      forcedMs: () => {
+        if (config.effective.has('log.dir.stall.timeout.ms')) return 0
+        return isFastFailover(dynamic.current) ? dynamic.current.get('sick.broker.timeout.ms') : Infinity
+      },
       metadataWaitsForDisk: () => quorum.waitsForDisk,
       sessionTimeoutMs: config.get('broker.session.timeout.ms'),
     })
@@ -530,7 +535,7 @@ export class BrokerRole {
     return new BrokerLifecycle({
       registration,
       logEnds: this.#logEnds,
-      health: () => this.#peerWatch.report(),
+      health: this.#peerWatch,
       controller: {
         register: async () => {
           await this.#clusterKnown.promise

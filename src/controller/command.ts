@@ -33,7 +33,7 @@ export interface ControllerContext {
   readonly image: MetadataImage
   readonly sessions: BrokerSessions
   readonly reports: ReplicaReports
-  readonly health: Pick<SickBrokers, 'hear'>
+  readonly health: Pick<SickBrokers, 'hear' | 'asksForHandOver' | 'minInsyncReplicas'>
   /** This node's configuration, including the dynamic options stored in `image`. */
   readonly config: BrokerConfig
   readonly kraftVersion: number

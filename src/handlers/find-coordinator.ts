@@ -24,11 +24,8 @@ export interface CoordinatorLocator {
   ensureInternalTopic(name: string): Promise<void>
   /** The number of partitions of a topic, or 0 if it does not exist. */
   partitionCountOf(topic: string): number
-  /**
-   * The leader of a partition on a listener; null if there is no live one. A broker that is cut off names its successor
-   * if it would refuse the client. Until it knows that it was replaced, it refuses only writes.
-   */
-  leaderOf(topic: string, partition: number, listenerName: string, isForWrite: boolean): BrokerEndpoint | null
+  /** The leader of a partition on a listener; null if there is no live one, or it is this broker and is cut off. */
+  leaderOf(topic: string, partition: number, listenerName: string): BrokerEndpoint | null
 }
 
 export interface FindCoordinatorServices {
@@ -84,13 +81,11 @@ export const findCoordinator = handler(
     const denied = new Set(type === undefined ? [] : keys.filter(key => !permissions.allows('DESCRIBE', type, key)))
     const isWanted = (key: string) => !denied.has(key) && hashedKey(keyType, key) !== null
     if (topic !== null && keys.some(isWanted)) await ensured(coordinators, topic)
-    // kafkajs asks a random broker before each step of a transaction. Admin tools, which only read, ask in batches.
-    const isForWrite = type === 'TRANSACTIONAL_ID' && !isBatch
     const find = (key: string): Found => {
       if (denied.has(key)) return { ...NOWHERE, ...DENIALS[type!] }
       if (type === 'GROUP') groups?.starting?.onFindCoordinator(key, context)
       const hashed = hashedKey(keyType, key)
-      return topic === null || hashed === null ? INVALID : locate(coordinators, topic, hashed, listenerName, isForWrite)
+      return topic === null || hashed === null ? INVALID : locate(coordinators, topic, hashed, listenerName)
     }
     if (!isBatch) return find(request.key)
     const found = request.coordinatorKeys.map(key => ({ key, ...find(key) }))
@@ -115,15 +110,9 @@ async function ensured(coordinators: CoordinatorLocator, topic: string): Promise
   }
 }
 
-function locate(
-  coordinators: CoordinatorLocator,
-  topic: string,
-  key: string,
-  listenerName: string,
-  isForWrite: boolean,
-): Found {
+function locate(coordinators: CoordinatorLocator, topic: string, key: string, listenerName: string): Found {
   const partitions = coordinators.partitionCountOf(topic)
   if (partitions === 0) return UNAVAILABLE
-  const leader = coordinators.leaderOf(topic, partitionOf(key, partitions), listenerName, isForWrite)
+  const leader = coordinators.leaderOf(topic, partitionOf(key, partitions), listenerName)
   return leader === null ? UNAVAILABLE : { ...leader, errorCode: ErrorCode.NONE, errorMessage: 'NONE' }
 }

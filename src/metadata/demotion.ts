@@ -1,7 +1,8 @@
 /**
  * The controller's verdict that a broker is sick. It is stored as a dynamic cluster config, in the same batch as the
- * leader and ISR changes that follow from it. So every node and the next controller know it, and Kafka can replay it.
+ * ISR changes that follow from it. So every node and the next controller know it, and Kafka can replay it.
  */
+import { unique } from '../base/lists.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import type { Millis } from '../runtime/ports.js'
 import { type MetadataImage, ResourceType, type SupportedFeature } from './image.js'
@@ -9,6 +10,9 @@ import { nodesWithout } from './registration/copy-feature.js'
 
 export const DEMOTION_OPTION = 'sick.broker.state'
 const SICK_TIMEOUT_OPTION = 'sick.broker.timeout.ms'
+
+/** A new leader costs clients errors and duplicates, so a leader stays until its fault has lasted this long. */
+export const LASTING_MS: Millis = 6000
 
 /** Nodes that know demotions say so in their registration. */
 export const DEMOTION_FEATURE: SupportedFeature = {
@@ -43,15 +47,19 @@ export interface Demotion {
   readonly evidence: readonly Delay[]
   /** The longest recent wait of the broker for its own disks, at the time of the verdict. */
   readonly diskMs: Millis
+  /** True unless fast failover has taken the broker's leaderships, as all demotions before 0.22.0 did. */
+  readonly keepsLeaders?: true
 }
 
 /** Parses the value of DEMOTION_OPTION. Returns null if it is missing or invalid. */
 export function parseDemotion(text: string | null | undefined): Demotion | null {
   try {
-    const { brokerId, brokerEpoch, holdMs, evidence, diskMs } = JSON.parse(text ?? '') as Demotion
+    const { brokerId, brokerEpoch, holdMs, evidence, diskMs, keepsLeaders } = JSON.parse(text ?? '') as Demotion
     const numbers = [brokerId, brokerEpoch, holdMs, diskMs, ...evidence.flatMap(({ from, to, ms }) => [from, to, ms])]
     const isValid = numbers.every(Number.isSafeInteger) && evidence.every(({ kind }) => DELAY_KINDS.includes(kind))
-    return isValid ? { brokerId, brokerEpoch, holdMs, evidence, diskMs } : null
+    return isValid
+      ? { brokerId, brokerEpoch, holdMs, evidence, diskMs, ...(keepsLeaders === true && { keepsLeaders }) }
+      : null
   } catch {
     return null
   }
@@ -74,6 +82,11 @@ export function demotionIn(image: MetadataImage): Demotion | null {
   return image.cluster.broker(demotion.brokerId)?.epoch === demotion.brokerEpoch ? demotion : null
 }
 
+/** Returns the other brokers that the evidence names. If there is only one, the fault may be in the link to it. */
+export function peersIn({ brokerId, evidence }: Demotion): number[] {
+  return unique(evidence.flatMap(({ from, to }) => [from, to])).filter(id => id !== brokerId)
+}
+
 /** Whether an ISR with this many other members can do without a demoted broker. */
 export function canSpareReplica(otherMembers: number, minInsyncReplicas: number): boolean {
   return otherMembers >= Math.max(2, minInsyncReplicas)
@@ -86,12 +99,17 @@ export const Mobility = { NEVER: 0, AT_FENCING: 1, AT_DEMOTION: 2 } as const
 const KAFKA_TIMEOUTS = ['broker.session.timeout.ms', 'replica.lag.time.max.ms'] as const
 
 /** Returns how long a broker may hold up others before it counts as sick, or Infinity if none ever does. */
-export function sickTimeoutOf(config: BrokerConfig): Millis {
+export function sickTimeoutOf(config: Pick<BrokerConfig, 'get' | 'effective'>): Millis {
   // Followers that ask for large responses make a few records wait on purpose.
   const batchingMs = config.get('replica.fetch.min.bytes') > 1 ? config.get('replica.fetch.wait.max.ms') : 0
   const ownMs = (config.get(SICK_TIMEOUT_OPTION) || Infinity) + batchingMs
   if (config.effective.has(SICK_TIMEOUT_OPTION)) return ownMs
   return Math.max(ownMs, ...KAFKA_TIMEOUTS.filter(name => config.effective.has(name)).map(name => config.get(name)))
+}
+
+/** Whether the user has asked for fast failover, which takes a sick broker's leaderships without its consent. */
+export function isFastFailover(config: BrokerConfig): boolean {
+  return config.effective.has(SICK_TIMEOUT_OPTION) && config.get(SICK_TIMEOUT_OPTION) > 0
 }
 
 /** Describes the evidence of a demotion, with one clause for each delay. */

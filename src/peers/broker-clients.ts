@@ -1,6 +1,6 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
-import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
+import { type MetadataDelta, type MetadataSubscriber, partitionChange } from '../metadata/delta.js'
 import { demotionIn } from '../metadata/demotion.js'
 import type { MetadataImage } from '../metadata/image.js'
 import type { Clock, Millis, Network, Timer } from '../runtime/ports.js'
@@ -52,8 +52,8 @@ const RETRY_MS_MAX: Millis = 1500
 
 /**
  * Keeps one connection to each broker, opened by the first request. A connection closes after a long idle time, or when
- * its broker is fenced or demoted, re-registers or changes its address. Closing rejects the pending requests, so that
- * callers do not wait for a dead broker until the timeout.
+ * its broker is fenced, loses leaderships for being sick, re-registers or changes its address. Closing rejects the
+ * pending requests, so that callers do not wait for a dead broker until the timeout.
  *
  * Responses arrive in request order. Use a separate instance for requests that may wait for replication.
  */
@@ -63,7 +63,6 @@ export class ConnectedBrokers implements BrokerClients, MetadataSubscriber {
   readonly #links = new Map<number, Link>()
   /** When a request to each broker has last failed. */
   readonly #failedAt = new Map<number, Millis>()
-  #demotedId = -1
   #isClosed = false
 
   constructor(parts: ConnectedBrokersParts) {
@@ -102,8 +101,8 @@ export class ConnectedBrokers implements BrokerClients, MetadataSubscriber {
     return (this.#links.get(nodeId)?.calls ?? 0) > 0
   }
 
-  onMetadata({ brokers, configs }: MetadataDelta): void {
-    if (configs.length > 0) this.#dropDemoted()
+  onMetadata({ brokers, topics }: MetadataDelta): void {
+    if (topics.size > 0) this.#dropDemoted(topics)
     for (const nodeId of brokers.keys()) {
       const link = this.#links.get(nodeId)
       if (link === undefined || isSame(link.place, this.#placeOf(nodeId))) continue
@@ -111,11 +110,18 @@ export class ConnectedBrokers implements BrokerClients, MetadataSubscriber {
     }
   }
 
-  /** Closes the connections to and from a broker that has just been demoted. */
-  #dropDemoted(): void {
-    const demotedId = demotionIn(this.#parts.image())?.brokerId ?? -1
-    if (demotedId === this.#demotedId) return
-    this.#demotedId = demotedId
+  /** Closes the connection to a broker, so that the next request opens a new one. */
+  reset(nodeId: number): void {
+    const link = this.#links.get(nodeId)
+    if (link !== undefined) this.#drop(link, new PeerError(`the connection to broker ${nodeId} was replaced`))
+  }
+
+  /** Closes the connections to and from a demoted broker when it loses leaderships. Until then, requests may succeed. */
+  #dropDemoted(topics: MetadataDelta['topics']): void {
+    const demotedId = demotionIn(this.#parts.image())?.brokerId
+    if (demotedId === undefined) return
+    const changes = [...topics.values()].flatMap(topic => topic.partitions.map(index => partitionChange(topic, index)))
+    if (!changes.some(({ before, after }) => before?.leader === demotedId && after?.leader !== demotedId)) return
     for (const [nodeId, link] of [...this.#links]) {
       const isAffected = demotedId === nodeId || demotedId === this.#parts.nodeId
       if (isAffected) this.#drop(link, new PeerError(`broker ${demotedId} was demoted`))

@@ -8,7 +8,6 @@ import type { Clock, Millis, Network } from '../runtime/ports.js'
 import type { FetcherParts } from './follower/fetcher.js'
 import { FetcherManager } from './follower/fetcher-manager.js'
 import { HandOver, type HandOverActions, type HandOverParts } from './health/hand-over.js'
-import { electPreferred } from './health/preferred-elections.js'
 import type { ServingStates } from './health/serving-states.js'
 import type { Partition } from './partition/partition.js'
 import { ignoreLogError } from './replication-error.js'
@@ -40,7 +39,7 @@ const REPEAT_MS: Millis = 1000
 export class ClusterReplication {
   readonly fetchers: FetcherManager
   readonly isrManager: IsrManager
-  /** Hands the replicas of stalled log directories over to other brokers. Null if that feature is off. */
+  /** Hands sick, stalled or damaged replicas over to other brokers. Null if that feature is off. */
   readonly handOver: HandOver | null
   readonly #reporter: DirectoryReporter
   readonly #announcements = new WeakMap<Partition, Announcement>()
@@ -72,7 +71,7 @@ export class ClusterReplication {
   }
 
   #makeHandOver(parts: ClusterReplicationParts, { servingStates, withdraw }: StallLink): HandOver {
-    const { clock, logger, turn, cluster, onResigned } = parts
+    const { turn, onResigned } = parts
     const actions: HandOverActions = {
       mark: ({ topic, index }, done) =>
         this.#reporter.report({ topicId: topic.id, partition: index, directoryId: DirectoryId.LOST }, done),
@@ -86,7 +85,6 @@ export class ClusterReplication {
         )
         partition.onConfirmed()
       },
-      elect: partitions => void electPreferred({ controller: cluster.controller, clock, logger }, partitions),
       stopFetching: partition => this.fetchers.stop(partition),
       resumeFetching: partitions => this.follow(partitions, this.#image()!),
       resign: partition => {
@@ -211,7 +209,7 @@ export function fetchVersionsOf(metadataVersion: number): { readonly fetch: numb
 export interface ClusterLink {
   /** Opens the connections to leaders: one for each leader and fetcher. */
   readonly network: Network
-  /** Sends AlterPartition, AssignReplicasToDirs and ElectLeaders to the controller. */
+  /** Sends AlterPartition and AssignReplicasToDirs to the controller. */
   readonly controller: ControllerChannel
   /** The epoch of this broker's registration. It is -1 before the registration, and then nothing is fetched. */
   readonly brokerEpoch: () => number

@@ -77,6 +77,8 @@ export interface Channel extends WorkSource {
   hasWideRequests?: boolean
   /** While the broker sends clients away, this makes the next request to a replica close the connection. */
   isDismissed?: boolean
+  /** Set by Produce if the client writes with acks=0. It would lose records if the broker closed the connection. */
+  hasAcksNone?: boolean
   /** Records the Mobility of a partition that the client uses, for ClientDismissal. */
   noteMobility?(mobility: number): void
   /** Whether requests or responses of any connection have to wait for memory. */

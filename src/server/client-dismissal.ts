@@ -50,7 +50,7 @@ export class ClientDismissal {
     this.#round = round
     for (const connection of [...connections]) {
       const { mobility, redirect, responses } = connection
-      if (isExempt(connection)) continue
+      if (isExempt(connection) || (connection.hasAcksNone && round.sparesAcksNone)) continue
       connection.isDismissed = mobility >= round.mobility
       if (redirect === null) this.#toRedirect.add(connection)
 

@@ -123,6 +123,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   /** The highest Mobility of the partitions that the client has used. */
   mobility = 0
   isDismissed = false
+  hasAcksNone = false
   /** While a request waits for a coordinator of the internal `topic`, `answer` ends it with NOT_COORDINATOR. */
   redirect: { readonly topic: string; readonly answer: () => void } | null = null
   /** Once this is true, no request starts and no response is sent. It never becomes false again. */

@@ -22,7 +22,7 @@ const ALONE = 'drill-alone'
 /** The longest time for a request that does not need the stalled directory. */
 const PROMPT_MS = 250
 /** The longest time without an acknowledgement for a partition with a stalled replica. */
-const HAND_OVER_MS = 5000
+const HAND_OVER_MS = 8000
 /** The same if the metadata log is stalled too, so that the quorum may need a new leader first. */
 const HAND_OVER_WITH_METADATA_MS = 12_000
 /** The longest time for the cluster to become calm, before and after the stall. */
@@ -94,13 +94,11 @@ export class StallDrill {
     return this.#world.truth.image.topics.partition(topic, partition)!
   }
 
-  /** Waits until all replicas are in sync in a known directory, and the preferred ones lead. */
+  /** Waits until all replicas are in sync in a known directory. */
   async #settle(when: string): Promise<void> {
     const { clock } = this.#director
     const deadline = clock.now() + SETTLE_MS
-    const isSettled = ({ leader, replicas, isr, directories }: PartitionImage): boolean =>
-      // A node that was blocked may have been fenced, and then it does not ask for its leaderships.
-      (leader === replicas[0] || this.#isBlocked) &&
+    const isSettled = ({ replicas, isr, directories }: PartitionImage): boolean =>
       isr.length === replicas.length &&
       replicas.every((id, index) => this.#world.nodes[id - 1]!.pathOf(directories[index]!) !== '')
     for (;;) {
@@ -108,7 +106,7 @@ export class StallDrill {
       if (odd === undefined) return
       if (clock.now() > deadline) {
         const text = `${SETTLE_MS} ms ${when} the stall, ${odd.name} is ${JSON.stringify(this.#imageOf(odd))}`
-        throw new Violation(`leaderships leave a stalled directory and return: ${text}`)
+        throw new Violation(`replicas leave a stalled directory and return: ${text}`)
       }
       await clock.sleep(200)
     }
@@ -175,7 +173,7 @@ export class StallDrill {
     // A node whose metadata log is stalled hands over all its replicas.
     const isHandedOver = partition.topic === REPLICATED && (this.#hasMetadata || this.#needsStalled(partition))
     if (isHandedOver) {
-      return this.#expectWithin(this.#handOverMs, `leaderships leave a stalled directory and return: ${text}`)
+      return this.#expectWithin(this.#handOverMs, `replicas leave a stalled directory and return: ${text}`)
     }
     if (this.#needsStalled(partition) || this.#hasMetadata) return () => {}
     return this.#expectWithin(PROMPT_MS, `a stalled directory delays only its own requests: ${text}`)

@@ -5,7 +5,7 @@ import type { BrokerConfig } from '../../config/broker-config.js'
 import { ControllerDriver } from '../../controller/controller-driver.js'
 import { brokerLooksDead, brokerSilentSince } from '../../controller/nodes/early-fencing.js'
 import type { MetadataSubscriber } from '../../metadata/delta.js'
-import { demotionIn } from '../../metadata/demotion.js'
+import { demotionIn, LASTING_MS, peersIn } from '../../metadata/demotion.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import type { LeaderAndEpoch } from '../../metadata/metadata-log.js'
 import type { MetadataPublisher } from '../../metadata/publisher.js'
@@ -14,7 +14,8 @@ import { registeredFeatures } from '../../metadata/supported-features.js'
 import type { QuorumControllerChannel } from '../../peers/controller-channel.js'
 import type { RaftDriver } from '../../raft/driver.js'
 import { isLoopback } from '../../runtime/host-addresses.js'
-import type { Timer } from '../../runtime/ports.js'
+import type { Millis, Timer } from '../../runtime/ports.js'
+import { TICK_MS } from '../../runtime/ticker.js'
 import type { NodeIdentity } from '../network/identity.js'
 import type { BrokerPorts } from '../ports.js'
 import { BalancerSwitch } from './balancer-switch.js'
@@ -104,14 +105,14 @@ export class ControllerRole {
     return [this.#registerBy(channel), { name: 'own demotion', onMetadata: (_, image) => this.#resignIfDemoted(image) }]
   }
 
-  /** Lets another voter lead once this node's broker is demoted, because both share the sick machine. */
   #resignIfDemoted(image: MetadataImage): void {
     const { config, quorum, ports } = this.#parts
-    if (demotionIn(image)?.brokerId !== config.node.nodeId) {
+    const afterMs = findResignationMs(image, config.node.nodeId)
+    if (afterMs === null) {
       this.#resignation?.cancel()
       this.#resignation = null
     } else if (quorum.voters.length >= 3) {
-      this.#resignation ??= ports.clock.at(ports.clock.now() + RESIGN_MS, () => quorum.resign(quorum.leader.epoch))
+      this.#resignation ??= ports.clock.at(ports.clock.now() + afterMs, () => quorum.resign(quorum.leader.epoch))
     }
   }
 
@@ -158,4 +159,17 @@ export class ControllerRole {
     this.deadBrokers?.close()
     this.driver.close()
   }
+}
+
+/**
+ * Returns how long a node may still lead the quorum during a demotion, or null for no limit. A demoted node shares its
+ * machine with the sick broker, but an election can fail requests too, so it waits for a lasting fault. The other end
+ * of a cut link resigns at once, so that the demoted broker reaches a controller, and keeps its session.
+ */
+function findResignationMs(image: MetadataImage, nodeId: number): Millis | null {
+  const demotion = demotionIn(image)
+  if (demotion === null) return null
+  if (demotion.brokerId === nodeId) return demotion.keepsLeaders ? LASTING_MS : RESIGN_MS
+  const isCut = String(peersIn(demotion)) === String(nodeId) && demotion.evidence.some(({ kind }) => kind === 'silence')
+  return isCut && demotion.keepsLeaders ? TICK_MS : null
 }

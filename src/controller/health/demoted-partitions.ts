@@ -3,46 +3,42 @@ import { NO_LEADER, ResourceType } from '../../metadata/image.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { effectiveMinIsr, hasOnlineReplica, isActiveBroker } from '../cluster-view.js'
 import type { ControllerContext } from '../command.js'
-import { INTERNAL_TOPICS } from '../internal-topics.js'
 import { partitionChanger } from '../partitions/partition-changer.js'
-import type { Judge } from './judge.js'
+
+/** The `min.insync.replicas` that the leaders apply to a topic. Their default may be above the controller's. */
+export function minIsrOfLeaders(context: ControllerContext, topic: string): number {
+  const hasOwn = context.image.configs.of(ResourceType.TOPIC, topic).has('min.insync.replicas')
+  return Math.max(effectiveMinIsr(context, topic), hasOwn ? 1 : context.health.minInsyncReplicas)
+}
 
 /**
- * Removes a demoted broker from the ISRs that can spare it, and so moves its leaderships there.
+ * Removes a demoted broker from the ISRs that can spare it. Only fast failover does so where the broker leads.
  *
- * Other partitions need the broker in any case, and it may be a better leader than follower. They get a new leader only
- * if they have stopped because a follower cannot reach the broker, and if the broker will learn whom to follow.
+ * Otherwise a new verdict (`isNew`) removes the followers that cannot reach this leader, if the ISR can spare them all.
+ * So after a cut link, each end leaves the ISRs of the other, and no leader has to move.
  */
-export function demoteInPartitions(
-  context: ControllerContext,
-  { brokerId, evidence }: Demotion,
-  judge: Pick<Judge, 'minInsyncReplicas' | 'hears'>,
-): MetadataRecord[] {
-  const { cluster, topics, configs } = context.image
+export function demoteInPartitions(context: ControllerContext, demotion: Demotion, isNew: boolean): MetadataRecord[] {
+  const { brokerId, evidence, keepsLeaders } = demotion
+  const { cluster, topics } = context.image
   const change = partitionChanger(context)
-  const brokersMinIsr = judge.minInsyncReplicas
-  const getsMetadata = judge.hears(brokerId, context.now)
-  const affected = new Set(evidence.flatMap(({ from, to }) => [from, to]))
-  const cannotReach = (id: number): boolean => evidence.some(({ from, kind }) => from === id && kind === 'silence')
+  const unheard = isNew ? evidence.filter(({ kind, to }) => kind === 'silence' && to === brokerId) : []
+  const cutOffIds = unheard.map(({ from }) => from)
   const records: MetadataRecord[] = []
 
   for (const topic of topics.all()) {
-    const hasOwnMinIsr = configs.of(ResourceType.TOPIC, topic.name).has('min.insync.replicas')
-    const minIsr = Math.max(effectiveMinIsr(context, topic.name), hasOwnMinIsr ? 1 : brokersMinIsr)
+    const minIsr = minIsrOfLeaders(context, topic.name)
     for (const [partitionId, partition] of topic.partitions.entries()) {
-      if (partition.leader === NO_LEADER || !partition.isr.includes(brokerId)) continue
-      const others = partition.isr.filter(id => id !== brokerId)
-      const fit = others.filter(id => isActiveBroker(cluster, id) && hasOnlineReplica(cluster, partition, id))
-      const isSpared = canSpareReplica(fit.length, minIsr)
-      if (!isSpared && !(getsMetadata && fit.some(cannotReach))) continue
+      if (partition.leader === NO_LEADER) continue
+      const leavingIds = partition.leader === brokerId && keepsLeaders ? cutOffIds : [brokerId]
+      const isr = partition.isr.filter(id => !leavingIds.includes(id))
+      const fit = isr.filter(id => isActiveBroker(cluster, id) && hasOnlineReplica(cluster, partition, id))
+      if (isr.length === partition.isr.length || !canSpareReplica(fit.length, minIsr)) continue
 
       // Prefer a successor that could still reach the leader, because it also has the latest acks=1 records.
-      // Coordinators have none, and move in the order of their replicas, so that a cut-off broker knows its successor.
-      const movesInOrder = isSpared && INTERNAL_TOPICS.includes(topic.name)
-      const unaffected = movesInOrder ? [] : fit.filter(id => !affected.has(id))
-      const leaders = partition.leader === brokerId && unaffected.length > 0 ? unaffected : fit
+      const connected = fit.filter(id => !cutOffIds.includes(id))
+      const leaders = partition.leader === brokerId && connected.length > 0 ? connected : fit
       const record = change(topic, partitionId, {
-        target: isSpared ? { isr: others } : {},
+        target: { isr },
         election: 'online',
         isActive: id => leaders.includes(id),
       })
@@ -50,23 +46,4 @@ export function demoteInPartitions(
     }
   }
   return records
-}
-
-/** Elects a broker wherever it is the preferred leader. `isComplete` is false if it is out of sync somewhere. */
-export function restoreLeaderships(
-  context: ControllerContext,
-  brokerId: number,
-): { readonly records: readonly MetadataRecord[]; readonly isComplete: boolean } {
-  const change = partitionChanger(context)
-  const records: MetadataRecord[] = []
-  let isComplete = true
-  for (const topic of context.image.topics.all()) {
-    for (const [partitionId, { replicas, leader, isr }] of topic.partitions.entries()) {
-      if (replicas[0] !== brokerId || leader === brokerId) continue
-      const record = isr.includes(brokerId) ? change(topic, partitionId, { target: {}, election: 'preferred' }) : null
-      if (record === null) isComplete = false
-      else records.push(record)
-    }
-  }
-  return { records, isComplete }
 }

@@ -1,7 +1,8 @@
 import { type Hold, nextHoldMs } from '../../base/hold.js'
-import { DELAY_KINDS, type Delay, type Demotion } from '../../metadata/demotion.js'
+import { DELAY_KINDS, type Delay, type Demotion, LASTING_MS } from '../../metadata/demotion.js'
 import type { HealthReport } from '../../metadata/registration/health-tag.js'
 import type { Millis } from '../../runtime/ports.js'
+import { TICK_MS } from '../../runtime/ticker.js'
 
 /** What the judge needs to know of the metadata. */
 export interface JudgedCluster {
@@ -9,8 +10,9 @@ export interface JudgedCluster {
   readonly active: ReadonlyMap<number, number>
   readonly controllerId: number
   readonly demotion: Demotion | null
-  /** `sick.broker.timeout.ms` on the controller. */
+  /** `sick.broker.timeout.ms` on the controller, and whether it is set there. */
   readonly timeoutMs: Millis
+  readonly isFast: boolean
 }
 
 export type Verdict = { readonly type: 'demote'; readonly demotion: Demotion } | { readonly type: 'readmit' }
@@ -24,6 +26,7 @@ const EVIDENCE_MAX = 8
 
 interface ReportedDelay extends Delay {
   readonly peakMs: Millis
+  readonly reportedAt: Millis
 }
 
 /** The fresh reports of the active brokers. */
@@ -31,6 +34,16 @@ interface Testimony {
   readonly reports: ReadonlyMap<number, HealthReport>
   readonly delays: readonly ReportedDelay[]
   readonly timeoutMs: Millis
+  readonly isFast: boolean
+}
+
+/** The current or last fault of a broker that was demoted. */
+interface Fault {
+  readonly brokerEpoch: number
+  hold: Hold
+  /** The start and the end of the latest series of long delays. */
+  beganAt: Millis
+  seenAt: Millis
 }
 
 /**
@@ -46,22 +59,22 @@ interface Testimony {
  *   1 is sick     the link is sick:     nobody is sick
  *                 one end must go
  *
- *   serving --a delay reaches the timeout--> demoted --healthy for a whole hold--> serving
+ *   serving --a delay reaches the timeout--> demoted --the delays go on for LASTING_MS--> asked to hand over
+ *      ^-------------healthy again--------------'-------------------------------------------'
  *
  * At most one broker is demoted: a verdict on another broker replaces the current one.
  */
 export class Judge {
-  readonly #reports = new Map<number, { readonly report: HealthReport; readonly at: Millis }>()
-  /** The current or last hold of each broker that was demoted. */
-  readonly #holds = new Map<number, Hold & { readonly brokerEpoch: number }>()
+  /** The demoted broker if its fault has lasted and still goes on; otherwise -1. */
+  lastingId = -1
+  /** The latest report of each broker. `heardSince` is the start of its current series of fresh reports. */
+  readonly #reports = new Map<number, { readonly report: HealthReport; readonly at: Millis; heardSince: Millis }>()
+  readonly #faults = new Map<number, Fault>()
 
   hear(brokerId: number, report: HealthReport, now: Millis): void {
-    this.#reports.set(brokerId, { report, at: now })
-  }
-
-  /** Whether the broker has reported recently. */
-  hears(brokerId: number, now: Millis): boolean {
-    return now - (this.#reports.get(brokerId)?.at ?? -Infinity) <= FRESH_MS
+    const last = this.#reports.get(brokerId)
+    const heardSince = last !== undefined && now - last.at <= FRESH_MS ? last.heardSince : now
+    this.#reports.set(brokerId, { report, at: now, heardSince })
   }
 
   /** The highest default of `min.insync.replicas` that a broker has reported. */
@@ -72,27 +85,40 @@ export class Judge {
   /** Returns what must change, or null. While a broker is demoted, call this after each report. */
   decide(cluster: JudgedCluster, now: Millis): Verdict | null {
     const testimony = this.#gather(cluster, now)
-    const hasServedHold = cluster.demotion !== null && this.#servesHold(cluster.demotion, testimony, now)
+    const { demotion } = cluster
+    this.lastingId = demotion?.keepsLeaders && this.#hasLasted(demotion, testimony, now) ? demotion.brokerId : -1
+    const hasServedHold = demotion !== null && this.#servesHold(demotion, testimony, now)
+
     const brokerId = findSuspect(testimony, cluster)
-    if (brokerId === null || brokerId === cluster.demotion?.brokerId || !isProven(brokerId, testimony)) {
+    // A user may turn fast failover on to get the leaderships away from a broker that is demoted already.
+    const isKnown = brokerId === demotion?.brokerId && !(demotion.keepsLeaders && testimony.isFast)
+    if (brokerId === null || isKnown || !findProof(brokerId, testimony).some(({ ms }) => ms >= testimony.timeoutMs)) {
       return hasServedHold ? { type: 'readmit' } : null
     }
 
     const brokerEpoch = cluster.active.get(brokerId)!
-    const last = this.#holds.get(brokerId)
-    const holdMs = nextHoldMs(last?.brokerEpoch === brokerEpoch ? last : undefined, now)
-    this.#holds.set(brokerId, { brokerEpoch, ms: holdMs, until: now + holdMs })
+    const fault = this.#faultOf({ brokerId, brokerEpoch, holdMs: 0 }, -Infinity)
+    const holdMs = nextHoldMs(fault.hold, now)
+    fault.hold = { ms: holdMs, until: now + holdMs }
 
     const evidence = longDelays(testimony)
       .map(({ from, to, kind, peakMs }) => ({ from, to, kind, ms: peakMs }))
       .sort((a, b) => b.ms - a.ms)
       .slice(0, EVIDENCE_MAX)
     const diskMs = testimony.reports.get(brokerId)?.diskMs ?? 0
-    const demotion = { brokerId, brokerEpoch, holdMs, evidence, diskMs: diskMs >= SLOW_MS ? diskMs : 0 }
-    return { type: 'demote', demotion }
+    const next = { brokerId, brokerEpoch, holdMs, evidence, diskMs: diskMs >= SLOW_MS ? diskMs : 0 }
+    return { type: 'demote', demotion: testimony.isFast ? next : { ...next, keepsLeaders: true } }
   }
 
-  #gather({ active, timeoutMs }: JudgedCluster, now: Millis): Testimony {
+  /** Returns the known fault of a broker's process, or a new one whose hold begins at `since`. */
+  #faultOf({ brokerId, brokerEpoch, holdMs }: Omit<Demotion, 'evidence' | 'diskMs'>, since: Millis): Fault {
+    const hold = { ms: holdMs, until: since + holdMs }
+    if (this.#faults.get(brokerId)?.brokerEpoch !== brokerEpoch)
+      this.#faults.set(brokerId, { brokerEpoch, hold, beganAt: Infinity, seenAt: -Infinity })
+    return this.#faults.get(brokerId)!
+  }
+
+  #gather({ active, timeoutMs, isFast }: JudgedCluster, now: Millis): Testimony {
     const reports = new Map<number, HealthReport>()
     const delays: ReportedDelay[] = []
     for (const [from, { report, at }] of this.#reports) {
@@ -101,35 +127,59 @@ export class Judge {
         continue
       }
       timeoutMs = Math.max(timeoutMs, report.timeoutMs)
+      isFast ||= report.isFastFailover
       if (now - at > FRESH_MS) continue
       reports.set(from, report)
       for (const delay of report.delays) {
         const kind = DELAY_KINDS.find(known => known === delay.kind)
-        if (kind !== undefined && active.has(delay.to)) delays.push({ ...delay, from, kind })
+        if (kind !== undefined && active.has(delay.to)) delays.push({ ...delay, from, kind, reportedAt: at })
       }
     }
-    return { reports, delays, timeoutMs }
+    return { reports, delays, timeoutMs, isFast }
+  }
+
+  /**
+   * Whether the demoted broker has been a bad leader for LASTING_MS, and still is. That it lags as a follower does not
+   * count, and neither does the lag of only one of its own followers.
+   *
+   * The signs of a fault outlive it. Silence ends with the next probe, but records wait until their connection has been
+   * replaced. And a broker that returns from a pause is heard here before its peers can report that they hear it too.
+   */
+  #hasLasted(demotion: Demotion, testimony: Testimony, now: Millis): boolean {
+    const { brokerId } = demotion
+    const long = findProof(brokerId, testimony).filter(({ ms }) => ms >= testimony.timeoutMs / 2)
+    const direct = long.filter(({ kind, from, to }) => kind === 'silence' || from === to)
+    const ofFollowers = long.filter(delay => delay.from === brokerId && !direct.includes(delay))
+    const signs = ofFollowers.length > 1 ? [...direct, ...ofFollowers] : direct
+    if (signs.length === 0) return false
+
+    const fault = this.#faultOf(demotion, now)
+    const beganAt = Math.min(...signs.map(({ reportedAt, ms }) => reportedAt - ms))
+    fault.beganAt = beganAt - fault.seenAt > testimony.timeoutMs ? beganAt : Math.min(fault.beganAt, beganAt)
+    fault.seenAt = Math.max(...signs.map(({ reportedAt }) => reportedAt))
+
+    const heardMs = now - (this.#reports.get(brokerId)?.heardSince ?? now)
+    const provenAt = Math.max(...signs.map(sign => sign.reportedAt - (direct.includes(sign) ? TICK_MS : FRESH_MS)))
+    return testimony.reports.has(brokerId) && heardMs >= LASTING_MS / 2 && provenAt - fault.beganAt >= LASTING_MS
   }
 
   /**
    * Starts the hold again while the demoted broker is still sick, and returns whether it is over. A shorter delay only
    * postpones the end by a few seconds, or a broker with occasional hiccups would never get through a long hold.
    */
-  #servesHold({ brokerId, brokerEpoch, holdMs }: Demotion, testimony: Testimony, now: Millis): boolean {
+  #servesHold(demotion: Demotion, testimony: Testimony, now: Millis): boolean {
+    const { brokerId, holdMs } = demotion
     const { reports, timeoutMs } = testimony
-    const delays = testimony.delays.filter(delay => involves(delay, brokerId))
-    const hold = this.#holds.get(brokerId)
-    const isAbsent = now - (this.#reports.get(brokerId)?.at ?? -Infinity) > FRESH_MS + timeoutMs
-    if (hold === undefined || isAbsent || delays.some(({ ms }) => ms >= timeoutMs)) {
-      this.#holds.set(brokerId, { brokerEpoch, ms: holdMs, until: now + holdMs })
-      return false
-    }
-
+    const { hold } = this.#faultOf(demotion, now)
+    const delays = findProof(brokerId, testimony)
     const own = reports.get(brokerId)
-    if (own === undefined || now < hold.until) return false
-    hold.until = now
+    const isSick = own === undefined || delays.some(({ ms }) => ms >= timeoutMs)
+    hold.until = Math.max(hold.until, isSick ? now + holdMs : now)
+    if (isSick || now < hold.until) return false
+
     const hasSlowestDisk = own.diskMs >= SLOW_MS && !hasSlowDisk(witnessesOf(brokerId, testimony))
-    return !hasSlowestDisk && delays.every(({ peakMs }) => peakMs < Math.max(SLOW_MS, timeoutMs / 4))
+    const slowMs = Math.max(SLOW_MS, timeoutMs / 4)
+    return !hasSlowestDisk && delays.every(({ ms, peakMs }) => (holdMs === 0 ? ms : peakMs) < slowMs)
   }
 }
 
@@ -171,17 +221,17 @@ function findSuspect(testimony: Testimony, { demotion, controllerId }: JudgedClu
   return (decisive === undefined ? ends[0] : ends.find(decisive)) ?? null
 }
 
-/** Whether the other brokers are well enough for the suspect to be the cause, and for its demotion to help. */
-function isProven(suspect: number, testimony: Testimony): boolean {
+/** Returns the delays that the suspect has caused. There are none unless the other brokers are known to be well. */
+function findProof(suspect: number, testimony: Testimony): ReportedDelay[] {
   const { reports, delays, timeoutMs } = testimony
   const witnesses = witnessesOf(suspect, testimony)
-  if (witnesses.length < WITNESSES_MIN || witnesses.some(({ pauseMs }) => pauseMs >= timeoutMs / 2)) return false
+  if (witnesses.length < WITNESSES_MIN || witnesses.some(({ pauseMs }) => pauseMs >= timeoutMs / 2)) return []
   // If the suspect waits for brokers that we do not hear either, they are the ones that have failed.
-  if (longDelays(testimony).some(({ to }) => to !== suspect && !reports.has(to))) return false
-  if (delays.some(({ kind, ms }) => kind === 'silence' && ms >= timeoutMs)) return true
+  const isOthers = (delay: Delay) => !involves(delay, suspect) || (delay.to !== suspect && !reports.has(delay.to))
+  if (longDelays(testimony).some(isOthers)) return []
 
   // Lag has more innocent causes than silence. Saturated disks, for example, stall one after the other.
-  const isExplained = (id: number): boolean => reports.get(id)?.isHandingOver === true
-  const hasLag = delays.some(({ from, to, ms }) => ms >= timeoutMs && !isExplained(from) && !isExplained(to))
-  return hasLag && !hasSlowDisk(witnesses)
+  const isExplained = (id: number): boolean => reports.get(id)?.isHandingOver === true || hasSlowDisk(witnesses)
+  const isInnocent = ({ kind, from, to }: Delay): boolean => kind === 'lag' && (isExplained(from) || isExplained(to))
+  return delays.filter(delay => involves(delay, suspect) && !isInnocent(delay))
 }

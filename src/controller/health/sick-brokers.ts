@@ -5,6 +5,7 @@ import {
   type Demotion,
   demotionIn,
   describeEvidence,
+  isFastFailover,
   sickTimeoutOf,
   storedDemotionText,
 } from '../../metadata/demotion.js'
@@ -15,15 +16,11 @@ import type { Millis } from '../../runtime/ports.js'
 import { isActiveBroker } from '../cluster-view.js'
 import type { Command, CommandResult, ControllerContext } from '../command.js'
 import type { Notable } from '../notable-records.js'
-import { demoteInPartitions, restoreLeaderships } from './demoted-partitions.js'
+import { demoteInPartitions } from './demoted-partitions.js'
 import { Judge } from './judge.js'
 
 /** The shortest time between two passes over all partitions, while the metadata keeps changing. */
 const PASS_MS: Millis = 100
-/** A readmitted broker is a follower for this long before it leads again, because a relapse then moves no leader. */
-const RESTORE_MS: Millis = 5000
-/** After this long, the periodic leader balancing takes over the partitions that have not caught up. */
-const RESTORE_MS_MAX: Millis = 300_000
 
 const NO_CHANGE: CommandResult<void> = { records: [], response: undefined }
 
@@ -33,16 +30,22 @@ export class SickBrokers {
   #judgeAt: Millis = Infinity
   /** When to apply the current demotion again, because new topics or ISR changes may have undone it. */
   #passAt: Millis
-  #restoreAt: Millis = Infinity
-  /** The readmitted brokers that do not lead all their partitions yet, with the time of their readmission. */
-  readonly #returning = new Map<number, Millis>()
 
   constructor(image: MetadataImage, now: Millis) {
     this.#passAt = storedDemotionText(image) === undefined ? Infinity : now + PASS_MS
   }
 
   get deadline(): Millis {
-    return Math.min(this.#judgeAt, this.#passAt, this.#restoreAt)
+    return Math.min(this.#judgeAt, this.#passAt)
+  }
+
+  get minInsyncReplicas(): number {
+    return this.#judge.minInsyncReplicas
+  }
+
+  /** Whether the response to this broker's heartbeat should ask it to hand over its leaderships. */
+  asksForHandOver({ image }: ControllerContext, brokerId: number): boolean {
+    return this.#judge.lastingId === brokerId && demotionIn(image)?.brokerId === brokerId
   }
 
   hear({ image, now }: ControllerContext, brokerId: number, report: HealthReport | null): void {
@@ -65,54 +68,38 @@ export class SickBrokers {
       return this.#store(context, null, 'sick brokers are no longer demoted')
     }
 
-    if (now >= this.#judgeAt) {
-      this.#judgeAt = Infinity
-      const brokers = [...image.cluster.brokers.values()].filter(({ id }) => isActiveBroker(image.cluster, id))
-      const active = new Map(brokers.map(({ id, epoch }) => [id, epoch]))
-      const verdict = this.#judge.decide({ active, controllerId: identity.nodeId, demotion, timeoutMs }, now)
-      if (verdict === null) return NO_CHANGE
-      if (verdict.type === 'readmit') return this.#store(context, null, 'it is healthy again')
-      return this.#store(context, verdict.demotion, 'another broker is sick')
+    if (now < this.#judgeAt) {
+      this.#passAt = Infinity
+      return demotion === null
+        ? NO_CHANGE
+        : { records: demoteInPartitions(context, demotion, false), response: undefined }
     }
 
-    if (now < this.#passAt) return this.#restore(context)
-    this.#passAt = Infinity
-    if (demotion === null) return NO_CHANGE
-    return { records: demoteInPartitions(context, demotion, this.#judge), response: undefined }
+    this.#judgeAt = Infinity
+    const brokers = [...image.cluster.brokers.values()].filter(({ id }) => isActiveBroker(image.cluster, id))
+    const active = new Map(brokers.map(({ id, epoch }) => [id, epoch]))
+    const cluster = { active, controllerId: identity.nodeId, demotion, timeoutMs, isFast: isFastFailover(config) }
+    const verdict = this.#judge.decide(cluster, now)
+    if (verdict === null) return NO_CHANGE
+    if (verdict.type === 'readmit') return this.#store(context, null, 'it is healthy again')
+    return this.#store(context, verdict.demotion, 'another broker is sick')
   }
 
   /** Replaces the stored demotion. `whyReadmitted` is logged if that ends one. */
   #store(context: ControllerContext, next: Demotion | null, whyReadmitted: string): CommandResult<void> {
     const notes: Notable[] = []
-    const last = demotionIn(context.image)
-    if (last !== null) {
-      const { brokerId } = last
-      notes.push({ level: 'info', brokerId, message: `broker ${brokerId} is readmitted: ${whyReadmitted}` })
-      // An earlier controller may have demoted the other end of a link first, and not given its leaderships back.
-      const involved = [brokerId, ...last.evidence.flatMap(({ from, to }) => [from, to])]
-      const balancesLeaders = context.config.get('auto.leader.rebalance.enable')
-      for (const id of balancesLeaders ? involved : []) this.#returning.set(id, context.now)
-      this.#restoreAt = context.now + RESTORE_MS
+    const lastId = demotionIn(context.image)?.brokerId
+    if (lastId !== undefined && lastId !== next?.brokerId) {
+      notes.push({ level: 'info', brokerId: lastId, message: `broker ${lastId} is readmitted: ${whyReadmitted}` })
     }
 
     const state = configRecord(ResourceType.BROKER, '', DEMOTION_OPTION, next && JSON.stringify(next))
     if (next === null) return { records: [state], response: undefined, notes }
 
     const { brokerId } = next
-    this.#returning.delete(brokerId)
-    const changes = demoteInPartitions(context, next, this.#judge)
+    const changes = demoteInPartitions(context, next, true)
     const message = `broker ${brokerId} is sick, and is demoted: ${describeEvidence(next).join('; ')}`
     notes.push({ level: 'warn', brokerId, partitions: changes.length, message })
     return { records: [state, ...changes], response: undefined, notes }
-  }
-
-  #restore(context: ControllerContext): CommandResult<void> {
-    const records = [...this.#returning].flatMap(([brokerId, since]) => {
-      const { records, isComplete } = restoreLeaderships(context, brokerId)
-      if (isComplete || context.now - since >= RESTORE_MS_MAX) this.#returning.delete(brokerId)
-      return records
-    })
-    this.#restoreAt = this.#returning.size === 0 ? Infinity : context.now + RESTORE_MS
-    return { records, response: undefined }
   }
 }

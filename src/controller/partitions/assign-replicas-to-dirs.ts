@@ -3,13 +3,15 @@ import type {
   AssignReplicasToDirsRequest,
   AssignReplicasToDirsResponse,
 } from '#protocol/messages/assign-replicas-to-dirs.js'
+import { canSpareReplica, demotionIn } from '../../metadata/demotion.js'
 import { DirectoryId, isOnlineDirectory } from '../../metadata/directory-id.js'
 import { NO_LEADER, type PartitionImage, type TopicImage } from '../../metadata/image.js'
 import { metadataAllows } from '../../metadata/metadata-version.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { reportsLogEnds } from '../../metadata/registration/recovery-features.js'
-import { hasOnlineReplica, isActiveBroker, isDirectoryGone } from '../cluster-view.js'
+import { directoryOfReplica, hasOnlineReplica, isActiveBroker, isDirectoryGone } from '../cluster-view.js'
 import type { Command, ControllerContext } from '../command.js'
+import { minIsrOfLeaders } from '../health/demoted-partitions.js'
 import { checkBrokerEpoch } from '../nodes/register-broker.js'
 import { type SequentialChanges, sequentialChanges } from './partition-changer.js'
 
@@ -17,7 +19,8 @@ import { type SequentialChanges, sequentialChanges } from './partition-changer.j
  * Records the log directory of each of a broker's replicas. A replica in an offline directory then leaves its ISR.
  *
  * An Ottla broker gives up a replica by assigning it to the LOST directory. Unlike Kafka, this controller refuses that
- * for the last replica that could lead, because several brokers may give up their replicas at the same time.
+ * for the last replica that could lead, and for a follower that `min.insync.replicas` needs, because several brokers
+ * may give up their replicas at the same time.
  */
 export function assignReplicasToDirs(request: AssignReplicasToDirsRequest): Command<AssignReplicasToDirsResponse> {
   return context => {
@@ -68,7 +71,8 @@ class Assigner {
     const partition = this.#changes.partition(topic, partitionId)
     if (partition === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     if (!partition.replicas.includes(this.#brokerId)) return ErrorCode.NOT_LEADER_OR_FOLLOWER
-    if (directory === DirectoryId.LOST && this.#isLast(partition)) return ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE
+    if (directory === DirectoryId.LOST && this.#isNeeded(topic, partition))
+      return ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE
     const refusal = this.#keepOldDirectory(topicId, partitionId, directory)
     if (refusal !== ErrorCode.NONE) return refusal
     const directories = new Map([[this.#brokerId, directory]])
@@ -108,20 +112,35 @@ class Assigner {
     return isLeaderAlive || !isReporting ? ErrorCode.NONE : ErrorCode.LEADER_NOT_AVAILABLE
   }
 
-  #isLast(partition: PartitionImage): boolean {
+  #isNeeded(topic: TopicImage, partition: PartitionImage): boolean {
     const { cluster } = this.#context.image
+    const { isr, leader, replicas } = partition
+    const brokerId = this.#brokerId
+    if (!isr.includes(brokerId)) return false
     const canTakeOver = (id: number): boolean =>
-      id !== this.#brokerId && isActiveBroker(cluster, id) && hasOnlineReplica(cluster, partition, id)
-    return partition.isr.includes(this.#brokerId) && !partition.isr.some(canTakeOver)
+      id !== brokerId && isActiveBroker(cluster, id) && hasOnlineReplica(cluster, partition, id)
+    if (!isr.some(canTakeOver)) return true
+
+    // A request that is repeated must succeed again, or its broker would believe that it still leads.
+    const isRepeated = directoryOfReplica(partition, brokerId) === DirectoryId.LOST
+    if (leader === brokerId || isRepeated || !reportsLogEnds(cluster.broker(brokerId)!)) return false
+    return isr.length <= Math.min(minIsrOfLeaders(this.#context, topic.name), replicas.length)
   }
 
   /** Returns the assignment records, followed by the records that remove offline replicas from their ISRs. */
   finish(): readonly MetadataRecord[] {
     const { cluster } = this.#context.image
     const isActive = (id: number): boolean => id !== this.#brokerId && isActiveBroker(cluster, id)
+    const isDemoted = demotionIn(this.#context.image)?.brokerId === this.#brokerId
     for (const { topic, partitionId } of this.#offline.values()) {
-      const isr = this.#changes.partition(topic, partitionId)!.isr.filter(replica => replica !== this.#brokerId)
-      const record = this.#changes.change(topic, partitionId, { target: { isr }, isActive })
+      const partition = this.#changes.partition(topic, partitionId)!
+      const isr = partition.isr.filter(replica => replica !== this.#brokerId)
+      // A demoted leader can still copy records, so it stays in an ISR that needs it.
+      const stays =
+        isDemoted &&
+        partition.leader === this.#brokerId &&
+        !canSpareReplica(isr.length, minIsrOfLeaders(this.#context, topic.name))
+      const record = this.#changes.change(topic, partitionId, { target: stays ? {} : { isr }, isActive })
       if (record !== null) this.#records.push(record)
     }
     return this.#records

@@ -24,7 +24,7 @@ interface LogEndSource {
 
 export interface BrokerLifecycleParts {
   readonly logEnds?: LogEndSource
-  readonly health?: () => HealthReport | null
+  readonly health?: { report(): HealthReport | null; onHeartbeat(response: BrokerHeartbeatResponse): void }
   /** Creates the registration for each attempt, because finalized features may have changed. */
   readonly registration: () => BrokerRegistrationRequest
   readonly controller: BrokerToController
@@ -300,7 +300,7 @@ export class BrokerLifecycle {
     const logs = logEnds?.take(this.#state === 'running') ?? { ends: [], damaged: [] }
     const wantFence = !this.#isReady || this.#isWithdrawn || logs.damaged.length > 0
     const wantsUnfence = !wantFence && !this.#wantsStop
-    const health = this.#parts.health?.() ?? null
+    const health = this.#parts.health?.report() ?? null
     const renewals = this.#onRenewed.length
     const sentAt = this.#parts.clock.now()
 
@@ -317,6 +317,7 @@ export class BrokerLifecycle {
     if (response.errorCode !== ErrorCode.NONE) throw new ApiError(response.errorCode as ErrorCode)
 
     logEnds?.confirm(logs)
+    this.#parts.health?.onHeartbeat(response)
     for (const resolve of this.#onRenewed.splice(0, renewals)) resolve()
 
     if (this.#state === 'stopping') {

@@ -18,12 +18,16 @@ const HealthMessage = message({
     pauseMs: int32,
     /** True if some replicas lag for a reason that the broker deals with itself: a stalled directory, or damage. */
     isHandingOver: bool,
+    isFastFailover: bool.tagged(0),
   },
 })
 
 export type HealthReport = DecodedFields<typeof HealthMessage.fields>
 
 export const HEALTH_REPORT_TAG = privateMessageTag(30_001, HealthMessage)
+
+/** In a response, this empty field asks a broker to hand over its leaderships, because its fault has lasted. */
+export const HAND_OVER_TAG: Pick<typeof HEALTH_REPORT_TAG, 'request' | 'isIn'> = HEALTH_REPORT_TAG
 
 /** Reads the report of a heartbeat, or returns null if it has none. Throws INVALID_REQUEST if it is malformed. */
 export function decodeHealthReport(request: Tagged): HealthReport | null {

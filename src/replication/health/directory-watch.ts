@@ -56,6 +56,14 @@ export class DirectoryWatch {
     return this.state === 'healthy' ? 0 : this.#health.withoutProgressMs
   }
 
+  /** How long the fault of a stalled directory has lasted. It is 0 while the state only lingers after a stall. */
+  get stuckMs(): Millis {
+    const { limitMs, clock } = this.#parts
+    return this.state === 'stalled' && this.withoutProgressMs >= limitMs / 2
+      ? clock.now() - this.stalledAt + limitMs
+      : 0
+  }
+
   start(): void {
     this.#parts.directory.io.onTime = (kind, elapsedMs) => this.#onTime(kind, elapsedMs)
     this.#parts.directory.io.onBlocked = elapsedMs => this.#onBlocked(elapsedMs)

@@ -1,4 +1,5 @@
 import { hasOnlineReplica, isActiveBroker } from '../../controller/cluster-view.js'
+import { canSpareReplica } from '../../metadata/demotion.js'
 import { DirectoryId } from '../../metadata/directory-id.js'
 import { type ClusterImage, NO_LEADER, type PartitionImage } from '../../metadata/image.js'
 import type { PartitionConfig } from '../partition/partition-config.js'
@@ -22,11 +23,14 @@ export function isNeededAsLeader({ nodeId, image }: ReplicaMetadata): boolean {
   return image.leader === NO_LEADER && [image.isr, image.elr, image.lastKnownElr].some(ids => ids.includes(nodeId))
 }
 
-/**
- * Whether a replica on a stalled directory should be handed over. `isLeavingCluster` means that the broker wants to be
- * fenced, which would remove the replica from the ISR anyway.
- */
-export function mayLeave(view: ReplicaMetadata, isLeavingCluster: boolean): boolean {
+/** Whether the partition has enough replicas on other brokers for a new leader to be of use if this broker is sick. */
+export function hasEnoughOthers({ nodeId, cluster, image, config }: ReplicaMetadata): boolean {
+  const others = image.replicas.filter(id => id !== nodeId && isActiveBroker(cluster, id))
+  return canSpareReplica(others.length, config.minInsyncReplicas)
+}
+
+/** Whether the metadata allows a replica to be handed over. */
+export function mayLeave(view: ReplicaMetadata): boolean {
   const { nodeId, cluster, image, config } = view
   const canLead = (id: number): boolean => isActiveBroker(cluster, id) && hasOnlineReplica(cluster, image, id)
   if (isNeededAsLeader(view)) return false
@@ -39,7 +43,7 @@ export function mayLeave(view: ReplicaMetadata, isLeavingCluster: boolean): bool
   const hasLaggard = image.replicas.some(id => !image.isr.includes(id) && canLead(id))
   if (hasLaggard && config.uncleanLeaderElectionEnable === true) return false
   // Removing a stalled follower unblocks acks=all writes only if min.insync.replicas other ISR members remain.
-  return image.leader === nodeId || isLeavingCluster || image.isr.length > minIsrOf(view)
+  return image.leader === nodeId || image.isr.length > minIsrOf(view)
 }
 
 /** Whether a replica that was handed over should be taken back now. */

@@ -6,9 +6,17 @@ import { metadataAllows } from '../../metadata/metadata-version.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import { expectDispensable } from '../move-invariants.js'
 import type { Partition } from '../partition/partition.js'
+import type { Succession } from '../partition/succession.js'
 import type { Repairs } from '../repair/repairs.js'
-import { isMarkedLost, isNeededAsLeader, mayLeave, mustReturn, type ReplicaMetadata } from './hand-over-rules.js'
-import type { ServingState, ServingStates } from './serving-states.js'
+import {
+  hasEnoughOthers,
+  isMarkedLost,
+  isNeededAsLeader,
+  mayLeave,
+  mustReturn,
+  type ReplicaMetadata,
+} from './hand-over-rules.js'
+import type { ServingState, ServingStates, Urgency } from './serving-states.js'
 
 /** The operations on replicas and the requests to the controller that HandOver uses. */
 export interface HandOverActions {
@@ -16,8 +24,6 @@ export interface HandOverActions {
   mark(partition: Partition, done: (isAccepted: boolean) => void): void
   /** Assigns the replica to its real directory. Calls back when the controller knows it. */
   unmark(partition: Partition, done: () => void): void
-  /** Asks the controller to elect the preferred leaders. */
-  elect(partitions: readonly Partition[]): void
   stopFetching(partition: Partition): void
   resumeFetching(partitions: readonly Partition[]): void
   /** Stops leading the partition, without waiting for the metadata to show its new leader. */
@@ -46,7 +52,7 @@ export interface HandOverParts {
  * controller as LOST. In `returning`, it reports the real directory again, because the disk has recovered or the
  * partition needs this replica.
  *
- *   leaving --accepted--> away --recovered, or needed--> returning --confirmed--> back --in the ISR--> (forgotten)
+ *   leaving --accepted--> away --recovered, or needed--> returning --confirmed--> back --healthy--> (forgotten)
  *      '-------------------refused-------------------------^
  */
 type Stage = 'leaving' | 'away' | 'returning' | 'back'
@@ -57,30 +63,31 @@ interface HandOverState {
   askedInEpoch: number
   /** The time at which the controller accepted the hand-over. */
   leftAt: Millis
-  /** True if the replica was the leader before the hand-over. If so, it asks to lead again afterwards. */
-  hasLed: boolean
   isPaused: boolean
 }
 
 /** The interval between checks while a directory is not serving, or a replica is still handed over. */
 const CHECK_MS: Millis = 200
-/** How long a leader waits for new metadata after a hand-over before it stops leading anyway. */
-const RESIGN_MS: Millis = 1000
+/** How long the controller's word counts: its request for a hand-over, or its consent before the metadata shows it. */
+const CONTROLLER_MS: Millis = 1000
 
 /**
- * Lets other brokers take over the work of a replica that is damaged, or whose log directory is stalled. The replica
- * gets its work back when it is healthy again.
+ * Lets other brokers take over the work of a replica that is damaged, or whose log directory is stalled, and the
+ * leaderships of a sick broker. A leader leaves only when its followers have all accepted records (see Succession).
  *
  * It uses only Kafka's protocol. The broker reports a replica's directory as LOST (AssignReplicasToDirs), so the
- * controller removes the replica from the ISR and from leadership. Later the broker reports the real directory, the
- * replica rejoins the ISR, and ElectLeaders restores its leadership. Nothing is stored locally: a restarted broker
- * reports the real directories anyway.
+ * controller removes the replica from the ISR and from leadership. Later the broker reports the real directory, and the
+ * replica rejoins the ISR. Nothing is stored locally: a restarted broker reports the real directories anyway.
  */
 export class HandOver {
   readonly #parts: HandOverParts
   readonly #states = new Map<Partition, HandOverState>()
   /** The leader epoch of each partition that this broker stopped leading before the metadata showed the change. */
   readonly #resigned = new Map<Partition, number>()
+  /** The leaders that hold new writes, and have not offered their partitions yet. */
+  #holding: readonly Succession[] = []
+  /** Until this time, the controller wants this sick broker to give up its leaderships. */
+  #askedUntil: Millis = -Infinity
   #isWithdrawn = false
   #timer: Timer | null = null
   #checkAt: Millis = Infinity
@@ -133,6 +140,17 @@ export class HandOver {
     this.checkSoon()
   }
 
+  /** Call this with each response to a heartbeat. */
+  setAsked(isAsked: boolean): void {
+    const wasAsked = this.#isAsked
+    this.#askedUntil = isAsked ? this.#parts.clock.now() + CONTROLLER_MS : -Infinity
+    if (isAsked && !wasAsked) this.checkSoon()
+  }
+
+  get #isAsked(): boolean {
+    return this.#parts.clock.now() < this.#askedUntil
+  }
+
   /** Schedules an immediate check of all replicas. Call this when a directory has stalled or recovered. */
   checkSoon(): void {
     this.#checkBy(this.#parts.clock.now())
@@ -160,8 +178,8 @@ export class HandOver {
     const damaged = this.#parts.repairs?.damaged() ?? []
     if (image !== null && metadataAllows(image.features.metadataVersion, 'directoryAssignment'))
       this.#checkAll(image, damaged)
-    if (servingStates.isChanging || this.#states.size + this.#resigned.size + damaged.length > 0)
-      this.#checkBy(clock.now() + CHECK_MS)
+    const unfinished = this.#states.size + this.#resigned.size + this.#holding.length + damaged.length
+    if (servingStates.isChanging || this.#isAsked || unfinished > 0) this.#checkBy(clock.now() + CHECK_MS)
   }
 
   #checkAll(metadata: MetadataImage, damaged: readonly Partition[]): void {
@@ -172,8 +190,8 @@ export class HandOver {
     for (const [partition, epoch] of this.#resigned) {
       if (partition.isRemoved || partition.leaderEpoch > epoch) this.#resigned.delete(partition)
     }
-    const round: Round = { left: 0, returned: 0, staying: 0, electing: [], resuming: [] }
-    for (const partition of servingStates.isAnyOut
+    const round: Round = { left: 0, returned: 0, staying: 0, holding: new Set(), offered: new Set(), resuming: [] }
+    for (const partition of servingStates.isAnyOut || this.#isAsked
       ? this.#parts.partitions()
       : new Set([...this.#states.keys(), ...damaged])) {
       const image = metadata.topics.partitionById(partition.topic.id, partition.index)
@@ -182,9 +200,11 @@ export class HandOver {
       if (!isGone(partition)) this.#checkOne(partition, view, round)
       if (this.#states.get(partition)?.stage !== 'away') round.staying++
     }
+    for (const one of this.#holding) if (!round.holding.has(one) && !round.offered.has(one)) one.release()
+    this.#holding = [...round.holding]
+
     if (round.resuming.length > 0) actions.resumeFetching(round.resuming)
-    if (round.electing.length > 0) actions.elect(round.electing)
-    const cause = servingStates.isAnyOut ? 'a stalled directory' : 'damage'
+    const cause = servingStates.isAnyOut ? 'a stalled directory' : this.#isAsked ? 'a lasting fault' : 'damage'
     if (round.left > 0) logger.warn({ replicas: round.left }, `handing over replicas because of ${cause}`)
     if (round.returned > 0) logger.info({ replicas: round.returned }, 'taking back replicas that were handed over')
     const hasOthers = [...metadata.cluster.brokers.keys()].some(
@@ -196,14 +216,14 @@ export class HandOver {
 
   #checkOne(partition: Partition, view: ReplicaMetadata, round: Round): void {
     const { servingStates, clock } = this.#parts
-    const servingState = this.#servingStateOf(partition)
+    const servingState = this.#servingStateOf(partition, view)
     const state = this.#states.get(partition)
     const { partitionEpoch, isr } = view.image
     const canLeave = servingState === 'out' && state?.askedInEpoch !== partitionEpoch
-    const leaves = canLeave && mayLeave(view, servingStates.cannotServe)
+    const leaves = canLeave && mayLeave(view)
     if (state === undefined || state.stage === 'back') {
-      if (leaves) this.#leave(partition, view, round)
-      else if (state !== undefined) this.#settle(partition, state, view, round)
+      if (leaves && this.#mayOffer(partition, round)) this.#leave(partition, view, round)
+      else if (state !== undefined) this.#settle(partition, state, view)
     } else if (state.stage === 'away') {
       const isInMetadata = isMarkedLost(view) || partitionEpoch > state.askedInEpoch
       if (isInMetadata && mustReturn(view, servingState)) {
@@ -212,14 +232,36 @@ export class HandOver {
       } else if (leaves && isMarkedLost(view) && isr.includes(view.nodeId)) {
         // Repeat the hand-over. A Kafka leader puts a fetching replica back in the ISR even if it is marked LOST.
         this.#leave(partition, view, round)
-      } else if (partition.isLeader && clock.now() - state.leftAt >= RESIGN_MS) this.#resign(partition)
+      } else if (partition.isLeader && clock.now() - state.leftAt >= CONTROLLER_MS) this.#resign(partition)
     }
     const isStalled = servingStates.of(partition.directory) === 'out'
     if (state !== undefined) this.#pause(partition, state, isStalled && isMarkedLost(view), round)
   }
 
-  #servingStateOf(partition: Partition): ServingState {
-    return this.#parts.repairs?.isOut(partition) === true ? 'out' : this.#parts.servingStates.of(partition.directory)
+  #servingStateOf(partition: Partition, view: ReplicaMetadata): ServingState {
+    const { repairs, servingStates } = this.#parts
+    const isSickLeader = this.#isAsked && partition.isLeader && hasEnoughOthers(view)
+    return isSickLeader || repairs?.isOut(partition) === true ? 'out' : servingStates.of(partition.directory)
+  }
+
+  /** Decides whether a replica that is `out` can leave now. A leader may first hold new writes for a few checks. */
+  #mayOffer(partition: Partition, round: Round): boolean {
+    const { repairs, servingStates, clock } = this.#parts
+    const succession = partition.leader?.succession
+    if (succession === undefined) return true
+    const isDamaged = repairs?.isOut(partition) === true
+    const urgency = isDamaged ? urgencyOfDamage(partition) : servingStates.urgencyOf(partition.directory)
+    if (urgency === 'forced') return true
+    if (urgency === 'none' && !this.#isAsked) return false
+    // Damage does not end by itself, so it is worth the request that a producer with acks=0 loses.
+    if (!isDamaged && succession.hasAcksNoneProducer(clock.now())) return false
+
+    const readiness = succession.readiness(partition, clock.now())
+    if (readiness === 'soon') {
+      succession.holdWrites()
+      round.holding.add(succession)
+    }
+    return readiness === 'ready'
   }
 
   #leave(partition: Partition, { image, nodeId }: ReplicaMetadata, round: Round): void {
@@ -227,12 +269,20 @@ export class HandOver {
     const state = entryOf(this.#states, partition, () => newState('back'))
     state.stage = 'leaving'
     state.askedInEpoch = image.partitionEpoch
-    state.hasLed ||= image.leader === nodeId
     round.left++
+
+    // The controller may elect another leader at any time from now on. So only its refusal ends this hold, or else the
+    // end of the leader epoch.
+    const succession = partition.leader?.succession
+    succession?.holdWrites()
+    if (succession !== undefined) round.offered.add(succession)
     this.#parts.actions.mark(partition, isAccepted => {
       state.leftAt = this.#parts.clock.now()
       if (isAccepted) state.stage = 'away'
-      else this.#return(partition, state)
+      else {
+        succession?.release()
+        this.#return(partition, state)
+      }
       this.checkSoon()
     })
   }
@@ -245,8 +295,8 @@ export class HandOver {
   }
 
   /** Finishes a hand-over after the replica's real directory has been reported again. */
-  #settle(partition: Partition, state: HandOverState, view: ReplicaMetadata, round: Round): void {
-    const { nodeId, image } = view
+  #settle(partition: Partition, state: HandOverState, view: ReplicaMetadata): void {
+    const { image } = view
     if (isMarkedLost(view)) return
     if (isNeededAsLeader(view)) {
       // Report the real directory a second time to trigger an election. While the controller handled the first report,
@@ -255,10 +305,7 @@ export class HandOver {
       state.askedInEpoch = image.partitionEpoch
       return
     }
-    if (this.#servingStateOf(partition) !== 'in' || this.#parts.repairs?.isDamaged(partition) === true) return
-    const wantsToLead = state.hasLed && image.replicas[0] === nodeId && image.leader !== nodeId
-    if (wantsToLead && !image.isr.includes(nodeId)) return
-    if (wantsToLead) round.electing.push(partition)
+    if (this.#servingStateOf(partition, view) !== 'in' || this.#parts.repairs?.isDamaged(partition) === true) return
     this.#states.delete(partition)
   }
 
@@ -296,16 +343,27 @@ function isGone({ isRemoved, isOffline }: Partition): boolean {
   return isRemoved || isOffline
 }
 
-function newState(stage: Stage): HandOverState {
-  return { stage, askedInEpoch: -1, leftAt: Infinity, hasLed: false, isPaused: false }
+/** Followers cannot copy past a damaged batch, so a leader would wait for them for ever. */
+function urgencyOfDamage({ log, highWatermark }: Partition): Urgency {
+  const isUncommitted = log.state.damagedSegments.some(
+    segment =>
+      log.state.endOffsetOf(segment) > highWatermark && segment.damage.some(({ toOffset }) => toOffset > highWatermark),
+  )
+  return isUncommitted ? 'forced' : 'lasting'
 }
 
-/** The results of one pass over the replicas: counters, and the partitions to elect or resume afterwards. */
+function newState(stage: Stage): HandOverState {
+  return { stage, askedInEpoch: -1, leftAt: Infinity, isPaused: false }
+}
+
+/** The results of one pass over the replicas: counters, and the partitions to resume afterwards. */
 interface Round {
   left: number
   returned: number
   /** The number of replicas that are not handed over. */
   staying: number
-  readonly electing: Partition[]
+  /** The leaders that hold writes for their followers, and those that have offered their partitions. */
+  readonly holding: Set<Succession>
+  readonly offered: Set<Succession>
   readonly resuming: Partition[]
 }

@@ -1,5 +1,6 @@
+import { BackOff, doubling } from '../../base/back-off.js'
 import { entryOf } from '../../base/lists.js'
-import { Mobility } from '../../metadata/demotion.js'
+import { LASTING_MS, Mobility } from '../../metadata/demotion.js'
 import type { HealthReport } from '../../metadata/registration/health-tag.js'
 import type { Millis } from '../../runtime/ports.js'
 import { TICK_MS } from '../../runtime/ticker.js'
@@ -29,6 +30,9 @@ export interface HealthTick {
   /** The id of the demoted broker, or -1. */
   readonly demotedId: number
   readonly timeoutMs: Millis
+  readonly isFastFailover: boolean
+  /** `broker.session.timeout.ms` */
+  readonly sessionMs: Millis
 }
 
 /** `demoted` and `fenced` are answers that say so of this broker, while its own metadata does not. */
@@ -39,9 +43,13 @@ export type HealthEvent =
   | { readonly type: 'probed'; readonly id: number; readonly outcome: ProbeOutcome }
   /** Another broker is waiting for somebody, and needs this one as a witness. */
   | { readonly type: 'alerted' }
+  /** The controller has answered a heartbeat. */
+  | { readonly type: 'renewed' }
 
 export type HealthEffect =
   | { readonly type: 'probe'; readonly id: number; readonly alerts: boolean; readonly isPadded: boolean }
+  /** Give up the probe in progress, and its connection. */
+  | { readonly type: 'reconnect'; readonly id: number }
   /** Send a heartbeat with the report now. */
   | { readonly type: 'report' }
   /** Make the clients of partitions with at least this Mobility look up their leaders and coordinators again. */
@@ -54,17 +62,13 @@ export type Standing = 'connected' | 'isolated' | 'deposed'
 /** Idle fetches return every 500 ms, so a shorter silence is normal. At this point, the peer is probed. */
 const OVERDUE_MS: Millis = 750
 const ALERT_MS: Millis = 1000
-/** The interval of reports while a broker is demoted. */
-const DEMOTION_REPORT_MS: Millis = 1000
 /** A peak is remembered for one to two such periods. */
 const PEAK_PERIOD_MS: Millis = 2500
 /**
  * An isolated broker cannot know whether the others have failed or it is cut off from them. So it keeps serving, but
- * makes its clients reconnect, which lets them find any new leader. It does so often at first, and then rarely,
- * because librdkafka waits up to ten seconds between repeated reconnects. By the late rounds, a session has expired.
+ * makes its clients reconnect, which lets them find any new leader. The pauses grow, as those of the clients do.
  */
-const EARLY_ROUNDS_MS: readonly Millis[] = [0, 1000, 2000, 3000, 4000, 6000]
-const LATE_ROUNDS = { firstMs: 8000, intervalMs: 10_000 }
+const DISMISSALS = doubling(1000, 10_000)
 
 /** A duration, with its highest value of the last few seconds. */
 class Gauge {
@@ -106,6 +110,9 @@ export class PeerHealth {
   standing: Standing = 'connected'
   /** By the peers' latest answers, the partitions with at least this Mobility have other leaders. */
   #movedMobility: number = Infinity
+  /** By the time that has passed in isolation, those with at least this Mobility may have. */
+  #doubtedMobility: number = Infinity
+  readonly #dismissals = new BackOff(DISMISSALS)
   readonly #nodeId: number
   readonly #peers = new Map<number, PeerState>()
   readonly #ownLag = new Gauge()
@@ -115,7 +122,8 @@ export class PeerHealth {
   #now: Millis = 0
   #heardAt: Millis = 0
   #alertedAt: Millis = -Infinity
-  #standingSince: Millis = 0
+  #renewedAt: Millis = 0
+  #dismissAt: Millis = 0
   /** The first and the last of a series of answers that call this broker deposed. */
   #deposedSince: Millis = Infinity
   #deposedAt: Millis = -Infinity
@@ -143,13 +151,13 @@ export class PeerHealth {
 
   /** Whether a write to a partition of this Mobility would be lost, or could only time out. */
   refusesWrite(mobility: number, needsFollowers: boolean): boolean {
-    if (mobility >= this.#movedMobility) return true
-    return needsFollowers && this.standing === 'isolated' && mobility === Mobility.AT_DEMOTION
+    return mobility >= this.#movedMobility || (needsFollowers && mobility >= this.#doubtedMobility)
   }
 
   step(event: HealthEvent): readonly HealthEffect[] {
     if (event.type === 'tick') return this.#tick(event)
     if (event.type === 'alerted') this.#alertedAt = this.#now
+    else if (event.type === 'renewed') this.#renewedAt = this.#now
     else this.#onProbed(event)
     return []
   }
@@ -185,6 +193,11 @@ export class PeerHealth {
 
     const effects = this.#updateStanding(tick)
     for (const [id, peer] of this.#peers) {
+      // TCP may wait for seconds after a fault has ended. Only a new connection shows that the fault still goes on.
+      if (peer.silence.ms === LASTING_MS - TICK_MS) {
+        effects.push({ type: 'reconnect', id })
+        peer.probe = 'none'
+      }
       const isOverdue = Math.max(peer.silence.ms, peer.withoutFetchMs) >= OVERDUE_MS
       const isDue = alerts || peer.isSuspect || isOverdue || this.#deposedSince !== Infinity
       if (!isDue || peer.probe === 'pending') continue
@@ -193,8 +206,7 @@ export class PeerHealth {
       effects.push({ type: 'probe', id, alerts, isPadded: isSuspect(id) })
     }
 
-    const isRoutine = demotedId !== -1 && now % DEMOTION_REPORT_MS === 0
-    if (alerts || isRoutine || now - this.#alertedAt <= ALERT_MS) effects.push({ type: 'report' })
+    if (alerts || demotedId !== -1 || now - this.#alertedAt <= ALERT_MS) effects.push({ type: 'report' })
     return effects
   }
 
@@ -221,27 +233,31 @@ export class PeerHealth {
     const effects: HealthEffect[] = []
     if (standing !== this.standing) {
       this.standing = standing
-      this.#standingSince = this.#now
+      this.#dismissAt = this.#now
+      this.#dismissals.reset()
       effects.push({ type: 'standing', standing })
     }
 
-    const mobility = this.#mobilityToDismiss
-    if (mobility !== null) effects.push({ type: 'dismissClients', mobility })
+    const mobility = this.#hasExpired(tick) ? Mobility.AT_FENCING : Mobility.AT_DEMOTION
+    this.#doubtedMobility = standing === 'isolated' ? mobility : Infinity
+    if (standing === 'deposed') effects.push({ type: 'dismissClients', mobility: this.#movedMobility })
+    else if (standing === 'isolated' && this.#now >= this.#dismissAt) {
+      this.#dismissAt = this.#now + this.#dismissals.next()
+      effects.push({ type: 'dismissClients', mobility })
+    }
     return effects
   }
 
-  get #mobilityToDismiss(): number | null {
-    if (this.standing !== 'isolated') return this.standing === 'deposed' ? this.#movedMobility : null
-    const ageMs = this.#now - this.#standingSince
-    if (EARLY_ROUNDS_MS.includes(ageMs)) return Mobility.AT_DEMOTION
-    return ageMs % LATE_ROUNDS.intervalMs === LATE_ROUNDS.firstMs ? Mobility.AT_FENCING : null
+  #hasExpired({ sessionMs }: HealthTick): boolean {
+    return this.#now - this.#renewedAt > sessionMs
   }
 
-  #findStanding({ peers, demotedId, timeoutMs }: HealthTick): Standing {
-    // A broker that knows of its demotion answers with errors that name the new leaders.
-    if (demotedId === this.#nodeId) return 'connected'
+  #findStanding(tick: HealthTick): Standing {
+    const { peers, timeoutMs, isFastFailover } = tick
     // Wait for a second answer, because the metadata usually arrives meanwhile.
     if (this.#deposedAt > this.#deposedSince) return 'deposed'
+    // Without fast failover, nobody takes the leaderships of a broker that has a session.
+    if (!isFastFailover && !this.#hasExpired(tick)) return 'connected'
     if (this.#now - this.#heardAt < timeoutMs || peers.some(({ fetches }) => fetches === 'flowing')) return 'connected'
 
     // A peer that has closed our connections and refuses new ones has stopped, and so has not taken over. A firewall

@@ -1,11 +1,12 @@
+import type { BrokerHeartbeatResponse } from '#protocol/messages/broker-heartbeat.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
-import { INTERNAL_TOPICS } from '../../controller/internal-topics.js'
+import { INTERNAL_TOPICS, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
 import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
-import { allowsDemotion, Mobility, sickTimeoutOf } from '../../metadata/demotion.js'
+import { allowsDemotion, demotionIn, isFastFailover, Mobility, sickTimeoutOf } from '../../metadata/demotion.js'
 import type { MetadataImage } from '../../metadata/image.js'
-import type { HealthReport } from '../../metadata/registration/health-tag.js'
-import type { BrokerClients } from '../../peers/broker-clients.js'
+import { HAND_OVER_TAG, type HealthReport } from '../../metadata/registration/health-tag.js'
+import type { ConnectedBrokers } from '../../peers/broker-clients.js'
 import { isConnectionRefused } from '../../peers/versioned-peer.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import { Ticker } from '../../runtime/ticker.js'
@@ -18,6 +19,8 @@ import { PROBE_ANSWER_TAG, PROBE_TAG, type Probe, type ProbeAnswer } from './pro
 export interface DismissalRound {
   /** Whether other brokers have certainly taken over. */
   readonly isDeposed: boolean
+  /** Whether producers with acks=0 stay, because this broker may still be the place that keeps their records. */
+  readonly sparesAcksNone: boolean
   /** The partitions with at least this Mobility are affected. */
   readonly mobility: number
   /** The internal topics in which this broker leads such a partition. Only their coordinators can move. */
@@ -31,7 +34,7 @@ export interface PeerWatchParts {
   readonly replicas: ReplicaManager
   readonly watches: Pick<DirectoryWatches, 'of'>
   /** Connections that carry only probes. */
-  readonly probes: BrokerClients
+  readonly probes: Pick<ConnectedBrokers, 'call' | 'reset' | 'close'>
   /** Whether transactions wait for a broker. */
   readonly isAwaited: (brokerId: number) => boolean
   readonly sendHeartbeat: () => void
@@ -41,8 +44,6 @@ export interface PeerWatchParts {
 
 /** More than a jumbo frame. */
 const PADDING_BYTES = 10_000
-/** A disk that has made no progress for this long is probably about to count as stalled. */
-const HANGING_MS = { from: 1400, to: 2250 }
 
 const STANDING_TEXTS: Readonly<Record<Standing, string>> = {
   connected: 'this broker no longer sends its clients away',
@@ -84,7 +85,7 @@ export class PeerWatch implements MetadataSubscriber {
     this.#setRunning(isInCluster && this.#timeoutMs !== Infinity)
   }
 
-  /** Whether a demotion may have given a partition another leader, without this broker's metadata showing it. */
+  /** Whether the controller may have given a partition another leader, without this broker's metadata showing it. */
   mayBeReplaced(topic: string, index: number): boolean {
     const partition = this.#parts.replicas.topics.byName(topic)?.hosted[index]
     if (this.#health === null || partition === undefined || partition.mobility === Mobility.NEVER) return false
@@ -92,15 +93,20 @@ export class PeerWatch implements MetadataSubscriber {
   }
 
   /**
-   * If this broker refuses the clients of one of its coordinators, returns the broker that the controller elects in its
-   * place. If that is wrong, the client gets NOT_COORDINATOR there, as it would here.
+   * Whether this broker would send the clients of one of its coordinators away, so that they should ask another broker
+   * for it. An isolated broker still names itself for groups, whose offsets it can serve.
    */
-  successorOf(topic: string, index: number, needsFollowers: boolean): number | undefined {
-    const { topics, nodeId } = this.#parts.replicas
-    const partition = topics.byName(topic)?.hosted[index]
-    if (partition?.isLeader !== true || !this.#health?.refusesWrite(partition.mobility, needsFollowers))
-      return undefined
-    return partition.replicas.find(id => id !== nodeId && partition.isr.includes(id))
+  refusesCoordinator(topic: string, index: number): boolean {
+    const partition = this.#parts.replicas.topics.byName(topic)?.hosted[index]
+    return (
+      partition?.isLeader === true &&
+      this.#health?.refusesWrite(partition.mobility, topic === TRANSACTION_TOPIC) === true
+    )
+  }
+
+  onHeartbeat(response: BrokerHeartbeatResponse): void {
+    this.#health?.step({ type: 'renewed' })
+    this.#parts.replicas.cluster?.handOver?.setAsked(HAND_OVER_TAG.isIn(response))
   }
 
   /** Returns the report for the next heartbeat, or null if this broker watches nobody. */
@@ -114,14 +120,17 @@ export class PeerWatch implements MetadataSubscriber {
       timeoutMs: Math.min(this.#timeoutMs, 2 ** 31 - 1),
       minInsyncReplicas: this.#parts.config().get('min.insync.replicas'),
       isHandingOver: this.#isHandingOver,
+      isFastFailover: isFastFailover(this.#parts.config()),
     }
   }
 
   answer({ brokerId, alerts }: Probe): ProbeAnswer {
     if (alerts) this.#health?.step({ type: 'alerted' })
-    const { image, demotedId } = this.#parts.replicas
+    const { image } = this.#parts.replicas
     const isFenced = image?.cluster.broker(brokerId)?.fenced === true
-    return { deposedAtOffset: isFenced || demotedId === brokerId ? image!.offset : -1, isFenced }
+    const demotion = image === null ? null : demotionIn(image)
+    const isReplaced = demotion?.brokerId === brokerId && !demotion.keepsLeaders
+    return { deposedAtOffset: isFenced || isReplaced ? image!.offset : -1, isFenced }
   }
 
   close(): void {
@@ -145,25 +154,27 @@ export class PeerWatch implements MetadataSubscriber {
 
   readonly #onFollowerServed = (followerId: number, bytes: number): void => {
     this.#fetchedIds.add(followerId)
-    if (bytes > 0) this.#waits.onSent(followerId, bytes)
+    this.#waits.onSent(followerId, bytes)
   }
 
   /**
-   * Whether HandOver deals with this broker's lagging replicas. We wait long for that only if it would spare other
-   * directories, or if the user has chosen its timeout.
+   * Whether HandOver deals with this broker's lagging replicas. A stall that is only about to be noticed counts if
+   * waiting for that would spare other directories, or if the user has chosen its timeout.
    */
   get #isHandingOver(): boolean {
     const { replicas, watches, config } = this.#parts
     const isAwaited = replicas.directories.length > 1 || config().effective.has('log.dir.stall.timeout.ms')
-    const isHanging = (ms: Millis): boolean => ms >= HANGING_MS.from && (isAwaited || ms < HANGING_MS.to)
     const hasStall = replicas.directories
       .map(directory => watches.of(directory))
-      .some(({ state, withoutProgressMs }) => state === 'stalled' || isHanging(withoutProgressMs))
+      .some(
+        ({ state, withoutProgressMs }) =>
+          state === 'stalled' || (isAwaited && withoutProgressMs >= this.#timeoutMs / 2),
+      )
     return hasStall || replicas.repairs.damaged().length > 0
   }
 
   #tick(pauseMs: Millis): void {
-    const { replicas, watches, sendHeartbeat } = this.#parts
+    const { replicas, watches, sendHeartbeat, config, probes } = this.#parts
     let diskMs = 0
     for (const directory of replicas.directories) {
       const { state, waitMs } = watches.of(directory)
@@ -176,8 +187,14 @@ export class PeerWatch implements MetadataSubscriber {
     const { demotedId } = replicas
     const [peers, timeoutMs] = [this.#samplePeers(), this.#timeoutMs]
     const lagMs = this.#waits.tick(replicas.now(), timeoutMs)
-    for (const effect of health.step({ type: 'tick', peers, lagMs, diskMs, pauseMs, demotedId, timeoutMs })) {
+    const configs = {
+      timeoutMs,
+      isFastFailover: isFastFailover(config()),
+      sessionMs: config().get('broker.session.timeout.ms'),
+    }
+    for (const effect of health.step({ type: 'tick', peers, lagMs, diskMs, pauseMs, demotedId, ...configs })) {
       if (effect.type === 'probe') void this.#probe(health, effect)
+      else if (effect.type === 'reconnect') probes.reset(effect.id)
       else if (effect.type === 'report') sendHeartbeat()
       else if (effect.type === 'dismissClients') this.#dismissClients(health.standing, effect.mobility)
       else this.#enter(effect.standing)
@@ -211,7 +228,7 @@ export class PeerWatch implements MetadataSubscriber {
     try {
       const response = await probes.call(id, DescribeLogDirs, 2, { topics: [], ...PROBE_TAG.write(probe) })
       const { deposedAtOffset = -1, isFenced = false } = PROBE_ANSWER_TAG.read(response) ?? {}
-      const isNews = deposedAtOffset > replicas.image!.offset && replicas.demotedId !== replicas.nodeId
+      const isNews = deposedAtOffset > replicas.image!.offset && (isFenced || replicas.demotedId !== replicas.nodeId)
       const news = isFenced ? 'fenced' : 'demoted'
       health.step({ type: 'probed', id, outcome: isNews ? news : 'answered' })
     } catch (error) {
@@ -220,13 +237,14 @@ export class PeerWatch implements MetadataSubscriber {
   }
 
   #dismissClients(standing: Standing, mobility: number): void {
-    const { replicas, dismissClients } = this.#parts
+    const { replicas, dismissClients, config } = this.#parts
     const coordinatorTopics = INTERNAL_TOPICS.filter(name =>
       replicas.topics
         .byName(name)
         ?.hosted.some(partition => partition?.isLeader === true && partition.mobility >= mobility),
     )
-    dismissClients({ isDeposed: standing === 'deposed', mobility, coordinatorTopics })
+    const isDeposed = standing === 'deposed'
+    dismissClients({ isDeposed, sparesAcksNone: !isDeposed && !isFastFailover(config()), mobility, coordinatorTopics })
   }
 
   #enter(standing: Standing): void {

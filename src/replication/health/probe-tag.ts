@@ -20,7 +20,7 @@ const ProbeAnswerMessage = message({
   versions: '0',
   flexible: '0+',
   fields: {
-    /** The offset of the receiver's metadata if that shows the sender as demoted or fenced; otherwise -1. */
+    /** The offset of the receiver's metadata if that shows the sender as fenced or replaced; otherwise -1. */
     deposedAtOffset: int64,
     isFenced: bool,
   },

@@ -1,13 +1,17 @@
 import { type Hold, nextHoldMs } from '../../base/hold.js'
+import { LASTING_MS } from '../../metadata/demotion.js'
 import type { Millis } from '../../runtime/ports.js'
 
 /**
  * What the replicas of a log directory should do:
  * - out: leave their ISRs, because the directory cannot serve them;
- * - held: stay away for a while, because the directory may stall again;
+ * - held: stay away for a while, because the directory has stalled repeatedly;
  * - in: serve.
  */
 export type ServingState = 'out' | 'held' | 'in'
+
+/** Whether a leader that is `out` stays for now, leaves once its followers have its records, or leaves at once. */
+export type Urgency = 'none' | 'lasting' | 'forced'
 
 export interface ServingStatesParts<Directory> {
   /** The directories of `log.dirs`. */
@@ -15,6 +19,10 @@ export interface ServingStatesParts<Directory> {
   readonly metadata: Directory
   /** Returns the time at which a directory stalled, or Infinity if it is not stalled. */
   readonly stalledAt: (directory: Directory) => Millis
+  /** How long a stalled directory has had its fault, or 0 if it responds at the moment. */
+  readonly stuckMs: (directory: Directory) => Millis
+  /** The time after which fast failover forces the leaders of a stalled directory out; Infinity if it is off. */
+  readonly forcedMs: () => Millis
   /** Whether metadata updates are blocked by the metadata disk. Early in a stall, they continue in memory. */
   readonly metadataWaitsForDisk: () => boolean
   /** `broker.session.timeout.ms` */
@@ -56,6 +64,13 @@ export class ServingStates<Directory extends { readonly offline: Error | null }>
     const until = this.#holds.get(directory)?.until ?? -Infinity
     if (until === Infinity) return 'out'
     return this.#now < until ? 'held' : 'in'
+  }
+
+  urgencyOf(directory: Directory): Urgency {
+    if (this.of(directory) !== 'out') return 'none'
+    const stuckMs = this.#parts.stuckMs(directory)
+    if (stuckMs >= this.#parts.forcedMs()) return 'forced'
+    return stuckMs >= LASTING_MS || this.cannotServe ? 'lasting' : 'none'
   }
 
   update(now: Millis): void {

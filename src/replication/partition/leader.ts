@@ -4,6 +4,7 @@ import type { PartitionImage } from '../../metadata/image.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { BrokerView } from '../broker-view.js'
 import { type IsrProposal, IsrState } from './isr.js'
+import { Succession } from './succession.js'
 
 /** What a leader knows about a follower. */
 export interface FollowerState {
@@ -55,6 +56,7 @@ export interface LeaderOptions {
  */
 export class LeaderState {
   readonly isr: IsrState
+  readonly succession: Succession
   readonly #nodeId: number
   readonly #lagMsMax: Millis
   readonly #brokers: BrokerView
@@ -77,6 +79,7 @@ export class LeaderState {
     this.isr = new IsrState(image.isr, image.leaderEpoch, image.partitionEpoch)
     this.#minInsyncReplicas = options.minInsyncReplicas
     this.#inheritedEnd = options.inheritedEnd ?? 0
+    this.succession = new Succession(this.#inheritedEnd)
     this.#epochWithoutElr = image.elr?.length === 0 ? image.partitionEpoch : null
     this.#alignFollowers(now)
   }
@@ -98,6 +101,7 @@ export class LeaderState {
    */
   renew(image: LeaderMetadata, leaderEnd: number, now: Millis): void {
     if (image.leaderEpoch !== this.isr.leaderEpoch + 1) this.#followers.clear()
+    this.succession.release()
     this.update(image, now)
     for (const [id, state] of this.#followers) {
       const isInSync = this.isr.has(id)
@@ -251,11 +255,12 @@ export class LeaderState {
 
   /**
    * Proposes to add a follower to the ISR. Returns null if the follower is already in the ISR, is not eligible, or has
-   * not reached both the high watermark and `epochStart`. Also returns null while another ISR change is pending.
+   * not reached both the high watermark and `epochStart`. Also returns null while another ISR change is pending,
+   * and during a hand-over, because the new member could be elected without the records that the others have.
    */
   expand(id: number, highWatermark: number, epochStart: number): IsrProposal | null {
     const { isr } = this
-    if (isr.pending !== null || isr.has(id)) return null
+    if (isr.pending !== null || isr.has(id) || this.succession.hold !== null) return null
     const state = this.#followers.get(id)
     if (state === undefined || state.logEndOffset < highWatermark || state.logEndOffset < epochStart) return null
     if (!this.#isEligible(id, state)) return null

@@ -421,6 +421,7 @@ export class ProduceHandler {
 
   #turnsAway({ channel }: RawRequest, { mobility }: Partition): boolean {
     channel.noteMobility?.(mobility)
+    if (this.#request.acks === ACKS_NONE) channel.hasAcksNone = true
     if (this.#options.refusesWrite?.(mobility, this.#request.acks === ACKS_ALL) !== true) return false
     channel.isDismissed = true
     return true
@@ -485,6 +486,8 @@ export class ProduceHandler {
     }
 
     try {
+      const { succession } = partition.leader!
+      if (acks === ACKS_NONE) succession.onAcksNone(0, this.#options.clock.now())
       if (this.#skips(raw, i, partition)) return
       const records = findings?.records.get(i)
       const checked = records !== undefined && records.policy === partition.appender.policy ? records.checked : null
@@ -502,6 +505,8 @@ export class ProduceHandler {
       )
 
       const end = info.lastOffset + 1
+      if (acks === ACKS_LEADER) succession.onAcksLeader(end)
+      else if (acks === ACKS_NONE) succession.onAcksNone(end, this.#options.clock.now())
       partition.topic.traffic.produces++
       pending.results.set(i, ErrorCode.NONE, info.baseOffset, info.logAppendTimeMs, info.logStartOffset)
       pending.partitions[i] = partition
@@ -516,11 +521,11 @@ export class ProduceHandler {
     }
   }
 
-  /** Skips the batch if its log is not ready, or if an earlier batch of its partition was skipped. */
+  /** Skips the batch if its log is not ready, if a hand-over holds writes, or if an earlier batch of its partition was skipped. */
   #skips(raw: RawRequest, i: number, partition: Partition): boolean {
     const pending = this.#pending
     if (pending.skipped?.has(partition) !== true) {
-      const preparing = prepareAppend(partition.log)
+      const preparing = partition.leader!.succession.hold?.promise ?? prepareAppend(partition.log)
       if (preparing === null) return false
       pending.skipped ??= new DirectoryWait(this.#options, raw.channel)
       pending.skipped.add(partition, preparing)

@@ -218,7 +218,7 @@ export class Repairs {
     // A Kafka leader would put the replica back into the ISR, although it is handed over.
     if (!partition.isLeaderAccounting || !metadataAllows(metadata.features.metadataVersion, 'directoryAssignment'))
       return false
-    return mayLeave({ nodeId, cluster: metadata.cluster, image, config: partition.config }, false)
+    return mayLeave({ nodeId, cluster: metadata.cluster, image, config: partition.config })
   }
 
   #refetch(partition: Partition): void {

@@ -1,8 +1,8 @@
 /** Reports the broker that the controller has demoted, and keeps that broker from delaying or misleading the doctor. */
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
-import { sortedBy, unique } from '../../base/lists.js'
+import { sortedBy } from '../../base/lists.js'
 import { DEMOTION_REQUEST, describedDemotion, prevailingDemotion } from '../../kafka-client/admin/brokers.js'
-import { DEMOTION_OPTION, type Demotion, describeEvidence, parseDemotion } from '../../metadata/demotion.js'
+import { DEMOTION_OPTION, type Demotion, describeEvidence, parseDemotion, peersIn } from '../../metadata/demotion.js'
 import { type Address, addressText } from '../../runtime/host-addresses.js'
 import { withTimeout } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
@@ -97,13 +97,8 @@ export function chooseHealthyLink(brokers: readonly VisitedBroker[], demotion: D
   return sortedBy(healthy, ({ nodeId }) => Number(involved.includes(nodeId)))[0]?.link ?? null
 }
 
-/** The other brokers that the evidence names. */
-function peersIn({ brokerId, evidence }: Demotion): number[] {
-  return unique(evidence.flatMap(({ from, to }) => [from, to])).filter(id => id !== brokerId)
-}
-
 export function demotionFinding(demotion: Demotion, state: 'responding' | 'silent' | 'fenced'): Finding {
-  const { brokerId, holdMs, evidence, diskMs } = demotion
+  const { brokerId, holdMs, evidence, diskMs, keepsLeaders } = demotion
   const peers = peersIn(demotion)
   const isOwnDisk = evidence.some(({ from, to }) => from === to)
   const mayBeLink = peers.length === 1 && !isOwnDisk && state !== 'silent'
@@ -114,14 +109,18 @@ export function demotionFinding(demotion: Demotion, state: 'responding' | 'silen
   const network = `the network and firewalls between it and ${mayBeLink ? `broker ${peers[0]}` : 'the other brokers'}`
   const suspectsDisk = isOwnDisk || (diskMs > 0 && evidence.every(({ kind }) => kind === 'lag'))
   const places = suspectsDisk ? [disks, network] : [network, disks]
+  const effect = keepsLeaders
+    ? 'it has left the ISRs that can spare it. If the fault lasts, it hands over each leadership that can move without loss'
+    : 'it has lost its leaderships and left the ISRs, wherever other replicas can take over'
+  const healthy = holdMs === 0 ? 'is healthy' : `has been healthy for ${ageText(holdMs)}`
   return newWarning('broker-sick', {
     problem:
       `${subject} is sick: ${firstFew(describeEvidence(demotion)).join('; ')}. The controller has demoted broker ` +
-      `${brokerId}: it has lost its leaderships and left the ISRs, wherever other replicas can take over.${now}`,
+      `${brokerId}: ${effect}.${now}`,
     fix:
       `${state === 'responding' ? 'Read the log of' : 'Check the machine and the process of'} broker ${brokerId}. ` +
-      `Check ${places.join(', then ')}. Keep the other brokers running. Broker ${brokerId} is readmitted when it has ` +
-      `been healthy for ${ageText(holdMs)}, or has restarted. See docs/operate/sick-brokers.md.` +
+      `Check ${places.join(', then ')}. Keep the other brokers running. Broker ${brokerId} is readmitted when it ` +
+      `${healthy}, or has restarted. See docs/operate/sick-brokers.md.` +
       (state === 'fenced' ? ' If it is gone for good:' : ''),
     commands: state === 'fenced' ? [`ottla cluster remove ${brokerId}`] : [],
   })

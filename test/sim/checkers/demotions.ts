@@ -8,6 +8,7 @@ const MIN_ISR = 'min.insync.replicas'
 
 interface ChangedPartition {
   readonly topic: string
+  readonly name: string
   readonly before: PartitionImage
   readonly after: PartitionImage
   /** Describes the change for a violation. */
@@ -21,8 +22,9 @@ export function* leaderOrIsrChanges(delta: MetadataDelta): Iterable<ChangedParti
     for (const index of change.partitions) {
       const { before, after } = partitionChange(change, index)
       if (before === null || after === null || describe(before) === describe(after)) continue
-      const text = `${change.name}-${index} changes from ${describe(before)} to ${describe(after)}`
-      yield { topic: change.name, before, after, text }
+      const name = `${change.name}-${index}`
+      const text = `${name} changes from ${describe(before)} to ${describe(after)}`
+      yield { topic: change.name, name, before, after, text }
     }
   }
 }
@@ -54,7 +56,7 @@ export class DemotionChecker {
     for (const { topic, before, after, text } of leaderOrIsrChanges(delta)) {
       const isMoved = String([after.replicas, after.directories]) !== String([before.replicas, before.directories])
       if (isMoved || after.partitionEpoch > before.partitionEpoch + 1) continue
-      const isRemoved = before.isr.includes(brokerId) && !after.isr.includes(brokerId)
+      const isRemoved = before.isr.some(id => !after.isr.includes(id))
       const isTooSmall = isRemoved && after.isr.length < Math.max(2, this.#minIsrOf(topic))
       const isUnclean = before.leader === brokerId && !before.isr.includes(after.leader)
       if (isTooSmall || isUnclean) throw new Violation(`a demotion is clean: node ${brokerId} is demoted, and ${text}`)

@@ -116,7 +116,7 @@ export const IO_MUTANTS: readonly Mutant[] = [
     put: 'return image.leader !== nodeId &&',
     nodes: 3,
     io: 'queued',
-    breaks: 'leaderships leave a stalled directory and return',
+    breaks: 'replicas leave a stalled directory and return',
     focus: DRILL,
   },
   {

@@ -33,6 +33,8 @@ export interface Condition {
   readonly isErratic?: true
   /** The victim may be unable to send its clients away, so they need timeouts of their own. */
   readonly isMute?: (victim: SimNode) => boolean
+  /** The controller still hears the victim, so the victim can hand over its leaderships before its session expires. */
+  readonly isHeard?: true
   /** The longest pause of a writer, if the usual limit cannot hold. */
   readonly writePauseMs?: Millis
   /** The role that the victim must have. */
@@ -41,8 +43,8 @@ export interface Condition {
 }
 
 export const CONDITIONS: Readonly<Record<string, Condition>> = {
-  'port-dropped': { role: 'broker', begin: scene => drop(scene, flow => isInbound(scene, flow, BROKER_PORT)) },
-  'port-refused': { role: 'broker', begin: refuseBrokerPort },
+  'port-dropped': { role: 'broker', isHeard: true, begin: scene => drop(scene, flow => isInbound(scene, flow, BROKER_PORT)) },
+  'port-refused': { role: 'broker', isHeard: true, begin: refuseBrokerPort },
   'controller-port-dropped': {
     role: 'controller',
     begin: scene => drop(scene, flow => isInbound(scene, flow, CONTROLLER_PORT)),
@@ -67,6 +69,7 @@ export const CONDITIONS: Readonly<Record<string, Condition>> = {
   vanished: { isMute: () => true, begin: vanish },
   frozen: { isMute: () => true, begin: ({ victim, durationMs }) => victim.pause(durationMs) },
   'hung-disk': {
+    isHeard: true,
     isMute: appendsInline,
     begin: scene => dataDevice(scene).stall(scene.durationMs, scene.random.pick([0, 3000])),
   },

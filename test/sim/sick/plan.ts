@@ -8,6 +8,13 @@ export const PROBE_TOPIC = 'probe'
 /** Nobody writes to this topic. Its ISR cannot spare a replica, so a demotion must not shrink it. */
 export const TIGHT_TOPIC = 'tight'
 
+/** The producers of this topic use acks=0 or acks=1. */
+export const LOOSE_TOPIC = 'loose'
+/** A fault of at most this length moves no leader. */
+export const SHORT_MS = 5000
+
+const FAST_FAILOVER = Object.entries({ 'sick.broker.timeout.ms': '2000', 'log.dir.stall.timeout.ms': '2000' })
+
 /** All timers keep their defaults. */
 const OPTIONS = Object.entries({
   'min.insync.replicas': '2',
@@ -22,6 +29,7 @@ const OPTIONS = Object.entries({
 export interface SickPlan extends Plan {
   /** A key of CONDITIONS. It lasts for `safetyMs`. */
   readonly condition: string
+  readonly isFastFailover: boolean
 }
 
 interface Choices {
@@ -39,20 +47,24 @@ export function drawSickPlan(seed: number, condition: string, choices: Choices):
   const all = Array.from({ length: nodes }, (_, index) => index + 1)
   const controllerIds = random.pick([all, all, [1, 2, 3], [nodes + 1, nodes + 2, nodes + 3]])
   const mode = random.pick(['adaptive', 'queued'] as const)
+  const shortMs = Math.min(SHORT_MS, 2000 + random.below(5000))
+  const lastingMs = SHORT_MS + random.below(11_000)
   // A few faults outlast replica.lag.time.max.ms, and many outlast a broker's session.
-  const drawnMs = random.below(16) === 0 ? 50_000 : random.pick([5000, 11_000]) + random.below(3000)
+  const drawnMs = random.below(16) === 0 ? 50_000 : random.pick([shortMs, shortMs, lastingMs, lastingMs, lastingMs])
+  const isFastFailover = random.below(4) === 0
   const io = (choices.io ?? 'mixed') === 'mixed' ? mode : choices.io!
   return {
     condition: condition === 'yes' ? CONDITION_NAMES[seed % CONDITION_NAMES.length]! : condition,
+    isFastFailover,
     safetyMs: choices.safetyMs ?? drawnMs,
     nodes,
     controllerIds,
     initialVoters: random.pick([null, controllerIds.length]),
-    options: new Map(OPTIONS),
+    options: new Map([...OPTIONS, ...(isFastFailover ? FAST_FAILOVER : [])]),
     directories: ['/data'],
     metadataDirectory: random.pick(['/data', '/data', '/meta']),
     io: drawIo(seed, Math.max(nodes, ...controllerIds), io, false),
-    topics: [topic(PROBE_TOPIC, nodes, 3, 2), random.pick([topic(TIGHT_TOPIC, 1, 3, 3), topic(TIGHT_TOPIC, 1, 2, 1)])],
+    topics: [topic(PROBE_TOPIC, nodes, 3, 2), topic(LOOSE_TOPIC, nodes, 3, 2), random.pick([topic(TIGHT_TOPIC, 1, 3, 3), topic(TIGHT_TOPIC, 1, 2, 1)])],
     transactions: { inputPartitions: 0, outputPartitions: 0, processors: [], isFlushed: false, options: new Map() },
     racks: 0,
     isFlushed: false,

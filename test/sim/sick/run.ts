@@ -10,8 +10,9 @@ import { until } from '../client/until.js'
 import { startNodes } from '../life-cycle.js'
 import type { SimNode } from '../node.js'
 import type { World } from '../world.js'
+import { AcceptedRecords } from './accepted-records.js'
 import { CONDITIONS, type Condition, heal, type Scene } from './conditions.js'
-import { PROBE_TOPIC, type SickPlan, TIGHT_TOPIC } from './plan.js'
+import { LOOSE_TOPIC, PROBE_TOPIC, SHORT_MS, type SickPlan, TIGHT_TOPIC } from './plan.js'
 import { type Attempt, administrator, committer, consumer, probeClient, transactor, writer } from './probes.js'
 import { type Probe, ProgressChecker } from './progress.js'
 
@@ -21,10 +22,13 @@ const GIVE_UP_MS = 1000
 const PATIENT_MS = 30_000
 /** The longest pause of a writer: the verdict, the next metadata, and one last request to the old leader. */
 const WRITE_PAUSE_MS = 3600
+/** The same without fast failover if the leader is sick: until it hands over, or else until its session has expired. */
+const HAND_OVER_PAUSE_MS = 8000
+const FENCING_PAUSE_MS = 11_500
 /** A writer may pause this much longer if the quorum must elect a leader first. */
 const ELECTION_MS = 800
-/** The longest pause of the other clients. */
-const CLIENT_PAUSE_MS = 10_000
+/** The longest pause of the other clients, with and without fast failover. */
+const CLIENT_PAUSE_MS = { fast: 10_000, usual: 15_000 }
 /** The longest time for the cluster to become whole. A broker that has relapsed must be healthy for a while first. */
 const SETTLE_MS = 60_000
 
@@ -36,8 +40,8 @@ export class SickRun {
   readonly #world: World
   readonly #plan: SickPlan
   readonly #condition: Condition
-  /** The brokers that were fenced while they were not demoted. */
-  readonly #onlyFencedIds = new Set<number>()
+  /** The writers with acks=0 or acks=1, by the names of their partitions. */
+  readonly #accepted = new Map<string, AcceptedRecords>()
   #director!: ClusterClient
   /** Names the fault and the cluster in violations. */
   #situation = 'before the fault'
@@ -66,7 +70,11 @@ export class SickRun {
     const hitsController = suspects.some(({ id }) => id === world.truth.leaderId)
     this.#situation = this.#describe(suspects)
     const progress = new ProgressChecker(world, this.#situation)
-    const writers = this.#startProbes(progress, scene, hitsController)
+    const writers = this.#startProbes(progress, scene, suspects, hitsController)
+    for (let index = 0; index < this.#plan.nodes; index++) {
+      const history = world.history.partition(LOOSE_TOPIC, index)
+      this.#accepted.set(history.name, new AcceptedRecords(world, history, scene.random.pick([0, 1, 1])))
+    }
     await this.#settle(() => (progress.isWarm ? this.#findDegraded() : 'not all clients work'))
     await clock.sleep(1000 + scene.random.below(2000))
 
@@ -80,7 +88,7 @@ export class SickRun {
     world.isHealed = true
     world.note('sim', 'the fault has ended')
     await this.#settle(() => this.#findDegraded())
-    await progress.stop()
+    await Promise.all([progress.stop(), ...[...this.#accepted.values()].map(records => records.stop())])
     const seconds = (Math.ceil(progress.longestPauseOf(writers) / 500) / 2).toFixed(1)
     world.coverage.count(`sick: ${condition}${hitsController ? ' of the controller' : ''}: pause up to ${seconds} s`)
     await this.#checkRecords()
@@ -98,17 +106,19 @@ export class SickRun {
   }
 
   #describe(suspects: readonly SimNode[]): string {
-    const { condition, safetyMs, nodes, controllerIds } = this.#plan
+    const { condition, safetyMs, nodes, controllerIds, isFastFailover } = this.#plan
     const fault = `${condition} of node ${suspects.map(({ id }) => id).join(' to ')} for ${safetyMs} ms`
-    return `${fault}; ${nodes} brokers; controller ${this.#world.truth.leaderId} of ${controllerIds}`
+    return `${fault}; ${nodes} brokers; controller ${this.#world.truth.leaderId} of ${controllerIds}${isFastFailover ? '; fast' : ''}`
   }
 
   /** Starts all clients, and returns the writers. */
-  #startProbes(progress: ProgressChecker, { victim }: Scene, hitsController: boolean): Probe[] {
+  #startProbes(progress: ProgressChecker, { victim }: Scene, suspects: readonly SimNode[], hitsController: boolean): Probe[] {
     const world = this.#world
+    const { isFastFailover } = this.#plan
+    const limitMs = isFastFailover ? CLIENT_PAUSE_MS.fast : CLIENT_PAUSE_MS.usual
     const scout = this.#startScout()
     const start = (client: ClusterClient, create: (client: ClusterClient) => Attempt, pace = {}): Probe => {
-      const probe = { client, attempt: create(client), intervalMs: 1500, limitMs: CLIENT_PAUSE_MS, ...pace }
+      const probe = { client, attempt: create(client), intervalMs: 1500, limitMs, ...pace }
       progress.start(probe)
       return probe
     }
@@ -123,10 +133,14 @@ export class SickRun {
     const timeoutMs = this.#condition.isMute?.(victim) ? GIVE_UP_MS : PATIENT_MS
     start(probeClient(world, 'consumer', timeoutMs), client => consumer(world, client, scout, consumed))
 
-    const limitMs = this.#condition.writePauseMs ?? WRITE_PAUSE_MS + (hitsController ? ELECTION_MS : 0)
-    return histories.map(history =>
-      start(hasty(history.name), client => writer(world, client, scout, history), { intervalMs: 400, limitMs }),
-    )
+    const { isHeard, isMute, isHiccup, writePauseMs = 0 } = this.#condition
+    const sickLeaderMs = isHeard && !isMute?.(victim) ? HAND_OVER_PAUSE_MS : FENCING_PAUSE_MS
+    return histories.map(history => {
+      const isLeaderSick = suspects.some(({ id }) => id === partitions[history.partition]!.leader)
+      const usualMs = isLeaderSick && !isFastFailover && !isHiccup ? sickLeaderMs : WRITE_PAUSE_MS
+      const pace = { intervalMs: 400, limitMs: Math.max(writePauseMs, usualMs + (hitsController ? ELECTION_MS : 0)) }
+      return start(hasty(history.name), client => writer(world, client, scout, history), pace)
+    })
   }
 
   /** Starts the client that asks one broker after the other for the leaders, without waiting for the responses. */
@@ -139,37 +153,38 @@ export class SickRun {
   }
 
   #checkChanges(delta: MetadataDelta, suspects: readonly SimNode[]): void {
-    for (const { id } of suspects) {
-      if (delta.brokers.get(id)?.after?.fenced && id !== this.#world.demotions.demotedId) this.#onlyFencedIds.add(id)
-    }
-
+    const { isFastFailover, safetyMs } = this.#plan
     const isHealthy = (nodeId: number) => !this.#condition.isErratic && !suspects.some(({ id }) => id === nodeId)
-    for (const { topic, before, after, text } of leaderOrIsrChanges(delta)) {
+    for (const { topic, name, before, after, text } of leaderOrIsrChanges(delta)) {
       this.#world.note('sim', text)
       const fail = (invariant: string) => this.#world.fail(new Violation(`${invariant}: ${text} (${this.#situation})`))
       if (this.#condition.isHiccup) fail('a hiccup moves nothing')
-      if (before.isr.some(id => isHealthy(id) && !after.isr.includes(id))) fail('healthy replicas stay in the ISR')
+      if (after.leader !== before.leader) {
+        // A machine that has lost its power registers again, perhaps without having been fenced.
+        const isTaken = delta.brokers.has(before.leader)
+        if (isTaken || isFastFailover) this.#accepted.get(name)?.excuse(before.leader)
+        else this.#world.coverage.count('sick: leadership given')
+        const hasDied = this.#world.nodes[before.leader - 1]!.incarnation > 1
+        if (safetyMs <= SHORT_MS && !isFastFailover && !hasDied) fail('a short fault moves no leader')
+      }
+      // A follower that cannot reach a sick leader may leave that leader's ISR.
+      const isLedBySick = !isFastFailover && suspects.some(({ id }) => id === before.leader)
+      if (!isLedBySick && before.isr.some(id => isHealthy(id) && !after.isr.includes(id))) fail('healthy replicas stay in the ISR')
       if (topic !== TIGHT_TOPIC && after.isr.length < 2) fail('one sick node stops nothing')
     }
   }
 
-  /** Describes a partition that lacks a replica in its ISR or its preferred leader, or returns null. */
+  /** Describes a partition that lacks a replica in its ISR, or returns null. */
   #findDegraded(): string | null {
     const { truth, nodes, demotions } = this.#world
     if (nodes.some(({ state }) => state !== 'up')) return 'not all nodes are up'
     for (const { name, partitions } of truth.image.topics.all()) {
       for (const [index, { leader, replicas, isr }] of partitions.entries()) {
-        const isLedWell = leader === replicas[0] || this.#awaitsBalancing(replicas[0]!)
-        if (isLedWell && isr.length === replicas.length) continue
+        if (isr.length === replicas.length) continue
         return `${name}-${index} has replicas ${replicas}, leader ${leader} and ISR ${isr}`
       }
     }
     return demotions.demotedId === null ? null : `node ${demotions.demotedId} is still demoted`
-  }
-
-  /** As in Kafka, a broker that was restarted or only fenced waits for leader.imbalance.check.interval.seconds. */
-  #awaitsBalancing(nodeId: number): boolean {
-    return this.#world.nodes[nodeId - 1]!.incarnation > 1 || this.#onlyFencedIds.has(nodeId)
   }
 
   /** Waits until `findProblem` returns null. */
@@ -195,11 +210,12 @@ export class SickRun {
       const read = (isolationLevel: number) =>
         until(client, client.clock.now() + SETTLE_MS, `cannot read ${history.name}`, () =>
           client
-            .refresh([PROBE_TOPIC])
-            .then(() => readAll(client, PROBE_TOPIC, history.partition, true, isolationLevel)),
+            .refresh([history.topic])
+            .then(() => readAll(client, history.topic, history.partition, true, isolationLevel)),
         )
       const { values, start } = await read(READ_UNCOMMITTED)
       history.checkAll(values, start)
+      this.#accepted.get(history.name)?.check(values.values())
       committed.set(history.name, (await read(READ_COMMITTED)).values)
     }
     world.transactions.expectWhole(committed)

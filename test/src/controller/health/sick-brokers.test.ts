@@ -5,6 +5,7 @@
  *   topic t 1,2,3 2,3 [NAME=VALUE] creates a topic with these replicas and configs
  *   2 reports silence:3=2000 disk=700
  *                                  sets what broker 2 reports from now on; `=0/1500` is a delay with an earlier peak
+ *                                  With `growing`, the delays go on. With `fast`, the broker has set its timeout
  *   2 is mute | is fenced | restarts | runs Kafka | catches up
  *   set NAME=VALUE | fail over | elect preferred
  *   wait 1000                      lets time pass, with four heartbeats a second
@@ -18,7 +19,7 @@ import { balanceLeaders } from '#src/controller/partitions/elect-leaders.js'
 import { DEMOTION_FEATURE, parseDemotion, storedDemotionText } from '#src/metadata/demotion.js'
 import { ResourceType } from '#src/metadata/image.js'
 import { configRecord } from '#src/metadata/image-to-records.js'
-import { HEALTH_REPORT_TAG, type HealthReport } from '#src/metadata/registration/health-tag.js'
+import { HAND_OVER_TAG, HEALTH_REPORT_TAG, type HealthReport } from '#src/metadata/registration/health-tag.js'
 import { registeredFeatures } from '#src/metadata/supported-features.js'
 import { placedTopic } from '../../../support/fixtures/new-topics.js'
 import { sourceFolder, testTranscripts } from '../../../support/transcript.js'
@@ -36,6 +37,7 @@ function parseReport(words: readonly string[]): HealthReport {
     diskMs: Number(disk),
     pauseMs: Number(pause),
     isHandingOver: words.includes('hand-over'),
+    isFastFailover: words.includes('fast'),
     delays: Object.entries(delays).map(([name, times]) => {
       const [kind, to] = name.split(':')
       const [ms, peakMs = ms] = times.split('/').map(Number)
@@ -47,7 +49,9 @@ function parseReport(words: readonly string[]): HealthReport {
 class Scene {
   #controller = new TestController()
   readonly #reports = new Map<number, HealthReport>()
-  readonly #shown = new Map<string, string>([['state', 'none']])
+  readonly #shown = new Map<string, string>([['state', 'none'], ['asked to hand over', 'nobody']])
+  readonly #growing = new Set<HealthReport>()
+  #askedId: number | null = null
 
   run(command: string): string[] {
     const [first, ...words] = command.split(' ')
@@ -71,8 +75,10 @@ class Scene {
   }
 
   #act(id: number, [verb, ...words]: readonly string[]): void {
-    if (verb === 'reports') this.#reports.set(id, parseReport(words))
-    else if (words[0] === 'fenced') this.#controller.heartbeat(id, { wantFence: true })
+    if (verb === 'reports') {
+      this.#reports.set(id, parseReport(words))
+      if (words.includes('growing')) this.#growing.add(this.#reports.get(id)!)
+    } else if (words[0] === 'fenced') this.#controller.heartbeat(id, { wantFence: true })
     else if (verb === 'is') this.#reports.delete(id)
     else if (verb === 'catches') this.#catchUp(id)
     else this.#start(id, verb === 'restarts')
@@ -102,11 +108,18 @@ class Scene {
     const lines: string[] = []
     for (let passedMs = 250; passedMs <= ms; passedMs += 250) {
       this.#controller.now += 250
-      for (const [id, report] of this.#reports) this.#controller.heartbeat(id, HEALTH_REPORT_TAG.write(report))
+      const isAsked = ([id, report]: [number, HealthReport]) =>
+        HAND_OVER_TAG.isIn(this.#controller.heartbeat(id, HEALTH_REPORT_TAG.write(this.#grow(report))))
+      this.#askedId = [...this.#reports].filter(isAsked)[0]?.[0] ?? null
       this.#controller.tick()
       lines.push(...this.#changes().map(line => `after ${passedMs} ms: ${line}`))
     }
     return lines.length === 0 ? ['no change'] : lines
+  }
+
+  #grow(report: HealthReport): HealthReport {
+    if (this.#growing.has(report)) for (const delay of report.delays) delay.peakMs = delay.ms += 250
+    return report
   }
 
   #changes(): string[] {
@@ -119,6 +132,7 @@ class Scene {
     const text = storedDemotionText(image)
     const demotion = parseDemotion(text)
     show('state', demotion === null ? (text ?? 'none') : `broker ${demotion.brokerId}, hold ${demotion.holdMs} ms`)
+    show('asked to hand over', this.#askedId === null ? 'nobody' : `broker ${this.#askedId}`)
     for (const { name, partitions } of image.topics.all()) {
       for (const [index, { leader, isr }] of partitions.entries())
         show(`${name}-${index}`, `leader ${leader}, ISR ${isr}`)

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DirectoryId } from '#src/metadata/directory-id.js'
 import type { ClusterImage, PartitionImage } from '#src/metadata/image.js'
-import { mayLeave, mustReturn, type ReplicaMetadata } from '#src/replication/health/hand-over-rules.js'
+import { hasEnoughOthers, mayLeave, mustReturn, type ReplicaMetadata } from '#src/replication/health/hand-over-rules.js'
 
 const { LOST } = DirectoryId
 
@@ -19,24 +19,30 @@ function viewOf(image: Partial<PartitionImage>, { isUnclean = false, stopping = 
 }
 
 test('a replica leaves only if another in-sync replica can lead', () => {
-  assert.equal(mayLeave(viewOf({}), false), true)
+  assert.equal(mayLeave(viewOf({})), true)
   const last = [
     viewOf({ isr: [1] }),
     viewOf({}, { stopping: 2 }),
     viewOf({ directories: ['d', LOST, 'd'] }),
     viewOf({ leader: -1, isr: [], elr: [1] }),
   ]
-  for (const view of last) assert.equal(mayLeave(view, true), false)
+  for (const view of last) assert.equal(mayLeave(view), false)
 })
 
 test('a replica stays where an unclean election could follow', () => {
-  assert.equal(mayLeave(viewOf({}, { isUnclean: true }), false), false)
-  assert.equal(mayLeave(viewOf({ isr: [1, 2, 3] }, { isUnclean: true }), false), true)
+  assert.equal(mayLeave(viewOf({}, { isUnclean: true })), false)
+  assert.equal(mayLeave(viewOf({ isr: [1, 2, 3] }, { isUnclean: true })), true)
 })
 
-test('a follower leaves an ISR of the minimum size only with its broker', () => {
-  const view = viewOf({ leader: 2 })
-  assert.deepEqual([mayLeave(view, false), mayLeave(view, true)], [false, true])
+test('a follower stays in an ISR of the minimum size', () => {
+  assert.equal(mayLeave(viewOf({ leader: 2 })), false)
+  assert.equal(mayLeave(viewOf({ leader: 2, isr: [1, 2, 3] })), true)
+})
+
+test('a sick leader needs two replicas on other active brokers', () => {
+  assert.equal(hasEnoughOthers(viewOf({})), true)
+  assert.equal(hasEnoughOthers(viewOf({ replicas: [1, 2] })), false)
+  assert.equal(hasEnoughOthers(viewOf({}, { stopping: 3 })), false)
 })
 
 test('a replica returns early if its partition needs it', () => {

@@ -2,7 +2,7 @@
  * Transcripts of broker 1, whose peers are 2 and 3. The commands:
  *
  *   2 responses=missing fetches=unused probes=refused connected=no lag=1000   sets how a peer behaves from now on
- *   demoted 2 | fenced 2 | alerted
+ *   demoted 2 | fenced 2 | alerted | renewed | fast failover
  *   wait 1000     lets time pass, and lists the times of each effect
  *   report        shows the delays of the next heartbeat
  */
@@ -39,12 +39,13 @@ function describeTimes(times: readonly number[]): string {
 testTranscripts(sourceFolder(import.meta.url, 'transcripts'), () => {
   const health = new PeerHealth(1)
   const behaviours = new Map([2, 3].map(id => [id, { ...HEALTHY }]))
+  const configs = { timeoutMs: 2000, sessionMs: 9000, isFastFailover: false }
   let demotedId = -1
 
   const wait = (ms: number): string[] => {
     const peers = [...behaviours].map(([id, peer]) => ({ ...peer, id, isLeftOpen: peer.connected === 'yes' }))
     const lagMs = new Map(peers.map(({ id, lag }) => [id, Number(lag)]))
-    const tick = { type: 'tick', peers, lagMs, diskMs: 0, pauseMs: 0, demotedId, timeoutMs: 2000 } as const
+    const tick = { type: 'tick', peers, lagMs, diskMs: 0, pauseMs: 0, demotedId, ...configs } as const
     const times = new Map<string, number[]>()
     for (let passedMs = TICK_MS; passedMs <= ms; passedMs += TICK_MS) {
       for (const effect of health.step(tick)) {
@@ -66,7 +67,8 @@ testTranscripts(sourceFolder(import.meta.url, 'transcripts'), () => {
     }
     if (first === 'demoted') demotedId = Number(words[0])
     else if (first === 'fenced') behaviours.delete(Number(words[0]))
-    else if (first === 'alerted') health.step({ type: 'alerted' })
+    else if (first === 'alerted' || first === 'renewed') health.step({ type: first })
+    else if (first === 'fast') configs.isFastFailover = true
     else Object.assign(behaviours.get(Number(first))!, Object.fromEntries(words.map(word => word.split('='))))
     return []
   }

@@ -10,6 +10,8 @@ function setUp() {
     data: [one, two],
     metadata,
     stalledAt: ({ stalledAt }) => stalledAt,
+    stuckMs: () => 0,
+    forcedMs: () => Infinity,
     metadataWaitsForDisk: () => quorum.waitsForDisk,
     sessionTimeoutMs: 9000,
   })
@@ -20,7 +22,7 @@ function setUp() {
   return { one, two, metadata, quorum, at }
 }
 
-test('the hold time doubles with each stall up to five minutes, and starts anew after ten calm minutes', () => {
+test('only a relapse is held, twice as long each time up to five minutes, until the disk has served for 30 s', () => {
   const { one, at } = setUp()
   let now = 0
   const holdSeconds = (): number => {
@@ -31,9 +33,9 @@ test('the hold time doubles with each stall up to five minutes, and starts anew 
     while (at(now)[0] === 'held') now += 1000
     return (now - from) / 1000
   }
-  assert.deepEqual(Array.from({ length: 8 }, holdSeconds), [5, 10, 20, 40, 80, 160, 300, 300])
-  now += 600_000
-  assert.equal(holdSeconds(), 5)
+  assert.deepEqual(Array.from({ length: 9 }, holdSeconds), [0, 5, 10, 20, 40, 80, 160, 300, 300])
+  now += 30_000
+  assert.equal(holdSeconds(), 0)
 })
 
 test('a broker cannot serve when all its working directories have been stalled for a session', () => {

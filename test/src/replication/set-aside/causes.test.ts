@@ -31,12 +31,14 @@ test('an ordinary failover raises no alarm, unless committed records go', async 
   assert.equal(restartCause(partition, 0), null)
 })
 
-test('a log that drops everything is kept, whatever its high watermark', async () => {
+test('a log that drops everything is kept, but raises no alarm if nothing was known to be committed', async () => {
   const { broker, partition, kindsAt } = await withRecords()
   broker.changePartition('t', 0, { leader: 2, isr: [1, 2] })
   partition.highWatermark = 0
   assert.deepEqual(kindsAt(0), ['precaution'])
   broker.changePartition('t', 0, { isr: [2] })
+  assert.deepEqual(kindsAt(0), ['precaution'])
+  partition.highWatermark = 1
   assert.deepEqual(kindsAt(0), ['loss'])
 })
 
