@@ -24,7 +24,7 @@ export interface CoordinatorLocator {
   ensureInternalTopic(name: string): Promise<void>
   /** The number of partitions of a topic, or 0 if it does not exist. */
   partitionCountOf(topic: string): number
-  /** The leader of a partition on a listener; null if there is no live one, or it is this broker and is cut off. */
+  /** The leader of a partition on a listener; null if there is no live one. A cut-off broker names its successor. */
   leaderOf(topic: string, partition: number, listenerName: string): BrokerEndpoint | null
 }
 

@@ -9,7 +9,7 @@ import { type MetadataImage, ResourceType, type SupportedFeature } from './image
 import { nodesWithout } from './registration/copy-feature.js'
 
 export const DEMOTION_OPTION = 'sick.broker.state'
-const SICK_TIMEOUT_OPTION = 'sick.broker.timeout.ms'
+export const SICK_TIMEOUT_OPTION = 'sick.broker.timeout.ms'
 
 /** A new leader costs clients errors and duplicates, so a leader stays until its fault has lasted this long. */
 export const LASTING_MS: Millis = 6000
@@ -96,10 +96,10 @@ export function canSpareReplica(otherMembers: number, minInsyncReplicas: number)
 export const Mobility = { NEVER: 0, AT_FENCING: 1, AT_DEMOTION: 2 } as const
 
 /** Kafka's timeouts for a broker that does not respond. Whoever sets one has said how long such a broker may take. */
-const KAFKA_TIMEOUTS = ['broker.session.timeout.ms', 'replica.lag.time.max.ms'] as const
+export const KAFKA_TIMEOUTS = ['broker.session.timeout.ms', 'replica.lag.time.max.ms'] as const
 
 /** Returns how long a broker may hold up others before it counts as sick, or Infinity if none ever does. */
-export function sickTimeoutOf(config: Pick<BrokerConfig, 'get' | 'effective'>): Millis {
+export function sickTimeoutOf(config: BrokerConfig): Millis {
   // Followers that ask for large responses make a few records wait on purpose.
   const batchingMs = config.get('replica.fetch.min.bytes') > 1 ? config.get('replica.fetch.wait.max.ms') : 0
   const ownMs = (config.get(SICK_TIMEOUT_OPTION) || Infinity) + batchingMs

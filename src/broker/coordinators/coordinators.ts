@@ -146,15 +146,14 @@ export class CoordinatorLeadership implements MetadataSubscriber {
 export function coordinatorLocator(
   image: () => MetadataImage,
   topicMaker: TopicMaker,
-  peers: Pick<PeerWatch, 'refusesCoordinator'>,
+  peers: Pick<PeerWatch, 'successorOf'>,
 ): CoordinatorLocator {
   return {
     topicOf: keyType => TOPICS_BY_KEY_TYPE[keyType] ?? null,
     ensureInternalTopic: name => topicMaker.ensureInternalTopic(name),
     partitionCountOf: topic => image().topics.byName(topic)?.partitions.length ?? 0,
     leaderOf: (topic, partition, listenerName) => {
-      if (peers.refusesCoordinator(topic, partition)) return null
-      const leader = image().topics.partition(topic, partition)?.leader ?? -1
+      const leader = peers.successorOf(topic, partition) ?? image().topics.partition(topic, partition)?.leader ?? -1
       const broker = image().cluster.broker(leader)
       const endpoint = broker?.fenced === false ? broker.endpoints.find(({ name }) => name === listenerName) : undefined
       return endpoint === undefined ? null : { nodeId: leader, host: endpoint.host, port: endpoint.port }

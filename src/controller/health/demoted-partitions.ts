@@ -3,6 +3,7 @@ import { NO_LEADER, ResourceType } from '../../metadata/image.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { effectiveMinIsr, hasOnlineReplica, isActiveBroker } from '../cluster-view.js'
 import type { ControllerContext } from '../command.js'
+import { INTERNAL_TOPICS } from '../internal-topics.js'
 import { partitionChanger } from '../partitions/partition-changer.js'
 
 /** The `min.insync.replicas` that the leaders apply to a topic. Their default may be above the controller's. */
@@ -35,7 +36,8 @@ export function demoteInPartitions(context: ControllerContext, demotion: Demotio
       if (isr.length === partition.isr.length || !canSpareReplica(fit.length, minIsr)) continue
 
       // Prefer a successor that could still reach the leader, because it also has the latest acks=1 records.
-      const connected = fit.filter(id => !cutOffIds.includes(id))
+      // Coordinators have none, and move in the order of their replicas, so that a cut-off broker knows its successor.
+      const connected = INTERNAL_TOPICS.includes(topic.name) ? [] : fit.filter(id => !cutOffIds.includes(id))
       const leaders = partition.leader === brokerId && connected.length > 0 ? connected : fit
       const record = change(topic, partitionId, {
         target: { isr },

@@ -254,8 +254,9 @@ export class PeerHealth {
 
   #findStanding(tick: HealthTick): Standing {
     const { peers, timeoutMs, isFastFailover } = tick
-    // Wait for a second answer, because the metadata usually arrives meanwhile.
-    if (this.#deposedAt > this.#deposedSince) return 'deposed'
+    // Wait for a second answer, because the metadata usually arrives meanwhile. It then names the new leaders.
+    const isKnown = tick.demotedId === this.#nodeId && this.#movedMobility === Mobility.AT_DEMOTION
+    if (this.#deposedAt > this.#deposedSince && !isKnown) return 'deposed'
     // Without fast failover, nobody takes the leaderships of a broker that has a session.
     if (!isFastFailover && !this.#hasExpired(tick)) return 'connected'
     if (this.#now - this.#heardAt < timeoutMs || peers.some(({ fetches }) => fetches === 'flowing')) return 'connected'

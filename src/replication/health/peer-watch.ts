@@ -93,15 +93,16 @@ export class PeerWatch implements MetadataSubscriber {
   }
 
   /**
-   * Whether this broker would send the clients of one of its coordinators away, so that they should ask another broker
-   * for it. An isolated broker still names itself for groups, whose offsets it can serve.
+   * If this broker refuses the clients of one of its coordinators, returns the broker that the controller elects in its
+   * place. A wrong guess only costs a NOT_COORDINATOR, whereas clients repeat an unanswered lookup on the same broker,
+   * or stop. An isolated broker still names itself for groups, whose offsets it can serve.
    */
-  refusesCoordinator(topic: string, index: number): boolean {
-    const partition = this.#parts.replicas.topics.byName(topic)?.hosted[index]
-    return (
-      partition?.isLeader === true &&
-      this.#health?.refusesWrite(partition.mobility, topic === TRANSACTION_TOPIC) === true
-    )
+  successorOf(topic: string, index: number): number | undefined {
+    const { topics, nodeId } = this.#parts.replicas
+    const partition = topics.byName(topic)?.hosted[index]
+    if (partition?.isLeader !== true || !this.#health?.refusesWrite(partition.mobility, topic === TRANSACTION_TOPIC))
+      return undefined
+    return partition.replicas.find(id => id !== nodeId && partition.isr.includes(id))
   }
 
   onHeartbeat(response: BrokerHeartbeatResponse): void {

@@ -54,6 +54,7 @@ import {
   awaitSickBroker,
   chooseHealthyLink,
   connectToAll,
+  delayedDemotionFindings,
   demotionFinding,
   demotionKnownTo,
   visitAll,
@@ -153,6 +154,8 @@ class Examination {
   #quorum: ExaminedQuorum | null = null
   /** The id of the broker that the controller has demoted as sick. */
   #demoted: number | undefined
+  /** Whether the cluster has enough brokers for a demotion, and all of them run Ottla. */
+  #canDemote = false
   #hasDisks = false
   /** Qualifies counts, because brokers silently omit what the user may not see. Empty for administrators. */
   #scope = ' that you may see'
@@ -240,6 +243,7 @@ class Examination {
     if (responses.length === 0) throw new CheckSkipped('no broker was reached')
     for (const [nodeId, response] of responses) this.findings.push(...diskFindings(nodeId, response))
     this.#hasDisks = true
+    this.#canDemote = responses.length >= 3 && responses.every(([, response]) => HEALTH_TAG.isIn(response))
     return `log directories of ${counted(responses.length, 'broker')}`
   }
 
@@ -276,6 +280,7 @@ class Examination {
     const readable = this.#brokers.filter(({ nodeId }) => this.#options.has(nodeId))
     const layers = (await this.#askBrokers(configLayers, readable)).map(([, ofBroker]) => ofBroker)
     this.findings.push(...overriddenSettingFindings(layers))
+    if (this.#canDemote) this.findings.push(...delayedDemotionFindings(layers))
     this.findings.push(...ignoredSettingFindings(layers.flatMap(({ ofListeners }) => ofListeners)))
     if (this.#overview === null) throw new CheckSkipped('needs the check of the partitions')
     this.findings.push(...brokerOptionFindings(this.#options, this.#overview))

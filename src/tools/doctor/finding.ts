@@ -23,6 +23,7 @@ export const FINDING_IDS = [
   'advertised-loopback',
   'broker-down',
   'broker-sick',
+  'demotion-delayed',
   'leader-unreachable',
   'partitions-offline',
   'under-min-isr',

@@ -1,11 +1,22 @@
 /** Reports the broker that the controller has demoted, and keeps that broker from delaying or misleading the doctor. */
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
-import { sortedBy } from '../../base/lists.js'
+import { groupBy, sortedBy } from '../../base/lists.js'
+import type { ConfigLayers } from '../../broker/overridden-settings.js'
+import { quorumOptions } from '../../config/broker-options/quorum.js'
 import { DEMOTION_REQUEST, describedDemotion, prevailingDemotion } from '../../kafka-client/admin/brokers.js'
-import { DEMOTION_OPTION, type Demotion, describeEvidence, parseDemotion, peersIn } from '../../metadata/demotion.js'
+import {
+  DEMOTION_OPTION,
+  type Demotion,
+  describeEvidence,
+  KAFKA_TIMEOUTS,
+  parseDemotion,
+  peersIn,
+  SICK_TIMEOUT_OPTION,
+} from '../../metadata/demotion.js'
 import { type Address, addressText } from '../../runtime/host-addresses.js'
 import { withTimeout } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
+import { nodesText } from '../../runtime/text.js'
 import { type VisitedBroker, visitBroker } from './advertised.js'
 import type { Visit } from './client.js'
 import { type BrokerLink, connect } from './connect.js'
@@ -124,4 +135,27 @@ export function demotionFinding(demotion: Demotion, state: 'responding' | 'silen
       (state === 'fenced' ? ' If it is gone for good:' : ''),
     commands: state === 'fenced' ? [`ottla cluster remove ${brokerId}`] : [],
   })
+}
+
+/** Reports Kafka's timeouts where they delay demotions, which a user who has copied them may not expect. */
+export function* delayedDemotionFindings(brokers: readonly ConfigLayers[]): Generator<Finding> {
+  const usualMs = Number(quorumOptions[SICK_TIMEOUT_OPTION].defaultText)
+  const delays = brokers.flatMap(({ nodeId, staticConfig, clusterConfig, brokerConfig }) => {
+    const configs = new Map([...staticConfig, ...clusterConfig, ...brokerConfig])
+    const names = configs.has(SICK_TIMEOUT_OPTION)
+      ? []
+      : KAFKA_TIMEOUTS.filter(name => Number(configs.get(name)) > usualMs)
+    return names.map(name => ({ nodeId, setting: `${name}=${configs.get(name)}` }))
+  })
+  for (const [setting, same] of groupBy(delays, ({ setting }) => setting)) {
+    yield newWarning('demotion-delayed', {
+      problem:
+        `${setting} is set on ${nodesText(same.map(({ nodeId }) => nodeId))}, so a sick broker may hold up writes for ` +
+        `that long instead of ${ageText(usualMs)}.`,
+      fix:
+        'If you do not need this value, remove it, even if it is the default of Kafka. To keep only the timeouts of ' +
+        'Kafka, turn demotion off:',
+      commands: [`ottla configs set --cluster ${SICK_TIMEOUT_OPTION}=0`],
+    })
+  }
 }

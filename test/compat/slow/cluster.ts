@@ -107,14 +107,14 @@ export class SlowCluster {
     })
   }
 
-  /** Throws unless each node says that all brokers are there, all replicas are in sync and the preferred ones lead. */
-  async assertWhole(): Promise<void> {
+  /** Throws unless each node lists all brokers, full ISRs and, without `anyLeader`, the preferred leaders. */
+  async assertWhole(anyLeader = false): Promise<void> {
     for (const node of this.nodes) {
       const { brokers, topics } = await askAddress(node.address, Metadata, { topics: null })
       assert.equal(brokers.length, this.nodes.length, `node ${node.id} knows ${brokers.length} brokers`)
       for (const { name, partitions } of topics) {
         for (const { partitionIndex, leaderId, replicaNodes, isrNodes } of partitions) {
-          if (leaderId === replicaNodes[0] && isrNodes.length === replicaNodes.length) continue
+          if ((anyLeader || leaderId === replicaNodes[0]) && isrNodes.length === replicaNodes.length) continue
           throw new Error(`${name}-${partitionIndex} has leader ${leaderId} and ISR ${isrNodes} of ${replicaNodes}`)
         }
       }

@@ -15,12 +15,13 @@ import { deadName } from './dead-name.js'
 import { frozenFileSystem, stoppedProcess } from './frozen.js'
 import { type Case, Report } from './report.js'
 import { rollingPartitions } from './roll.js'
-import { stalledDirectory, stalledOnlyDisk } from './stall.js'
+import { stalledDirectory, stalledOnlyDisk, stalledWithFastFailover } from './stall.js'
 
 const CASES: readonly Case[] = [
   coldConsumer,
   emptyReplica,
   stalledDirectory,
+  stalledWithFastFailover,
   stalledOnlyDisk,
   frozenFileSystem,
   stoppedProcess,

@@ -12,8 +12,10 @@ import { CLIENTS, Writers } from './writers.js'
 
 const TOPIC = 'written'
 const STALL_MS = 15_000
-const GAP_MS_MAX = 5000
-/** How long a node may take after the stall to be in sync and lead its partitions again. */
+/** A leader stays for six seconds, unless the stall timeout is set. */
+const GAP_MS_MAX = { usual: 9000, fast: 5000 }
+const FAST_FAILOVER = 'log.dir.stall.timeout.ms=2000'
+/** How long a node may take after the stall to be in sync again. */
 const RETURN_MS_MAX = 45_000
 /** A node stays away twice as long after each further stall, so each gets only one before the cluster is replaced. */
 const RUNS_PER_CLUSTER = 3
@@ -23,7 +25,13 @@ const JOURNAL_MS = 5000
 /** Each node leads one partition in each directory. All replicas of a partition are in the same kind of directory. */
 const directoryOf = (partition: number): number => Math.floor(partition / 3)
 
-async function stallOnce(cluster: SlowCluster, writers: Writers, run: Run, what: Observation): Promise<void> {
+async function stallOnce(
+  cluster: SlowCluster,
+  writers: Writers,
+  run: Run,
+  what: Observation,
+  gapMsMax: number,
+): Promise<void> {
   const { disk, directories } = what.victim
   let begun = 0
   await observe(cluster, run, what, async () => {
@@ -34,14 +42,14 @@ async function stallOnce(cluster: SlowCluster, writers: Writers, run: Run, what:
     await disk.resume()
     assert.ok(waiting > 0, 'nothing has waited for the stalled device')
     await writers.untilAcknowledged()
-    const isWhole = () => cluster.assertWhole()
-    await eventually(isWhole, RETURN_MS_MAX, 250).catch(async (error: Error) => {
+    const isWhole = () => cluster.assertWhole(true)
+    await eventually(isWhole, RETURN_MS_MAX, 250).catch((error: Error) => {
       run.missed(`${RETURN_MS_MAX} ms after the stall, ${error.message}`)
-      await cluster.settle()
     })
     run.figure('whole after ms', Date.now() - begun - STALL_MS)
   })
   const ended = Date.now()
+  await cluster.settle()
   await writers.untilAcknowledged()
   for (const [index, directory] of directories.entries()) {
     const kind = directory.startsWith(disk.path) ? 'stalled' : 'healthy'
@@ -49,7 +57,7 @@ async function stallOnce(cluster: SlowCluster, writers: Writers, run: Run, what:
     for (const client of CLIENTS) {
       const gaps = partitions.map(partition => writers.longestGapMs(client, [partition], begun, ended))
       run.figure(`${client}, ${kind} ms`, Math.max(...gaps))
-      if (Math.max(...gaps) <= GAP_MS_MAX) continue
+      if (Math.max(...gaps) <= gapMsMax) continue
       run.missed(`${client} waited ${gaps.join(', ')} ms for the partitions of nodes 1 to 3 on the ${kind} disk`)
     }
   }
@@ -58,6 +66,7 @@ async function stallOnce(cluster: SlowCluster, writers: Writers, run: Run, what:
 
 async function stallEachNode(cluster: SlowCluster, plan: ClusterPlan, runs: number, report: Report): Promise<void> {
   const isOnlyDisk = plan.directories.length === 1
+  const gapMsMax = plan.options?.includes(FAST_FAILOVER) ? GAP_MS_MAX.fast : GAP_MS_MAX.usual
   const first = await cluster.quorumLeader()
   // If a node loses its only disk, the other clients use the two other nodes.
   await prepareBystanders(cluster, isOnlyDisk ? 2 : 3)
@@ -69,7 +78,7 @@ async function stallEachNode(cluster: SlowCluster, plan: ClusterPlan, runs: numb
       await pause((Math.random() * JOURNAL_MS) / 2)
       const victim = cluster.after(first, index)
       const what = isOnlyDisk ? { victim, serving: cluster.after(victim), mayStepDown: true } : { victim }
-      await report.measure(run => stallOnce(cluster, writers, run, what))
+      await report.measure(run => stallOnce(cluster, writers, run, what, gapMsMax))
     }
   })
 }
@@ -90,6 +99,14 @@ export const stalledDirectory: Case = {
   runs: 3,
   isStall: true,
   run: stalls({ name: 'stall', directories: ['fast', 'slow'] }),
+}
+
+export const stalledWithFastFailover: Case = {
+  name: 'stall-fast',
+  about: `the same with ${FAST_FAILOVER}, on the quorum leader`,
+  runs: 1,
+  isStall: true,
+  run: stalls({ name: 'stall-fast', directories: ['fast', 'slow'], options: [FAST_FAILOVER] }),
 }
 
 export const stalledOnlyDisk: Case = {

@@ -112,7 +112,7 @@ export const IO_MUTANTS: readonly Mutant[] = [
   {
     name: 'keeps the leaderships of a stalled directory',
     file: 'src/replication/health/hand-over-rules.js',
-    find: 'return image.leader === nodeId || isLeavingCluster ||',
+    find: 'return image.leader === nodeId ||',
     put: 'return image.leader !== nodeId &&',
     nodes: 3,
     io: 'queued',
@@ -120,10 +120,10 @@ export const IO_MUTANTS: readonly Mutant[] = [
     focus: DRILL,
   },
   {
-    name: 'does not take back its leaderships after a stall',
-    file: 'src/replication/health/hand-over.js',
-    find: 'round.electing.push(partition);',
-    put: ';',
+    name: 'does not take back its replicas after a stall',
+    file: 'src/replication/health/hand-over-rules.js',
+    find: "servingState === 'in' || ",
+    put: '',
     nodes: 3,
     io: 'queued',
     breaks: 'after the stall',
@@ -132,7 +132,7 @@ export const IO_MUTANTS: readonly Mutant[] = [
   {
     name: 'lets the last in-sync replica leave when several directories stall',
     file: 'src/controller/partitions/assign-replicas-to-dirs.js',
-    find: 'this.#isLast(partition)',
+    find: 'this.#isNeeded(topic, partition)',
     put: 'false',
     nodes: 3,
     io: 'queued',

@@ -1,6 +1,7 @@
 import type { Mutant } from './mutants.js'
 
 const PROGRESS = 'one sick node stops nothing'
+const GIVEN = 'leadership is given, not taken'
 
 function during(condition: string, faultMs = 5000) {
   return { nodes: 3, io: 'queued', focus: ['--sick', condition, '--fault-ms', String(faultMs)] } as const
@@ -24,7 +25,7 @@ export const SICK_MUTANTS: readonly Mutant[] = [
     put: 'false',
   },
   {
-    ...during('isolated', 14_000),
+    ...during('isolated', 20_000),
     name: 'sick broker keeps its clients while it is cut off',
     file: 'src/replication/health/peer-watch.js',
     find: 'this.#dismissClients(health.standing, effect.mobility)',
@@ -32,7 +33,7 @@ export const SICK_MUTANTS: readonly Mutant[] = [
     breaks: PROGRESS,
   },
   {
-    ...during('hung-disk', 14_000),
+    ...during('hung-disk', 20_000),
     name: 'sick replica goes on serving consumers',
     file: 'src/replication/fetch/fetch-reading.js',
     find: 'partition.isSidelined',
@@ -40,18 +41,42 @@ export const SICK_MUTANTS: readonly Mutant[] = [
     breaks: PROGRESS,
   },
   {
+    ...during('port-dropped', 12_000),
+    name: 'sick leader hands over before its followers have its records',
+    file: 'src/replication/partition/succession.js',
+    find: 'lacking.length === 0 &&',
+    put: '',
+    breaks: GIVEN,
+  },
+  {
+    ...during('link', 12_000),
+    name: 'sick leader hands over although a producer writes with acks=0',
+    file: 'src/replication/partition/succession.js',
+    find: 'now - this.#acksNoneAt < ACKS_NONE_MS',
+    put: 'false',
+    breaks: GIVEN,
+  },
+  {
     ...during('port-dropped'),
-    name: 'sick broker does not get its leaderships back',
-    file: 'src/controller/health/demoted-partitions.js',
-    find: 'replicas[0] !== brokerId',
-    put: 'true',
+    name: 'sick leader hands over after a short fault',
+    file: 'src/metadata/demotion.js',
+    find: 'LASTING_MS = 6000',
+    put: 'LASTING_MS = 3000',
+    breaks: 'a short fault moves no leader',
+  },
+  {
+    ...during('port-dropped'),
+    name: 'sick broker is never readmitted',
+    file: 'src/controller/health/judge.js',
+    find: 'return hasServedHold ?',
+    put: 'return false ?',
     breaks: 'a healed node is readmitted',
   },
   {
     ...during('short-pauses', 12_000),
     name: 'sick broker timeout expires during a short pause',
     file: 'src/metadata/demotion.js',
-    find: 'config.get(SICK_TIMEOUT_OPTION)',
+    find: '(config.get(SICK_TIMEOUT_OPTION) || Infinity)',
     put: '750',
     breaks: 'a hiccup moves nothing',
   },

@@ -1,11 +1,12 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { Produce } from '#protocol/messages/produce.js'
-import { PeerError } from '#src/peers/peer.js'
 import { type PartitionHistory, Violation } from '../checkers/history.js'
 import type { ClusterClient } from '../client/cluster-client.js'
 import { isPassing, unexpected } from '../client/errors.js'
 import { produceRequest } from '../client/write-one.js'
 import type { World } from '../world.js'
+import { asFailedAttempt } from './progress.js'
 
 const INTERVAL_MS = 500
 
@@ -53,7 +54,7 @@ export class AcceptedRecords {
     const { topic, partition } = this.#history
     for (let number = 0; !this.#isOver; number++) {
       const brokerId = await client.leaderOf(topic, partition, () => this.#isOver)
-      if (brokerId === null) return
+      if (brokerId === null) break
       const writer = client.clientId
       const value = `${writer}-${number}`
       this.#history.willSend({ value, writer, number, isIdempotent: false, isSentOnce: true, isAcknowledged: false })
@@ -61,6 +62,8 @@ export class AcceptedRecords {
       else await client.refreshQuietly([topic])
       await client.pause(INTERVAL_MS)
     }
+    // Requests are answered in order, so this waits for the records that are still on their way.
+    await client.ask(this.#accepted.at(-1)!.brokerId, ApiVersions, 0, {}).catch(asFailedAttempt)
   }
 
   async #send(client: ClusterClient, brokerId: number, value: string): Promise<boolean> {
@@ -71,8 +74,7 @@ export class AcceptedRecords {
       if (errorCode !== ErrorCode.NONE && !isPassing(errorCode)) throw unexpected('Produce', errorCode)
       return errorCode === ErrorCode.NONE
     } catch (error) {
-      if (error instanceof PeerError) return false
-      throw error
+      return asFailedAttempt(error)
     }
   }
 }

@@ -43,7 +43,11 @@ export interface Condition {
 }
 
 export const CONDITIONS: Readonly<Record<string, Condition>> = {
-  'port-dropped': { role: 'broker', isHeard: true, begin: scene => drop(scene, flow => isInbound(scene, flow, BROKER_PORT)) },
+  'port-dropped': {
+    role: 'broker',
+    isHeard: true,
+    begin: scene => drop(scene, flow => isInbound(scene, flow, BROKER_PORT)),
+  },
   'port-refused': { role: 'broker', isHeard: true, begin: refuseBrokerPort },
   'controller-port-dropped': {
     role: 'controller',

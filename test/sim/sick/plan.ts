@@ -64,7 +64,11 @@ export function drawSickPlan(seed: number, condition: string, choices: Choices):
     directories: ['/data'],
     metadataDirectory: random.pick(['/data', '/data', '/meta']),
     io: drawIo(seed, Math.max(nodes, ...controllerIds), io, false),
-    topics: [topic(PROBE_TOPIC, nodes, 3, 2), topic(LOOSE_TOPIC, nodes, 3, 2), random.pick([topic(TIGHT_TOPIC, 1, 3, 3), topic(TIGHT_TOPIC, 1, 2, 1)])],
+    topics: [
+      topic(PROBE_TOPIC, nodes, 3, 2),
+      topic(LOOSE_TOPIC, nodes, 3, 2),
+      random.pick([topic(TIGHT_TOPIC, 1, 3, 3), topic(TIGHT_TOPIC, 1, 2, 1)]),
+    ],
     transactions: { inputPartitions: 0, outputPartitions: 0, processors: [], isFlushed: false, options: new Map() },
     racks: 0,
     isFlushed: false,

@@ -91,7 +91,7 @@ export class ProgressChecker {
   }
 }
 
-function asFailedAttempt(error: unknown): false {
+export function asFailedAttempt(error: unknown): false {
   if (error instanceof PeerError) return false
   throw error
 }

@@ -112,7 +112,12 @@ export class SickRun {
   }
 
   /** Starts all clients, and returns the writers. */
-  #startProbes(progress: ProgressChecker, { victim }: Scene, suspects: readonly SimNode[], hitsController: boolean): Probe[] {
+  #startProbes(
+    progress: ProgressChecker,
+    { victim }: Scene,
+    suspects: readonly SimNode[],
+    hitsController: boolean,
+  ): Probe[] {
     const world = this.#world
     const { isFastFailover } = this.#plan
     const limitMs = isFastFailover ? CLIENT_PAUSE_MS.fast : CLIENT_PAUSE_MS.usual
@@ -169,7 +174,8 @@ export class SickRun {
       }
       // A follower that cannot reach a sick leader may leave that leader's ISR.
       const isLedBySick = !isFastFailover && suspects.some(({ id }) => id === before.leader)
-      if (!isLedBySick && before.isr.some(id => isHealthy(id) && !after.isr.includes(id))) fail('healthy replicas stay in the ISR')
+      if (!isLedBySick && before.isr.some(id => isHealthy(id) && !after.isr.includes(id)))
+        fail('healthy replicas stay in the ISR')
       if (topic !== TIGHT_TOPIC && after.isr.length < 2) fail('one sick node stops nothing')
     }
   }

@@ -204,16 +204,20 @@ for (const [demotedId, expected] of [
   [1, { toTwo: 'PeerError', toThree: 'PeerError', later: 'waiting' }],
   [2, { toTwo: 'PeerError', toThree: 'waiting', later: 'waiting' }],
 ] as const)
-  test(`the demotion of broker ${demotedId} ends the requests to and from it, but only once`, async () => {
+  test(`requests to and from the demoted broker ${demotedId} end when it loses a leadership, and not before`, async () => {
     const { clock, network, metadata, call } = begin()
     network.serve(9002, silent)
     network.serve(9003, silent)
+    metadata.createTopic('t', [demotedId, 3])
     const [toTwo, toThree] = [call(2), call(3)]
-    await clock.settle()
     metadata.demote(demotedId)
+    await clock.settle()
+    assert.deepEqual([toTwo.is, toThree.is], ['waiting', 'waiting'])
+
+    metadata.elect('t', 0, 3)
     const later = call(2)
     await clock.settle()
-    metadata.demote(demotedId)
+    metadata.elect('t', 1, 2)
     await clock.settle()
     assert.deepEqual({ toTwo: toTwo.is, toThree: toThree.is, later: later.is }, expected)
   })

@@ -25,6 +25,7 @@ const NEXT_PAGES: readonly { readonly label: string; readonly href: string; read
     ids: [
       'broker-down',
       'broker-sick',
+      'demotion-delayed',
       'leader-unreachable',
       'advertised-unreachable',
       'single-rack',

@@ -49,7 +49,10 @@ function parseReport(words: readonly string[]): HealthReport {
 class Scene {
   #controller = new TestController()
   readonly #reports = new Map<number, HealthReport>()
-  readonly #shown = new Map<string, string>([['state', 'none'], ['asked to hand over', 'nobody']])
+  readonly #shown = new Map<string, string>([
+    ['state', 'none'],
+    ['asked to hand over', 'nobody'],
+  ])
   readonly #growing = new Set<HealthReport>()
   #askedId: number | null = null
 
@@ -109,7 +112,7 @@ class Scene {
     for (let passedMs = 250; passedMs <= ms; passedMs += 250) {
       this.#controller.now += 250
       const isAsked = ([id, report]: [number, HealthReport]) =>
-        HAND_OVER_TAG.isIn(this.#controller.heartbeat(id, HEALTH_REPORT_TAG.write(this.#grow(report))))
+        HAND_OVER_TAG.isIn(this.#controller.heartbeat(id, HEALTH_REPORT_TAG.write(this.#grow(report))).response)
       this.#askedId = [...this.#reports].filter(isAsked)[0]?.[0] ?? null
       this.#controller.tick()
       lines.push(...this.#changes().map(line => `after ${passedMs} ms: ${line}`))
@@ -152,10 +155,12 @@ test('a heartbeat with a malformed health report is refused', () => {
   assert.throws(() => controller.heartbeat(1, HEALTH_REPORT_TAG.request), /Malformed health report/)
 })
 
-test('a demotion that 0.18.0 has stored is readable', () => {
+test('a demotion that 0.18.0 or 0.22.0 has stored is readable', () => {
   const evidence = '[{"from":1,"to":3,"kind":"silence","ms":2000}]'
   const stored = `{"brokerId":3,"brokerEpoch":9,"holdMs":5000,"evidence":${evidence},"diskMs":0}`
   assert.deepEqual(parseDemotion(stored), JSON.parse(stored))
+  const keeping = stored.replace('5000', '0').replace(/}$/, ',"keepsLeaders":true}')
+  assert.deepEqual(parseDemotion(keeping), JSON.parse(keeping))
   assert.equal(parseDemotion(stored.replace('silence', '<b>')), null)
   assert.equal(parseDemotion(stored.replace('2000', '"2 s"')), null)
 })

@@ -1,3 +1,4 @@
+/** Three nodes with fast failover. test/src/replication/partition/succession.test.ts has the default behaviour. */
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
@@ -21,7 +22,7 @@ const { NONE, NOT_LEADER_OR_FOLLOWER } = ErrorCode
 
 /** Starts a cluster in which broker 2 leads the topic `t`, and node 1 is the active controller. */
 async function begin(t: TestContext, options: Record<string, string> = {}, replicas = [2, 1, 3]) {
-  const cluster = await StallingCluster.start(t, { 'auto.leader.rebalance.enable': 'true', ...options })
+  const cluster = await StallingCluster.start(t, { 'sick.broker.timeout.ms': '2000', ...options })
   await cluster.createTopic('t', [replicas])
   assert.equal(await cluster.produce(replicas[0]!, 't'), NONE)
   assert.equal(cluster.nodes[2].broker.parts!.quorum.leaderPlace.leaderId, 1)
@@ -38,16 +39,14 @@ function fetchAt(fetchOffset: number, maxWaitMs: number) {
   return { maxWaitMs, minBytes: 1, topics }
 }
 
-test('a leader that is cut off is replaced within three seconds, and leads again after it has healed', async t => {
+test('a leader that is cut off is replaced within three seconds, and rejoins the ISR after it has healed', async t => {
   const { cluster, isolate, demotedId } = await begin(t)
   isolate(2)
   await cluster.until(() => cluster.state('t') === '1: 1,3', 2750)
   assert.deepEqual([await cluster.produce(1, 't', 0, 250), demotedId(), cluster.isFenced(2)], [NONE, 2, false])
 
   cluster.network.heal()
-  const heldMs = await cluster.until(() => cluster.state('t') === '1: 1,2,3', 15_000)
-  assert.ok(heldMs >= 4000, `back in the ISR after ${heldMs} ms`)
-  await cluster.until(() => cluster.state('t') === '2: 1,2,3', 6000)
+  await cluster.until(() => cluster.state('t') === '1: 1,2,3', 15_000)
   assert.equal(demotedId(), null)
 })
 
@@ -90,9 +89,10 @@ test('a demoted broker rejoins an ISR that needs it', async t => {
   assert.equal(cluster.partition('t').partitionEpoch, partitionEpoch)
 
   const sickId = demotedId()
-  const otherEnd = cluster.nodes[sickId === 2 ? 2 : 1]
-  await cluster.finish(otherEnd.broker.parts!.broker!.leave())
-  await cluster.until(() => cluster.state('t') === `1: 1,${sickId}`, 1000)
+  const configs = [{ name: 'min.insync.replicas', configOperation: 0, value: '3' }]
+  const resources = [{ resourceType: ResourceType.TOPIC, resourceName: 't', configs }]
+  await cluster.ask(1, [IncrementalAlterConfigs, 1], { resources, validateOnly: false })
+  await cluster.until(() => cluster.state('t') === '1: 1,2,3', 1000)
   assert.equal(demotedId(), sickId)
 })
 
@@ -191,10 +191,6 @@ test('an isolated coordinator answers NOT_COORDINATOR, but can still be found', 
   consumer.send(FindCoordinator, 2, { key: 'group' })
   await cluster.until(() => consumer.hasFrame, 100)
   assert.equal(consumer.receive(FindCoordinator, 2).nodeId, nodeId)
-
-  cluster.network.heal()
-  await cluster.clock.advance(20_000)
-  assert.equal(await commit(500), NONE)
 })
 
 /** Lets broker 2 coordinate the transactional ids 'b' and 'a', with different orders of replicas, and cuts its links. */
@@ -249,12 +245,6 @@ for (const [fault, apply] of Object.entries({
     await apply(cluster)
     assert.deepEqual(await cluster.finish(ask()), new Set([ErrorCode.COORDINATOR_NOT_AVAILABLE]))
   })
-
-test('an isolated transaction coordinator can still be found by admin tools', async t => {
-  const { cluster } = await beginCutOff(t, [1, 3])
-  const { coordinators } = await cluster.ask(2, [FindCoordinator, 4], { coordinatorKeys: ['a'], keyType: 1 })
-  assert.equal(coordinators[0]!.nodeId, 2)
-})
 
 for (const [unreplicated, expected] of [
   ['offsets.topic', { commit: NONE, transaction: ErrorCode.NOT_COORDINATOR }],
@@ -354,12 +344,12 @@ test('a replica that is handed over ends a waiting fetch with an error', async t
   assert.deepEqual([responses[0]!.partitions[0]!.errorCode, demotedId()], [NOT_LEADER_OR_FOLLOWER, null])
 })
 
-test('a demoted leader sets its acks=1 records aside, even if it stays in the ISR', async t => {
-  const { cluster } = await begin(t, { 'min.insync.replicas': '1' }, [3, 2])
-  cluster.network.cut('node2', 'node3')
+test('a leader that is replaced sets its acks=1 records aside', async t => {
+  const { cluster } = await begin(t, {}, [3, 2, 1])
+  for (const { broker } of cluster.nodes.slice(0, 2))
+    broker.parts!.broker!.replicas.cluster!.fetchers.stop(broker.parts!.broker!.replicas.partitionOf('t', 0))
   await cluster.ask(3, [Produce, 9], produceRequest(batchOf(['only here']), { acks: 1 }))
-  await cluster.until(() => cluster.state('t') === '2: 2,3', 3000)
-  cluster.network.heal()
+  await cluster.until(() => cluster.partition('t').leader === 2, 3000)
   const { directory } = cluster.nodes[2].broker.parts!.broker!.replicas.partitionOf('t', 0)
   await cluster.until(() => directory.setAside.entries.length === 1, 8000)
 })
@@ -401,20 +391,25 @@ test('a follower that answers probes but copies nothing is demoted', async t => 
   assert.deepEqual([await cluster.produce(2, 't', 0, 2750), demotedId()], [NONE, 3])
 })
 
-test('the time that a follower needs for a large response does not count against it', async t => {
+test('followers that all have a backlog to copy are not blamed, and neither is their leader', async t => {
   const { cluster, two, demotedId } = await begin(t)
-  cluster.nodes[2].broker.parts!.broker!.replicas.cluster!.fetchers.close()
+  const { replicas } = two.broker.parts!.broker!
+  const served = replicas.fetchHandler.onFollowerServed!
+  replicas.fetchHandler.onFollowerServed = id => served(id, 1_000_000)
+  await cluster.clock.advance(600)
+  for (const id of [0, 2]) cluster.nodes[id]!.broker.parts!.broker!.replicas.cluster!.fetchers.close()
   await cluster.clock.advance(50)
-  two.broker.parts!.broker!.replicas.commitWaits!.onSent(3, 4_000_000)
   two.connect().send(Produce, 9, produceRequest(batchOf(['record'])))
-  const tookMs = await cluster.until(() => demotedId() === 3, 6750)
-  assert.ok(tookMs >= 5750, `demoted after ${tookMs} ms`)
+  await cluster.clock.advance(8000)
+  assert.equal(demotedId(), null)
 })
 
 test('a demoted node gives up the leadership of the quorum', async t => {
-  const { cluster, demotedId } = await begin(t)
+  const { cluster, two, demotedId } = await begin(t)
+  await cluster.createTopic('strict', [[2, 1, 3]], { 'min.insync.replicas': '3' })
   cluster.nodes[0].broker.parts!.broker!.replicas.cluster!.fetchers.close()
-  assert.deepEqual([await cluster.produce(2, 't'), demotedId()], [NONE, 1])
+  two.connect().send(Produce, 9, produceRequest(batchOf(['record']), { topic: 'strict' }))
+  await cluster.until(() => demotedId() === 1, 3000)
   await cluster.until(() => cluster.nodes[2].broker.parts!.quorum.leaderPlace.leaderId > 1, 2000)
 })
 

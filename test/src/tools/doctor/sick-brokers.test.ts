@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { startCluster } from '#src/index.js'
 import type { BrokerListing } from '#src/services/console/api/nodes/types.js'
-import { demotionFinding } from '#src/tools/doctor/sick-brokers.js'
+import { delayedDemotionFindings, demotionFinding } from '#src/tools/doctor/sick-brokers.js'
 import { demotionOf } from '../../../support/fixtures/demotions.js'
 import { eventually } from '../../../support/wait.js'
 import { diagnose, expectFindings } from '../../cli/doctor/setups.js'
@@ -61,4 +61,16 @@ test('evidence that involves one other broker names the link', () => {
 test('a broker that has waited for its own disk is told to check its disks first', () => {
   const demotion = demotionOf(3, { evidence: [{ from: 3, to: 3, kind: 'lag', ms: 2000 }] })
   assert.match(demotionFinding(demotion, 'responding').fix, /Check its disks/)
+})
+
+test("the doctor reports Kafka's timeouts that delay demotions, unless the timeout of demotions is set", () => {
+  const problemsWith = (own: Record<string, string>, ofCluster: Record<string, string> = {}) => {
+    const [staticConfig, clusterConfig] = [new Map(Object.entries(own)), new Map(Object.entries(ofCluster))]
+    const layers = { nodeId: 1, staticConfig, clusterConfig, brokerConfig: new Map(), minIsrOf: () => undefined }
+    return [...delayedDemotionFindings([layers])].map(({ problem }) => problem)
+  }
+  const copied = { 'replica.lag.time.max.ms': '30000' }
+  assert.match(problemsWith(copied).join(), /^replica.lag.time.max.ms=30000 is set on node 1, .* instead of 2 seconds/)
+  assert.deepEqual(problemsWith(copied, { 'sick.broker.timeout.ms': '0' }), [])
+  assert.deepEqual(problemsWith({ 'broker.session.timeout.ms': '2000' }), [])
 })
