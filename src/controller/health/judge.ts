@@ -74,7 +74,8 @@ export class Judge {
   hear(brokerId: number, report: HealthReport, now: Millis): void {
     const last = this.#reports.get(brokerId)
     const heardSince = last !== undefined && now - last.at <= FRESH_MS ? last.heardSince : now
-    this.#reports.set(brokerId, { report, at: now, heardSince })
+    // The first report may be outdated, because a broker repeats the heartbeat that the last controller has not answered.
+    this.#reports.set(brokerId, { report, at: last === undefined ? -Infinity : now, heardSince })
   }
 
   /** The highest default of `min.insync.replicas` that a broker has reported. */

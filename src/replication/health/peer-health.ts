@@ -248,8 +248,9 @@ export class PeerHealth {
     return effects
   }
 
+  /** If this node was the active controller, its successor dates the session from the last contact between them. */
   #hasExpired({ sessionMs }: HealthTick): boolean {
-    return this.#now - this.#renewedAt > sessionMs
+    return this.#now - Math.max(this.#renewedAt, this.#heardAt) > sessionMs
   }
 
   #findStanding(tick: HealthTick): Standing {

@@ -91,6 +91,7 @@ class Scene {
     this.#controller.controller.sessions.expire(id)
     this.#controller.register(id, { features: [...registeredFeatures(), ...(isOttla ? [DEMOTION_FEATURE] : [])] })
     this.#controller.heartbeat(id)
+    this.#controller.heartbeat(id, HEALTH_REPORT_TAG.write(parseReport([])))
     this.#reports.set(id, parseReport([]))
   }
 
