@@ -156,7 +156,8 @@ export class BrokerRole {
     })
 
     const clock = ports.dataClock ?? ports.clock
-    this.groups = openGroups(options, this.#image, budget, { ...ports, clock })
+    const reachesNobody = () => this.replicas.peerHealth?.isUndecided === true
+    this.groups = openGroups(options, this.#image, budget, { ...ports, clock }, reachesNobody)
     if (ports.onRebalance !== undefined) this.groups.watchRebalances(ports.onRebalance)
     this.#consumerGroups = new ConsumerGroups(this.groups, ports)
     this.#shareGroups = new ShareGroups({

@@ -11,6 +11,7 @@ import { BackOff, doubling } from '../base/back-off.js'
 import type { Ticket } from '../runtime/machine.js'
 import { Mailbox } from '../runtime/mailbox.js'
 import type { Clock, Logger, Millis, Timer } from '../runtime/ports.js'
+import { TICK_MS } from '../runtime/ticker.js'
 import { loadShard, ShardLoadError } from './shard-loader.js'
 import type { AppendedTransaction, ShardLog } from './shard-log.js'
 import {
@@ -32,6 +33,8 @@ export interface ShardKind<Command, Response, Rec extends ShardRecord> {
   readonly decode: (key: Uint8Array | null, value: Uint8Array | null) => Rec | null
   /** How long a response may wait for the shard's earlier writes to be committed (`offsets.commit.timeout.ms`). */
   readonly commitTimeoutMs: Millis
+  /** While this returns true, responses wait beyond that time. */
+  readonly postponesTimeouts?: (() => boolean) | undefined
   /** How much is read at a time while loading (`offsets.load.buffer.size`). */
   readonly loadBytesMax: number
   /** The compression of new batches (`offsets.topic.compression.codec`). */
@@ -525,13 +528,14 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   }
 
   /** Sets the timer that fails responses whose records are not committed in time. The records may still commit. */
-  #watchHeld(): void {
+  #watchHeld(notBefore: Millis = 0): void {
     this.#heldTimer?.cancel()
     this.#heldTimer = null
     const first = this.#held[0]
     if (first === undefined) return
-    this.#heldTimer = this.#ports.clock.at(first.deadline, () => {
+    this.#heldTimer = this.#ports.clock.at(Math.max(first.deadline, notBefore), () => {
       const now = this.#ports.clock.now()
+      if (this.#kind.postponesTimeouts?.() === true) return this.#watchHeld(now + TICK_MS)
       const late = this.#held.findIndex(held => held.deadline > now)
       for (const { ticket } of this.#held.splice(0, late === -1 ? this.#held.length : late)) {
         this.#deliver(ticket, waiter => waiter.reject(new ApiError(ErrorCode.REQUEST_TIMED_OUT)))

@@ -33,6 +33,7 @@ export function openGroups(
   image: () => MetadataImage,
   budget: StateBudget,
   { clock, random, logger }: BrokerPorts,
+  reachesNobody: () => boolean,
 ): Groups {
   const start = config()
   return createGroupCoordinator({
@@ -41,6 +42,8 @@ export function openGroups(
     partitionCount: () =>
       image().topics.byName(OFFSETS_TOPIC)?.partitions.length ?? config().get('offsets.topic.num.partitions'),
     commitTimeoutMs: start.get('offsets.commit.timeout.ms'),
+    // After a timeout, kafkajs would miss the NOT_COORDINATOR with which a cut-off broker sends it away, and crash.
+    postponesTimeouts: reachesNobody,
     loadBytesMax: start.get('offsets.load.buffer.size'),
     compression: compressionTypeOf(start.get('offsets.topic.compression.codec')),
     budget,

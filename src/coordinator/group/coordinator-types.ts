@@ -123,6 +123,8 @@ export interface GroupCoordinatorOptions {
   readonly partitionCount: () => number
   /** `offsets.commit.timeout.ms`. */
   readonly commitTimeoutMs: Millis
+  /** While this returns true, responses wait beyond that time. */
+  readonly postponesTimeouts?: () => boolean
   /** `offsets.load.buffer.size`. */
   readonly loadBytesMax: number
   /** `offsets.topic.compression.codec`. */

@@ -77,7 +77,13 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     }
     const createMachine = (_partition: number, limits: ShardLimits) =>
       new GroupMachine(config, limits, budget.open(), this.cluster, onRebalance)
-    const common = { commitTimeoutMs, loadBytesMax, compression, ticketsMax }
+    const common = {
+      commitTimeoutMs,
+      postponesTimeouts: options.postponesTimeouts,
+      loadBytesMax,
+      compression,
+      ticketsMax,
+    }
     const kind = { topic: OFFSETS_TOPIC, createMachine, decode: decodeGroupRecord, baseSequence: 0, ...common }
     this.#runtime = new ShardRuntime(kind, clock, logger)
     this.connections = this.#watchConnections(config)

@@ -108,6 +108,8 @@ class PeerState {
  */
 export class PeerHealth {
   standing: Standing = 'connected'
+  /** True while this broker reaches nobody, but may still have its session. */
+  isUndecided = false
   /** By the peers' latest answers, the partitions with at least this Mobility have other leaders. */
   #movedMobility: number = Infinity
   /** By the time that has passed in isolation, those with at least this Mobility may have. */
@@ -238,6 +240,8 @@ export class PeerHealth {
       effects.push({ type: 'standing', standing })
     }
 
+    const hearsNobody = this.#now - this.#heardAt > OVERDUE_MS
+    this.isUndecided = standing === 'connected' && this.isCutOff && hearsNobody && !this.#hasExpired(tick)
     const mobility = this.#hasExpired(tick) ? Mobility.AT_FENCING : Mobility.AT_DEMOTION
     this.#doubtedMobility = standing === 'isolated' ? mobility : Infinity
     if (standing === 'deposed') effects.push({ type: 'dismissClients', mobility: this.#movedMobility })

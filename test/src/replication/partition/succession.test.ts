@@ -3,7 +3,9 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
+import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
+import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { demotionIn } from '#src/metadata/demotion.js'
 import { ResourceType } from '#src/metadata/image.js'
@@ -67,6 +69,16 @@ test('a leader that reaches nobody keeps its partition and its clients until its
   const late = send(-1)
   await cluster.clock.advance(50)
   assert.equal(late.code(), NOT_LEADER_OR_FOLLOWER)
+})
+
+test('an offset commit at a broker that reaches nobody waits until it is sent to another coordinator', async t => {
+  const { cluster } = await begin(t, { 'offsets.topic.num.partitions': '1' })
+  const { nodeId } = await cluster.ask(2, [FindCoordinator, 2], { key: 'group' })
+  await cluster.clock.advance(500)
+  for (const other of [1, 2, 3]) cluster.network.cut(`node${nodeId}`, `node${other}`)
+  const topics = [{ name: 'led', partitions: [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }] }]
+  const response = await cluster.ask(nodeId, [OffsetCommit, 5], { groupId: 'group', memberId: '', topics }, 10_000)
+  assert.equal(response.topics[0]!.partitions[0]!.errorCode, ErrorCode.NOT_COORDINATOR)
 })
 
 test('while all links are down, a producer with acks=0 keeps its connection and its records', async t => {
