@@ -209,6 +209,13 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       budget: 300,
       load: 'cpu',
     },
+    failover: {
+      question: 'Does a fault of a node, disk or link harm default clients no more than on Kafka?',
+      short: ['--only isolated,burst-pause --seed 1 --count 1'],
+      long: ['--rows', '--seed $SEED --count 10', '--lasting --seed $SEED --count 4'],
+      budget: 120,
+      load: 'cpu',
+    },
     mistakes: {
       question: "Do committed records survive an operator's mistakes, and upgrades from each release?",
       short: [''],

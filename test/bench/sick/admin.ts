@@ -17,35 +17,53 @@ export function countPlacements(cluster: Cluster): number {
   return 2 * cluster.ids.length
 }
 
-/** Asks one node to create a topic, and returns the error code. The nodes lead the partitions in turn. */
-export async function requestTopic(cluster: Cluster, nodeId: number, name: string, partitions: number, configs = {}) {
-  const replicas = Array.from({ length: partitions }, (_, partition) => {
-    const direction = partition % countPlacements(cluster) < cluster.ids.length ? 1 : -1
-    return [0, 1, 2].map(place => cluster.after(1, partition + direction * place))
-  })
+/** Returns the replicas of a partition, its leader first. The nodes lead the partitions in turn. */
+export function placePartition(cluster: Cluster, partition: number, replicas = 3): number[] {
+  const direction = partition % countPlacements(cluster) < cluster.ids.length ? 1 : -1
+  return Array.from({ length: replicas }, (_, place) => cluster.after(1, partition + direction * place))
+}
+
+/** Asks one node to create a topic, and returns the error code. */
+export async function requestTopic(
+  cluster: Cluster,
+  nodeId: number,
+  name: string,
+  partitions: number,
+  configs = {},
+  replicaCount = 3,
+) {
+  const replicas = Array.from({ length: partitions }, (_, partition) =>
+    placePartition(cluster, partition, replicaCount),
+  )
   const request = { topics: [placedTopic(name, replicas, configs)], timeoutMs: 30_000, validateOnly: false }
   return (await cluster.ask(nodeId, CreateTopics, 5, request)).topics[0]!.errorCode
 }
 
-export function createTopic(cluster: Cluster, name: string, partitions: number, configs = {}): Promise<void> {
+export function createTopic(
+  cluster: Cluster,
+  name: string,
+  partitions: number,
+  configs = {},
+  replicas = 3,
+): Promise<void> {
   return eventually(async () => {
-    const errorCode = await requestTopic(cluster, 1, name, partitions, configs)
+    const errorCode = await requestTopic(cluster, 1, name, partitions, configs, replicas)
     assert.ok(errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS, `${name}: ${errorCode}`)
   }, SETUP_MS_MAX)
 }
 
 /** Waits until each node reports all brokers, and full ISRs. */
-export function untilHealthy(cluster: Cluster): Promise<void> {
+export function untilHealthy(cluster: Cluster, timeoutMs = SETUP_MS_MAX): Promise<void> {
   return eventually(async () => {
     for (const id of cluster.ids) {
       const { brokers, topics } = await cluster.ask(id, Metadata, 9, { topics: null })
       assert.equal(brokers.length, cluster.ids.length, `node ${id} knows ${brokers.length} brokers`)
       for (const { name, partitions } of topics) {
-        const isInSync = partitions.every(({ isrNodes }) => isrNodes.length === 3)
+        const isInSync = partitions.every(({ isrNodes, replicaNodes }) => isrNodes.length === replicaNodes.length)
         assert.ok(isInSync, `${name} is under-replicated before the fault`)
       }
     }
-  }, SETUP_MS_MAX)
+  }, timeoutMs)
 }
 
 export function findController(cluster: Cluster): Promise<number> {

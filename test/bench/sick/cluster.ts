@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Api, Encodable, Fields } from '#protocol/schema.js'
@@ -9,7 +10,7 @@ import { clientTls, connectTo } from '../../support/cluster-client.js'
 import { SlowDisk } from '../../support/slow/disk.js'
 import { OTTLA_NODE } from '../brokers.js'
 import { ipOf, PORTS, PrivateNetwork } from './network.js'
-import type { Plan } from './plan.js'
+import type { ClusterPlan } from './plan.js'
 
 const CLUSTER_ID = 'b3R0bGEtc2ljay1ub2Rlcw'
 /** The load is light, so the optimizing compiler would only take CPU time from the other processes. */
@@ -21,8 +22,12 @@ export const JAVA = [
 export interface ClusterNeeds {
   /** What each node keeps on a disk that can be slowed down: its partitions, or also its metadata log. */
   readonly slowDisk?: 'partitions' | 'everything'
+  /** True if Ottla's nodes serve their metrics. */
+  readonly hasMetrics?: boolean
   readonly configs?: readonly string[]
 }
+
+const HTTP_PORT = 9644
 
 const addressOf = (id: number) => `${ipOf(id)}:${PORTS.clients}`
 
@@ -35,11 +40,11 @@ export class Cluster {
   readonly bootstrap: string
   /** The certificate that clients trust, if the cluster uses TLS. */
   readonly caFile: string | undefined
-  readonly #plan: Plan
+  readonly #plan: ClusterPlan
   readonly #needs: ClusterNeeds
   #security: DialSecurity = { tls: null, mechanism: null }
 
-  constructor(plan: Plan, needs: ClusterNeeds) {
+  constructor(plan: ClusterPlan, needs: ClusterNeeds) {
     this.#plan = plan
     this.#needs = needs
     this.ids = Array.from({ length: plan.nodes }, (_, index) => index + 1)
@@ -56,6 +61,11 @@ export class Cluster {
   async stop(): Promise<void> {
     const ended = [...this.programs.values()].map(program => program.stop('SIGKILL'))
     await Promise.all([...ended, ...[...this.disks.values()].map(disk => disk.close())])
+  }
+
+  /** Starts a node again that has ended, with the data that it had. */
+  async restart(id: number): Promise<void> {
+    await this.#spawn(id).untilServing(addressOf(id), this.caFile === undefined ? undefined : readFileSync(this.caFile))
   }
 
   /** Returns the node that is so many places after another one, in a circle. */
@@ -76,6 +86,13 @@ export class Cluster {
 
   metadataDirectory(id: number): string {
     return this.#needs.slowDisk === 'partitions' ? join(this.#plan.folder, `metadata-${id}`) : this.#dataDirectory(id)
+  }
+
+  /** Returns the metrics of an Ottla node in Prometheus' text format. */
+  async readMetrics(id: number): Promise<string> {
+    const response = await fetch(`http://${ipOf(id)}:${HTTP_PORT}/metrics`, { signal: AbortSignal.timeout(10_000) })
+    assert.equal(response.status, 200)
+    return response.text()
   }
 
   /** Returns the output of `ottla doctor`. */
@@ -100,18 +117,28 @@ export class Cluster {
   }
 
   async #startNode(id: number): Promise<Program> {
-    const { folder, ottla, kafka, configs } = this.#plan
+    const { kafka, configs } = this.#plan
     // Every node gets a slow disk, because the victim is known only after the controller has been elected.
     if (this.#needs.slowDisk !== undefined) this.disks.set(id, await SlowDisk.create())
     mkdirSync(this.#dataDirectory(id))
-    const file = join(folder, `node-${id}.properties`)
+    const file = this.#propertiesFile(id)
     writeFileSync(file, [...this.#configsOf(id), ...(this.#needs.configs ?? []), ...configs, ''].join('\n'))
 
     if (kafka !== null) {
       const format = ['kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', file]
-      await runOrThrow('java', [...JAVA.slice(1), '-cp', kafka, ...format])
+      await runOrThrow('java', [...JAVA.slice(1), ...kafka, ...format])
     }
-    const command = kafka === null ? [OTTLA_NODE, ottla, 'start', file] : [...JAVA, '-cp', kafka, 'kafka.Kafka', file]
+    return this.#spawn(id)
+  }
+
+  #propertiesFile(id: number): string {
+    return join(this.#plan.folder, `node-${id}.properties`)
+  }
+
+  #spawn(id: number): Program {
+    const { folder, ottla, kafka } = this.#plan
+    const file = this.#propertiesFile(id)
+    const command = kafka === null ? [OTTLA_NODE, ottla, 'start', file] : [...JAVA, ...kafka, 'kafka.Kafka', file]
     const options = { logFile: join(folder, `node-${id}.log`), niceness: 0, hasChannel: kafka === null }
     const program = new Program(`node ${id}`, this.network.inside(id, command), options)
     this.programs.set(id, program)
@@ -123,7 +150,7 @@ export class Cluster {
   }
 
   #configsOf(id: number): string[] {
-    const { hasTls, hasBrokerListener, folder } = this.#plan
+    const { hasTls, hasBrokerListener, folder, kafka } = this.#plan
     const ports = Object.entries(PORTS).filter(([name]) => hasBrokerListener || name !== 'brokers')
     const listeners = ports.map(([name, port]) => `${name.toUpperCase()}://${ipOf(id)}:${port}`)
     const protocols = ports.map(([name]) => `${name.toUpperCase()}:${hasTls ? 'SSL' : 'PLAINTEXT'}`)
@@ -139,6 +166,7 @@ export class Cluster {
       'controller.listener.names=CONTROLLERS',
       `log.dirs=${this.#dataDirectory(id)}`,
       ...(this.#needs.slowDisk === 'partitions' ? [`metadata.log.dir=${this.metadataDirectory(id)}`] : []),
+      ...(this.#needs.hasMetrics && kafka === null ? [`http.listener=${ipOf(id)}:${HTTP_PORT}`] : []),
       'default.replication.factor=3',
       'min.insync.replicas=2',
       ...(hasTls ? [...keyConfigs, ...this.#trustConfigs()] : []),

@@ -55,7 +55,7 @@ async function dropIdleConnections(scene: Scene): Promise<void> {
     if (errorCode === 0) return `${seconds} s`
     return `${errorCode === null ? 'no response' : `error ${errorCode}`} after ${seconds} s`
   }
-  scene.workload.suspendTransactions(Date.now() + quietMs)
+  scene.workload?.suspendTransactions(Date.now() + quietMs)
   void Promise.all(scene.cluster.ids.map(timeCreation)).then(results => {
     scene.notes.push(`CreateTopics through each node: ${results.join(', ')}`)
   })

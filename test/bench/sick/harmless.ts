@@ -37,10 +37,15 @@ async function delayLinks(scene: Scene, distant: readonly number[]): Promise<voi
   network.configure('router', ['route flush table 1'])
 }
 
-async function overload(scene: Scene): Promise<void> {
-  const options = { logFile: join(scene.folder, 'busy.log'), niceness: 0 }
+/** Starts processes that only use CPU time. They end with this process at the latest. */
+export function startBusyProcesses(folder: string): Program[] {
+  const options = { logFile: join(folder, 'busy.log'), niceness: 0 }
   const spin = ['sh', '-c', `while [ -d /proc/${process.pid} ]; do :; done`]
-  const busy = Array.from({ length: BUSY_PROCESSES }, () => new Program('busy', spin, options))
+  return Array.from({ length: BUSY_PROCESSES }, () => new Program('busy', spin, options))
+}
+
+async function overload(scene: Scene): Promise<void> {
+  const busy = startBusyProcesses(scene.folder)
   const rates = await Promise.all([16, 256, 900].map(batchKib => writeLoad(scene, batchKib, 0)))
   for (const program of busy) program.kill()
   scene.notes.push(`the load was ${rates.reduce((sum, rate) => sum + rate).toFixed(0)} MiB/s`)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { ErrorCode } from '#protocol/errors.js'
-import { batchPositions, isControl, lastOffset } from '#protocol/records/batch.js'
+import { batchPositions, isControl, lastOffset, producerId } from '#protocol/records/batch.js'
 import { readRecords } from '#protocol/records/reader.js'
 import type { Peer } from '#src/peers/peer.js'
 import { fetchPartition } from '../../support/clients/partition-requests.js'
@@ -12,6 +12,9 @@ import type { RecordCheck } from './plan.js'
 const READ_MS_MAX = 40_000
 /** The high watermark of a new leader may lag. A record counts as lost only if it is still missing after this time. */
 const MISSING_MS_MAX = 15_000
+
+/** The values in each partition of each topic, without the spaces that pad a large value. */
+export type Logs = ReadonlyMap<string, readonly (readonly string[])[]>
 
 /** Remembers the acknowledged records, and compares them with the logs. A value is unique within its partition. */
 export class Ledger {
@@ -27,27 +30,18 @@ export class Ledger {
   check(cluster: Cluster): Promise<RecordCheck> {
     const deadline = Date.now() + MISSING_MS_MAX
     const attempt = async () => {
-      const peers = new Map<number, Peer>()
-      try {
-        for (const [id, { isRunning }] of cluster.programs)
-          if (isRunning) peers.set(id, await cluster.connect(id, 5000))
-        const check = await this.#compare(peers)
-        assert.ok(check.lost === 0 || Date.now() > deadline)
-        return check
-      } finally {
-        for (const peer of peers.values()) peer.close()
-      }
+      const check = this.#compare(await readTopics(cluster, [...this.#topics.keys()]))
+      assert.ok(check.lost === 0 || Date.now() > deadline)
+      return check
     }
     return eventually(attempt, READ_MS_MAX, 500)
   }
 
-  async #compare(peers: ReadonlyMap<number, Peer>): Promise<RecordCheck> {
+  #compare(logs: Logs): RecordCheck {
     const check = { acknowledged: 0, lost: 0, duplicates: {} as Record<string, number> }
     for (const [topic, partitions] of this.#topics) {
-      const leaders = await findLeaders([...peers.values()], topic)
       for (const [partition, acknowledged] of partitions.entries()) {
-        const leader = peers.get(leaders.get(partition) ?? -1) ?? assert.fail(`${topic}-${partition} has no leader`)
-        const values = await readValues(leader, topic, partition)
+        const values = logs.get(topic)![partition] ?? assert.fail(`${topic}-${partition} has no leader`)
         const distinct = new Set(values)
         const surplus = values.length - distinct.size
         check.acknowledged += acknowledged.length
@@ -59,6 +53,27 @@ export class Ledger {
   }
 }
 
+/** Reads all partitions of these topics from their leaders. Throws if one cannot be read now. */
+export async function readTopics(cluster: Cluster, topics: readonly string[], isCommitted = false): Promise<Logs> {
+  const peers = new Map<number, Peer>()
+  try {
+    for (const [id, { isRunning }] of cluster.programs) if (isRunning) peers.set(id, await cluster.connect(id, 5000))
+    const logs = new Map<string, string[][]>()
+    for (const topic of topics) {
+      const partitions: string[][] = []
+      for (const [partition, leaderId] of await findLeaders([...peers.values()], topic)) {
+        const leader = peers.get(leaderId) ?? assert.fail(`${topic}-${partition} has no leader`)
+        partitions[partition] = await readValues(leader, topic, partition, isCommitted)
+      }
+      assert.ok(partitions.length > 0, `no node knows ${topic}`)
+      logs.set(topic, partitions)
+    }
+    return logs
+  } finally {
+    for (const peer of peers.values()) peer.close()
+  }
+}
+
 /** Returns the leader with the highest epoch for each partition. A node that was sick may still report an old one. */
 async function findLeaders(peers: readonly Peer[], topic: string): Promise<Map<number, number>> {
   const responses = await Promise.all(peers.map(peer => metadataOf(peer, [topic]).catch(() => null)))
@@ -67,19 +82,32 @@ async function findLeaders(peers: readonly Peer[], topic: string): Promise<Map<n
   return new Map(reports.map(({ partitionIndex, leaderId }) => [partitionIndex, leaderId]))
 }
 
-/** Reads a partition up to its high watermark, including the records of open and aborted transactions. */
-async function readValues(leader: Peer, topic: string, partition: number): Promise<string[]> {
+/**
+ * Reads a partition as a `read_committed` consumer does if `isCommitted` is true. Otherwise reads up to the high
+ * watermark, including the records of open and aborted transactions.
+ */
+async function readValues(leader: Peer, topic: string, partition: number, isCommitted: boolean): Promise<string[]> {
   const values: string[] = []
+  const limits = { maxWaitMs: 0, maxBytes: 1 << 24, isolationLevel: isCommitted ? 1 : 0 }
   for (let offset = 0; ; ) {
-    const response = await fetchPartition(leader, [topic, partition], offset, { maxWaitMs: 0, maxBytes: 1 << 24 })
+    const response = await fetchPartition(leader, [topic, partition], offset, limits)
     assert.equal(response.errorCode, ErrorCode.NONE, `Fetch of ${topic}-${partition}: error ${response.errorCode}`)
     const bytes = Buffer.from(response.records ?? [])
+    let aborted = response.abortedTransactions ?? []
     for (const position of batchPositions(bytes)) {
       offset = lastOffset(bytes, position) + 1
-      if (isControl(bytes, position)) continue
-      for (const { value } of readRecords(bytes, position)) values.push(Buffer.from(value ?? []).toString())
+      // An aborted transaction reaches from its first offset to the next marker of its producer.
+      const abort = aborted.find(one => one.producerId === producerId(bytes, position) && one.firstOffset < offset)
+      if (isControl(bytes, position)) aborted = aborted.filter(one => one !== abort)
+      else if (abort === undefined) values.push(...[...readRecords(bytes, position)].map(({ value }) => textOf(value)))
     }
-    if ('highWatermark' in response && offset >= response.highWatermark) return values
+    if ('highWatermark' in response && offset >= (isCommitted ? response.lastStableOffset : response.highWatermark))
+      return values
     assert.ok(bytes.length > 0, `${topic}-${partition} returns no records at offset ${offset}`)
   }
+}
+
+function textOf(value: Uint8Array | null): string {
+  const bytes = Buffer.from(value ?? [])
+  return bytes.toString('utf8', 0, bytes.includes(' ') ? bytes.indexOf(' ') : bytes.length)
 }

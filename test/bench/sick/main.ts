@@ -1,13 +1,8 @@
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
-import { fileURLToPath } from 'node:url'
-import { succeeds, systemPackages } from '../../compat/cache.js'
 import { choices, describeList, type FlagValues, number, text, texts, toggle } from '../../harness/flags.js'
-import { environmentOf } from '../../harness/process.js'
 import { commandOf, OTTLA_MAIN } from '../brokers.js'
 import { type Cells, formatCells, formatLine } from '../cells.js'
 import { positive, readFlags } from '../flags.js'
@@ -15,9 +10,9 @@ import { publish } from '../page.js'
 import { classpathWithLogger, installClient, LIBRARIES } from './clients.js'
 import { FAULTS, VARIANTS } from './faults.js'
 import { HARMLESS } from './harmless.js'
-import { CLIENT_HOST, PrivateNetwork } from './network.js'
 import { type Outcome, type Plan, VICTIMS } from './plan.js'
 import { cellsOf, formatTimeline, headerOf, LEGEND } from './report.js'
+import { installNetworkTools, runTrial } from './trial-process.js'
 
 const ALL = { ...FAULTS, ...VARIANTS, ...HARMLESS }
 const describe = (faults: typeof ALL) => describeList(Object.entries(faults).map(([name, { about }]) => [name, about]))
@@ -51,17 +46,13 @@ const FLAGS = {
 
 /** Installs the programs, because a trial cannot reach a registry. Returns what the plans of all trials share. */
 async function prepare(flags: FlagValues<typeof FLAGS>) {
-  assert.ok(process.platform === 'linux' && process.getuid?.() === 0, 'network namespaces need Linux and root')
   assert.ok(flags.nodes >= 3, 'three replicas need at least three nodes')
-  await systemPackages([
-    { packages: ['nftables'], present: () => succeeds('nft', ['--version']) },
-    { packages: ['iproute2'], present: () => succeeds('ip', ['-V']) },
-  ])
+  await installNetworkTools()
   const libraries = LIBRARIES.filter(name => flags.clients?.includes(name) ?? name !== 'java')
   return {
     keepsFolder: flags.keep,
     ottla: flags.build === undefined ? OTTLA_MAIN : commandOf(flags.build),
-    kafka: flags.kafka ? await classpathWithLogger() : null,
+    kafka: flags.kafka ? ['-cp', await classpathWithLogger()] : null,
     nodes: flags.nodes,
     partitions: flags.partitions ?? 0,
     hasTls: flags.tls,
@@ -75,29 +66,6 @@ async function prepare(flags: FlagValues<typeof FLAGS>) {
     afterMs: flags.after * 1000,
     afterMsMax: flags['after-max'] * 1000,
   }
-}
-
-/** Returns null if the trial has failed. The trial stops its processes by itself when this process ends. */
-async function runTrial(plan: Plan): Promise<Outcome | null> {
-  const network = new PrivateNetwork(plan.network)
-  const remove = () => network.remove()
-  process.once('exit', remove)
-  network.create(plan.nodes)
-
-  const script = fileURLToPath(new URL('trial.js', import.meta.url))
-  const [file, ...args] = network.inside(CLIENT_HOST, [process.execPath, script, JSON.stringify(plan)])
-  const env = environmentOf(process.execPath, {})
-  // Linux may divide the CPU among sessions, so the probe gets its own session, as each node does.
-  const child = spawn(file!, args, { stdio: ['ignore', 2, 2, 'ipc'], env, detached: true })
-  let outcome: Outcome | null = null
-  child.once('message', message => {
-    outcome = message as Outcome
-  })
-  await once(child, 'close')
-
-  process.off('exit', remove)
-  remove()
-  return outcome
 }
 
 function printDetails({ keepsFolder, folder }: Plan, outcome: Outcome | null): void {
@@ -130,7 +98,7 @@ export async function sickBench(args: readonly string[]): Promise<void> {
     for (const victim of hasNoVictim ? [VICTIMS[0]] : (flags.victim ?? VICTIMS)) {
       const folder = mkdtempSync(join(tmpdir(), 'ottla-sick-'))
       const plan = { ...shared, fault, victim, folder, network: basename(folder) }
-      const outcome = await runTrial(plan)
+      const outcome = await runTrial<Outcome>(new URL('trial.js', import.meta.url), plan)
       const names = [fault, hasNoVictim ? 'all' : victim]
       rows.push([...names, ...(outcome === null ? ['the trial failed'] : cellsOf(outcome, libraries))])
       notes.push(...(outcome?.notes ?? []).map(note => `- ${names.join(', ')}: ${note}`))

@@ -5,11 +5,16 @@ import { batchPositions, isControl, maxTimestamp, partitionLeaderEpoch } from '#
 import { decodeMetadataRecords } from '#src/metadata/snapshot-file.js'
 import { NO_LEADER_CHANGE } from '#src/metadata/state/partition-state.js'
 
+/** The cluster-wide config in which Ottla's controller stores a demotion. */
+const DEMOTION_CONFIG = 'sick.broker.state'
+
 export interface MetadataChanges {
   readonly leaders: number
   readonly isrs: number
   /** Elections of an active controller, even if the same node has won again. */
   readonly controllers: number
+  readonly fencings: number
+  readonly demotions: number
   /** A line for each batch with changes. */
   readonly timeline: readonly { readonly at: number; readonly what: string }[]
 }
@@ -27,8 +32,16 @@ function lastEpoch(log: Buffer): number {
 /** Counts the changes since a time, in the most recent log of these metadata directories. */
 export function countChanges(directories: readonly string[], since: number): MetadataChanges {
   const log = directories.map(readLog).sort((a, b) => lastEpoch(b) - lastEpoch(a) || b.length - a.length)[0]!
-  const changes = { leaders: 0, isrs: 0, controllers: 0, timeline: [] as { at: number; what: string }[] }
+  const changes = {
+    leaders: 0,
+    isrs: 0,
+    controllers: 0,
+    fencings: 0,
+    demotions: 0,
+    timeline: [] as { at: number; what: string }[],
+  }
   let epoch = -1
+  let demotion: string | null = null
   for (const position of batchPositions(log)) {
     const at = maxTimestamp(log, position)
     const isElection = partitionLeaderEpoch(log, position) !== epoch
@@ -43,7 +56,13 @@ export function countChanges(directories: readonly string[], since: number): Met
     }
     for (const { type, value } of isControl(log, position) ? [] : decodeMetadataRecords(log, position)) {
       if (type === 'BrokerRegistrationChangeRecord' && value.fenced !== 0) {
+        if (value.fenced > 0) changes.fencings++
         note(`${value.fenced > 0 ? 'fence' : 'unfence'} ${value.brokerId}`)
+      }
+      if (type === 'ConfigRecord' && value.name === DEMOTION_CONFIG) {
+        if (demotion === null && value.value !== null) changes.demotions++
+        demotion = value.value
+        note(demotion === null ? 'readmit' : `demote ${demotion}`)
       }
       if (type === 'PartitionChangeRecord' && value.leader !== NO_LEADER_CHANGE) {
         changes.leaders++

@@ -23,6 +23,12 @@ export function ipOf(host: number): string {
   return `10.72.${host}.2`
 }
 
+/** Says what this machine lacks for a `PrivateNetwork`, or returns null. */
+export function whyNoNamespaces(): string | null {
+  if (process.platform !== 'linux' || process.getuid?.() !== 0) return 'network namespaces need Linux and root'
+  return spawnSync('unshare', ['--net', '--mount', 'true']).status === 0 ? null : 'root may not create namespaces here'
+}
+
 export class PrivateNetwork {
   readonly #name: string
   readonly #created: string[] = []
@@ -68,6 +74,16 @@ export class PrivateNetwork {
   setRules(rules: readonly string[]): void {
     const lines = ['flush chain ip bench faults', ...rules.map(rule => `add rule ip bench faults ${rule}`)]
     this.#run('router', ['nft', lines.join('; ')])
+  }
+
+  /** Limits the rate at which a host sends, or lifts that limit if the rate is null. */
+  limitRate(host: number, megabitsPerSecond: number | null): void {
+    const bucket = `tbf rate ${megabitsPerSecond}mbit burst 64kb latency 400ms`
+    this.#run(
+      host,
+      ['tc', '-batch', '-'],
+      `qdisc replace dev eth0 root ${megabitsPerSecond === null ? 'pfifo' : bucket}`,
+    )
   }
 
   /** Runs subcommands of `ip` in a namespace. */

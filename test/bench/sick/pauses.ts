@@ -46,11 +46,12 @@ export class PauseMeter {
   }
 
   /** Returns the longest pause of each activity. Only the part of a pause between `start` and `end` counts. */
-  longest(start: number, end: number): Record<string, Pause> {
+  longest(start: number, end: number, includes = (_track: string) => true): Record<string, Pause> {
     const pauses: Record<string, Pause> = {}
     for (const [activity, tracks] of this.#activities) {
       let longest: Pause = { track: '', from: start, ms: 0, isOpen: false }
       for (const [track, { gaps, waitingSince }] of tracks) {
+        if (!includes(track)) continue
         for (const [since, to] of [...gaps, [waitingSince, Infinity] as const]) {
           const from = Math.max(since, start)
           const ms = Math.min(to, end) - from

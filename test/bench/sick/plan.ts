@@ -9,23 +9,27 @@ export interface ClientCommand {
   readonly command: readonly string[]
 }
 
-export interface Plan {
-  readonly fault: string
-  readonly victim: (typeof VICTIMS)[number]
+/** What a cluster needs to start. The suite `failover` uses it too. */
+export interface ClusterPlan {
   /** The prefix of the network namespaces. */
   readonly network: string
   readonly folder: string
   readonly keepsFolder: boolean
   /** The script of the command `ottla`. */
   readonly ottla: string
-  /** The class path of Apache Kafka, or null if the nodes run Ottla. */
-  readonly kafka: string | null
+  /** Java's flags for the class path of Apache Kafka, or null if the nodes run Ottla. */
+  readonly kafka: readonly string[] | null
   readonly nodes: number
-  readonly partitions: number
   readonly hasTls: boolean
   readonly hasBrokerListener: boolean
   /** Further broker configs as `name=value`. */
   readonly configs: readonly string[]
+}
+
+export interface Plan extends ClusterPlan {
+  readonly fault: string
+  readonly victim: (typeof VICTIMS)[number]
+  readonly partitions: number
   readonly clients: readonly ClientCommand[]
   readonly isTuned: boolean
   readonly runsDoctor: boolean
@@ -50,6 +54,8 @@ export interface Outcome {
   /** The longest pause of each activity, such as "kafkajs consume". */
   readonly during: Readonly<Record<string, Pause>>
   readonly after: Readonly<Record<string, Pause>>
+  /** The probe's longest pause during the fault, in the partitions that the sick node led before, and in the others. */
+  readonly probe: { readonly led: Pause; readonly followed: Pause }
   readonly changes: MetadataChanges
   /** null if the records could not be read back. */
   readonly records: RecordCheck | null

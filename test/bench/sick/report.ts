@@ -5,7 +5,8 @@ import type { Outcome } from './plan.js'
 
 export const LEGEND =
   'The figures are the longest pause in seconds. ">" marks a pause that lasted until the end of the fault or of the ' +
-  'trial. Each library has four figures: producer / consumers / offset commits / transactions. "After healing" has ' +
+  'trial. The probe has one column for the partitions that the sick node only follows, and one for those that it ' +
+  'leads. Each library has four figures: producer / consumers / offset commits / transactions. "After healing" has ' +
   'the longest pause of each client from then on. "Changes" counts leaders / ISRs / controller elections'
 
 /** Clients wait between their requests, so a shorter pause at the end of a period does not mean that they are stuck. */
@@ -16,16 +17,27 @@ function formatPause({ ms, isOpen }: Pause): string {
 }
 
 export function headerOf(libraries: readonly string[]): Cells {
-  return ['Fault', 'Sick node', 'Probe', ...libraries, 'After healing', 'Changes', 'Lost', 'Duplicates']
+  return [
+    'Fault',
+    'Sick node',
+    'Probe: follows',
+    'Probe: leads',
+    ...libraries,
+    'After healing',
+    'Changes',
+    'Lost',
+    'Duplicates',
+  ]
 }
 
-/** Returns the cells of a row, from "Probe" on. */
-export function cellsOf({ during, after, changes, records }: Outcome, libraries: readonly string[]): Cells {
+/** Returns the cells of a row, from the probe on. */
+export function cellsOf({ probe, during, after, changes, records }: Outcome, libraries: readonly string[]): Cells {
   const ofLibrary = (pauses: Outcome['during'], name: string) => ACTIVITIES.map(one => pauses[`${name} ${one}`]!)
   const longestAfter = libraries.map(name => ofLibrary(after, name).sort((a, b) => b.ms - a.ms)[0]!)
   const duplicates = Object.entries(records?.duplicates ?? {}).map(([topic, count]) => `${topic} ${count}`)
   return [
-    formatPause(during.probe!),
+    formatPause(probe.followed),
+    formatPause(probe.led),
     ...libraries.map(name => ofLibrary(during, name).map(formatPause).join(' / ')),
     [after.probe!, ...longestAfter].map(formatPause).join(' / '),
     `${changes.leaders} / ${changes.isrs} / ${changes.controllers}`,

@@ -8,7 +8,8 @@ import type { Workload } from './workload.js'
 
 export interface Scene {
   readonly cluster: Cluster
-  readonly workload: Workload
+  /** The clients of the benchmark. The suite `failover` has other clients. */
+  readonly workload?: Workload
   readonly folder: string
   readonly victim: number
   /** The other nodes. The first one is not the active controller. */

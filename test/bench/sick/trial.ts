@@ -1,15 +1,14 @@
 /** The process of one trial. It runs in the namespace of the clients, and sends its outcome to its parent. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { endAllProcesses } from '../../harness/process.js'
 import { until } from '../../support/wait.js'
-import { removeDirectory } from '../brokers.js'
-import { findController, untilHealthy } from './admin.js'
+import { findController, placePartition, untilHealthy } from './admin.js'
 import { Cluster } from './cluster.js'
 import { FAULTS, VARIANTS } from './faults.js'
 import { HARMLESS } from './harmless.js'
 import { countChanges } from './metadata-changes.js'
 import type { Outcome, Plan } from './plan.js'
 import type { Fault } from './scene.js'
+import { receivePlan, sendOutcome } from './trial-process.js'
 import { Workload } from './workload.js'
 
 /** A longer pause in a healthy cluster means that the machine is too busy for exact figures. */
@@ -50,6 +49,11 @@ async function measure(plan: Plan, fault: Fault, cluster: Cluster): Promise<Outc
   while (!isFlowing() && Date.now() < healedAt + plan.afterMsMax) await pause(100)
   const during = workload.meter.longest(startedAt, healedAt)
   const after = workload.meter.longest(healedAt, Date.now())
+  const isLed = (track: string) => placePartition(cluster, Number(track.split('-').at(-1)))[0] === victim
+  const probe = {
+    led: workload.meter.longest(startedAt, healedAt, isLed).probe!,
+    followed: workload.meter.longest(startedAt, healedAt, track => !isLed(track)).probe!,
+  }
   for (const { name, isRunning } of [...cluster.programs.values(), ...workload.programs]) {
     if (!isRunning) notes.push(`**${name} has exited**`)
   }
@@ -61,19 +65,12 @@ async function measure(plan: Plan, fault: Fault, cluster: Cluster): Promise<Outc
     notes.push(`the records could not be read back: ${error.message.split('\n')[0]}`)
     return null
   })
-  const pauses = { startedAt, healedAt, during, after }
+  const pauses = { startedAt, healedAt, during, after, probe }
   return { controllerId, victimId: victim, ...pauses, changes, records, notes, doctor: await doctor }
 }
 
-const plan = JSON.parse(process.argv[2]!) as Plan
-for (const event of ['SIGINT', 'SIGTERM', 'SIGHUP', 'disconnect']) process.on(event, () => process.exit(1))
-let hasFailed = false
-process.on('uncaughtExceptionMonitor', () => (hasFailed = true))
-process.once('exit', () => {
-  endAllProcesses()
-  if (!plan.keepsFolder && !hasFailed) removeDirectory(plan.folder)
-})
+const plan = receivePlan<Plan>()
 const fault = { ...FAULTS, ...VARIANTS, ...HARMLESS }[plan.fault]!
 const cluster = new Cluster(plan, fault)
 const outcome = await measure(plan, fault, cluster).finally(() => cluster.stop())
-process.send!(outcome, () => process.exit(0))
+sendOutcome(outcome)
