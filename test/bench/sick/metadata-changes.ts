@@ -41,7 +41,7 @@ export function countChanges(directories: readonly string[], since: number): Met
     timeline: [] as { at: number; what: string }[],
   }
   let epoch = -1
-  let demotion: string | null = null
+  let demotedId: string | undefined
   for (const position of batchPositions(log)) {
     const at = maxTimestamp(log, position)
     const isElection = partitionLeaderEpoch(log, position) !== epoch
@@ -60,9 +60,10 @@ export function countChanges(directories: readonly string[], since: number): Met
         note(`${value.fenced > 0 ? 'fence' : 'unfence'} ${value.brokerId}`)
       }
       if (type === 'ConfigRecord' && value.name === DEMOTION_CONFIG) {
-        if (demotion === null && value.value !== null) changes.demotions++
-        demotion = value.value
-        note(demotion === null ? 'readmit' : `demote ${demotion}`)
+        const brokerId = value.value?.match(/"brokerId":(\d+)/)?.[1]
+        if (brokerId !== undefined && brokerId !== demotedId) changes.demotions++
+        demotedId = brokerId
+        note(brokerId === undefined ? 'readmit' : `demote ${value.value}`)
       }
       if (type === 'PartitionChangeRecord' && value.leader !== NO_LEADER_CHANGE) {
         changes.leaders++

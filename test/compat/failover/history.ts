@@ -14,6 +14,7 @@ export class History {
   readonly #readOffsets: number[][]
   readonly #errors = new Map<string, number>()
   readonly #rejectedCommits = new Set<string>()
+  #lastWarmUpValue = 0
 
   constructor(producers: readonly string[], partitions: number) {
     this.producers = producers
@@ -42,9 +43,13 @@ export class History {
     if (!this.events.some(({ what }) => what === line)) this.events.push({ at: Date.now(), what: line })
   }
 
-  /** Forgets the errors so far. A client that starts on a new cluster may get some on Kafka too. */
-  forgetErrors(): void {
+  /**
+   * Forgets the errors so far, and the duplicates up to `value`. A client that starts on a new cluster may get some of
+   * both, on Kafka too. Records that are lost from that time still count.
+   */
+  endWarmUp(value: number): void {
     this.#errors.clear()
+    this.#lastWarmUpValue = value
   }
 
   /** Returns the clients that have not yet written or read a value above `value` in every partition. */
@@ -74,7 +79,8 @@ export class History {
         const stored = logs.get(client)![partition]!
         const distinct = new Set(stored)
         add(`${client} lost`, acknowledged.filter(value => !distinct.has(value)).length)
-        add(`${client} doubled`, stored.length - distinct.size)
+        const later = stored.filter(value => value.startsWith('b') || Number(value) > this.#lastWarmUpValue)
+        add(`${client} doubled`, later.length - new Set(later).size)
       }
     }
 

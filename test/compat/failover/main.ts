@@ -29,11 +29,15 @@ const FLAGS = {
   lasting: toggle('draw faults of 15 s instead of 0.5 to 5 s'),
   rows: toggle('run all of the fixed scenarios above'),
   build: text('DIR', 'run the Ottla that is built or installed in DIR'),
-  kafka: toggle('run Apache Kafka instead of Ottla; the counts of seeds are then only printed'),
+  kafka: toggle('run Apache Kafka instead of Ottla; implies --once'),
+  once: toggle('run each seed once and print its counts, without a comparison'),
   set: texts('NAME=VALUE', "a further config for the tested brokers, but not for Kafka's comparison runs"),
   jobs: number('the number of trials that run side by side', 1),
   keep: toggle('keep the logs, the data and timeline.txt of each trial'),
 }
+
+/** Java starts faster if it logs less. */
+const QUIET = '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn'
 
 type Broker = 'Ottla' | 'Kafka'
 /** Runs a scenario on a new cluster. */
@@ -49,7 +53,7 @@ async function install() {
       'confluent-kafka': versions.confluentKafka,
       aiokafka: versions.aiokafka,
     }),
-    java: [...JAVA, '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn', ...classpathFlags(classes), 'NoRetries'],
+    java: [...JAVA, QUIET, ...classpathFlags(classes), 'NoRetries'],
   }
   return { programs, kafka: classpathFlags(jars) }
 }
@@ -68,7 +72,7 @@ function createPlan(
     network: basename(folder),
     keepsFolder: flags.keep,
     ottla: flags.build === undefined ? OTTLA_MAIN : commandOf(flags.build),
-    kafka: broker === 'Kafka' ? installed.kafka : null,
+    kafka: broker === 'Kafka' ? [...(flags.keep ? [] : [QUIET]), ...installed.kafka] : null,
     configs: broker === 'Ottla' || flags.kafka ? flags.set : [],
     nodes: 3,
     hasTls: false,
@@ -121,6 +125,7 @@ count is above Kafka's twice. Needs Linux and root. These fixed scenarios have f
       process.exit(0)
     }
     const installed = await install()
+    const tested = flags.kafka ? 'Kafka' : 'Ottla'
     const rows = flags.rows || isNarrowed ? parts : []
     const seeds = Array.from({ length: flags.count ?? (rows.length > 0 ? 0 : 3) }, (_, index) => flags.seed + index)
     const trials = [
@@ -145,8 +150,8 @@ count is above Kafka's twice. Needs Linux and root. These fixed scenarios have f
       }
       await check(context, `${name}: ${describeScenario(scenario)}`, async () => {
         let harm: string[] = []
-        if (row !== undefined) harm = await judgeRow(row, run(flags.kafka ? 'Kafka' : 'Ottla'))
-        else if (flags.kafka) await run('Kafka')
+        if (row !== undefined) harm = await judgeRow(row, run(tested))
+        else if (flags.kafka || flags.once) await run(tested)
         else harm = await judgeSeed(scenario, run)
         // A thrown string is printed without a stack, which would say nothing here.
         if (harm.length > 0) throw [...lines, `worse than Kafka: ${harm.join(', ')}`].join('\n')

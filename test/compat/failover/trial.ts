@@ -66,7 +66,7 @@ async function startCrowd(victim: number): Promise<void> {
   const { value } = crowd
   await untilCrowd('all clients to catch up', () => history.findBehind(value).length === 0)
   await untilHealthy(cluster)
-  history.forgetErrors()
+  history.endWarmUp(value)
 }
 
 /** Brings the clients and the links into the state in which the fault finds them. */

@@ -14,8 +14,8 @@ const report = (...words) => console.log(words.join(' '))
 const reportError = (client, error) => report(client, 'error', String(error).split('\n')[0])
 const admin = kafka.admin()
 const send = sendKind === 'safe' ? createSend(admin) : (sender, record) => sender.send(record)
-const sendToAll = (sender, topic, value) =>
-  send(sender, { topic, messages: partitions.map(partition => ({ partition, value })) })
+const sendValue = (sender, topic, value, targets = partitions) =>
+  send(sender, { topic, messages: targets.map(partition => ({ partition, value })) })
 
 let latestValue = null
 let holdsCommit = false
@@ -31,7 +31,7 @@ async function produce() {
   await producer.connect()
   for (let value = await nextValue(null); ; value = await nextValue(value)) {
     try {
-      await sendToAll(producer, 'kafkajs', value)
+      await sendValue(producer, 'kafkajs', value)
       for (const partition of partitions) report('kafkajs ok', partition, value)
     } catch (error) {
       reportError('kafkajs', error)
@@ -49,7 +49,10 @@ async function transact() {
         await producer.connect()
       }
       const transaction = await producer.transaction()
-      await sendToAll(transaction, 'transactions', value)
+      // The first send may get CONCURRENT_TRANSACTIONS while the previous transaction completes. If it had several
+      // partitions, kafkajs's retry would double records by chance, on Kafka too and without any fault.
+      await sendValue(transaction, 'transactions', value, partitions.slice(0, 1))
+      await sendValue(transaction, 'transactions', value, partitions.slice(1))
       if (holdsCommit) report('transactions holding')
       while (holdsCommit) await pause(5)
       await transaction.commit().catch(error => {
