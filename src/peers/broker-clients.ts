@@ -116,7 +116,7 @@ export class ConnectedBrokers implements BrokerClients, MetadataSubscriber {
     if (link !== undefined) this.#drop(link, new PeerError(`the connection to broker ${nodeId} was replaced`))
   }
 
-  /** Closes the connections to and from a demoted broker when it loses leaderships. Until then, requests may succeed. */
+  /** Closes the connections to and from a demoted broker when it loses leaderships, but not before. */
   #dropDemoted(topics: MetadataDelta['topics']): void {
     const demotedId = demotionIn(this.#parts.image())?.brokerId
     if (demotedId === undefined) return

@@ -74,7 +74,7 @@ export class Judge {
   hear(brokerId: number, report: HealthReport, now: Millis): void {
     const last = this.#reports.get(brokerId)
     const heardSince = last !== undefined && now - last.at <= FRESH_MS ? last.heardSince : now
-    // The first report may be outdated, because a broker repeats the heartbeat that the last controller has not answered.
+    // The first report may be outdated, because a broker repeats a heartbeat that the last controller ignored.
     this.#reports.set(brokerId, { report, at: last === undefined ? -Infinity : now, heardSince })
   }
 

@@ -16,7 +16,7 @@ import {
   mustReturn,
   type ReplicaMetadata,
 } from './hand-over-rules.js'
-import type { ServingState, ServingStates, Urgency } from './serving-states.js'
+import type { ServingState, ServingStates } from './serving-states.js'
 
 /** The operations on replicas and the requests to the controller that HandOver uses. */
 export interface HandOverActions {
@@ -43,7 +43,7 @@ export interface HandOverParts {
    * Tells which replicas are damaged. If the repair of a replica takes long, the replica leaves the ISR, as it would on
    * a stalled disk. The damaged replica still keeps fetching from the leader.
    */
-  readonly repairs?: Pick<Repairs, 'damaged' | 'isDamaged' | 'isOut'>
+  readonly repairs?: Pick<Repairs, 'damaged' | 'isDamaged' | 'isOut' | 'blocksFollowers'>
   readonly actions: HandOverActions
 }
 
@@ -250,9 +250,9 @@ export class HandOver {
     const succession = partition.leader?.succession
     if (succession === undefined) return true
     const isDamaged = repairs?.isOut(partition) === true
-    const urgency = isDamaged ? urgencyOfDamage(partition) : servingStates.urgencyOf(partition.directory)
-    if (urgency === 'forced') return true
-    if (urgency === 'none' && !this.#isAsked) return false
+    const urgency = servingStates.urgencyOf(partition.directory)
+    if (urgency === 'forced' || (isDamaged && repairs.blocksFollowers(partition))) return true
+    if (urgency === 'none' && !isDamaged && !this.#isAsked) return false
     // Damage does not end by itself, so it is worth the request that a producer with acks=0 loses.
     if (!isDamaged && succession.hasAcksNoneProducer(clock.now())) return false
 
@@ -341,15 +341,6 @@ export class HandOver {
  */
 function isGone({ isRemoved, isOffline }: Partition): boolean {
   return isRemoved || isOffline
-}
-
-/** Followers cannot copy past a damaged batch, so a leader would wait for them for ever. */
-function urgencyOfDamage({ log, highWatermark }: Partition): Urgency {
-  const isUncommitted = log.state.damagedSegments.some(
-    segment =>
-      log.state.endOffsetOf(segment) > highWatermark && segment.damage.some(({ toOffset }) => toOffset > highWatermark),
-  )
-  return isUncommitted ? 'forced' : 'lasting'
 }
 
 function newState(stage: Stage): HandOverState {

@@ -11,7 +11,7 @@ import type { Millis } from '../../runtime/ports.js'
 export type ServingState = 'out' | 'held' | 'in'
 
 /** Whether a leader that is `out` stays for now, leaves once its followers have its records, or leaves at once. */
-export type Urgency = 'none' | 'lasting' | 'forced'
+type Urgency = 'none' | 'lasting' | 'forced'
 
 export interface ServingStatesParts<Directory> {
   /** The directories of `log.dirs`. */

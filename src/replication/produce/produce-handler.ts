@@ -521,7 +521,7 @@ export class ProduceHandler {
     }
   }
 
-  /** Skips the batch if its log is not ready, if a hand-over holds writes, or if an earlier batch of its partition was skipped. */
+  /** Skips the batch if its log is not ready, if writes are held, or if an earlier one of its partition was skipped. */
   #skips(raw: RawRequest, i: number, partition: Partition): boolean {
     const pending = this.#pending
     if (pending.skipped?.has(partition) !== true) {

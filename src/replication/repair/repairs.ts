@@ -211,6 +211,12 @@ export class Repairs {
     return this.#repairs.get(partition)?.isOut === true
   }
 
+  /** Whether uncommitted records are damaged. Followers cannot copy past them, so they would never catch up. */
+  blocksFollowers({ log: { state }, highWatermark }: Partition): boolean {
+    const segments = state.damagedSegments.filter(segment => state.endOffsetOf(segment) > highWatermark)
+    return segments.some(({ damage }) => damage.some(({ toOffset }) => toOffset > highWatermark))
+  }
+
   #canHandOver(partition: Partition): boolean {
     const { cluster, image: metadata, nodeId } = this.#replicas
     const image = metadata?.topics.partitionById(partition.topic.id, partition.index)
