@@ -45,7 +45,8 @@ export class History {
 
   /**
    * Forgets the errors so far, and the duplicates up to `value`. A client that starts on a new cluster may get some of
-   * both, on Kafka too. Records that are lost from that time still count.
+   * both, on Kafka too. Records that are lost from that time still count, unless they were sent with acks=0:
+   * a leader that does not know its new partition yet drops those.
    */
   endWarmUp(value: number): void {
     this.#errors.clear()
@@ -73,13 +74,15 @@ export class History {
   /** Returns the counts of all clients, including those that are zero. */
   count(logs: Logs): Record<string, number> {
     const counts: Record<string, number> = {}
+    const isAfterWarmUp = (value: string) => value.startsWith('b') || Number(value) > this.#lastWarmUpValue
     const add = (name: string, count: number) => (counts[name] = (counts[name] ?? 0) + count)
     for (const client of this.producers) {
       for (const [partition, acknowledged] of this.#values.get(client)!.entries()) {
         const stored = logs.get(client)![partition]!
         const distinct = new Set(stored)
-        add(`${client} lost`, acknowledged.filter(value => !distinct.has(value)).length)
-        const later = stored.filter(value => value.startsWith('b') || Number(value) > this.#lastWarmUpValue)
+        const promised = client === 'acks0' ? acknowledged.filter(isAfterWarmUp) : acknowledged
+        add(`${client} lost`, promised.filter(value => !distinct.has(value)).length)
+        const later = stored.filter(isAfterWarmUp)
         add(`${client} doubled`, later.length - new Set(later).size)
       }
     }

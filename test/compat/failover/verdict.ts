@@ -24,14 +24,18 @@ export function findJudged(counts: Counts, isLasting: boolean): string[] {
 /**
  * Returns the names of the judged counts that exceed those of all runs on Kafka.
  *
- * There is one tolerance. If Kafka fences a node in a lasting fault, it loses what that node has accepted with acks=0
+ * There are two tolerances. If Kafka fences a node in a lasting fault, it loses what that node has accepted with acks=0
  * or acks=1. The amount depends on the moment at which the session expires and the client notices, which varies by a
  * heartbeat interval and an election. So if Kafka has fenced a node and lost such records, Ottla may lose a quarter
  * more of them, plus the records of three seconds. If Kafka has lost none, Ottla may lose none.
+ *
+ * The lost part of a burst is the part that the followers had not copied when the fault began. A leader that accepts the
+ * burst faster has a larger part, so if Kafka has lost some of the burst by fencing, the amounts are not compared.
  */
 export function findExcess(counts: Counts, onKafka: readonly Outcome[], isLasting: boolean): string[] {
   const limitOf = (name: string, kafka: Outcome) => {
     const count = kafka.counts[name] ?? 0
+    if (isLasting && name === 'burst lost' && kafka.fencings > 0 && count > 0) return Infinity
     const hasLostByFencing = kafka.fencings > 0 && Object.keys(kafka.counts).some(one => UNREPLICATED_LOSS.test(one))
     return isLasting && hasLostByFencing && UNREPLICATED_LOSS.test(name)
       ? count * TIMING_FACTOR + TIMING_RECORDS
