@@ -17,13 +17,14 @@ interface Wait {
 /**
  * Measures how long the records of this leader wait for each follower, and for its own disk.
  *
- * A follower is judged beside its peers. If no follower has the records yet, and they have a backlog to copy, then the
- * load is too much for the leader's link, and nobody is blamed.
+ * A follower is judged beside its peers. One with a backlog is blamed only while another keeps up with ease.
+ * Otherwise the load is too much for the leader's link, and nobody is sick.
  */
 export class CommitWaits {
   readonly #nodeId: number
   readonly #waits = new Map<Partition, Wait | null>()
-  readonly #backloggedIds = new Set<number>()
+  /** The followers with a backlog, and the number of ticks since each was sent its last response. */
+  readonly #backlogs = new Map<number, number>()
 
   constructor(nodeId: number) {
     this.#nodeId = nodeId
@@ -36,8 +37,8 @@ export class CommitWaits {
   }
 
   onSent(followerId: number, bytes: number): void {
-    if (bytes >= BACKLOG_BYTES) this.#backloggedIds.add(followerId)
-    else this.#backloggedIds.delete(followerId)
+    if (bytes >= BACKLOG_BYTES) this.#backlogs.set(followerId, 0)
+    else this.#backlogs.delete(followerId)
   }
 
   /**
@@ -55,13 +56,14 @@ export class CommitWaits {
         this.#waits.set(partition, { endOffset: log.logEndOffset, leaderEpoch, waitedMs: null })
       } else this.#count(partition, wait, longest, now, timeoutMs)
     }
+    for (const [id, ticks] of this.#backlogs) this.#backlogs.set(id, ticks + 1)
     return longest
   }
 
   clear(): void {
     for (const partition of this.#waits.keys()) partition.isCommitWatched = false
     this.#waits.clear()
-    this.#backloggedIds.clear()
+    this.#backlogs.clear()
   }
 
   #count(partition: Partition, wait: Wait, longest: Map<number, Millis>, now: Millis, timeoutMs: Millis): void {
@@ -71,7 +73,8 @@ export class CommitWaits {
       ([id, { logEndOffset }]) => logEndOffset !== -1 && leader.waitsFor(id, wait.endOffset, now),
     )
     const behind = awaited.flatMap(([id, { logEndOffset }]) => (logEndOffset < wait.endOffset ? id : []))
-    const isOverloaded = behind.length === awaited.length && behind.some(id => this.#backloggedIds.has(id))
+    const hasGoodPeer = awaited.some(([id]) => !behind.includes(id) && (this.#backlogs.get(id) ?? 0) === 0)
+    const isOverloaded = !hasGoodPeer && behind.some(id => this.#backlogs.has(id))
     wait.waitedMs ??= new Map()
     if (isOverloaded) for (const id of behind) wait.waitedMs.delete(id)
 

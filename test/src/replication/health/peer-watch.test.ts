@@ -404,6 +404,22 @@ test('followers that all have a backlog to copy are not blamed, and neither is t
   assert.equal(demotedId(), null)
 })
 
+test('a follower with a backlog is blamed while its peer keeps up with ease, and only then', async t => {
+  const { cluster, two, demotedId } = await begin(t)
+  const { fetchHandler } = two.broker.parts!.broker!.replicas
+  const served = fetchHandler.onFollowerServed!
+  let onServed = (_id: number): void => {}
+  fetchHandler.onFollowerServed = id => onServed(id)
+  for (const id of [1, 3]) served(id, 1_000_000)
+  cluster.nodes[2].broker.parts!.broker!.replicas.cluster!.fetchers.close()
+  two.connect().send(Produce, 9, produceRequest(batchOf(['record'])))
+  await cluster.clock.advance(5000)
+  assert.equal(demotedId(), null)
+
+  onServed = id => served(id, id === 1 ? 0 : 1_000_000)
+  await cluster.until(() => demotedId() === 3, 3000)
+})
+
 test('a demoted node gives up the leadership of the quorum', async t => {
   const { cluster, two, demotedId } = await begin(t)
   await cluster.createTopic('strict', [[2, 1, 3]], { 'min.insync.replicas': '3' })
