@@ -128,15 +128,15 @@ export class Cluster {
       const format = ['kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', file]
       await runOrThrow('java', [...JAVA.slice(1), ...kafka, ...format])
     }
-    return this.#spawn(id)
+    return this.#spawn(id, this.#plan.earlier)
   }
 
   #propertiesFile(id: number): string {
     return join(this.#plan.folder, `node-${id}.properties`)
   }
 
-  #spawn(id: number): Program {
-    const { folder, ottla, kafka } = this.#plan
+  #spawn(id: number, ottla = this.#plan.ottla): Program {
+    const { folder, kafka } = this.#plan
     const file = this.#propertiesFile(id)
     const command = kafka === null ? [OTTLA_NODE, ottla, 'start', file] : [...JAVA, ...kafka, 'kafka.Kafka', file]
     const options = { logFile: join(folder, `node-${id}.log`), niceness: 0, hasChannel: kafka === null }

@@ -20,12 +20,11 @@ const IS_NEW = 'tcp flags & syn == syn'
 /** Without a limit on dirty pages, the page cache would hide a crawling disk for longer than the fault lasts. */
 const DIRTY_MIB_MAX = 4
 
-function blockBrokerPort(scene: Scene): Promise<void> {
-  const { victim, peers } = scene
-  return filter(scene, [
+export function brokerPortRules({ victim, peers }: Pick<Scene, 'victim' | 'peers'>): string[] {
+  return [
     `${packets(peers, [victim])} tcp dport ${BROKER_PORTS} drop`,
     `${packets([victim], peers)} tcp sport ${BROKER_PORTS} drop`,
-  ])
+  ]
 }
 
 async function hangDisk(scene: Scene): Promise<void> {
@@ -63,7 +62,10 @@ async function dropIdleConnections(scene: Scene): Promise<void> {
 }
 
 export const FAULTS: Readonly<Record<string, Fault>> = {
-  'broker-port': { about: "the peers cannot reach the node's broker port; its heartbeats go on", run: blockBrokerPort },
+  'broker-port': {
+    about: "the peers cannot reach the node's broker port; its heartbeats go on",
+    run: scene => filter(scene, brokerPortRules(scene)),
+  },
   isolated: {
     about: 'the node is cut off from its peers, but clients reach it',
     run: scene => filter(scene, onLinks(scene, 'drop')),

@@ -17,6 +17,8 @@ export interface ClusterPlan {
   readonly keepsFolder: boolean
   /** The script of the command `ottla`. */
   readonly ottla: string
+  /** The script with which the nodes first start, if they are upgraded to `ottla` by their restart. */
+  readonly earlier?: string | undefined
   /** Java's flags for the class path of Apache Kafka, or null if the nodes run Ottla. */
   readonly kafka: readonly string[] | null
   readonly nodes: number

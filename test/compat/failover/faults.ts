@@ -2,13 +2,17 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { buildBatch } from '#protocol/records/build.js'
 import { metadataOf } from '../../bench/cluster/producer.js'
-import { createTopic } from '../../bench/sick/admin.js'
-import { FAULTS as SICK } from '../../bench/sick/faults.js'
+import { createTopic, untilHealthy } from '../../bench/sick/admin.js'
+import { brokerPortRules, FAULTS as SICK } from '../../bench/sick/faults.js'
+import { countChanges } from '../../bench/sick/metadata-changes.js'
 import { PORTS } from '../../bench/sick/network.js'
 import { type Fault, filter, freeze, hold, packets, type Scene } from '../../bench/sick/scene.js'
 import { produceBatch } from '../../support/clients/partition-requests.js'
 import { until } from '../../support/wait.js'
 import type { FaultName } from './scenario.js'
+
+/** Each mix of versions runs for long enough to demote a broker again. */
+const BETWEEN_UPGRADES_MS = 4000
 
 /** Creates a topic whose partition the victim leads, and kills the victim while it has the only copy of a record. */
 async function dieAtFirstRecord({ cluster, victim, peers }: Scene): Promise<void> {
@@ -46,6 +50,23 @@ async function dieAtFirstRecord({ cluster, victim, peers }: Scene): Promise<void
   for (const peer of [successor, witness!]) peer.close()
 }
 
+/** Blocks the victim's broker port. Once the victim is demoted, upgrades the other nodes and then the victim. */
+async function upgradeDuringDemotion(scene: Scene): Promise<void> {
+  const { cluster, victim, peers } = scene
+  const startedAt = Date.now()
+  const directories = cluster.ids.map(id => cluster.metadataDirectory(id))
+  cluster.network.setRules(brokerPortRules(scene))
+  await until(() => countChanges(directories, startedAt).demotions, Boolean, { what: 'a demotion', pause: 250 })
+
+  for (const id of [...peers, victim]) {
+    await cluster.programs.get(id)!.stop('SIGTERM')
+    await cluster.restart(id)
+    await pause(BETWEEN_UPGRADES_MS)
+  }
+  cluster.network.setRules([])
+  await untilHealthy(cluster)
+}
+
 const pauseVictim = SICK.frozen!
 
 /** `pause-in-turn` runs once for each node. */
@@ -76,6 +97,7 @@ export const FAULTS: Readonly<Record<FaultName, Fault>> = {
     },
   },
   'disk-crawl': SICK['disk-crawl']!,
+  upgrade: { about: "the nodes are upgraded while the victim's broker port is blocked", run: upgradeDuringDemotion },
   'die-at-first-record': {
     about: "the victim is killed while a partition's first record waits for its followers, and starts again",
     prepare: cluster => createTopic(cluster, 'first', cluster.ids.length),

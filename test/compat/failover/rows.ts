@@ -1,4 +1,4 @@
-/** Fixed scenarios in which Ottla 0.21.0 harmed its clients, and Kafka did not. They need no run on Kafka. */
+/** Fixed scenarios that need no run on Kafka. In most, Ottla 0.21.0 harmed its clients, and Kafka did not. */
 import { burstOf, IDLE, narrowLinksWith, type Scenario, STEADY } from './scenario.js'
 
 export interface Row {
@@ -69,5 +69,11 @@ export const ROWS: Readonly<Record<string, Row>> = {
     about: "a leader dies while a partition's first record waits for its followers",
     scenario: { ...USUAL, fault: 'die-at-first-record', faultMs: 15_000, load: IDLE },
     zero: /alerts/,
+  },
+  upgrade: {
+    about: 'the nodes are upgraded from 0.21.0 one by one, while one of them is demoted',
+    scenario: { ...USUAL, fault: 'upgrade', faultMs: 15_000, release: '0.21.0' },
+    // A restart loses records with acks=0 or acks=1 on Kafka too.
+    zero: /(kafkajs|transactions|librdkafka|java) lost|dead|alerts/,
   },
 }

@@ -21,7 +21,7 @@ const DRAWN_FAULTS = [
   'disk-crawl',
 ] as const
 
-export type FaultName = (typeof DRAWN_FAULTS)[number] | 'none' | 'die-at-first-record'
+export type FaultName = (typeof DRAWN_FAULTS)[number] | 'none' | 'die-at-first-record' | 'upgrade'
 
 export interface Load {
   readonly name: string
@@ -52,6 +52,8 @@ export interface Scenario {
   readonly replicas: number
   readonly minInsyncReplicas: number
   readonly load: Load
+  /** The release with which the nodes start. */
+  readonly release?: string
 }
 
 export const STEADY: Load = { name: 'steady' }
