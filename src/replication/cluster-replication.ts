@@ -18,6 +18,7 @@ import { IsrManager } from './reports/isr-manager.js'
 export interface ClusterReplicationParts extends Omit<FetcherParts, 'network' | 'quota' | 'brokerEpoch' | 'versions'> {
   readonly cluster: ClusterLink
   readonly repairs: NonNullable<HandOverParts['repairs']>
+  readonly isPeerWell: HandOverParts['isPeerWell']
   readonly image: () => MetadataImage | null
   readonly partitions: () => Iterable<Partition>
   /** Called when this broker stops leading a partition before the metadata shows the change. */

@@ -201,6 +201,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       partitions: () => this.onlinePartitions(),
       tier: () => this.tier,
       repairs: this.repairs,
+      isPeerWell: id => this.peerHealth?.isWell(id) ?? true,
       onBadBatches: partition => this.repairs.complain(partition),
       onMissedTombstones: partition => this.repairs.onMissedTombstones(partition),
       onResigned: partition => {

@@ -44,6 +44,7 @@ export interface HandOverParts {
    * a stalled disk. The damaged replica still keeps fetching from the leader.
    */
   readonly repairs?: Pick<Repairs, 'damaged' | 'isDamaged' | 'isOut' | 'blocksFollowers'>
+  readonly isPeerWell: (brokerId: number) => boolean
   readonly actions: HandOverActions
 }
 
@@ -246,13 +247,15 @@ export class HandOver {
 
   /** Decides whether a replica that is `out` can leave now. A leader may first hold new writes for a few checks. */
   #mayOffer(partition: Partition, round: Round): boolean {
-    const { repairs, servingStates, clock } = this.#parts
+    const { nodeId, repairs, servingStates, clock, isPeerWell } = this.#parts
     const succession = partition.leader?.succession
     if (succession === undefined) return true
     const isDamaged = repairs?.isOut(partition) === true
     const urgency = servingStates.urgencyOf(partition.directory)
     if (urgency === 'forced' || (isDamaged && repairs.blocksFollowers(partition))) return true
-    if (urgency === 'none' && !isDamaged && !this.#isAsked) return false
+    // Nodes may share their storage, and then a new leader would be no better.
+    const isStuckAlone = urgency === 'lasting' && partition.isr.some(id => id !== nodeId && isPeerWell(id))
+    if (!isStuckAlone && !isDamaged && !this.#isAsked) return false
     // Damage does not end by itself, so it is worth the request that a producer with acks=0 loses.
     if (!isDamaged && succession.hasAcksNoneProducer(clock.now())) return false
 

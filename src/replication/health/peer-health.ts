@@ -26,6 +26,7 @@ export interface HealthTick {
   /** How long records have waited for each broker, this one included. */
   readonly lagMs: ReadonlyMap<number, Millis>
   readonly diskMs: Millis
+  readonly isStalled: boolean
   readonly pauseMs: Millis
   /** The id of the demoted broker, or -1. */
   readonly demotedId: number
@@ -36,7 +37,7 @@ export interface HealthTick {
 }
 
 /** `demoted` and `fenced` are answers that say so of this broker, while its own metadata does not. */
-export type ProbeOutcome = 'answered' | 'demoted' | 'fenced' | 'refused' | 'failed'
+export type ProbeOutcome = 'answered' | 'stalled' | 'demoted' | 'fenced' | 'refused' | 'failed'
 
 export type HealthEvent =
   | HealthTick
@@ -94,7 +95,7 @@ class PeerState {
   withoutFetchMs: Millis = 0
   /** The state of the last probe. A tick uses up an answer. */
   probe: 'none' | 'pending' | 'answered' = 'none'
-  refuses = false
+  outcome: ProbeOutcome = 'answered'
   /** Whether this broker or the peer is demoted. Their link is then probed at each tick. */
   isSuspect = false
 }
@@ -151,6 +152,12 @@ export class PeerHealth {
     return { delays, diskMs: this.#disk.peakMs, pauseMs: this.#pause.peakMs }
   }
 
+  /** Whether a peer answers, and has no stalled disk. This is current only while a disk of this broker is stalled. */
+  isWell(id: number): boolean {
+    const peer = this.#peers.get(id)
+    return peer !== undefined && peer.outcome !== 'stalled' && peer.silence.ms <= OVERDUE_MS
+  }
+
   /** Whether a write to a partition of this Mobility would be lost, or could only time out. */
   refusesWrite(mobility: number, needsFollowers: boolean): boolean {
     return mobility >= this.#movedMobility || (needsFollowers && mobility >= this.#doubtedMobility)
@@ -168,7 +175,7 @@ export class PeerHealth {
     const peer = this.#peers.get(id)
     if (peer === undefined) return
     peer.probe = outcome === 'refused' || outcome === 'failed' ? 'none' : 'answered'
-    peer.refuses = outcome === 'refused'
+    peer.outcome = outcome
     if (outcome !== 'demoted' && outcome !== 'fenced') return
     this.#movedMobility = outcome === 'fenced' ? Mobility.AT_FENCING : Mobility.AT_DEMOTION
     this.#deposedSince = Math.min(this.#deposedSince, this.#now)
@@ -201,7 +208,7 @@ export class PeerHealth {
         peer.probe = 'none'
       }
       const isOverdue = Math.max(peer.silence.ms, peer.withoutFetchMs) >= OVERDUE_MS
-      const isDue = alerts || peer.isSuspect || isOverdue || this.#deposedSince !== Infinity
+      const isDue = alerts || tick.isStalled || peer.isSuspect || isOverdue || this.#deposedSince !== Infinity
       if (!isDue || peer.probe === 'pending') continue
       peer.probe = 'pending'
       peer.withoutFetchMs = 0
@@ -268,10 +275,10 @@ export class PeerHealth {
 
     // A peer that has closed our connections and refuses new ones has stopped, and so has not taken over. A firewall
     // may refuse new connections too, but it resets or ignores the old ones.
-    const isFirewalled = peers.some(({ id, isLeftOpen }) => isLeftOpen && this.#peers.get(id)!.refuses)
+    const refuses = (id: number): boolean => this.#peers.get(id)!.outcome === 'refused'
+    const isFirewalled = peers.some(({ id, isLeftOpen }) => isLeftOpen && refuses(id))
     const running = peers.filter(
-      ({ id, isLeftOpen, responses }) =>
-        !this.#peers.get(id)!.refuses || (responses === 'unused' ? isFirewalled : isLeftOpen),
+      ({ id, isLeftOpen, responses }) => !refuses(id) || (responses === 'unused' ? isFirewalled : isLeftOpen),
     )
     const isIsolated = running.length >= 2 && running.some(({ id }) => this.#peers.get(id)!.silence.ms >= timeoutMs)
     return isIsolated ? 'isolated' : 'connected'

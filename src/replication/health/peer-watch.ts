@@ -32,7 +32,7 @@ export interface PeerWatchParts {
   readonly logger: Logger
   readonly config: () => BrokerConfig
   readonly replicas: ReplicaManager
-  readonly watches: Pick<DirectoryWatches, 'of'>
+  readonly watches: Pick<DirectoryWatches, 'of' | 'isAnyStalled'>
   /** Connections that carry only probes. */
   readonly probes: Pick<ConnectedBrokers, 'call' | 'reset' | 'close'>
   /** Whether transactions wait for a broker. */
@@ -131,7 +131,11 @@ export class PeerWatch implements MetadataSubscriber {
     const isFenced = image?.cluster.broker(brokerId)?.fenced === true
     const demotion = image === null ? null : demotionIn(image)
     const isReplaced = demotion?.brokerId === brokerId && !demotion.keepsLeaders
-    return { deposedAtOffset: isFenced || isReplaced ? image!.offset : -1, isFenced }
+    return {
+      deposedAtOffset: isFenced || isReplaced ? image!.offset : -1,
+      isFenced,
+      isStalled: this.#parts.watches.isAnyStalled,
+    }
   }
 
   close(): void {
@@ -185,7 +189,7 @@ export class PeerWatch implements MetadataSubscriber {
     const health = this.#health!
     // The followers of a deposed leader are right not to copy its records.
     if (health.standing === 'deposed') this.#waits.clear()
-    const { demotedId } = replicas
+    const [{ demotedId }, isStalled] = [replicas, watches.isAnyStalled]
     const [peers, timeoutMs] = [this.#samplePeers(), this.#timeoutMs]
     const lagMs = this.#waits.tick(replicas.now(), timeoutMs)
     const configs = {
@@ -193,7 +197,16 @@ export class PeerWatch implements MetadataSubscriber {
       isFastFailover: isFastFailover(config()),
       sessionMs: config().get('broker.session.timeout.ms'),
     }
-    for (const effect of health.step({ type: 'tick', peers, lagMs, diskMs, pauseMs, demotedId, ...configs })) {
+    for (const effect of health.step({
+      type: 'tick',
+      peers,
+      lagMs,
+      diskMs,
+      isStalled,
+      pauseMs,
+      demotedId,
+      ...configs,
+    })) {
       if (effect.type === 'probe') void this.#probe(health, effect)
       else if (effect.type === 'reconnect') probes.reset(effect.id)
       else if (effect.type === 'report') sendHeartbeat()
@@ -228,10 +241,10 @@ export class PeerWatch implements MetadataSubscriber {
     const probe = { brokerId: replicas.nodeId, alerts, padding: Buffer.alloc(isPadded ? PADDING_BYTES : 0) }
     try {
       const response = await probes.call(id, DescribeLogDirs, 2, { topics: [], ...PROBE_TAG.write(probe) })
-      const { deposedAtOffset = -1, isFenced = false } = PROBE_ANSWER_TAG.read(response) ?? {}
+      const { deposedAtOffset = -1, isFenced = false, isStalled = false } = PROBE_ANSWER_TAG.read(response) ?? {}
       const isNews = deposedAtOffset > replicas.image!.offset && (isFenced || replicas.demotedId !== replicas.nodeId)
       const news = isFenced ? 'fenced' : 'demoted'
-      health.step({ type: 'probed', id, outcome: isNews ? news : 'answered' })
+      health.step({ type: 'probed', id, outcome: isNews ? news : isStalled ? 'stalled' : 'answered' })
     } catch (error) {
       health.step({ type: 'probed', id, outcome: isConnectionRefused(error) ? 'refused' : 'failed' })
     }

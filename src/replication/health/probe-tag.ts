@@ -23,6 +23,8 @@ const ProbeAnswerMessage = message({
     /** The offset of the receiver's metadata if that shows the sender as fenced or replaced; otherwise -1. */
     deposedAtOffset: int64,
     isFenced: bool,
+    /** Whether a log directory of the receiver is stalled. */
+    isStalled: bool.tagged(0),
   },
 })
 

@@ -19,7 +19,7 @@ export const SICK_MUTANTS: readonly Mutant[] = [
   {
     ...during('all-forgotten', 12_000),
     name: 'sick connection is not replaced',
-    seed: 3,
+    seed: 18,
     file: 'src/peers/silent-connections.js',
     find: 'this.#parts.isEnabled()',
     put: 'false',
@@ -43,6 +43,7 @@ export const SICK_MUTANTS: readonly Mutant[] = [
   {
     ...during('port-dropped', 12_000),
     name: 'sick leader hands over before its followers have its records',
+    seed: 5,
     file: 'src/replication/partition/succession.js',
     find: 'lacking.length === 0 &&',
     put: '',
@@ -75,6 +76,7 @@ export const SICK_MUTANTS: readonly Mutant[] = [
   {
     ...during('short-pauses', 12_000),
     name: 'sick broker timeout expires during a short pause',
+    seed: 2,
     file: 'src/metadata/demotion.js',
     find: '(config.get(SICK_TIMEOUT_OPTION) || Infinity)',
     put: '750',

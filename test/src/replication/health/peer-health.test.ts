@@ -45,7 +45,7 @@ testTranscripts(sourceFolder(import.meta.url, 'transcripts'), () => {
   const wait = (ms: number): string[] => {
     const peers = [...behaviours].map(([id, peer]) => ({ ...peer, id, isLeftOpen: peer.connected === 'yes' }))
     const lagMs = new Map(peers.map(({ id, lag }) => [id, Number(lag)]))
-    const tick = { type: 'tick', peers, lagMs, diskMs: 0, pauseMs: 0, demotedId, ...configs } as const
+    const tick = { type: 'tick', peers, lagMs, diskMs: 0, isStalled: false, pauseMs: 0, demotedId, ...configs } as const
     const times = new Map<string, number[]>()
     for (let passedMs = TICK_MS; passedMs <= ms; passedMs += TICK_MS) {
       for (const effect of health.step(tick)) {

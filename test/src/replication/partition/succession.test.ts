@@ -232,13 +232,16 @@ test('a stalled leader keeps a partition whose followers lack an unwritten recor
   await cluster.until(() => replicasOf(1).partitionOf('led', 0).log.logEndOffset === 2, 2000)
 })
 
-test('if all disks stall for five seconds, the ISR keeps min.insync.replicas', async t => {
-  const { cluster, send } = await begin(t)
-  for (const node of cluster.nodes) node.stall('/a')
-  const waiting = send(-1)
-  await cluster.clock.advance(5000)
-  assert.equal(cluster.partition('led').isr.length, 2)
-  for (const node of cluster.nodes) node.recover()
-  await cluster.until(() => waiting.producer.hasFrame, 1000)
-  assert.deepEqual([waiting.code(), cluster.partition('led').leaderEpoch], [NONE, 0])
-})
+for (const metadataDirectory of ['/metadata', '/a'])
+  test(`if all data disks stall together, no leader moves and no write fails; metadata in ${metadataDirectory}`, async t => {
+    const { cluster, send } = await begin(t, { 'metadata.log.dir': metadataDirectory })
+    for (const node of cluster.nodes) node.stall('/a')
+    const waiting = send(-1)
+    await cluster.clock.advance(15_000)
+    for (const node of cluster.nodes) node.recover()
+    await cluster.clock.advance(8000)
+    assert.deepEqual(
+      [waiting.code(), cluster.partition('led').leaderEpoch, cluster.state('led')],
+      [NONE, 0, '2: 1,2,3'],
+    )
+  })
