@@ -354,6 +354,7 @@ export class Node {
       incarnationId,
       quorum: this.#quorum,
       publisher: this.#publisher,
+      peerNetworks: [this.#security.toBrokers, this.#security.toControllers],
       balancing: { config: this.#options, broker: roles.broker ? { network: this.#security.toBrokers, local } : null },
     })
   }

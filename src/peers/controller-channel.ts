@@ -203,7 +203,8 @@ export class QuorumControllerChannel implements ControllerChannel {
     const close = (): void => {
       giveUp(new PeerError(`the connection to ${host}:${port} was closed`))
       opening.then(
-        opened => opened.close(),
+        // To the controller, an orderly close suggests that this process has ended (see DeadBrokers).
+        opened => (this.#closed ? opened.close() : opened.reset()),
         () => {},
       )
     }

@@ -15,6 +15,8 @@ export class PeerError extends Error {
 }
 
 export interface PeerOptions {
+  /** Called if the peer closes the connection in order, and not with a reset. */
+  readonly onEnd?: () => void
   readonly host: string
   readonly port: number
   readonly clientId: string
@@ -60,7 +62,10 @@ export class Peer {
       onData: (buffer, start, end) => this.#receive(buffer, start, end),
       nextBuffer: () => this.#offerRest(),
       onDrain: () => {},
-      onClose: error => this.#fail(new PeerError(`${this.address} closed the connection`, { cause: error })),
+      onClose: error => {
+        if (error === null && this.#closed === null) options.onEnd?.()
+        this.#fail(new PeerError(`${this.address} closed the connection`, { cause: error }))
+      },
     }
     connection.start(this.#handler)
   }
@@ -127,6 +132,12 @@ export class Peer {
     this.#fail(new PeerError(why))
   }
 
+  /** Like `close`, but with a TCP reset, so that the peer does not take it for the end of this process. */
+  reset(): void {
+    if (this.#closed === null) this.#connection.discard?.()
+    this.close()
+  }
+
   #watch(): void {
     if (this.#timer !== null) return
     const next = this.#waiting.values().next()
@@ -136,7 +147,7 @@ export class Peer {
       const oldest = this.#waiting.values().next()
       if (oldest.done === true) return
       if (oldest.value.deadline > this.#clock.now()) return this.#watch()
-      this.#fail(new PeerError(`${this.address} did not respond to ${oldest.value.api.name} in time`))
+      this.abort(`${this.address} did not respond to ${oldest.value.api.name} in time`)
     })
   }
 

@@ -28,6 +28,8 @@ interface Outage {
 
 /** Logs peer outages and recoveries. All connections to the same kind of listener share one instance. */
 export class Reachability {
+  /** When any of the peers has last closed a connection in order, as it does when its process ends. */
+  endedAt: Millis = -Infinity
   readonly #peer: string
   readonly #clock: Clock
   readonly #logger: Logger
@@ -40,6 +42,10 @@ export class Reachability {
     this.#peer = peer
     this.#clock = clock
     this.#logger = logger
+  }
+
+  ended(): void {
+    this.endedAt = this.#clock.now()
   }
 
   /** Records that a connection or request that began at `beganAt` has failed or timed out. */

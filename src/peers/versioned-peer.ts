@@ -47,7 +47,7 @@ export class VersionedPeer {
     const beganAt = clock.now()
     let peer: Peer | null = null
     try {
-      peer = await Peer.connect(network, clock, options)
+      peer = await Peer.connect(network, clock, { ...options, onEnd: () => network.reachability?.ended() })
       network.silence?.watch(peer, options)
       const asked = { clientSoftwareName: 'ottla', clientSoftwareVersion: '1' }
       const response = await peer.send(ApiVersions, 3, asked)
@@ -102,6 +102,11 @@ export class VersionedPeer {
   close(): void {
     this.#isClosedByOwner = true
     this.#peer.close()
+  }
+
+  reset(): void {
+    this.#isClosedByOwner = true
+    this.#peer.reset()
   }
 
   abort(why: string): void {

@@ -39,9 +39,9 @@ export interface RequestContext {
   readonly connectionId: number
   /**
    * Calls `forget` once when the connection is closed, and returns a function that unsubscribes. `isByClient` is false
-   * if this node closed the connection.
+   * if this node closed the connection. `isReset` is true if it has ended with an error.
    */
-  onClose(forget: (isByClient?: boolean) => void): () => void
+  onClose(forget: (isByClient?: boolean, isReset?: boolean) => void): () => void
 }
 
 /** The context of a request that this process sends to itself. */

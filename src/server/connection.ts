@@ -129,6 +129,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   /** Once this is true, no request starts and no response is sent. It never becomes false again. */
   closed = false
   isClosedByClient = false
+  isReset = false
   /** Whether a flush or a resume of this connection is already scheduled for the end of the turn. */
   isFlushQueued = false
   isResumeQueued = false
@@ -336,6 +337,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   onClose(error: Error | null): void {
     if (!this.closed) {
       this.isClosedByClient = true
+      this.isReset = error !== null
       this.#forget()
     }
     this.#host.onClosed(this, error)

@@ -12,6 +12,7 @@ import type { MetadataPublisher } from '../../metadata/publisher.js'
 import { ControllerRegistrar } from '../../metadata/registration/controller-registrar.js'
 import { registeredFeatures } from '../../metadata/supported-features.js'
 import type { QuorumControllerChannel } from '../../peers/controller-channel.js'
+import type { PeerNetwork } from '../../peers/reachability.js'
 import type { RaftDriver } from '../../raft/driver.js'
 import { isLoopback } from '../../runtime/host-addresses.js'
 import type { Millis, Timer } from '../../runtime/ports.js'
@@ -37,6 +38,7 @@ export interface ControllerRoleParts {
   readonly incarnationId: string
   readonly quorum: RaftDriver
   readonly publisher: MetadataPublisher
+  readonly peerNetworks: readonly PeerNetwork[]
   readonly balancing: Pick<BalancerParts, 'config' | 'broker'>
 }
 
@@ -93,6 +95,7 @@ export class ControllerRole {
           image: () => publisher.image,
           fence: (brokerId, brokerEpoch, silentSince) =>
             driver.run(brokerLooksDead(brokerId, brokerEpoch, silentSince)),
+          peerEndedAt: () => Math.max(...parts.peerNetworks.map(one => one.reachability?.endedAt ?? -Infinity)),
           localId: roles.broker ? nodeId : -1,
           interBrokerListener: roles.broker ? interBrokerListenerName : null,
           isOnLoopback: [...quorumVoters, ...quorumBootstrapServers].every(({ host }) => isLoopback(host)),
@@ -135,8 +138,8 @@ export class ControllerRole {
     const { config, quorum } = this.#parts
     const leads = leaderId === config.node.nodeId
     this.#registrar?.controllerChanged()
-    this.deadBrokers?.controllerChanged(leads)
     const last = quorum.lastHeardLeader
+    this.deadBrokers?.controllerChanged(leads, last)
     // As the new leader, tell the controller when we last heard from the old leader, so that its broker is fenced
     // sooner. Report each contact only once, because that broker may have restarted and registered since.
     if (!leads || last === null || last.nodeId === leaderId || last === this.#lastHeard) return

@@ -16,6 +16,8 @@ export interface DeadBrokersParts {
    * broker is fenced.
    */
   readonly fence: (brokerId: number, brokerEpoch: number, silentSince?: Millis) => Promise<boolean>
+  /** When another node has last closed one of this node's connections in order. */
+  readonly peerEndedAt: () => Millis
   /** The id of the broker in this process, which is never probed; -1 if there is none. */
   readonly localId: number
   /** The name of the inter-broker listener; null on a dedicated controller, whose config need not name it. */
@@ -26,7 +28,7 @@ export interface DeadBrokersParts {
 
 /** The delays before successive probes of a broker. A dying process may keep listening for a moment. */
 const RETRIES_MS: readonly Millis[] = [0, 10, 20, 50, 100, 200, 300, 400]
-/** The interval between probes of brokers that have no heartbeat connection. */
+/** The interval between probes of missing brokers. */
 const SWEEP_MS: Millis = 1000
 const CONNECT_MS_MAX: Millis = 1000
 /** How long a disconnected broker must be silent before another process may take over its id. */
@@ -38,16 +40,20 @@ interface Contact {
   readonly epoch: number
   readonly connectionId: number
   readonly forget: () => void
+  heardAt: Millis
 }
 
 /**
- * Fences brokers whose process has ended, without waiting for their session to expire. If a broker has no heartbeat
- * connection to this controller, the controller connects to the broker's listener. ECONNREFUSED means that no process
- * listens there, so the broker is fenced. A wrong decision loses no data: the next heartbeat unfences the broker.
+ * Fences brokers whose process has ended, without waiting for their session to expire. That needs two signs: a connection
+ * with the broker was closed in order, and its listener refuses new ones. A firewall may refuse connections too, but it
+ * resets or ignores the old ones. A killed process resets a connection with unread data, so an orderly close of any
+ * connection with another node counts, if it comes after the broker was last heard.
  */
 export class DeadBrokers implements HeartbeatWatch {
   readonly #parts: DeadBrokersParts
   readonly #contacts = new Map<number, Contact>()
+  /** The brokers that may have ended, each with the time after which some connection must have closed in order. */
+  readonly #missing = new Map<number, Millis>()
   /** Brokers that are being checked, each with the timer of its next attempt. */
   readonly #trying = new Map<number, Timer | null>()
   #sweepTimer: Timer | null = null
@@ -65,15 +71,18 @@ export class DeadBrokers implements HeartbeatWatch {
   ): void {
     if (brokerId === this.#parts.localId) return
     const known = this.#contacts.get(brokerId)
-    if (known?.connectionId === connectionId && known.epoch === epoch) return
+    const heardAt = this.#parts.clock.now()
+    if (known?.connectionId === connectionId && known.epoch === epoch) return void (known.heardAt = heardAt)
     if (this.#parts.image().cluster.broker(brokerId)?.epoch !== epoch) return
     known?.forget()
-    const contact = { epoch, connectionId, forget: () => {} }
+    const contact = { epoch, connectionId, heardAt, forget: () => {} }
+    this.#missing.delete(brokerId)
     this.#contacts.set(brokerId, contact)
     // `onClose` calls back at once if the connection has closed meanwhile.
-    contact.forget = onClose(() => {
+    contact.forget = onClose((_isByClient, isReset) => {
       if (this.#contacts.get(brokerId) !== contact) return
       this.#contacts.delete(brokerId)
+      this.#missing.set(brokerId, isReset ? contact.heardAt : -Infinity)
       this.#try(brokerId, 0)
     })
   }
@@ -93,11 +102,26 @@ export class DeadBrokers implements HeartbeatWatch {
     )
   }
 
-  /** Starts or stops the periodic probes. `leads` says whether this node is the active controller now. */
-  controllerChanged(leads: boolean): void {
+  /**
+   * Starts or stops the periodic probes. `leads` says whether this node is the active controller now. It then misses
+   * the broker of the `former` leader. If this process has never followed one, it has had no connection that could
+   * close, so it misses each broker that does not send a heartbeat soon.
+   */
+  controllerChanged(leads: boolean, former: { readonly nodeId: number; readonly at: Millis } | null): void {
+    const { clock, image } = this.#parts
     this.#sweepTimer?.cancel()
     this.#sweepTimer = null
-    if (leads && !this.#closed) this.#sweep()
+    this.#missing.clear()
+    if (!leads || this.#closed) return
+    if (former !== null) {
+      this.#missing.set(former.nodeId, former.at)
+      this.#sweep()
+      return
+    }
+    this.#sweepTimer = clock.at(clock.now() + SWEEP_MS, () => {
+      for (const id of image().cluster.brokers.keys()) if (!this.#missing.has(id)) this.#missing.set(id, -Infinity)
+      this.#sweep()
+    })
   }
 
   close(): void {
@@ -110,10 +134,8 @@ export class DeadBrokers implements HeartbeatWatch {
   }
 
   #sweep(): void {
-    const { clock, image } = this.#parts
-    for (const broker of image().cluster.brokers.values()) {
-      if (!this.#contacts.has(broker.id)) this.#try(broker.id, RETRIES_MS.length - 1)
-    }
+    const { clock } = this.#parts
+    for (const id of this.#missing.keys()) this.#try(id, RETRIES_MS.length - 1)
     this.#sweepTimer = clock.at(clock.now() + SWEEP_MS, () => this.#sweep())
   }
 
@@ -131,7 +153,8 @@ export class DeadBrokers implements HeartbeatWatch {
     this.#isRefused(broker)
       .then(isRefused => {
         const isStill = this.#suspect(brokerId)?.epoch === broker.epoch
-        return isStill && isRefused
+        const hasClosed = this.#parts.peerEndedAt() >= (this.#missing.get(brokerId) ?? Infinity)
+        return isStill && isRefused && hasClosed
           ? this.#fence(broker, `fenced broker ${brokerId}: its listener refuses connections`)
           : !isStill
       })

@@ -256,8 +256,8 @@ export class HandOver {
     // Nodes may share their storage, and then a new leader would be no better.
     const isStuckAlone = urgency === 'lasting' && partition.isr.some(id => id !== nodeId && isPeerWell(id))
     if (!isStuckAlone && !isDamaged && !this.#isAsked) return false
-    // Damage does not end by itself, so it is worth the request that a producer with acks=0 loses.
-    if (!isDamaged && succession.hasAcksNoneProducer(clock.now())) return false
+    // Damage does not end by itself, so it is worth the requests that a producer with acks=0 loses.
+    if (!isDamaged && succession.hasAcksNoneProducer) return false
 
     const readiness = succession.readiness(partition, clock.now())
     if (readiness === 'soon') {

@@ -4,8 +4,6 @@ import type { Partition } from './partition.js'
 
 /** New writes are held until this long after the followers last had all records. */
 const HOLD_MS_MAX: Millis = 1000
-/** A producer with acks=0 counts as present for this long after a write. */
-const ACKS_NONE_MS: Millis = 60_000
 
 /**
  * What a leader needs to give its partition away without losing an accepted record.
@@ -17,9 +15,13 @@ const ACKS_NONE_MS: Millis = 60_000
 export class Succession {
   /** Resolves when new writes may go on; null unless they are held. */
   hold: Deferred<void> | null = null
+  /**
+   * True once a producer has written with acks=0, even if that write still waits. Such a producer learns of a new
+   * leader only by losing a request, and kafkajs loses them for five minutes.
+   */
+  hasAcksNoneProducer = false
   #acksLeaderEnd: number
   #acksNoneEnd = 0
-  #acksNoneAt: Millis = -Infinity
 
   /** The records before `inheritedEnd` may have been accepted by an earlier leader. */
   constructor(inheritedEnd: number) {
@@ -30,15 +32,8 @@ export class Succession {
     if (endOffset > this.#acksLeaderEnd) this.#acksLeaderEnd = endOffset
   }
 
-  /** Call this also for a write that has to wait, because it is accepted already. */
-  onAcksNone(endOffset: number, now: Millis): void {
+  onAcksNone(endOffset: number): void {
     if (endOffset > this.#acksNoneEnd) this.#acksNoneEnd = endOffset
-    this.#acksNoneAt = now
-  }
-
-  /** Whether a producer writes with acks=0. It would learn of a new leader only by losing a request. */
-  hasAcksNoneProducer(now: Millis): boolean {
-    return now - this.#acksNoneAt < ACKS_NONE_MS
   }
 
   /** Whether each follower that could be elected has all accepted records, or may have them within a moment. */

@@ -487,7 +487,7 @@ export class ProduceHandler {
 
     try {
       const { succession } = partition.leader!
-      if (acks === ACKS_NONE) succession.onAcksNone(0, this.#options.clock.now())
+      if (acks === ACKS_NONE) succession.hasAcksNoneProducer = true
       if (this.#skips(raw, i, partition)) return
       const records = findings?.records.get(i)
       const checked = records !== undefined && records.policy === partition.appender.policy ? records.checked : null
@@ -506,7 +506,7 @@ export class ProduceHandler {
 
       const end = info.lastOffset + 1
       if (acks === ACKS_LEADER) succession.onAcksLeader(end)
-      else if (acks === ACKS_NONE) succession.onAcksNone(end, this.#options.clock.now())
+      else if (acks === ACKS_NONE) succession.onAcksNone(end)
       partition.topic.traffic.produces++
       pending.results.set(i, ErrorCode.NONE, info.baseOffset, info.logAppendTimeMs, info.logStartOffset)
       pending.partitions[i] = partition

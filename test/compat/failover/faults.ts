@@ -6,7 +6,7 @@ import { createTopic, untilHealthy } from '../../bench/sick/admin.js'
 import { brokerPortRules, FAULTS as SICK } from '../../bench/sick/faults.js'
 import { countChanges } from '../../bench/sick/metadata-changes.js'
 import { PORTS } from '../../bench/sick/network.js'
-import { type Fault, filter, freeze, hold, packets, type Scene } from '../../bench/sick/scene.js'
+import { type Fault, filter, freeze, hold, onLinks, packets, type Scene } from '../../bench/sick/scene.js'
 import { produceBatch } from '../../support/clients/partition-requests.js'
 import { until } from '../../support/wait.js'
 import type { FaultName } from './scenario.js'
@@ -80,6 +80,14 @@ export const FAULTS: Readonly<Record<FaultName, Fault>> = {
   },
   'pause-all': { about: 'all nodes are stopped with SIGSTOP', run: scene => freeze(scene, scene.cluster.ids) },
   isolated: SICK.isolated!,
+  rejected: {
+    about: "a firewall rejects the packets to the victim's peers and back, with ICMP",
+    run: scene => filter(scene, onLinks(scene, 'reject')),
+  },
+  reset: {
+    about: "a firewall answers the peers' packets to the victim with a TCP reset",
+    run: scene => filter(scene, [`${packets(scene.peers, [scene.victim])} meta l4proto tcp reject with tcp reset`]),
+  },
   'link-cut': SICK['link-cut']!,
   'broker-port': SICK['broker-port']!,
   'links-down': {

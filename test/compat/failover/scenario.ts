@@ -11,6 +11,8 @@ const DRAWN_FAULTS = [
   'pause-all',
   'pause-in-turn',
   'isolated',
+  'rejected',
+  'reset',
   'link-cut',
   'broker-port',
   'links-down',

@@ -52,8 +52,8 @@ export const SICK_MUTANTS: readonly Mutant[] = [
   {
     ...during('link', 12_000),
     name: 'sick leader hands over although a producer writes with acks=0',
-    file: 'src/replication/partition/succession.js',
-    find: 'now - this.#acksNoneAt < ACKS_NONE_MS',
+    file: 'src/replication/health/hand-over.js',
+    find: 'succession.hasAcksNoneProducer',
     put: 'false',
     breaks: GIVEN,
   },

@@ -13,7 +13,7 @@ function begin(parts: Partial<DeadBrokersParts> = {}) {
   const network = new AnsweringNetwork()
   const image = new MetadataState()
   const fenced: string[] = []
-  const world = { isFencing: true }
+  const world = { isFencing: true, peerEndedAt: -Infinity }
   const register = (brokerId: number, brokerEpoch: number, isFenced = false): void => {
     const port = 9000 + brokerId
     const endPoints = [{ name: 'PLAINTEXT', host: 'node', port, securityProtocol: 0 }]
@@ -33,6 +33,7 @@ function begin(parts: Partial<DeadBrokersParts> = {}) {
       if (silentSince === undefined) register(brokerId, brokerEpoch, true)
       return true
     },
+    peerEndedAt: () => world.peerEndedAt,
     localId: 1,
     interBrokerListener: 'PLAINTEXT',
     isOnLoopback: false,
@@ -40,16 +41,16 @@ function begin(parts: Partial<DeadBrokersParts> = {}) {
   })
   let connections = 0
   /** A heartbeat on a connection of its own; returns what closes that. */
-  const heartbeat = (brokerId: number, brokerEpoch: number): (() => void) => {
-    let close = (): void => {}
-    const onClose = (forget: () => void) => {
+  const heartbeat = (brokerId: number, brokerEpoch: number): ((isReset?: boolean) => void) => {
+    let close = (_isByClient: boolean, _isReset: boolean): void => {}
+    const onClose = (forget: typeof close) => {
       close = forget
       return () => {
         close = () => {}
       }
     }
     watch.heard(brokerId, brokerEpoch, { connectionId: ++connections, onClose })
-    return () => close()
+    return (isReset = false) => close(true, isReset)
   }
   return { clock, network, watch, fenced, world, heartbeat, register, image }
 }
@@ -82,12 +83,43 @@ test('a broker that opens a new connection is not fenced', async () => {
   assert.deepEqual([fenced, network.connects], [[], []])
 })
 
-test('a new controller repeatedly checks brokers without a connection, except its own', async () => {
+test('a firewall that resets connections and refuses new ones fences nobody', async () => {
+  const { clock, network, fenced, heartbeat } = begin()
+  const close = heartbeat(2, 20)
+  network.stop(9002)
+  close(true)
+  await clock.advance(8000)
+  assert.deepEqual(fenced, [])
+})
+
+test('a reset is enough if another connection has closed in order since the last heartbeat', async () => {
+  const { clock, network, fenced, heartbeat, world } = begin()
+  const close = heartbeat(2, 20)
+  network.stop(9002)
+  close(true)
+  await clock.advance(5)
+  world.peerEndedAt = clock.now()
+  await clock.advance(20)
+  assert.deepEqual(fenced, ['2/20'])
+})
+
+test("a new controller fences only its predecessor's broker, and only if that has closed a connection", async () => {
+  const { clock, network, watch, fenced, world } = begin()
+  for (const port of [9002, 9003]) network.stop(port)
+  watch.controllerChanged(true, { nodeId: 2, at: clock.now() })
+  await clock.advance(3000)
+  assert.deepEqual(fenced, [])
+  world.peerEndedAt = clock.now()
+  await clock.advance(3000)
+  assert.deepEqual(fenced, ['2/20'])
+})
+
+test('the first controller of a process checks all brokers without a connection, except its own', async () => {
   const { clock, network, watch, fenced, heartbeat } = begin()
   network.stop(9002)
   heartbeat(3, 30)
-  watch.controllerChanged(true)
-  await clock.settle()
+  watch.controllerChanged(true, null)
+  await clock.advance(1000)
   assert.deepEqual([fenced, network.connects], [['2/20'], [9002]])
   await clock.advance(5000)
   assert.deepEqual([fenced, network.connects], [['2/20'], [9002]])
@@ -97,9 +129,9 @@ test('a new controller repeatedly checks brokers without a connection, except it
 
 test('a controller that is no longer active checks no brokers', async () => {
   const { clock, network, watch } = begin()
-  watch.controllerChanged(true)
-  await clock.settle()
-  watch.controllerChanged(false)
+  watch.controllerChanged(true, null)
+  await clock.advance(1000)
+  watch.controllerChanged(false, null)
   const { length } = network.connects
   await clock.advance(10_000)
   assert.equal(network.connects.length, length)
@@ -135,8 +167,8 @@ async function fencedByNewController(
   const { clock, watch, fenced, image } = begin(parts)
   const endPoints = listeners.map(listener => ({ ...listener, securityProtocol: 0 }))
   image.replay(brokerRecord(2, 20, { endPoints, fenced: false }))
-  watch.controllerChanged(true)
-  await clock.settle()
+  watch.controllerChanged(true, null)
+  await clock.advance(1000)
   return fenced
 }
 

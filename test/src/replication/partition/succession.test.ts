@@ -177,18 +177,14 @@ test('writes stay held while the controller has not answered an offer', async t 
   assert.equal(replicasOf(2).partitionOf('led', 0).log.logEndOffset, 1)
 })
 
-test('a partition stays for a minute after a write with acks=0, even if its followers have that record', async t => {
+test('a partition stays after a write with acks=0, even if its followers have that record', async t => {
   const { cluster, replicasOf, send } = await begin(t)
-  const askForHandOver = async () => {
-    replicasOf(2).cluster!.handOver!.setAsked(true)
-    await cluster.clock.advance(1000)
-    return cluster.partition('led').leader
-  }
+  await cluster.createTopic('other', [[2, 1, 3]])
   send(0)
-  await cluster.clock.advance(50_000)
-  assert.equal(await askForHandOver(), 2)
-  await cluster.clock.advance(10_000)
-  assert.equal(await askForHandOver(), 1)
+  await cluster.clock.advance(1000)
+  replicasOf(2).cluster!.handOver!.setAsked(true)
+  await cluster.clock.advance(1000)
+  assert.deepEqual([cluster.partition('led').leader, cluster.partition('other').leader], [2, 1])
 })
 
 test('turning fast failover on moves a partition that has stayed with a sick leader', async t => {
