@@ -30,6 +30,8 @@ export interface DeadBrokersParts {
 const RETRIES_MS: readonly Millis[] = [0, 10, 20, 50, 100, 200, 300, 400]
 /** The interval between probes of missing brokers. */
 const SWEEP_MS: Millis = 1000
+/** How long running brokers may need to find a controller that has just started. */
+const FIRST_SWEEP_MS: Millis = 3000
 const CONNECT_MS_MAX: Millis = 1000
 /** How long a disconnected broker must be silent before another process may take over its id. */
 const SILENT_MS: Millis = 500
@@ -44,10 +46,10 @@ interface Contact {
 }
 
 /**
- * Fences brokers whose process has ended, without waiting for their session to expire. That needs two signs: a connection
- * with the broker was closed in order, and its listener refuses new ones. A firewall may refuse connections too, but it
- * resets or ignores the old ones. A killed process resets a connection with unread data, so an orderly close of any
- * connection with another node counts, if it comes after the broker was last heard.
+ * Fences brokers whose process has ended, without waiting for their session to expire. That needs two signs: a
+ * connection with the broker was closed in order, and its listener refuses new ones. A firewall may refuse connections
+ * too, but it resets or ignores the old ones. A killed process resets a connection with unread data, so an orderly
+ * close of any connection with another node counts, if it comes after the broker was last heard.
  */
 export class DeadBrokers implements HeartbeatWatch {
   readonly #parts: DeadBrokersParts
@@ -118,7 +120,7 @@ export class DeadBrokers implements HeartbeatWatch {
       this.#sweep()
       return
     }
-    this.#sweepTimer = clock.at(clock.now() + SWEEP_MS, () => {
+    this.#sweepTimer = clock.at(clock.now() + FIRST_SWEEP_MS, () => {
       for (const id of image().cluster.brokers.keys()) if (!this.#missing.has(id)) this.#missing.set(id, -Infinity)
       this.#sweep()
     })

@@ -89,6 +89,8 @@ export class HandOver {
   #holding: readonly Succession[] = []
   /** Until this time, the controller wants this sick broker to give up its leaderships. */
   #askedUntil: Millis = -Infinity
+  /** The partitions that stay during this request. Their followers catch up only when the fault has ended. */
+  readonly #kept = new Set<Partition>()
   #isWithdrawn = false
   #timer: Timer | null = null
   #checkAt: Millis = Infinity
@@ -145,6 +147,7 @@ export class HandOver {
   setAsked(isAsked: boolean): void {
     const wasAsked = this.#isAsked
     this.#askedUntil = isAsked ? this.#parts.clock.now() + CONTROLLER_MS : -Infinity
+    if (!wasAsked) this.#kept.clear()
     if (isAsked && !wasAsked) this.checkSoon()
   }
 
@@ -241,7 +244,7 @@ export class HandOver {
 
   #servingStateOf(partition: Partition, view: ReplicaMetadata): ServingState {
     const { repairs, servingStates } = this.#parts
-    const isSickLeader = this.#isAsked && partition.isLeader && hasEnoughOthers(view)
+    const isSickLeader = this.#isAsked && partition.isLeader && !this.#kept.has(partition) && hasEnoughOthers(view)
     return isSickLeader || repairs?.isOut(partition) === true ? 'out' : servingStates.of(partition.directory)
   }
 
@@ -264,6 +267,7 @@ export class HandOver {
       succession.holdWrites()
       round.holding.add(succession)
     }
+    if (readiness === 'behind' && this.#isAsked) this.#kept.add(partition)
     return readiness === 'ready'
   }
 

@@ -43,9 +43,7 @@ export class Succession {
       ([id, { logEndOffset }]) => leader!.isr.mayHave(id) && Math.max(logEndOffset, highWatermark) < acceptedEnd,
     )
     if (lacking.length === 0 && leader!.isr.pending === null) return 'ready'
-    return lacking.every(([, { caughtUpAt }]) => now - caughtUpAt < HOLD_MS_MAX) && lacking.length > 0
-      ? 'soon'
-      : 'behind'
+    return lacking.every(([, { caughtUpAt }]) => now - caughtUpAt < HOLD_MS_MAX) ? 'soon' : 'behind'
   }
 
   holdWrites(): void {

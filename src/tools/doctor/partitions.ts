@@ -138,9 +138,19 @@ export function* partitionFindings(overview: ReplicaOverview, demoted?: number):
   )
   if (weakened.length > 0) yield underReplicated(weakened, down, demoted)
   const dependent = partitions.filter(({ leader, isr }) => leader !== null && isr.some(id => id === demoted))
-  if (dependent.length > 0) {
+  const led = dependent.filter(({ leader }) => leader === demoted)
+  const followed = dependent.filter(({ leader }) => leader !== demoted)
+  if (led.length > 0) {
     yield newWarning('broker-sick', {
-      problem: `Clients may stall in ${partitionsText(dependent, `whose ISR cannot spare broker ${demoted}`)}.`,
+      problem: `Clients may stall in ${partitionsText(led, `that broker ${demoted} still leads`)}.`,
+      fix:
+        'Repair that broker without a restart, which would lose the records with acks=0 or acks=1 that only it has. ' +
+        'A sick leader keeps a partition with such records, with a producer that uses acks=0, or with too few replicas.',
+    })
+  }
+  if (followed.length > 0) {
+    yield newWarning('broker-sick', {
+      problem: `Clients may stall in ${partitionsText(followed, `whose ISR cannot spare broker ${demoted}`)}.`,
       fix: 'Repair that broker. An ISR can spare it only if at least two replicas, and min.insync.replicas, remain.',
     })
   }

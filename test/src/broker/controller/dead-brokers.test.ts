@@ -119,7 +119,7 @@ test('the first controller of a process checks all brokers without a connection,
   network.stop(9002)
   heartbeat(3, 30)
   watch.controllerChanged(true, null)
-  await clock.advance(1000)
+  await clock.advance(3000)
   assert.deepEqual([fenced, network.connects], [['2/20'], [9002]])
   await clock.advance(5000)
   assert.deepEqual([fenced, network.connects], [['2/20'], [9002]])
@@ -130,7 +130,7 @@ test('the first controller of a process checks all brokers without a connection,
 test('a controller that is no longer active checks no brokers', async () => {
   const { clock, network, watch } = begin()
   watch.controllerChanged(true, null)
-  await clock.advance(1000)
+  await clock.advance(3000)
   watch.controllerChanged(false, null)
   const { length } = network.connects
   await clock.advance(10_000)
@@ -168,7 +168,7 @@ async function fencedByNewController(
   const endPoints = listeners.map(listener => ({ ...listener, securityProtocol: 0 }))
   image.replay(brokerRecord(2, 20, { endPoints, fenced: false }))
   watch.controllerChanged(true, null)
-  await clock.advance(1000)
+  await clock.advance(3000)
   return fenced
 }
 

@@ -136,6 +136,8 @@ for (const acks of [0, 1])
     assert.equal(later.code(), NONE)
     setCopying(true)
     await cluster.until(() => replicasOf(1).partitionOf('led', 0).log.logEndOffset === 3, 1000)
+    await cluster.clock.advance(3000)
+    assert.equal(cluster.partition('led').leader, 2, 'the partition also stays when the fault ends')
   })
 
 /** Asks broker 2 for a hand-over, as the controller would, while its followers lack a record with acks=1. */

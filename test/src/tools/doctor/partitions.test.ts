@@ -31,6 +31,12 @@ test('the consequences of a demotion get no advice of their own', () => {
 })
 
 test('partitions that still depend on a demoted broker are named', () => {
-  const { findings } = examine([withIsr(1, 2), { ...withIsr(3), replicas: [3] }], { demoted: 3 })
-  assert.equal(findings[0]!.problem, 'Clients may stall in 1 partition whose ISR cannot spare broker 3: orders-3.')
+  const partitions = [withIsr(1, 2), { ...withIsr(3), replicas: [3] }, { ...withIsr(2, 3), replicas: [2, 3] }]
+  assert.deepEqual(
+    examine(partitions, { demoted: 3 }).findings.map(({ problem }) => problem),
+    [
+      'Clients may stall in 1 partition that broker 3 still leads: orders-3.',
+      'Clients may stall in 1 partition whose ISR cannot spare broker 3: orders-2.',
+    ],
+  )
 })
