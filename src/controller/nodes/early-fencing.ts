@@ -26,13 +26,17 @@ export function brokerLooksDead(brokerId: number, brokerEpoch: number, silentSin
  * Backdates the last contact of the broker that runs on the previous quorum leader, unless it has sent a heartbeat to
  * this controller. A new controller gives every broker a full session. If the old leader froze, its broker would thus
  * be fenced only after the election plus a whole session timeout.
+ *
+ * At most a third of the session is used up. If the election took longer, the other voters had a fault too, and the
+ * old leader may be as well as they are.
  */
 export function brokerSilentSince(brokerId: number, since: Millis): Command<void> {
-  return ({ sessions }) => {
+  return ({ sessions, config, now }) => {
+    const earliest = now - config.get('broker.session.timeout.ms') / 3
     const session = sessions.get(brokerId)
     const hasCome = session === undefined || session.metadataOffset >= 0
     if (!hasCome && session.lastContact !== Number.POSITIVE_INFINITY) {
-      session.lastContact = Math.min(session.lastContact, since)
+      session.lastContact = Math.min(session.lastContact, Math.max(since, earliest))
     }
     return { records: [], response: undefined }
   }

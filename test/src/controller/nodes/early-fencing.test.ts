@@ -62,7 +62,8 @@ function begin() {
   const controller = new TestController()
   controller.addBrokers(1, 2)
   const sessions = new BrokerSessions(controller.image, 1000)
-  const run = (brokerId: number, since: number) => brokerSilentSince(brokerId, since)({ sessions } as ControllerContext)
+  const context = { sessions, config: controller.controller.config, now: 1000 } as ControllerContext
+  const run = (brokerId: number, since: number) => brokerSilentSince(brokerId, since)(context)
   return { sessions, run, lastContacts: () => [1, 2].map(id => sessions.get(id)!.lastContact) }
 }
 
@@ -72,6 +73,12 @@ test("the session of the previous controller's broker counts from its last conta
   assert.deepEqual(lastContacts(), [1000, 400])
   run(2, 700)
   assert.deepEqual(lastContacts(), [1000, 400])
+})
+
+test("after a long time without a quorum, the previous controller's broker keeps two thirds of its session", () => {
+  const { run, lastContacts } = begin()
+  run(2, -20_000)
+  assert.deepEqual(lastContacts(), [1000, -2000])
 })
 
 test('the session of a broker with a heartbeat, or in this process, does not change', () => {
