@@ -21,7 +21,6 @@ export class Succession {
    */
   hasAcksNoneProducer = false
   #acksLeaderEnd: number
-  #acksNoneEnd = 0
 
   /** The records before `inheritedEnd` may have been accepted by an earlier leader. */
   constructor(inheritedEnd: number) {
@@ -32,13 +31,10 @@ export class Succession {
     if (endOffset > this.#acksLeaderEnd) this.#acksLeaderEnd = endOffset
   }
 
-  onAcksNone(endOffset: number): void {
-    if (endOffset > this.#acksNoneEnd) this.#acksNoneEnd = endOffset
-  }
-
   /** Whether each follower that could be elected has all accepted records, or may have them within a moment. */
-  readiness({ leader, durability, highWatermark }: Partition, now: Millis): 'ready' | 'soon' | 'behind' {
-    const acceptedEnd = Math.max(this.#acksNoneEnd, Math.min(this.#acksLeaderEnd, durability.storedEnd(0)))
+  readiness({ leader, log, durability, highWatermark }: Partition, now: Millis): 'ready' | 'soon' | 'behind' {
+    const acknowledgedEnd = Math.min(this.#acksLeaderEnd, durability.storedEnd(0))
+    const acceptedEnd = this.hasAcksNoneProducer ? log.logEndOffset : acknowledgedEnd
     const lacking = [...leader!.followers()].filter(
       ([id, { logEndOffset }]) => leader!.isr.mayHave(id) && Math.max(logEndOffset, highWatermark) < acceptedEnd,
     )

@@ -506,7 +506,6 @@ export class ProduceHandler {
 
       const end = info.lastOffset + 1
       if (acks === ACKS_LEADER) succession.onAcksLeader(end)
-      else if (acks === ACKS_NONE) succession.onAcksNone(end)
       partition.topic.traffic.produces++
       pending.results.set(i, ErrorCode.NONE, info.baseOffset, info.logAppendTimeMs, info.logStartOffset)
       pending.partitions[i] = partition
