@@ -101,6 +101,8 @@ export class Judge {
     const fault = this.#faultOf({ brokerId, brokerEpoch, holdMs: 0 }, -Infinity)
     const holdMs = nextHoldMs(fault.hold, now)
     fault.hold = { ms: holdMs, until: now + holdMs }
+    // The broker has been readmitted since its last delays, so they do not add up with these.
+    fault.seenAt = -Infinity
 
     const evidence = longDelays(testimony)
       .map(({ from, to, kind, peakMs }) => ({ from, to, kind, ms: peakMs }))

@@ -4,7 +4,7 @@ import { sortedUuids } from '../../metadata/directory-id.js'
 import type { BrokerRegistration } from '../../metadata/image.js'
 import { metadataAllows } from '../../metadata/metadata-version.js'
 import type { MetadataRecord } from '../../metadata/record.js'
-import { decodeHealthReport, HAND_OVER_TAG } from '../../metadata/registration/health-tag.js'
+import { decodeHealthReport, HAND_OVER_TAG, HEALTH_REPORT_TAG } from '../../metadata/registration/health-tag.js'
 import { decodeLogEnds } from '../../metadata/registration/log-ends-tag.js'
 import { reportsLogEnds } from '../../metadata/registration/recovery-features.js'
 import type { Command, ControllerContext } from '../command.js'
@@ -85,7 +85,7 @@ export function processHeartbeat(
         isCaughtUp: currentMetadataOffset >= session.registrationOffset,
         isFenced: next === 'FENCED' || next === 'SHUTDOWN_NOW',
         shouldShutDown: next === 'SHUTDOWN_NOW',
-        ...(context.health.asksForHandOver(context, brokerId) && HAND_OVER_TAG.request),
+        ...(HEALTH_REPORT_TAG.isIn(request) && HAND_OVER_TAG.write(context.health.asksForHandOver(context, brokerId))),
       },
     }
   }

@@ -317,7 +317,7 @@ export class BrokerLifecycle {
     if (response.errorCode !== ErrorCode.NONE) throw new ApiError(response.errorCode as ErrorCode)
 
     logEnds?.confirm(logs)
-    this.#parts.health?.onHeartbeat(response)
+    if (health !== null) this.#parts.health?.onHeartbeat(response)
     for (const resolve of this.#onRenewed.splice(0, renewals)) resolve()
 
     if (this.#state === 'stopping') {

@@ -1,7 +1,7 @@
 /** A private tagged field of BrokerHeartbeat, in which a broker tells the controller for whom it is waiting. */
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { array, bool, type DecodedFields, int32, message, string, struct } from '#protocol/schema.js'
-import { privateMessageTag, type Tagged } from '../../base/private-tag.js'
+import { privateMessageTag, privateTag, type Tagged } from '../../base/private-tag.js'
 
 const HealthMessage = message({
   name: 'BrokerHealth',
@@ -26,8 +26,14 @@ export type HealthReport = DecodedFields<typeof HealthMessage.fields>
 
 export const HEALTH_REPORT_TAG = privateMessageTag(30_001, HealthMessage)
 
-/** In a response, this empty field asks a broker to hand over its leaderships, because its fault has lasted. */
-export const HAND_OVER_TAG: Pick<typeof HEALTH_REPORT_TAG, 'request' | 'isIn'> = HEALTH_REPORT_TAG
+/**
+ * The answer to a report: whether the broker should hand over its leaderships, because its fault has lasted.
+ * Controllers before 0.22.0 do not answer, and take the leaderships instead.
+ */
+export const HAND_OVER_TAG = privateTag<boolean>(30_001, {
+  encode: isAsked => Uint8Array.of(Number(isAsked)),
+  decode: data => data[0] === 1,
+})
 
 /** Reads the report of a heartbeat, or returns null if it has none. Throws INVALID_REQUEST if it is malformed. */
 export function decodeHealthReport(request: Tagged): HealthReport | null {

@@ -65,6 +65,7 @@ export class PeerWatch implements MetadataSubscriber {
   #followerIds: ReadonlySet<number> | null = null
   /** The followers that have fetched since the last tick. */
   readonly #fetchedIds = new Set<number>()
+  #hasOldController = false
   #isClosed = false
 
   constructor(parts: PeerWatchParts) {
@@ -107,7 +108,14 @@ export class PeerWatch implements MetadataSubscriber {
 
   onHeartbeat(response: BrokerHeartbeatResponse): void {
     this.#health?.step({ type: 'renewed' })
-    this.#parts.replicas.cluster?.handOver?.setAsked(HAND_OVER_TAG.isIn(response))
+    const isAsked = HAND_OVER_TAG.read(response)
+    this.#hasOldController = isAsked === null
+    this.#parts.replicas.cluster?.handOver?.setAsked(isAsked === true)
+  }
+
+  /** Whether the controller takes the leaderships of a demoted broker. */
+  get #isFast(): boolean {
+    return this.#hasOldController || isFastFailover(this.#parts.config())
   }
 
   /** Returns the report for the next heartbeat, or null if this broker watches nobody. */
@@ -194,7 +202,7 @@ export class PeerWatch implements MetadataSubscriber {
     const lagMs = this.#waits.tick(replicas.now(), timeoutMs)
     const configs = {
       timeoutMs,
-      isFastFailover: isFastFailover(config()),
+      isFastFailover: this.#isFast,
       sessionMs: config().get('broker.session.timeout.ms'),
     }
     for (const effect of health.step({
@@ -251,14 +259,14 @@ export class PeerWatch implements MetadataSubscriber {
   }
 
   #dismissClients(standing: Standing, mobility: number): void {
-    const { replicas, dismissClients, config } = this.#parts
+    const { replicas, dismissClients } = this.#parts
     const coordinatorTopics = INTERNAL_TOPICS.filter(name =>
       replicas.topics
         .byName(name)
         ?.hosted.some(partition => partition?.isLeader === true && partition.mobility >= mobility),
     )
     const isDeposed = standing === 'deposed'
-    dismissClients({ isDeposed, sparesAcksNone: !isDeposed && !isFastFailover(config()), mobility, coordinatorTopics })
+    dismissClients({ isDeposed, sparesAcksNone: !isDeposed && !this.#isFast, mobility, coordinatorTopics })
   }
 
   #enter(standing: Standing): void {

@@ -113,7 +113,7 @@ class Scene {
     for (let passedMs = 250; passedMs <= ms; passedMs += 250) {
       this.#controller.now += 250
       const isAsked = ([id, report]: [number, HealthReport]) =>
-        HAND_OVER_TAG.isIn(this.#controller.heartbeat(id, HEALTH_REPORT_TAG.write(this.#grow(report))).response)
+        HAND_OVER_TAG.read(this.#controller.heartbeat(id, HEALTH_REPORT_TAG.write(this.#grow(report))).response)
       this.#askedId = [...this.#reports].filter(isAsked)[0]?.[0] ?? null
       this.#controller.tick()
       lines.push(...this.#changes().map(line => `after ${passedMs} ms: ${line}`))

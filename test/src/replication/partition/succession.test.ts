@@ -9,6 +9,7 @@ import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { demotionIn } from '#src/metadata/demotion.js'
 import { ResourceType } from '#src/metadata/image.js'
+import { HAND_OVER_TAG } from '#src/metadata/registration/health-tag.js'
 import { batchOf, produceRequest } from '../../handlers/replica-support.js'
 import { StallingCluster } from '../health/stalling-cluster.js'
 
@@ -69,6 +70,15 @@ test('a leader that reaches nobody keeps its partition and its clients until its
   const late = send(-1)
   await cluster.clock.advance(50)
   assert.equal(late.code(), NOT_LEADER_OR_FOLLOWER)
+})
+
+test('under a controller of 0.21.0, a broker that reaches nobody sends its clients away after two seconds', async t => {
+  t.mock.method(HAND_OVER_TAG, 'write', () => ({}))
+  const { cluster, send, cut } = await begin(t)
+  await cluster.clock.advance(2500)
+  cut(1, 3)
+  const { producer } = send(-1)
+  await cluster.until(() => producer.transport.isDestroyed, 3000)
 })
 
 test('an offset commit at a broker that reaches nobody waits until it is sent to another coordinator', async t => {
