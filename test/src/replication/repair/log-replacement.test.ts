@@ -86,7 +86,7 @@ test('a purged segment is patched if that restores its digest', async t => {
   assert.deepEqual(c.lines(1, /handing over/), [])
 })
 
-test('a leader that cannot be patched drops its log only outside the ISR, and leads again', async t => {
+test('a leader that cannot be patched drops its log only outside the ISR, and rejoins it', async t => {
   const c = await withDamagedValue(t, 1)
   c.setFreeBytes(1, 0)
   const statesAtDrop: string[] = []
@@ -99,7 +99,7 @@ test('a leader that cannot be patched drops its log only outside the ISR, and le
   await c.scrub(1)
   await c.whenRepaired(1)
   assert.deepEqual(c.values(1), LEFT)
-  await whenInSync(c)
+  await c.cluster.until(() => c.cluster.state('t') === '2: 1,2,3')
   assert.deepEqual({ statesAtDrop, repairs: c.repairs(1) }, { statesAtDrop: ['2: 2,3'], repairs: ['1 from 2'] })
 })
 

@@ -2,11 +2,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
+import { Produce } from '#protocol/messages/produce.js'
 import { MetadataScrubber } from '#src/raft/repair/metadata-scrubber.js'
 import { ReplicaRepair } from '#src/replication/repair/replica-repair.js'
 import { suspectOffset } from '#storage/integrity/checked-batches.js'
 import { DamageError } from '#storage/segment/damage.js'
 import { batchOf } from '../../../storage/support.js'
+import { produceRequest } from '../../handlers/replica-support.js'
 import { ALL, DamagedCluster } from './support.js'
 
 const range = (fromOffset: number, toOffset: number) => ({ fromOffset, toOffset })
@@ -108,7 +110,7 @@ test('records that no replica has are kept until an operator gives up exactly th
   )
 })
 
-test('a leader whose repair takes long is handed over, and leads again afterwards', async t => {
+test('a leader whose repair takes long is handed over, and rejoins the ISR afterwards', async t => {
   const c = await DamagedCluster.start(t)
   let release = () => {}
   const held = new Promise<void>(resolve => (release = resolve))
@@ -121,8 +123,28 @@ test('a leader whose repair takes long is handed over, and leads again afterward
   await c.cluster.until(() => c.cluster.state('t') === '2: 2,3', 2000)
   await c.produce('next')
   release()
-  await c.cluster.until(() => c.cluster.state('t') === '1: 1,2,3')
+  await c.cluster.until(() => c.cluster.state('t') === '2: 1,2,3' && c.values(1).length > ALL.length)
   assert.deepEqual([c.values(1), c.lines(1, /because of damage/).length], [[...ALL, 'next'], 1])
+})
+
+test('a damaged leader is handed over only when its followers have its records with acks=1', async t => {
+  const c = await DamagedCluster.start(t)
+  const followers = [2, 3].map(id => ({ replicas: c.replicas(id), partition: c.partition(id) }))
+  for (const { replicas, partition } of followers) {
+    replicas.repairs.answer = () => new Promise(() => {})
+    replicas.cluster!.fetchers.stop(partition)
+  }
+  const batch = batchOf({ values: ['only here'], keys: ['k'], timestamp: c.cluster.clock.wallTime() })
+  await c.cluster.ask(1, [Produce, 9], produceRequest(batch, { acks: 1 }))
+  c.flip(1, 5)
+  c.log(1).state.environment.suspect(c.fileOf(5))
+  await c.cluster.until(() => c.replicas(1).repairs.isOut(c.partition(1)))
+  await c.cluster.clock.advance(3000)
+  assert.equal(c.cluster.partition('t').leader, 1)
+
+  for (const { replicas, partition } of followers) replicas.cluster!.follow([partition], replicas.image!)
+  await c.cluster.until(() => c.cluster.partition('t').leader === 2, 2000)
+  assert.equal(c.values(2).at(-1), 'only here')
 })
 
 test('a damaged replica is not handed over again and again once its directory has failed', async t => {
