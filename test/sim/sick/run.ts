@@ -29,6 +29,8 @@ const FENCING_PAUSE_MS = 11_500
 const ELECTION_MS = 800
 /** The longest pause of the other clients, with and without fast failover. */
 const CLIENT_PAUSE_MS = { fast: 10_000, usual: 15_000 }
+/** The default of replica.lag.time.max.ms. */
+const REPLICA_LAG_MS = 30_000
 /** The longest time for the cluster to become whole. A broker that has relapsed must be healthy for a while first. */
 const SETTLE_MS = 60_000
 
@@ -176,7 +178,9 @@ export class SickRun {
       const isLedBySick = !isFastFailover && suspects.some(({ id }) => id === before.leader)
       if (!isLedBySick && before.isr.some(id => isHealthy(id) && !after.isr.includes(id)))
         fail('healthy replicas stay in the ISR')
-      if (topic !== TIGHT_TOPIC && after.isr.length < 2) fail('one sick node stops nothing')
+      // A partition may stay with a sick leader for its acks=1 records. Its ISR then shrinks as in Kafka, after 30 s.
+      const mayShrink = topic === TIGHT_TOPIC || (topic === LOOSE_TOPIC && isLedBySick && safetyMs > REPLICA_LAG_MS)
+      if (!mayShrink && after.isr.length < 2) fail('one sick node stops nothing')
     }
   }
 
