@@ -14,6 +14,8 @@ const IDLE_MS = 600
  * can fail several writes in a row without a verdict.
  */
 const SLUGGISH_PAUSE_MS = 10_000
+/** The longest operation of a crawling disk. One that has begun takes its time, even if the disk is healed meanwhile. */
+const CRAWL_MS_MAX = 5000
 
 export interface Scene {
   readonly world: World
@@ -37,6 +39,8 @@ export interface Condition {
   readonly isHeard?: true
   /** The longest pause of a writer, if the usual limit cannot hold. */
   readonly writePauseMs?: Millis
+  /** How long the fault may go on after it is healed. */
+  readonly lingersMs?: Millis
   /** The role that the victim must have. */
   readonly role?: 'broker' | 'controller'
   begin(scene: Scene): void
@@ -77,7 +81,7 @@ export const CONDITIONS: Readonly<Record<string, Condition>> = {
     isMute: appendsInline,
     begin: scene => dataDevice(scene).stall(scene.durationMs, scene.random.pick([0, 3000])),
   },
-  'crawling-disk': { writePauseMs: SLUGGISH_PAUSE_MS, isMute: appendsInline, begin: crawl },
+  'crawling-disk': { lingersMs: CRAWL_MS_MAX, writePauseMs: SLUGGISH_PAUSE_MS, isMute: appendsInline, begin: crawl },
   'short-pauses': { isHiccup: true, begin: pauseBriefly },
   'all-paused': { isHiccup: true, writePauseMs: 5000, begin: pauseAll },
   distant: { isHiccup: true, begin: lengthenRoundTrips },
@@ -161,7 +165,7 @@ function dataDevice({ victim }: Scene) {
 }
 
 function crawl(scene: Scene): void {
-  dataDevice(scene).slowMs = scene.random.pick([1400, 5000])
+  dataDevice(scene).slowMs = scene.random.pick([1400, CRAWL_MS_MAX])
 }
 
 function pauseBriefly({ world, victim, other, random, durationMs }: Scene): void {

@@ -172,7 +172,8 @@ export class SickRun {
         if (isTaken || isFastFailover) this.#accepted.get(name)?.excuse(before.leader)
         else this.#world.coverage.count('sick: leadership given')
         const hasDied = this.#world.nodes[before.leader - 1]!.incarnation > 1
-        if (safetyMs <= SHORT_MS && !isFastFailover && !hasDied) fail('a short fault moves no leader')
+        const isShort = safetyMs + (this.#condition.lingersMs ?? 0) <= SHORT_MS
+        if (isShort && !isFastFailover && !hasDied) fail('a short fault moves no leader')
       }
       // A follower that cannot reach a sick leader may leave that leader's ISR.
       const isLedBySick = !isFastFailover && suspects.some(({ id }) => id === before.leader)
