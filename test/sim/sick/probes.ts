@@ -62,6 +62,10 @@ export function consumer(
     const request = { maxWaitMs: 500, minBytes: 1, topics }
     const answer = await client.askAt({ host: `node${brokerId}`, port: 9092 }, Fetch, 11, request)
     const data = answer.responses[0]!.partitions[0]!
+    // As in Kafka, a former leader that has lost its last records in a power failure finds the offset out of range.
+    const hasRestarted = world.nodes[brokerId - 1]!.incarnation > 1
+    const isFormer = hasRestarted && world.truth.image.topics.partition(topic, partition)!.leader !== brokerId
+    if (isFormer && data.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return false
     if (!isSuccess(`Fetch of ${history.name}`, data.errorCode)) return false
     keptId = brokerId
 
