@@ -1,4 +1,4 @@
-import { canSpareReplica, type Demotion } from '../../metadata/demotion.js'
+import { canSpareReplica, type Demotion, peersIn } from '../../metadata/demotion.js'
 import { NO_LEADER, ResourceType } from '../../metadata/image.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { effectiveMinIsr, hasOnlineReplica, isActiveBroker } from '../cluster-view.js'
@@ -15,22 +15,29 @@ export function minIsrOfLeaders(context: ControllerContext, topic: string): numb
 /**
  * Removes a demoted broker from the ISRs that can spare it. Only fast failover does so where the broker leads.
  *
- * Otherwise a new verdict (`isNew`) removes the followers that cannot reach this leader, if the ISR can spare them all.
- * So after a cut link, each end leaves the ISRs of the other, and no leader has to move.
+ * Otherwise a new verdict on a cut link removes the other end of that link there. So each end leaves the ISRs of the
+ * other, and no leader has to move. A new verdict passes `isHeard`, because a follower that has not reported may be cut
+ * off from the leader too.
  */
-export function demoteInPartitions(context: ControllerContext, demotion: Demotion, isNew: boolean): MetadataRecord[] {
+export function demoteInPartitions(
+  context: ControllerContext,
+  demotion: Demotion,
+  isHeard = (_brokerId: number) => false,
+): MetadataRecord[] {
   const { brokerId, evidence, keepsLeaders } = demotion
   const { cluster, topics } = context.image
   const change = partitionChanger(context)
-  const unheard = isNew ? evidence.filter(({ kind, to }) => kind === 'silence' && to === brokerId) : []
-  const cutOffIds = unheard.map(({ from }) => from)
+  const cutOffIds = evidence.flatMap(({ kind, from, to }) => (kind === 'silence' && to === brokerId ? from : []))
+  const isOneLink = peersIn(demotion).length === 1
   const records: MetadataRecord[] = []
 
   for (const topic of topics.all()) {
     const minIsr = minIsrOfLeaders(context, topic.name)
     for (const [partitionId, partition] of topic.partitions.entries()) {
       if (partition.leader === NO_LEADER) continue
-      const leavingIds = partition.leader === brokerId && keepsLeaders ? cutOffIds : [brokerId]
+      const isKept = partition.leader === brokerId && keepsLeaders
+      if (isKept && !(isOneLink && partition.isr.every(id => id === brokerId || isHeard(id)))) continue
+      const leavingIds = isKept ? cutOffIds : [brokerId]
       const isr = partition.isr.filter(id => !leavingIds.includes(id))
       const fit = isr.filter(id => isActiveBroker(cluster, id) && hasOnlineReplica(cluster, partition, id))
       if (isr.length === partition.isr.length || !canSpareReplica(fit.length, minIsr)) continue

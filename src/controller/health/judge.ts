@@ -78,6 +78,11 @@ export class Judge {
     this.#reports.set(brokerId, { report, at: last === undefined ? -Infinity : now, heardSince })
   }
 
+  /** Whether the broker has reported recently. */
+  hears(brokerId: number, now: Millis): boolean {
+    return now - (this.#reports.get(brokerId)?.at ?? -Infinity) <= FRESH_MS
+  }
+
   /** The highest default of `min.insync.replicas` that a broker has reported. */
   get minInsyncReplicas(): number {
     return Math.max(1, ...[...this.#reports.values()].map(({ report }) => report.minInsyncReplicas))
@@ -163,7 +168,7 @@ export class Judge {
 
     const heardMs = now - (this.#reports.get(brokerId)?.heardSince ?? now)
     const provenAt = Math.max(...signs.map(sign => sign.reportedAt - (direct.includes(sign) ? TICK_MS : FRESH_MS)))
-    return testimony.reports.has(brokerId) && heardMs >= LASTING_MS / 2 && provenAt - fault.beganAt >= LASTING_MS
+    return this.hears(brokerId, now) && heardMs >= LASTING_MS / 2 && provenAt - fault.beganAt >= LASTING_MS
   }
 
   /**

@@ -70,9 +70,7 @@ export class SickBrokers {
 
     if (now < this.#judgeAt) {
       this.#passAt = Infinity
-      return demotion === null
-        ? NO_CHANGE
-        : { records: demoteInPartitions(context, demotion, false), response: undefined }
+      return demotion === null ? NO_CHANGE : { records: demoteInPartitions(context, demotion), response: undefined }
     }
 
     this.#judgeAt = Infinity
@@ -97,7 +95,7 @@ export class SickBrokers {
     if (next === null) return { records: [state], response: undefined, notes }
 
     const { brokerId } = next
-    const changes = demoteInPartitions(context, next, true)
+    const changes = demoteInPartitions(context, next, id => this.#judge.hears(id, context.now))
     const message = `broker ${brokerId} is sick, and is demoted: ${describeEvidence(next).join('; ')}`
     notes.push({ level: 'warn', brokerId, partitions: changes.length, message })
     return { records: [state, ...changes], response: undefined, notes }

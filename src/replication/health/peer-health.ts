@@ -96,6 +96,8 @@ class PeerState {
   /** The state of the last probe. A tick uses up an answer. */
   probe: 'none' | 'pending' | 'answered' = 'none'
   outcome: ProbeOutcome = 'answered'
+  /** How long probes have been under way since the last answer. */
+  unansweredMs: Millis = 0
   /** Whether this broker or the peer is demoted. Their link is then probed at each tick. */
   isSuspect = false
 }
@@ -203,7 +205,7 @@ export class PeerHealth {
     const effects = this.#updateStanding(tick)
     for (const [id, peer] of this.#peers) {
       // TCP may wait for seconds after a fault has ended. Only a new connection shows that the fault still goes on.
-      if (peer.silence.ms === LASTING_MS - TICK_MS) {
+      if (peer.silence.ms === LASTING_MS - TICK_MS || peer.unansweredMs === LASTING_MS - OVERDUE_MS) {
         effects.push({ type: 'reconnect', id })
         peer.probe = 'none'
       }
@@ -229,7 +231,8 @@ export class PeerHealth {
     const isMissed = responses === 'missing' || fetches === 'missing' || isAwaited || isSuspect
     peer.isSuspect = isSuspect
     if (isHeard) this.#heardAt = this.#now
-    if (peer.probe === 'answered') peer.probe = 'none'
+    if (peer.probe === 'answered') [peer.probe, peer.unansweredMs] = ['none', 0]
+    else if (peer.unansweredMs > 0 || peer.probe === 'pending') peer.unansweredMs += TICK_MS
     peer.silence.set(isMissed && !isHeard ? peer.silence.ms + TICK_MS : 0, this.#now)
     peer.lag.set(lagMs.get(id) ?? 0, this.#now)
     peer.withoutFetchMs = fetches === 'missing' ? peer.withoutFetchMs + TICK_MS : 0

@@ -83,10 +83,11 @@ test('the broker of the previous controller node is fenced one session after its
   await role.driver.run(processHeartbeat({ ...at, ...state }))
   log.lead(2)
   quorum.lastHeardLeader = { nodeId: 2, at: clock.now() }
-  await clock.advance(8000)
+  await clock.advance(2500)
   log.lead(1)
   await settled()
+  await clock.advance(6400)
   assert.equal(isFenced(2), false)
-  await clock.advance(1100)
+  await clock.advance(200)
   assert.equal(isFenced(2), true)
 })

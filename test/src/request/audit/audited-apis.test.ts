@@ -47,6 +47,7 @@ const PRIVATE_TAGS: Record<string, readonly TaggedAction[] | 'reads' | 'between 
   UNCLEANABLE_TAG: 'reads',
   ANSWER_TAG: 'between nodes',
   DELETION_NOTES_TAG: 'between nodes',
+  HAND_OVER_TAG: 'between nodes',
   HISTORY_TAG: 'between nodes',
   LOG_ENDS_TAG: 'between nodes',
   BUSY_TAG: 'between nodes',
