@@ -150,8 +150,8 @@ export class Judge {
    * Whether the demoted broker has been a bad leader for LASTING_MS, and still is. That it lags as a follower does not
    * count, and neither does the lag of only one of its own followers.
    *
-   * The signs of a fault outlive it. Silence ends with the next probe, but records wait until their connection has been
-   * replaced. And a broker that returns from a pause is heard here before its peers can report that they hear it too.
+   * A broker that returns from a pause is heard here before its peers can report that they hear it too, so it must have
+   * been heard for a while.
    */
   #hasLasted(demotion: Demotion, testimony: Testimony, now: Millis): boolean {
     const { brokerId } = demotion
@@ -167,7 +167,7 @@ export class Judge {
     fault.seenAt = Math.max(...signs.map(({ reportedAt }) => reportedAt))
 
     const heardMs = now - (this.#reports.get(brokerId)?.heardSince ?? now)
-    const provenAt = Math.max(...signs.map(sign => sign.reportedAt - (direct.includes(sign) ? TICK_MS : FRESH_MS)))
+    const provenAt = Math.max(...signs.map(sign => sign.reportedAt - findOverhangMs(sign)))
     return this.hears(brokerId, now) && heardMs >= LASTING_MS / 2 && provenAt - fault.beganAt >= LASTING_MS
   }
 
@@ -189,6 +189,16 @@ export class Judge {
     const slowMs = Math.max(SLOW_MS, timeoutMs / 4)
     return !hasSlowestDisk && delays.every(({ ms, peakMs }) => (holdMs === 0 ? ms : peakMs) < slowMs)
   }
+}
+
+/**
+ * Returns how long a delay may go on after its fault has ended, because TCP backs off. A silence is tested with a new
+ * connection just before LASTING_MS, so a shorter one proves the fault only at its start. Records wait for a follower
+ * until their connection has been replaced.
+ */
+function findOverhangMs({ kind, from, to, ms }: Delay): Millis {
+  if (kind === 'silence') return ms >= LASTING_MS ? TICK_MS : ms
+  return from === to ? TICK_MS : FRESH_MS
 }
 
 function involves({ from, to }: Delay, brokerId: number): boolean {
