@@ -207,7 +207,7 @@ export class BrokerRole {
       ports.clock.wallTime() - timestamp >= dynamic.current.get('producer.id.expiration.ms')
     const loader = new DirectoryLoader(directories.data, dynamic, ports.clock, ports.logger, () => {
       const lineage = lineageOf(this.#image(), config.node.nodeId)
-      return lineage && { ...lineage, mayHaveExpired, isRepairEnabled: () => dynamic.current.get('log.repair.enable') }
+      return lineage && { ...lineage, mayHaveExpired }
     })
     const own: MetadataSubscriber = {
       name: 'own registration',

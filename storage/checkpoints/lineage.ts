@@ -19,8 +19,6 @@ export interface Lineage {
    * assume that the answer is yes.
    */
   mayHaveExpired?(timestamp: number): boolean
-  /** `log.repair.enable`. If this method is absent, repairs are enabled. */
-  isRepairEnabled?(): boolean
   /** Whether the partition has no other replica, from which this one could get back what it drops. */
   isOnlyReplica?(topicId: string | null, partition: number): boolean
   /** The current leader epoch of a partition, which no batch exceeds; Infinity if the partition is unknown. */

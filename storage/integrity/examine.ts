@@ -70,7 +70,7 @@ export async function examineSegment(
   // The segment may have been marked as outdated during the scan.
   if (isOutdated()) return []
   if (damage.length > 0) {
-    log.markDamaged(segment, 'examine', damage)
+    log.markDamaged(segment, 'examine', damage.with(0, { ...damage[0]!, intactTimestamp: indexes.maxTimestamp }))
     return []
   }
 

@@ -29,6 +29,7 @@ function isOverdue(
   nowMs: number,
 ): boolean {
   const { localRetentionBytes: bytes = -1, localRetentionMs: ms = -1 } = config.tiering ?? {}
-  const ageMs = nowMs - (segment.recorded?.maxTimestamp ?? segment.createdMs)
+  // As in local retention, a timestamp in the future does not count.
+  const ageMs = nowMs - (segment.largestTimestamp > nowMs ? segment.modifiedMs : segment.largestTimestamp)
   return (bytes >= 0 && uncopiedBytes + activeSegmentBytes - segment.size >= bytes) || (ms >= 0 && ageMs > ms)
 }

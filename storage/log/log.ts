@@ -31,7 +31,7 @@ import { LogReader, outOfRange } from './reader.js'
 import type { IntegrityView } from './record/record.js'
 import { type ResumePoint, takeResumePoint } from './resume-point.js'
 import { deleteOldSegments, moveStart, noteRaisedRetention, planRetention, type RetentionPlan } from './retention.js'
-import { closedSegments, readLocalBeginning, repairSnapshots } from './segment-copy.js'
+import { closedSegments, type ReadUploaded, readLocalBeginning, repairSnapshots } from './segment-copy.js'
 import { Syncer } from './syncer.js'
 import type { ClosedSegment, LocalBeginning } from './tiering-types.js'
 import { offsetForTime, offsetOfMaxTimestamp } from './time-lookup.js'
@@ -507,7 +507,7 @@ export class PartitionLog {
   }
 
   /** Rebuilds the producer snapshots of uploaded segments. Resolves with whether the lost first one is back. */
-  async repairSnapshots(readUploaded: (offset: number) => Promise<Buffer | null>): Promise<boolean> {
+  async repairSnapshots(readUploaded: ReadUploaded): Promise<boolean> {
     const wasFirstLost = this.state.snapshots.isFirstLost
     await repairSnapshots(this.state, readUploaded)
     return wasFirstLost && !this.state.snapshots.isFirstLost

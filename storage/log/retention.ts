@@ -24,8 +24,8 @@ export interface RetentionPlan {
   needsSync: boolean
   /**
    * The segments below the log start offset that have not expired and were not deleted on purpose. The leader may have
-   * lost them by accident, so retention keeps their files for an operator to export. The same holds for the segments
-   * that leave a tiered log early because of damage.
+   * lost them by accident, so retention keeps their files for an operator to export. The same holds for a damaged segment
+   * that local retention deletes, because the object store may have got another replica's damage.
    */
   doubted: Segment[]
 }
@@ -59,7 +59,7 @@ export function deleteOldSegments(
       const endOffset = state.endOffsetOf(doubted.at(-1)!)
       const reason =
         endOffset > state.logStartOffset
-          ? 'a local segment is damaged, so the object store serves these records now'
+          ? 'local retention has deleted a damaged segment'
           : `the leader's log starts at offset ${state.logStartOffset}, but they have not expired here`
       setSegmentsAside(state, doubted, endOffset, { kind: 'precaution', reason, timeMs: nowMs })
     }
@@ -127,27 +127,25 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
     sweep('log start offset', (_, next) => next !== undefined && next.baseOffset <= state.logStartOffset)
     plan.doubted = segments.slice(0, plan.count).filter(segment => isDoubted(state, segment, bytesLeft, nowMs))
 
-    // If a damaged segment is already uploaded, it leaves the local log with all earlier segments, and the object store
-    // serves their records. Nobody has checked those objects, so the files are set aside. They all stay until the
-    // store has answered.
-    const dropsBelow = state.isTiered ? endOfUploadedDamage(state) : 0
-    const firstDropped = plan.count
-    if (state.snapshots.restored.has(dropsBelow)) sweep('local.retention.bytes', one => one.baseOffset < dropsBelow)
-    else plan.needsSync ||= dropsBelow > state.logStartOffset
-    plan.doubted.push(...segments.slice(firstDropped, plan.count).filter(hasFile))
-    if (plan.count > firstDropped || (tiering === null && !config.cleanupPolicy.delete)) return
-
-    const kind = tiering === null ? '' : 'local.'
-    const bytes = tiering?.localRetentionBytes ?? config.retentionBytes
-    const ms = tiering?.localRetentionMs ?? config.retentionMs
-    if (bytes >= 0) sweep(`${kind}retention.bytes`, segment => bytesLeft - bytes >= segment.size)
-
-    const timeOf = (segment: Segment): number =>
-      // If a tiered segment's timestamp is in the future, use its modification time so that it still expires locally.
-      tiering !== null && !segment.needsRewrite && segment.largestTimestamp > nowMs
-        ? segment.modifiedMs
-        : segment.largestTimestamp
-    if (ms >= 0 && ms !== Infinity) sweep(`${kind}retention.ms`, one => nowMs - timeOf(datedBy(state, one)) > ms)
+    const expire = (kind: '' | 'local.', bytes: number, ms: number, may = (_: Segment) => true): void => {
+      const isTooOld = (segment: Segment): boolean => {
+        if (segment.damage[0]?.kind === 'unexamined' && segment.recorded?.maxTimestamp == null) return false
+        const dated = datedBy(state, segment)
+        // If a tiered segment's timestamp is in the future, use its modification time so that it still expires locally.
+        return nowMs - (kind !== '' && dated.largestTimestamp > nowMs ? dated.modifiedMs : dated.largestTimestamp) > ms
+      }
+      if (bytes >= 0) sweep(`${kind}retention.bytes`, one => may(one) && bytesLeft - bytes >= one.size)
+      if (ms >= 0 && ms !== Infinity) sweep(`${kind}retention.ms`, one => may(one) && isTooOld(one))
+    }
+    const firstLocal = plan.count
+    const lostEnd = state.isTiered ? endOfUploadedLoss(state) : 0
+    sweep('local.retention.bytes', one => one.baseOffset < lostEnd)
+    if (tiering !== null) expire('local.', tiering.localRetentionBytes, tiering.localRetentionMs)
+    plan.doubted.push(...segments.slice(firstLocal, plan.count).filter(one => one.needsRewrite && hasFile(one)))
+    if (!config.cleanupPolicy.delete || plan.count > firstLocal) return
+    // In a tiered log, only uploaded segments expire. But a damaged first segment may never be uploaded.
+    const mayExpire = (one: Segment): boolean => tiering === null || (one.needsRewrite && !state.hasRemotePart)
+    expire('', config.retentionBytes, config.retentionMs, mayExpire)
   })
   if (state.isTiered && plan.count > 0) environment.reading(state.place.path, () => state.epochs)
 
@@ -156,13 +154,14 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
 }
 
 /**
- * Returns the segment whose age counts for `segment`. A segment whose records were all given up has the date of its
- * repair, which would hold back retention. So it is as old as the next segment with records.
+ * Returns the segment whose age counts for `segment`. If all of its records were given up or are damaged, its file has
+ * the date of that event, which would hold back retention. So it is as old as the next segment with records.
  */
 function datedBy(state: LogState, segment: Segment): Segment {
-  const isGivenUp = ({ size, needsRewrite }: Segment): boolean => size === 0 && !needsRewrite
-  if (!isGivenUp(segment) || state.config.cleanupPolicy.compact) return segment
-  return state.segments.find(one => one.baseOffset > segment.baseOffset && !isGivenUp(one)) ?? segment
+  const isBlank = ({ size, needsRewrite, recorded, damage }: Segment): boolean =>
+    needsRewrite ? recorded?.maxTimestamp == null && (damage[0]!.intactTimestamp ?? -1) < 0 : size === 0
+  if (!isBlank(segment) || state.config.cleanupPolicy.compact) return segment
+  return state.segments.find(one => one.baseOffset > segment.baseOffset && !isBlank(one)) ?? segment
 }
 
 /**
@@ -188,12 +187,11 @@ export function releasedOffset({ state, io, config }: PartitionLog, { count, dou
 }
 
 /**
- * Returns the end of the last damaged segment that the object store can replace, or 0. If repairs are disabled, that
- * applies only to lost files at the beginning of the log, as in Kafka.
+ * Returns the end of the lost files at the beginning of a tiered log that the object store has, or 0. As in Kafka, the
+ * local log then begins behind them.
  */
-export function endOfUploadedDamage(state: LogState, highestRemoteOffset = state.highestRemoteOffset): number {
-  const mayDropFiles = state.environment.lineage?.isRepairEnabled?.() !== false
-  const keptFrom = mayDropFiles ? Infinity : (state.segments.find(hasFile) ?? state.active).baseOffset
+export function endOfUploadedLoss(state: LogState, highestRemoteOffset = state.highestRemoteOffset): number {
+  const keptFrom = (state.segments.find(hasFile) ?? state.active).baseOffset
   const ends = state.segments.flatMap(segment => (segment.needsRewrite ? [state.endOffsetOf(segment)] : []))
   return ends.findLast(end => end <= Math.min(highestRemoteOffset + 1, keptFrom)) ?? 0
 }

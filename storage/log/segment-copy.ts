@@ -26,17 +26,22 @@ function describe({ baseOffset, size, largestTimestamp }: Segment, nextOffset: n
 }
 
 /**
+ * Derives the producer snapshot at an offset from the object store. Resolves with null if that is not possible yet, and
+ * with 'lost' if the objects are missing or damaged.
+ */
+export type ReadUploaded = (offset: number) => Promise<Buffer | 'lost' | null>
+
+/**
  * Rebuilds any missing or damaged producer snapshot at the end of an uploaded segment. Once local retention deletes the
  * segment, the producer state can only be loaded from that snapshot. The snapshot is normally rebuilt from the local
- * segment. If that segment is damaged or gone, `readUploaded` derives the snapshot from the object store instead, or
- * resolves with null if that is not possible yet. Rejects with LogError.
+ * segment. If that segment is damaged or gone, it comes from the object store. Rejects with LogError.
  */
-export async function repairSnapshots(
-  state: LogState,
-  readUploaded: (offset: number) => Promise<Buffer | null>,
-): Promise<void> {
+export async function repairSnapshots(state: LogState, readUploaded: ReadUploaded): Promise<void> {
   const restore = async (source: GuardedSegment, offset: number): Promise<boolean> => {
-    const content = await readUploaded(offset)
+    const uploaded = await readUploaded(offset)
+    // If the store has lost it too, nothing is better than our own snapshot, and local retention must go on.
+    const hasOwn = source.segment.baseOffset < offset
+    const content = uploaded !== 'lost' ? uploaded : hasOwn ? await source.snapshotAt(offset, true) : null
     if (content === null) return false
     await source.run(async () => state.snapshots.add(offset, content))
     state.snapshots.restored.add(offset)
@@ -99,11 +104,8 @@ export async function copyOf(log: PartitionLog, baseOffset: number, examine: Exa
     throw new LogError('CORRUPT_MESSAGE', `An index of segment ${baseOffset} of ${state.name} has changed meanwhile`)
   }
 
-  const described = await source.lookUp(() => describe(segment, nextOffset))
   return {
-    ...described,
-    // A damaged segment may have no known timestamp, but its upload must expire.
-    ...(described.largestTimestamp === Infinity && { largestTimestamp: await source.lookUp(() => segment.modifiedMs) }),
+    ...(await source.lookUp(() => describe(segment, nextOffset))),
     isDamaged: segment.needsRewrite,
     indexes: { ...files, producerSnapshot, leaderEpochs },
     read,

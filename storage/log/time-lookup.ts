@@ -27,20 +27,39 @@ export function offsetForTime(
     const wanted = { timestamp, isExact: false, offsetMin: logStartOffset }
     const startIn = (segment: Segment): number => {
       if (segment.isRemoved || state.isClosed || segment.largestTimestamp < timestamp) return -1
-      if (segment.needsRewrite) throw knownDamage(segment.damage[0]!)
-      return segment.indexes.positionForTime(timestamp, logStartOffset)
+      return segment.needsRewrite ? 0 : segment.indexes.positionForTime(timestamp, logStartOffset)
     }
     for (const segment of [...state.segments]) {
       const known = segment.indexes.knownMaxTimestamp ?? -1
       if (known >= 0 && known < timestamp) continue
       const from = await state.environment.io.read(() => startIn(segment))
       if (from === -1) continue
-      const result = await findRecord(state, segment, from, isBatch, wanted, runJob)
+      const search = (start: number, end?: number) => findRecord(state, segment, start, isBatch, wanted, runJob, end)
+      const result = await (segment.needsRewrite ? findAroundDamage(segment, logStartOffset, search) : search(from))
       // If nothing was found, try the next segment. This segment's matching records may all be below the log start.
       if (result !== null) return result.offset < maxOffset ? result : null
     }
     return null
   })
+}
+
+/**
+ * Searches the intact parts of a damaged segment. Throws LogError if the record may be a damaged one: if the first
+ * record after some damage matches, or if no record follows it.
+ */
+async function findAroundDamage(
+  { damage, size }: Segment,
+  offsetMin: number,
+  search: (position: number, endPosition: number) => Promise<TimestampOffset | null>,
+): Promise<TimestampOffset | null> {
+  let found = await search(0, damage[0]!.position)
+  for (const [index, part] of damage.entries()) {
+    if (found !== null) break
+    found = await search(part.endPosition, damage[index + 1]?.position ?? size)
+    const mayMatch = part.endPosition >= size || found?.offset === part.toOffset
+    if (mayMatch && part.toOffset > Math.max(part.fromOffset, offsetMin)) throw knownDamage(part)
+  }
+  return found
 }
 
 /** Finds the first record with the greatest timestamp of the log. */
@@ -71,16 +90,18 @@ async function findRecord(
   isBatch: (buffer: Buffer, at: number) => boolean,
   wanted: Omit<TimestampQuery, 'recordBytesMax'>,
   runJob: RunBatchJob | undefined,
+  endPosition = Infinity,
 ): Promise<TimestampOffset | null> {
   const query = { ...wanted, recordBytesMax: state.config.maxDecompressedMessageBytes }
   const { truncations } = segment
   const isStale = (): boolean => state.isClosed || segment.isRemoved || segment.truncations !== truncations
   let size = 0
   const isBefore = (batch: ScannedBatch): boolean => {
+    if (batch.position >= endPosition) return false
     if (isBatch(batch.buffer, batch.at)) size = batch.size
     return size === 0
   }
-  for (; position < segment.size; position += size) {
+  for (; position < Math.min(segment.size, endPosition); position += size) {
     size = 0
     position = await scanHeaders(segment, position, isBefore, isStale)
     // Check again after the wait. Reading would reopen the file of a removed segment, and leak its descriptor.

@@ -222,16 +222,22 @@ export class Segment implements IndexOwner {
 
   /** The timestamp that `retention.ms` checks: the max record timestamp, or else the file's modification time. */
   get largestTimestamp(): number {
-    // Prefer the timestamp in the integrity record, which has a checksum. If a damaged segment has no recorded
-    // timestamp, never let it expire: its newest records may be in the unreadable part.
-    const timestamp = this.recorded?.maxTimestamp ?? (this.needsRewrite ? Infinity : this.maxTimestamp)
-    if (timestamp >= 0) return timestamp
-    return this.needsRewrite ? Infinity : this.modifiedMs
+    // Prefer the timestamp in the integrity record, which has a checksum.
+    const timestamp = this.recorded?.maxTimestamp ?? (this.needsRewrite ? this.#estimateTimestamp() : this.maxTimestamp)
+    return timestamp >= 0 ? timestamp : this.modifiedMs
+  }
+
+  /** The newest records are usually the last ones. If those are damaged, they are no newer than the file. */
+  #estimateTimestamp(): number {
+    const { intactTimestamp = -1 } = this.damage[0]!
+    const { fromOffset, toOffset, endPosition } = this.damage.at(-1)!
+    const isEndDamaged = fromOffset < toOffset && endPosition >= this.size
+    return isEndDamaged ? Math.max(intactTimestamp, this.modifiedMs) : intactTimestamp
   }
 
   /** When the log file was last written, ms since 1970. */
   get modifiedMs(): number {
-    return this.disk.modifiedTime(this.pathOf(logSuffix))
+    return this.isLost ? this.createdMs : this.disk.modifiedTime(this.pathOf(logSuffix))
   }
 
   /** The timestamp of the first batch, -1 if it has none or there is no batch. */

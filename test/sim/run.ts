@@ -14,6 +14,7 @@ import { SimProducer } from './client/producer.js'
 import { readAll, SimReader } from './client/reader.js'
 import { VoterKeeper } from './client/voters.js'
 import type { Coverage } from './coverage.js'
+import { BadSector } from './damage/bad-sector.js'
 import type { Faulty } from './damage/plan.js'
 import { TABLE } from './damage/table.js'
 import { FaultInjector } from './faults.js'
@@ -204,6 +205,7 @@ class Phases {
       world.note('sim', 'final checks')
       await this.#finalChecks()
       await this.#drill()
+      if (plan.damage !== null && world.nodes.length === 1) await new BadSector(world, director).run()
       if (world.nodes.some(({ ioMode }) => ioMode === 'queued')) world.coverage.countCombination()
       director.close()
     })

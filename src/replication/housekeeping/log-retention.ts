@@ -4,6 +4,7 @@ import type { PartitionLog } from '#storage/log/log.js'
 import { type RetentionPlan, releasedOffset } from '#storage/log/retention.js'
 import { readInSteps } from '#storage/log/unblocked-read.js'
 import { LogError } from '#storage/log-error.js'
+import { StoreFailure } from '../../object-store/object-store.js'
 import type { Logger } from '../../runtime/ports.js'
 import type { Partition } from '../partition/partition.js'
 import type { ReplicaManager } from '../replica-manager.js'
@@ -133,7 +134,7 @@ export class LogRetention {
     }
   }
 
-  async #readUploadedSnapshot(partition: Partition, offset: number, isGone: () => boolean): Promise<Buffer | null> {
+  async #readUploadedSnapshot(partition: Partition, offset: number, isGone: () => boolean) {
     const { log, name } = partition
     await log.prepareEpochs()
     const epoch = log.epochOf(offset - 1)
@@ -144,8 +145,8 @@ export class LogRetention {
       return (await this.#replicas.tier?.findBeginning(partition, target, isGone))?.producerSnapshot ?? null
     } catch (error) {
       const reason = (error as Error).message
-      this.#logger.warn({ partition: name, reason }, 'cannot read the producer state from tiered storage, retrying')
-      return null
+      this.#logger.warn({ partition: name, reason }, 'cannot read the producer state from tiered storage')
+      return error instanceof StoreFailure && ['missing', 'damaged'].includes(error.kind) ? ('lost' as const) : null
     }
   }
 }

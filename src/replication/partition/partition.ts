@@ -106,6 +106,8 @@ export class Partition {
   isPassedOver = false
   /** True while this replica has damaged records, and no other replica has an intact copy. ReplicaRepair sets it. */
   isBeyondRepair = false
+  /** Whether the repair of this replica waits for space, or is disabled. */
+  isRepairBlocked = false
   /** True once `log.highestRemoteOffset` comes from the loaded metadata of tiered storage. */
   areUploadsKnown = false
   /**

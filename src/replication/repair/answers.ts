@@ -17,7 +17,6 @@ const DIGESTED_BYTES_MAX = 16 * 1024 * 1024
 export interface AnswerParts {
   readonly nodeId: number
   readonly examiner: Examiner
-  readonly wallTime: () => number
   /** The number of committed records that a follower lacks; -1 until its leader has confirmed that their logs match. */
   readonly lagOf: (partition: Partition) => number
 }
@@ -35,18 +34,10 @@ export async function answerQuestion(
       return await digest(partition, question)
     if (question.action === 'start') return describeStart(partition, question.fromOffset, nodeId)
     if (question.action === 'check') suspectOffset(partition.log, question.fromOffset)
-    if (question.action === 'roll') await rollForUpload(parts, partition, question.toOffset)
   } catch (error) {
     if (!(error instanceof LogError)) throw error
   }
   return { kind: 'unavailable' }
-}
-
-/** Closes a tiered leader's active segment if it has records below `toOffset`, so that they get uploaded. */
-async function rollForUpload({ wallTime }: AnswerParts, { log, isLeader }: Partition, toOffset: number): Promise<void> {
-  if (!isLeader || !log.isTiered) return
-  await log.prepare()
-  if (!log.isClosed && log.activeBaseOffset < toOffset) log.roll(wallTime())
 }
 
 function describeStart({ log, isr, highWatermark }: Partition, fromOffset: number, nodeId: number): AnswerFields {

@@ -1,6 +1,7 @@
 /**
  * Replaces a whole log by another replica's. This is needed if compaction has purged tombstones or transaction markers
- * at different times on the two replicas, so that their batches cannot be mixed.
+ * at different times on the two replicas, so that their batches cannot be mixed. It is also needed if the other replicas
+ * have left the damaged batches to the object store.
  */
 
 import { strict as assert } from 'node:assert'
@@ -8,7 +9,7 @@ import { SegmentRewrite } from '#storage/integrity/rewrite.js'
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import type { Partition } from '../partition/partition.js'
 import { countLostBytes, hasSpareSpace, Obstacle, requireSpace } from './obstacles.js'
-import { isOfOurHistory, type Piece, readPiece, type SourceParts } from './sources.js'
+import { isLeftToStore, isOfOurHistory, type Piece, readPiece, type SourceParts } from './sources.js'
 
 /**
  * Lets the leader verify its copy of this follower's records. Resolves with the number of bytes by which that copy is
@@ -18,6 +19,9 @@ export async function verifyLeader(parts: SourceParts, partition: Partition): Pr
   const { log, leaderId } = partition
   let growth = -log.size
   const range = { fromOffset: log.localStartOffset, toOffset: log.logEndOffset, omitsBatches: true }
+  const first = log.isTiered ? await readPiece(parts, partition, leaderId, range) : null
+  if (first !== null && isLeftToStore(partition, first, range.fromOffset))
+    range.fromOffset = Math.max(range.fromOffset, Math.min(first.nextOffset, log.highestRemoteOffset + 1))
   for await (const piece of readAll(parts, partition, leaderId, range)) growth += piece.bytes
   return growth
 }

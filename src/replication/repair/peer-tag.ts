@@ -30,8 +30,7 @@ const QuestionMessage = message({
      * - digest: a digest of the committed batches in the range, if the receiver is in sync in `leaderEpoch`;
      * - start: the log start offset, returned as `nextOffset`. The answer's kind is `absent` if the log ends before
      *   `fromOffset`, and `damaged` if the log has lost the file that lists its segments;
-     * - check: the receiver should check its log for damage, because it has sent bad batches for `fromOffset`;
-     * - roll: a tiered leader should close its active segment if that begins below `toOffset`, so that it is uploaded.
+     * - check: the receiver should check its log for damage, because it has sent bad batches for `fromOffset`.
      */
     action: string,
     topicId: uuid.default(ZERO_UUID),

@@ -3,7 +3,7 @@ import { rebuildEpochs } from '#storage/integrity/examine.js'
 import { readMended } from '#storage/integrity/flipped-bit.js'
 import { skipLostEnd } from '#storage/integrity/lost-files.js'
 import { hasGrown, isRestored, planSalvages, type Salvage, salvage } from '#storage/integrity/salvage.js'
-import { endOfUploadedDamage } from '#storage/log/retention.js'
+import { endOfUploadedLoss } from '#storage/log/retention.js'
 import type { Segment } from '#storage/segment/segment.js'
 import { ascending, unique } from '../../base/lists.js'
 import type { Logger, Millis } from '../../runtime/ports.js'
@@ -13,7 +13,6 @@ import { copyLog, verifyLeader } from './log-replacement.js'
 import { dropExpiredStart, settleDoubt, skipLostStart } from './lost-record.js'
 import { countLostBytes, hasSpace, Obstacle, requireSpace } from './obstacles.js'
 import { addRange, covers, formatRanges } from './offset-ranges.js'
-import { askPeer } from './peer-tag.js'
 import type { Task } from './repair-machine.js'
 import type { OffsetRange, ScrubStatus } from './scrub-tag.js'
 import { type Expendable, type PatchOptions, SegmentPatch } from './segment-patch.js'
@@ -22,6 +21,7 @@ import type { SourceParts } from './sources.js'
 export interface RemedyParts extends SourceParts {
   readonly logger: Logger
   readonly now: () => Millis
+  readonly wallTime: () => number
   /** `log.repair.enable`. */
   readonly isEnabled: () => boolean
 }
@@ -106,15 +106,17 @@ export class Remedies {
 
   /** Gives each damaged segment its own batches back, or else those of other replicas. Nothing is lost. */
   async #patch(findings: Findings): Promise<void> {
-    const isAlone = this.#partition.replicas.length === 1
+    const { log, replicas } = this.#partition
+    const isAlone = replicas.length === 1
     for (const segment of this.#damagedSegments()) {
       // The damaged bytes of the only replica may be the valid batches of other segments, so leave them to `keep`.
       if (isAlone && segment.damage[0]?.kind !== 'file') continue
       // If an operator has put a complete file back, its digest and the other replicas still have the old gap.
-      const plans = hasGrown(segment) ? await planSalvages(this.#partition.log) : []
+      const plans = hasGrown(segment) ? await planSalvages(log) : []
       const refusesGaps = plans.some(plan => plan.segments[0] === segment && isRestored(plan))
       if (!refusesGaps) await this.#patchSegment(segment, new Findings(findings.unreachable), { isExact: true })
       await this.#patchSegment(segment, findings, { refusesGaps })
+      if (segment.baseOffset < endOfUploadedLoss(log.state, this.#uploadedOffset)) findings.wholeLogFrom = null
       if (findings.wholeLogFrom !== null) return
     }
   }
@@ -141,7 +143,11 @@ export class Remedies {
       if (this.#obstacle === null) await this.#salvage(findings)
     }
 
-    if (log.isTiered && expendable.ranges.length === 0) this.#leaveToStore(findings)
+    // Retention drops the lost first files of a tiered log, so that the object store serves their records.
+    if (endOfUploadedLoss(log.state, this.#uploadedOffset) > 0 && expendable.ranges.length === 0) {
+      findings.missing.length = 0
+      throw new Obstacle('source', 'the object store may have the records')
+    }
     if (isAlone) await this.#skipLostEnds()
     if (isAlone || expendable.ranges.length > 0) {
       findings.missing.length = 0
@@ -154,31 +160,23 @@ export class Remedies {
     if (first?.fromOffset === log.logStartOffset) await dropExpiredStart(this.#parts, partition, first.toOffset)
   }
 
-  /** Throws Obstacle if retention may yet drop a damaged segment, so that the object store serves its records. */
-  #leaveToStore({ missing }: Findings): void {
-    const { log, areUploadsKnown, leaderId, isLeader, topic, index } = this.#partition
-    if (endOfUploadedDamage(log.state, areUploadsKnown ? log.highestRemoteOffset : Infinity) > 0) {
-      missing.length = 0
-      throw new Obstacle('source', 'the object store may have the records')
-    }
-
-    // Replicas roll at different offsets. If our segment is only partly uploaded, its rest may be in the leader's
-    // active segment, which an idle leader would keep for days.
-    const offset = missing[0]?.fromOffset ?? Infinity
-    const segment = this.#damagedSegments().findLast(({ baseOffset }) => baseOffset <= offset)
-    if (offset > log.highestRemoteOffset || segment === undefined || isLeader || leaderId < 0) return
-    const place = { topicId: topic.id, partition: index, toOffset: log.state.endOffsetOf(segment) }
-    void askPeer(this.#parts.peers, leaderId, { action: 'roll', ...place })
-  }
-
-  /** Kafka skips the offsets of a lost or cut file too, and there is no other replica for which we could wait. */
+  /**
+   * Kafka skips the offsets of a lost or cut file too, and there is no other replica for which we could wait. But we
+   * wait for records that the object store has.
+   */
   async #skipLostEnds(): Promise<void> {
     const { log } = this.#partition
-    for (const segment of this.#damagedSegments()) {
+    for (const segment of this.#damagedSegments().filter(({ baseOffset }) => baseOffset > this.#uploadedOffset)) {
       const isKept = await hasSpace(this.#partition, segment.size - (segment.damage[0]?.position ?? 0))
       const lost = await skipLostEnd(log, segment, isKept ? this.#parts.wallTime() : null)
       this.#noteLoss(lost, 'the only replica of a log has lost records, which consumers now skip')
     }
+  }
+
+  /** The last offset that the object store may have. */
+  get #uploadedOffset(): number {
+    const { log, areUploadsKnown } = this.#partition
+    return !log.isTiered ? -1 : areUploadsKnown ? log.highestRemoteOffset : Infinity
   }
 
   #damagedSegments(): Segment[] {

@@ -232,7 +232,10 @@ export class Repairs {
     assert.ok(!partition.isr.includes(nodeId), `the ISR has all committed records: ${partition.name} is in sync`)
     // The leader has not verified the records below the log start. Retention decides whether they are set aside.
     this.#replicas.retention.enforce(partition)
-    partition.restartAt(partition.log.logStartOffset, restartCause(partition, this.#options.clock.wallTime()))
+    const timeMs = this.#options.clock.wallTime()
+    const reason = 'the damaged log is fetched again, and nobody has checked its copy in the object store'
+    const tieredCause = partition.log.isTiered ? ({ kind: 'precaution', reason, timeMs } as const) : null
+    partition.restartAt(partition.log.logStartOffset, restartCause(partition, timeMs) ?? tieredCause)
     cluster!.fetchers.stop(partition)
     cluster!.follow([partition], image!)
   }

@@ -84,6 +84,7 @@ export class ReplicaRepair {
     const view = this.#view()
     const effects = this.#machine.step(event, view, this.#parts.now())
     this.partition.isBeyondRepair = this.#machine.isBeyondRepair
+    this.partition.isRepairBlocked = this.#machine.isBlocked
     this.#noteRanges(view.ranges)
     return effects.map(effect => this.#perform(effect, view)).at(-1) ?? null
   }
@@ -114,7 +115,7 @@ export class ReplicaRepair {
         const command = `ottla cluster give-up-damaged --topic ${partition.topic.name} --partition ${partition.index}`
         const remedy = `Restore the file while the node is stopped, or drop these offsets with \`${command}\``
         const text = `no replica has these records intact. ${remedy}`
-        logger.error({ ...fields, ranges: effect.ranges, reason: this.#reason }, text)
+        logger.error({ ...fields, ranges: effect.ranges, reason: this.#explain(ranges) }, text)
         return null
       }
       default:
@@ -162,6 +163,13 @@ export class ReplicaRepair {
     return this.partition.log.state.damagedSegments[0]?.damage[0]?.reason ?? this.#report.reason
   }
 
+  /** Returns the reason, and tells if the operator need not give up these offsets. */
+  #explain([first]: readonly OffsetRange[]): string {
+    const { isTiered, highestRemoteOffset } = this.partition.log
+    if (!isTiered || first === undefined || first.fromOffset > highestRemoteOffset) return this.#reason
+    return `${this.#reason}. The object store has a copy: to read from there, lower local.retention.bytes for a while`
+  }
+
   /** Adds offsets to those that the report names as damaged. Unexamined segments would add too many. */
   #noteRanges(ranges: readonly OffsetRange[]): void {
     const isExact = this.partition.log.state.damagedSegments.every(({ damage }) => damage[0]!.kind !== 'unexamined')
@@ -180,7 +188,15 @@ export class ReplicaRepair {
     const missing = outcome?.findings.missing ?? []
     const unreachable = missing.length > 0 ? [...outcome!.findings.unreachable] : []
     const { topic, partition } = this.#report
-    return { topic, partition, reason: this.#reason, ranges: [...view.ranges], missing, unreachable, obstacle }
+    return {
+      topic,
+      partition,
+      reason: this.#explain(missing),
+      ranges: [...view.ranges],
+      missing,
+      unreachable,
+      obstacle,
+    }
   }
 
   /** Logs the end of the repair, and returns its report. Returns null if nothing was damaged. */

@@ -26,7 +26,7 @@ import type { Findings } from './findings.js'
 import { countLostBytes, hasSpareSpace } from './obstacles.js'
 import { addRange, covers } from './offset-ranges.js'
 import type { OffsetRange, ScrubRequest } from './scrub-tag.js'
-import { hasOurEpochs, isOfOurHistory, type Piece, readPiece, type SourceParts } from './sources.js'
+import { hasOurEpochs, isLeftToStore, isOfOurHistory, type Piece, readPiece, type SourceParts } from './sources.js'
 
 /** The offsets that may be dropped if no replica has them, and the replicas whose answers need not be waited for. */
 export type Expendable = Pick<ScrubRequest, 'ranges' | 'unreachable'>
@@ -173,7 +173,7 @@ export class SegmentPatch {
   /**
    * Asks the replicas in turn for the batches at `fromOffset`, and resolves with the first usable answer. If no replica
    * has those batches, resolves with the next offset that some replica may have. Resolves with 'whole log' if an
-   * undamaged in-sync replica has them, but they do not fit into this log.
+   * undamaged in-sync replica has them, but they do not fit into this log, or are only in the object store.
    */
   async #findPiece(fromOffset: number, collected: Collected): Promise<Piece | number | 'whole log'> {
     const { nodeId } = this.#parts
@@ -204,14 +204,11 @@ export class SegmentPatch {
       if (piece === null || piece.nextOffset <= fromOffset) continue
 
       if (piece.kind === 'damaged') damagedToo.push(source)
-      if (piece.kind === 'absent' && this.#log.isTiered && piece.committedBelow > fromOffset) unusable.push(source)
-      if (piece.kind !== 'intact') {
-        nextOffset = Math.min(nextOffset, piece.nextOffset)
-        continue
-      }
+      if (piece.kind !== 'intact') nextOffset = Math.min(nextOffset, piece.nextOffset)
+      if (piece.kind !== 'intact' && !isLeftToStore(this.#partition, piece, fromOffset)) continue
 
       if (piece.isDamaged !== true) findings.undamaged.add(source)
-      const verdict = this.#judge(piece, collected)
+      const verdict = piece.kind === 'intact' ? this.#judge(piece, collected) : 'misfit'
       if (verdict === 'usable') {
         const usable = this.#mayHaveGaps(piece, fromOffset) ? piece : beforeFirstGap(piece, fromOffset)
         if (usable.nextOffset > fromOffset) return usable

@@ -73,6 +73,13 @@ export function isOfOurHistory(parts: SourceParts, partition: Partition, piece: 
   return (isCommitted && !partition.isPassedOver) || hasOurEpochs(partition, piece)
 }
 
+/** Whether an in-sync replica lacks the batches only because it leaves them to the object store. */
+export function isLeftToStore({ log }: Partition, piece: Piece, fromOffset: number): boolean {
+  return (
+    log.isTiered && piece.kind === 'absent' && log.logStartOffset <= fromOffset && fromOffset < piece.committedBelow
+  )
+}
+
 export function hasOurEpochs({ log }: Partition, { batches }: Piece): boolean {
   return batches.every(batch => {
     const offset = lastOffsetAt(batch, 0)

@@ -54,7 +54,7 @@ export async function snapshotAt(
   if (state.isPartial) return null
   const from = state.endOffset
   for (const segment of log.segments.slice(Math.max(0, log.segmentIndexOf(from)), log.segmentIndexOf(offset))) {
-    // A tiered log may drop a damaged segment instead of repairing it. The store then supplies this snapshot.
+    // Local retention may delete a damaged segment before it is repaired. The store then supplies this snapshot.
     if (log.isTiered && segment.needsRewrite && !acceptsDamage) return null
     if ((await scanHeaders(segment, 0, replayBetween(state, segment, from, Infinity), isOver)) === -1) return null
   }

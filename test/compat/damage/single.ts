@@ -7,7 +7,7 @@ import { committedOffset } from '../../support/transactional-producer.js'
 import { commitOffset, consume, OFFSETS } from './client.js'
 import { Cluster, type Target, VICTIM } from './cluster.js'
 import { filesContaining, logBytes, readSegments } from './disk.js'
-import { deleteOldestSegments } from './faults.js'
+import { deleteOldestSegments, flipBitNear, overwrite } from './faults.js'
 import { Ledger, SMALL_SEGMENTS, untilAllPass } from './ledger.js'
 import { Table } from './table.js'
 
@@ -36,6 +36,8 @@ const COPIES: readonly Copy[] = [
 ]
 const SCENARIOS = [
   { name: 'the oldest segments of a single node are deleted', run: deleteOldest },
+  { name: 'a sector of the active segment of a stopped single node becomes zeros', run: zeroSector },
+  { name: 'an offset commit of a single node has two wrong bits', run: damageOldCommit },
   { name: 'a copy has a merged segment, and the segments that it has replaced', run: restoreReplaced, isLong: true },
 ]
 
@@ -140,6 +142,38 @@ async function restoreReplaced(cluster: Cluster): Promise<void> {
   await cluster.eventually(read)
   await site.ottla(`cluster scrub --topic ${topic}`)
   await cluster.eventually(read)
+}
+
+async function zeroSector(cluster: Cluster): Promise<void> {
+  const ledger = new Ledger(cluster, 'sectors')
+  const { topic, folder } = ledger
+  await cluster.createTopics([topic], VICTIM, SMALL_SEGMENTS)
+  await ledger.write(200, undefined, Date.now() - 2 * DAY_MS)
+  await cluster.whileStopped([VICTIM], () => overwrite(`${readSegments(folder)[0]!.stem}.log`, 4096, Buffer.alloc(512)))
+  await cluster.site.attempt(`cluster scrub --topic ${topic}`)
+  await ledger.write(1000, undefined, Date.now() - 2 * DAY_MS)
+
+  await cluster.configure(topic, { 'retention.ms': DAY_MS })
+  await cluster.eventually(() => assert.equal(logBytes(folder), 0, 'the expired records are still on the disk'))
+}
+
+/** Nothing tells which group a damaged commit belongs to, so an operator must decide. */
+async function damageOldCommit(cluster: Cluster): Promise<void> {
+  const { site } = cluster
+  const [topic, group] = ['commits', 'damaged-commit']
+  await cluster.createTopics([topic], VICTIM, {})
+  await commitOffset(cluster, group, topic, 1)
+  await cluster.configure(OFFSETS, { 'min.compaction.lag.ms': DAY_MS })
+  await site.stop(VICTIM)
+  flipBitNear(filesContaining(cluster.folder(OFFSETS), group).at(-1)!, group, 1, 3)
+  const known = site.node(VICTIM).output.length
+  await site.start(VICTIM)
+
+  const command = `ottla cluster give-up-damaged --topic ${OFFSETS} --partition 0`
+  await cluster.eventually(() => assert(site.node(VICTIM).output.includes(command, known), 'the log names no command'))
+  assert((await site.attempt('doctor')).stdout.includes(command), 'the doctor names no command')
+  await site.ottla(`${command.replace('ottla ', '')} --yes`)
+  await commitOffset(cluster, group, topic, 2)
 }
 
 async function deleteOldest(cluster: Cluster): Promise<void> {

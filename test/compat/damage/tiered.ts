@@ -1,4 +1,4 @@
-/** Damages the files that tell of an aborted record which is only in the object store. */
+/** Damages the local segments of tiered topics. */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -6,24 +6,52 @@ import { join } from 'node:path'
 import { check, type SuiteContext } from '../../harness/checks.js'
 import { storeOptions } from '../../support/tiered-topic.js'
 import { markerOf } from './batches.js'
-import { Cluster, HEALTHY, IDS, type Target, VICTIM } from './cluster.js'
-import { checkBatches, readSegments } from './disk.js'
-import { flipBit } from './faults.js'
+import { Cluster, HEALTHY, IDS, OTHERS, type Target, VICTIM } from './cluster.js'
+import { checkBatches, readSegments, setAsideEntries } from './disk.js'
+import { flipBit, overwrite } from './faults.js'
 import { Ledger, newProducer, SMALL_SEGMENTS } from './ledger.js'
 
-const NAME = 'the first local segment aborts a tiered record, has a wrong bit, and loses its snapshot'
+const SCENARIOS = [
+  {
+    name: 'the first local segment aborts a tiered record, has a wrong bit, and loses its snapshot',
+    run: loseSnapshot,
+  },
+  { name: 'a segment is damaged that the other replicas have only in the object store', run: damageLastLocalCopy },
+]
 const TOPIC = 'tiered'
+const LOCAL_BYTES = 'log.local.retention.bytes'
 const CONFIGS = { ...SMALL_SEGMENTS, 'remote.storage.enable': 'true', 'local.retention.bytes': 1 }
 /** This many records roll the log once. */
 const ROLLING_RECORDS = 460
 
 export async function damageTiered(context: SuiteContext, target: Target): Promise<void> {
   // Kafka has no object store without a plugin.
-  if (target.kafka !== null || !NAME.includes(context.match)) return
+  const scenarios = SCENARIOS.filter(({ name }) => name.includes(context.match))
+  if (target.kafka !== null || scenarios.length === 0) return
   const store = mkdtempSync(join(tmpdir(), 'ottla-damage-store-'))
   context.defer(async () => rmSync(store, { recursive: true, force: true }))
-  const cluster = await Cluster.start(context, 'tiered', target, { options: storeOptions(store, 200) })
-  await check(context, NAME, () => loseSnapshot(cluster))
+  const options = { ...storeOptions(store, 200), [LOCAL_BYTES]: '1' }
+  const cluster = await Cluster.start(context, 'tiered', target, { options })
+  for (const { name, run } of scenarios) await check(context, name, () => run(cluster))
+}
+
+async function damageLastLocalCopy(cluster: Cluster): Promise<void> {
+  const { site } = cluster
+  const ledger = new Ledger(cluster, 'kept')
+  const { topic, folder } = ledger
+  await cluster.whileStopped([VICTIM], () => Object.assign(site.node(VICTIM).properties, { [LOCAL_BYTES]: '-2' }))
+  await cluster.createTopics([topic], VICTIM, { ...SMALL_SEGMENTS, 'remote.storage.enable': 'true' })
+  await ledger.write(4 * ROLLING_RECORDS)
+  await cluster.eventually(() => {
+    for (const id of OTHERS) assert.equal(readSegments(cluster.folder(topic, id)).length, 1)
+  })
+
+  overwrite(`${readSegments(folder)[1]!.stem}.log`, 4096, Buffer.alloc(512))
+  await site.attempt(`cluster scrub --topic ${topic}`)
+  await cluster.eventually(() => checkBatches(readSegments(folder)))
+  await cluster.lead([topic], VICTIM)
+  await cluster.eventually(() => ledger.checkConsumers())
+  assert.equal(setAsideEntries(site.node(VICTIM).data, topic).length, 1)
 }
 
 async function loseSnapshot(cluster: Cluster): Promise<void> {

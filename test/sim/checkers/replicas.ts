@@ -202,14 +202,14 @@ export class ReplicaChecker {
   }
 
   /**
-   * The lowest log start offset of all replicas. Segments may have deleted records below it, and these may differ: as in
-   * Kafka, a leader has no epochs for them, so a returning replica truncates only to the leader's log start offset.
+   * The log start offsets of all replicas. Segments may have deleted records below the lowest, and these may differ: as
+   * in Kafka, a leader has no epochs for them, so a returning replica truncates only to the leader's log start offset.
    */
-  #readableFrom(topic: string, partition: number): number {
+  #logStartsOf(topic: string, partition: number): number[] {
     const replicas = this.#world.truth.image.topics.partition(topic, partition)!.replicas
     const startOn = (nodeId: number): number =>
       this.#world.nodes[nodeId - 1]!.logOf(topic, partition)?.logStartOffset ?? 0
-    return Math.min(...replicas.map(startOn))
+    return replicas.map(startOn)
   }
 
   /** All replicas are in sync, so their logs must be equal. */
@@ -225,15 +225,20 @@ export class ReplicaChecker {
         if (logs.isCompacted(name)) continue
         // Deletion removes whole segments, which differ between replicas.
         const isWhole = !PRUNED_TOPICS.includes(topic.name) && (history.partitions.get(name)?.deletedEnd ?? 0) === 0
-        const from = isWhole
-          ? 0
-          : Math.max(...found.map(log => log?.start ?? 0), this.#readableFrom(topic.name, number))
-        const texts = found.map(log => {
-          const batches = (log?.history() ?? []).filter(({ baseOffset }) => baseOffset >= from)
-          return batches.map(each => `${each.baseOffset}/${each.leaderEpoch}/${each.crc}`).join(' ')
-        })
-        if (new Set(texts).size > 1)
-          throw new Violation(`log matching: the logs of ${name} differ on nodes ${partition.replicas}`)
+        const starts = this.#logStartsOf(topic.name, number)
+        const from = isWhole ? 0 : Math.max(...found.map(log => log?.start ?? 0), Math.min(...starts))
+        const differsFrom = (first: number): boolean => {
+          const texts = found.map(log => {
+            const batches = (log?.history() ?? []).filter(({ baseOffset }) => baseOffset >= first)
+            return batches.map(each => `${each.baseOffset}/${each.leaderEpoch}/${each.crc}`).join(' ')
+          })
+          return new Set(texts).size > 1
+        }
+        if (!differsFrom(from)) continue
+        const text = `log matching: the logs of ${name} differ on nodes ${partition.replicas}`
+        // A follower learns the log start with its next fetch. Until then, it has batches that its leader has deleted.
+        if (isWhole || differsFrom(Math.max(from, ...starts))) throw new Violation(text)
+        return text
       }
     }
     return null

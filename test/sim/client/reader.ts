@@ -250,7 +250,7 @@ export class SimReader {
     const { records, next } = recordsIn(data.records ?? Buffer.alloc(0), position, name, aborted)
     if (isCommitted && next > position) {
       this.#mindCommitted(records, next, data.lastStableOffset)
-      this.#expectMarkers(source, records)
+      this.#expectMarkers(source, records, highWatermark)
     }
     for (const { offset, value } of records) {
       if (offset >= data.highWatermark) {
@@ -300,7 +300,7 @@ export class SimReader {
    * The files of the source may lack a committed marker: a follower outside the ISR serves from its queue of writes,
    * and any node may lose its log while the response is under way.
    */
-  #expectMarkers(source: number, records: readonly ReadRecord[]): void {
+  #expectMarkers(source: number, records: readonly ReadRecord[], highWatermark: number): void {
     const { logs, losses, nodes, transactions } = this.#world
     const { name } = this.#history
     const last = new Map(records.map(({ transactionOf, offset }) => [transactionOf, offset]))
@@ -310,8 +310,8 @@ export class SimReader {
       const marker =
         markerOn(source) ??
         nodes.flatMap(({ id }) => markerOn(id) ?? []).find(found => losses.committedLog(name).has(found))
-      // All disks with the marker may have been destroyed while the response was under way.
-      if (marker === undefined && losses.committedLog(name).destroyedFrom < Infinity) continue
+      // The marker lay below the high watermark. Its last copy may have been destroyed since the response was sent.
+      if (marker === undefined && losses.committedLog(name).destroyedFrom < highWatermark) continue
       if (marker === undefined) {
         throw new Violation(`transactions are atomic: ${name} has no marker for the record at offset ${offset}`)
       }

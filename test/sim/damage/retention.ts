@@ -2,6 +2,7 @@ import { Violation } from '../checkers/history.js'
 import { splitPartition } from '../checkers/logs.js'
 import { WALL_ZERO } from '../process.js'
 import type { World } from '../world.js'
+import { SECTORS } from './bad-sector.js'
 
 /**
  * Checks that retention deletes no record too early, measured by the simulator's true time. It applies to runs with
@@ -32,7 +33,7 @@ export class RetentionChecker {
     const from = Math.max(this.#starts.get(name) ?? 0, known.requestedEnd)
     if (start <= from) return
 
-    const configs = plan.topics.find(topic => topic.name === known.topic)?.configs
+    const configs = [...plan.topics, SECTORS].find(topic => topic.name === known.topic)?.configs
     const retentionMs = Number(configs?.find(config => config.name === 'retention.ms')?.value ?? Infinity)
     // This is the latest time that a correct clock can show, allowing for normal offset and drift.
     const nowMs = WALL_ZERO + 1000 + Math.max(scheduler.now, node.process!.busyUntil) * 1.001

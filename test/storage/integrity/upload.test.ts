@@ -38,7 +38,7 @@ test('a segment that went bad while it was active gets a snapshot and a timestam
   await examineAll(log)
   log.roll(startMs)
   const { largestTimestamp } = await prepareUpload(log, 12, startMs)
-  assert.equal(largestTimestamp, disk.modifiedTime(fileOf(12, '.log')))
+  assert.equal(largestTimestamp, startMs + 15)
 })
 
 test('new damage in a log that is beyond repair is found before the upload', async () => {

@@ -221,9 +221,9 @@ export class LeaderTask {
       log.config.tiering?.isCopyDisabled === false && log.segments[0]!.baseOffset <= baseOffset
     if (!(await this.#withLog(isWanted))) return
 
-    const { isBeyondRepair, replicas } = this.#partition
-    const beyondRepairAtMs = isBeyondRepair && replicas.length === 1 ? context.replicas.expiryTime() : undefined
-    const copy = await prepareUpload(log, baseOffset, beyondRepairAtMs)
+    const { isBeyondRepair, isRepairBlocked, replicas } = this.#partition
+    const isHopeless = isBeyondRepair || (isRepairBlocked && replicas.length === 1)
+    const copy = await prepareUpload(log, baseOffset, isHopeless ? context.replicas.expiryTime() : undefined)
     const epochs = await this.#withLog(() => epochsBetween(log.epochEntries(), baseOffset, copy.nextOffset))
     const segment: RemoteSegment = {
       of: this.#of,

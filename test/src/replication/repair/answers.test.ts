@@ -7,7 +7,6 @@ import type { Question } from '#src/replication/repair/peer-tag.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { BATCH_BYTES, damageOf, examineAll, filled, flip, reopen } from '../../../storage/integrity/support.js'
 import { fileOf } from '../../../storage/log/support.js'
-import { tiered } from '../../../storage/tiered-support.js'
 import { amongPeers } from './mock-peers.js'
 
 const examinerAt = (now: () => number) => new Examiner({ now, soon: setImmediate } as never)
@@ -84,16 +83,4 @@ test('a log counts as damaged while it doubts its files, and only intact batches
   flip(made.disk, fileOf(4, '.log'), BATCH_BYTES - 2)
   await examineAll(made.log)
   assert.equal((await read(4)).kind, 'damaged')
-})
-
-test('only a tiered leader rolls on request, and only if its active segment has wanted offsets', async () => {
-  const activeAfter = async (toOffset: number, isLeader: boolean, config = {}) => {
-    const { log } = await filled({ config })
-    await kindOf(log, { action: 'roll', toOffset }, { isLeader })
-    return log.activeBaseOffset
-  }
-  assert.equal(await activeAfter(13, true, tiered({})), 16)
-  assert.equal(await activeAfter(12, true, tiered({})), 12)
-  assert.equal(await activeAfter(13, false, tiered({})), 12)
-  assert.equal(await activeAfter(13, true), 12)
 })

@@ -281,12 +281,20 @@ test('a replica that is damaged or out of sync supplies no whole log, but its re
 })
 
 test('offsets that another replica of a tiered log has uploaded are not reported as lost', async () => {
-  const waitsFor = async (isTiered: boolean, committedBelow: number) => {
-    const prepare = (state: LogState) => Object.defineProperty(state, 'isTiered', { value: isTiered })
-    const answer = { kind: 'absent', nextOffset: 8, committedBelow }
-    return String([...(await repair({ sources: [{ answer }], prepare })).findings.unreachable])
+  const found = async (isTiered: boolean, answered: object, logStartOffset = 0) => {
+    const prepare = (state: LogState) => {
+      state.logStartOffset = logStartOffset
+      Object.defineProperty(state, 'isTiered', { value: isTiered })
+    }
+    const answer = { kind: 'absent', nextOffset: 8, committedBelow: 6, ...answered }
+    const { wholeLogFrom, unreachable } = (await repair({ sources: [{ answer }], prepare })).findings
+    return wholeLogFrom !== null ? 'fetch again' : unreachable.size > 0 ? 'wait' : 'lost'
   }
-  assert.deepEqual([await waitsFor(true, 6), await waitsFor(true, 5), await waitsFor(false, 6)], ['2', '', ''])
+  assert.equal(await found(true, {}), 'fetch again')
+  assert.equal(await found(true, { isDamaged: true }), 'wait')
+  assert.equal(await found(true, { committedBelow: 5 }), 'lost')
+  assert.equal(await found(true, {}, 6), 'lost', 'the records are deleted')
+  assert.equal(await found(false, {}), 'lost')
 })
 
 test('a gap at the end of a repaired segment is recorded', async () => {

@@ -242,28 +242,51 @@ test('a flipped bit is undone only after the other replicas have failed to suppl
   }
 })
 
-/** Runs `keep` for a tiered log that misses offset 5 of the segment 4 to 7. */
-async function keepTiered(highestRemoteOffset: number, changes = {}) {
-  const { run, log, asked, change } = begin(await withFiles({ 4: [4] }, { config: tiered({}) }))
+/** Runs `keep` for a tiered log in which the segment at `baseOffset` is empty. */
+async function keepTiered(baseOffset: number, highestRemoteOffset: number, changes = {}, replicas?: number[]) {
+  const made = await withFiles({ [baseOffset]: [] }, { config: tiered({}) })
+  const { run, log, change, report } = begin(made, undefined, replicas)
   log.highestRemoteOffset = highestRemoteOffset
   change({ areUploadsKnown: true, ...changes })
-  const findings = new Findings(new Set([2]))
-  findings.missing.push(range(5, 6))
-  const waitsForStore = (await run({ type: 'keep', findings })).includes('object store')
-  const rolls = asked.flatMap(({ action, toOffset }) => (action === 'roll' ? [toOffset] : []))
-  return { waitsForStore, missing: formatRanges(findings.missing), rolls }
+  const findings = new Findings(new Set(replicas === undefined ? [2] : []))
+  findings.missing.push(range(baseOffset, baseOffset + 4))
+  if ((await run({ type: 'keep', findings })).includes('object store')) return `waits ${formatRanges(findings.missing)}`
+  return report.givenUp.length > 0 ? 'skipped' : `missing ${formatRanges(findings.missing)}`
 }
 
-test('records of a segment that is uploaded, or may be, do not count as missing', async () => {
-  const waiting = { waitsForStore: true, missing: '', rolls: [] }
-  assert.deepEqual(await keepTiered(7), waiting)
-  assert.deepEqual(await keepTiered(-1, { areUploadsKnown: false }), waiting)
+test('lost first files that are uploaded, or may be, do not count as missing', async () => {
+  assert.equal(await keepTiered(0, 3), 'waits ')
+  assert.equal(await keepTiered(0, -1, { areUploadsKnown: false }), 'waits ')
+  assert.equal(await keepTiered(0, 2), 'missing 0-3')
+  assert.equal(await keepTiered(4, 7), 'missing 4-7')
 })
 
-test('a follower asks its leader to roll if the store has the missing records, but not their whole segment', async () => {
-  assert.deepEqual(await keepTiered(5), { waitsForStore: false, missing: '5', rolls: [8] })
-  assert.deepEqual((await keepTiered(5, { leaderId: 0 })).rolls, [8])
-  assert.deepEqual((await keepTiered(4)).rolls, [])
-  assert.deepEqual((await keepTiered(5, { isLeader: true })).rolls, [])
-  assert.deepEqual((await keepTiered(5, { leaderId: -1 })).rolls, [])
+test('the only replica skips a lost file only if the object store does not have it', async () => {
+  assert.equal(await keepTiered(4, 3, {}, [1]), 'skipped')
+  assert.equal(await keepTiered(4, 7, {}, [1]), 'missing 4-7')
+  assert.equal(await keepTiered(4, -1, { areUploadsKnown: false }, [1]), 'missing 4-7')
+})
+
+test('a tiered log is fetched again if the others leave its damage to the store, but not for lost first files', async () => {
+  const wholeLogFrom = async (baseOffset: number) => {
+    const absent: Answering = () => ({ kind: 'absent', nextOffset: 12, committedBelow: 16 })
+    const { run, log, change } = begin(await withFiles({ [baseOffset]: [] }, { config: tiered({}) }), absent)
+    log.highestRemoteOffset = 11
+    change({ areUploadsKnown: true })
+    const findings = new Findings()
+    await run({ type: 'patch', findings })
+    return findings.wholeLogFrom
+  }
+  assert.deepEqual([await wholeLogFrom(4), await wholeLogFrom(0)], [2, null])
+})
+
+test('a tiered leader verifies only its local records, if the store has the others', async () => {
+  const verify = async (highestRemoteOffset: number) => {
+    const leader: Answering = (question, ...rest) =>
+      question.fromOffset < 8 ? { kind: 'absent', nextOffset: 8, committedBelow: 16 } : intact(question, ...rest)
+    const { run, log } = begin(await filled({ config: tiered({}) }), leader)
+    log.highestRemoteOffset = highestRemoteOffset
+    return run({ type: 'verify' })
+  }
+  assert.deepEqual([await verify(7), await verify(6)], ['done', 'node 2 cannot supply its whole log intact'])
 })

@@ -46,7 +46,8 @@ const remoteAborts = (log: PartitionLog) =>
 /** Runs retention's and the repair's steps. `uploaded` is the object store's snapshot, or null if the store is down. */
 async function repair(log: PartitionLog, uploaded: Buffer | null): Promise<void> {
   await examineAll(log)
-  if (planRetention(log.state, startMs, 0).needsSync) await repairSnapshots(log.state, async () => uploaded)
+  if (planRetention(log.state, startMs, log.logEndOffset).needsSync)
+    await repairSnapshots(log.state, async () => uploaded)
   for (const segment of log.state.damagedSegments) await rebuildDerived(log, segment)
 }
 
@@ -214,10 +215,10 @@ test('producers that were replayed over a damaged segment are corrected when tha
   assert.equal(log.state.producers.get(PRODUCER)?.transactionStart, 0)
 })
 
-test('the intact segments before a damaged one stay while the store does not answer', async () => {
+test('a lost first segment stays while the store does not answer', async () => {
   const made = await filled({ config: tiered({}) })
-  const uploaded = made.disk.readFile(fileOf(8, '.snapshot'))
-  const { log } = await reopen(made, lose(/4\.log/))
+  const uploaded = made.disk.readFile(fileOf(4, '.snapshot'))
+  const { log } = await reopen(made, lose(/00\.log/))
   log.highestRemoteOffset = 11
   const localStartAfter = async (answer: Buffer | null) => {
     await repair(log, answer)
@@ -226,5 +227,5 @@ test('the intact segments before a damaged one stay while the store does not ans
     return log.localStartOffset
   }
   assert.equal(await localStartAfter(null), 0)
-  assert.equal(await localStartAfter(uploaded), 8)
+  assert.equal(await localStartAfter(uploaded), 4)
 })
