@@ -183,7 +183,8 @@ export class LogRecovery {
     if (!state.integrity.isEnabled || state.logEndOffset >= syncedEnd) return null
     const offsetMax = Math.min(syncedEnd, nextBase - 1)
     const counts = claimedOffsetCounts(segment.file.read(position, BATCH_HEADER_BYTES), 0)
-    const fits = (found: Extent) => found.offset <= offsetMax && this.#mayResumeAt(segment, found, counts)
+    const fits = (found: Extent) =>
+      found.offset <= offsetMax && (this.#mayResumeAt(segment, found, counts) || this.#isLastCopy(found, position))
     const intact = this.#findIntact(segment, position, fits)
     if (intact === null && (nextBase > syncedEnd || segment === state.active)) return null
 
@@ -216,6 +217,17 @@ export class LogRecovery {
     const skipped = offset - this.#state.logEndOffset
     const following = extentAt(segment, endPosition)?.offset ?? this.#knownEndAt(segment, endPosition)
     return following === endOffset || counts.includes(skipped) || (skipped > 0 && this.#mayHaveGap(segment, offset))
+  }
+
+  /**
+   * Whether a batch is the last one of the only replica. After a kill, nothing can confirm its offsets, so it is enough
+   * that the damaged bytes from `position` on had room for the skipped ones.
+   */
+  #isLastCopy(found: Extent, position: number): boolean {
+    const { integrity, active, logEndOffset } = this.#state
+    const skipped = found.offset - logEndOffset
+    const isLast = logEndOffset >= active.baseOffset && found.endPosition === active.size
+    return integrity.isOnlyReplica && isLast && skipped > 0 && skipped <= found.position - position
   }
 
   /**

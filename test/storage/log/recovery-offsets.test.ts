@@ -84,3 +84,19 @@ test('a confirmed gap stays if no single bit explains it, or if there is no othe
   assert.equal(await endAfterMove(48), 51)
   assert.equal(await endAfterMove(16, true), 19)
 })
+
+test('after a kill, the only replica keeps a last batch that follows zeros, if they had room for its offset', async () => {
+  const endAfter = async (lastOffset: number, isOnly: boolean) => {
+    const made = open()
+    follow(made.log, batchAt(0), batchAt(1), batchAt(2))
+    const edit = (disk: SimDisk) => {
+      overwrite(disk, fileOf(0, '.log'), BATCH_BYTES, Buffer.alloc(BATCH_BYTES))
+      moveBatch(disk, 2, lastOffset)
+    }
+    return (await recover(made, edit, { wasKilled: true, isOnlyReplica: () => isOnly })).log.logEndOffset
+  }
+  assert.equal(await endAfter(2, true), 3)
+  assert.equal(await endAfter(2, false), 1)
+  assert.equal(await endAfter(1, true), 1)
+  assert.equal(await endAfter(BATCH_BYTES + 2, true), 1)
+})
