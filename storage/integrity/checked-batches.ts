@@ -5,7 +5,14 @@ import type { PartitionLog } from '../log/log.js'
 import type { ReadResult } from '../log/log-types.js'
 import { readRecordsUnblocked } from '../log/unblocked-read.js'
 import { LogError } from '../log-error.js'
-import { baseOffsetAt, HEADER_BYTES_MAX, isIntactAt, lastOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
+import {
+  baseOffsetAt,
+  completeSizeAt,
+  HEADER_BYTES_MAX,
+  isIntactAt,
+  lastOffsetAt,
+  leaderEpochAt,
+} from '../segment/any-batch.js'
 
 /**
  * What the reader knows about the offsets and epochs that the batches must have. The read began at `fromOffset`, and
@@ -72,6 +79,19 @@ function sizeAt(records: Buffer, at: number): number {
     if (!(error instanceof InvalidRecordError)) throw error
     throw new LogError('CORRUPT_MESSAGE', error.message, { cause: error })
   }
+}
+
+/** Returns the batches up to the first one without a valid length. They share their memory with `bytes`. */
+export function splitByLength(bytes: Buffer): Buffer[] {
+  const batches: Buffer[] = []
+  for (let at = 0, size = 0; (size = completeSizeAt(bytes, at, bytes.length - at)) > 0; at += size)
+    batches.push(bytes.subarray(at, at + size))
+  return batches
+}
+
+export function isWholeAndIntact(batches: readonly Buffer[], bytes: Buffer): boolean {
+  const length = batches.reduce((sum, batch) => sum + batch.length, 0)
+  return length === bytes.length && batches.every(batch => isIntactAt(batch, 0))
 }
 
 function damaged(offset: number, problem: string): LogError {

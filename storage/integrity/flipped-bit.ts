@@ -7,10 +7,11 @@
 
 import { CURRENT_MAGIC, computedCrc, magic, storedCrc } from '#protocol/records/batch.js'
 import type { PartitionLog } from '../log/log.js'
-import { baseOffsetAt, completeSizeAt, isIntactAt, lastOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
+import { baseOffsetAt, isIntactAt, lastOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
 import type { Damage } from '../segment/damage.js'
 import { digestBatch } from '../segment/digest.js'
 import type { Segment } from '../segment/segment.js'
+import { isWholeAndIntact, splitByLength } from './checked-batches.js'
 import { rebuildEpochs } from './examine.js'
 import { SegmentReading } from './segment-reading.js'
 
@@ -97,11 +98,6 @@ export function undoFlippedBit(bytes: Buffer, isRight: Judge): Buffer[] | null {
   return batches
 }
 
-function isWholeAndIntact(batches: readonly Buffer[], bytes: Buffer): boolean {
-  const length = batches.reduce((sum, batch) => sum + batch.length, 0)
-  return length === bytes.length && batches.every(batch => isIntactAt(batch, 0))
-}
-
 function listSuspectBits(bytes: Buffer): number[] {
   const uncheckedBitsAt = (at: number): number[] =>
     Array.from({ length: Math.min(UNCHECKED_BITS, 8 * (bytes.length - at)) }, (_, bit) => 8 * at + bit)
@@ -127,14 +123,6 @@ function locateByChecksum(batch: Buffer): number[] {
     if (effect === difference) return [bit]
   }
   return []
-}
-
-/** Returns the batches up to the first one without a valid length. They share their memory with `bytes`. */
-function splitByLength(bytes: Buffer): Buffer[] {
-  const batches: Buffer[] = []
-  for (let at = 0, size = 0; (size = completeSizeAt(bytes, at, bytes.length - at)) > 0; at += size)
-    batches.push(bytes.subarray(at, at + size))
-  return batches
 }
 
 function flip(bytes: Buffer, bit: number): void {

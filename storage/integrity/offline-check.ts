@@ -68,12 +68,7 @@ async function checkSegment(
     file?.close()
   }
 
-  const found = scan.damage.map(({ fromOffset, toOffset, reason }) => ({
-    file: range.file,
-    reason,
-    fromOffset,
-    toOffset,
-  }))
+  const found = scan.damage.map(({ fromOffset, toOffset, reason }) => ({ ...range, reason, fromOffset, toOffset }))
   if (found.length > 0 || listed === undefined) return found
   const [baseOffset, listedSize, , listedDigest] = listed
   if (size < listedSize)

@@ -24,8 +24,8 @@ export interface RetentionPlan {
   needsSync: boolean
   /**
    * The segments below the log start offset that have not expired and were not deleted on purpose. The leader may have
-   * lost them by accident, so retention keeps their files for an operator to export. The same holds for a damaged segment
-   * that local retention deletes, because the object store may have got another replica's damage.
+   * lost them by accident, so retention keeps their files for an operator to export. The same holds for a damaged
+   * segment that local retention deletes, because the object store may have got another replica's damage.
    */
   doubted: Segment[]
 }

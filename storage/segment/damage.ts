@@ -30,7 +30,7 @@ export interface Damage {
    * examined segment has it, and only if the digest of the whole segment is known.
    */
   readonly missingDigest?: number
-  /** The newest timestamp of the segment's intact batches, or -1. Only the first damage of an examined segment has it. */
+  /** The newest timestamp of the intact batches, or -1. Only the first damage of an examined segment has it. */
   readonly intactTimestamp?: number
   /** The size of the file, if it was shortened while it was open, so that the segment's size is no longer true. */
   readonly cutAt?: number

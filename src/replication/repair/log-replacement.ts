@@ -1,7 +1,7 @@
 /**
  * Replaces a whole log by another replica's. This is needed if compaction has purged tombstones or transaction markers
- * at different times on the two replicas, so that their batches cannot be mixed. It is also needed if the other replicas
- * have left the damaged batches to the object store.
+ * at different times on the two replicas, so that their batches cannot be mixed. It is also needed if the other
+ * replicas have left the damaged batches to the object store.
  */
 
 import { strict as assert } from 'node:assert'

@@ -35,20 +35,10 @@ const MARGIN_BYTES = 16 * MIB
 export async function requireSpace(partition: Partition, bytes: number): Promise<void> {
   if (bytes <= 0) return
   const { totalBytes, usableBytes } = await measureSpace(partition)
-  const needed = withReserve(bytes, totalBytes)
+  const needed = bytes + Math.min(bytes + MARGIN_BYTES, reserveMaxOf(totalBytes))
   if (usableBytes >= needed) return
   const has = `${partition.directory.path} has ${Math.floor(usableBytes / MIB)} MiB`
   throw new Obstacle('space', `it needs ${Math.ceil(needed / MIB)} MiB of free space, and ${has}`)
-}
-
-/** Whether `requireSpace` would pass. */
-export async function hasSpace(partition: Partition, bytes: number): Promise<boolean> {
-  const { totalBytes, usableBytes } = await measureSpace(partition)
-  return usableBytes >= withReserve(bytes, totalBytes)
-}
-
-function withReserve(bytes: number, totalBytes: number): number {
-  return bytes + Math.min(bytes + MARGIN_BYTES, reserveMaxOf(totalBytes))
 }
 
 /** Whether the disk is so empty that a replaced file can be kept as a precaution, without blocking later repairs. */

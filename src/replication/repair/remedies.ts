@@ -11,7 +11,7 @@ import type { Partition } from '../partition/partition.js'
 import { Findings } from './findings.js'
 import { copyLog, verifyLeader } from './log-replacement.js'
 import { dropExpiredStart, settleDoubt, skipLostStart } from './lost-record.js'
-import { countLostBytes, hasSpace, Obstacle, requireSpace } from './obstacles.js'
+import { countLostBytes, Obstacle, requireSpace } from './obstacles.js'
 import { addRange, covers, formatRanges } from './offset-ranges.js'
 import type { Task } from './repair-machine.js'
 import type { OffsetRange, ScrubStatus } from './scrub-tag.js'
@@ -167,8 +167,9 @@ export class Remedies {
   async #skipLostEnds(): Promise<void> {
     const { log } = this.#partition
     for (const segment of this.#damagedSegments().filter(({ baseOffset }) => baseOffset > this.#uploadedOffset)) {
-      const isKept = await hasSpace(this.#partition, segment.size - (segment.damage[0]?.position ?? 0))
-      const lost = await skipLostEnd(log, segment, isKept ? this.#parts.wallTime() : null)
+      const space = requireSpace(this.#partition, segment.size - (segment.damage[0]?.position ?? 0))
+      const atMs = await space.then(this.#parts.wallTime, why => (why instanceof Obstacle ? null : Promise.reject(why)))
+      const lost = await skipLostEnd(log, segment, atMs)
       this.#noteLoss(lost, 'the only replica of a log has lost records, which consumers now skip')
     }
   }

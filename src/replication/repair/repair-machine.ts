@@ -137,11 +137,6 @@ export class RepairMachine {
     return !this.isDone && missing.length > 0 && unreachable.size === 0
   }
 
-  /** Whether the repair waits for something that only an operator can change. */
-  get isBlocked(): boolean {
-    return !this.isDone && ['space', 'disabled'].includes(this.#last.obstacle?.kind ?? '')
-  }
-
   /** Whether this follower must append nothing. That holds only until its leader or its log end changes. */
   hasMissedTombstones({ leaderEpoch, logEndOffset }: ReplicaView): boolean {
     return this.#missedAt?.leaderEpoch === leaderEpoch && this.#missedAt.logEndOffset === logEndOffset

@@ -84,7 +84,7 @@ export class ReplicaRepair {
     const view = this.#view()
     const effects = this.#machine.step(event, view, this.#parts.now())
     this.partition.isBeyondRepair = this.#machine.isBeyondRepair
-    this.partition.isRepairBlocked = this.#machine.isBlocked
+    this.partition.isRepairBlocked = (this.#machine.outcome(view)?.obstacle?.kind ?? 'source') !== 'source'
     this.#noteRanges(view.ranges)
     return effects.map(effect => this.#perform(effect, view)).at(-1) ?? null
   }
@@ -188,15 +188,8 @@ export class ReplicaRepair {
     const missing = outcome?.findings.missing ?? []
     const unreachable = missing.length > 0 ? [...outcome!.findings.unreachable] : []
     const { topic, partition } = this.#report
-    return {
-      topic,
-      partition,
-      reason: this.#explain(missing),
-      ranges: [...view.ranges],
-      missing,
-      unreachable,
-      obstacle,
-    }
+    const reason = this.#explain(missing)
+    return { topic, partition, reason, ranges: [...view.ranges], missing, unreachable, obstacle }
   }
 
   /** Logs the end of the repair, and returns its report. Returns null if nothing was damaged. */

@@ -2,10 +2,9 @@
 
 import { ErrorCode } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
-import { batchPositions, sizeInBytes } from '#protocol/records/batch.js'
-import { InvalidRecordError } from '#protocol/records/error.js'
-import { checkBatches } from '#storage/integrity/checked-batches.js'
-import { baseOffsetAt, isIntactAt, lastOffsetAt, leaderEpochAt } from '#storage/segment/any-batch.js'
+import { batchPositions } from '#protocol/records/batch.js'
+import { checkBatches, isWholeAndIntact, splitByLength } from '#storage/integrity/checked-batches.js'
+import { baseOffsetAt, lastOffsetAt, leaderEpochAt } from '#storage/segment/any-batch.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import { findLineageId } from '../../metadata/registration/integrity-feature.js'
 import type { Partition } from '../partition/partition.js'
@@ -90,19 +89,10 @@ export function hasOurEpochs({ log }: Partition, { batches }: Piece): boolean {
 /** Splits bytes into batches. Returns null unless all are whole, intact, ascending and below `nextOffset`. */
 function splitBatches(bytes: Uint8Array | null, nextOffset: number): Buffer[] | null {
   const records = Buffer.from(bytes ?? [])
-  const batches: Buffer[] = []
-  let [end, offset] = [0, 0]
-  try {
-    for (const at of batchPositions(records)) {
-      if (!isIntactAt(records, at) || baseOffsetAt(records, at) < offset) return null
-      offset = lastOffsetAt(records, at) + 1
-      end = at + sizeInBytes(records, at)
-      batches.push(records.subarray(at, end))
-    }
-  } catch (error) {
-    if (!(error instanceof InvalidRecordError)) throw error
-  }
-  return end === records.length && offset <= nextOffset ? batches : null
+  const batches = splitByLength(records)
+  const ends = [0, ...batches.map(batch => lastOffsetAt(batch, 0) + 1)]
+  const ascends = batches.every((batch, index) => baseOffsetAt(batch, 0) >= ends[index]!)
+  return isWholeAndIntact(batches, records) && ascends && ends.at(-1)! <= nextOffset ? batches : null
 }
 
 /**
