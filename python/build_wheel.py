@@ -5,6 +5,7 @@ import sys
 from base64 import urlsafe_b64encode
 from hashlib import sha256
 from pathlib import Path
+from uuid import NAMESPACE_URL, uuid5
 from zipfile import ZIP_DEFLATED, ZipFile
 
 # Node.js before 22.15 has no zstd. The other dependencies are native code, which the broker can do without.
@@ -20,6 +21,7 @@ def narrow_sbom(packed: list[Path]) -> bytes:
     kept = [one for one in sbom["components"] if any(folder["value"] in folders for folder in one["properties"])]
     sbom["components"] = kept
     sbom["dependencies"][0]["dependsOn"] = [one["bom-ref"] for one in kept]
+    sbom["serialNumber"] = uuid5(NAMESPACE_URL, json.dumps(sbom)).urn
     return f"{json.dumps(sbom, indent=2)}\n".encode()
 
 

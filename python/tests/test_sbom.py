@@ -9,3 +9,10 @@ def test_the_sbom_lists_only_the_packages_that_the_wheel_has():
     assert {"@bufbuild/protobuf", "preact", "@bokuweb/zstd-wasm"} <= names
     assert "@node-rs/crc32" not in names
     assert sbom["dependencies"][0]["dependsOn"] == [one["bom-ref"] for one in sbom["components"]]
+
+
+def test_the_sbom_has_a_serial_number_and_no_optional_packages():
+    sbom = json.loads(distribution("ottla").read_text("sboms/ottla.cdx.json"))
+
+    assert sbom["serialNumber"].startswith("urn:uuid:")
+    assert {one["scope"] for one in sbom["components"]} == {"required"}

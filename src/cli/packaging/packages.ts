@@ -16,7 +16,6 @@ export interface ShippedPackage extends Manifest {
   readonly folder: string
   /** The files that became part of the bundle. Empty for a package that npm installs. */
   readonly bundledFiles: readonly string[]
-  readonly isOptional: boolean
 }
 
 export function readManifest(folder: string): Manifest {
@@ -30,18 +29,18 @@ export function findBundledPackages(moduleIds: Iterable<string>): ShippedPackage
   const paths = [...moduleIds].map(id => id.replaceAll('\\', '/')).sort()
   const byFolder = groupBy(paths, path => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/.exec(path)?.[0])
   return [...byFolder].flatMap(([folder, bundledFiles]) =>
-    folder === undefined ? [] : [{ ...readManifest(folder), folder, bundledFiles, isOptional: false }],
+    folder === undefined ? [] : [{ ...readManifest(folder), folder, bundledFiles }],
   )
 }
 
 /** Returns the packages that npm installs with Ottla on any platform, in the versions of the lock file. */
 export function findInstalledPackages(): ShippedPackage[] {
-  type Entry = Omit<Manifest, 'name'> & { readonly dev?: boolean; readonly optional?: boolean }
+  type Entry = Omit<Manifest, 'name'> & { readonly dev?: boolean }
   const entries: Record<string, Entry> = JSON.parse(readFileSync('package-lock.json', 'utf8')).packages
   return Object.entries(entries)
     .filter(([folder, { dev }]) => folder !== '' && dev !== true)
-    .map(([folder, { version, license, optional = false }]) => {
+    .map(([folder, { version, license }]) => {
       const name = folder.split('node_modules/').at(-1)!
-      return { name, version, license, folder, bundledFiles: [], isOptional: optional }
+      return { name, version, license, folder, bundledFiles: [] }
     })
 }

@@ -1,14 +1,17 @@
 /**
  * The software bill of materials (SBOM), in CycloneDX 1.6. `npm sbom` cannot make it, because bundled packages are
- * development dependencies. It has no timestamp, serial number or absolute path, so each build writes the same bytes.
+ * development dependencies. It has no timestamp or absolute path, and its serial number is a hash of its content, so
+ * each build writes the same bytes.
  */
 
+import { createHash } from 'node:crypto'
 import { groupBy, unique } from '../../base/lists.js'
 import type { Manifest, ShippedPackage } from './packages.js'
 
 export const SBOM_PATH = 'dist/bundle/sbom.cdx.json'
 /** The property that names the folder with a component's code. python/build_wheel.py reads it too. */
 const FOLDER_PROPERTY = 'ottla:folder'
+const URL_NAMESPACE = '6ba7b8119dad11d180b400c04fd430c8'
 
 interface Component {
   readonly type: 'application' | 'library' | 'platform'
@@ -17,12 +20,13 @@ interface Component {
   readonly version: string
   readonly purl: string
   readonly cpe?: string
-  readonly scope?: 'required' | 'optional'
+  readonly scope?: 'required'
   readonly licenses: readonly [{ readonly expression: string }]
   readonly properties?: readonly { readonly name: string; readonly value: string }[]
 }
 
 export interface Sbom {
+  readonly serialNumber: string
   readonly metadata: { readonly component: Component }
   readonly components: readonly Component[]
 }
@@ -34,7 +38,8 @@ export function buildSbom(own: Manifest, packages: readonly ShippedPackage[]): s
     const folders = unique(copies.map(one => (one.bundledFiles.length > 0 ? 'dist/bundle' : one.folder)))
     return {
       ...componentOf('library', copies[0]!, purl),
-      scope: copies.every(({ isOptional }) => isOptional) ? 'optional' : 'required',
+      // npm installs optional dependencies too. For CycloneDX, 'optional' means not installed, and scanners skip those.
+      scope: 'required',
       properties: folders.map(value => ({ name: FOLDER_PROPERTY, value })),
     }
   })
@@ -61,6 +66,16 @@ function componentOf(type: Component['type'], { name, version, license }: Manife
 function formatSbom(component: Component, unsorted: readonly Component[]): string {
   const components = unsorted.toSorted((left, right) => (left.purl < right.purl ? -1 : 1))
   const dependencies = [{ ref: component.purl, dependsOn: components.map(({ purl }) => purl) }]
-  const header = { bomFormat: 'CycloneDX', specVersion: '1.6', version: 1 }
-  return `${JSON.stringify({ ...header, metadata: { component }, components, dependencies }, null, 2)}\n`
+  const content = { metadata: { component }, components, dependencies }
+  const serialNumber = serialNumberOf(JSON.stringify(content))
+  const header = { bomFormat: 'CycloneDX', specVersion: '1.6', serialNumber, version: 1 }
+  return `${JSON.stringify({ ...header, ...content }, null, 2)}\n`
+}
+
+/** Returns a name-based UUID of version 5, whose name is the content. */
+function serialNumberOf(content: string): string {
+  const hash = createHash('sha1').update(URL_NAMESPACE, 'hex').update(content).digest()
+  hash[6] = (hash[6]! & 0x0f) | 0x50
+  hash[8] = (hash[8]! & 0x3f) | 0x80
+  return hash.toString('hex', 0, 16).replace(/(.{8})(.{4})(.{4})(.{4})/, 'urn:uuid:$1-$2-$3-$4-')
 }

@@ -11,9 +11,9 @@ test('a package that declares no license fails the build', t => {
   assert.throws(() => readManifest(folder), /ink 1.0.0 declares no license/)
 })
 
-test('the installed packages include those of every platform, as optional ones', () => {
-  const optional = new Map(findInstalledPackages().map(({ name, isOptional }) => [name, isOptional]))
-  assert.equal(optional.get('@node-rs/crc32'), false)
-  assert.equal(optional.get('@node-rs/crc32-darwin-arm64'), true)
-  assert.equal(optional.get('@node-rs/crc32-win32-x64-msvc'), true)
+test('the installed packages include those of every platform', () => {
+  const names = findInstalledPackages().map(({ name }) => name)
+  for (const name of ['@node-rs/crc32', '@node-rs/crc32-darwin-arm64', '@node-rs/crc32-win32-x64-msvc']) {
+    assert.ok(names.includes(name), name)
+  }
 })
