@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { damageOf, examineAll, filled, recordPath, reopen } from '../storage/integrity/support.js'
 import { fileOf, folder } from '../storage/log/support.js'
-import { names } from '../storage/support.js'
+import { names, startMs } from '../storage/support.js'
+import { tiered } from '../storage/tiered-support.js'
 
 /** The record of a log with three closed segments, after a scrub. */
 const SAMPLE =
@@ -21,6 +22,17 @@ const WITH_SWAP =
   '"compactedBelow":8,"gapsBelow":0,"doubtedStart":-1,"segments":[[8,284,1700000000011,2928105812]],' +
   '"swap":{"before":[[0,284,1700000000003,2374727631],[4,284,1700000000007,1194133561]],' +
   '"after":[0,71,1700000000007,null]},"damaged":[]}\ned012f0d\n'
+/** A record of 0.21.0, after the log has copied compacted batches below offset 8 from another replica. */
+const THINNED =
+  '{"version":1,"lineage":"a","log":"events-0","firstOffset":0,"deletedBelow":0,"purgedBelow":0,' +
+  '"compactedBelow":0,"gapsBelow":0,"doubtedStart":-1,"thinnedBelow":8,"segments":[[0,284,1700000000003,2374727631],' +
+  '[4,284,1700000000007,1194133561],[8,284,1700000000011,2928105812]],' +
+  '"snapshots":[[4,1214729159],[8,1214729159],[12,1214729159]],"damaged":[]}\na9e8d3bf\n'
+/** A record of 0.21.0 for a tiered log whose closed segments are only in the object store. */
+const WITH_EPOCH_SEAL =
+  '{"version":1,"lineage":"a","log":"events-0","firstOffset":12,"deletedBelow":0,"purgedBelow":0,' +
+  '"compactedBelow":0,"gapsBelow":0,"doubtedStart":-1,"hasEpochSeal":true,"segments":[],' +
+  '"snapshots":[[4,1214729159],[8,1214729159],[12,1214729159]],"damaged":[]}\n65d05ee3\n'
 const SEAL = 'leader-epoch-checkpoint.c1d04330-7051871e.crc'
 
 test('the integrity record and the seal are written in their released formats', async () => {
@@ -47,3 +59,19 @@ for (const [name, sample] of Object.entries({
     assert.deepEqual([damageOf(log), await examineAll(log), restored], [['unexamined 4-8'], ['batches 4-8'], []])
   })
 }
+
+test('a stored integrity record tells below which offset a log was thinned', async () => {
+  const { log } = await reopen(await filled(), disk => disk.writeFile(recordPath, Buffer.from(THINNED)))
+  assert.deepEqual([log.state.integrity.thinnedBelow, await examineAll(log)], [8, []])
+})
+
+test('a stored integrity record of a tiered log reveals the loss of the seal of its epochs', async () => {
+  const made = await filled({ config: tiered({ localRetentionBytes: 1 }) })
+  made.log.highestRemoteOffset = 11
+  made.log.deleteOldSegments(startMs, 16)
+  const { log } = await reopen(made, disk => {
+    disk.writeFile(recordPath, Buffer.from(WITH_EPOCH_SEAL))
+    for (const name of names(disk, folder)) if (name.endsWith('.crc')) disk.remove(`${folder}/${name}`)
+  })
+  assert.deepEqual(log.epochEntries(), [[0, 12]])
+})
