@@ -1,3 +1,5 @@
+import { isTooLarge } from '../../base/regex-size.js'
+
 /** Whether a transactional id matches. */
 export type IdPattern = (transactionalId: string) => boolean
 
@@ -10,11 +12,10 @@ const PROGRAM_SIZE_MAX = 2000
  * large. The engine needs linear time for any pattern, unlike `RegExp`. It is loaded on first use.
  */
 export async function compileIdPattern(pattern: string): Promise<IdPattern | null> {
-  if (pattern.length > LENGTH_MAX) return null
+  if (pattern.length > LENGTH_MAX || isTooLarge(pattern, PROGRAM_SIZE_MAX)) return null
   const { RE2JS, RE2JSException } = await import('re2js')
   try {
     const compiled = RE2JS.compile(pattern)
-    if (compiled.programSize() > PROGRAM_SIZE_MAX) return null
     return transactionalId => compiled.matches(transactionalId)
   } catch (error) {
     if (error instanceof RE2JSException) return null

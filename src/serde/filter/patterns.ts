@@ -1,4 +1,5 @@
 import type { RE2JS } from 're2js'
+import { estimateProgramSize } from '../../base/regex-size.js'
 import { shownText } from './functions.js'
 import { type Operand, Unknown } from './operands.js'
 import type { Scope } from './scope.js'
@@ -31,6 +32,8 @@ export class FilterPatterns {
     if (this.#length > LENGTH_MAX) return `the patterns have more than ${LENGTH_MAX} characters`
     if (/\(\?[a-zA-Z]*i/.test(source)) this.#wideRanges += source.match(WIDE_RANGE)?.length ?? 0
     if (this.#wideRanges > WIDE_RANGES_MAX) return 'the patterns ignore the case of too many characters'
+    this.#size += estimateProgramSize(source)
+    if (this.#size > PROGRAM_SIZE_MAX) return 'the patterns have too many repetitions'
     let pattern: RE2JS
     try {
       pattern = this.#engine!.compile(source)
@@ -38,8 +41,6 @@ export class FilterPatterns {
       return (error as Error).message
     }
     const size = pattern.programSize()
-    this.#size += size
-    if (this.#size > PROGRAM_SIZE_MAX) return 'the patterns have too many repetitions'
     return (operand, scope) => {
       const text = shownText(scope, operand)
       if (text instanceof Unknown) return text

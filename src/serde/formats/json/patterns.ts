@@ -1,9 +1,12 @@
 /** Regular expressions in schemas. They run in re2js, which does not backtrack. */
+
 import { RE2JS } from 're2js'
+import { estimateProgramSize } from '../../../base/regex-size.js'
 import type { Budget } from '../budget.js'
 import { FormatError } from '../format.js'
 
 const PATTERN_LENGTH_MAX = 20_000
+const PROGRAM_SIZE_MAX = 1_000_000
 
 /** Checks the syntax without running the pattern. Java's additions to the syntax are allowed, as in Confluent. */
 export function checkPattern(pattern: string, path: string): void {
@@ -37,11 +40,13 @@ export class Patterns {
     this.#budget = budget
   }
 
-  /** Whether re2js can run the pattern. It cannot run lookaheads or backreferences. */
+  /** Whether re2js can run the pattern. It cannot run lookaheads, backreferences or huge repetitions. */
   canRun(pattern: string): boolean {
     if (!this.#compiled.has(pattern)) {
-      const compiled = compile(pattern)
-      this.#budget.spend(compiled?.programSize())
+      // Spend first: brief work must leave the event loop before it compiles a large pattern.
+      const size = estimateProgramSize(pattern)
+      if (size <= PROGRAM_SIZE_MAX) this.#budget.spend(size)
+      const compiled = size <= PROGRAM_SIZE_MAX ? compile(pattern) : undefined
       this.largestProgram = Math.max(this.largestProgram, compiled?.programSize() ?? 0)
       this.#compiled.set(pattern, compiled)
     }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { RE2JS } from 're2js'
 import { compileIdPattern } from '#src/coordinator/transaction/id-pattern.js'
 
 test('a pattern may have 1,000 characters', async () => {
@@ -19,4 +20,10 @@ test('an error of the engine is not reported as an invalid pattern', async t => 
   assert.equal(await compileIdPattern('('), null)
   t.mock.method(RE2JS, 'compile', () => assert.fail('a bug'))
   await assert.rejects(compileIdPattern('a'), /a bug/)
+})
+
+test('a pattern that is too large is refused before it is compiled', async t => {
+  const compile = t.mock.method(RE2JS, 'compile')
+  assert.equal(await compileIdPattern('[a-z]{1,1000}'.repeat(70)), null)
+  assert.equal(compile.mock.callCount(), 0)
 })

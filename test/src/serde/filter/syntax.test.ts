@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { RE2JS } from 're2js'
 import { compileFilter } from '#src/serde/filter/filter.js'
 import { FormatError } from '#src/serde/formats/format.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
@@ -91,4 +92,10 @@ test('any text is refused with a FormatError, or gives a result for any record',
     }
   }
   assert.ok(compiled > 200, `seed ${random.seed}: only ${compiled} filters were valid`)
+})
+
+test('a pattern with too many repetitions is refused before it is compiled', async t => {
+  const compile = t.mock.method(RE2JS, 'compile')
+  await assert.rejects(compileFilter(`key.matches("${'[a-z]{1,1000}'.repeat(70)}")`), /too many repetitions/)
+  assert.equal(compile.mock.callCount(), 0)
 })

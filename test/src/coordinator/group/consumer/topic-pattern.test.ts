@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { compileTopicPattern, estimateCompileCost } from '#src/coordinator/group/consumer/topic-pattern.js'
+import { RE2JS } from 're2js'
+import { compileTopicPattern } from '#src/coordinator/group/consumer/topic-pattern.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
 
 async function match(regex: string, name = ''): Promise<boolean | string> {
@@ -29,17 +30,14 @@ test('a repetition counts only for its own group, so a subscription may list man
   assert.equal(await match(patterns.join('|'), 'app49-01234567-0123-0123-0123'), true)
 })
 
-test('parentheses that are only characters do not hide the size of a repeated group', () => {
-  const long = 'ab'.repeat(600)
-  for (const literal of ['\\(', '[(]', '[](]', '[^](]', '[\\](]', '[[:alpha:](]', '\\Q(\\E']) {
-    assert.ok(estimateCompileCost(`(${long}${literal}){1000}`) > 1_000_000, literal)
+test('a pattern that is too large is refused before it is compiled', async t => {
+  const compile = t.mock.method(RE2JS, 'compile')
+  const optionalCopies = [21, 39, 199].map(count => '[a-z0-9._-]{1,1000}'.repeat(count))
+  for (const regex of [...optionalCopies, 'a{1000}'.repeat(41), '(a|b*|){0,1000}'.repeat(6), '()'.repeat(16_000)]) {
+    assert.equal(await match(regex), 'expression too large')
   }
-})
-
-test('flags and empty quotes do not hide the size of a repeated group', () => {
-  for (const nothing of ['(?i)', '\\Q\\E', '*(?i)']) {
-    assert.ok(estimateCompileCost(`(${'ab'.repeat(600)})${nothing}{1000}`) > 1_000_000, nothing)
-  }
+  assert.equal(compile.mock.callCount(), 0)
+  assert.equal(await match('[a-z0-9._-]{1,1000}'.repeat(20), 'a'.repeat(20)), true)
 })
 
 test('random text is a pattern or has a reason', async () => {
