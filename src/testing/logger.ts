@@ -1,4 +1,5 @@
 import { type Logger, silentLogger } from '../runtime/logger.js'
+import { printableLogger } from '../runtime/printable-logger.js'
 
 const ignore = (): void => {}
 
@@ -12,7 +13,7 @@ export interface ConsoleLogger {
 /** Converts the option `logger` to a Logger. For a console, trace and debug lines are dropped. */
 export function toLogger(given: Logger | ConsoleLogger | undefined): Logger {
   if (given === undefined) return silentLogger
-  return 'child' in given ? given : consoleLogger(given, {})
+  return printableLogger('child' in given ? given : consoleLogger(given, {}))
 }
 
 function consoleLogger(target: ConsoleLogger, ownFields: object): Logger {

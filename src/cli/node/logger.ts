@@ -2,6 +2,7 @@ import pino from 'pino'
 import type { BrokerLoggers } from '../../handlers/support/broker-loggers.js'
 import { AUDIT_COMPONENT } from '../../request/audit/audit-log.js'
 import type { Logger } from '../../runtime/ports.js'
+import { printableFields, printableLogger } from '../../runtime/printable-logger.js'
 
 export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const
 export type LogLevelName = (typeof LOG_LEVELS)[number]
@@ -39,13 +40,9 @@ export async function createLogger(
     if (isAudit) logger.level = level
     else children.add(logger)
     return {
-      trace: (fields, message) => logger.trace(fields, message),
-      debug: (fields, message) => logger.debug(fields, message),
-      info: (fields, message) => logger.info(fields, message),
-      warn: (fields, message) => logger.warn(fields, message),
-      error: (fields, message) => logger.error(fields, message),
-      fatal: (fields, message) => logger.fatal(fields, message),
-      child: fields => wrap(logger.child(fields), 'component' in fields && fields.component === AUDIT_COMPONENT),
+      ...printableLogger(logger),
+      child: fields =>
+        wrap(logger.child(printableFields(fields)), 'component' in fields && fields.component === AUDIT_COMPONENT),
     }
   }
   const loggers: BrokerLoggers = {
