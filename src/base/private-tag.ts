@@ -1,4 +1,5 @@
 import { encodeMessage, messageCodec } from '#protocol/codec.js'
+import { ApiError, ErrorCode, ProtocolError } from '#protocol/errors.js'
 import { Reader } from '#protocol/reader.js'
 import type { DecodedFields, Encodable, Fields, Message, UnknownTaggedField } from '#protocol/schema.js'
 
@@ -36,11 +37,21 @@ export function privateTag<In, Out = In>(
   }
 }
 
-/** Defines a tagged field that holds a message. `read` ignores one above `bytesMax`, and throws if it is malformed. */
+/**
+ * Defines a tagged field that holds a message. `read` ignores one above `bytesMax`. If the message is malformed, `read`
+ * throws INVALID_REQUEST, so that every handler answers it as the sender's mistake.
+ */
 export function privateMessageTag<F extends Fields>(tag: number, schema: Message<F>, bytesMax = Infinity) {
   return privateTag<Encodable<F>, DecodedFields<F>>(tag, {
     encode: value => encodeMessage(schema, 0, value),
-    decode: data => (data.length > bytesMax ? null : messageCodec(schema, 0).read(new Reader(data))),
+    decode(data) {
+      try {
+        return data.length > bytesMax ? null : messageCodec(schema, 0).read(new Reader(data))
+      } catch (error) {
+        if (!(error instanceof ProtocolError)) throw error
+        throw new ApiError(ErrorCode.INVALID_REQUEST, `Malformed ${schema.name} in tag ${tag}: ${error.message}`)
+      }
+    },
   })
 }
 

@@ -4,7 +4,7 @@
  * other voters and adds the field only if the request has the tag too.
  */
 
-import { ProtocolError } from '#protocol/errors.js'
+import { ApiError } from '#protocol/errors.js'
 import { array, int32, message, string, struct } from '#protocol/schema.js'
 import { privateMessageTag, privateTag, type Tagged } from '../base/private-tag.js'
 
@@ -74,7 +74,7 @@ export function readLinkReport(response: Tagged): LinkReport {
     const report = REPORT_TAG.read(response)
     if (report !== null) return report
   } catch (error) {
-    if (!(error instanceof ProtocolError)) throw error
+    if (!(error instanceof ApiError)) throw error
   }
   return { links: [], refused: [] }
 }

@@ -4,7 +4,7 @@ import { sortedUuids } from '../../metadata/directory-id.js'
 import type { BrokerRegistration } from '../../metadata/image.js'
 import { metadataAllows } from '../../metadata/metadata-version.js'
 import type { MetadataRecord } from '../../metadata/record.js'
-import { decodeHealthReport, HAND_OVER_TAG, HEALTH_REPORT_TAG } from '../../metadata/registration/health-tag.js'
+import { HAND_OVER_TAG, HEALTH_REPORT_TAG } from '../../metadata/registration/health-tag.js'
 import { decodeLogEnds } from '../../metadata/registration/log-ends-tag.js'
 import { reportsLogEnds } from '../../metadata/registration/recovery-features.js'
 import type { Command, ControllerContext } from '../command.js'
@@ -46,7 +46,7 @@ export function processHeartbeat(
     const broker = context.image.cluster.broker(brokerId)!
     const { ends, damaged } = decodeLogEnds(request)
     // A fenced broker may not know that it has lost its partitions, and then it blames its former followers.
-    if (!broker.fenced) context.health.hear(context, brokerId, decodeHealthReport(request))
+    if (!broker.fenced) context.health.hear(context, brokerId, HEALTH_REPORT_TAG.read(request))
 
     const session = ensureSession(context, broker)
     const state = stateOf(broker, session)

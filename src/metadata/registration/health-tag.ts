@@ -1,7 +1,6 @@
 /** A private tagged field of BrokerHeartbeat, in which a broker tells the controller for whom it is waiting. */
-import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { array, bool, type DecodedFields, int32, message, string, struct } from '#protocol/schema.js'
-import { privateMessageTag, privateTag, type Tagged } from '../../base/private-tag.js'
+import { privateMessageTag, privateTag } from '../../base/private-tag.js'
 
 const HealthMessage = message({
   name: 'BrokerHealth',
@@ -34,12 +33,3 @@ export const HAND_OVER_TAG = privateTag<boolean>(30_001, {
   encode: isAsked => Uint8Array.of(Number(isAsked)),
   decode: data => data[0] === 1,
 })
-
-/** Reads the report of a heartbeat, or returns null if it has none. Throws INVALID_REQUEST if it is malformed. */
-export function decodeHealthReport(request: Tagged): HealthReport | null {
-  try {
-    return HEALTH_REPORT_TAG.read(request)
-  } catch (error) {
-    throw new ApiError(ErrorCode.INVALID_REQUEST, `Malformed health report: ${(error as Error).message}`)
-  }
-}

@@ -4,7 +4,6 @@
  * the broker epoch.
  */
 
-import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { array, bool, type DecodedFields, int32, int64, message, struct, uuid } from '#protocol/schema.js'
 import { privateMessageTag, type Tagged } from '../../base/private-tag.js'
 
@@ -64,9 +63,5 @@ export function encodeLogEnds(logEnds: LogEnds): Tagged {
 
 /** Reads the log ends from a heartbeat. Throws INVALID_REQUEST if the field is malformed. */
 export function decodeLogEnds(request: Tagged): LogEnds {
-  try {
-    return LOG_ENDS_TAG.read(request) ?? { ends: [], damaged: [] }
-  } catch (error) {
-    throw new ApiError(ErrorCode.INVALID_REQUEST, `Malformed log ends: ${(error as Error).message}`)
-  }
+  return LOG_ENDS_TAG.read(request) ?? { ends: [], damaged: [] }
 }

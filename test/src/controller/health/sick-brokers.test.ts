@@ -153,7 +153,7 @@ testTranscripts(sourceFolder(import.meta.url, 'transcripts'), () => {
 test('a heartbeat with a malformed health report is refused', () => {
   const controller = new TestController()
   controller.addBrokers(1)
-  assert.throws(() => controller.heartbeat(1, HEALTH_REPORT_TAG.request), /Malformed health report/)
+  assert.throws(() => controller.heartbeat(1, HEALTH_REPORT_TAG.request), /Malformed BrokerHealth/)
 })
 
 test('a demotion that 0.18.0 or 0.22.0 has stored is readable', () => {
