@@ -1,5 +1,6 @@
 import { ProtocolError } from './errors.js'
 import type { Reader } from './reader.js'
+import type { Long } from './records/long.js'
 import {
   type Api,
   type DecodedFields,
@@ -203,6 +204,7 @@ const SCALARS: Record<Exclude<FieldSpec['kind'], 'string' | 'bytes' | 'records' 
   int64: { read: r => r.int64(), write: (w, v) => w.int64(v as number) },
   int64Unbounded: { read: r => r.int64Unbounded(), write: (w, v) => w.int64Unbounded(v as number) },
   int64Clamped: { read: r => r.int64Clamped(), write: (w, v) => w.int64(v as number) },
+  int64Rounded: { read: r => r.int64Rounded(), write: (w, v) => w.int64Rounded(v as Long) },
   int64Exact: { read: r => r.int64Exact(), write: (w, v) => w.int64Exact(v as bigint) },
   float64: { read: r => r.float64(), write: (w, v) => w.float64(v as number) },
   uuid: { read: r => r.uuid(), write: (w, v) => w.uuid(v as string) },

@@ -84,8 +84,7 @@ export class Reader {
   }
 
   int64(): number {
-    const high = this.int32()
-    const value = high * TWO_32 + (this.int32() >>> 0)
+    const value = this.int64Rounded()
     if (!Number.isSafeInteger(value)) throw new ProtocolError(`int64 out of range at ${this.position - 8}`)
     return value
   }
@@ -94,20 +93,21 @@ export class Reader {
     return (BigInt(this.int32()) << 32n) | BigInt(this.uint32())
   }
 
+  /** An int64 whose values beyond 2^53 become the nearest number. */
+  int64Rounded(): number {
+    const high = this.int32()
+    return high * TWO_32 + (this.int32() >>> 0)
+  }
+
   /** An int64 where INT64_MAX means unbounded. Any value above 2^53 becomes Infinity. */
   int64Unbounded(): number {
-    const high = this.int32()
-    const value = high * TWO_32 + (this.int32() >>> 0)
-    if (Number.isSafeInteger(value)) return value
-    if (value > 0) return Infinity
-    throw new ProtocolError(`int64 out of range at ${this.position - 8}`)
+    const value = this.int64Rounded()
+    return value > Number.MAX_SAFE_INTEGER ? Infinity : Math.max(Number.MIN_SAFE_INTEGER, value)
   }
 
   /** An int64 whose values beyond 2^53 become the nearest safe integer. */
   int64Clamped(): number {
-    const high = this.int32()
-    const value = high * TWO_32 + (this.int32() >>> 0)
-    return Math.max(Number.MIN_SAFE_INTEGER, Math.min(value, Number.MAX_SAFE_INTEGER))
+    return Math.max(Number.MIN_SAFE_INTEGER, Math.min(this.int64Rounded(), Number.MAX_SAFE_INTEGER))
   }
 
   float64(): number {

@@ -16,6 +16,7 @@ export type FieldKind =
   | 'int64'
   | 'int64Unbounded'
   | 'int64Clamped'
+  | 'int64Rounded'
   | 'int64Exact'
   | 'float64'
   | 'string'
@@ -161,12 +162,14 @@ export const int16: Field<number> = field(plain('int16', null, null))
 export const uint16: Field<number> = field(plain('uint16', null, null))
 export const int32: Field<number> = field(plain('int32', null, null))
 export const uint32: Field<number> = field(plain('uint32', null, null))
-/** A 64-bit integer as a number. Decoding rejects values that are not safe integers. */
+/** A 64-bit integer as a number. Decoding rejects unsafe integers, so use it only for values that brokers choose. */
 export const int64: Field<number> = field(plain('int64', null, null))
 /** A 64-bit integer for which INT64_MAX is a valid value, represented as Infinity. */
 export const int64Unbounded: Field<number> = field(plain('int64Unbounded', null, null))
 /** A 64-bit integer that may hold any value. Beyond 2^53 it is decoded as the nearest safe integer. */
 export const int64Clamped: Field<number> = field(plain('int64Clamped', null, null))
+/** A record's timestamp or producer id, which may hold any value. Beyond 2^53 it is decoded as the nearest number. */
+export const int64Rounded: Field<number> = field(plain('int64Rounded', null, null))
 /** A 64-bit integer as a bigint, for values such as hashes that must not be rounded. */
 export const int64Exact: Field<bigint> = field(plain('int64Exact', null, null))
 export const float64: Field<number> = field(plain('float64', null, null))

@@ -1,3 +1,5 @@
+import { type Long, toInt64 } from './records/long.js'
+
 const TWO_32 = 4_294_967_296
 
 /** Byte fields of at least this size are referenced, not copied. */
@@ -90,6 +92,11 @@ export class Writer {
   int64Exact(value: bigint): void {
     this.int32(Number(value >> 32n))
     this.int32(Number(BigInt.asIntN(32, value)))
+  }
+
+  int64Rounded(value: Long): void {
+    if (typeof value === 'number' && Number.isSafeInteger(value)) this.int64(value)
+    else this.int64Exact(toInt64(value))
   }
 
   int64Unbounded(value: number): void {

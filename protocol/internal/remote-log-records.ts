@@ -1,5 +1,5 @@
 /** Records of `__remote_log_metadata` (KIP-405). */
-import { array, bool, bytes, int8, int32, int64, message, string, struct, uuid } from '../schema.js'
+import { array, bool, bytes, int8, int32, int64, int64Rounded, message, string, struct, uuid } from '../schema.js'
 
 /** A segment is being copied to remote storage. */
 export const RemoteLogSegmentMetadataRecord = message({
@@ -12,7 +12,7 @@ export const RemoteLogSegmentMetadataRecord = message({
     startOffset: int64,
     endOffset: int64,
     brokerId: int32,
-    maxTimestampMs: int64,
+    maxTimestampMs: int64Rounded,
     eventTimestampMs: int64,
     segmentLeaderEpochs: array(struct({ leaderEpoch: int32, offset: int64 })),
     segmentSizeInBytes: int32,
@@ -62,7 +62,7 @@ export const RemoteLogSegmentMetadataSnapshotRecord = message({
     startOffset: int64,
     endOffset: int64,
     brokerId: int32,
-    maxTimestampMs: int64,
+    maxTimestampMs: int64Rounded,
     eventTimestampMs: int64,
     segmentLeaderEpochs: array(struct({ leaderEpoch: int32, offset: int64 })),
     segmentSizeInBytes: int32,

@@ -1,4 +1,4 @@
-import { api, int16, int32, int64, string } from '../schema.js'
+import { api, int16, int32, int64Rounded, string } from '../schema.js'
 
 /** Adds the offsets of a group to a transaction. */
 export const AddOffsetsToTxn = api({
@@ -7,6 +7,6 @@ export const AddOffsetsToTxn = api({
   versions: '0-4',
   flexible: '3+',
   listeners: ['broker'],
-  request: () => ({ transactionalId: string, producerId: int64, producerEpoch: int16, groupId: string }),
+  request: () => ({ transactionalId: string, producerId: int64Rounded, producerEpoch: int16, groupId: string }),
   response: () => ({ throttleTimeMs: int32.default(0), errorCode: int16 }),
 })

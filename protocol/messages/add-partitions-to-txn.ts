@@ -1,4 +1,15 @@
-import { api, array, bool, int16, int32, int64, type RequestOf, type ResponseOf, string, struct } from '../schema.js'
+import {
+  api,
+  array,
+  bool,
+  int16,
+  int32,
+  int64Rounded,
+  type RequestOf,
+  type ResponseOf,
+  string,
+  struct,
+} from '../schema.js'
 
 const AddPartitionsToTxnTopic = struct({ name: string, partitions: array(int32) })
 
@@ -20,14 +31,14 @@ export const AddPartitionsToTxn = api({
     transactions: array(
       struct({
         transactionalId: string,
-        producerId: int64,
+        producerId: int64Rounded,
         producerEpoch: int16,
         verifyOnly: bool.default(false),
         topics: array(AddPartitionsToTxnTopic),
       }),
     ).versions('4+'),
     v3AndBelowTransactionalId: string.versions('0-3'),
-    v3AndBelowProducerId: int64.versions('0-3'),
+    v3AndBelowProducerId: int64Rounded.versions('0-3'),
     v3AndBelowProducerEpoch: int16.versions('0-3'),
     v3AndBelowTopics: array(AddPartitionsToTxnTopic).versions('0-3'),
   }),

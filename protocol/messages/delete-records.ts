@@ -1,4 +1,4 @@
-import { api, array, int16, int32, int64, type RequestOf, string, struct } from '../schema.js'
+import { api, array, int16, int32, int64, int64Clamped, type RequestOf, string, struct } from '../schema.js'
 
 /** Advances the log start offset of partitions. */
 export const DeleteRecords = api({
@@ -8,7 +8,7 @@ export const DeleteRecords = api({
   flexible: '2+',
   listeners: ['broker'],
   request: () => ({
-    topics: array(struct({ name: string, partitions: array(struct({ partitionIndex: int32, offset: int64 })) })),
+    topics: array(struct({ name: string, partitions: array(struct({ partitionIndex: int32, offset: int64Clamped })) })),
     timeoutMs: int32,
   }),
   response: () => ({

@@ -1,4 +1,4 @@
-import { api, array, int16, int32, int64, type ResponseOf, string, struct } from '../schema.js'
+import { api, array, int16, int32, int64, int64Rounded, type ResponseOf, string, struct } from '../schema.js'
 
 /** Describes the producers that are active on partitions. */
 export const DescribeProducers = api({
@@ -20,10 +20,10 @@ export const DescribeProducers = api({
             errorMessage: string.nullable().default(null),
             activeProducers: array(
               struct({
-                producerId: int64,
+                producerId: int64Rounded,
                 producerEpoch: int32,
                 lastSequence: int32.default(-1),
-                lastTimestamp: int64.default(-1),
+                lastTimestamp: int64Rounded.default(-1),
                 coordinatorEpoch: int32,
                 currentTxnStartOffset: int64.default(-1),
               }),

@@ -1,4 +1,4 @@
-import { api, bool, int16, int32, int64, string } from '../schema.js'
+import { api, bool, int16, int32, int64Rounded, string } from '../schema.js'
 
 /** Commits or aborts a transaction. */
 export const EndTxn = api({
@@ -7,11 +7,11 @@ export const EndTxn = api({
   versions: '0-5',
   flexible: '3+',
   listeners: ['broker'],
-  request: () => ({ transactionalId: string, producerId: int64, producerEpoch: int16, committed: bool }),
+  request: () => ({ transactionalId: string, producerId: int64Rounded, producerEpoch: int16, committed: bool }),
   response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
-    producerId: int64.versions('5+').default(-1),
+    producerId: int64Rounded.versions('5+').default(-1),
     producerEpoch: int16.versions('5+').default(-1),
   }),
 })

@@ -5,6 +5,8 @@ import {
   int16,
   int32,
   int64,
+  int64Clamped,
+  int64Rounded,
   int64Unbounded,
   type RequestOf,
   type ResponseOf,
@@ -41,7 +43,7 @@ export const Fetch = api({
           struct({
             partition: int32,
             currentLeaderEpoch: int32.versions('9+').default(-1),
-            fetchOffset: int64,
+            fetchOffset: int64Clamped,
             lastFetchedEpoch: int32.versions('12+').default(-1),
             logStartOffset: int64.versions('5+').default(-1),
             partitionMaxBytes: int32,
@@ -80,7 +82,7 @@ export const Fetch = api({
             snapshotId: struct({ endOffset: int64.default(-1), epoch: int32.default(-1) })
               .versions('12+')
               .tagged(2),
-            abortedTransactions: array(struct({ producerId: int64, firstOffset: int64 })).nullable(),
+            abortedTransactions: array(struct({ producerId: int64Rounded, firstOffset: int64 })).nullable(),
             preferredReadReplica: int32.versions('11+').default(-1),
             records: records.nullable(),
           }),

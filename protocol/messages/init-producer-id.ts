@@ -1,4 +1,4 @@
-import { api, bool, int16, int32, int64, string } from '../schema.js'
+import { api, bool, int16, int32, int64, int64Rounded, string } from '../schema.js'
 
 /** Gives a producer its id and epoch. */
 export const InitProducerId = api({
@@ -11,7 +11,7 @@ export const InitProducerId = api({
   request: () => ({
     transactionalId: string.nullable(),
     transactionTimeoutMs: int32,
-    producerId: int64.versions('3+').default(-1),
+    producerId: int64Rounded.versions('3+').default(-1),
     producerEpoch: int16.versions('3+').default(-1),
     enable2Pc: bool.versions('6+').default(false),
     keepPreparedTxn: bool.versions('6+').default(false),
@@ -19,7 +19,7 @@ export const InitProducerId = api({
   response: () => ({
     throttleTimeMs: int32.default(0),
     errorCode: int16,
-    producerId: int64.default(-1),
+    producerId: int64Rounded.default(-1),
     producerEpoch: int16,
     ongoingTxnProducerId: int64.versions('6+').default(-1),
     ongoingTxnProducerEpoch: int16.versions('6+').default(-1),

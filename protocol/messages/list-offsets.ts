@@ -1,4 +1,17 @@
-import { api, array, int8, int16, int32, int64, int64Unbounded, type RequestOf, string, struct } from '../schema.js'
+import type { Long } from '../records/long.js'
+import {
+  api,
+  array,
+  type Field,
+  int8,
+  int16,
+  int32,
+  int64,
+  int64Rounded,
+  type RequestOf,
+  string,
+  struct,
+} from '../schema.js'
 
 /** Finds offsets by time or by a special timestamp. */
 export const ListOffsets = api({
@@ -17,7 +30,7 @@ export const ListOffsets = api({
           struct({
             partitionIndex: int32,
             currentLeaderEpoch: int32.versions('4+').default(-1),
-            timestamp: int64Unbounded,
+            timestamp: int64Rounded,
           }),
         ),
       }),
@@ -33,7 +46,8 @@ export const ListOffsets = api({
           struct({
             partitionIndex: int32,
             errorCode: int16,
-            timestamp: int64.default(-1),
+            /** A bigint is sent exactly. */
+            timestamp: (int64Rounded as Field<number, Long>).default(-1),
             offset: int64.default(-1),
             leaderEpoch: int32.versions('4+').default(-1),
           }),

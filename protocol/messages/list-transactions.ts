@@ -1,4 +1,4 @@
-import { api, array, int16, int32, int64, string, struct } from '../schema.js'
+import { api, array, int16, int32, int64, int64Clamped, string, struct } from '../schema.js'
 
 /** Lists transactions. */
 export const ListTransactions = api({
@@ -9,8 +9,8 @@ export const ListTransactions = api({
   listeners: ['broker'],
   request: () => ({
     stateFilters: array(string),
-    producerIdFilters: array(int64),
-    durationFilter: int64.versions('1+').default(-1),
+    producerIdFilters: array(int64Clamped),
+    durationFilter: int64Clamped.versions('1+').default(-1),
     transactionalIdPattern: string.nullable().versions('2+').default(null),
   }),
   response: () => ({

@@ -1,4 +1,4 @@
-import { api, array, int16, int32, int64, int64Clamped, string, struct, uuid } from '../schema.js'
+import { api, array, int16, int32, int64Clamped, string, struct, uuid } from '../schema.js'
 
 /** Stores the offsets that a group has consumed up to. */
 export const OffsetCommit = api({
@@ -12,7 +12,7 @@ export const OffsetCommit = api({
     generationIdOrMemberEpoch: int32.default(-1),
     memberId: string,
     groupInstanceId: string.nullable().versions('7+').default(null),
-    retentionTimeMs: int64.versions('2-4').default(-1),
+    retentionTimeMs: int64Clamped.versions('2-4').default(-1),
     topics: array(
       struct({
         name: string.versions('0-9'),

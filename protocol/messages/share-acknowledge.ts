@@ -5,7 +5,7 @@ import {
   int8,
   int16,
   int32,
-  int64,
+  int64Clamped,
   type RequestOf,
   type ResponseOf,
   string,
@@ -32,7 +32,7 @@ export const ShareAcknowledge = api({
           struct({
             partitionIndex: int32,
             acknowledgementBatches: array(
-              struct({ firstOffset: int64, lastOffset: int64, acknowledgeTypes: array(int8) }),
+              struct({ firstOffset: int64Clamped, lastOffset: int64Clamped, acknowledgeTypes: array(int8) }),
             ),
           }),
         ),

@@ -5,7 +5,7 @@ import {
   int8,
   int16,
   int32,
-  int64,
+  int64Clamped,
   type RequestOf,
   type ResponseOf,
   records,
@@ -40,7 +40,7 @@ export const ShareFetch = api({
             partitionIndex: int32,
             partitionMaxBytes: int32.versions('0'),
             acknowledgementBatches: array(
-              struct({ firstOffset: int64, lastOffset: int64, acknowledgeTypes: array(int8) }),
+              struct({ firstOffset: int64Clamped, lastOffset: int64Clamped, acknowledgeTypes: array(int8) }),
             ),
           }),
         ),
@@ -65,7 +65,9 @@ export const ShareFetch = api({
             acknowledgeErrorMessage: string.nullable().default(null),
             currentLeader: struct({ leaderId: int32, leaderEpoch: int32 }),
             records: records.nullable('0'),
-            acquiredRecords: array(struct({ firstOffset: int64, lastOffset: int64, deliveryCount: int16 })),
+            acquiredRecords: array(
+              struct({ firstOffset: int64Clamped, lastOffset: int64Clamped, deliveryCount: int16 }),
+            ),
           }),
         ),
       }),

@@ -1,4 +1,4 @@
-import { api, array, int16, int32, int64, int64Clamped, string, struct, uuid } from '../schema.js'
+import { api, array, int16, int32, int64Clamped, int64Rounded, string, struct, uuid } from '../schema.js'
 
 /** Commits offsets as part of a transaction. */
 export const TxnOffsetCommit = api({
@@ -10,7 +10,7 @@ export const TxnOffsetCommit = api({
   request: () => ({
     transactionalId: string,
     groupId: string,
-    producerId: int64,
+    producerId: int64Rounded,
     producerEpoch: int16,
     generationIdOrMemberEpoch: int32.versions('3+').default(-1),
     memberId: string.versions('3+').default(''),

@@ -5,7 +5,7 @@ import {
   int8,
   int16,
   int32,
-  int64,
+  int64Rounded,
   type RequestOf,
   type ResponseOf,
   string,
@@ -22,7 +22,7 @@ export const WriteTxnMarkers = api({
   request: () => ({
     markers: array(
       struct({
-        producerId: int64,
+        producerId: int64Rounded,
         producerEpoch: int16,
         transactionResult: bool,
         topics: array(struct({ name: string, partitionIndexes: array(int32) })),
@@ -34,7 +34,7 @@ export const WriteTxnMarkers = api({
   response: () => ({
     markers: array(
       struct({
-        producerId: int64,
+        producerId: int64Rounded,
         topics: array(struct({ name: string, partitions: array(struct({ partitionIndex: int32, errorCode: int16 })) })),
       }),
     ),

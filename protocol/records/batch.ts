@@ -1,5 +1,6 @@
 import { crc32c } from './checksum/crc32c.js'
 import { InvalidRecordError } from './error.js'
+import { type Long, toInt64 } from './long.js'
 
 /*
  * Reads and changes the header of a batch in place. A position is the index of the first byte of a batch in a buffer.
@@ -57,6 +58,13 @@ export function readInt64(buffer: Uint8Array, at: number): number {
   return readInt32(buffer, at) * 0x1_0000_0000 + (readInt32(buffer, at + 4) >>> 0)
 }
 
+/** An int64 without rounding. */
+function readLong(buffer: Uint8Array, at: number): Long {
+  const value = readInt64(buffer, at)
+  if (Number.isSafeInteger(value)) return value
+  return (BigInt(readInt32(buffer, at)) << 32n) | BigInt(readInt32(buffer, at + 4) >>> 0)
+}
+
 export function writeInt16(buffer: Uint8Array, at: number, value: number): void {
   buffer[at] = value >> 8
   buffer[at + 1] = value
@@ -69,7 +77,12 @@ export function writeInt32(buffer: Uint8Array, at: number, value: number): void 
   buffer[at + 3] = value
 }
 
-export function writeInt64(buffer: Uint8Array, at: number, value: number): void {
+/** Writes an int64. The number 2^63, which `readInt64` makes of the largest values, is written as 2^63 - 1. */
+export function writeInt64(buffer: Uint8Array, at: number, value: Long): void {
+  if (typeof value === 'bigint' || value >= 2 ** 63) {
+    new DataView(buffer.buffer, buffer.byteOffset).setBigInt64(at, toInt64(value))
+    return
+  }
   const high = Math.floor(value / 0x1_0000_0000)
   writeInt32(buffer, at, high | 0)
   writeInt32(buffer, at + 4, (value - high * 0x1_0000_0000) | 0)
@@ -165,6 +178,20 @@ export function producerId(buffer: Uint8Array, position: number): number {
   return readInt64(buffer, position + 43)
 }
 
+// A client may put any 64 bits into these three fields. Code that copies or reports them must not round.
+
+export function exactBaseTimestamp(buffer: Uint8Array, position: number): Long {
+  return readLong(buffer, position + 27)
+}
+
+export function exactMaxTimestamp(buffer: Uint8Array, position: number): Long {
+  return readLong(buffer, position + 35)
+}
+
+export function exactProducerId(buffer: Uint8Array, position: number): Long {
+  return readLong(buffer, position + 43)
+}
+
 export function hasProducerId(buffer: Uint8Array, position: number): boolean {
   return readInt32(buffer, position + 43) >= 0
 }
@@ -220,8 +247,8 @@ export function stampLogAppendTime(buffer: Uint8Array, position: number, timeMs:
 }
 
 /** Sets CreateTime and the greatest timestamp of the records. Updates the checksum if something changed. */
-export function stampMaxTimestamp(buffer: Uint8Array, position: number, timeMs: number): void {
-  if (!isLogAppendTime(buffer, position) && maxTimestamp(buffer, position) === timeMs) return
+export function stampMaxTimestamp(buffer: Uint8Array, position: number, timeMs: Long): void {
+  if (!isLogAppendTime(buffer, position) && exactMaxTimestamp(buffer, position) === timeMs) return
   stampTimestampType(buffer, position, 0)
   writeInt64(buffer, position + 35, timeMs)
   stampCrc(buffer, position)

@@ -1,5 +1,6 @@
 import * as batch from './batch.js'
 import { type CompressionType, compress, compressionCodeOf } from './compression/compression.js'
+import { type Long, toInt64 } from './long.js'
 import type { RecordCursor, RecordHeader } from './record.js'
 
 /** A record for a new batch. */
@@ -25,7 +26,7 @@ export interface BatchHeaderOptions {
   /** If set, the batch gets the type LogAppendTime and this time in ms. The records' timestamps stay unchanged. */
   readonly logAppendTimeMs?: number | null
   /** The producer's id, epoch and sequence each default to -1. */
-  readonly producerId?: number
+  readonly producerId?: Long
   readonly producerEpoch?: number
   readonly baseSequence?: number
   readonly isTransactional?: boolean
@@ -35,22 +36,36 @@ export interface BatchHeaderOptions {
   /** Overrides the last offset of the batch, for when compaction has removed its last record. */
   readonly lastOffset?: number
   /** Overrides the batch's max timestamp. Compaction needs this if it removes the record with that timestamp. */
-  readonly maxTimestamp?: number
+  readonly maxTimestamp?: Long
 }
 
+/** From here on, a number would round the zigzag form of a value, and lose the sign in its last bit. */
+const ZIGZAG_EXACT_END = 2 ** 52
+
 /** The number of bytes that `writeVarint` writes for a value. */
-export function varintBytes(value: number): number {
+export function varintBytes(value: Long): number {
+  if (typeof value === 'bigint' || Math.abs(value) >= ZIGZAG_EXACT_END)
+    return writeLargeVarint(new Uint8Array(10), 0, value)
   let raw = value >= 0 ? value * 2 : -value * 2 - 1
   let bytes = 1
   for (; raw >= 0x80; raw = Math.floor(raw / 0x80)) bytes++
   return bytes
 }
 
-/** Writes a zigzag varint (or varlong, up to 2^53) at `at` and returns the position after it. */
-export function writeVarint(buffer: Uint8Array, at: number, value: number): number {
+/** Writes a zigzag varint or varlong at `at` and returns the position after it. */
+export function writeVarint(buffer: Uint8Array, at: number, value: Long): number {
+  if (typeof value === 'bigint' || Math.abs(value) >= ZIGZAG_EXACT_END) return writeLargeVarint(buffer, at, value)
   let raw = value >= 0 ? value * 2 : -value * 2 - 1
   for (; raw >= 0x80; raw = Math.floor(raw / 0x80)) buffer[at++] = (raw % 0x80) | 0x80
   buffer[at++] = raw
+  return at
+}
+
+function writeLargeVarint(buffer: Uint8Array, at: number, value: Long): number {
+  const exact = toInt64(value)
+  let raw = BigInt.asUintN(64, (exact << 1n) ^ (exact >> 63n))
+  for (; raw >= 0x80; raw >>= 7n) buffer[at++] = Number(raw & 0x7fn) | 0x80
+  buffer[at++] = Number(raw)
   return at
 }
 
@@ -88,18 +103,12 @@ function writeContent(buffer: Uint8Array, at: number, record: NewRecord): number
 }
 
 /** The body size of a record whose key, value and headers take `content` bytes. */
-function bodyBytes(timestampDelta: number, offsetDelta: number, content: number): number {
+function bodyBytes(timestampDelta: Long, offsetDelta: number, content: number): number {
   return 1 + varintBytes(timestampDelta) + varintBytes(offsetDelta) + content
 }
 
 /** Writes the fields before the key of a record and returns the position of the key. */
-function writePrefix(
-  buffer: Uint8Array,
-  at: number,
-  body: number,
-  timestampDelta: number,
-  offsetDelta: number,
-): number {
+function writePrefix(buffer: Uint8Array, at: number, body: number, timestampDelta: Long, offsetDelta: number): number {
   at = writeVarint(buffer, at, body)
   buffer[at++] = 0
   at = writeVarint(buffer, at, timestampDelta)
@@ -114,9 +123,9 @@ export interface BatchOptions extends BatchHeaderOptions {
 
 interface Layout {
   readonly baseOffset: number
-  readonly baseTimestamp: number
+  readonly baseTimestamp: Long
   readonly lastOffset: number
-  readonly maxTimestamp: number
+  readonly maxTimestamp: Long
   /** The body size of each record. */
   readonly bodies: readonly number[]
   /** The total size of the records. */
@@ -207,7 +216,7 @@ export function buildBatch(options: BatchOptions): Buffer {
   let offset = layout.baseOffset - 1
   for (const [index, record] of records.entries()) {
     offset = record.offset ?? offset + 1
-    const timestampDelta = record.timestamp - layout.baseTimestamp
+    const timestampDelta = record.timestamp - Number(layout.baseTimestamp)
     at = writePrefix(buffer, at, layout.bodies[index]!, timestampDelta, offset - layout.baseOffset)
     at = writeContent(buffer, at, record)
   }
@@ -219,7 +228,7 @@ export function buildBatch(options: BatchOptions): Buffer {
 /** Copies records into a new batch without changing their contents, for recompression and compaction. */
 export interface RecordCopier {
   /** Appends the record that the cursor has just read, with new deltas. */
-  append(cursor: RecordCursor, timestampDelta: number, offsetDelta: number): void
+  append(cursor: RecordCursor, timestampDelta: Long, offsetDelta: number): void
   readonly count: number
   /** The records so far, not compressed. */
   readonly records: Uint8Array
@@ -231,8 +240,8 @@ export interface RecordCopier {
 }
 
 export interface CopiedBatchOptions extends BatchHeaderOptions {
-  readonly baseTimestamp: number
-  readonly maxTimestamp: number
+  readonly baseTimestamp: Long
+  readonly maxTimestamp: Long
   readonly lastOffset: number
 }
 

@@ -3,6 +3,7 @@ import { compressionTypeOf, DEFAULT_INFLATED_BYTES_MAX } from './compression/com
 import { decompressInPieces } from './compression/pieces.js'
 import { InvalidRecordError, LargeBatchError } from './error.js'
 import { readLegacyRecords } from './legacy.js'
+import { addLongs, type Timestamped } from './long.js'
 import { RecordScanner } from './scanner.js'
 
 export interface TimestampQuery {
@@ -15,8 +16,7 @@ export interface TimestampQuery {
   readonly recordBytesMax: number
 }
 
-export interface FoundRecord {
-  readonly timestamp: number
+export interface FoundRecord extends Timestamped {
   readonly offset: number
 }
 
@@ -41,9 +41,11 @@ export function* findTimestamp(
   let found: FoundRecord | null = null
   const recordBytesMax = type === 'none' ? Infinity : query.recordBytesMax
   const scanner = new RecordScanner(count, recordBytesMax, ({ timestampDelta, offsetDelta }) => {
-    const timestamp = appendTime ?? batch.baseTimestamp(bytes, 0) + timestampDelta
+    const exact = appendTime ?? addLongs(batch.exactBaseTimestamp(bytes, 0), timestampDelta)
+    const timestamp = Number(exact)
     const offset = batch.baseOffset(bytes, 0) + offsetDelta
-    if (found === null && matches(query, timestamp, offset)) found = { timestamp, offset }
+    if (found !== null || !matches(query, timestamp, offset)) return
+    found = { timestamp, offset, ...(typeof exact === 'bigint' && { exactTimestamp: exact }) }
   })
   for (const piece of decompressInPieces(type, bytes.subarray(batch.BATCH_HEADER_BYTES))) {
     if (scanner.bytesRead + piece.length > inflatedBytesMax) throw new LargeBatchError(inflatedBytesMax)

@@ -17,6 +17,7 @@ import {
   legacyTimestampType,
   readLegacyRecords,
 } from './legacy.js'
+import { addLongs, type Timestamped } from './long.js'
 import {
   type RecordCursor,
   type RecordHeader,
@@ -29,7 +30,7 @@ import {
 } from './record.js'
 
 /** A record as a consumer sees it. Key, value and header values are views of the batch or of its decompressed data. */
-export interface StoredRecord {
+export interface StoredRecord extends Timestamped {
   readonly offset: number
   /** The record's timestamp in ms, or -1 if it has none. With LogAppendTime, it is the append time. */
   readonly timestamp: number
@@ -99,21 +100,23 @@ export function* readRecords(
   const cursor = recordCursor(buffer, position, position)
   openRecords(cursor, buffer, position, inflatedBytesMax, false)
   const firstOffset = batch.baseOffset(buffer, position)
-  const baseTimestamp = batch.baseTimestamp(buffer, position)
+  const baseTimestamp = batch.exactBaseTimestamp(buffer, position)
   const baseSequence = batch.baseSequence(buffer, position)
   const logAppendTime = batch.isLogAppendTime(buffer, position) ? batch.maxTimestamp(buffer, position) : null
 
   for (let index = 0; index < count; index++) {
     readRecord(cursor)
     if (index === count - 1) expectEnd(cursor)
-    yield {
+    const timestamp = logAppendTime ?? addLongs(baseTimestamp, cursor.timestampDelta)
+    const record = {
       offset: firstOffset + cursor.offsetDelta,
-      timestamp: logAppendTime ?? baseTimestamp + cursor.timestampDelta,
+      timestamp: Number(timestamp),
       sequence: baseSequence < 0 ? batch.NO_SEQUENCE : batch.incrementSequence(baseSequence, cursor.offsetDelta),
       key: recordKey(cursor),
       value: recordValue(cursor),
       headers: cursor.headersCount === 0 ? noHeaders : recordHeaders(cursor),
     }
+    yield typeof timestamp === 'bigint' ? { ...record, exactTimestamp: timestamp } : record
   }
 }
 

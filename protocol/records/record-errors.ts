@@ -1,5 +1,6 @@
 import * as batch from './batch.js'
 import { InvalidRecordError, type RecordError } from './error.js'
+import { addLongs, type Long, toInt64 } from './long.js'
 import { type RecordCursor, readRecord } from './record.js'
 
 /** The topic configs that are checked for each record. A subset of `AppendPolicy`. */
@@ -18,7 +19,7 @@ interface RecordContext {
 
 /** The fields of a record that are checked. A length of -1 means a null key or value. */
 interface CheckedRecord {
-  readonly timestampDelta: number
+  readonly timestampDelta: Long
   readonly offsetDelta: number
   readonly keyLength: number
   readonly valueLength: number
@@ -29,9 +30,8 @@ const RECORD_ERRORS_MAX = 10_000
 /** How many invalid records are named in the error message. */
 const SHOWN_ERRORS_MAX = 3
 
-/** Converts a number to a Java long. Long.MAX_VALUE needs a special case, because no double equals it. */
 function long(value: number): bigint {
-  return value >= 2 ** 63 ? 2n ** 63n - 1n : BigInt(Math.round(value))
+  return toInt64(Math.round(value))
 }
 
 /** Formats the allowed timestamp range exactly as Kafka does, including its 64-bit overflow. */
@@ -53,7 +53,7 @@ export class RecordErrors {
   #total = 0
   #hasTimestampError = false
   readonly #baseOffset: number
-  readonly #baseTimestamp: number
+  readonly #baseTimestamp: Long
   /** The batch's log append time; null if the batch uses CreateTime. */
   readonly #logAppendTime: number | null
 
@@ -61,7 +61,7 @@ export class RecordErrors {
     this.#policy = policy
     this.#context = context
     this.#baseOffset = batch.baseOffset(buffer, position)
-    this.#baseTimestamp = batch.baseTimestamp(buffer, position)
+    this.#baseTimestamp = batch.exactBaseTimestamp(buffer, position)
     this.#logAppendTime = batch.isLogAppendTime(buffer, position) ? batch.maxTimestamp(buffer, position) : null
   }
 
@@ -100,11 +100,11 @@ export class RecordErrors {
     if (isCompacted && record.keyLength < 0) {
       return `Compacted topic cannot accept message without key in topic partition ${topicPartition}`
     }
-    const timestamp = this.#logAppendTime ?? this.#baseTimestamp + record.timestampDelta
+    const timestamp = this.#logAppendTime ?? addLongs(this.#baseTimestamp, record.timestampDelta)
     const offset = this.#baseOffset + record.offsetDelta
     if (timestampType === 'CreateTime' && timestamp !== batch.NO_TIMESTAMP) {
-      if (isTimely(this.#policy, timestamp, nowMs) || isTimely(this.#policy, timestamp, nowMs + machineAheadMs))
-        return null
+      const timeMs = Number(timestamp)
+      if (isTimely(this.#policy, timeMs, nowMs) || isTimely(this.#policy, timeMs, nowMs + machineAheadMs)) return null
       this.#hasTimestampError = true
       if (!isNamed) return ''
       return (

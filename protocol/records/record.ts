@@ -1,4 +1,5 @@
 import { type InvalidRecordError, invalid } from './error.js'
+import { fromZigzag, type Long } from './long.js'
 
 /*
  * One record of a v2 batch. Varints are zigzag-encoded; a varlong has up to 64 bits:
@@ -22,7 +23,7 @@ export interface RecordCursor {
   start: number
   bodyStart: number
   /** Milliseconds after the base timestamp of the batch; exact up to 2^53. */
-  timestampDelta: number
+  timestampDelta: Long
   offsetDelta: number
   /** The position of the key length field. The rest of the record can be copied to another batch unchanged. */
   contentStart: number
@@ -93,8 +94,8 @@ function readVarint(buffer: Uint8Array, start: number): number {
   return (value >>> 1) ^ -(value & 1)
 }
 
-/** Reads a zigzag varlong of up to ten bytes as a number, exact between -2^53 and 2^53, otherwise rounded. */
-function readVarlong(buffer: Uint8Array, start: number): number {
+/** Reads a zigzag varlong of up to ten bytes. */
+function readVarlong(buffer: Uint8Array, start: number): Long {
   let at = start
   let byte = buffer[at++]!
   let low = byte & 0x7f
@@ -111,12 +112,14 @@ function readVarlong(buffer: Uint8Array, start: number): number {
   for (let bytes = 4; byte > 0x7f; bytes++) {
     if (bytes === 10) throw invalidStructure()
     byte = buffer[at++]!
-    // Only one bit of the tenth byte fits into 64 bits.
-    raw += (bytes === 9 ? byte & 1 : byte & 0x7f) * scale
+    raw += (byte & 0x7f) * scale
     scale *= 0x80
   }
   after = at
-  return low & 1 ? -((raw + 1) / 2) : raw / 2
+  if (raw <= Number.MAX_SAFE_INTEGER) return low & 1 ? -((raw + 1) / 2) : raw / 2
+  let exact = 0n
+  while (at > start) exact = (exact << 7n) | BigInt(buffer[--at]! & 0x7f)
+  return fromZigzag(exact)
 }
 
 /**

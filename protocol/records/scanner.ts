@@ -1,4 +1,5 @@
 import { type InvalidRecordError, invalid } from './error.js'
+import { fromZigzag, type Long } from './long.js'
 
 /** The states of the scanner: the fields of a record, in their order. */
 const LENGTH = 0
@@ -12,11 +13,14 @@ const HEADER_KEY_LENGTH = 7
 const HEADER_VALUE_LENGTH = 8
 const END = 9
 
+/** A number holds the bits of this many bytes of a varint without rounding. */
+const EXACT_BYTES_MAX = 7
+
 /** A record that the scanner has read. A length of -1 means a null key or value. */
 export interface ScannedRecord {
   /** The size of the record, not counting its length field. */
   bodyBytes: number
-  timestampDelta: number
+  timestampDelta: Long
   offsetDelta: number
   keyLength: number
   valueLength: number
@@ -46,6 +50,8 @@ export class RecordScanner {
   #bodyStart = 0
   /** The varint that is being read: its value so far, the factor for its next seven bits, and its bytes so far. */
   #raw = 0
+  /** The part of a timestamp delta that comes from the bytes after EXACT_BYTES_MAX. */
+  #rawHigh = 0n
   #scale = 1
   #rawBytes = 0
 
@@ -92,14 +98,19 @@ export class RecordScanner {
   #readNumber(byte: number): void {
     const bytesMax = this.#field === TIMESTAMP_DELTA ? 10 : 5
     if (++this.#rawBytes > bytesMax) throw invalid('Found invalid record structure')
-    this.#raw += (this.#rawBytes === 10 ? byte & 1 : byte & 0x7f) * this.#scale
+    if (this.#rawBytes <= EXACT_BYTES_MAX) this.#raw += (byte & 0x7f) * this.#scale
+    else this.#rawHigh += BigInt((byte & 0x7f) * this.#scale)
     this.#scale *= 0x80
     if (byte > 0x7f) return
     const raw = bytesMax === 5 ? this.#raw % 2 ** 32 : this.#raw
+    const isLong = this.#rawBytes > EXACT_BYTES_MAX
     this.#raw = 0
     this.#scale = 1
     this.#rawBytes = 0
     this.#take(raw % 2 === 1 ? -(raw + 1) / 2 : raw / 2)
+    if (!isLong) return
+    this.#record.timestampDelta = fromZigzag(this.#rawHigh + BigInt(raw))
+    this.#rawHigh = 0n
   }
 
   #take(value: number): void {

@@ -8,6 +8,7 @@ import {
 } from './compression/compression.js'
 import { decompressInPieces } from './compression/pieces.js'
 import { InvalidRecordError, type InvalidRecordKind, invalid, LargeBatchError } from './error.js'
+import { addLongs, type Long, maxLong } from './long.js'
 import { deflatedOnLoopBytesMax, inflatedOnLoopBytesMax, RECORDS_ON_LOOP_MAX } from './loop-limits.js'
 import { expectEnd, openRecords } from './reader.js'
 import { type RecordCursor, readRecord, recordCursor } from './record.js'
@@ -77,7 +78,7 @@ export interface ValidatedBatch {
   sizeInBytes: number
   recordsCount: number
   /** The max record timestamp in ms, or -1 if no record has one. With LogAppendTime, it is the append time. */
-  maxTimestamp: number
+  maxTimestamp: Long
   /** The offset delta of the first record with the greatest timestamp. */
   offsetDeltaOfMaxTimestamp: number
   /** The time of the append in ms for LogAppendTime; -1 for CreateTime. */
@@ -189,8 +190,8 @@ function validateClientHeader(buffer: Uint8Array, position: number, topicPartiti
 /** The result of checking a batch's records. The object is reused, because checks never run concurrently. */
 const walked = {
   count: 0,
-  timestampDeltaMin: 0,
-  timestampDeltaMax: 0,
+  timestampDeltaMin: 0 as Long,
+  timestampDeltaMax: 0 as Long,
   indexOfMax: 0,
   nullKeys: 0,
   offsetsCountFromZero: true,
@@ -198,8 +199,8 @@ const walked = {
 }
 
 function walk(cursor: RecordCursor, count: number): void {
-  let least = Number.POSITIVE_INFINITY
-  let greatest = Number.NEGATIVE_INFINITY
+  let least: Long = Number.POSITIVE_INFINITY
+  let greatest: Long = Number.NEGATIVE_INFINITY
   let indexOfMax = 0
   let nullKeys = 0
   let disorder = 0
@@ -281,7 +282,7 @@ function open(buffer: Uint8Array, position: number, policy: AppendPolicy, contex
 /** The result of `checkInPieces`, or of a job that has checked the batch. */
 export interface CheckedRecords {
   readonly inflatedBytes: number
-  readonly maxTimestamp: number
+  readonly maxTimestamp: Long
   readonly offsetDeltaOfMaxTimestamp: number
   readonly offsetsCountFromZero: boolean
   /** The rewritten batch, to append instead of the original; null if it was not rewritten. */
@@ -300,7 +301,7 @@ export function* checkInPieces(
 ): Generator<void, CheckedRecords, void> {
   const hasLogAppendTime = batch.isLogAppendTime(buffer, position)
   const errors = new RecordErrors(buffer, position, policy, context)
-  let greatest = Number.NEGATIVE_INFINITY
+  let greatest: Long = Number.NEGATIVE_INFINITY
   let indexOfMax = 0
   let offsetsCountFromZero = true
 
@@ -328,7 +329,7 @@ export function* checkInPieces(
 
   const maxTimestamp = hasLogAppendTime
     ? batch.maxTimestamp(buffer, position)
-    : Math.max(batch.NO_TIMESTAMP, batch.baseTimestamp(buffer, position) + greatest)
+    : greatestTimestamp(buffer, position, greatest)
   const offsetDeltaOfMaxTimestamp = hasLogAppendTime ? 0 : indexOfMax
   const inflatedBytes = scanner.bytesRead
   return { inflatedBytes, maxTimestamp, offsetDeltaOfMaxTimestamp, offsetsCountFromZero, rewritten: null }
@@ -358,6 +359,12 @@ export function validateRecords(
   }
 }
 
+/** The timestamp of the record with the greatest delta. That delta is -Infinity in a batch without records. */
+function greatestTimestamp(buffer: Uint8Array, position: number, deltaMax: Long): Long {
+  if (deltaMax === Number.NEGATIVE_INFINITY) return batch.NO_TIMESTAMP
+  return maxLong(batch.NO_TIMESTAMP, addLongs(batch.exactBaseTimestamp(buffer, position), deltaMax))
+}
+
 function walkRecords(
   buffer: Uint8Array,
   position: number,
@@ -377,8 +384,8 @@ function walkRecords(
   // If the summary shows that some record may be invalid, read the records again to find out which.
   const hasLogAppendTime = batch.isLogAppendTime(buffer, position)
   const base = batch.baseTimestamp(buffer, position)
-  const least = hasLogAppendTime ? batch.maxTimestamp(buffer, position) : base + walked.timestampDeltaMin
-  const greatest = hasLogAppendTime ? least : base + walked.timestampDeltaMax
+  const least = hasLogAppendTime ? batch.maxTimestamp(buffer, position) : base + Number(walked.timestampDeltaMin)
+  const greatest = hasLogAppendTime ? least : base + Number(walked.timestampDeltaMax)
   const isTimely =
     policy.timestampType === 'LogAppendTime' ||
     (context.nowMs - least <= policy.timestampBeforeMaxMs && greatest - context.nowMs <= policy.timestampAfterMaxMs)
@@ -390,7 +397,10 @@ function walkRecords(
   }
 
   into.recordsCount = count
-  into.maxTimestamp = count === 0 ? batch.NO_TIMESTAMP : Math.max(batch.NO_TIMESTAMP, greatest)
+  into.maxTimestamp =
+    hasLogAppendTime && count > 0
+      ? Math.max(batch.NO_TIMESTAMP, greatest)
+      : greatestTimestamp(buffer, position, walked.timestampDeltaMax)
   into.offsetDeltaOfMaxTimestamp = hasLogAppendTime ? 0 : walked.indexOfMax
 }
 
@@ -475,14 +485,14 @@ function rewrite(
   openRecords(cursor, buffer, position, DEFAULT_INFLATED_BYTES_MAX, false)
   const copier = copyRecords(cursor.end - cursor.position)
   const hasLogAppendTime = batch.isLogAppendTime(buffer, position)
-  const baseTimestamp = batch.baseTimestamp(buffer, position)
-  let firstDelta = 0
+  const baseTimestamp = batch.exactBaseTimestamp(buffer, position)
+  let firstDelta: Long = 0
   for (let index = 0; index < into.recordsCount; index++) {
     readRecord(cursor)
-    const timestamp = hasLogAppendTime ? batch.NO_TIMESTAMP : baseTimestamp + cursor.timestampDelta
+    const timestamp = hasLogAppendTime ? batch.NO_TIMESTAMP : addLongs(baseTimestamp, cursor.timestampDelta)
     if (timestamp < batch.NO_TIMESTAMP) throw fail('UNKNOWN_SERVER_ERROR', `Invalid negative timestamp ${timestamp}`)
     if (index === 0) firstDelta = cursor.timestampDelta
-    copier.append(cursor, hasLogAppendTime ? 0 : cursor.timestampDelta - firstDelta, index)
+    copier.append(cursor, hasLogAppendTime ? 0 : addLongs(cursor.timestampDelta, -firstDelta), index)
   }
   cursor.buffer = noBytes
 
@@ -496,13 +506,13 @@ function rewrite(
   const rewritten = copier.finish({
     baseOffset,
     lastOffset: baseOffset + into.recordsCount - 1,
-    baseTimestamp: hasLogAppendTime ? batch.maxTimestamp(buffer, position) : baseTimestamp + firstDelta,
+    baseTimestamp: hasLogAppendTime ? batch.maxTimestamp(buffer, position) : addLongs(baseTimestamp, firstDelta),
     maxTimestamp: into.maxTimestamp,
     logAppendTimeMs,
     partitionLeaderEpoch: batch.partitionLeaderEpoch(buffer, position),
     compression: target,
     compressionLevel: policy.compressionLevel,
-    producerId: batch.producerId(buffer, position),
+    producerId: batch.exactProducerId(buffer, position),
     producerEpoch: batch.producerEpoch(buffer, position),
     baseSequence: batch.baseSequence(buffer, position),
     isTransactional: batch.isTransactional(buffer, position),

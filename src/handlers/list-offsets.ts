@@ -1,8 +1,9 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { ListOffsets, type ListOffsetsRequest } from '#protocol/messages/list-offsets.js'
+import type { ResponseOf } from '#protocol/schema.js'
 import { entryOf } from '../base/lists.js'
 import { readErrorCode } from '../replication/fetch/fetch-reading.js'
-import { type FoundOffset, findOffset } from '../replication/partition/offset-lookup.js'
+import { findOffset } from '../replication/partition/offset-lookup.js'
 import type { Partition } from '../replication/partition/partition.js'
 import { LAST_EPOCH_TAG } from '../replication/private-tags.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
@@ -33,7 +34,7 @@ const SPECIAL_FROM: ReadonlyMap<number, number> = new Map([
 ])
 
 type PartitionRequest = ListOffsetsRequest['topics'][number]['partitions'][number]
-type PartitionResponse = Partial<FoundOffset> & { readonly partitionIndex: number; readonly errorCode: number }
+type PartitionResponse = ResponseOf<typeof ListOffsets>['topics'][number]['partitions'][number]
 
 /**
  * ListOffsets 1-11.
@@ -132,7 +133,13 @@ async function lookUp(
       timeoutMs,
     })
     const { offset, leaderEpoch } = found
-    const response = { partitionIndex, errorCode: ErrorCode.NONE, timestamp: found.timestamp, offset, leaderEpoch }
+    const response = {
+      partitionIndex,
+      errorCode: ErrorCode.NONE,
+      timestamp: found.exactTimestamp ?? found.timestamp,
+      offset,
+      leaderEpoch,
+    }
     if (!LAST_EPOCH_TAG.isIn(request)) return response
 
     const { log } = partition

@@ -101,7 +101,9 @@ function decodeRoot(record: PlacedRecord, codec: RecordCodec, root: Root): Json 
   if (root === 'topic') return record.topic
   if (root === 'offset' || root === 'partition') return new JsonNumber(String(record[root]))
   if (root === 'timestamp') {
-    return record.timestamp < 0 ? null : (dateOf(record.timestamp).toJSON() ?? new JsonNumber(String(record.timestamp)))
+    return record.timestamp < 0
+      ? null
+      : (dateOf(record.timestamp).toJSON() ?? new JsonNumber(String(record.exactTimestamp ?? record.timestamp)))
   }
   let last = lastRecords.get(codec)
   if (last?.record !== record) {

@@ -53,4 +53,6 @@ export interface PlacedRecord extends RecordBytes {
   readonly partition: number
   readonly offset: number
   readonly timestamp: number
+  /** Set if `timestamp` is rounded. */
+  readonly exactTimestamp?: bigint | undefined
 }

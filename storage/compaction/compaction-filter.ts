@@ -1,6 +1,7 @@
 import * as batch from '#protocol/records/batch.js'
 import { buildBatch, copyRecords } from '#protocol/records/build.js'
 import { type CompressionType, compressionTypeOf } from '#protocol/records/compression/compression.js'
+import { addLongs, type Long, maxLong, toInt64, toLong } from '#protocol/records/long.js'
 import { readRecord, recordCursor, recordKey } from '#protocol/records/record.js'
 import type { ProducerState } from '../producers/producer-state.js'
 import type { CompactionTransactions } from './compaction-transactions.js'
@@ -157,19 +158,19 @@ export class CompactionFilter {
 
     const count = batch.recordsCount(buffer, position)
     const appendTime = batch.isLogAppendTime(buffer, position) ? batch.maxTimestamp(buffer, position) : null
-    const oldBase = batch.baseTimestamp(buffer, position)
+    const oldBase = batch.exactBaseTimestamp(buffer, position)
     const horizon = setsHorizon ? nowMs + deleteRetentionMs : batch.deleteHorizonMs(buffer, position)
-    let baseTimestamp = horizon
-    let maxTimestamp: number = batch.NO_TIMESTAMP
+    let baseTimestamp = horizon === null ? null : toLong(toInt64(horizon))
+    let maxTimestamp: Long = batch.NO_TIMESTAMP
 
     for (let index = 0; index < count; index++) {
       readRecord(cursor)
       if (work.count(cursor.position - cursor.start)) await work.pause()
       if (!isRetained(index)) continue
-      const timestamp = appendTime ?? oldBase + cursor.timestampDelta
+      const timestamp = appendTime ?? addLongs(oldBase, cursor.timestampDelta)
       baseTimestamp ??= timestamp
-      maxTimestamp = Math.max(maxTimestamp, timestamp)
-      copier.append(cursor, timestamp - baseTimestamp, cursor.offsetDelta)
+      maxTimestamp = maxLong(maxTimestamp, timestamp)
+      copier.append(cursor, addLongs(timestamp, -baseTimestamp), cursor.offsetDelta)
     }
 
     const compression = compressionOf(buffer, position)
@@ -203,7 +204,7 @@ function headerOf(buffer: Buffer, position: number) {
   return {
     baseOffset: batch.baseOffset(buffer, position),
     partitionLeaderEpoch: batch.partitionLeaderEpoch(buffer, position),
-    producerId: batch.producerId(buffer, position),
+    producerId: batch.exactProducerId(buffer, position),
     producerEpoch: batch.producerEpoch(buffer, position),
     baseSequence: batch.baseSequence(buffer, position),
     isTransactional: batch.isTransactional(buffer, position),
@@ -215,6 +216,6 @@ function headerOf(buffer: Buffer, position: number) {
 /** Builds a copy of the batch without records. Its header preserves the offsets and sequences. */
 function emptied(buffer: Buffer, position: number): Buffer {
   const lastOffset = batch.lastOffset(buffer, position)
-  const maxTimestamp = batch.maxTimestamp(buffer, position)
+  const maxTimestamp = batch.exactMaxTimestamp(buffer, position)
   return buildBatch({ ...headerOf(buffer, position), records: [], lastOffset, maxTimestamp })
 }

@@ -1,3 +1,4 @@
+import type { Timestamped } from '#protocol/records/long.js'
 import type { ProducerChecks } from '../producers/producer-state.js'
 import type { Segment } from '../segment/segment.js'
 import type { LogConfig } from './log-config.js'
@@ -59,8 +60,7 @@ export interface EpochEnd {
   readonly endOffset: number
 }
 
-export interface TimestampOffset {
-  readonly timestamp: number
+export interface TimestampOffset extends Timestamped {
   readonly offset: number
   /** The leader epoch of the batch; -1 if it has none. */
   readonly leaderEpoch: number

@@ -145,7 +145,7 @@ function rewrite(bytes: Buffer, position: number, found: BatchDescription): Buff
     readRecord(cursor)
     records.push({
       offset: found.baseOffset + cursor.offsetDelta,
-      timestamp: batch.baseTimestamp(bytes, position) + cursor.timestampDelta,
+      timestamp: batch.baseTimestamp(bytes, position) + Number(cursor.timestampDelta),
       key: recordKey(cursor),
       value: recordValue(cursor),
       headers: recordHeaders(cursor),

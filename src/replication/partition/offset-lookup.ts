@@ -1,3 +1,4 @@
+import type { Timestamped } from '#protocol/records/long.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { Millis } from '../../runtime/ports.js'
 import { apiError } from '../replication-error.js'
@@ -25,8 +26,7 @@ export interface OffsetQuery {
 }
 
 /** The result of ListOffsets for one partition. All fields are -1 if no offset was found. */
-export interface FoundOffset {
-  readonly timestamp: number
+export interface FoundOffset extends Timestamped {
   readonly offset: number
   readonly leaderEpoch: number
 }

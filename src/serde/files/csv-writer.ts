@@ -50,7 +50,12 @@ function recordTexts(record: PlacedRecord, codec: RecordCodec): (string | null)[
     else encoding.push(member)
   }
   const { topic, partition, offset, timestamp } = record
-  const time = timestamp < 0 ? null : timestamp < ISO_MS_END ? dateOf(timestamp).toISOString() : `${timestamp}`
+  const time =
+    timestamp < 0
+      ? null
+      : timestamp < ISO_MS_END
+        ? dateOf(timestamp).toISOString()
+        : `${record.exactTimestamp ?? timestamp}`
   const marks = encoding.length === 0 ? null : printable(joinObject(encoding))
   return [topic, `${partition}`, `${offset}`, time, ...contents, headers, marks]
 }

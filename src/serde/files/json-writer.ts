@@ -15,7 +15,7 @@ import { findLongNumbers } from './long-numbers.js'
 export function recordToJson(record: PlacedRecord, codec: RecordCodec | null): string {
   const { topic, partition, offset, timestamp } = record
   let line = `{"topic":${JSON.stringify(topic)},"partition":${partition},"offset":${offset}`
-  if (timestamp >= 0) line += `,"timestamp":${timestamp}`
+  if (timestamp >= 0) line += `,"timestamp":${record.exactTimestamp ?? timestamp}`
   const members = [...partMembers(record, codec, 'key'), ...partMembers(record, codec, 'value')]
   for (const [name, json] of members.concat(headerMembers(record.headers))) line += `,"${name}":${json}`
   return printable(`${line}}`)

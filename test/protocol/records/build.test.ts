@@ -160,7 +160,7 @@ test('records are copied into another batch with other deltas, their content unt
   const copier = copyRecords(10)
   for (let index = 0; index < records.length; index++) {
     readRecord(cursor)
-    if (index % 2 === 1) copier.append(cursor, cursor.timestampDelta - 500, cursor.offsetDelta)
+    if (index % 2 === 1) copier.append(cursor, Number(cursor.timestampDelta) - 500, cursor.offsetDelta)
   }
   assert.equal(copier.count, 50)
   const copied = copier.finish({ baseOffset: 50, lastOffset: 149, baseTimestamp: 1500, maxTimestamp: 1099 })

@@ -102,7 +102,7 @@ export class RecordPrinter {
 
   #verboseLine(record: PlacedRecord, codec: RecordCodec | null): string {
     const { offset, timestamp, headers } = record
-    const time = timestamp < 0 ? '-' : (new Date(timestamp).toJSON() ?? timestamp)
+    const time = timestamp < 0 ? '-' : (new Date(timestamp).toJSON() ?? record.exactTimestamp ?? timestamp)
     const plain = codec !== null || this.#isTerminal ? readable : escaped
     const pairs = headers.map(header => `${printable(header.key)}=${plain(header.value)}`).join(',')
     const [key, value] = (['key', 'value'] as const).map(part =>

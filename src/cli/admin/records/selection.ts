@@ -88,8 +88,8 @@ export class Selection {
   async #printPortion({ cursor, records }: ConsumedBatch): Promise<void> {
     const { topic, partition } = cursor
     const codec = this.#decoding?.codecOf(topic) ?? null
-    for (const { offset, timestamp, key, value, headers } of records) {
-      const record = { topic, partition, offset, timestamp, key, value, headers }
+    for (const { offset, timestamp, exactTimestamp, key, value, headers } of records) {
+      const record = { topic, partition, offset, timestamp, exactTimestamp, key, value, headers }
       try {
         const loading = codec && this.#decoding!.load(record, codec)
         if (loading) await loading

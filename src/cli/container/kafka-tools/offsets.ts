@@ -37,6 +37,6 @@ export const kafkaGetOffsets: Tool = {
 
 function timestampOf(text: string): number {
   if (TIMES.includes(text)) return -1 - TIMES.indexOf(text)
-  if (/^-?\d{1,15}$/.test(text) && Number(text) >= -TIMES.length) return Number(text)
+  if (/^-?\d{1,19}$/.test(text) && Number(text) >= -TIMES.length) return Number(text)
   throw usage(`--time expects milliseconds since 1970, or one of ${TIMES.join(', ')}`)
 }

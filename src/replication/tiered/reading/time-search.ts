@@ -1,3 +1,4 @@
+import { nextAbove } from '#protocol/records/long.js'
 import type { TimestampOffset } from '#storage/log/log-types.js'
 import { findInBatch } from '#storage/log/time-lookup.js'
 import { leaderEpochAt, maxTimestampAt } from '#storage/segment/any-batch.js'
@@ -86,7 +87,7 @@ export class TimeSearch {
   /** Scans a range for its largest timestamp. This is needed if the segment's maximum lies outside of the range. */
   async #largestIn(stretch: Stretch): Promise<TimestampOffset | null> {
     let best: TimestampOffset | null = null
-    const least = (): number => (best?.timestamp ?? -1) + 1
+    const least = (): number => nextAbove(best?.timestamp ?? -1)
     for await (const cursor of this.#batches(stretch, stretch.startOffset, least)) {
       const { buffer, at } = cursor.held!
       const largest = maxTimestampAt(buffer, at)

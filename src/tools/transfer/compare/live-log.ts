@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { batchPositions, batchSizeAt, CURRENT_MAGIC, magic } from '#protocol/records/batch.js'
+import { nextAbove } from '#protocol/records/long.js'
 import { baseOffsetAt, isIntactAt, lastOffsetAt, maxTimestampAt } from '#storage/segment/any-batch.js'
 import { checked, Failure, hasCode, Status } from '../../../kafka-client/failure.js'
 import { fetchFromLeader } from '../../../kafka-client/leader-requests.js'
@@ -172,7 +173,9 @@ export class LiveLog {
   async #acceptEmptyTail(error: unknown): Promise<void> {
     const { client, name } = this.#reading
     const mayBeEmpty = this.#allowsGaps && hasCode(error, ErrorCode.REQUEST_TIMED_OUT)
-    const newer = mayBeEmpty ? (await listOffsets(client, [this.#id], this.#maxTimestamp + 1)).get(this.name)! : 0
+    const newer = mayBeEmpty
+      ? (await listOffsets(client, [this.#id], nextAbove(this.#maxTimestamp))).get(this.name)!
+      : 0
     if (newer >= 0 && newer < this.end) {
       throw name && error instanceof Failure ? new Failure(`in ${name}, ${error.message}`) : error
     }

@@ -1,5 +1,6 @@
-import { baseTimestamp, CURRENT_MAGIC } from '#protocol/records/batch.js'
+import { CURRENT_MAGIC, exactBaseTimestamp } from '#protocol/records/batch.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
+import { addLongs } from '#protocol/records/long.js'
 import { type BatchDescription, openRecords, readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { readRecord, recordCursor, recordHeaders, recordKey, recordValue } from '#protocol/records/record.js'
 import type { MessageRow } from './types.js'
@@ -36,7 +37,7 @@ export function* batchRecords(batch: Batch, from: number, to: number): Generator
   }
   const cursor = recordCursor(bytes, 0, 0)
   openRecords(cursor, bytes, header.position, INFLATED_BYTES_MAX, false)
-  const baseTimeMs = baseTimestamp(bytes, header.position)
+  const baseTimeMs = exactBaseTimestamp(bytes, header.position)
   for (let index = 0; index < header.recordsCount!; index++) {
     readRecord(cursor)
     const offset = header.baseOffset + cursor.offsetDelta
@@ -47,7 +48,10 @@ export function* batchRecords(batch: Batch, from: number, to: number): Generator
       topic,
       partition,
       offset,
-      timestamp: header.timestampType === 'LogAppendTime' ? header.maxTimestamp : baseTimeMs + cursor.timestampDelta,
+      timestamp:
+        header.timestampType === 'LogAppendTime'
+          ? header.maxTimestamp
+          : Number(addLongs(baseTimeMs, cursor.timestampDelta)),
       key: recordKey(cursor),
       value: recordValue(cursor),
       headers: recordHeaders(headerCount > HEADERS_MAX ? { ...cursor, headersCount: HEADERS_MAX } : cursor),

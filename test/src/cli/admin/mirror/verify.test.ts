@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { batchWithTimes, HARD_TIMES, LONG_MAX, NANOS } from '../../../../support/long-values.js'
 import { TransactionalProducer } from '../../../../support/transactional-producer.js'
+import { until } from '../../../../support/wait.js'
+import { produce } from '../../../services/metrics/requests.js'
 import { startPair } from '../../../tools/mirror/mirroring.js'
 import { commandsFor } from '../run.js'
 
@@ -170,4 +173,24 @@ test('what the source hides from the user is not checked', async context => {
   }
   await ok('mirror verify --exclude secret --without hidden')
   await ok('mirror verify --topics a --without groups,schemas')
+})
+
+test('records with timestamps and producer ids beyond 2^53 are copied and compared', async context => {
+  const config = { 'message.timestamp.after.max.ms': `${LONG_MAX}` }
+  const { source, target, start } = await startPair(context, { options, topics: { far: { config } } }, { options })
+  for (const [index, times] of Object.values(HARD_TIMES).entries()) {
+    assert.equal(
+      await produce(source.bootstrapServers, 'far', batchWithTimes(times, 'abc', NANOS + BigInt(1001 * index))),
+      0,
+    )
+  }
+  await (await start()).reaches(({ state }) => state === 'following')
+  await until(
+    () => target.records('far'),
+    records => records.length === 15,
+  )
+
+  const { wrong, unchecked, records } = await commandsFor(target).json('mirror verify')
+  assert.deepEqual([wrong, unchecked, records], [[], [], 15])
+  assert.equal(await commandsFor(target).ok('consume far --json'), await commandsFor(source).ok('consume far --json'))
 })
