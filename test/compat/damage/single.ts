@@ -7,7 +7,7 @@ import { committedOffset } from '../../support/transactional-producer.js'
 import { commitOffset, consume, OFFSETS } from './client.js'
 import { Cluster, type Target, VICTIM } from './cluster.js'
 import { filesContaining, logBytes, readSegments } from './disk.js'
-import { deleteOldestSegments, flipBitNear, overwrite } from './faults.js'
+import { deleteOldestSegments, flipBit, overwrite } from './faults.js'
 import { Ledger, SMALL_SEGMENTS, untilAllPass } from './ledger.js'
 import { Table } from './table.js'
 
@@ -37,7 +37,7 @@ const COPIES: readonly Copy[] = [
 const SCENARIOS = [
   { name: 'the oldest segments of a single node are deleted', run: deleteOldest },
   { name: 'a sector of the active segment of a stopped single node becomes zeros', run: zeroSector },
-  { name: 'an offset commit of a single node has two wrong bits', run: damageOldCommit },
+  { name: 'a replaced offset commit of a single node has two wrong bits', run: damageOldCommit },
   { name: 'a copy has a merged segment, and the segments that it has replaced', run: restoreReplaced, isLong: true },
 ]
 
@@ -162,18 +162,19 @@ async function damageOldCommit(cluster: Cluster): Promise<void> {
   const { site } = cluster
   const [topic, group] = ['commits', 'damaged-commit']
   await cluster.createTopics([topic], VICTIM, {})
-  await commitOffset(cluster, group, topic, 1)
-  await cluster.configure(OFFSETS, { 'min.compaction.lag.ms': DAY_MS })
+  await cluster.describe([OFFSETS]).catch(() => cluster.createTopics([OFFSETS], VICTIM, POSTPONED))
+  await cluster.configure(OFFSETS, POSTPONED)
+  for (const offset of [1, 2]) await commitOffset(cluster, group, topic, offset)
   await site.stop(VICTIM)
-  flipBitNear(filesContaining(cluster.folder(OFFSETS), group).at(-1)!, group, 1, 3)
-  const known = site.node(VICTIM).output.length
+  const file = filesContaining(cluster.folder(OFFSETS), group)[0]!
+  flipBit(file, readFileSync(file).indexOf(group), 3)
   await site.start(VICTIM)
 
   const command = `ottla cluster give-up-damaged --topic ${OFFSETS} --partition 0`
-  await cluster.eventually(() => assert(site.node(VICTIM).output.includes(command, known), 'the log names no command'))
+  await cluster.eventually(() => assert(site.node(VICTIM).output.includes(command), 'the log names no command'))
   assert((await site.attempt('doctor')).stdout.includes(command), 'the doctor names no command')
   await site.ottla(`${command.replace('ottla ', '')} --yes`)
-  await commitOffset(cluster, group, topic, 2)
+  await cluster.eventually(async () => assert.equal(await committedOffset(cluster.addresses(), group, topic, 0), 2))
 }
 
 async function deleteOldest(cluster: Cluster): Promise<void> {

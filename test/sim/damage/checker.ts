@@ -128,12 +128,15 @@ export class DamageChecker {
    * Whether the content is a closed segment of a partition's only replica with exactly one wrong bit. The integrity
    * record must list the segment, and the run must not damage that record. Otherwise the bit would pass for a torn write
    * after a crash, as in Kafka. If the checksums still match, the record must have the segment's digest too, or nothing
-   * would tell the wrong base offset or leader epoch from a right one.
+   * would tell the wrong base offset or leader epoch from a right one. A tiered log without room for the repair uploads
+   * the wrong bit, because its disk would fill up otherwise.
    */
   #isMendable(node: SimNode, file: LogFile, content: Buffer): boolean {
     const { truth, plan } = this.#world
     const replicas = truth.image.topics.partition(...splitPartition(partitionOf(file.path)))?.replicas
     if (replicas?.length !== 1 || file.loss !== null || plan.damage!.kinds.includes('integrity file')) return false
+    if (node.isCramped && plan.tiered?.topics.some(({ name }) => partitionOf(file.path).startsWith(`${name}-`)))
+      return false
     const record = contentOf(node, { path: `${parentOf(file.path)}/${integrityName}` })
     const digest = new RegExp(`\\[${file.baseOffset},${file.size},[^,]+,(\\w+)]`).exec(String(record))?.[1]
     if (digest === undefined || (digest === 'null' && hasChecksums(content))) return false
