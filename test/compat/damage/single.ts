@@ -166,7 +166,7 @@ async function damageOldCommit(cluster: Cluster): Promise<void> {
   await cluster.configure(OFFSETS, POSTPONED)
   for (const offset of [1, 2]) await commitOffset(cluster, group, topic, offset)
   await site.stop(VICTIM)
-  const file = filesContaining(cluster.folder(OFFSETS), group)[0]!
+  const file = join(cluster.folder(OFFSETS), filesContaining(cluster.folder(OFFSETS), group)[0]!)
   flipBit(file, readFileSync(file).indexOf(group), 3)
   await site.start(VICTIM)
 
@@ -174,7 +174,7 @@ async function damageOldCommit(cluster: Cluster): Promise<void> {
   await cluster.eventually(() => assert(site.node(VICTIM).output.includes(command), 'the log names no command'))
   assert((await site.attempt('doctor')).stdout.includes(command), 'the doctor names no command')
   await site.ottla(`${command.replace('ottla ', '')} --yes`)
-  await cluster.eventually(async () => assert.equal(await committedOffset(cluster.addresses(), group, topic, 0), 2))
+  await cluster.eventually(async () => assert.equal(await committedOffset(cluster.addresses, group, topic, 0), 2))
 }
 
 async function deleteOldest(cluster: Cluster): Promise<void> {
