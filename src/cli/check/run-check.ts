@@ -71,6 +71,7 @@ export async function runCheck(command: readonly string[], flags: CheckFlags): P
     const isInterrupted = error instanceof Failure && error.status === Status.INTERRUPTED
     const message = (error as Error).message
       .replace(/^check\.command: /, '')
+      .replace(/^check\.records\[(\d+)\]\.key/, (_, index) => `--input: the key of record ${Number(index) + 1}`)
       .replace(/^check\.(\w+)/, (_, name) => `--${FLAGS[name] ?? name}`)
     return reportFailure(terminal, isInterrupted ? error : usage(message), flags.json)
   } finally {

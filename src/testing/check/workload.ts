@@ -1,21 +1,24 @@
 /** Generates the records that a check writes. The supply is endless, because a fast consumer needs many records. */
-import { isUtf8 } from 'node:buffer'
 import { randomBytes } from 'node:crypto'
 import { murmur2 } from '../../base/hashes.js'
+import { entryOf } from '../../base/lists.js'
 import { kindOf, Place } from '../../base/place.js'
-import type { RecordContent, RecordToProduce } from '../controls/data/data-types.js'
+import type { RecordToProduce } from '../controls/data/data-types.js'
 import type { CheckPlan } from './check-plan.js'
+import { mapFields, textOf } from './record-fields.js'
 
 export interface WorkRecord {
   readonly key: string
   readonly record: RecordToProduce
   /** True if the record is a copy of one in the user's `records` list, with a new key. */
   readonly isCopy: boolean
+  /** True if a number in a field such as `eventId` does not identify the record, so that a copy keeps it. */
+  readonly keepsNumericIds?: boolean
 }
 
 const NUMBER = /^[1-9]\d*$|^0$/
-/** The usual names of a field by which consumers deduplicate. */
-const EVENT_ID = /^(event|message|msg|request|idempotency)[_-]?(id|key)$/i
+/** The usual names of a field or header by which consumers deduplicate, without separators. */
+const EVENT_ID = /^x?(event|message|msg|request|idempotency|dedup(e|lication)?|ce)(id|key|uuid|guid)$/i
 const GENERATED = /^[\da-f]{6}-\d+$/
 /** No check reuses its input this often. The number fits into 32 bits, and all numbers up to 16 divide it. */
 const UNUSED_ROUND = 720_720_000
@@ -48,18 +51,20 @@ export function workloadOf({ records, keys = Infinity }: CheckPlan): (index: num
   }
   const originals = records.map(keyed)
   const step = originals.reduce((max, { key }) => (NUMBER.test(key) && BigInt(key) > max ? BigInt(key) : max), 0n) + 1n
+  const ids = numericEventIds(originals)
   return index => {
-    const original = originals[index % originals.length]!
+    const original = { ...originals[index % originals.length]!, keepsNumericIds: ids.areShared }
     const round = Math.floor(index / originals.length)
-    return round === 0 ? original : copyOf(original, newKey(original.key, round, step))
+    if (round === 0) return original
+    return copyOf(original, newKey(original.key, round, step), id => newKey(id, round, ids.step))
   }
 }
 
 /** Copies a record with a key that no other record has. The end of the key stays, in case a filter looks at it. */
 export function withNewKey(work: WorkRecord): WorkRecord {
   const { key } = work
-  if (GENERATED.test(key)) return copyOf(work, (key.startsWith('0') ? '1' : '0') + key.slice(1))
-  return copyOf(work, newKey(key, UNUSED_ROUND, 1n))
+  const unused = (id: string) => newKey(id, UNUSED_ROUND, 1n)
+  return copyOf(work, GENERATED.test(key) ? (key.startsWith('0') ? '1' : '0') + key.slice(1) : unused(key), unused)
 }
 
 /**
@@ -73,38 +78,40 @@ function newKey(key: string, round: number, step: bigint): string {
 }
 
 /**
- * Copies a record with a new key. Fields of the value that equal the old key get the new key too, because they usually
- * hold the record's id. An event id changes too, or the consumer would skip the copy as a duplicate.
+ * Copies a record with a new key. Fields of the value and headers that equal the old key get the new key too, because
+ * they usually hold the record's id. An event id changes too, or the consumer would skip the copy as a duplicate.
  */
-function copyOf({ key: old, record }: WorkRecord, key: string): WorkRecord {
-  const renew = <T>(name: string, id: T): T | string =>
-    EVENT_ID.test(name) && typeof id === 'string' && id !== key ? newKey(id, murmur2(Buffer.from(key)) >>> 2, 1n) : id
-  const replace = (content: unknown): unknown => {
-    if (typeof content === 'string') return content === old ? key : content
-    if (typeof content === 'number') return String(content) === old ? Number(key) : content
-    if (typeof content === 'bigint') return String(content) === old ? BigInt(key) : content
-    if (kindOf(content) !== 'Object') return content
-    return Object.fromEntries(
-      Object.entries(content as object).map(([name, field]) => [name, renew(name, replace(field))]),
-    )
-  }
-  // Edit JSON without parsing it, because JSON.parse would round large numbers.
-  const replaceInJson = (json: string): string =>
-    json
-      .replace(/("(?:[^"\\]|\\.)*"|[\d.eE+-]+)(\s*:)?/g, (token, content: string, colon?: string) => {
-        if (colon !== undefined) return token
-        return content === old && NUMBER.test(old) ? key : content === JSON.stringify(old) ? JSON.stringify(key) : token
-      })
-      .replace(/"([\w-]+)"(\s*:\s*)"([^"\\]+)"/g, (_, name, colon, id) => `"${name}"${colon}"${renew(name, id)}"`)
-  const text = typeof record.value === 'number' ? null : textOf(record.value)
-  const value = (
-    text?.trimStart().startsWith('{') ? replaceInJson(text) : replace(text ?? record.value)
-  ) as RecordContent
-  return { key, record: { ...record, key: typeof record.key === 'number' ? Number(key) : key, value }, isCopy: true }
+function copyOf(work: WorkRecord, key: string, newEventId: (id: string) => string): WorkRecord {
+  const { key: old, record, keepsNumericIds } = work
+  const renewId = (text: string, path: readonly string[]) =>
+    isEventId(text, path) && !(keepsNumericIds && NUMBER.test(text)) ? newEventId(text) : text
+  const renew: typeof renewId = (text, path) => (text === old ? key : renewId(text, path))
+  // A header that equals a numeric key is more likely a version than an id.
+  const copy = mapFields(record, renew, NUMBER.test(old) ? renewId : renew)
+  return { ...work, key, record: { ...copy, key: typeof record.key === 'number' ? Number(key) : key }, isCopy: true }
 }
 
-function textOf(content: RecordContent): string | null {
-  if (!ArrayBuffer.isView(content)) return typeof content === 'object' ? null : String(content)
-  const bytes = Buffer.from(content as Uint8Array)
-  return isUtf8(bytes) ? bytes.toString() : null
+/** Case and separators do not matter: `eventId`, `Event Id` and the field `id` of the object `event` are the same. */
+function isEventId(text: string, path: readonly string[]): boolean {
+  const name = path.slice(/^id$/i.test(path.at(-1) ?? '') ? -2 : -1).join('')
+  return text !== '' && EVENT_ID.test(name.replace(/[^\p{L}\d]/gu, ''))
+}
+
+/**
+ * Finds the `step` at which copies of numeric event ids meet neither the originals nor each other. Such ids are
+ * `shared` if records with different keys have the same. Then they refer to something else, such as a concert.
+ */
+function numericEventIds(originals: readonly WorkRecord[]): { step: bigint; areShared: boolean } {
+  const keysById = new Map<bigint, Set<string>>()
+  for (const { key, record } of originals) {
+    mapFields(record, (text, path) => {
+      if (NUMBER.test(text) && isEventId(text, path)) entryOf(keysById, BigInt(text), () => new Set()).add(key)
+      return text
+    })
+  }
+  const ids = [...keysById.keys()].sort((one, other) => Number(one - other))
+  return {
+    step: (ids.at(-1) ?? 0n) - (ids[0] ?? 0n) + 1n,
+    areShared: [...keysById.values()].some(keys => keys.size > 1),
+  }
 }

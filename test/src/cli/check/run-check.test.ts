@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { run } from '../../../harness/process.js'
 
@@ -23,4 +26,12 @@ test('a check that cannot run has status 2, so that nobody takes it for a loss',
 test('the flags of the command are its own', async () => {
   const { code, stdout } = await check(`--done absent.txt --json -- ${process.execPath} --version`)
   assert.deepEqual([code, JSON.parse(stdout).output], [3, `${process.version}\n`])
+})
+
+test('a key that cannot be reported is named by its place in the input', async t => {
+  const folder = mkdtempSync(join(tmpdir(), 'input-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  writeFileSync(join(folder, 'orders.csv'), 'id,count\nink,1\n pen ,2\n')
+  const { stderr } = await check(`--done d --input ${join(folder, 'orders.csv')} --key-column id -- app`)
+  assert.match(stderr, /^ottla: --input: the key of record 2: expected .* without spaces at its ends/)
 })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { CheckOptions } from '#src/index.js'
+import type { CheckOptions, RecordToProduce } from '#src/index.js'
 import { planOf } from '#src/testing/check/check-plan.js'
 import { workloadOf } from '#src/testing/check/workload.js'
 
@@ -53,4 +53,48 @@ test('each copy gets its own event id, and keeps its other ids', () => {
   const values = [0, 1, 2].map(index => JSON.parse(recordAt(index).record.value as string))
   const distinct = (name: string) => new Set(values.map(each => each[name])).size
   assert.deepEqual({ events: distinct('eventId'), customers: distinct('customerId') }, { events: 3, customers: 1 })
+})
+
+/** Returns the first copy of a record. */
+const copyOf = (record: RecordToProduce) => workload({ records: [record] })(1).record
+
+test('a key is replaced however JSON spells and nests it', () => {
+  for (const [key, value, copy] of [
+    ['café', '{"id":"caf\\u00e9","note":"\\u00e9"}', '{"id":"café~1","note":"\\u00e9"}'],
+    ['a/😀', '\ufeff{"id": "a\\/\\uD83D\\uDE00"}', '\ufeff{"id": "a/😀~1"}'],
+    ['ink', '[{"id":"ink"}]', '[{"id":"ink~1"}]'],
+    ['ink', '"ink"', '"ink~1"'],
+    ['ink', '{"payload":"{\\"id\\":\\"ink\\"}"}', '{"payload":"{\\"id\\":\\"ink~1\\"}"}'],
+    ['ink', { lines: [{ id: 'ink' }] }, { lines: [{ id: 'ink~1' }] }],
+    ['7', '{"id":7.0,"debt":-7}', '{"id":15.0,"debt":-7}'],
+    ['1.5', { price: 1.5 }, { price: 1.5 }],
+  ] as const) {
+    assert.deepEqual(copyOf({ key, value }).value, copy)
+  }
+})
+
+test('an event id is renewed however its name is spelled', () => {
+  for (const name of ['Event Id', 'EVENT_ID', ' event.id ', 'Event\u00a0ID', 'X-Request-Id', 'eventUuid']) {
+    assert.deepEqual(copyOf({ key: 'a', value: { [name]: 'e' } }).value, { [name]: 'e~1' })
+    assert.equal(copyOf({ key: 'a', value: `{"${name}":"\\u00e9"}` }).value, `{"${name}":"é~1"}`)
+  }
+  const nested = '{"event":{"type":{},"id":"e"},"id":"f","message":{"key":"g"}}'
+  assert.equal(copyOf({ key: 'a', value: nested }).value, nested.replace('"e"', '"e~1"'))
+})
+
+test('headers get the new key and event id, but a version stays', () => {
+  const headers = { order: 'ink', ce_id: Buffer.from('e') }
+  assert.deepEqual(copyOf({ key: 'ink', value: '', headers }).headers, { order: 'ink~1', ce_id: Buffer.from('e~1') })
+  assert.deepEqual(copyOf({ key: 1, value: '', headers: { version: '1' } }).headers, { version: '1' })
+})
+
+test('numeric event ids stay unique, unless different keys share one', () => {
+  const idsAfter = (...ids: number[]) => {
+    const recordAt = workload({ records: ids.map((id, index) => ({ key: `k${index}`, value: `{"Event Id":${id}}` })) })
+    return [2, 3, 4].map(index => JSON.parse(recordAt(index).record.value as string)['Event Id'])
+  }
+  assert.deepEqual(
+    { unique: idsAfter(100, 102), shared: idsAfter(5, 5) },
+    { unique: [103, 105, 106], shared: [5, 5, 5] },
+  )
 })
