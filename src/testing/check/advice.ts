@@ -1,130 +1,7 @@
-/** Recognizes the client library from its requests, and gives advice on how to fix what the check has found. */
-import type { Entry } from './ledger.js'
+/** Gives advice on how to fix what the check has found. */
+import { type Client, recognize } from './client-advice.js'
+import { type Observations, observeLoss } from './observations.js'
 import type { Trial } from './trial.js'
-
-interface Client {
-  readonly name: string
-  /** A pattern that identifies the library by its software name, its default client id or one of its assignors. */
-  readonly sign: RegExp
-  /** Advice on how to commit a record's offset only after the consumer has processed the record. */
-  readonly commit: string
-  /** True if the client auto-commits every 5 s by default, even the offset of a record that is still in progress. */
-  readonly commitsInBackground?: boolean
-  /** Advice on how to wait for the writes to an output topic, and how to see their errors. */
-  readonly flush?: string
-  /** Advice for an error in the work. */
-  readonly error?: string
-  /** Advice for records that are lost at a shutdown or rebalance. */
-  readonly stop?: string
-  /** Advice on how to resume at the committed offset. */
-  readonly resume?: string
-}
-
-const STORE_LATER = 'stores an offset when it hands out the record, and commits it in the background.'
-const DELIVERY_REPORTS =
-  'Call flush(), and check the delivery reports: neither produce() nor flush() raises their errors.'
-
-/** The known client libraries. The first match wins, so a framework must come before the client that it is built on. */
-const CLIENTS: readonly Client[] = [
-  {
-    name: 'FastStream',
-    sign: /^faststream/,
-    commitsInBackground: true,
-    error: 'FastStream retries only with AckPolicy.NACK_ON_ERROR, and only if the handler raises.',
-    commit:
-      'FastStream commits in the background by default (AckPolicy.ACK_FIRST). Pass ack_policy=AckPolicy.NACK_ON_ERROR ' +
-      'to the subscriber, and await all work in the handler.',
-  },
-  {
-    name: '@platformatic/kafka',
-    sign: /platformatic/,
-    commit:
-      'With autocommit, @platformatic/kafka commits records as soon as it has fetched them. Pass autocommit: false to ' +
-      'consume(), and call await message.commit() after the work.',
-    resume: "consume() starts at the end of the log by default. Pass mode: 'committed' and fallbackMode: 'earliest'.",
-  },
-  {
-    name: 'confluent-kafka',
-    sign: /^confluent-kafka-python/,
-    commitsInBackground: true,
-    flush: DELIVERY_REPORTS,
-    commit:
-      `By default, confluent-kafka ${STORE_LATER} Set 'enable.auto.offset.store': False, and call ` +
-      'consumer.store_offsets(message) after the work.',
-  },
-  {
-    name: '@confluentinc/kafka-javascript',
-    sign: /^confluent-kafka-javascript/,
-    commit:
-      'With the KafkaJS API, await all work in eachMessage or eachBatch. With the callback API, set ' +
-      "'enable.auto.offset.store': false, and call offsetsStore() after the work.",
-  },
-  {
-    name: 'librdkafka',
-    sign: /^confluent-kafka-|rdkafka/,
-    commitsInBackground: true,
-    flush: DELIVERY_REPORTS,
-    commit: `By default, librdkafka ${STORE_LATER} Set enable.auto.offset.store=false, and store it after the work.`,
-  },
-  {
-    name: 'aiokafka',
-    sign: /^aiokafka/,
-    commitsInBackground: true,
-    flush: 'send() only queues a record. Await the future that it returns, or use send_and_wait().',
-    commit:
-      `By default, aiokafka ${STORE_LATER} Pass enable_auto_commit=False, and call await consumer.commit() ` +
-      'after the work on all records that you have taken.',
-  },
-  {
-    name: 'kafka-python',
-    error: 'After an error, call close(autocommit=False).',
-    sign: /^kafka-python/,
-    flush: 'Call get() on the future that send() returns: flush() does not raise its error.',
-    commit:
-      'kafka-python commits the records of a poll at the next poll, and on close(). Finish them before that. With ' +
-      'threads or a queue, pass enable_auto_commit=False, and commit the offsets of finished records yourself.',
-  },
-  {
-    name: 'kafkajs',
-    sign: /^kafkajs|^RoundRobinAssigner$/,
-    flush: 'Await producer.send(), and do not set acks: 0.',
-    error: 'kafkajs retries a record if the handler throws, unless resolveOffset() has covered it.',
-    commit:
-      'kafkajs commits a record once eachMessage or eachBatch has resolved. Await all work in the handler, and let ' +
-      'its errors propagate. If you call commitOffsets() or resolveOffset(), do so after the work.',
-    stop: 'If eachBatch can return early, pass eachBatchAutoResolve: false, and call resolveOffset() for each record.',
-  },
-  {
-    name: 'the Java client',
-    sign: /^apache-kafka-java/,
-    flush: 'Call get() on the Future that send() returns: flush() does not throw its error.',
-    error: "Spring's DefaultErrorHandler skips a record after its last attempt, unless it has a recoverer.",
-    commit:
-      'The Java client commits the records of a poll at the next poll, and on close(). Finish them before that. With ' +
-      'threads or a queue, set enable.auto.commit=false, and commit the offsets of finished records yourself.',
-  },
-  {
-    name: 'franz-go',
-    sign: /^kgo$/,
-    flush: 'Use ProduceSync(), or call Flush() and check the error of each promise.',
-    commit: 'Finish all records before the next poll, or use AutoCommitMarks() and MarkCommitRecords() after the work.',
-  },
-  {
-    name: 'Sarama',
-    sign: /^sarama/i,
-    flush: 'Use a SyncProducer, or mark a message when Successes() has its result.',
-    commit: 'Call session.MarkMessage() after the work, not before.',
-  },
-  {
-    name: 'kafka-go',
-    sign: /segmentio\/kafka-go/,
-    flush: 'Use a Writer without Async, and check the error of WriteMessages().',
-    commit: 'Call CommitMessages() after the work. Read with FetchMessage(), because ReadMessage() commits at once.',
-  },
-]
-
-/** If a commit comes at least this long after the previous one, we assume that an auto-commit timer sent it. */
-const TIMER_MS_MIN = 1000
 
 const GENERAL = {
   commit: 'Commit an offset only when all records before it are finished. Turn off commits in the background.',
@@ -143,6 +20,16 @@ const GENERAL = {
     'error, a commit in a finally block or at close, or a retry that skips the record. Any later commit covers it ' +
     'too. Retry until the work succeeds, write the record to a dead letter topic, or exit without a commit.',
   noResult: 'The record was passed over before any fault. Look for a filter, or an error that the handler swallows.',
+  passedOver:
+    'The consumer went on to other records, and never finished this one. Look for an error that the handler swallows, ' +
+    'a status or result that it ignores, or work that it does not await for some records. Retry until the work ' +
+    'succeeds, write the record to a dead letter topic, or exit without a commit.',
+  mayBeOvertaken:
+    'The work on records overlaps, so a later record may have overtaken this one. Commit or store an offset only when ' +
+    'all records before it are finished: wait for the whole batch, or track the lowest unfinished offset.',
+  status:
+    'Check the status of each response: fetch(), requests and net/http do not treat it as an error. Retry until the ' +
+    'work succeeds, write the record to a dead letter topic, or exit without a commit.',
   aborted: 'After you abort a transaction, seek back to the committed offsets.',
   deadLetter: 'The broker refused a dead letter, and the consumer ignored that error.',
   awaitDeadLetter: 'Commit only after the dead letter is acknowledged.',
@@ -182,9 +69,96 @@ const GENERAL = {
     'If the consumer is only slow, raise --timeout.',
 }
 
-export function recognize(signs: ReadonlySet<string>): Client | undefined {
-  return CLIENTS.find(({ sign }) => [...signs].some(text => sign.test(text)))
+/** A text that may not apply. */
+type Part = string | false | undefined
+
+interface Row {
+  /** The row applies if each of these observations has the given value, or one of the given values. */
+  readonly when: { readonly [Name in keyof Observations]?: Observations[Name] | readonly Observations[Name][] }
+  /** Returns paragraphs, each as a list of its parts. */
+  readonly advice: (seen: Observations, client: Partial<Client>) => readonly (readonly Part[])[]
 }
+
+/**
+ * The advice for a lost record. The first row that applies wins, so proof comes before likelihood. The
+ * observations decide the row, and the client only adds its words. So a consumer that already commits after the work is
+ * not told to do so.
+ */
+const LOSSES: readonly Row[] = [
+  { when: { passing: 'skipped' }, advice: (_, client) => [[client.resume ?? GENERAL.resume]] },
+
+  // No commit was seen to come too early, and we know what has happened to the record.
+  { when: { commitsEarly: false, whenWrittenAgain: 'skipped' }, advice: () => [[GENERAL.dropped]] },
+  {
+    when: { commitsEarly: false, hasErrorStatus: true },
+    advice: ({ errorStatus }) => [[statusText(`The dependency answered with the error status ${errorStatus}`)]],
+  },
+  { when: { commitsEarly: false, isBeforeFaults: true }, advice: () => [[GENERAL.noResult]] },
+  { when: { commitsEarly: false, passing: 'dropped', whenWrittenAgain: 'untried' }, advice: () => [[GENERAL.dropped]] },
+  {
+    when: { commitsEarly: false, error: 'deadLetter' },
+    advice: (_, client) => [[GENERAL.deadLetter, GENERAL.awaitDeadLetter, client.flush]],
+  },
+  {
+    when: { commitsEarly: false, error: 'status' },
+    advice: (seen, client) => [[statusText('The relay answered with the error status 503')], deadLetters(seen, client)],
+  },
+  {
+    when: { commitsEarly: false, error: ['error', 'outage', 'statusOutage'], isTransactional: true },
+    advice: (seen, client) => [[GENERAL.aborted, GENERAL.error], deadLetters(seen, client)],
+  },
+  {
+    when: { commitsEarly: false, error: 'error' },
+    advice: (seen, client) => [[GENERAL.error, flush(seen, client) || client.error], deadLetters(seen, client)],
+  },
+  {
+    when: { commitsEarly: false, error: ['outage', 'statusOutage'] },
+    advice: (seen, client) => [
+      [
+        seen.error === 'statusOutage' && 'The relay answered with status 503.',
+        GENERAL.outage,
+        flush(seen, client) || client.error,
+      ],
+      deadLetters(seen, client),
+    ],
+  },
+
+  // The work on this record had probably ended without a result, for a reason that we could not see.
+  {
+    when: { commitsEarly: false, isLaterFinished: true, isConcurrent: false, wasHeld: false },
+    advice: (seen, client) => [[GENERAL.passedOver, flush(seen, client) || client.error]],
+  },
+  {
+    when: { commitsEarly: false, commitsOnTime: true, isLaterFinished: false, disruption: 'none', wasHeld: false },
+    advice: (seen, client) => [[GENERAL.passedOver, flush(seen, client) || client.error]],
+  },
+
+  // The commit came while the work was still in progress.
+  { when: { isShareGroup: true }, advice: () => [[GENERAL.share]] },
+  { when: { isTransactional: true }, advice: () => [[GENERAL.transaction]] },
+  { when: { disruption: 'sigterm' }, advice: (_, client) => [[GENERAL.sigterm, client.stop]] },
+  { when: { disruption: 'rebalance' }, advice: (_, client) => [[GENERAL.rebalance, client.stop]] },
+  {
+    when: { isLaterFinished: true, commitsEarly: false, wasHeld: false },
+    advice: (seen, client) => [[GENERAL.mayBeOvertaken], [GENERAL.passedOver], ifAutomatic(seen, client)],
+  },
+  {
+    when: { isLaterFinished: true, commitsBeforeWork: false },
+    advice: (seen, client) => [[GENERAL.overtaken], ifAutomatic(seen, client)],
+  },
+  {
+    when: { disruption: 'disconnect', commitsEarly: false, hasPassedSlowWork: true },
+    advice: () => [[GENERAL.disconnected]],
+  },
+  { when: { hasOutput: true }, advice: (seen, client) => [[GENERAL.flush, client.flush], ifAutomatic(seen, client)] },
+  {
+    when: {},
+    advice: (seen, client) => [
+      [seen.coversSeveral ? GENERAL.buffered : GENERAL.inWork, settings(seen, client)],
+      [GENERAL.grace],
+    ],
+  },
+]
 
 export function adviceFor(trial: Trial): string[] {
   const { ledger, watch, plan } = trial
@@ -192,50 +166,40 @@ export function adviceFor(trial: Trial): string[] {
   const usesLibrdkafka = [...watch.signs].some(sign => /^confluent-kafka-|rdkafka/.test(sign))
   const mayHangInLibrdkafka = usesLibrdkafka && watch.producers.size > 0 && ledger.scenario === 'broker-restart'
   return [
-    ...(ledger.firstLost === null ? [] : adviceForLoss(trial, ledger.firstLost)),
+    ...(ledger.seen.firstLost === null
+      ? []
+      : adviceForLoss(observeLoss(trial, ledger.seen.firstLost), recognize(watch.signs))),
     counts.stalled > 0 && (mayHangInLibrdkafka ? GENERAL.rebootstrap : GENERAL.stalled),
-    ledger.hasRepeatedWithoutFault && plan.exactlyOnce === true && GENERAL.severalResults,
+    ledger.seen.hasRepeatedWithoutFault && plan.exactlyOnce === true && GENERAL.severalResults,
     counts.stalled > 0 && recognize(watch.signs)?.name === 'kafkajs' && GENERAL.crashEvent,
     counts.repeated > 0 && plan.exactlyOnce === true && GENERAL.repeated,
     counts['out of order'] > 0 && GENERAL.order,
   ].filter(text => text !== false)
 }
 
-/**
- * Returns the advice for a lost record. What we have observed decides the advice, and the client only adds its words.
- * So a consumer that already commits after the work is not told to do so.
- */
-function adviceForLoss(
-  { ledger, watch, plan, examiner }: Trial,
-  { offset, passed, fault, isMarkedAsSeen }: Entry,
-): string[] {
-  const client = recognize(watch.signs)
-  const flush = plan.output !== undefined && client?.flush
-  const { kind, scenario, commit, cause = '' } = passed ?? {}
-  const joined = (...parts: (string | false | undefined)[]) => parts.filter(Boolean).join(' ')
-  if (kind === 'skipped') return [client?.resume ?? GENERAL.resume]
-  if (!ledger.hasFinishedLate) {
-    if (passed !== undefined && passed.at + plan.graceMs <= ledger.firstFaultAt) return [GENERAL.noResult]
-    if (isMarkedAsSeen ?? kind === 'dropped') return [GENERAL.dropped]
-    if (fault === 'deadLetter') return [joined(GENERAL.deadLetter, GENERAL.awaitDeadLetter, client?.flush)]
-    if (scenario === 'work-error' || (scenario === 'slow-work' && fault === 'error')) {
-      if (plan.deadLetters?.length && !flush) return [GENERAL.error, joined(GENERAL.awaitDeadLetter, client?.flush)]
-      if (cause.startsWith('Txn')) return [joined(GENERAL.aborted, GENERAL.error)]
-      return [joined(GENERAL[fault === 'outage' ? 'outage' : 'error'], flush || client?.error)]
-    }
-  }
-  if (watch.isShareGroup) return [GENERAL.share]
-  if (cause.startsWith('Txn')) return [GENERAL.transaction]
-  if (scenario === 'sigterm' || scenario === 'rebalance') return [joined(GENERAL[scenario], client?.stop)]
+export function adviceForLoss(seen: Observations, client: Partial<Client> = {}): string[] {
+  const applies = ({ when }: Row) =>
+    Object.entries(when).every(([name, values]) => [values].flat().includes(seen[name as keyof Observations]))
+  const paragraphs = LOSSES.find(applies)!.advice(seen, client)
+  return paragraphs.flatMap(parts => parts.filter(Boolean).join(' ') || [])
+}
 
-  // A consumer that commits about once per record has no timer, even if it was idle before this commit.
-  const isTimer =
-    commit === undefined || (commit.gapMs >= TIMER_MS_MIN && examiner.commitCount < ledger.finishedCount / 2 + 3)
-  const settings = client?.commitsInBackground && !isTimer ? GENERAL.explicit : (client?.commit ?? GENERAL.commit)
-  const ifAutomatic = isTimer ? [`If the client commits automatically: ${settings}`] : []
-  if (offset < (commit?.newestFinished ?? 0) && !ledger.commitsBeforeWork) return [GENERAL.overtaken, ...ifAutomatic]
-  const hasLostBroker = scenario === 'broker-restart' || scenario === 'lost-response'
-  if (hasLostBroker && !ledger.hasFinishedLate && plan.scenarios.includes('slow-work')) return [GENERAL.disconnected]
-  if (plan.output !== undefined) return [joined(GENERAL.flush, flush), ...ifAutomatic]
-  return [joined(ledger.mostEarly === 1 ? GENERAL.inWork : GENERAL.buffered, settings), GENERAL.grace]
+function statusText(cause: string): string {
+  return `${cause}, and the record was committed without a result. ${GENERAL.status}`
+}
+
+function flush({ hasOutput }: Observations, client: Partial<Client>): Part {
+  return hasOutput && client.flush
+}
+
+function deadLetters({ hasDeadLetters, hasOutput }: Observations, client: Partial<Client>): Part[] {
+  return hasDeadLetters ? [GENERAL.awaitDeadLetter, !hasOutput && client.flush] : []
+}
+
+function settings({ isTimer }: Observations, client: Partial<Client>): string {
+  return client.commitsInBackground && !isTimer ? GENERAL.explicit : (client.commit ?? GENERAL.commit)
+}
+
+function ifAutomatic(seen: Observations, client: Partial<Client>): Part[] {
+  return seen.isTimer ? ['If the client commits automatically:', settings(seen, client)] : []
 }

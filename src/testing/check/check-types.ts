@@ -36,7 +36,8 @@ export interface CheckOptions {
   readonly deadLetters?: readonly string[] | undefined
   /**
    * The names of environment variables with the URL or HOST:PORT of a database or service that the work uses. The
-   * consumer gets the address of a relay instead, which delays, holds and cuts its requests.
+   * consumer gets the address of a relay instead, which delays, holds and cuts its requests, and answers some HTTP
+   * requests with status 503.
    */
   readonly dependencies?: readonly string[] | undefined
 

@@ -57,7 +57,7 @@ class Check {
       for (const relay of trial.relays) await relay.listen()
       for (const [index, name] of plan.scenarios.entries()) {
         plan.onProgress?.(`[${index + 1}/${plan.scenarios.length}] ${name}`)
-        ledger.scenario = name
+        ledger.begin(name)
         await this.#runScenario(name, index === plan.scenarios.length - 1)
         if (ledger.counts.lost + ledger.counts.stalled > 0) break
       }
@@ -115,9 +115,9 @@ class Check {
       trial.isSupervising = true
     }
     await trial.recover()
-    const { hasSkipped, passed, filters } = trial.ledger
+    const { seen, passed, filters } = trial.ledger
     const mayHaveLost = !filters && !trial.savesRecords && passed.some(entry => entry.passed!.commit !== undefined)
-    if (isLast || hasSkipped || mayHaveLost) await this.#judge.settle()
+    if (isLast || seen.hasSkipped || mayHaveLost) await this.#judge.settle()
     return true
   }
 

@@ -26,6 +26,8 @@ interface Unexamined extends Commit, Pick<SeenRequest, 'ranges' | 'starts'> {
 export class Examiner {
   readonly finished: FinishedKeys
   commitCount = 0
+  /** The number of times that we paused the consumer at a commit, and found all that it had committed finished. */
+  timelyCommits = 0
   /** When we examined the consumer's latest commit, or when a new consumer process began to fetch, if that is later. */
   committedAt = now()
   /** The shortest time within which two records of one partition were seen to finish. */
@@ -78,12 +80,15 @@ export class Examiner {
   note({ ranges, starts }: SeenRequest, wasAlive: boolean): void {
     const [at, gapMs] = [now(), now() - this.arrivedAt]
     this.arrivedAt = at
-    if (starts.length === 0 && at < this.#ledger.firstFaultAt) this.#longestGapMs = Math.max(this.#longestGapMs, gapMs)
+    if (starts.length === 0 && at < this.#ledger.seen.firstFaultAt)
+      this.#longestGapMs = Math.max(this.#longestGapMs, gapMs)
     this.#unexamined.push({ ranges, starts, at, gapMs, wasAlive })
   }
 
   async examineAtCommit(): Promise<number> {
+    const { commitCount } = this
     const early = this.#unexamined.length > 0 ? await this.examine() : 0
+    if (early === 0 && this.commitCount > commitCount) this.timelyCommits++
     this.#examinedAt = now()
     return early
   }
@@ -114,8 +119,8 @@ export class Examiner {
 
   /** Ends the check if the consumer has dealt with our records, but has reported something other than their keys. */
   expectKeys(startedAt: Millis): void {
-    const { strangeLine, open } = this.#ledger
-    const hasProblem = strangeLine || this.finished.rest || this.finished.error
+    const { seen, open } = this.#ledger
+    const hasProblem = seen.strangeLine || this.finished.rest || this.finished.error
     if (!hasProblem || now() - Math.max(this.reportedAt, startedAt) < this.#plan.graceMs) return
     if ([...open].some(({ passed }) => passed !== undefined)) throw this.noKeysError()
   }
@@ -146,8 +151,9 @@ export class Examiner {
     if (this.finished.error !== undefined) return this.finished.error
     const [ledger, finished, plan] = [this.#ledger, this.finished, this.#plan]
     const [first] = ledger.open
-    const line = ledger.strangeLine ?? finished.rest
-    const lines = plan.done !== undefined && ledger.strangeLine === null ? '. Write whole lines, and flush each' : ''
+    const line = ledger.seen.strangeLine ?? finished.rest
+    const lines =
+      plan.done !== undefined && ledger.seen.strangeLine === null ? '. Write whole lines, and flush each' : ''
     const input = line || plan.records ? '' : '. If the consumer rejects the generated records, pass yours with --input'
     const rekeyed = line && plan.output !== undefined ? ". A result must have its record's key" : ''
     const expected = `expected keys such as '${shown(first!.key)}' in ${finished.name}`

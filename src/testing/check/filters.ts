@@ -29,22 +29,25 @@ export async function withoutFiltered(trial: Trial, unfinished: readonly Entry[]
   const suspects = unfinished.filter(entry => ledger.open.has(entry))
   if (suspects.length === 0) return []
 
-  const isControl = ({ passed }: Entry) => passed !== undefined && passed.at + plan.graceMs <= ledger.firstFaultAt
+  const isControl = (entry: Entry) => ledger.isBeforeFaults(entry, plan.graceMs)
   const controls = suspects.filter(isControl).slice(0, CONTROLS_MAX)
-  const repeated = suspects.filter(entry => !isControl(entry) || ledger.hasFinishedLate || controls.includes(entry))
+  const repeated = suspects.filter(
+    entry => !isControl(entry) || ledger.seen.hasFinishedLate || controls.includes(entry),
+  )
   const copied = repeated.filter(entry => entry.fault !== undefined || controls.length === 0 || isControl(entry))
   const { same, copy } = await writeAgain(trial, suspects, repeated, copied)
 
-  // If the consumer commits before the work, a crash can lose a control too.
-  const erratic = ledger.hasFinishedLate ? undefined : controls.find(entry => same.has(entry))
+  // If the consumer commits before the work, a crash can lose a control too. So can an error of the dependency.
+  const isErratic = (entry: Entry) => same.has(entry) && entry.errorStatus === undefined
+  const erratic = ledger.seen.hasFinishedLate ? undefined : controls.find(isErratic)
   if (erratic !== undefined) {
     const facts = `the record ${shown(erratic.key)} gave no result before any fault, but gave one when written again`
     throw new NotShown(`${UNCLEAR}: ${facts}. The consumer drops records, or samples them. ${USE_DONE}`)
   }
   const dependsOnKey = (entry: Entry) => !same.has(entry) && copy.has(entry)
-  ledger.filtersByKey ||= controls.some(dependsOnKey)
-  const lost = new Set(suspects.filter(entry => same.has(entry) || (dependsOnKey(entry) && !ledger.filtersByKey)))
-  for (const entry of lost) entry.isMarkedAsSeen = dependsOnKey(entry)
+  if (controls.some(dependsOnKey)) ledger.onFilterByKey()
+  const lost = new Set(suspects.filter(entry => same.has(entry) || (dependsOnKey(entry) && !ledger.seen.filtersByKey)))
+  for (const entry of lost) ledger.onWrittenAgain(entry, dependsOnKey(entry))
 
   // The user's function may give each record an id that our copy does not change.
   if (lost.size + controls.length + ledger.counts.filtered === 0 && typeof plan.records === 'function') {

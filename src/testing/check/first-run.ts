@@ -18,14 +18,14 @@ export async function runWithoutFaults(trial: Trial): Promise<void> {
   try {
     const untilCommits = () => trial.until('commits', () => ledger.counts.written > 1 && ledger.uncommitted.size === 0)
     // Filling a large batch may have used up most of the timeout.
-    if (!((await untilCommits()) || (trial.needsBatches && ledger.finishedCount > 0 && (await untilCommits())))) {
-      if (ledger.finishedCount === 0 && ledger.open.size > 0) throw trial.examiner.noKeysError()
+    if (!((await untilCommits()) || (trial.needsBatches && ledger.seen.finishedCount > 0 && (await untilCommits())))) {
+      if (ledger.seen.finishedCount === 0 && ledger.open.size > 0) throw trial.examiner.noKeysError()
       const missing =
         trial.examiner.commitCount === 0 ? '' : ` for partition ${listed([...ledger.uncommitted].map(String))}`
       throw new NotShown(`${within(trial)}, no commit of the group ${shown(plan.group)} was seen${missing}. ${RARE}`)
     }
-    if (ledger.finishedCount === 0) await trial.recover([])
-    if (!(await trial.until('a result', () => ledger.hasResults))) {
+    if (ledger.seen.finishedCount === 0) await trial.recover([])
+    if (!(await trial.until('a result', () => ledger.seen.hasResults))) {
       throw new NotShown(
         'every record went to a dead letter topic. Pass records that the consumer accepts with --input',
       )
@@ -33,7 +33,7 @@ export async function runWithoutFaults(trial: Trial): Promise<void> {
     if (plan.done === undefined || trial.relays.length > 0) await learnResults(trial)
     trial.members = await trial.countMembers()
   } finally {
-    if (ledger.finishedCount > 0) trial.supply.learn(partitions)
+    if (ledger.seen.finishedCount > 0) trial.supply.learn(partitions)
   }
 }
 
@@ -61,11 +61,15 @@ async function start(trial: Trial, partitions: number): Promise<void> {
  */
 async function learnResults(trial: Trial): Promise<void> {
   const { ledger, relays, plan } = trial
-  const [finishedBefore, requestsBefore] = [ledger.finishedCount, relays.map(({ requests }) => requests)]
-  await trial.until('the run without faults', () => ledger.hasFinishedLate, { timeoutMs: plan.graceMs })
-  const finished = Math.max(1, ledger.finishedCount - finishedBefore)
+  const finishedBefore = ledger.seen.finishedCount
+  const before = relays.map(({ requests, httpRequests }) => ({ requests, httpRequests }))
+  await trial.until('the run without faults', () => ledger.seen.hasFinishedLate, { timeoutMs: plan.graceMs })
+  const finished = Math.max(1, ledger.seen.finishedCount - finishedBefore)
   for (const [index, relay] of relays.entries()) {
-    relay.steps = Math.max(1, Math.round((relay.requests - requestsBefore[index]!) / finished))
+    const perRecord = (count: 'requests' | 'httpRequests') =>
+      Math.max(1, Math.round((relay[count] - before[index]![count]) / finished))
+    relay.steps = perRecord('requests')
+    relay.httpSteps = perRecord('httpRequests')
   }
   if (plan.done === undefined) ledger.learn(plan.mayFilter)
 }

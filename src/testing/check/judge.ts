@@ -105,7 +105,8 @@ export class Judge {
    */
   #acceptDeadLetter(entry: Entry, topics: readonly OtherTopic[]): boolean {
     const { ledger, warnings, relays } = this.#trial
-    if (entry.passed?.scenario !== 'work-error' && entry.fault !== 'error') return false
+    if (entry.passed?.scenario !== 'work-error' && entry.fault !== 'error' && entry.errorStatus === undefined)
+      return false
     const topic = topics.find(each => each.has(entry) && !this.#hasAllRecords(each))
     if (topic === undefined) return false
     if (relays.length > 0) throw unnamedTopicError('failed records', topic.name)
@@ -115,8 +116,8 @@ export class Judge {
   }
 
   #hasAllRecords({ size }: OtherTopic): boolean {
-    const { finishedCount, passed } = this.#trial.ledger
-    return finishedCount > 0 && size - passed.length > finishedCount / 2
+    const { seen, passed } = this.#trial.ledger
+    return seen.finishedCount > 0 && size - passed.length > seen.finishedCount / 2
   }
 
   /** Lists the topics that the consumer has written to, but whose records the check has not followed. */
@@ -154,15 +155,15 @@ export class Judge {
     const mayFinishThem = (topic: OtherTopic) => !this.#hasAllRecords(topic) || watch.topics.has(topic.name)
     const { name } = topics.find(topic => open.every(topic.has) && mayFinishThem(topic)) ?? {}
     if (name !== undefined) throw unnamedTopicError(`the ${records}`, name)
-    if (ledger.hasStrangeDeadLetter)
+    if (ledger.seen.hasStrangeDeadLetter)
       throw new NotShown("a dead letter has no record's key in its own key, value or headers")
-    if (ledger.finishedCount === 0) throw examiner.noKeysError()
+    if (ledger.seen.finishedCount === 0) throw examiner.noKeysError()
     if (finished.hasShrunk)
       throw new NotShown(`${finished.name} has lost lines. The consumer must open it for appending`)
     if (open.every(({ key }) => this.#oldLines.has(key))) {
       throw new NotShown(`${finished.name} had the keys of the ${records} before the check began. Empty it`)
     }
-    if (open.every(({ isCopy }) => isCopy) && !ledger.hasFinishedCopy) {
+    if (open.every(({ isCopy }) => isCopy) && !ledger.seen.hasFinishedCopy) {
       const advice = "Report each record's Kafka key. If the consumer deduplicates by another field, pass 5,000 records"
       throw new NotShown(`the input was reused with new keys, but none was finished. ${advice}`)
     }

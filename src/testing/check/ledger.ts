@@ -3,15 +3,17 @@ import { shown } from '../../base/place.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { RecordPosition } from '../controls/data/data-types.js'
 import { NotShown } from './check-target.js'
-import type { CheckFinding, CheckScenario } from './check-types.js'
+import type { CheckFinding, CheckReport, CheckScenario } from './check-types.js'
 import type { CommittedRange } from './client-watch.js'
 import type { WorkRecord } from './workload.js'
 
-/** What a record may have met: a held request, one or many failed requests, a refused dead letter, or another fault. */
-export type FaultKind = 'hold' | 'error' | 'outage' | 'deadLetter' | 'other'
+/** What a record may have met. 'status' and 'statusOutage' are 'error' and 'outage' in the form of HTTP status 503. */
+export type FaultKind = 'hold' | 'error' | 'outage' | 'status' | 'statusOutage' | 'deadLetter' | 'other'
 
-/** A record that the check has written. */
-export interface Entry extends RecordPosition, WorkRecord {
+/** A record that the check has written. Only the ledger changes it. */
+export type Entry = Readonly<OwnEntry>
+
+interface OwnEntry extends RecordPosition, WorkRecord {
   readonly writtenAt: Millis
   /** True if the record was written to tell a filter from a loss. */
   readonly isProbe?: boolean
@@ -19,6 +21,8 @@ export interface Entry extends RecordPosition, WorkRecord {
   results?: number
   /** The latest fault during which the record waited for the consumer. */
   fault?: FaultKind
+  /** The latest HTTP error status with which the dependency itself answered a request that named the record. */
+  errorStatus?: number
   /** True if the record has no result, and yet the consumer skips it as a duplicate. */
   isMarkedAsSeen?: boolean
   /** Set if the consumer has committed or skipped the record before processing it. Kafka will not redeliver it. */
@@ -58,46 +62,19 @@ export interface Commit {
 
 const FINDINGS_MAX = 1000
 
-/** Compares what the consumer has finished with what was written and committed, and collects the findings. */
-export class Ledger {
-  readonly counts = { written: 0, lost: 0, repeated: 0, 'out of order': 0, stalled: 0, filtered: 0 }
-  findings: CheckFinding[] = []
-  /** The kinds of problems found in each scenario, including problems that did not fit into the `findings` list. */
-  readonly kinds = new Map<CheckScenario, Set<CheckFinding['kind']>>()
-  /** The unfinished records, oldest first. */
-  readonly open = new Set<Entry>()
-  /** The partitions that have records, but no commit yet. */
-  readonly uncommitted = new Set<number>()
-  scenario: CheckScenario
+/** What the ledger has seen of the consumer so far. */
+class Sightings {
   finishedCount = 0
   finishedSinceCommit = 0
-  deadLetterCount = 0
-  hasResults = false
-  /** The most unfinished records that one commit has covered. */
-  mostEarly = 0
-  /** True if failing work has led to a dead letter that names none of our records. */
-  hasStrangeDeadLetter = false
-  /** The shortest time from writing a record to seeing it finished. */
-  fastestMs = Infinity
-  hasFinishedCopy = false
-  /** True once a record was finished after its commit. That proves an early commit, which no filter can explain. */
-  hasFinishedLate = false
-  /** True once the newest record of a commit was finished after that commit. */
-  commitsBeforeWork = false
-  hasRepeatedWithoutFault = false
-  hasSkipped = false
   /** The most records that were finished between two commits. */
   largestBatch = 0
+  /** The shortest time from writing a record to seeing it finished. */
+  fastestMs = Infinity
+  hasResults = false
+  hasFinishedCopy = false
   /** A record is finished when it has this many results. */
   resultsPerRecord = 1
-  filtersByKey = false
-  firstFiltered: Entry | null = null
-  firstLost: Entry | null = null
-  firstFaultAt = Infinity
-  /** The fault that lasts right now, so that it can hit new records too. */
-  lastingFault: FaultKind | null = null
-  /** True if the consumer starts at the log end offset when a partition has no committed offset. */
-  startsAtEnd = false
+  hasRepeatedWithoutFault = false
   /** The first key that the consumer reported as processed, but that matches no record written by this check. */
   strangeLine: string | null = null
   /**
@@ -105,10 +82,52 @@ export class Ledger {
    * records have different keys, so this is only a warning.
    */
   overtaking: string | null = null
-  readonly #byKey = new Map<string, Entry[]>()
+
+  /** The most unfinished records that one commit has covered. */
+  mostEarly = 0
+  /** True once a record was finished after its commit. That proves an early commit, which no filter can explain. */
+  hasFinishedLate = false
+  /** True once the newest record of a commit was finished after that commit. */
+  commitsBeforeWork = false
+  hasSkipped = false
+  /** True if the consumer starts at the log end offset when a partition has no committed offset. */
+  startsAtEnd = false
+
+  deadLetterCount = 0
+  /** True if failing work has led to a dead letter that names none of our records. */
+  hasStrangeDeadLetter = false
+  filtersByKey = false
+  firstFiltered: Entry | null = null
+  firstLost: Entry | null = null
+
+  firstFaultAt = Infinity
+  /** The fault that lasts right now, so that it can hit new records too. */
+  lastingFault: FaultKind | null = null
+}
+
+/**
+ * Compares what the consumer has finished with what was written and committed, and collects the findings. Other code
+ * tells it of events, and reads the results.
+ */
+export class Ledger {
+  readonly #seen = new Sightings()
+  readonly #counts = { written: 0, lost: 0, repeated: 0, 'out of order': 0, stalled: 0, filtered: 0 }
+  readonly #open = new Set<OwnEntry>()
+  readonly #uncommitted = new Set<number>()
+  readonly seen: Readonly<Sightings> = this.#seen
+  readonly counts: CheckReport['counts'] = this.#counts
+  /** The unfinished records, oldest first. */
+  readonly open: ReadonlySet<Entry> = this.#open
+  /** The partitions that have records, but no commit yet. */
+  readonly uncommitted: ReadonlySet<number> = this.#uncommitted
+  #scenario: CheckScenario
+  #findings: CheckFinding[] = []
+  /** The kinds of problems found in each scenario, including problems that did not fit into the `findings` list. */
+  readonly #kinds = new Map<CheckScenario, Set<CheckFinding['kind']>>()
+  readonly #byKey = new Map<string, OwnEntry[]>()
   /** The `backlog` of each partition, oldest first. */
-  readonly #backlogs = new Map<number, Set<Entry>>()
-  #waiting: Entry[] = []
+  readonly #backlogs = new Map<number, Set<OwnEntry>>()
+  #waiting: OwnEntry[] = []
   /** The highest finished offset of each partition. */
   readonly #newest = new Map<number, number>()
   #newestWrittenAt = -Infinity
@@ -119,7 +138,15 @@ export class Ledger {
   #fault: { readonly text: string; readonly commits: ReadonlyMap<number, CommittedRange> } | null = null
 
   constructor(scenario: CheckScenario) {
-    this.scenario = scenario
+    this.#scenario = scenario
+  }
+
+  get scenario(): CheckScenario {
+    return this.#scenario
+  }
+
+  get findings(): readonly CheckFinding[] {
+    return this.#findings
   }
 
   /** The unfinished records that the consumer has not committed or skipped yet. */
@@ -129,24 +156,33 @@ export class Ledger {
 
   /** The unfinished records that the consumer has committed or skipped. */
   get passed(): Entry[] {
-    return [...this.open].filter(entry => entry.passed !== undefined)
+    return [...this.#open].filter(entry => entry.passed !== undefined)
   }
 
   /** The records that the consumer probably has yet to work on, whether or not it has committed them. */
   get waiting(): readonly Entry[] {
-    this.#waiting = this.#waiting.filter(entry => this.open.has(entry) && !this.isBehind(entry))
+    this.#waiting = this.#waiting.filter(entry => this.#open.has(entry) && !this.isBehind(entry))
     return this.#waiting
   }
 
   /** True if a filter is the likely reason why a committed record has no result. */
   get filters(): boolean {
-    return this.#seemsToFilter && !this.hasFinishedLate
+    return this.#seemsToFilter && !this.#seen.hasFinishedLate
   }
 
   readonly isKey = (text: string): boolean => this.#byKey.has(text)
 
+  hasFound(kind: CheckFinding['kind'], scenario: CheckScenario): boolean {
+    return this.#kinds.get(scenario)?.has(kind) ?? false
+  }
+
+  /** Whether the consumer committed the record at least `graceMs` before the first fault. */
+  isBeforeFaults({ passed }: Entry, graceMs: Millis): boolean {
+    return passed !== undefined && passed.at + graceMs <= this.#seen.firstFaultAt
+  }
+
   isInBacklog(entry: Entry): boolean {
-    return this.open.has(entry) && entry.passed === undefined
+    return this.#open.has(entry) && entry.passed === undefined
   }
 
   /** Whether the consumer has finished a later record: of the same partition, or of any once this one is committed. */
@@ -154,15 +190,19 @@ export class Ledger {
     return offset < (this.#newest.get(partition) ?? 0) || (passed !== undefined && writtenAt < this.#newestWrittenAt)
   }
 
-  add(entry: Entry): void {
+  begin(scenario: CheckScenario): void {
+    this.#scenario = scenario
+  }
+
+  add(entry: OwnEntry): void {
     if (entryOf(this.#byKey, entry.key, () => []).push(entry) > 1) this.#hasSharedKeys = true
     entryOf(this.#backlogs, entry.partition, () => new Set()).add(entry)
-    this.open.add(entry)
+    this.#open.add(entry)
     if (entry.isProbe) return
     this.#waiting.push(entry)
-    if (this.lastingFault !== null) entry.fault = this.lastingFault
-    if (!this.#commits.has(entry.partition)) this.uncommitted.add(entry.partition)
-    this.counts.written++
+    if (this.#seen.lastingFault !== null) entry.fault = this.#seen.lastingFault
+    if (!this.#commits.has(entry.partition)) this.#uncommitted.add(entry.partition)
+    this.#counts.written++
   }
 
   /** Stops tracking a record, so that its key can be written again. */
@@ -175,14 +215,24 @@ export class Ledger {
 
   #close(entry: Entry): boolean {
     this.#backlogs.get(entry.partition)!.delete(entry)
-    return this.open.delete(entry)
+    return this.#open.delete(entry)
+  }
+
+  /** Notes that a record without any fault gave a result only under a new key. */
+  onFilterByKey(): void {
+    this.#seen.filtersByKey = true
+  }
+
+  /** Notes whether only a copy with a new key gave a result when a lost record was written again. */
+  onWrittenAgain(entry: OwnEntry, isMarkedAsSeen: boolean): void {
+    entry.isMarkedAsSeen = isMarkedAsSeen
   }
 
   countFiltered(entry: Entry): void {
     this.#seemsToFilter = true
     if (entry.results !== undefined) return
-    this.firstFiltered ??= entry
-    this.counts.filtered++
+    this.#seen.firstFiltered ??= entry
+    this.#counts.filtered++
   }
 
   /** Learns whether the consumer filters, and how many results a record gives. Does nothing after the first fault. */
@@ -194,23 +244,41 @@ export class Ledger {
     const count = complete[0]?.results ?? 1
     if (count === 1 || !complete.every(({ results }) => results === count)) return
     // The further results of each record were taken for repeats.
-    this.resultsPerRecord = count
-    this.counts.repeated = 0
-    this.hasRepeatedWithoutFault = false
-    this.kinds.get(this.scenario)?.delete('repeated')
-    this.findings = this.findings.filter(({ kind }) => kind !== 'repeated')
+    this.#seen.resultsPerRecord = count
+    this.#counts.repeated = 0
+    this.#seen.hasRepeatedWithoutFault = false
+    this.#kinds.get(this.#scenario)?.delete('repeated')
+    this.#findings = this.#findings.filter(({ kind }) => kind !== 'repeated')
   }
 
   /** Remembers the fault that the check has just injected, so that later findings can name it as their cause. */
   onFault(text: string, nowMs: Millis, kind: FaultKind = 'other'): void {
     this.#fault = { text, commits: new Map(this.#commits) }
-    this.firstFaultAt = Math.min(this.firstFaultAt, nowMs)
-    for (const entry of this.waiting) if (entry.passed === undefined || entry.fault === undefined) entry.fault = kind
+    this.#seen.firstFaultAt = Math.min(this.#seen.firstFaultAt, nowMs)
+    const waiting: readonly OwnEntry[] = this.waiting
+    for (const entry of waiting) if (entry.passed === undefined || entry.fault === undefined) entry.fault = kind
+  }
+
+  /** Like `onFault`, for a fault that also meets the records that are written until `onFaultsRemoved`. */
+  onLastingFault(text: string, nowMs: Millis, kind: FaultKind): void {
+    this.onFault(text, nowMs, kind)
+    this.#seen.lastingFault = kind
+  }
+
+  onFaultsRemoved(): void {
+    this.#seen.lastingFault = null
+  }
+
+  /** Notes that a dependency itself has answered `request` with an HTTP error status. */
+  onErrorStatus(status: number, request: string): void {
+    for (const word of request.match(/[\p{L}\d_~-]+/gu) ?? []) {
+      for (const entry of this.#byKey.get(word) ?? []) entry.errorStatus = status
+    }
   }
 
   /** Notes that a held request has become an error, because the consumer has stopped waiting for it. */
   onAbandoned(): void {
-    for (const entry of this.backlog) if (entry.fault === 'hold') entry.fault = 'error'
+    for (const entry of this.#open) if (entry.passed === undefined && entry.fault === 'hold') entry.fault = 'error'
   }
 
   /** Marks the records that the consumer may have been processing when it was killed. */
@@ -241,20 +309,20 @@ export class Ledger {
    * record was finished already. Returns the record if this line has finished it.
    */
   finish(line: string, nowMs: Millis): Entry | undefined {
-    const entry = this.entryOf(line)
+    const entry: OwnEntry | undefined = this.entryOf(line)
     if (entry === undefined) {
-      this.strangeLine ??= line
+      this.#seen.strangeLine ??= line
       return
     }
-    this.hasResults = true
+    this.#seen.hasResults = true
     entry.results = (entry.results ?? 0) + 1
-    if (entry.results === this.resultsPerRecord && this.#close(entry)) {
+    if (entry.results === this.#seen.resultsPerRecord && this.#close(entry)) {
       this.#onFirstFinish(entry, nowMs)
       return entry
     }
-    if (entry.results === this.resultsPerRecord + 1 && !entry.isProbe) {
+    if (entry.results === this.#seen.resultsPerRecord + 1 && !entry.isProbe) {
       const commit = this.#fault?.commits.get(entry.partition)?.text
-      this.hasRepeatedWithoutFault ||= this.#fault === null
+      this.#seen.hasRepeatedWithoutFault ||= this.#fault === null
       const after = `after ${this.#fault?.text}; the last commit before that was ${commit ?? 'none'}`
       this.report('repeated', entry, `it was finished again ${this.#fault === null ? 'without any fault' : after}`)
     }
@@ -267,19 +335,19 @@ export class Ledger {
    */
   handOver(line: string): void {
     const entry = this.entryOf(line)
-    if (entry === undefined) this.hasStrangeDeadLetter ||= this.scenario === 'work-error'
+    if (entry === undefined) this.#seen.hasStrangeDeadLetter ||= this.#scenario === 'work-error'
     if (entry === undefined || !this.#close(entry)) return
-    this.finishedCount++
-    this.deadLetterCount++
+    this.#seen.finishedCount++
+    this.#seen.deadLetterCount++
   }
 
   #onFirstFinish(entry: Entry, nowMs: Millis): void {
-    this.finishedCount++
-    this.largestBatch = Math.max(this.largestBatch, ++this.finishedSinceCommit)
-    this.fastestMs = Math.min(this.fastestMs, nowMs - entry.writtenAt)
-    this.hasFinishedCopy ||= entry.isCopy
-    this.hasFinishedLate ||= entry.passed?.commit !== undefined
-    this.commitsBeforeWork ||= entry.passed?.commit?.to === entry.offset + 1
+    this.#seen.finishedCount++
+    this.#seen.largestBatch = Math.max(this.#seen.largestBatch, ++this.#seen.finishedSinceCommit)
+    this.#seen.fastestMs = Math.min(this.#seen.fastestMs, nowMs - entry.writtenAt)
+    this.#seen.hasFinishedCopy ||= entry.isCopy
+    this.#seen.hasFinishedLate ||= entry.passed?.commit !== undefined
+    this.#seen.commitsBeforeWork ||= entry.passed?.commit?.to === entry.offset + 1
     this.#newestWrittenAt = Math.max(this.#newestWrittenAt, entry.writtenAt)
 
     // Judge the order only when the older record is finished. Until then, it may be filtered.
@@ -287,7 +355,7 @@ export class Ledger {
     const newest = this.#newest.get(partition) ?? -1
     if (offset > newest) this.#newest.set(partition, offset)
     else if (!this.#hasSharedKeys)
-      this.overtaking ??= `offset ${newest} of partition ${partition} before offset ${offset}`
+      this.#seen.overtaking ??= `offset ${newest} of partition ${partition} before offset ${offset}`
     for (const twin of offset > newest ? [] : this.#byKey.get(key)!) {
       if (twin.partition !== partition || twin.offset <= offset || !twin.results || this.#outOfOrder.has(twin)) continue
       this.#outOfOrder.add(twin)
@@ -297,13 +365,13 @@ export class Ledger {
 
   /** Notes that the consumer has committed `ranges`. Returns the records in them that it has not yet processed. */
   commit(ranges: readonly CommittedRange[], { at, gapMs, inTransaction }: Commit): Entry[] {
-    this.finishedSinceCommit = 0
+    this.#seen.finishedSinceCommit = 0
     const covered = ranges.map(({ partition, from, to }) => this.#takeFromBacklog(partition, from, to))
     const early = covered.flat().filter(entry => !inTransaction?.has(entry))
     for (const [index, range] of ranges.entries()) {
       const entries = covered[index]!
       this.#commits.set(range.partition, range)
-      this.uncommitted.delete(range.partition)
+      this.#uncommitted.delete(range.partition)
       const kind = entries.length === 1 && entries[0]!.wasInterrupted === true ? 'dropped' : 'early'
       const cause =
         kind === 'dropped'
@@ -316,10 +384,10 @@ export class Ledger {
         newestFinished: this.#newest.get(range.partition) ?? -1,
       }
       for (const entry of entries) {
-        entry.passed = { kind, scenario: this.scenario, cause, at, ...(!inTransaction?.has(entry) && { commit }) }
+        entry.passed = { kind, scenario: this.#scenario, cause, at, ...(!inTransaction?.has(entry) && { commit }) }
       }
     }
-    this.mostEarly = Math.max(this.mostEarly, early.length)
+    this.#seen.mostEarly = Math.max(this.#seen.mostEarly, early.length)
     return early
   }
 
@@ -334,16 +402,16 @@ export class Ledger {
       if (commit === undefined) {
         // Do not count the record as lost. The group has no committed offset, and the user may have set
         // auto.offset.reset=latest on purpose.
-        this.startsAtEnd = true
-        this.open.delete(entry)
+        this.#seen.startsAtEnd = true
+        this.#open.delete(entry)
       } else {
-        this.hasSkipped = true
-        entry.passed = { kind: 'skipped', scenario: this.scenario, cause, at }
+        this.#seen.hasSkipped = true
+        entry.passed = { kind: 'skipped', scenario: this.#scenario, cause, at }
       }
     }
   }
 
-  #takeFromBacklog(partition: number, from: number, to: number): Entry[] {
+  #takeFromBacklog(partition: number, from: number, to: number): OwnEntry[] {
     const backlog = this.#backlogs.get(partition)
     const taken = []
     for (const entry of backlog ?? []) {
@@ -353,10 +421,10 @@ export class Ledger {
     return taken
   }
 
-  report(kind: CheckFinding['kind'], entry: Entry, cause: string, scenario = this.scenario): void {
+  report(kind: CheckFinding['kind'], entry: Entry, cause: string, scenario = this.#scenario): void {
     const { key, partition, offset } = entry
-    if (kind === 'lost') this.firstLost ??= entry
-    entryOf(this.kinds, scenario, () => new Set()).add(kind)
-    if (++this.counts[kind] <= FINDINGS_MAX) this.findings.push({ kind, scenario, key, partition, offset, cause })
+    if (kind === 'lost') this.#seen.firstLost ??= entry
+    entryOf(this.#kinds, scenario, () => new Set()).add(kind)
+    if (++this.#counts[kind] <= FINDINGS_MAX) this.#findings.push({ kind, scenario, key, partition, offset, cause })
   }
 }

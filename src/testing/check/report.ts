@@ -3,11 +3,12 @@ import { sortedBy } from '../../base/lists.js'
 import { shown } from '../../base/place.js'
 import type { Millis } from '../../runtime/ports.js'
 import { counted, printable } from '../../runtime/text.js'
-import { adviceFor, recognize } from './advice.js'
+import { adviceFor } from './advice.js'
 import { SCENARIO_NAMES, SINK_SCENARIOS } from './check-plan.js'
 import type { CheckedScenario, CheckFinding, CheckReport, CheckScenario } from './check-types.js'
+import { recognize } from './client-advice.js'
+import { isConcurrent } from './observations.js'
 import type { Relay } from './relay.js'
-import { RECORD_MS_MIN } from './scenarios.js'
 import type { Trial } from './trial.js'
 
 /** Whether a scenario was carried out, with a note for the report. The `Ledger` holds the problems that it found. */
@@ -41,13 +42,15 @@ const BUSY_LAG_MS = 2
 export function reportOf(trial: Trial, outcomes: ReadonlyMap<CheckScenario, Outcome>, durationMs: Millis): CheckReport {
   const { plan, ledger } = trial
   const failing = KINDS.slice(0, plan.exactlyOnce ? 3 : 2)
-  const hasFailed = (name: CheckScenario) => failing.some(kind => ledger.kinds.get(name)?.has(kind))
+  const hasFailed = (name: CheckScenario) => failing.some(kind => ledger.hasFound(kind, name))
   const counting = plan.scenarios.filter(name => !outcomes.get(name)?.isLeftOut || hasFailed(name))
   const scenarios = counting.map((name): CheckedScenario => {
     const { hasHappened, note } = outcomes.get(name) ?? { hasHappened: false, note: NOT_RUN }
     return { name, verdict: hasFailed(name) ? 'fail' : hasHappened ? 'pass' : 'not shown', note }
   })
   const verdicts = scenarios.map(({ verdict }) => verdict)
+  // A consumer that bypasses a relay has not been checked as the user has asked, whichever scenarios ran.
+  if (trial.relays.some(({ requests }) => requests === 0)) verdicts.push('not shown')
   const verdict = (['fail', 'not shown'] as const).find(each => verdicts.includes(each)) ?? 'pass'
   const report: Omit<CheckReport, 'text'> = {
     verdict,
@@ -81,42 +84,45 @@ function untriedOf({ plan, untried, ledger }: Trial, outcomes: ReadonlyMap<Check
   )
   return [
     plan.relayed.length === 0 && 'failing and slow work in a database or service. Name its address with --dependency.',
-    plan.relayed.length > 0 && 'error responses, such as HTTP 503. The relay only holds and cuts connections.',
     others.length > 0 && `${others.join(', ')}.`,
     ...[...outcomes].map(([name, { isLeftOut, note }]) => isLeftOut === true && `${name}, because ${note}.`),
-    ledger.filtersByKey && 'a record that is marked as seen too early, because that looks like the filter on keys.',
-    ledger.hasRepeatedWithoutFault && 'whether a record gets all its results, because their number varies.',
+    ledger.seen.filtersByKey &&
+      'a record that is marked as seen too early, because that looks like the filter on keys.',
+    ledger.seen.hasRepeatedWithoutFault && 'whether a record gets all its results, because their number varies.',
     ...untried,
   ].filter(text => text !== false)
 }
 
 function warningsOnWork(trial: Trial, hasPassed: boolean): string[] {
   const { ledger, plan, watch, sinks, relays } = trial
-  const { firstFiltered, counts, resultsPerRecord, fastestMs } = ledger
-  const overlaps =
-    ledger.overtaking !== null || (fastestMs >= RECORD_MS_MIN && trial.examiner.closestMs < fastestMs / 2)
+  const { firstFiltered, resultsPerRecord } = ledger.seen
   return [
     ...relays.map(relay => problemOf(relay, trial)),
     hasPassed && trial.savesRecords && SAVES,
-    hasPassed && overlaps && sinks.length === 0 && !watch.isShareGroup && OVERLAPS,
+    hasPassed && isConcurrent(trial) && sinks.length === 0 && !watch.isShareGroup && OVERLAPS,
     hasPassed && plan.doneCommand !== undefined && relays.length === 0 && UNTIMED,
     firstFiltered !== null &&
-      `The check counts ${counted(counts.filtered, 'record')} as filtered, such as ${shown(firstFiltered.key)}. ` +
+      `The check counts ${counted(ledger.counts.filtered, 'record')} as filtered, such as ${shown(firstFiltered.key)}. ` +
         'They give no result even without faults. If the consumer has no filter, add --no-filter.',
     resultsPerRecord > 1 &&
       `Each record gave ${resultsPerRecord} results without faults, so the check expects that many.`,
   ].filter(text => text !== false)
 }
 
-function problemOf({ name, requests, connectError, dependency }: Relay, { ledger, startedAt }: Trial): string | false {
+function problemOf(relay: Relay, { ledger, startedAt }: Trial): string | false {
+  const { name, requests, isUsed, connectError, endpoint } = relay
   if (connectError !== null) return `The relay could not connect to the address in ${name}: ${connectError}.`
   if (requests === 0) {
     if (startedAt === 0) return false
     return `The consumer never used the address in ${name}. It must read that variable, and no .env file may override it.`
   }
+  if (!isUsed && ledger.seen.finishedCount > 0) {
+    return `The consumer used the address in ${name} only while it started, so the check could not slow its work down.`
+  }
   return (
-    ledger.finishedCount === 0 &&
-    !['localhost', '127.0.0.1'].includes(dependency.address.host) &&
+    ledger.seen.finishedCount === 0 &&
+    'host' in endpoint &&
+    !['localhost', '127.0.0.1'].includes(endpoint.host) &&
     `In ${name}, the consumer gets the host 127.0.0.1. With TLS, the certificate must be valid for that host, or the ` +
       'consumer must not verify the host name (PostgreSQL: sslmode=verify-ca).'
   )
@@ -124,11 +130,11 @@ function problemOf({ name, requests, connectError, dependency }: Relay, { ledger
 
 function warningsOf({ warnings, ledger, target, waits, watch, lagMs }: Trial, durationMs: Millis): string[] {
   const all = [...warnings, ...target.kafka.trace({ api: 'Produce' }).warnings]
-  if (ledger.startsAtEnd) all.push(STARTS_AT_END)
+  if (ledger.seen.startsAtEnd) all.push(STARTS_AT_END)
   // Do not warn about the order for a share group, which does not guarantee any.
-  if (ledger.overtaking !== null && !watch.isShareGroup) {
+  if (ledger.seen.overtaking !== null && !watch.isShareGroup) {
     const advice = 'To check the order within a key, let the records share a few keys (--keys).'
-    all.push(`The consumer finished ${ledger.overtaking}. ${advice}`)
+    all.push(`The consumer finished ${ledger.seen.overtaking}. ${advice}`)
   }
   if (durationMs > USUAL_MS_MAX) {
     const longest = sortedBy(waits, ([, ms]) => -ms).slice(0, 3)
@@ -144,7 +150,8 @@ function textOf(report: Omit<CheckReport, 'text'>, topic: string): string {
   // Leave out the scenarios that did not run, so that the one that ended the check stands out.
   const rows = scenarios.filter(({ note }) => note !== NOT_RUN)
   const blocks = [rows.map(each => `${each.verdict.padEnd(9)}  ${each.name.padEnd(14)}  ${each.note}`)]
-  for (const kind of KINDS.filter(each => counts[each] > 0)) {
+  // Crashes always repeat records, so in a pass their number in the summary is enough.
+  for (const kind of KINDS.filter(each => counts[each] > 0 && !(each === 'repeated' && verdict === 'pass'))) {
     const first = findings.filter(finding => finding.kind === kind).slice(0, FINDINGS_SHOWN)
     blocks.push([
       `${counted(counts[kind], 'record')} ${kind}:`,

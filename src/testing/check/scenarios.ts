@@ -73,7 +73,7 @@ async function crashDuringCommit(trial: Trial): Promise<string> {
   // Watch more commits if the consumer finishes records out of order, because then only a few of its commits may cover
   // an unfinished record. None of this is needed if a later scenario holds the work up.
   const willHold = trial.sinks.length > 0 && trial.plan.scenarios.includes('slow-work')
-  const usual = () => (ledger.overtaking === null ? triesNeeded(trial, COMMITS_WATCHED) : COMMITS_WATCHED.max)
+  const usual = () => (ledger.seen.overtaking === null ? triesNeeded(trial, COMMITS_WATCHED) : COMMITS_WATCHED.max)
   const needed = () => (willHold ? 1 : usual())
   const isDue = () => trial.examiner.commitCount + 1 >= needed() && now() - trial.startedAt >= COMMITS_WATCHED_MS
   trial.strike = ({ ranges }) => (ranges.length > 0 && isDue() ? 'crash' : null)
@@ -84,9 +84,9 @@ async function crashDuringCommit(trial: Trial): Promise<string> {
   }
   const isRare = trial.examiner.commitCount < (now() - trial.startedAt) / 1000
   const note = `killed during a commit, after ${counted(trial.examiner.commitCount, 'commit')} were examined`
-  if (isRare && ledger.overtaking !== null && !willHold) trial.warnings.add(FEW_COMMITS)
+  if (isRare && ledger.seen.overtaking !== null && !willHold) trial.warnings.add(FEW_COMMITS)
   await trial.restart('a crash during a commit')
-  if (ledger.fastestMs >= RECORD_MS_MIN || willHold) return note
+  if (ledger.seen.fastestMs >= RECORD_MS_MIN || willHold) return note
   if (isRare && !trial.needsBatches) throw tooFast()
   trial.warnings.add(`A commit in the background could go unnoticed, because ${tooFast().message}.`)
   return note
@@ -99,7 +99,7 @@ async function crashDuringCommit(trial: Trial): Promise<string> {
  * three times `lagMs`, the timer delay of this process, because about three threads must wake up to deliver it.
  */
 function triesNeeded({ lagMs, ledger }: Trial, { min, max }: typeof WORK_CRASHES): number {
-  const missChance = Math.min(0.9, (3 * lagMs) / Math.min(ledger.fastestMs, 2 * RECORD_MS_MIN))
+  const missChance = Math.min(0.9, (3 * lagMs) / Math.min(ledger.seen.fastestMs, 2 * RECORD_MS_MIN))
   return Math.min(Math.max(Math.ceil(Math.log(MISS_CHANCE_MAX) / Math.log(missChance)), min), max)
 }
 
@@ -150,12 +150,12 @@ async function untilMiddleOfWork(trial: Trial): Promise<string> {
   await trial.nextReport()
   const before = trial.examiner.reportedAt
   await trial.nextReport()
-  const share = 0.25 + 0.2 * chance(plan.seed, `record ${ledger.finishedCount}`)
+  const share = 0.25 + 0.2 * chance(plan.seed, `record ${ledger.seen.finishedCount}`)
   const workedMs = share * (trial.examiner.reportedAt - before)
-  const commitsEach = trial.examiner.commitCount > ledger.finishedCount / 2
+  const commitsEach = trial.examiner.commitCount > ledger.seen.finishedCount / 2
   const isWorking = () =>
     now() - Math.max(trial.examiner.reportedAt, trial.examiner.committedAt) >= workedMs &&
-    !(commitsEach && ledger.finishedSinceCommit > 0)
+    !(commitsEach && ledger.seen.finishedSinceCommit > 0)
   await trial.until('work', isWorking, AIMING)
   return 'a crash during its work'
 }
@@ -180,7 +180,7 @@ async function crashBeforeCommit(trial: Trial): Promise<void> {
   trial.strike = ({ ranges }) => (ranges.length > 0 ? 'crash before' : null)
   // We want to crash the consumer between processing and commit. If no commit comes within 500 ms, crash it anyway: a
   // consumer that commits so rarely nearly always has processed records that are not yet committed.
-  const isDue = () => instances.running.length === 0 || (ledger.finishedSinceCommit > 0 && now() - startedAt > 500)
+  const isDue = () => instances.running.length === 0 || (ledger.seen.finishedSinceCommit > 0 && now() - startedAt > 500)
   if (!(await trial.until('work', isDue))) throw new Missed(`${within(trial)}, no record was finished or committed`)
   await trial.restart('a crash between work and commit')
 }

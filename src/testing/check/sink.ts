@@ -9,6 +9,8 @@ export interface SinkFaultOptions {
   readonly skip?: number
   /** If true, the fault hits every request instead of one. */
   readonly isOutage?: boolean
+  /** If true, a relay answers HTTP requests with status 503 instead of cutting them. Other requests pass. */
+  readonly isStatus?: boolean
   /** Called if the consumer stops waiting for a held request. */
   readonly onAbandoned?: () => void
 }

@@ -40,7 +40,7 @@ export class Supply {
   /** The number of records that make a large batch for this consumer. */
   get burst(): number {
     const isFast = this.#peak >= BACKLOG.max
-    const count = isFast ? (this.#peak * BURST.ms) / 1000 : BURST.ms / this.#ledger.fastestMs
+    const count = isFast ? (this.#peak * BURST.ms) / 1000 : BURST.ms / this.#ledger.seen.fastestMs
     return Math.round(Math.min(Math.max(count, 3 * this.#peak, BURST.min), isFast ? BURST.max : BURST.usual))
   }
 
@@ -57,7 +57,8 @@ export class Supply {
 
   /** Ends the first run. A consumer that only seemed to starve, because it is slow, has finished no large batch. */
   learn(partitions: number): void {
-    const { largestBatch, finishedCount, passed, filters } = this.#ledger
+    const { passed, filters } = this.#ledger
+    const { largestBatch, finishedCount } = this.#ledger.seen
     const forBatches = Math.min(this.needed, (partitions + 1) * largestBatch)
     const forFilter = BACKLOG.min * (filters ? 1 + passed.length / finishedCount : 1)
     this.#learned = Math.max(forBatches, Math.min(Math.round(forFilter), BACKLOG.max))
@@ -66,7 +67,8 @@ export class Supply {
 
   /** Returns the number of records to write now. */
   due(nowMs: Millis, fetchedAt: Millis): number {
-    const { filters, fastestMs, finishedCount } = this.#ledger
+    const { filters } = this.#ledger
+    const { fastestMs, finishedCount } = this.#ledger.seen
     if (nowMs - this.#fedAt < (filters ? FEED_MS.filtered : FEED_MS.usual)) return 0
     const idleMs = nowMs - this.#activeAt
     const isStarved = idleMs > Math.max(STARVATION.after * this.#timeoutMs, finishedCount > 0 ? 2 * fastestMs : 0)

@@ -96,7 +96,9 @@ export class Trial {
     this.watch = new ClientWatch(plan.group, { name: plan.topic, id: target.inside.topic(plan.topic)!.id })
     this.ledger = new Ledger(plan.scenarios[0]!)
     this.supply = new Supply(this.ledger, plan.timeoutMs)
-    this.relays = plan.relayed.map(dependency => new Relay(dependency))
+    this.relays = plan.relayed.map(
+      each => new Relay(each, (status, request) => this.ledger.onErrorStatus(status, request)),
+    )
     this.instances = new Instances(plan, target, this.watch, this.relays)
     this.examiner = new Examiner(plan, target, this.ledger, this.supply)
     this.#recordAt = workloadOf(plan)
@@ -156,11 +158,11 @@ export class Trial {
     this.isFeeding = false
     const startedAt = now()
     // A consumer with its own durable queue may poll it only now and then, so wait longer for it.
-    const graceMs = Math.max(plan.graceMs, 3 * ledger.fastestMs, this.savesRecords ? plan.timeoutMs / 2 : 0)
+    const graceMs = Math.max(plan.graceMs, 3 * ledger.seen.fastestMs, this.savesRecords ? plan.timeoutMs / 2 : 0)
     const isQuiet = () =>
       this.examiner.readAt - Math.max(this.examiner.reportedAt, startedAt) > (isDone() ? QUIET_MS : graceMs)
-    for (let count = -1; count < ledger.finishedCount; ) {
-      count = ledger.finishedCount
+    for (let count = -1; count < ledger.seen.finishedCount; ) {
+      count = ledger.seen.finishedCount
       if (await this.until('the last records', isQuiet, { timeoutMs: plan.timeoutMs + graceMs })) break
     }
   }
@@ -187,17 +189,20 @@ export class Trial {
    * Waits until each record in `backlog` is finished or no longer `isAwaited`, and one more record is finished. Throws
    * Interrupted if the consumer stops making progress.
    */
-  async recover(backlog = this.ledger.backlog, isAwaited = (entry: Entry) => this.#isAwaited(entry)): Promise<void> {
+  async recover(
+    backlog: readonly Entry[] = this.ledger.backlog,
+    isAwaited = (entry: Entry) => this.#isAwaited(entry),
+  ): Promise<void> {
     const { ledger } = this
-    const { finishedCount } = ledger
+    const { finishedCount } = ledger.seen
     let awaited = backlog
     // The commit of an awaited record is progress too.
     const weigh = () => awaited.length + awaited.filter(entry => entry.passed === undefined).length
-    while (awaited.length > 0 || ledger.finishedCount === finishedCount) {
-      const [count, before] = [weigh(), ledger.finishedCount]
+    while (awaited.length > 0 || ledger.seen.finishedCount === finishedCount) {
+      const [count, before] = [weigh(), ledger.seen.finishedCount]
       const hasProgressed = await this.until('the consumer to catch up', () => {
         awaited = awaited.filter(entry => ledger.open.has(entry) && isAwaited(entry))
-        return count === 0 ? ledger.finishedCount > before : weigh() < count
+        return count === 0 ? ledger.seen.finishedCount > before : weigh() < count
       })
       if (!hasProgressed) throw this.#stall()
     }
@@ -223,9 +228,8 @@ export class Trial {
   /** Makes requests to a sink fail or wait, until `removeFaults` or the next restart. */
   addFault(sink: Sink, options: SinkFaultOptions, cause?: string, kind?: FaultKind): SinkFault {
     const { ledger } = this
-    kind ??= options.holdMs !== undefined ? 'hold' : options.isOutage ? 'outage' : 'error'
-    ledger.onFault(cause ?? `a ${kind === 'hold' ? 'slow' : 'failed'} request to ${sink.name}`, now(), kind)
-    ledger.lastingFault = kind
+    kind ??= kindOf(options)
+    ledger.onLastingFault(cause ?? `a ${kind === 'hold' ? 'slow' : 'failed'} request to ${sink.name}`, now(), kind)
     this.#faults.push(sink.fault({ ...options, onAbandoned: () => ledger.onAbandoned() }))
     return this.#faults.at(-1)!
   }
@@ -240,7 +244,7 @@ export class Trial {
   }
 
   removeFaults(): void {
-    this.ledger.lastingFault = null
+    this.ledger.onFaultsRemoved()
     for (const fault of this.#faults.splice(0)) fault.remove()
   }
 
@@ -296,8 +300,8 @@ export class Trial {
   #springTrap(early: number): void {
     const { ledger } = this
     // A record without a result may be filtered, unless the run without faults has shown that there is no filter.
-    const hasNoFilter = this.plan.done !== undefined || (ledger.firstFaultAt < Infinity && !ledger.filters)
-    const isSuspect = early > 0 && (hasNoFilter || ledger.hasFinishedLate)
+    const hasNoFilter = this.plan.done !== undefined || (ledger.seen.firstFaultAt < Infinity && !ledger.filters)
+    const isSuspect = early > 0 && (hasNoFilter || ledger.seen.hasFinishedLate)
     if (!isSuspect || !this.isTrapSet || this.#earlyCrashes >= EARLY_CRASHES_MAX) return
     this.#earlyCrashes++
     this.isTrapSet = false
@@ -319,7 +323,7 @@ export class Trial {
     if (failure !== null) throw failure
     const { examiner, ledger, watch } = this
     if (examiner.isPollDue(watch.fetched.size === 0)) this.#springTrap(await examiner.examine())
-    if (ledger.finishedCount === 0 && this.startedAt > 0) examiner.expectKeys(this.startedAt)
+    if (ledger.seen.finishedCount === 0 && this.startedAt > 0) examiner.expectKeys(this.startedAt)
     if (this.isSupervising) await this.#supervise()
     await this.#feed()
   }
@@ -327,7 +331,7 @@ export class Trial {
   async #feed(): Promise<void> {
     const { supply, ledger, watch } = this
     const { needed } = supply
-    const isHit = ledger.lastingFault !== null && this.#faults.some(({ hits }) => hits > 0)
+    const isHit = ledger.seen.lastingFault !== null && this.#faults.some(({ hits }) => hits > 0)
     if (watch.fetched.size === 0 || !this.isFeeding || isHit) supply.excuse(now())
     const count = this.isFeeding ? supply.due(now(), watch.fetchedAt) : 0
     // The time for which the consumer has starved is not its commit interval.
@@ -348,10 +352,11 @@ export class Trial {
       this.plan.topic,
       work.map(({ record }) => record),
     )
-    const entries = work.map(({ key, record, isCopy }, index) => ({
+    const entries = work.map(({ key, record, isCopy, keepsNumericIds = false }, index) => ({
       key,
       record,
       isCopy,
+      keepsNumericIds,
       isProbe,
       writtenAt,
       ...positions[index]!,
@@ -371,8 +376,8 @@ export class Trial {
       const others = watch.topics.size > 0 ? `. It has fetched ${listed([...watch.topics])}` : ''
       throw new NotShown(`${exit} before it began to consume ${shown(this.plan.topic)}${others}`)
     }
-    const count = ledger.finishedCount === this.#exits.finishedCount ? this.#exits.count + 1 : 1
-    this.#exits = { count, finishedCount: ledger.finishedCount }
+    const count = ledger.seen.finishedCount === this.#exits.finishedCount ? this.#exits.count + 1 : 1
+    this.#exits = { count, finishedCount: ledger.seen.finishedCount }
     if (count > EXITS_MAX) throw new Interrupted(`${exit}, ${count} times in a row`, true)
     if (instances.running.length > 0) {
       if (ledger.scenario !== 'rebalance')
@@ -393,4 +398,10 @@ export class Trial {
     this.watch.fetched.clear()
     await this.instances.launch()
   }
+}
+
+function kindOf({ holdMs, isOutage, isStatus }: SinkFaultOptions): FaultKind {
+  if (holdMs !== undefined) return 'hold'
+  if (isStatus) return isOutage ? 'statusOutage' : 'status'
+  return isOutage ? 'outage' : 'error'
 }

@@ -7,7 +7,8 @@ import { counted } from '../../runtime/text.js'
 import { chance } from './check-plan.js'
 import { Missed } from './check-target.js'
 import { within } from './first-run.js'
-import { outputSink, type Sink, type SinkFault, type SinkFaultOptions } from './sink.js'
+import { Relay } from './relay.js'
+import { outputSink, type Sink, type SinkFaultOptions } from './sink.js'
 import { BACKLOG } from './supply.js'
 import type { Trial } from './trial.js'
 
@@ -37,7 +38,12 @@ export function stepsOf({ plan, untried }: Trial, length: number, kind: keyof ty
  * Lets the consumer run out of work, adds a fault, writes `count` records, and waits until the fault has hit. So
  * `options.skip` counts from the first request for those records. Throws Missed if no request arrives.
  */
-export async function strikeWork(trial: Trial, sink: Sink, options: SinkFaultOptions, count = 1): Promise<SinkFault> {
+export async function strikeWork(trial: Trial, sink: Sink, options: SinkFaultOptions, count = 1): Promise<void> {
+  if (await tryToStrike(trial, sink, options, count)) return
+  throw new Missed(`${within(trial)}, the work sent no request to ${sink.name}`)
+}
+
+async function tryToStrike(trial: Trial, sink: Sink, options: SinkFaultOptions, count = 1): Promise<boolean> {
   const { ledger } = trial
   trial.isFeeding = false
   const drainMs = Math.min(DRAIN_MS.base + DRAIN_MS.perStep * sink.steps, DRAIN_MS.max)
@@ -48,9 +54,12 @@ export async function strikeWork(trial: Trial, sink: Sink, options: SinkFaultOpt
   // The consumer may filter these records, or wait for a batch. Then it needs more.
   await trial.until('work', () => fault.hits > 0, { timeoutMs: 200 * (2 + (options.skip ?? 0)) })
   trial.isFeeding = true
-  if (await trial.until('work', () => fault.hits > 0)) return fault
-  trial.removeFaults()
-  throw new Missed(`${within(trial)}, the work sent no request to ${sink.name}`)
+
+  // A consumer may use HTTP/1 only to open a WebSocket, or to get a token. Its records then pass a 503 by.
+  const enough = ledger.seen.finishedCount + (options.isStatus ? Math.max(BACKLOG.max, trial.supply.needed) : Infinity)
+  await trial.until('work', () => fault.hits > 0 || ledger.seen.finishedCount > enough)
+  if (fault.hits === 0) trial.removeFaults()
+  return fault.hits > 0
 }
 
 function expectUse({ relays }: Trial): void {
@@ -82,50 +91,84 @@ export async function holdWork(trial: Trial): Promise<string> {
   return `held a request to ${namesOf(sinks)} for up to ${Math.round(timeoutMs / 1000)} s, and then killed the consumer`
 }
 
-/** Fails single requests. Then it fails all requests to each dependency for a while, to outlast quick retries. */
+/** Makes the work fail in each way that a sink offers: by refused writes, cut connections, and HTTP status 503. */
 export async function failWork(trial: Trial): Promise<string> {
-  const { relays, watch, instances, plan, ledger } = trial
   const notes: string[] = []
   for (const sink of trial.sinks) {
-    const isRelay = relays.some(relay => relay === sink)
-    // After a pause, a connection pool may send one more request, to test the connection.
-    const steps = stepsOf(trial, sink.steps + Number(isRelay), 'errors')
-    let hasStopped = false
-    for (const skip of steps) {
-      await strikeWork(trial, sink, { skip })
-      hasStopped = await outlastError(trial, sink)
+    if (sink instanceof Relay) {
+      notes.push(...(await cutRequests(trial, sink)), ...(await refuseRequests(trial, sink)))
+      continue
     }
-    notes.push(
-      isRelay ? `cut ${counted(steps.length, 'connection')} to ${sink.name}` : `refused a write to ${sink.name}`,
-    )
-    // A share group itself gives up on a record after a few deliveries.
-    const skipsOutage = watch.isShareGroup || hasStopped
-    if (isRelay && skipsOutage) trial.untried.add(`an outage of ${sink.name}.`)
-    if (!isRelay || skipsOutage) continue
-
-    const { deadLetterCount } = ledger
-    const running = [...instances.running]
-    await strikeWork(trial, sink, { isOutage: true })
-    const hasExited = () => running.some(({ outcome }) => outcome !== null)
-    const hasGivenUp = () => hasExited() || ledger.deadLetterCount > deadLetterCount + DEAD_LETTERS_MAX
-    const isCutShort = await trial.until('an outage', hasGivenUp, { timeoutMs: plan.outageMs })
-    // A consumer with an exponential backoff may now wait for as long again.
-    await outlastError(trial, sink, plan.outageMs)
-    const seconds = `${plan.outageMs / 1000} s`
-    notes.push(isCutShort ? 'then all until the consumer gave up' : `then all for ${seconds}`)
-    if (!isCutShort) trial.untried.add(`an outage of more than ${seconds}. If the retries can end, raise --outage.`)
-    if (ledger.deadLetterCount > deadLetterCount && (await refuseDeadLetter(trial, sink)))
-      notes.push('refused a dead letter')
+    await strikeWork(trial, sink, {})
+    await outlastError(trial, sink)
+    notes.push(`refused a write to ${sink.name}`)
   }
   expectUse(trial)
   return notes.join(', ')
 }
 
+async function cutRequests(trial: Trial, relay: Relay): Promise<string[]> {
+  // After a pause, a connection pool may send one more request, to test the connection.
+  const steps = stepsOf(trial, relay.steps + 1, 'errors')
+  let hasStopped = false
+  for (const skip of steps) {
+    await strikeWork(trial, relay, { skip })
+    hasStopped = await outlastError(trial, relay)
+  }
+  const outage = await causeOutage(trial, relay, { isOutage: true }, hasStopped)
+  return [`cut ${counted(steps.length, 'connection')} to ${relay.name}`, ...outage]
+}
+
+/** Answers requests with 503. Most HTTP clients throw if a connection is cut, but return such a response as usual. */
+async function refuseRequests(trial: Trial, relay: Relay): Promise<string[]> {
+  let [count, hasStopped] = [0, false]
+  for (const skip of relay.httpRequests > 0 ? stepsOf(trial, relay.httpSteps, 'errors') : []) {
+    if (!(await tryToStrike(trial, relay, { skip, isStatus: true }))) break
+    count++
+    hasStopped = await outlastError(trial, relay)
+  }
+  if (count === 0) {
+    trial.untried.add(`error responses from ${relay.name}. The relay can send them only in HTTP/1 without TLS.`)
+    return []
+  }
+  const outage = await causeOutage(trial, relay, { isOutage: true, isStatus: true }, hasStopped)
+  return [`answered ${counted(count, 'request')} with 503`, ...outage]
+}
+
+/** Fails all requests for a while, to outlast quick retries. `hasStopped` says that one error stops the consumer. */
+async function causeOutage(
+  trial: Trial,
+  relay: Relay,
+  outage: SinkFaultOptions,
+  hasStopped: boolean,
+): Promise<string[]> {
+  const { watch, instances, plan, ledger } = trial
+  const { deadLetterCount } = ledger.seen
+  const running = [...instances.running]
+  // A share group itself gives up on a record after a few deliveries.
+  if (watch.isShareGroup || hasStopped || !(await tryToStrike(trial, relay, outage))) {
+    trial.untried.add(`an outage of ${relay.name}${outage.isStatus ? ' with status 503' : ''}.`)
+    return []
+  }
+
+  const hasExited = () => running.some(({ outcome }) => outcome !== null)
+  const hasGivenUp = () => hasExited() || ledger.seen.deadLetterCount > deadLetterCount + DEAD_LETTERS_MAX
+  const isCutShort = await trial.until('an outage', hasGivenUp, { timeoutMs: plan.outageMs })
+  // A consumer with an exponential backoff may now wait for as long again.
+  await outlastError(trial, relay, plan.outageMs)
+  const seconds = `${plan.outageMs / 1000} s`
+  if (!isCutShort) trial.untried.add(`an outage of more than ${seconds}. If the retries can end, raise --outage.`)
+
+  const hasRefused = ledger.seen.deadLetterCount > deadLetterCount && (await refuseDeadLetter(trial, relay, outage))
+  const note = isCutShort ? 'then all until the consumer gave up' : `then all for ${seconds}`
+  return hasRefused ? [note, 'refused a dead letter'] : [note]
+}
+
 /** Repeats the outage of `sink`, and refuses the dead letter that follows. Returns whether there was one. */
-async function refuseDeadLetter(trial: Trial, sink: Sink): Promise<boolean> {
+async function refuseDeadLetter(trial: Trial, sink: Sink, outage: SinkFaultOptions): Promise<boolean> {
   const { plan, target } = trial
   const topics = plan.deadLetters!.map(topic => outputSink(topic, target))
-  trial.addFault(sink, { isOutage: true })
+  trial.addFault(sink, outage)
   const refusals = topics.map(topic => trial.addFault(topic, {}, 'a refused dead letter', 'deadLetter'))
   const hasHit = await trial.until('an outage', () => refusals.some(({ hits }) => hits > 0), {
     timeoutMs: plan.outageMs,
@@ -141,10 +184,12 @@ async function refuseDeadLetter(trial: Trial, sink: Sink): Promise<boolean> {
 async function outlastError(trial: Trial, sink: Sink, backoffMs: Millis = 0): Promise<boolean> {
   const { ledger, watch } = trial
   trial.removeFaults()
-  const { backlog, finishedCount } = ledger
+  const { backlog } = ledger
+  const { finishedCount } = ledger.seen
   // The supply has stopped if the consumer has committed many records without a result.
   if (ledger.waiting.length >= BACKLOG.max) await trial.write(BACKLOG.min)
-  const hasRecovered = () => ledger.finishedCount > finishedCount && !backlog.some(entry => ledger.isInBacklog(entry))
+  const hasRecovered = () =>
+    ledger.seen.finishedCount > finishedCount && !backlog.some(entry => ledger.isInBacklog(entry))
   const patienceMs = RETRY_MS_MAX + backoffMs + trial.examiner.commitIntervalMs
   let [left, changedAt] = [backlog.length, now()]
   const isOver = (): boolean => {

@@ -6,14 +6,15 @@ import { PITFALLS } from './pitfalls.js'
 import { Project } from './project.js'
 import { checkService, PAIRS } from './services.js'
 import { SITUATIONS, type Situation } from './situations.js'
+import { checkStatusCase, STATUS_CASES } from './statuses.js'
 import { installTools } from './tools.js'
 import { CASES, expectVerdict } from './verdicts.js'
 
 type Job = [name: string, body: Situation]
 
 const FLAGS = {
-  long: toggle('all verdicts and services, including Go and Java; --match also selects from all'),
-  runs: number('how often each program of `verdicts` and `services` is checked', 1),
+  long: toggle('all verdicts, statuses and services, including Go and Java; --match also selects from all'),
+  runs: number('how often each program of `verdicts`, `statuses` and `services` is checked', 1),
   jobs: number('checks that run at the same time', 6),
   match: MATCH,
 }
@@ -30,10 +31,14 @@ function selectJobs({ flags, parts }: Selection<typeof FLAGS>): Job[] {
     [`${pair.file} ${pair.fix} passes`, (create, databases) => checkService(create(), databases, pair, pair.fix)],
     [`${pair.file} ${pair.bug} fails`, (create, databases) => checkService(create(), databases, pair, pair.bug)],
   ])
+  const statuses = STATUS_CASES.filter(({ isShort }) => wantsAll || isShort).map(
+    (one): Job => [one.name, create => checkStatusCase(create(), one)],
+  )
   const repeat = (jobs: Job[]) => Array.from({ length: flags.runs }, () => jobs).flat()
   const byPart: Record<string, Job[]> = {
     services: repeat(services),
     verdicts: repeat(verdicts),
+    statuses: repeat(statuses),
     pitfalls: Object.entries(PITFALLS),
     situations: Object.entries(SITUATIONS),
   }
@@ -47,6 +52,7 @@ export const suite = defineSuite({
   parts: {
     services: 'services without test code fail with a bug, and pass with the fix that the first advice names',
     verdicts: 'each consumer gets the right verdict and fix',
+    statuses: 'consumers of an HTTP API fail if they ignore an error status, and pass otherwise',
     pitfalls: 'programs and mistakes that can mislead the check',
     situations: 'unusual consumers and setups',
   },

@@ -54,7 +54,7 @@ export const PITFALLS: Readonly<Record<string, Situation>> = {
   async 'a swallowed database error is a loss'(create, databases) {
     const project = create()
     const command = project.commandOf('errors.mjs swallow')
-    const flags = [...WITH_DATABASE, '--scenario', 'work-error']
+    const flags = [...WITH_DATABASE, '--scenario', 'work-error', '--outage', '1s', '--grace', '1s']
     const { counts, advice, text } = await databases.use(env => project.check(command, flags, env))
     assert.ok(counts.lost > 0, text)
     assert.match(advice[0] ?? '', /error/, text)
@@ -122,6 +122,14 @@ export const PITFALLS: Readonly<Record<string, Situation>> = {
     assert.equal(report.verdict, 'not shown', report.text)
     assert.match(report.text, /never used the address in API/)
     assert.doesNotMatch(JSON.stringify(report), /secret/)
+  },
+
+  async 'an unused dependency is not shown, even if no scenario needs it'(create) {
+    const project = create()
+    const env = { DB: `postgresql://localhost/billing?port=${await freePort()}` }
+    const report = await project.check(project.commandOf('kafkajs.mjs default'), `${QUICK} --dependency DB`, env)
+    assert.equal(report.verdict, 'not shown', report.text)
+    assert.match(report.text, /never used the address in DB/)
   },
 
   async 'three members in one process pass a rebalance'(create) {

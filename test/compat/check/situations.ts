@@ -173,5 +173,7 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
     assert.equal(report.verdict, 'pass', report.text)
     assert.match(report.text, /restarted 3 brokers/)
     assert.ok(report.findings.some(({ kind, scenario }) => kind === 'repeated' && scenario === 'work-crash'))
+    assert.match(report.text, /PASS: .* \d+ repeated/)
+    assert.doesNotMatch(report.text, /finished again/)
   },
 }

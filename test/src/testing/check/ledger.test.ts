@@ -42,7 +42,7 @@ test('a repeat is reported once, with the last commit before the fault', () => {
   assert.deepEqual(ledger.findings, [
     { kind: 'repeated', scenario: 'work-crash', key: 'b', partition: 0, offset: 1, cause },
   ])
-  assert.deepEqual([ledger.finishedCount, ledger.strangeLine], [2, 'unknown'])
+  assert.deepEqual([ledger.seen.finishedCount, ledger.seen.strangeLine], [2, 'unknown'])
 })
 
 test('order matters only within a key, and a replay does not change it', () => {
@@ -59,20 +59,20 @@ test('order matters only within a key, and a replay does not change it', () => {
 test('with unique keys, overtaking is only noted', () => {
   const ledger = ledgerOf('ab')
   ledger.finish('b', 1)
-  assert.equal(ledger.overtaking, null, 'the older record may be filtered')
+  assert.equal(ledger.seen.overtaking, null, 'the older record may be filtered')
   ledger.finish('a', 2)
-  assert.deepEqual([ledger.findings, ledger.overtaking], [[], 'offset 1 of partition 0 before offset 0'])
+  assert.deepEqual([ledger.findings, ledger.seen.overtaking], [[], 'offset 1 of partition 0 before offset 0'])
 })
 
 test('a consumer that resumes behind an unfinished record has skipped it, unless it had no commit', () => {
   const ledger = ledgerOf('abc')
   ledger.resume(0, 0, 0)
-  assert.deepEqual([ledger.hasSkipped, ledger.startsAtEnd], [false, false])
+  assert.deepEqual([ledger.seen.hasSkipped, ledger.seen.startsAtEnd], [false, false])
   ledger.resume(0, 1, 0)
-  assert.deepEqual([ledger.hasSkipped, ledger.startsAtEnd, keysOf([...ledger.open])], [false, true, 'bc'])
+  assert.deepEqual([ledger.seen.hasSkipped, ledger.seen.startsAtEnd, keysOf([...ledger.open])], [false, true, 'bc'])
   ledger.commit(upTo(1), TIME)
   ledger.resume(0, 2, 0)
-  assert.deepEqual([ledger.hasSkipped, keysOf(ledger.backlog), keysOf([...ledger.open])], [true, 'c', 'bc'])
+  assert.deepEqual([ledger.seen.hasSkipped, keysOf(ledger.backlog), keysOf([...ledger.open])], [true, 'c', 'bc'])
 })
 
 test('a record that was in work during a crash, and then only committed, was dropped', () => {
@@ -88,7 +88,7 @@ test('a record in a retry topic is finished, and may be finished once more', () 
   ledger.handOver('a')
   ledger.handOver('a')
   ledger.finish('a', 1)
-  assert.deepEqual([ledger.open.size, ledger.finishedCount, ledger.counts.repeated], [0, 1, 0])
+  assert.deepEqual([ledger.open.size, ledger.seen.finishedCount, ledger.counts.repeated], [0, 1, 0])
   ledger.finish('a', 2)
   assert.equal(ledger.counts.repeated, 1)
 })
@@ -98,10 +98,7 @@ test('findings beyond the first thousand are counted, and still fail their scena
   const [entry] = ledger.open
   for (let count = 0; count < 1000; count++) ledger.report('lost', entry!, '')
   ledger.report('lost', entry!, '', 'sigterm')
-  assert.deepEqual(
-    [ledger.findings.length, ledger.counts.lost, ledger.kinds.get('sigterm')],
-    [1000, 1001, new Set(['lost'])],
-  )
+  assert.deepEqual([ledger.findings.length, ledger.counts.lost, ledger.hasFound('lost', 'sigterm')], [1000, 1001, true])
 })
 
 test('a committed record without a result suggests a filter, until such a record is finished', () => {
@@ -119,7 +116,7 @@ test('a result in the transaction of its commit is not late', () => {
   const ledger = ledgerOf('a')
   assert.deepEqual(ledger.commit(upTo(1), { ...TIME, inTransaction: new Set(ledger.open) }), [])
   ledger.finish('a', 1)
-  assert.equal(ledger.hasFinishedLate, false)
+  assert.equal(ledger.seen.hasFinishedLate, false)
 })
 
 test('if each record gives two results without faults, one is too few, and three are too many', () => {
@@ -129,4 +126,10 @@ test('if each record gives two results without faults, one is too few, and three
   ledger.learn()
   for (const line of 'cddd') ledger.finish(line, 2)
   assert.deepEqual({ open: keysOf([...ledger.open]), repeated: keysOf(ledger.findings) }, { open: 'c', repeated: 'd' })
+})
+
+test('an error status belongs to the records that its request names', () => {
+  const ledger = ledgerOf('abc')
+  ledger.onErrorStatus(500, 'POST /charges/a HTTP/1.1\r\n\r\n{"ids":["c","b~1"]}')
+  assert.equal(keysOf([...ledger.open].filter(({ errorStatus }) => errorStatus === 500)), 'ac')
 })
