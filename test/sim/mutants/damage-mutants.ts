@@ -88,6 +88,7 @@ export const DAMAGE_MUTANTS: readonly Mutant[] = [
   {
     ...DAMAGE,
     name: 'serves no batch behind a bad sector',
+    seed: 2,
     nodes: 1,
     file: 'storage/segment/segment.js',
     find: 'this.damage.find(one => one.toOffset > offset && !one.isServed)',
