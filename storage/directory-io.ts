@@ -81,6 +81,12 @@ export interface DirectoryIo {
    * `path` and may read its files. If the job fails, no later operation runs.
    */
   runInOrder(folder: string, job: (calls: FileCalls, path: string) => FileSteps<void>): void
+  /**
+   * Calls `write`, which replaces or syncs files of the log directory itself, such as checkpoints. Normally all later
+   * operations of all logs wait for such a change. Here, only those of `folder` wait, and the creation and renaming of
+   * folders. Every such change while clients are served must use this method, which `test/tidy.test.ts` checks.
+   */
+  holdUpOnly(folder: string, write: () => void): void
   /** Runs a job outside the write queue. It delays no other operation, and its failure does not stop the queue. */
   runInBackground<T>(job: (calls: FileCalls) => FileSteps<T>): Promise<T>
 
@@ -133,6 +139,7 @@ export function inlineIo(disk: Disk): DirectoryIo {
     whenAllWritten: () => done,
     whenRoom: () => done,
     runInOrder: (folder, job) => runJobNow(disk, calls => job(calls, folder)),
+    holdUpOnly: (_, write) => write(),
     runInBackground: async job => runJobNow(disk, job),
     withoutWaiting: read => read(),
     read: async read => read(),

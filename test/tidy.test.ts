@@ -363,6 +363,51 @@ test('the world is touched only through ports', () => {
   )
 })
 
+/** Calls that return only when a change is durable, or make the later writes of a queued directory wait for that. */
+const BLOCKING_SYNC =
+  /\.(replaceFile|syncDirectory|freeName|checkpointLogStarts|write(RecoveryPoints|LogStarts|CleanerOffset))\(|\b(environment\.checkpointRecoveryPoints|cleanerOffsets\.\w*(lower|write|removeAll)|directory\.checkpoint)\(/
+/** A sync in a log's own folder holds up only that log. */
+const OF_ONE_LOG = /holdUpOnly|\.(replaceFile|syncDirectory)\([\w.#]*(pathOf\(|place\.path\))/
+/** How many other blocking syncs each file has. */
+const BLOCKING_SYNCS: Readonly<Record<string, number>> = {
+  // Only at the start and at the shutdown. Two calls of log-directory.ts are callbacks, whose callers are checked.
+  'storage/durable-directory.ts': 1,
+  'storage/meta-properties.ts': 2,
+  'storage/directory/clean-shutdown.ts': 2,
+  'storage/directory/log-directory.ts': 4,
+  'storage/log/record/load-check.ts': 1,
+  'src/replication/replica-updater.ts': 1,
+  'src/raft/repair/folder-check.ts': 2,
+  // Parts of the calls whose callers are checked.
+  'storage/checkpoints/checkpoint-file.ts': 2,
+  'storage/directory/directory-checkpoints.ts': 2,
+  // Jobs, which run on a thread.
+  'storage/file-job.ts': 1,
+  'storage/set-aside/write-entry.ts': 3,
+  // In the folder of the metadata log, which has its own queue.
+  'src/metadata/snapshot-file.ts': 1,
+  'src/raft/driver.ts': 3,
+  'src/raft/history/history-files.ts': 2,
+  'src/raft/snapshots/snapshot-receiver.ts': 1,
+}
+
+test('no sync holds up all logs of a directory while clients are served', () => {
+  const found: Record<string, number> = {}
+  for (const { path, text } of layers) {
+    if (/^(storage\/(system|queue)|src\/(cli|tools|testing|metadata\/format))\//.test(path)) continue
+    const lines = codeOf(text).split('\n')
+    const isBlocking = (line: string, index: number): boolean =>
+      BLOCKING_SYNC.test(line) && !OF_ONE_LOG.test(line) && !/holdUpOnly.*\{$/.test(lines[index - 1] ?? '')
+    const count = lines.filter(isBlocking).length
+    if (count > 0) found[path] = count
+  }
+  const paths = Object.keys({ ...found, ...BLOCKING_SYNCS })
+  expectNone(
+    paths.filter(path => found[path] !== BLOCKING_SYNCS[path]).map(path => `${path}: ${found[path] ?? 0}`),
+    'Use the form that ends in Async, or DirectoryIo.holdUpOnly. Otherwise give the reason in BLOCKING_SYNCS.',
+  )
+})
+
 test('embedded brokers use no timers and clocks that test libraries replace', () => {
   const embedded = /^(storage|src\/(?!cli\/|main\.ts|runtime\/node\/(real-time|unfakeable-timers)\.ts))/
   const fakeable = /\b(set|clear)(Timeout|Interval|Immediate)\b|\bDate\b|\bperformance\b|\bqueueMicrotask\b|\bhrtime\b/

@@ -283,7 +283,7 @@ export class LogDirectory {
     this.#expectOwnFolder(plain)
     const name = isFuture ? this.#freeName(topic, partition, 'future', options.nowMs) : plain
     const log = this.#guarded(`creating ${name}`, () => {
-      this.#checkpoints.freeName(name, this.#logs)
+      this.#forgetDeleted(name)
       if (this.#disk.exists(`${this.path}/${name}`)) return this.#reopen(name, options)
       return this.#make(`${this.path}/${name}`, options)
     })
@@ -341,16 +341,17 @@ export class LogDirectory {
     const old = this.#logs.get(name)
     if (old !== undefined) this.deleteLog(old, nowMs)
     this.#guarded(`renaming ${log.directoryPath}`, () => {
-      this.#checkpoints.freeName(name, this.#logs)
+      this.#forgetDeleted(name)
       this.#rename(log, name)
     })
     this.#futures.delete(name)
     this.#logs.set(name, log)
   }
 
-  /** Syncs the log directory itself, so that created and renamed log folders survive a crash. Throws LogError. */
-  syncNames(): void {
-    this.#guarded(`syncing ${this.path}`, () => this.#disk.syncDirectory(this.path))
+  /** Syncs the log directory itself, so that the log's folder keeps its new name after a crash. Throws LogError. */
+  syncNameOf({ directoryPath }: PartitionLog): void {
+    const sync = () => this.io.holdUpOnly(directoryPath, () => this.#disk.syncDirectory(this.path))
+    this.#guarded(`syncing ${this.path}`, sync)
   }
 
   /** Bytes appended to all logs since the directory was opened. */
@@ -442,7 +443,8 @@ export class LogDirectory {
 
   /** Records the offset up to which a log is compacted. */
   checkpointCleanerOffset(log: PartitionLog, offset: number): void {
-    const write = () => this.#checkpoints.writeCleanerOffset(this.#logs, log, offset)
+    const write = () =>
+      this.io.holdUpOnly(log.directoryPath, () => this.#checkpoints.writeCleanerOffset(this.#logs, log, offset))
     this.#guarded('writing cleaner offsets', write)
   }
 
@@ -566,6 +568,11 @@ export class LogDirectory {
     if (twin === undefined) return
     const text = `${this.path} cannot store ${name} beside ${twin}, because its file system ignores case`
     throw new LogError('KAFKA_STORAGE_ERROR', `${text}. Delete one of the topics, or move it to another broker.`)
+  }
+
+  /** Removes the checkpoint entries of a deleted log before its name is used again. */
+  #forgetDeleted(name: string): void {
+    this.io.holdUpOnly(`${this.path}/${name}`, () => this.#checkpoints.freeName(name, this.#logs))
   }
 
   /** Opens the log of a folder that exists already. */

@@ -235,7 +235,8 @@ export class LogState {
   noteTruncation(offset: number): void {
     this.#truncations++
     this.rewrites++
-    if (this.hasPlainName) this.environment.cleanerOffsets.lower(this.name, offset)
+    const { io, cleanerOffsets } = this.environment
+    if (this.hasPlainName) io.holdUpOnly(this.place.path, () => cleanerOffsets.lower(this.name, offset))
   }
 
   pathOf(name: string): string {

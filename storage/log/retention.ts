@@ -216,7 +216,9 @@ function removeFirst(state: LogState, count: number, nowMs: number, reason: Reas
   // Checkpoint a tiered log's new start offset before deleting. These segments may never have been uploaded, so
   // restarting with the old start offset would leave a gap in the log.
   const givesUpRecords = count > 0 && state.segments[0]!.baseOffset < state.logStartOffset
-  if (givesUpRecords && state.isTiered && state.hasPlainName) state.environment.checkpointLogStarts()
+  if (givesUpRecords && state.isTiered && state.hasPlainName) {
+    state.environment.io.holdUpOnly(state.place.path, () => state.environment.checkpointLogStarts())
+  }
   const removed = state.spliceSegments(0, count)
   for (const segment of removed) discard(state, segment, nowMs)
   state.snapshots.discard(offset => offset < first, nowMs)

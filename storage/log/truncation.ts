@@ -196,7 +196,10 @@ export function truncateFullyAndStartAt(
 function lowerCheckpoints(state: LogState, syncer: Syncer, offset: number): void {
   syncer.lower(offset)
   state.recoveryPoint = Math.min(state.recoveryPoint, offset)
-  if (state.checkpointedRecoveryPoint > offset) state.environment.checkpointRecoveryPoints()
+  const { environment } = state
+  environment.io.holdUpOnly(state.place.path, () => {
+    if (state.checkpointedRecoveryPoint > offset) environment.checkpointRecoveryPoints()
+  })
   state.noteTruncation(offset)
 }
 

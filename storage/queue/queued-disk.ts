@@ -19,6 +19,10 @@ export class QueuedDisk implements Disk {
   readonly #context: QueueContext
   #space: Space | null = null
   #measuring: Promise<void> | null = null
+  /** True inside `holdUpOnly`. */
+  #sparesOthers = false
+  /** Resolves when the latest change inside `holdUpOnly` is durable; null if none is pending. */
+  #sparing: Promise<void> | null = null
 
   constructor(path: string, context: QueueContext) {
     this.#path = path
@@ -281,11 +285,34 @@ export class QueuedDisk implements Disk {
 
   /**
    * Calls `add` to queue operations that must be durable before any later change. A partition's folder is ordered
-   * anyway. Files in the root folder, such as checkpoints, affect all partitions and so need a barrier.
+   * anyway. Files in the root folder may affect all partitions, so they need a barrier, except inside `holdUpOnly`.
    */
   #durably(folder: FolderState, add: () => void): void {
-    if (folder === this.root) this.#context.queue.barrier(folder.lane, add)
-    else add()
+    const { queue } = this.#context
+    if (folder !== this.root) add()
+    else if (!this.#sparesOthers) queue.barrier(folder.lane, add)
+    else {
+      const sparing = (this.#sparing = queue.afterAll(folder.lane, add))
+      const pass = (): void => {
+        if (this.#sparing === sparing) this.#sparing = null
+      }
+      sparing.then(pass, pass)
+    }
+  }
+
+  /** See `DirectoryIo.holdUpOnly`. */
+  holdUpOnly(path: string, write: () => void): void {
+    this.#sparesOthers = true
+    try {
+      write()
+    } finally {
+      this.#sparesOthers = false
+    }
+    // Wait even if `write` had nothing to do: the pending checkpoint of another log may have had its change already.
+    const sparing = this.#sparing
+    const lane = this.folderAt(path)?.lane
+    if (sparing === null || lane === undefined || lane.isIndependent) return
+    this.#context.queue.add(lane, { kind: 'wait', run: () => sparing })
   }
 
   /* ---- Paths ---- */

@@ -192,6 +192,10 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     this.queue.add(lane, { kind: 'sync', run: () => this.#runJob(calls => job(calls, stored.path)) })
   }
 
+  holdUpOnly(folder: string, write: () => void): void {
+    this.disk.holdUpOnly(folder, write)
+  }
+
   runInBackground<T>(job: (calls: FileCalls) => FileSteps<T>): Promise<T> {
     return this.#background.run(() => this.#runJob(job))
   }

@@ -59,10 +59,10 @@ const done = Promise.resolve()
 
 /**
  * The pending disk operations of one log directory. Each folder has its own FIFO queue, called a lane, and lanes run
- * concurrently. A barrier orders all lanes, for example when a checkpoint must be durable before a log is truncated.
- * Below, each row is a lane, time runs to the right, and the barrier between the bars replaces the checkpoint file:
+ * concurrently. A barrier orders all lanes. It stops every client, so only the start and the shutdown use one.
+ * Below, each row is a lane, time runs to the right, and the barrier between the bars replaces a checkpoint file:
  *
- *   orders-0   append append |          | truncate append
+ *   orders-0   append append |          | append append
  *   orders-1   append        |          | append
  *   root                     | replace  |
  *
@@ -142,12 +142,17 @@ export class WriteQueue {
     this.add(lane, { kind: 'wait', run: () => written })
   }
 
-  /** Queues a barrier. Operations that the `add` callback queues run after all earlier and before all later ones. */
-  barrier(lane: FolderLane, add: () => void): void {
+  /** Makes the operations that `add` queues in `lane` run after those of all lanes. Resolves when they are done. */
+  afterAll(lane: FolderLane, add: () => void): Promise<void> {
     const earlier = this.whenAllWritten()
     this.add(lane, { kind: 'wait', run: () => earlier })
     add()
-    const barrier = this.whenAppended(lane)
+    return this.whenAppended(lane)
+  }
+
+  /** Queues a barrier. Operations that the `add` callback queues run after all earlier and before all later ones. */
+  barrier(lane: FolderLane, add: () => void): void {
+    const barrier = this.afterAll(lane, add)
     this.#barrier = barrier
     lane.barrier = barrier
     const pass = (): void => {

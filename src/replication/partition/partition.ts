@@ -464,7 +464,7 @@ export class Partition {
     this.#setHighWatermark(log.localStartOffset)
     const syncName = (): void => {
       // Sync the rename. Until then, a power failure would restore the old log, which may lack the latest records.
-      directory.syncNames()
+      directory.syncNameOf(log)
       if (log.integrity.isThinned) log.storeIntegrity()
       this.durability.onRenamed()
     }

@@ -16,6 +16,7 @@ import { frozenFileSystem, stoppedProcess } from './frozen.js'
 import { type Case, Report } from './report.js'
 import { rollingPartitions } from './roll.js'
 import { stalledDirectory, stalledOnlyDisk, stalledWithFastFailover } from './stall.js'
+import { slowSyncs } from './syncs.js'
 
 const CASES: readonly Case[] = [
   coldConsumer,
@@ -27,6 +28,7 @@ const CASES: readonly Case[] = [
   stoppedProcess,
   largeBatches,
   rollingPartitions,
+  slowSyncs,
   deadName,
   coldSpeed,
 ]

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { LogDirectory } from '#storage/directory/log-directory.js'
+import type { PartitionLog } from '#storage/log/log.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { StallingDisk } from '../../support/disks/stalling-disk.js'
 import { configOf, put, rig, startMs, topicId } from '../support.js'
@@ -45,3 +47,44 @@ test('the appends of a queued directory do not wait for its periodic checkpoints
   stalling.release()
   await written
 })
+
+const events = { topic: 'events', partition: 0, topicId, config: configOf(), nowMs: startMs }
+
+/** Changes of a log that need a checkpoint first. Each returns the log that must wait for it. */
+const CHANGES: Readonly<Record<string, (directory: LogDirectory, log: PartitionLog) => PartitionLog>> = {
+  'a deletion and a new log of the same name': (directory, log) => {
+    directory.deleteLog(log, startMs)
+    return directory.create(events)
+  },
+  'the end of a move from another directory': directory => {
+    const future = directory.create({ ...events, isFuture: true })
+    directory.promoteFuture(future, startMs)
+    directory.syncNameOf(future)
+    return future
+  },
+  'a truncation': (_, log) => {
+    log.truncateTo(1)
+    return log
+  },
+}
+
+for (const [name, change] of Object.entries(CHANGES)) {
+  test(`after ${name}, that log waits for the checkpoints, and the other logs do not`, async () => {
+    const disk = new SimDisk('posix')
+    const stalling = new StallingDisk(disk)
+    const { directory, log } = rig({}, disk, startMs, 'queued')
+    const other = directory.create({ ...events, topic: 'other' })
+    for (const value of ['a', 'b', 'c']) put(log, [value])
+    await log.sync()
+    await Promise.all([directory.checkpointRecoveryPoints(), directory.checkpointCleanerOffsetAsync(log, 3)])
+    stalling.stall('/data/cleaner-offset')
+
+    const changed = change(directory, log)
+    put(changed, ['d'])
+    put(other, ['a'])
+    await new Promise(resolve => setImmediate(resolve))
+    assert.deepEqual({ changed: changed.isWritten, other: other.isWritten }, { changed: false, other: true })
+    stalling.release()
+    await changed.whenWritten()
+  })
+}

@@ -145,6 +145,20 @@ test('a checkpoint is written after all earlier changes and before all later one
   assert.deepEqual([disk.exists('/data/checkpoint'), stored('b'), io.isWritten('/data')], [true, 'later', true])
 })
 
+test('a checkpoint for one folder also holds up a second folder that relies on it, but no other', async () => {
+  const { io, threads, a, b, metadata, stored } = await stalled()
+  threads.holds = path => path.startsWith('/data/checkpoint')
+  io.holdUpOnly('/data/a', () => io.disk.replaceFile('/data/checkpoint', bytes('x')))
+  for (const file of [a, b]) file.append([bytes('1')])
+  for (const folder of ['/data/b', '/data/metadata']) io.holdUpOnly(folder, () => {})
+  for (const file of [b, metadata]) file.append([bytes('2')])
+  await io.whenWritten('/data/metadata')
+  await new Promise(resolve => setImmediate(resolve))
+  assert.deepEqual({ a: stored('a'), b: stored('b') }, { a: '', b: '1' })
+  await threads.release()
+  assert.deepEqual({ a: stored('a'), b: stored('b') }, { a: '1', b: '12' })
+})
+
 test('stalled partitions use at most four threads, and the metadata log has its own', async () => {
   const { io, threads, metadata, stored } = await stalled()
   threads.holds = path => path.endsWith('/file')

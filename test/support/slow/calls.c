@@ -3,15 +3,25 @@
  * A file in $OTTLA_SLOW_CALLS holds a delay in ms:
  *   fsync   each fsync and fdatasync takes that long, and does nothing else
  *   NAME    each lookup of that name fails after the delay
- * All other names are 127.0.0.1, so no lookup leaves the process. Each delayed call adds a byte to FILE.count. */
+ * All other names are 127.0.0.1, so no lookup leaves the process. Each delayed call adds a byte to FILE.count, and
+ * each delayed sync of the main thread also to main-thread.count. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
+
+static void count(const char *name) {
+  char path[1024];
+  snprintf(path, sizeof path, "%s/%s.count", getenv("OTTLA_SLOW_CALLS"), name);
+  int file = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+  if (file < 0 || write(file, ".", 1) != 1) perror(path);
+  if (file >= 0) close(file);
+}
 
 /* Waits if there is a file with this name. Returns whether there is one. */
 static int delay(const char *name) {
@@ -23,10 +33,7 @@ static int delay(const char *name) {
   if (fscanf(file, "%d", &ms) != 1) ms = 0;
   fclose(file);
 
-  snprintf(path, sizeof path, "%s/%s.count", getenv("OTTLA_SLOW_CALLS"), name);
-  int count = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-  if (count < 0 || write(count, ".", 1) != 1) perror(path);
-  if (count >= 0) close(count);
+  count(name);
 
   struct timespec left = { ms / 1000, ms % 1000 * 1000000L };
   while (nanosleep(&left, &left) != 0) {}
@@ -40,5 +47,11 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
   return name != NULL && delay(name) ? EAI_AGAIN : real("127.0.0.1", service, &numeric, result);
 }
 
-int fsync(int fd) { return delay("fsync") ? 0 : ((int (*)(int))dlsym(RTLD_NEXT, "fsync"))(fd); }
-int fdatasync(int fd) { return delay("fsync") ? 0 : ((int (*)(int))dlsym(RTLD_NEXT, "fdatasync"))(fd); }
+static int delay_sync(void) {
+  if (!delay("fsync")) return 0;
+  if (syscall(SYS_gettid) == getpid()) count("main-thread");
+  return 1;
+}
+
+int fsync(int fd) { return delay_sync() ? 0 : ((int (*)(int))dlsym(RTLD_NEXT, "fsync"))(fd); }
+int fdatasync(int fd) { return delay_sync() ? 0 : ((int (*)(int))dlsym(RTLD_NEXT, "fdatasync"))(fd); }

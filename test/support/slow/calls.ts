@@ -38,7 +38,7 @@ export class SlowCalls {
     this.#set(name, afterMs)
   }
 
-  /** How many syncs (`fsync`) or lookups of a name were delayed so far. */
+  /** How many syncs (`fsync`), syncs of an event loop (`main-thread`) or lookups of a name were delayed so far. */
   delayed(name: string): number {
     return statSync(join(this.#folder, `${name}.count`), { throwIfNoEntry: false })?.size ?? 0
   }
