@@ -14,6 +14,7 @@ import { Partition, type PartitionHost } from './partition/partition.js'
 import type { PartitionConfig } from './partition/partition-config.js'
 import { ignoreLogError } from './replication-error.js'
 import { removalCause } from './set-aside/causes.js'
+import { isFromBeforeWipe, judgeWipedLog } from './set-aside/wiped-logs.js'
 import type { HostedTopic, TopicIndex } from './topic-index.js'
 
 export interface ReplicaUpdaterParts {
@@ -55,6 +56,11 @@ export class ReplicaUpdater {
    * offsets at once, because no writer would raise them again after a crash.
    */
   readonly #released = new Map<LogDirectory, Partition>()
+  /**
+   * Replicas without a leader whose logs are from before a wipe. They do not report their directory, because the
+   * controller would accept it as soon as the partition has a leader.
+   */
+  readonly #fromBeforeWipe = new WeakSet<Partition>()
   /** True while the first metadata after startup is applied. Existing replicas should then have logs on disk. */
   #isFirst = false
   /** The metadata that is being applied. */
@@ -122,7 +128,8 @@ export class ReplicaUpdater {
     }
   }
 
-  #removeReplica(partition: Partition, cause: SetAsideCause | null): void {
+  /** Deletes a replica's log. With a `cause`, its records are set aside first; with 'stray', the whole log is kept. */
+  #removeReplica(partition: Partition, cause: SetAsideCause | 'stray' | null): void {
     const { cluster, deletions, placement, futures, clock, onLeadership } = this.#parts
     const wasLeader = partition.isLeader
     partition.markRemoved()
@@ -134,7 +141,11 @@ export class ReplicaUpdater {
     futures.deleteReplaced(partition)
     for (const { log, directory } of [partition, ...(partition.future === null ? [] : [partition.future])]) {
       if (directory.offline !== null) continue
-      ignoreLogError(() => directory.deleteLog(log, clock.wallTime(), log === partition.log ? cause : null))
+      const ownCause = log === partition.log ? cause : null
+      const nowMs = clock.wallTime()
+      ignoreLogError(() =>
+        ownCause === 'stray' ? directory.markStray(log, nowMs) : directory.deleteLog(log, nowMs, ownCause),
+      )
     }
   }
 
@@ -147,6 +158,7 @@ export class ReplicaUpdater {
   }
 
   #changePartition(topic: HostedTopic, index: number, image: PartitionImage): void {
+    this.#settleWipedLog(topic.hosted[index], image, false)
     const partition = topic.hosted[index]
     if (!image.replicas.includes(this.#parts.host.nodeId)) {
       topic.offline.delete(index)
@@ -157,6 +169,18 @@ export class ReplicaUpdater {
     }
     if (partition === undefined) this.#missing.push({ topic, index, image })
     else this.#changeReplica(partition, image, false)
+  }
+
+  /** Removes a replica and keeps its log as a stray, if the partition has gone on without that log after a wipe. */
+  #settleWipedLog(partition: Partition | undefined, image: PartitionImage, isNew: boolean): void {
+    if (partition === undefined || !this.#fromBeforeWipe.has(partition)) return
+    const verdict = judgeWipedLog(partition, this.#parts.host.nodeId, image, isNew)
+    if (verdict !== 'undecided') this.#fromBeforeWipe.delete(partition)
+    if (verdict !== 'stray') return
+    const advice = `To get its records, see \`ottla set-aside list ${partition.directory.absolutePath}\``
+    const fields = { folder: partition.log.directoryPath }
+    this.#parts.logger.warn(fields, `found a stray log: it is from before the brokers were wiped. ${advice}`)
+    this.#removeReplica(partition, 'stray')
   }
 
   #isPassedOver({ topic, index }: Partition): boolean {
@@ -171,7 +195,7 @@ export class ReplicaUpdater {
     ignoreLogError(() => partition.apply(image))
     if (epoch !== partition.leaderEpoch || isNew) this.#changed.add(partition)
     else deletions.onMoved(partition)
-    if (!isNew) cluster?.expectDirectory(partition, image)
+    if (!isNew && !this.#fromBeforeWipe.has(partition)) cluster?.expectDirectory(partition, image)
     const isOtherLeadership = partition.isLeader && epoch !== partition.leaderEpoch
     if (wasLeader !== partition.isLeader || isOtherLeadership) onLeadership(partition, partition.isLeader)
   }
@@ -179,10 +203,14 @@ export class ReplicaUpdater {
   #addReplica(missing: MissingReplica): void {
     const partition = this.#createReplica(missing)
     if (partition === null) missing.topic.offline.add(missing.index)
+    else if (partition.isRemoved) this.#addReplica(missing)
     else this.#changeReplica(partition, missing.image, true)
   }
 
-  /** Creates a replica and opens or creates its log. Returns null if its log directory is offline. */
+  /**
+   * Creates a replica and opens or creates its log. Returns null if its log directory is offline. The replica is
+   * already removed if its log has turned out to be a stray.
+   */
   #createReplica({ topic, index, image }: MissingReplica): Partition | null {
     const { host, placement, clock, futures, cluster, logger, configOf } = this.#parts
     const config = configOf(topic.name)
@@ -205,6 +233,10 @@ export class ReplicaUpdater {
       topic.hosted[index] = partition
       topic.offline.delete(index)
       placement.count(directory, 1)
+
+      if (isFromBeforeWipe(partition, host.nodeId, this.#step!.image)) this.#fromBeforeWipe.add(partition)
+      this.#settleWipedLog(partition, image, true)
+      if (partition.isRemoved || this.#fromBeforeWipe.has(partition)) return partition
 
       ignoreLogError(() => futures.resumeIn(placement.online(), partition, placement.isAnyOffline))
       // Tell the controller the replica's actual directory if the metadata lists none or a different one.

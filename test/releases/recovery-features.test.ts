@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { reportingFeature, sharePageCache, wasKilled } from '#src/metadata/registration/recovery-features.js'
+import { earlierDirectoriesOf } from '#src/metadata/registration/wipe-features.js'
 
 const registered = (...names: string[]) => ({
   features: names.map(name => ({ name, minSupportedVersion: 0, maxSupportedVersion: 0 })),
@@ -12,4 +13,9 @@ test('stored registrations keep their meaning for unclean recovery', () => {
   assert.ok(wasKilled(stored))
   assert.ok(sharePageCache(stored, { features: [reportingFeature('R9kMNGqiRMeAFOWB2S6ElQ')] }))
   assert.ok(!sharePageCache(registered('ottla.log.ends:'), { features: [reportingFeature(null)] }))
+})
+
+test('stored registrations keep their missing and wiped directories', () => {
+  const stored = registered('ottla.directory.missing:a', 'ottla.killed', 'ottla.directory.wiped:b')
+  assert.deepEqual(earlierDirectoriesOf(stored), { missing: ['a'], wiped: ['b'] })
 })

@@ -129,7 +129,7 @@ export function brokerStopped(
  * also has as many directories as before, they are the same ones. If several ids are new, we cannot tell which is
  * which, so the replicas are UNASSIGNED until the broker reports where they are.
  */
-function findNewDirectoryIds(
+export function findNewDirectoryIds(
   previous: BrokerRegistration | undefined,
   next: BrokerRegistrationRequest,
 ): ReadonlyMap<string, string> {

@@ -5,7 +5,9 @@ import { brokerRecord } from '../../metadata/image-to-records.js'
 import { METADATA_VERSION, metadataAllows } from '../../metadata/metadata-version.js'
 import { supportsCopies } from '../../metadata/registration/copy-feature.js'
 import { KILLED_FEATURE, sharePageCache, wasKilled } from '../../metadata/registration/recovery-features.js'
+import { withEarlierDirectories } from '../../metadata/registration/wipe-features.js'
 import type { Command, CommandResult, ControllerContext } from '../command.js'
+import { findEarlierDirectories } from '../recovery/wipe.js'
 import { olderBrokerProblem } from '../topics/copy-guard.js'
 import { brokerStopped, unregisterRecords } from './broker-changes.js'
 
@@ -40,13 +42,14 @@ export function registerBroker(
 
     const cleanup = isSameProcess ? [] : brokerStopped(context, request, hasAllWrites)
     const epoch = isSameProcess ? existing.epoch : context.nextOffset
+    const features = withEarlierDirectories(request, findEarlierDirectories(image, request))
     const record = brokerRecord(
       {
         id: brokerId,
         epoch,
         incarnationId,
         endpoints: request.listeners,
-        features: isKilled ? [...request.features, KILLED_FEATURE] : request.features,
+        features: isKilled ? [...features, KILLED_FEATURE] : features,
         rack: request.rack,
         fenced: isSameProcess ? existing.fenced : true,
         inControlledShutdown: isSameProcess && existing.inControlledShutdown,

@@ -9,6 +9,7 @@ import { leaderAndIsrChanges } from '../nodes/broker-changes.js'
 import type { Notable } from '../notable-records.js'
 import { sequentialChanges } from '../partitions/partition-changer.js'
 import { isOverdue } from './unclean-recovery.js'
+import { recoverFromWipe } from './wipe.js'
 
 /** Removes the damaged replicas of a fenced broker from the ISRs and ELRs. */
 export function distrustDamaged(
@@ -28,6 +29,10 @@ export function electByLogEnds(
   broker: BrokerRegistration,
   ends: readonly LogEnd[],
 ): { readonly records: readonly MetadataRecord[]; readonly notes: readonly Notable[] } {
+  // The brokers report again when they see their new assignments.
+  const wipe = recoverFromWipe(context)
+  if (wipe !== null) return wipe
+
   const { image, reports, now } = context
   const { change } = sequentialChanges(context)
   const records: MetadataRecord[] = []

@@ -11,11 +11,13 @@ import { procedureScenarios } from './procedures.js'
 import { setAsideScenarios } from './set-aside.js'
 import { type Scenario, Site } from './site.js'
 import { upgradeScenarios } from './upgrades.js'
+import { wipeScenarios } from './wipes.js'
 
 const LOG_LINES_SHOWN = 25
 
 const AREAS: Readonly<Record<string, { about: string; scenarios: readonly Scenario[] }>> = {
   elections: { about: 'leaders after nodes have stopped or lost data', scenarios: electionScenarios },
+  wipes: { about: 'brokers that all come back empty beside a controller', scenarios: wipeScenarios },
   histories: { about: 'nodes and disks with another history', scenarios: historyScenarios },
   addresses: { about: 'nodes whose addresses change', scenarios: addressScenarios },
   files: { about: 'files and directories that are missing, unreadable or replaced', scenarios: fileScenarios },

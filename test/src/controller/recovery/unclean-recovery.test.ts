@@ -14,7 +14,10 @@ import { directoryOf, TestController } from '../support.js'
 
 type Return = 'clean' | 'killed' | 'rebooted' | 'empty disk' | 'directory left out' | 'old copy' | 'new directory id'
 
-/** One partition. Its brokers have stopped in the order of their ids, so the last one was the last leader. */
+/**
+ * One partition. Its brokers have stopped in the order of their ids, so the last one was the last leader. Broker 9 has
+ * no replica and keeps its disk, so that no outage is a wipe.
+ */
 class Outage {
   readonly controller: TestController
   readonly #kafka: readonly number[]
@@ -23,7 +26,7 @@ class Outage {
   constructor({ replicas = [1, 2, 3], minIsr = 2, elr = 1, unclean = false, kafka = [] as number[] } = {}) {
     this.controller = new TestController({ elr })
     this.#kafka = kafka
-    for (const id of replicas) this.start(id, 'killed')
+    for (const id of [...replicas, 9]) this.start(id, 'killed')
     const configs = [
       { name: 'min.insync.replicas', value: String(minIsr) },
       { name: 'unclean.leader.election.enable', value: String(unclean) },
