@@ -108,7 +108,7 @@ export function majorityOf(voterCount: number): number {
   return Math.floor(voterCount / 2) + 1
 }
 
-function parseQuorum(response: Response) {
+export function parseQuorum(response: Response) {
   const partition = checked(checked(response, 'the quorum').topics[0]!.partitions[0]!, 'the quorum')
   const { leaderId: leader, leaderEpoch: epoch, highWatermark, currentVoters, observers } = partition
   const replicas = [currentVoters, observers].flatMap(some =>

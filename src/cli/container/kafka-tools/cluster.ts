@@ -1,20 +1,23 @@
 /** The tools that ask about the cluster as a whole. */
+import { randomBytes } from 'node:crypto'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { apiOf } from '#protocol/messages/index.js'
+import { sortedBy } from '../../../base/lists.js'
 import { poll } from '../../../base/retry.js'
-import { describeQuorum } from '../../../kafka-client/admin/quorum.js'
+import { moving } from '../../../kafka-client/admin/reassignments.js'
 import type { Client, ClusterMetadata } from '../../../kafka-client/client.js'
 import { checked, Failure, usage } from '../../../kafka-client/failure.js'
+import { METADATA_VERSION, metadataVersionName } from '../../../metadata/metadata-version.js'
 import { addressText } from '../../../runtime/host-addresses.js'
 import { now } from '../../../runtime/node/real-time.js'
 import { printable } from '../../../runtime/text.js'
-import { positiveNumber, type Tool, type ToolArguments } from './tool.js'
+import { aligned, positiveNumber, type Tool, type ToolArguments } from './tool.js'
 
 const ENDPOINT_TYPES = { broker: 1, controller: 2 } as const
 const POLL_MS = 250
 const WAIT_SECONDS_MAX = 86_400
-const LABEL_WIDTH = 24
+const SOFTWARE = { clientSoftwareName: 'ottla', clientSoftwareVersion: '1' }
 
 export const kafkaBrokerApiVersions: Tool = {
   options: {},
@@ -35,8 +38,7 @@ export const kafkaBrokerApiVersions: Tool = {
 async function versionsOf(client: Client, broker: ClusterMetadata['brokers'][number]): Promise<string> {
   const title = printable(`${addressText(broker)} (id: ${broker.nodeId} rack: ${broker.rack} isFenced: false)`)
   try {
-    const software = { clientSoftwareName: 'ottla', clientSoftwareVersion: '1' }
-    const { apiKeys } = checked(await client.toBroker(broker.nodeId, ApiVersions, software), title)
+    const { apiKeys } = checked(await client.toBroker(broker.nodeId, ApiVersions, SOFTWARE), title)
     const lines = apiKeys.map(({ apiKey, minVersion, maxVersion }) => {
       const api = apiOf(apiKey)
       const range = minVersion === maxVersion ? minVersion : `${minVersion} to ${maxVersion}`
@@ -59,46 +61,93 @@ async function untilBrokers(client: Client, count: number, deadline: number): Pr
   throw new Failure(`expected ${count} brokers, but the cluster has ${brokers.length}`)
 }
 
-async function clusterIdOf(client: Client, args: ToolArguments): Promise<string> {
-  const endpointType = ENDPOINT_TYPES[args.has('bootstrap-controller') ? 'controller' : 'broker']
-  const response = await client.toAny(DescribeCluster, { includeClusterAuthorizedOperations: false, endpointType })
-  return printable(checked(response, 'the cluster').clusterId)
+/** Describes the brokers, or with --bootstrap-controller the controllers. */
+export async function describeCluster(client: Client, args: ToolArguments) {
+  const request = {
+    includeClusterAuthorizedOperations: false,
+    endpointType: ENDPOINT_TYPES[args.has('bootstrap-controller') ? 'controller' : 'broker'],
+    includeFencedBrokers: args.has('include-fenced-brokers'),
+  }
+  return client.retrying(async () => checked(await client.toAny(DescribeCluster, request), 'the cluster'))
 }
 
 export const kafkaCluster: Tool = {
-  options: { 'bootstrap-controller': 'value' },
+  options: { 'bootstrap-controller': 'value', 'include-fenced-brokers': 'flag' },
   shortNames: { b: 'bootstrap-server', C: 'bootstrap-controller', c: 'command-config', config: 'command-config' },
-  supported: 'cluster-id',
+  supported: 'cluster-id and list-endpoints',
   instead: 'ottla cluster',
   taskOf: args => {
-    args.expectOperands('cluster-id')
-    return { run: async client => [`Cluster ID: ${await clusterIdOf(client, args)}`] }
+    const lists = args.operands[0] === 'list-endpoints'
+    args.expectOperands(lists ? 'list-endpoints' : 'cluster-id')
+    const isController = args.has('bootstrap-controller')
+    if (args.has('include-fenced-brokers') && (isController || !lists)) {
+      throw usage('--include-fenced-brokers needs list-endpoints and --bootstrap-server')
+    }
+    const run = async (client: Client): Promise<string[]> => {
+      const { clusterId, brokers } = await describeCluster(client, args)
+      if (!lists) return [`Cluster ID: ${printable(clusterId)}`]
+      const titles = ['ID', 'HOST', 'PORT', 'RACK', ...(isController ? [] : ['STATE']), 'ENDPOINT_TYPE']
+      const rows = sortedBy(brokers, ({ brokerId }) => brokerId).map(({ brokerId, host, port, rack, isFenced }) => {
+        const kind = isController ? ['controller'] : [isFenced ? 'fenced' : 'unfenced', 'broker']
+        return [brokerId, host, port, String(rack), ...kind]
+      })
+      const rackWidth = brokers.some(({ rack }) => rack !== null) ? 0 : 10
+      return aligned([titles, ...rows], [10, 0, 10, rackWidth, ...(isController ? [] : [10]), 15])
+    }
+    return { run }
   },
 }
 
-export const kafkaMetadataQuorum: Tool = {
-  options: { 'bootstrap-controller': 'value', status: 'flag' },
-  supported: 'describe --status',
-  instead: 'ottla cluster quorum',
+export const kafkaFeatures: Tool = {
+  options: { 'bootstrap-controller': 'value' },
+  supported: 'describe',
+  instead: 'ottla features',
   taskOf: args => {
     args.expectOperands('describe')
-    if (!args.has('status')) throw usage('expected --status')
     const run = async (client: Client): Promise<string[]> => {
-      const { leader, epoch, highWatermark, nodes } = await describeQuorum(client)
-      const voters = nodes.filter(({ role }) => role !== 'observer')
-      const listOf = (some: typeof nodes): string => `[${some.map(({ node }) => `{"id": ${node}}`).join(', ')}]`
-      const status = {
-        ClusterId: await clusterIdOf(client, args),
-        LeaderId: leader,
-        LeaderEpoch: epoch,
-        HighWatermark: highWatermark,
-        MaxFollowerLag: Math.max(...voters.map(({ lag }) => lag ?? highWatermark + 1)),
-        CurrentVoters: listOf(voters),
-        CurrentObservers: listOf(nodes.filter(node => !voters.includes(node))),
-      }
-      return Object.entries(status).map(([label, value]) => `${`${label}:`.padEnd(LABEL_WIDTH)}${value}`)
+      const response = checked(await client.toAny(ApiVersions, SOFTWARE), 'features')
+      const levels = new Map(response.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]))
+      const epoch = response.finalizedFeaturesEpoch < 0 ? '-' : response.finalizedFeaturesEpoch
+      return sortedBy(response.supportedFeatures, ({ name }) => name).map(({ name, minVersion, maxVersion }) => {
+        const [min, max, finalized] = [minVersion, maxVersion, levels.get(name) ?? 0].map(level =>
+          (name === METADATA_VERSION ? (metadataVersionName(level) ?? `UNKNOWN ${level}`) : `${level}`).padEnd(15),
+        )
+        const supported = `SupportedMinVersion: ${min}  SupportedMaxVersion: ${max}`
+        return printable(
+          `Feature: ${name.padEnd(40)}  ${supported}  FinalizedVersionLevel: ${finalized}  Epoch: ${epoch}`,
+        )
+      })
     }
     return { run }
+  },
+}
+
+export const kafkaReassignPartitions: Tool = {
+  options: { 'bootstrap-controller': 'value', list: 'flag' },
+  supported: '--list',
+  instead: 'ottla cluster',
+  taskOf: args => {
+    args.expectOperands()
+    args.action('list')
+    const run = async (client: Client): Promise<string[]> => {
+      const lines = (await moving(client)).map(({ topic, partition, replicas, adding, removing }) => {
+        const lists = Object.entries({ replicas, adding, removing }).filter(([, ids]) => ids.length > 0)
+        return printable(`${topic}-${partition}: ${lists.map(([label, ids]) => `${label}: ${ids}.`).join(' ')}`)
+      })
+      return lines.length === 0 ? ['No partition reassignments found.'] : ['Current partition reassignments:', ...lines]
+    }
+    return { run }
+  },
+}
+
+export const kafkaStorage: Tool = {
+  options: {},
+  supported: 'random-uuid',
+  instead: 'ottla format',
+  taskOf: args => {
+    args.expectOperands('random-uuid')
+    // Like Kafka, avoid a dash at the beginning, with which the id would look like a flag.
+    return randomBytes(16).toString('base64url').replace(/^-/, 'A')
   },
 }
 

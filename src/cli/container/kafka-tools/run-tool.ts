@@ -7,11 +7,23 @@ import { steadily } from '../../../base/back-off.js'
 import { Deadline, Retry } from '../../../base/retry.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { Failure, Status, usage } from '../../../kafka-client/failure.js'
+import { METADATA_VERSION_MAX, metadataVersionName } from '../../../metadata/metadata-version.js'
 import { now } from '../../../runtime/node/real-time.js'
 import { runSession, type SessionOptions } from '../../admin/session.js'
 import { type Stdio, Terminal } from '../../admin/terminal.js'
-import { cub, kafkaBrokerApiVersions, kafkaCluster, kafkaMetadataQuorum } from './cluster.js'
+import { kafkaAcls } from './acls.js'
+import {
+  cub,
+  kafkaBrokerApiVersions,
+  kafkaCluster,
+  kafkaFeatures,
+  kafkaReassignPartitions,
+  kafkaStorage,
+} from './cluster.js'
+import { kafkaConfigs } from './configs.js'
+import { kafkaConsumerGroups } from './groups.js'
 import { kafkaGetOffsets } from './offsets.js'
+import { kafkaMetadataQuorum } from './quorum.js'
 import { type Tool, ToolArguments, type ToolTask } from './tool.js'
 import { kafkaTopics } from './topics.js'
 
@@ -25,20 +37,20 @@ const RETRY_MS = 250
  */
 const SCRIPTS = new Map<string, Tool | string>([
   ['cub', cub],
-  ['kafka-acls', 'ottla acls'],
+  ['kafka-acls', kafkaAcls],
   ['kafka-broker-api-versions', kafkaBrokerApiVersions],
   ['kafka-cluster', kafkaCluster],
-  ['kafka-configs', 'ottla configs'],
+  ['kafka-configs', kafkaConfigs],
   ['kafka-console-consumer', 'ottla consume'],
   ['kafka-console-producer', 'ottla produce'],
-  ['kafka-consumer-groups', 'ottla groups'],
-  ['kafka-features', 'ottla features'],
+  ['kafka-consumer-groups', kafkaConsumerGroups],
+  ['kafka-features', kafkaFeatures],
   ['kafka-get-offsets', kafkaGetOffsets],
   ['kafka-leader-election', 'ottla cluster'],
   ['kafka-metadata-quorum', kafkaMetadataQuorum],
-  ['kafka-reassign-partitions', 'ottla cluster'],
+  ['kafka-reassign-partitions', kafkaReassignPartitions],
   ['kafka-server-start', 'ottla start'],
-  ['kafka-storage', 'ottla format'],
+  ['kafka-storage', kafkaStorage],
   ['kafka-topics', kafkaTopics],
 ])
 
@@ -58,6 +70,10 @@ export async function runTool(name: string, words: readonly string[], stdio: Std
     const help = `In this image it supports only ${tool.supported}. For more, see \`${tool.instead} --help\`.`
     return refuse(`${error.message}. ${help}`)
   }
+  if (typeof request === 'string') {
+    await new Terminal(stdio).print([request])
+    return Status.OK
+  }
   const { task, options } = request
   const status = await runSession(stdio, {}, options, async ({ client, terminal }) => {
     const deadline = now() + (task.waitMs ?? TIMEOUT_MS)
@@ -67,10 +83,13 @@ export async function runTool(name: string, words: readonly string[], stdio: Std
   return status === Status.OK ? Status.OK : Status.FAILED
 }
 
-function requestOf(tool: Tool, words: readonly string[]): { task: ToolTask; options: SessionOptions } {
-  const kinds = { 'bootstrap-server': 'value', 'command-config': 'value', ...tool.options } as const
+function requestOf(tool: Tool, words: readonly string[]): { task: ToolTask; options: SessionOptions } | string {
+  const kinds = { 'bootstrap-server': 'value', 'command-config': 'value', version: 'flag', ...tool.options } as const
   const args = new ToolArguments(words, kinds, tool.shortNames ?? {})
+  // Print the version of Kafka whose tools these are.
+  if (args.has('version')) return metadataVersionName(METADATA_VERSION_MAX)!.replace(/-.*/, '.0')
   const task = tool.taskOf(args)
+  if (typeof task === 'string') return task
   const [bootstrapServer, second] = [...args.all('bootstrap-server'), ...args.all('bootstrap-controller')]
   if (second !== undefined) throw usage('expected only one list of bootstrap servers')
   const commandConfig = args.one('command-config')

@@ -1,8 +1,9 @@
 import type { Client } from '../../../kafka-client/client.js'
 import { usage } from '../../../kafka-client/failure.js'
+import { printable } from '../../../runtime/text.js'
 
 /** Maps the name of each option, without dashes, to whether it takes a value. */
-export type OptionKinds = Readonly<Record<string, 'flag' | 'value'>>
+export type OptionKinds = Readonly<Record<string, 'flag' | 'value' | 'optional'>>
 
 /**
  * A parsed command line in the syntax of Kafka's tools. An option may have one or two dashes, `=` before its value, and
@@ -10,7 +11,8 @@ export type OptionKinds = Readonly<Record<string, 'flag' | 'value'>>
  */
 export class ToolArguments {
   readonly operands: string[] = []
-  readonly #values = new Map<string, string[]>()
+  /** The options in their order. A flag has the value ''. */
+  readonly #options: { readonly name: string; readonly value: string }[] = []
 
   /** Parses the words, and throws Failure if they are invalid. `shortNames` maps aliases to option names. */
   constructor(words: readonly string[], kinds: OptionKinds, shortNames: Readonly<Record<string, string>>) {
@@ -24,18 +26,26 @@ export class ToolArguments {
       const name = Object.hasOwn(shortNames, given) ? shortNames[given] : completed(given, Object.keys(kinds))
       if (name === undefined) throw usage(`${dashes}${given} is not supported`)
       if (kinds[name] === 'flag' && attached !== undefined) throw usage(`--${name} takes no value`)
-      const value = kinds[name] === 'flag' ? '' : (attached ?? rest.shift())
+      const isBare = kinds[name] === 'flag' || (kinds[name] === 'optional' && (rest[0] ?? '-').startsWith('-'))
+      const value = attached ?? (isBare ? '' : rest.shift())
       if (value === undefined) throw usage(`--${name} needs a value`)
-      this.#values.set(name, [...this.all(name), value])
+      this.#options.push({ name, value })
     }
   }
 
   has(name: string): boolean {
-    return this.#values.has(name)
+    return this.all(name).length > 0
   }
 
-  all(name: string): readonly string[] {
-    return this.#values.get(name) ?? []
+  all(...names: string[]): readonly string[] {
+    return this.#options.filter(({ name }) => names.includes(name)).map(({ value }) => value)
+  }
+
+  /** Returns which of these options is given. Throws Failure unless that is exactly one. */
+  action<Name extends string>(...names: Name[]): Name {
+    const [given, second] = names.filter(name => this.has(name))
+    if (given !== undefined && second === undefined) return given
+    throw usage(`expected ${names.length > 1 ? 'exactly one of ' : ''}${names.map(name => `--${name}`).join(', ')}`)
   }
 
   /** Returns the value of an option. Throws Failure if the option is repeated. */
@@ -64,6 +74,15 @@ export function positiveNumber(what: string, text: string | undefined, max = 2 *
   throw usage(`${what} must be a whole number from 1 to ${max}`)
 }
 
+/** Formats a table. Each column is as wide as its longest cell, or as its entry in `widthsMin`. */
+export function aligned(rows: readonly (readonly unknown[])[], widthsMin: readonly number[], gap = ' '): string[] {
+  const cells = rows.map(row => row.map(cell => printable(String(cell ?? '-'))))
+  const widths = cells[0]!.map((_, at) =>
+    cells.reduce((max, row) => Math.max(max, row[at]!.length), widthsMin[at] ?? 0),
+  )
+  return cells.map(row => row.map((cell, at) => cell.padEnd(widths[at]!)).join(gap))
+}
+
 export interface ToolTask {
   /** How long to wait for a cluster that is still starting. Default: 60 s, as in Kafka's admin client. */
   readonly waitMs?: number
@@ -81,6 +100,9 @@ export interface Tool {
   readonly supported: string
   /** The Ottla command that error messages suggest for unsupported arguments. */
   readonly instead: string
-  /** Converts the arguments to a task, without connecting. Throws Failure if they are invalid. */
-  taskOf(args: ToolArguments): ToolTask
+  /**
+   * Converts the arguments to a task, without connecting. Throws Failure if they are invalid.
+   * If the answer needs no cluster, returns that line instead.
+   */
+  taskOf(args: ToolArguments): ToolTask | string
 }

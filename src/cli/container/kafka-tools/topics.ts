@@ -1,6 +1,6 @@
 /** kafka-topics with --list, --describe and --create. */
 import { ErrorCode } from '#protocol/errors.js'
-import { topicConfigs } from '../../../kafka-client/admin/configs.js'
+import { topicConfigs, topicValues } from '../../../kafka-client/admin/configs.js'
 import { createTopic, untilLed } from '../../../kafka-client/admin/topics.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { Failure, hasCode, usage } from '../../../kafka-client/failure.js'
@@ -9,17 +9,20 @@ import { printable } from '../../../runtime/text.js'
 import { positiveNumber, type Tool, type ToolArguments, type ToolTask } from './tool.js'
 
 const REPLICATION_FACTOR_MAX = 32_767
+const MIN_ISR = 'min.insync.replicas'
 
 /** The options of --describe that show only some partitions. */
-const FILTERS: Readonly<Record<string, (partition: PartitionInfo) => boolean>> = {
+const FILTERS: Readonly<Record<string, (partition: PartitionInfo, minIsr: number) => boolean>> = {
   'under-replicated-partitions': ({ replicas, isr }) => isr.length < replicas.length,
   'unavailable-partitions': ({ leader }) => leader === null,
+  'under-min-isr-partitions': ({ leader, isr }, minIsr) => leader === null || isr.length < minIsr,
+  'at-min-isr-partitions': ({ isr }, minIsr) => isr.length === minIsr,
 }
 
 /** The actions of kafka-topics. `own` lists the options that are allowed only with that action. */
 const ACTIONS: Readonly<Record<string, { taskOf(args: ToolArguments): ToolTask; own: readonly string[] }>> = {
   list: { taskOf: list, own: [] },
-  describe: { taskOf: describe, own: ['if-exists', ...Object.keys(FILTERS)] },
+  describe: { taskOf: describe, own: ['if-exists', 'topics-with-overrides', ...Object.keys(FILTERS)] },
   create: { taskOf: create, own: ['if-not-exists', 'partitions', 'replication-factor', 'config'] },
 }
 
@@ -35,15 +38,14 @@ export const kafkaTopics: Tool = {
     'if-exists': 'flag',
     'if-not-exists': 'flag',
     'exclude-internal': 'flag',
-    'under-replicated-partitions': 'flag',
-    'unavailable-partitions': 'flag',
+    'topics-with-overrides': 'flag',
+    ...Object.fromEntries(Object.keys(FILTERS).map(name => [name, 'flag'])),
   },
   supported: '--list, --describe and --create',
   instead: 'ottla topics',
   taskOf: args => {
     args.expectOperands()
-    const [action, second] = Object.keys(ACTIONS).filter(name => args.has(name))
-    if (action === undefined || second !== undefined) throw usage('expected exactly one action')
+    const action = args.action(...Object.keys(ACTIONS))
     const stray = Object.entries(ACTIONS).flatMap(([name, { own }]) => (name === action ? [] : own))
     const given = stray.find(name => args.has(name))
     if (given !== undefined) throw usage(`--${given} cannot be used with --${action}`)
@@ -51,16 +53,19 @@ export const kafkaTopics: Tool = {
   },
 }
 
-/** Selects topics by --topic. As in Kafka, that is a regex for the whole name, and a comma acts like `|`. */
-export function selectionOf(args: ToolArguments, excluding = 'exclude-internal'): (client: Client) => Promise<Topic[]> {
-  const text = args.one('topic')?.trim() ?? '.*'
-  let pattern: RegExp
+/** Parses a pattern for topics. As in Kafka, that is a regex for the whole name, and a comma acts like `|`. */
+export function patternOf(text: string): RegExp {
   try {
     const alternatives = text.replaceAll(',', '|').replace(/ |^["']+|["']+$/g, '')
-    pattern = new RegExp(`^(?:${alternatives})$`)
+    return new RegExp(`^(?:${alternatives})$`)
   } catch {
-    throw usage(`--topic ${text} is not a regular expression`)
+    throw usage(`the topic ${text} is not a regular expression`)
   }
+}
+
+/** Selects topics by --topic. */
+export function selectionOf(args: ToolArguments, excluding = 'exclude-internal'): (client: Client) => Promise<Topic[]> {
+  const pattern = patternOf(args.one('topic')?.trim() ?? '.*')
   const isSelected = ({ name, isInternal }: Topic) => pattern.test(name) && !(isInternal && args.has(excluding))
   return async client => (await findTopics(client, null)).filter(isSelected)
 }
@@ -80,11 +85,15 @@ function describe(args: ToolArguments): ToolTask {
       throw new Failure(`Topic '${args.one('topic')}' does not exist as expected`)
     }
     if (filters.length > 0) {
-      const partitions = topics.flatMap(topic => topic.partitions)
-      return partitions.filter(partition => filters.some(filter => filter(partition))).map(partitionLine)
+      const values = await topicValues(client, topics, [MIN_ISR])
+      const isShown = (partition: PartitionInfo): boolean =>
+        filters.some(filter => filter(partition, Number(values.get(partition.topic)?.get(MIN_ISR))))
+      return topics.flatMap(({ partitions }) => partitions.filter(isShown).map(partitionLine))
     }
     const configs = await topicConfigs(client, topics, null)
-    return topics.flatMap(({ name, id, partitions }) => [
+    const onlyOverrides = args.has('topics-with-overrides')
+    const shown = topics.filter(({ name }) => !onlyOverrides || (configs.get(name) ?? []).length > 0)
+    return shown.flatMap(({ name, id, partitions }) => [
       columns({
         Topic: name,
         TopicId: id,
@@ -92,7 +101,7 @@ function describe(args: ToolArguments): ToolTask {
         ReplicationFactor: partitions[0]?.replicas.length ?? 0,
         Configs: (configs.get(name) ?? []).map(entry => `${entry.name}=${entry.value}`),
       }),
-      ...partitions.map(partitionLine),
+      ...(onlyOverrides ? [] : partitions.map(partitionLine)),
     ])
   }
   return { run }

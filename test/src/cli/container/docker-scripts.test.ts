@@ -169,3 +169,35 @@ test('a node started through sh -c asks for certificates, and passes the usual c
     assert.equal(result.status, status, command)
   }
 })
+
+test('a controller passes the usual checks before any broker has started', withImage, async context => {
+  const port = await freePort()
+  const options = inImage(real, {
+    KAFKA_PROCESS_ROLES: 'controller',
+    KAFKA_NODE_ID: '1',
+    KAFKA_CONTROLLER_QUORUM_VOTERS: `1@127.0.0.1:${port}`,
+    KAFKA_CONTROLLER_LISTENER_NAMES: 'CONTROLLER',
+    KAFKA_LISTENERS: `CONTROLLER://127.0.0.1:${port}`,
+    KAFKA_LOG_DIRS: join(folder, 'controller-data'),
+    KAFKA_HTTP_LISTENER: '',
+  })
+  const node = spawn('entrypoint', [`${root}/etc/kafka/docker/run`], options)
+  const ended = once(node, 'close')
+  context.after(() => node.kill('SIGKILL') && ended)
+  for await (const line of createInterface({ input: node.stdout })) if (line.includes('Kafka Server started')) break
+
+  const controller = `--bootstrap-controller 127.0.0.1:${port}`
+  const checks = {
+    [`kafka-cluster.sh list-endpoints ${controller}`]:
+      /^ID +HOST +PORT +RACK +ENDPOINT_TYPE +\n(1 .* controller +\n)?$/,
+    [`kafka-metadata-quorum.sh ${controller} describe --replication`]: /\tLeader\t\n$/,
+    [`kafka-features.sh ${controller} describe`]: /^Feature: metadata\.version /m,
+    [`kafka-configs.sh ${controller} --describe --broker 1 --all`]: /^ {2}process\.roles=controller /m,
+    [`kafka-reassign-partitions.sh ${controller} --list`]: /^No partition reassignments found/,
+  }
+  for (const [command, output] of Object.entries(checks)) {
+    const { status, stdout, stderr } = spawnSync('sh', ['-c', command], options)
+    assert.match(stdout, output, `${command}\n${stdout}${stderr}`)
+    assert.equal(status, 0, command)
+  }
+})
