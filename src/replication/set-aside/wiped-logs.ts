@@ -10,8 +10,8 @@ import type { Partition } from '../partition/partition.js'
 
 /** Whether a replica that was just opened has records in a directory without which the cluster has begun again. */
 export function isFromBeforeWipe({ log, directory }: Partition, nodeId: number, { cluster }: MetadataImage): boolean {
-  const id = directory.metaProperties?.directoryId
-  return id !== undefined && log.size > 0 && earlierDirectoriesOf(cluster.broker(nodeId)).wiped.includes(id)
+  const id = directory.metaProperties?.directoryId ?? null
+  return id !== null && log.size > 0 && earlierDirectoriesOf(cluster.broker(nodeId)).wiped.includes(id)
 }
 
 /**

@@ -34,7 +34,7 @@ async function startWithGroup(site: Site, brokers: readonly number[]): Promise<s
 }
 
 async function expectGroupReads(site: Site, topic: string, values: readonly string[]): Promise<void> {
-  const read = await site.ottla(`consume ${topic} --group billing --from beginning --limit ${values.length}`)
+  const read = await site.ottla(`consume ${topic} --group billing`)
   assert.deepEqual(read.split('\n').slice(0, -1).sort(), values.toSorted())
 }
 

@@ -188,7 +188,7 @@ async function moving(ioMode: 'inline' | 'queued') {
 test('a move syncs the new name of the log, and then acknowledges what the old log had not stored', async () => {
   const { future, write } = await moving('inline')
   const outcomesAtSync: string[] = []
-  mock.method(future.directory, 'syncNames', () => outcomesAtSync.push(write.outcome))
+  mock.method(future.directory, 'syncNameOf', () => outcomesAtSync.push(write.outcome))
   future.finish()
   assert.deepEqual([outcomesAtSync, write.outcome], [['waiting'], 'reached'])
 })
