@@ -24,6 +24,7 @@ const REPEAT_MAX = 1000
 /** Unicode classes and wide ranges. Each is one instruction, but takes milliseconds to compile if case is ignored. */
 const UNICODE_CLASS = /\\[pP]|-\\x\{|-[\u0100-\uffff]/g
 const UNICODE_CLASSES_MAX = 19
+const SEARCHED_PER_INSTRUCTION = 1000
 
 /** Returns an upper bound of the number of instructions: about one per character, with all repetitions written out. */
 export function estimateProgramSize(regex: string): number {
@@ -55,8 +56,10 @@ export function estimateProgramSize(regex: string): number {
     if (size > Number.MAX_SAFE_INTEGER) return Infinity
   }
 
+  // For each `[:`, the parser searches the rest of the text for the end of a class name. That costs time too.
+  const searches = Math.floor(((regex.split('[:').length - 1) * regex.length) / SEARCHED_PER_INSTRUCTION)
   // Every program also has an instruction that fails, and one that reports the match.
-  return size + (size === branchStart ? 3 : 2)
+  return size + searches + (size === branchStart ? 3 : 2)
 }
 
 /** Whether a regular expression may have more than `sizeMax` instructions, or may compile slowly. */

@@ -1,15 +1,17 @@
+import { planDamagedCopy } from '../log/damaged-copy.js'
 import type { PartitionLog } from '../log/log.js'
 import { copyOf } from '../log/segment-copy.js'
 import type { SegmentUpload } from '../log/tiering-types.js'
 import { knownDamage, type Segment } from '../segment/segment.js'
 import { examineSegment } from './examine.js'
+import { SegmentReading } from './segment-reading.js'
 
 /**
  * Prepares an inactive segment for its upload. Rejects with LogError if it does not exist, or is damaged.
  *
  * If nothing can repair the log, pass the current time as `beyondRepairAtMs`. A damaged segment then waits for an
- * operator only until local retention is due. After that it is uploaded as it is, as in Kafka, because all later
- * segments would wait behind it and fill the disk.
+ * operator only until local retention is due. After that it is uploaded, because all later segments would wait
+ * behind it and fill the disk.
  */
 export function prepareUpload(
   log: PartitionLog,
@@ -17,9 +19,11 @@ export function prepareUpload(
   beyondRepairAtMs?: number,
 ): Promise<SegmentUpload> {
   return copyOf(log, baseOffset, async segment => {
-    if (segment.needsRewrite && beyondRepairAtMs !== undefined && isOverdue(log, segment, beyondRepairAtMs)) return
+    if (segment.needsRewrite && beyondRepairAtMs !== undefined && isOverdue(log, segment, beyondRepairAtMs))
+      return planDamagedCopy(await new SegmentReading(log.state, segment).scan(0, segment.size, baseOffset), baseOffset)
     if (log.integrity.isEnabled) await examineSegment(log, segment)
     if (segment.damage[0] !== undefined) throw knownDamage(segment.damage[0])
+    return undefined
   })
 }
 

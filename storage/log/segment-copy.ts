@@ -5,6 +5,7 @@ import { formatEpochCheckpoint } from '../checkpoints/checkpoint.js'
 import { indexSuffix } from '../file-names.js'
 import { LogError } from '../log-error.js'
 import type { Segment } from '../segment/segment.js'
+import type { DamagedCopy } from './damaged-copy.js'
 import type { PartitionLog } from './log.js'
 import type { LogState } from './log-state.js'
 import { snapshotAt } from './producers/producer-loader.js'
@@ -82,7 +83,7 @@ export async function copyOf(log: PartitionLog, baseOffset: number, examine: Exa
   const source = new GuardedSegment(state, segment)
   const nextOffset = next.baseOffset
   const isDamaged = segment.needsRewrite
-  const files = await readIntactIndexes(examine, source, nextOffset)
+  const { blanks, ...files } = await readIntactIndexes(examine, source, nextOffset)
   const producerSnapshot = await source.snapshotAt(nextOffset, isDamaged)
   const epochs = (await source.lookUp(() => state.epochs.entries())).filter(([, start]) => start < nextOffset)
   const leaderEpochs = formatEpochCheckpoint(epochs)
@@ -94,13 +95,15 @@ export async function copyOf(log: PartitionLog, baseOffset: number, examine: Exa
     // upload would displace the data that consumers are reading.
     const from = position - (position % PAGE_BYTES_MAX)
     if (isCold) segment.file.dropCached?.(from, position + length - from)
+    for (const [start, end] of blanks)
+      target.subarray(Math.max(0, start - position), Math.max(0, end - position)).fill(0)
     if (length === target.length) return
     const text = `Segment ${baseOffset} of ${state.name} ends at byte ${position + length}`
     throw new LogError('CORRUPT_MESSAGE', `${text}, before byte ${position + target.length}`)
   }
 
   const confirm = async (): Promise<void> => {
-    if (isDeepStrictEqual(await readIntactIndexes(examine, source, nextOffset), files)) return
+    if (isDeepStrictEqual(await readIntactIndexes(examine, source, nextOffset), { blanks, ...files })) return
     throw new LogError('CORRUPT_MESSAGE', `An index of segment ${baseOffset} of ${state.name} has changed meanwhile`)
   }
 
@@ -132,33 +135,30 @@ export async function readLocalBeginning(state: LogState): Promise<LocalBeginnin
   return { offset, logStartOffset: Math.min(state.logStartOffset, offset), epochs, producerSnapshot }
 }
 
-/** Rejects with LogError if damage forbids the upload of a segment. */
-type Examine = (segment: Segment) => Promise<unknown>
+/** Rejects with LogError if damage forbids the upload of a segment. If its damage is accepted, resolves with a plan. */
+type Examine = (segment: Segment) => Promise<DamagedCopy | undefined>
 
-type IndexFiles = Pick<SegmentIndexes, 'offsetIndex' | 'timeIndex' | 'transactionIndex'>
+type IndexFiles = Pick<SegmentIndexes, 'offsetIndex' | 'timeIndex'>
 
-async function readIntactIndexes(examine: Examine, source: GuardedSegment, nextOffset: number): Promise<IndexFiles> {
-  await examine(source.segment)
-  return readIndexFiles(source, nextOffset)
+async function readIntactIndexes(examine: Examine, source: GuardedSegment, nextOffset: number) {
+  const { segment } = source
+  const files = (await examine(segment)) ?? { ...(await readIndexFiles(source, nextOffset)), blanks: [] }
+  const hasAborted = await source.lookUp(
+    () => segment.hasAbortedIndex && segment.aborted.size + segment.aborted.digest.count > 0,
+  )
+  return { ...files, transactionIndex: hasAborted ? await source.run(() => segment.aborted.readAll()) : null }
 }
 
 /** Reads the index files. Damaged indexes are rebuilt first, because uploaded indexes are never repaired. */
 async function readIndexFiles(source: GuardedSegment, nextOffset: number): Promise<IndexFiles> {
   const { segment } = source
   const read = async (): Promise<IndexFiles> => {
-    const hasAborted = await source.lookUp(() => {
-      // Load these values now. Loading `maxTimestamp` also checks the last index entries against the batches.
-      void [segment.maxTimestamp, segment.indexes.offsets.count, segment.indexes.times.count]
-      return segment.hasAbortedIndex && segment.aborted.size + segment.aborted.digest.count > 0
-    })
-    const [offsetIndex, timeIndex, transactionIndex] = await source.run(() =>
-      Promise.all([
-        segment.indexes.offsets.file.readAll(),
-        segment.indexes.times.file.readAll(),
-        hasAborted ? segment.aborted.readAll() : null,
-      ]),
+    // Load these values now. Loading `maxTimestamp` also checks the last index entries against the batches.
+    await source.lookUp(() => [segment.maxTimestamp, segment.indexes.offsets.count, segment.indexes.times.count])
+    const [offsetIndex, timeIndex] = await source.run(() =>
+      Promise.all([segment.indexes.offsets.file.readAll(), segment.indexes.times.file.readAll()]),
     )
-    return { offsetIndex, timeIndex, transactionIndex }
+    return { offsetIndex, timeIndex }
   }
   const files = await read()
   if (areValid(files, nextOffset - segment.baseOffset, segment.size)) return files

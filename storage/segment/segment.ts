@@ -144,10 +144,11 @@ export class Segment implements IndexOwner {
     return this.#damage
   }
 
-  changeDamage(event: DamageEvent, damage: readonly Damage[]): void {
+  /** `keepsAborts` says that only batches have gone bad, after they were indexed. */
+  changeDamage(event: DamageEvent, damage: readonly Damage[], keepsAborts = event === 'examine'): void {
     expectTransition(event, this.#damage, damage)
     this.#damage = damage
-    this.#areAbortsKnown = damage.length === 0 || (this.#areAbortsKnown && event === 'examine' && this.needsRewrite)
+    this.#areAbortsKnown = damage.length === 0 || (this.#areAbortsKnown && keepsAborts && this.needsRewrite)
   }
 
   /** Whether the transaction index is complete. It stays so if batches go bad after they were indexed. */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { checksumText } from '#storage/checkpoints/seal.js'
 import { damageOf, examineAll, filled, recordPath, reopen } from '../storage/integrity/support.js'
 import { fileOf, folder } from '../storage/log/support.js'
 import { names, startMs } from '../storage/support.js'
@@ -33,6 +34,8 @@ const WITH_EPOCH_SEAL =
   '{"version":1,"lineage":"a","log":"events-0","firstOffset":12,"deletedBelow":0,"purgedBelow":0,' +
   '"compactedBelow":0,"gapsBelow":0,"doubtedStart":-1,"hasEpochSeal":true,"segments":[],' +
   '"snapshots":[[4,1214729159],[8,1214729159],[12,1214729159]],"damaged":[]}\n65d05ee3\n'
+/** The end of a record that lists a damaged segment, as 0.23.0 and earlier versions write it. */
+const DAMAGED = { complete: '"damaged":[[4,false,"a bit",true]]}', unknown: '"damaged":[[4,false,"a bit"]]}' }
 const SEAL = 'leader-epoch-checkpoint.c1d04330-7051871e.crc'
 
 test('the integrity record and the seal are written in their released formats', async () => {
@@ -59,6 +62,17 @@ for (const [name, sample] of Object.entries({
     assert.deepEqual([damageOf(log), await examineAll(log), restored], [['unexamined 4-8'], ['batches 4-8'], []])
   })
 }
+
+test('a stored integrity record tells whether the transaction index of a damaged segment is complete', async () => {
+  const isKnown = async (damaged: string) => {
+    const json = SAMPLE.slice(0, SAMPLE.indexOf('"damaged"')) + damaged
+    const record = Buffer.from(`${json}\n${checksumText(Buffer.from(json))}\n`)
+    const { log } = await reopen(await filled(), disk => disk.writeFile(recordPath, record))
+    assert.deepEqual(damageOf(log), ['unexamined 4-8'])
+    return log.state.segments[1]!.areAbortsKnown
+  }
+  assert.deepEqual([await isKnown(DAMAGED.complete), await isKnown(DAMAGED.unknown)], [true, false])
+})
 
 test('a stored integrity record tells below which offset a log was thinned', async () => {
   const { log } = await reopen(await filled(), disk => disk.writeFile(recordPath, Buffer.from(THINNED)))

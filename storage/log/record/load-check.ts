@@ -106,14 +106,13 @@ export function applyRecord(state: LogState, content: RecordContent, lost: reado
     // then pass for compaction, so the other replicas must supply all of those offsets.
     const [before] = state.segments[index - 1]?.damage ?? []
     const mayBeMerged = before !== undefined && !listed.has(baseOffset) && baseOffset < content.compactedBelow
-    const merged = mayBeMerged && !state.integrity.isOnlyReplica ? ([baseOffset, true, before.reason] as const) : []
+    const merged =
+      mayBeMerged && !state.integrity.isOnlyReplica ? ([baseOffset, true, before.reason, false] as const) : []
 
-    const [, isOutdated, reason = describeSize(segment, size)] = damaged.get(baseOffset) ?? merged
+    const [, isOutdated, reason = describeSize(segment, size), areAbortsKnown] = damaged.get(baseOffset) ?? merged
     if (isOutdated === undefined && size === segment.size) continue
-    segment.changeDamage(
-      'load',
-      wholeDamage(segment, toOffset, isOutdated === true ? 'outdated' : 'unexamined', reason),
-    )
+    const damage = wholeDamage(segment, toOffset, isOutdated === true ? 'outdated' : 'unexamined', reason)
+    segment.changeDamage('load', damage, areAbortsKnown)
   }
   if (state.integrity.isStale && !state.integrity.isDoubted) state.integrity.doubtStart(0)
 }

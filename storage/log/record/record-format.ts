@@ -37,8 +37,8 @@ export interface RecordContent {
   readonly snapshots?: readonly ListedSnapshot[]
   /** While segments are replaced, the folder must have either those in `before`, or the one in `after`. */
   readonly swap?: { readonly before: readonly ListedSegment[]; readonly after: ListedSegment }
-  /** The segments whose repair is not complete. */
-  readonly damaged: readonly [baseOffset: number, isOutdated: boolean, reason: string][]
+  /** The segments whose repair is not complete. Versions before 0.23.0 write no `areAbortsKnown`. */
+  readonly damaged: readonly [baseOffset: number, isOutdated: boolean, reason: string, areAbortsKnown?: boolean][]
 }
 
 export function formatRecord(content: RecordContent): Buffer {

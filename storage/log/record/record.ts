@@ -357,8 +357,10 @@ export class IntegrityRecord {
       segments: segments.filter(isListed).map(toListed),
       ...(snapshots.length > 0 && { snapshots }),
       ...(this.#held.swap !== undefined && this.#held.from >= firstOffset && { swap: this.#held.swap }),
-      damaged: segments.flatMap(({ baseOffset, damage: [first] }) =>
-        first === undefined ? [] : [[baseOffset, first.kind === 'outdated', first.reason]],
+      damaged: segments.flatMap(({ baseOffset, damage: [first], areAbortsKnown }) =>
+        first === undefined
+          ? []
+          : [[baseOffset, first.kind === 'outdated', first.reason, areAbortsKnown && !isHeld(baseOffset)]],
       ),
     }
   }

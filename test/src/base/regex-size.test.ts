@@ -17,6 +17,11 @@ test('flags and empty quotes do not hide the size of a repeated group', () => {
   }
 })
 
+test('many unfinished class names count, because each makes the parser search', () => {
+  assert.ok(estimateProgramSize(`[${'[:'.repeat(16_000)}a]`) > 100_000)
+  assert.ok(estimateProgramSize('[[:alpha:]]'.repeat(100)) < 300)
+})
+
 test('the estimate is exact for ordinary patterns', () => {
   for (const regex of ['orders', '[a-z]{1,249}', '(-[0-9a-f]{4}){3}', '(?:ab){100}', '(?P<id>\\d+)', '\\x{1000}{9}']) {
     assert.equal(estimateProgramSize(regex), RE2JS.compile(regex).programSize(), regex)

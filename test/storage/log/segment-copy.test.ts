@@ -179,7 +179,7 @@ test('snapshots are repaired only at the ends of uploaded segments, and only if 
 })
 
 test('the snapshot after a damaged segment comes from the object store, and the segment stays until then', async () => {
-  const made = await segmentsOf([0, 0, 0], tiered())
+  const made = await segmentsOf([0, 0, 0], tiered({ localRetentionBytes: 0 }))
   const uploaded = made.disk.readFile(pathOf(1, 'snapshot'))
   const { log, disk } = await reopened(made, 'inline', disk => {
     for (const offset of [1, 2]) disk.remove(pathOf(offset, 'snapshot'))
@@ -195,7 +195,7 @@ test('the snapshot after a damaged segment comes from the object store, and the 
 
   const asked: number[] = []
   await repairSnapshots(log.state, async offset => (asked.push(offset) > 0 ? uploaded : null))
-  assert.deepEqual([asked, snapshots(), await retain()], [[1], ['1.snapshot', '2.snapshot', '3.snapshot'], 1])
+  assert.deepEqual([asked, snapshots(), await retain()], [[1], ['1.snapshot', '2.snapshot', '3.snapshot'], 2])
 })
 
 test('a read of a copy fails beyond the end of the file, after a disk error and in an offline directory', async () => {

@@ -1,4 +1,5 @@
 import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, lastOffsetAt } from '#storage/segment/any-batch.js'
+import { StoreFailure } from '../../../object-store/object-store.js'
 import { damaged } from '../objects/damage.js'
 import { positionsAround } from '../objects/indexes.js'
 import type { ChunkLease } from './chunk-lease.js'
@@ -88,6 +89,16 @@ export class BatchCursor {
     this.baseOffset = baseOffset
     this.lastOffset = lastOffset
     return true
+  }
+
+  /** Like `peek`, but returns false at a damaged header. */
+  peekIntact(): boolean {
+    try {
+      return this.peek()
+    } catch (error) {
+      if (error instanceof StoreFailure) return false
+      throw error
+    }
   }
 
   /** Whether the whole current batch is in memory. Call `peek` first. */

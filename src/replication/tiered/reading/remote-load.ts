@@ -136,7 +136,8 @@ export class RemoteLoad implements BatchPrefix {
     this.#held = held
     this.segment = cursor.of.segment
     this.position = cursor.position
-    while (cursor.peek() && cursor.lastOffset < endOffset && this.bytes + cursor.size <= bytesMax) {
+    // Stop before damage. The next read reports it.
+    while (cursor.peekIntact() && cursor.lastOffset < endOffset && this.bytes + cursor.size <= bytesMax) {
       this.#isTransactional ||= magic(held.buffer, held.at) === CURRENT_MAGIC && isTransactional(held.buffer, held.at)
       this.bytes += cursor.size
       this.nextOffset = cursor.lastOffset + 1

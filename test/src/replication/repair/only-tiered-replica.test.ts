@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { type TestContext, test } from 'node:test'
+import { Fetch } from '#protocol/messages/fetch.js'
+import { ListOffsets } from '#protocol/messages/list-offsets.js'
+import { batchPositions } from '#protocol/records/batch.js'
 import { offsetName } from '#storage/file-names.js'
 import { suspectOffset } from '#storage/integrity/checked-batches.js'
 import { waitFor } from '../../../support/wait.js'
@@ -113,5 +116,39 @@ for (const limit of ['local.retention.bytes', 'local.retention.ms']) {
     await waitFor('the segment leaves the local log', () => node.partition.log.localStartOffset > 1)
     await waitFor('all is uploaded', () => node.storedOffsets.length === 3)
     assert.match(node.messages('error'), /uploaded a damaged segment/)
+  })
+}
+
+for (const [name, from, to] of [
+  ['header', 0, 100],
+  ['value', 200, 300],
+] as const) {
+  test(`the store serves only the intact batches of a segment with a damaged ${name} and no indexes`, async t => {
+    const node = await TieredNode.start(t, {}, { ...KEEPS_LOCAL, ...PAUSED })
+    for (let offset = 0; offset < 5; offset++) await node.fill(1, 1000 + offset, 2)
+    const { log } = node.partition
+    log.roll(Date.now())
+    await log.sync()
+    const [stem, at] = [`${log.directoryPath}/${offsetName(0)}`, (2 * log.size) / 5]
+    writeFileSync(`${stem}.log`, readFileSync(`${stem}.log`).fill(7, at + from, at + to))
+    for (const suffix of ['.index', '.timeindex']) rmSync(stem + suffix)
+    await node.alter({ 'remote.log.copy.disable': false, 'local.retention.bytes': 0 })
+    await node.moved()
+
+    const { broker } = node
+    const fetch = async (fetchOffset: number) => {
+      const partitions = [{ partition: 0, fetchOffset, partitionMaxBytes: 1_000_000 }]
+      const topics = [{ topic: 'orders', topicId: node.partition.topic.id, partitions }]
+      const { responses } = await broker.call(broker.nodeId, Fetch, { maxWaitMs: 60_000, minBytes: 1, topics })
+      const { errorCode, records } = responses[0]!.partitions[0]!
+      return errorCode === 0 ? [...batchPositions(Buffer.from(records!))].length : 'error'
+    }
+    const find = async (timestamp: number) => {
+      const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, timestamp }] }]
+      const answer = await broker.call(broker.nodeId, ListOffsets, { replicaId: -1, topics, timeoutMs: 60_000 })
+      return answer.topics[0]!.partitions[0]!.offset
+    }
+    assert.deepEqual(await Promise.all([0, 1, 2, 3, 4].map(fetch)), [2, 1, 'error', 2, 1])
+    assert.deepEqual(await Promise.all([1001, 1002, 1003, 1004].map(find)), [1, -1, 3, 4])
   })
 }

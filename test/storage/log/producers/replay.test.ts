@@ -229,3 +229,19 @@ test('a lost first segment stays while the store does not answer', async () => {
   assert.equal(await localStartAfter(null), 0)
   assert.equal(await localStartAfter(uploaded), 4)
 })
+
+test('a transaction index that outlived a bad batch still counts after a restart, unlike an incomplete one', async () => {
+  for (const isComplete of [true, false]) {
+    const made = open()
+    append(made.log, batchOf(inTransaction(PRODUCER)))
+    made.log.roll(startMs)
+    await abortAndRoll(made.log)
+    if (!isComplete) await rewriteMarker(made)
+    flip(made.disk, fileOf(1, '.log'), 70)
+    await examineAll(made.log)
+    const { log } = await reopen(made)
+    assert.deepEqual(await examineAll(log), ['batches 1-2'])
+    if (isComplete) assert.equal(log.abortedTransactions(0, 1).length, 1)
+    else assert.throws(() => log.abortedTransactions(0, 1), corrupt)
+  }
+})

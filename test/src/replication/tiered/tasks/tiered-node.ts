@@ -95,14 +95,14 @@ export class TieredNode {
     return this.logger.lines.flatMap(line => (line.level === level ? [line.message] : [])).join('\n')
   }
 
-  /** Appends closed segments of one record each. */
-  async fill(count: number, timestamp = Date.now()): Promise<void> {
+  /** Appends batches of one record each, and closes the segment after every `perSegment` of them. */
+  async fill(count: number, timestamp = Date.now(), perSegment = 1): Promise<void> {
     for (let at = 0; at < count; at++) {
       const records = buildBatch({ records: [{ timestamp, key: null, value: Buffer.alloc(RECORD_BYTES) }] })
       const topicData = [{ name: 'orders', topicId: this.partition.topic.id, partitionData: [{ index: 0, records }] }]
       const response = await this.broker.call(this.broker.nodeId, Produce, { acks: -1, timeoutMs: 60_000, topicData })
       assert.equal(response.responses[0]!.partitionResponses[0]!.errorCode, ErrorCode.NONE)
-      this.partition.log.roll(Date.now())
+      if ((at + 1) % perSegment === 0) this.partition.log.roll(Date.now())
     }
   }
 
