@@ -1,6 +1,9 @@
+import { isActiveBroker } from '../controller/cluster-view.js'
+import type { MetadataSubscriber } from '../metadata/delta.js'
 import type { MetadataImage } from '../metadata/image.js'
 import { pauseUntil } from '../runtime/pause.js'
 import type { Clock, Millis } from '../runtime/ports.js'
+import type { Server } from '../server/server.js'
 
 /** How long a stopping broker waits for an active controller. This is long enough for an election. */
 const NO_CONTROLLER_MS_MAX = 1000
@@ -54,6 +57,33 @@ export async function waitForOtherBrokers(parts: ControlledShutdownParts): Promi
     const now = clock.now()
     if (now >= end) return
     await pauseUntil(clock, Math.min(end, now + OTHER_BROKERS_CHECK_INTERVAL_MS))
+  }
+}
+
+/**
+ * Closes the broker listeners of a stopping node as soon as no broker is left to lead. It must be called before the
+ * replicas and coordinators give up their partitions.
+ *
+ * Until its controlled shutdown is complete, the broker would otherwise tell clients to look for other leaders and
+ * coordinators, and then that there are none. Clients recover from a closed connection, but not always from that:
+ *
+ * - kafkajs rejoins its group, and stops for good if its FindCoordinator fails.
+ * - librdkafka before 2.8 forgets the leader and keeps its epoch. If the node comes back empty, the client takes every
+ *   new leader for outdated.
+ *
+ * Requests in progress get their responses, because a producer would send an unanswered batch again. The exception is
+ * a request that waits for a coordinator, whose response would be NOT_COORDINATOR.
+ */
+export function closeWithoutLeaders(
+  server: Pick<Server, 'closeListeners'>,
+  isLeaving: () => boolean,
+): MetadataSubscriber {
+  return {
+    name: 'last broker',
+    onMetadata: (_, { cluster }) => {
+      if (!isLeaving() || [...cluster.brokers.keys()].some(id => isActiveBroker(cluster, id))) return
+      void server.closeListeners('broker', one => (one.redirect === null ? one.closeAfterResponses() : one.close()))
+    },
   }
 }
 

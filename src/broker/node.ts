@@ -31,7 +31,7 @@ import { ConnectionRates } from '../security/quota/connection-rates.js'
 import { HandledRequests } from '../server/inner-requests.js'
 import type { Server } from '../server/server.js'
 import { BrokerRole } from './broker-role.js'
-import { type ControlledShutdownParts, waitForOtherBrokers } from './controlled-shutdown.js'
+import { type ControlledShutdownParts, closeWithoutLeaders, waitForOtherBrokers } from './controlled-shutdown.js'
 import { ControllerRole } from './controller/controller-role.js'
 import { knownController } from './controller/known-controller.js'
 import { LocalController, noController } from './controller/local-controller.js'
@@ -476,6 +476,7 @@ export class Node {
       this.#dynamic,
       this.#quotas,
       this.#rates,
+      closeWithoutLeaders(this.#server, () => this.#leaving !== null),
       ...(this.#broker?.subscribers ?? []),
       ...(this.#controller?.subscribers(channel) ?? []),
     ]

@@ -186,15 +186,15 @@ export class Server implements ConnectionHost {
     return this.#connections.values()
   }
 
-  /** Closes the listeners of a kind and their connections. */
-  async closeListeners(kind: ListenerKind): Promise<void> {
+  /** Closes the listeners of a kind. `end` ends each of their connections, by default at once. */
+  async closeListeners(kind: ListenerKind, end = (connection: ServerConnection) => connection.close()): Promise<void> {
     const isMeant = (one: { readonly kind: ListenerKind }): boolean => one.kind === kind
     const listeners = this.#listeners.filter(isMeant)
     this.#listeners = this.#listeners.filter(one => !isMeant(one))
     const closed = Promise.all(listeners.map(({ listener }) => listener.close()))
     for (const { transport } of this.#waiting.filter(({ options }) => isMeant(options))) transport.destroy()
     this.#waiting = this.#waiting.filter(({ options }) => !isMeant(options))
-    for (const connection of [...this.#connections]) if (connection.listenerKind === kind) connection.close()
+    for (const connection of [...this.#connections]) if (connection.listenerKind === kind) end(connection)
     await closed
   }
 

@@ -2,11 +2,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
   type ControlledShutdownParts,
+  closeWithoutLeaders,
   waitForControlledShutdown,
   waitForOtherBrokers,
 } from '#src/broker/controlled-shutdown.js'
+import type { MetadataDelta } from '#src/metadata/delta.js'
 import type { MetadataImage } from '#src/metadata/image.js'
 import type { Millis } from '#src/runtime/ports.js'
+import type { ServerConnection } from '#src/server/connection.js'
 import { VirtualClock } from '../../support/virtual-clock.js'
 
 interface BrokerState {
@@ -105,4 +108,40 @@ test('a stopping controller does not wait without a quorum, and not longer than 
     assert.equal(over.tookMs(), tookMs)
     assert.equal(clock.timerCount, 0)
   }
+})
+
+const ACTIVE = { inControlledShutdown: false, fenced: false }
+const STOPPING = { inControlledShutdown: true, fenced: false }
+const FENCED = { inControlledShutdown: false, fenced: true }
+
+/** Publishes these brokers, and returns what has happened to a producer, and to a member that waits in JoinGroup. */
+function publish(isLeaving: boolean, states: readonly Omit<BrokerState, 'id'>[]) {
+  const outcome = { producer: 'open', member: 'open' }
+  const connection = (name: keyof typeof outcome, redirect: object | null) =>
+    ({
+      redirect,
+      close: () => (outcome[name] = 'closed at once'),
+      closeAfterResponses: () => (outcome[name] = 'closed after its responses'),
+    }) as unknown as ServerConnection
+  const closeListeners = async (kind: string, end?: (one: ServerConnection) => void) => {
+    assert.equal(kind, 'broker')
+    for (const one of [connection('producer', null), connection('member', {})]) end!(one)
+  }
+  const brokers = new Map(states.map((state, id) => [id, state]))
+  const image = { cluster: { brokers, broker: (id: number) => brokers.get(id) } } as unknown as MetadataImage
+  closeWithoutLeaders({ closeListeners }, () => isLeaving).onMetadata({} as MetadataDelta, image)
+  return outcome
+}
+
+test('when no broker is left to lead, a stopping broker answers producers, but not the members of groups', () => {
+  const outcome = publish(true, [STOPPING, STOPPING, FENCED])
+  assert.deepEqual(outcome, { producer: 'closed after its responses', member: 'closed at once' })
+})
+
+test('a stopping broker keeps its clients while it can send them to another broker', () => {
+  assert.deepEqual(publish(true, [STOPPING, ACTIVE]), { producer: 'open', member: 'open' })
+})
+
+test('a fenced broker that does not stop keeps its listeners', () => {
+  assert.deepEqual(publish(false, [FENCED]), { producer: 'open', member: 'open' })
 })
