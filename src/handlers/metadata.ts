@@ -19,7 +19,7 @@ import {
   offlineReplicas,
   reachableBrokers,
 } from './support/cluster-endpoints.js'
-import { clearCachedEpochs } from './support/librdkafka-epochs.js'
+import { clearCachedEpochs, clearCachedIds, needsUnknownTopic, takeFirstLookup } from './support/librdkafka-cache.js'
 import { inOrderOfScalaSet, topicsInOrder } from './support/response-order.js'
 
 export interface MetadataServices {
@@ -42,7 +42,7 @@ const DENIED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
  *            replicas and ISR. An unknown name is created if broker and client allow it, and the response contains the
  *            new topic (Kafka returns UNKNOWN_TOPIC_OR_PARTITION and the client retries). The reported controller is a
  *            broker, which forwards admin requests. If all brokers are fenced, the response contains this one: see
- *            `brokersFor`. librdkafka may get the leader epoch -1 instead of 0: see `clearCachedEpochs`.
+ *            `brokersFor`. librdkafka is made to forget earlier topics of the same name: see librdkafka-cache.ts.
  *            On request, a tagged field has the cluster's founding time.
  * Needs:     DESCRIBE on the topic; a request for all topics omits unauthorized ones. Auto-creation needs CREATE on the
  *            cluster or the topic.
@@ -57,7 +57,11 @@ export const metadata = handler(Metadata, async (services: MetadataServices, req
   checkTopics(request, apiVersion)
   const wanted = request.topics === null || (apiVersion === 0 && request.topics.length === 0) ? null : request.topics
   const topics = await describeTopics(services, request, wanted, context, permissions)
-  if (services.hasJustJoined()) clearCachedEpochs(topics, context, services.config())
+  if (services.hasJustJoined()) {
+    clearCachedEpochs(topics, context, services.config())
+    const mayCreate = request.allowAutoTopicCreation && wanted?.[0]?.topicId === ZERO_UUID
+    if (mayCreate && takeFirstLookup(context)) clearCachedIds(topics, context, services.config())
+  }
   if (request.includeTopicAuthorizedOperations) {
     for (const topic of topics) {
       if (topic.name === null || topic.errorCode === DENIED) continue
@@ -148,6 +152,7 @@ async function describeTopics(
   const { allowed, denied } = splitAllowed(missing, name => !needsEach || permissions.allows('CREATE', 'TOPIC', name))
   const others = await missingTopics(services, inHashOrder(allowed), mayCreate, context)
   clearCachedEpochs(others, context, services.config())
+  clearCachedIds(others, context, services.config())
   return [...found, ...others, ...denied.map(name => failure(name, DENIED)), ...hidden]
 }
 
@@ -191,8 +196,11 @@ async function missingTopics(
     const errorCode = await made.get(name)!.then(() => ErrorCode.NONE, errorCodeOf)
     const { image } = services.metadata
     const topic = image.topics.byName(name)
-    if (topic !== undefined) return topicResponse(image.cluster, topic, listenerName, apiVersion)
-    return failure(name, missingTopicError(image, name, errorCode))
+    if (topic === undefined) return failure(name, missingTopicError(image, name, errorCode))
+    if (image.cluster.brokers.size > 1 && needsUnknownTopic(context, services.config())) {
+      return failure(name, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    }
+    return topicResponse(image.cluster, topic, listenerName, apiVersion)
   })
   return [...illegal.map(name => failure(name, ErrorCode.INVALID_TOPIC_EXCEPTION)), ...(await Promise.all(responses))]
 }

@@ -257,8 +257,8 @@ export const logOptions = {
   }),
   'librdkafka.epoch.reset.enable': boolean(
     true,
-    'Whether librdkafka is told to forget its cached leader epochs when a topic may have been created again, as after ' +
-      'a restart with empty data. Not in Kafka.',
+    'Whether librdkafka is told to forget its cached leader epochs and topic ids when a topic may have been created ' +
+      'again, as after a restart with empty data. Not in Kafka.',
     { importance: 'LOW', internal: true },
   ),
   'min.insync.replicas': int(1, 'In-sync replicas that a write with acks=all needs.', {

@@ -9,7 +9,7 @@ import type { ControllerRequests, RunOptions } from '#src/controller/controller-
 import type { PublishedMetadata } from '#src/metadata/delta.js'
 import { ResourceType } from '#src/metadata/image.js'
 import type { Handler } from '#src/request/handler.js'
-import type { RequestContext } from '#src/request/request-context.js'
+import type { ClientConnection, RequestContext } from '#src/request/request-context.js'
 import { anonymousSession } from '#src/security/session.js'
 import { newTopic } from '../../support/fixtures/new-topics.js'
 import { nodeConfig, TestController, type TestControllerOptions } from '../controller/support.js'
@@ -19,7 +19,7 @@ export interface CallOptions {
   readonly listenerName?: string
   readonly listenerKind?: 'broker' | 'controller'
   /** The name and version that the client has sent in ApiVersions. */
-  readonly software?: { readonly name: string; readonly version: string }
+  readonly connection?: ClientConnection
 }
 
 /** Sends a request and returns the response as a client of that version sees it. Rejects with the handler's error. */
@@ -28,7 +28,7 @@ export async function call<Q extends Fields, R extends Fields, Services>(
   handler: Handler<Services>,
   services: Services,
   request: RequestInputOf<Api<Q, R>>,
-  { apiVersion = api.versions.to, listenerName = 'PLAINTEXT', listenerKind = 'broker', software }: CallOptions = {},
+  { apiVersion = api.versions.to, listenerName = 'PLAINTEXT', listenerKind = 'broker', connection }: CallOptions = {},
 ): Promise<ResponseOutputOf<Api<Q, R>>> {
   if (handler.api !== (api as unknown)) throw new Error(`that is not the handler of ${api.name}`)
   const asked = new Writer()
@@ -42,7 +42,7 @@ export async function call<Q extends Fields, R extends Fields, Services>(
     listenerKind,
     clientAddress: '127.0.0.1',
     session: anonymousSession('127.0.0.1'),
-    ...(software === undefined ? {} : { connection: { clientPort: 1, software } }),
+    ...(connection === undefined ? {} : { connection }),
     isForwarded: false,
     connectionId: 1,
     onClose: () => () => {},

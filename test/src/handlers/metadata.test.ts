@@ -261,8 +261,14 @@ test('very many illegal names are checked in one pass', async () => {
   }
 })
 
+/** Returns the call options of a new connection. */
+const connect = (version: string, name = 'librdkafka') => ({
+  connection: { clientPort: 1, software: { name, version } },
+})
+const FOR_PRODUCER = { topics: byName('t'), allowAutoTopicCreation: true }
+
 async function leaderEpochFor(name: string, ask: ReturnType<typeof begin>['ask'], version = '2.8.0'): Promise<number> {
-  const { topics } = await ask({ topics: byName('t'), allowAutoTopicCreation: true }, { software: { name, version } })
+  const { topics } = await ask(FOR_PRODUCER, connect(version, name))
   return topics[0]!.partitions[0]!.leaderEpoch
 }
 
@@ -298,4 +304,57 @@ test('a leader epoch above 0 is never hidden', async () => {
   cluster.controller.heartbeat(1, { wantFence: true })
   services.hasJustJoined = () => true
   assert.equal(await leaderEpochFor('librdkafka', ask), 1)
+})
+
+test('with several brokers, only librdkafka 2.1 to 2.7 gets an error in the response that creates a topic', async () => {
+  const { NONE, UNKNOWN_TOPIC_OR_PARTITION: UNKNOWN } = ErrorCode
+  const errors = { '2.0.2': NONE, '2.1.0': UNKNOWN, '2.7.0': UNKNOWN, '2.8.0': NONE, '2.16.1': NONE, unknown: NONE }
+  for (const [version, errorCode] of Object.entries(errors)) {
+    const { ask } = begin({}, [1, 2])
+    assert.equal((await ask(FOR_PRODUCER, connect(version))).topics[0]!.errorCode, errorCode, version)
+    assert.equal((await ask(FOR_PRODUCER, connect(version))).topics[0]!.errorCode, NONE, version)
+  }
+})
+
+test('with one broker, librdkafka 2.6 gets a new topic at once', async () => {
+  assert.deepEqual(brief(await begin().ask(FOR_PRODUCER, connect('2.6.1'))), [['t', 0, 1]])
+})
+
+test('only librdkafka 2.4 to 2.9 gets no topic id in the response that creates a topic', async () => {
+  const hasId = { '2.3.0': true, '2.4.0': false, '2.9.0': false, '2.10.0': true, '3.5.0': true }
+  for (const [version, expected] of Object.entries(hasId)) {
+    const { topics } = await begin().ask(FOR_PRODUCER, connect(version))
+    assert.equal(topics[0]!.topicId !== ZERO_UUID, expected, version)
+  }
+})
+
+function justJoined() {
+  const { cluster, services, ask } = begin()
+  services.hasJustJoined = () => true
+  const idFor = async (request: Request, options: CallOptions) => (await ask(request, options)).topics[0]?.topicId
+  return { topicId: cluster.createTopic('t', 1), services, idFor }
+}
+
+test('a broker that has just joined hides topic ids once for each connection of librdkafka 2.6', async () => {
+  const { topicId, services, idFor } = justJoined()
+  const options = connect('2.6.1')
+  await idFor({ topics: [], allowAutoTopicCreation: true }, options)
+  assert.equal(await idFor(FOR_PRODUCER, options), ZERO_UUID)
+  assert.equal(await idFor(FOR_PRODUCER, options), topicId)
+  assert.equal(await idFor(FOR_PRODUCER, connect('2.6.1')), ZERO_UUID)
+
+  services.hasJustJoined = () => false
+  assert.equal(await idFor(FOR_PRODUCER, connect('2.6.1')), topicId)
+})
+
+test('a request that cannot create topics always gets their ids', async () => {
+  const { topicId, idFor } = justJoined()
+  assert.equal(await idFor({ topics: byName('t'), allowAutoTopicCreation: false }, connect('2.6.1')), topicId)
+  assert.equal(await idFor({ topics: byId(topicId), allowAutoTopicCreation: true }, connect('2.6.1')), topicId)
+})
+
+test('with librdkafka.epoch.reset.enable=false, librdkafka 2.6 gets a new topic with its id', async () => {
+  const { cluster, ask } = begin({ 'librdkafka.epoch.reset.enable': 'false' }, [1, 2])
+  const { topics } = await ask(FOR_PRODUCER, connect('2.6.1'))
+  assert.equal(topics[0]!.topicId, cluster.image.topics.byName('t')!.id)
 })
