@@ -20,6 +20,8 @@ export const versions = {
   testcontainersNode: '12.2.0',
   testcontainersJava: '2.0.5',
   confluentKafka: '2.16.1',
+  /** These versions differ in how they treat a topic that is created again. */
+  oldConfluentKafkas: ['2.6.1', '2.8.0'],
   aiokafka: '0.14.0',
   faststream: '0.7.8',
   kafkaPython: '3.0.13',

@@ -209,6 +209,13 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       budget: 300,
       load: 'cpu',
     },
+    reconnects: {
+      question: 'Do old and new clients continue after all nodes restart, or come back empty?',
+      short: [''],
+      long: ['--runs 20'],
+      budget: 90,
+      load: 'waits',
+    },
     failover: {
       question: 'Does a fault of a node, disk or link harm default clients no more than on Kafka?',
       short: ['--only isolated,burst-pause --seed 1 --count 1'],

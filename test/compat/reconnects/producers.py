@@ -1,0 +1,40 @@
+"""Runs a default producer for each topic after the bootstrap servers, and prints `PRODUCER MS` for each stored record.
+
+MS is the time at which the record was sent. After a line on standard input, each producer refreshes its metadata.
+"""
+
+import contextlib
+import os
+import sys
+import threading
+import time
+
+from confluent_kafka import KafkaError, KafkaException, Message, Producer
+
+bootstrap, *topics = sys.argv[1:]
+producers = [Producer({"bootstrap.servers": bootstrap, "broker.address.family": "v4"}) for _ in topics]
+
+
+def report(error: KafkaError | None, message: Message) -> None:
+    if error is None:
+        print((message.value() or b"").decode(), flush=True)
+
+
+def refresh() -> None:
+    try:
+        for _ in sys.stdin:
+            for producer, topic in zip(producers, topics, strict=True):
+                producer.list_topics(topic)
+            print("refreshed", flush=True)
+    finally:
+        os._exit(1)
+
+
+threading.Thread(target=refresh).start()
+while True:
+    for index, producer in enumerate(producers):
+        # After UNKNOWN_TOPIC_OR_PARTITION, librdkafka refuses records until it has found the topic again.
+        with contextlib.suppress(KafkaException):
+            producer.produce(topics[index], f"{index} {time.time_ns() // 1_000_000}".encode(), on_delivery=report)
+        producer.poll(0)
+    time.sleep(0.02)
