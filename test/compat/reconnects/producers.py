@@ -12,12 +12,20 @@ import time
 from confluent_kafka import KafkaError, KafkaException, Message, Producer
 
 bootstrap, *topics = sys.argv[1:]
-producers = [Producer({"bootstrap.servers": bootstrap, "broker.address.family": "v4"}) for _ in topics]
+config = {"bootstrap.servers": bootstrap, "broker.address.family": "v4"}
+if "LIBRDKAFKA_DEBUG" in os.environ:
+    config["debug"] = os.environ["LIBRDKAFKA_DEBUG"]
+producers = [Producer(config) for _ in topics]
+
+
+def emit(line: bytes) -> None:
+    """Uses a single write, so that the lines of the two threads do not mix."""
+    os.write(1, line + b"\n")
 
 
 def report(error: KafkaError | None, message: Message) -> None:
     if error is None:
-        print((message.value() or b"").decode(), flush=True)
+        emit(message.value() or b"")
 
 
 def refresh() -> None:
@@ -25,7 +33,7 @@ def refresh() -> None:
         for _ in sys.stdin:
             for producer, topic in zip(producers, topics, strict=True):
                 producer.list_topics(topic)
-            print("refreshed", flush=True)
+            emit(b"refreshed")
     finally:
         os._exit(1)
 
