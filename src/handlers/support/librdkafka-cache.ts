@@ -7,7 +7,7 @@
  *
  *   versions     what goes wrong                                             what the client gets
  *   from 2.8     it ignores a leader with an epoch below the cached one      the epoch -1, which clears the cached one
- *   2.1 to 2.7   the same, but it takes -1 for outdated, too                 Kafka's error, if there are several brokers
+ *   2.1 to 2.7   the same, but it takes -1 for outdated, too                 Kafka's error, with several brokers
  *   2.4 to 2.9   a new topic id corrupts its memory, and it may crash later  no id at first, which removes the old one
  *
  * These are confluentinc/librdkafka#4898 and #4970. A client of a single broker needs no error, because its cached
@@ -59,11 +59,11 @@ export function clearCachedEpochs(
 }
 
 /**
- * Removes the topic ids. Producers do not need them, and a consumer asks again if it does. Call this only if the request
- * allows auto-creation: admin clients and default consumers do not, and they fare as with Kafka.
+ * Removes the topic ids. Producers do not need them, and a consumer asks again if it does. Call this only if the
+ * request allows auto-creation: admin clients and default consumers do not, and they fare as with Kafka.
  */
 export function clearCachedIds(
-  topics: readonly { topicId: string }[],
+  topics: readonly { topicId?: Topic['topicId'] }[],
   context: RequestContext,
   config: BrokerConfig,
 ): void {
