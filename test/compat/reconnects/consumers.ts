@@ -40,7 +40,8 @@ export async function startConsumers(
     consumer.on('consumer.crash', ({ payload }) => {
       if (!payload.restart && waiting.delete(consumer)) fatalErrors.push(payload.error.name)
     })
-    await consumer.subscribe({ topic, fromBeginning: true })
+    // Kafka refuses a subscription until it has created the topic.
+    await eventually(() => consumer.subscribe({ topic, fromBeginning: true }), PATIENCE_MS, 100)
     await consumer.run({ eachMessage: async () => void waiting.delete(consumer) })
   }
   await Promise.all(consumers.map(start))
