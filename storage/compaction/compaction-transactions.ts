@@ -46,6 +46,15 @@ export class CompactionTransactions {
     return false
   }
 
+  /** Passes over batches up to `endOffset` without reading them. They may belong to any aborted transaction. */
+  skipTo(endOffset: number): void {
+    this.#ahead = this.#ahead.filter(({ lastOffset }) => lastOffset >= endOffset)
+    for (const [id, { transaction }] of this.#aborted) if (transaction.lastOffset < endOffset) this.#aborted.delete(id)
+    this.#enter(endOffset - 1)
+    for (const aborted of this.#aborted.values()) aborted.hasBatches = true
+    this.#committed.clear()
+  }
+
   #enter(offset: number): void {
     while (this.#ahead.length > 0 && this.#ahead[0]!.firstOffset <= offset) {
       const transaction = this.#ahead.shift()!

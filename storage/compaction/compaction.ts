@@ -57,6 +57,11 @@ export interface CompactionOptions {
   readonly expiryMs?: number
   /** Tombstones and markers stay for this long after they expire, if they are a small part of the log. */
   readonly holdMs?: number | undefined
+  /**
+   * Damaged segments that stay as they are, and whose aborts are known. Their values may be deleted ones, so all
+   * tombstones and markers stay too. When such a segment heals, the cleaner visits it again.
+   */
+  readonly passed?: readonly Segment[]
   readonly map: OffsetMap
   /**
    * Throttles compaction to `log.cleaner.io.max.bytes.per.second` and yields to the event loop. Called with the size of
@@ -142,6 +147,7 @@ class Compaction {
   readonly #plan: CompactionPlan
   readonly #options: CompactionOptions
   readonly #work: CompactionWork
+  readonly #passed: readonly Segment[]
   readonly #cursor = recordCursor(Buffer.alloc(0), 0, 0)
   #buffer = Buffer.allocUnsafeSlow(CHUNK_BYTES)
   #bytesRead = 0
@@ -151,6 +157,7 @@ class Compaction {
     this.#state = state
     this.#plan = plan
     this.#options = options
+    this.#passed = options.passed ?? []
     this.#work = new CompactionWork(() => this.#pause(0, []), options.runJob)
   }
 
@@ -188,9 +195,11 @@ class Compaction {
     const dirty = this.#state.segmentsFrom(firstDirtyOffset).filter(one => one.baseOffset < firstUncleanableOffset)
     transactions.add(await this.#abortedIn(firstDirtyOffset, firstUncleanableOffset))
     for (const [index, segment] of dirty.entries()) {
-      const start = await this.#read([segment], () => segment.positionBefore(firstDirtyOffset))
-      const isMapped = await this.#walk(segment, start, at => this.#mapBatch(at, transactions))
-      if (!isMapped) return
+      if (this.#passed.includes(segment)) transactions.skipTo(this.#state.endOffsetOf(segment))
+      else {
+        const start = await this.#read([segment], () => segment.positionBefore(firstDirtyOffset))
+        if (!(await this.#walk(segment, start, at => this.#mapBatch(at, transactions)))) return
+      }
       map.latestOffset = Math.max(map.latestOffset, (dirty[index + 1]?.baseOffset ?? firstUncleanableOffset) - 1)
     }
     map.latestOffset = Math.max(map.latestOffset, firstDirtyOffset - 1)
@@ -249,27 +258,40 @@ class Compaction {
     return true
   }
 
-  async #rewrite(endOffset: number): Promise<void> {
+  async #createFilter(transactions: CompactionTransactions): Promise<CompactionFilter> {
     const state = this.#state
     const { nowMs, expiryMs = nowMs, holdMs = 0, map } = this.#options
-    const { deleteRetentionMs } = state.config
-    const transactions = new CompactionTransactions()
-    const producers = await this.#read([], () => state.producers)
-    const upperBoundOffset = this.#plan.firstUncleanableOffset
-    const work = this.#work
-    const options = { map, transactions, producers, work, nowMs, expiryMs, deleteRetentionMs, upperBoundOffset }
-    const filter = new CompactionFilter({
-      ...options,
-      holdMs,
-      holdBytesMax: HELD_BYTES_MIN + HELD_SHARE_MAX * state.size,
+    const isHeld = this.#passed.length > 0
+    return new CompactionFilter({
+      map,
+      transactions,
+      producers: await this.#read([], () => state.producers),
+      work: this.#work,
+      nowMs,
+      expiryMs,
+      deleteRetentionMs: state.config.deleteRetentionMs,
+      upperBoundOffset: this.#plan.firstUncleanableOffset,
+      holdMs: isHeld ? Infinity : holdMs,
+      holdBytesMax: isHeld ? Infinity : HELD_BYTES_MIN + HELD_SHARE_MAX * state.size,
     })
+  }
+
+  async #rewrite(endOffset: number): Promise<void> {
+    const state = this.#state
+    const { nowMs, expiryMs = nowMs } = this.#options
+    const transactions = new CompactionTransactions()
+    const filter = await this.#createFilter(transactions)
+    const upperBoundOffset = this.#plan.firstUncleanableOffset
     const lastClean = state.segments.findLast(segment => segment.baseOffset < this.#plan.firstDirtyOffset)
-    const legacyHorizonMs = lastClean === undefined ? 0 : (await this.#modifiedMs(lastClean)) - deleteRetentionMs
+    const mayPurge = lastClean !== undefined && this.#passed.length === 0
+    const legacyHorizonMs = mayPurge ? (await this.#modifiedMs(lastClean)) - state.config.deleteRetentionMs : 0
 
     const sources: Source[] = []
     for (const segment of state.segments.filter(each => each.baseOffset < endOffset && each !== state.active)) {
-      sources.push(await this.#read([segment], () => measureSource(segment)))
-      if (work.count(OPENING_BYTES)) await work.pause()
+      // A damaged segment fits into no group with another.
+      if (this.#passed.includes(segment)) sources.push({ segment, indexBytes: Infinity, timeIndexBytes: 0 })
+      else sources.push(await this.#read([segment], () => measureSource(segment)))
+      if (this.#work.count(OPENING_BYTES)) await this.#work.pause()
     }
 
     // Replaced segments stay for `file.delete.delay.ms`, unless the disk has no room for a second copy of the log.
@@ -283,7 +305,7 @@ class Compaction {
     state.integrity.compactedBelow = Math.max(state.integrity.compactedBelow, rewrittenEnd)
 
     // If there are many groups, a few share one write of the integrity record, which describes only the first swap.
-    const groups = groupSegments(state, sources, upperBoundOffset)
+    const groups = groupSegments(state, sources, upperBoundOffset).filter(([first]) => !this.#passed.includes(first!))
     const heldCount = Math.ceil(groups.length / HOLDS_MAX)
     for (const [index, group] of groups.entries()) {
       await this.#whenRoom()
@@ -292,6 +314,11 @@ class Compaction {
       transactions.onMarkerKept = transaction => writer.addAborted(transaction)
 
       try {
+        const { baseOffset } = group[0]!
+        if (this.#passed.some(segment => state.endOffsetOf(segment) === baseOffset)) {
+          transactions.add(await this.#abortedIn(baseOffset - 1, baseOffset))
+          transactions.skipTo(baseOffset)
+        }
         let modifiedMs = 0
         for (const segment of group) {
           transactions.add(await this.#abortedIn(segment.baseOffset, state.endOffsetOf(segment)))
@@ -369,7 +396,8 @@ class Compaction {
     const segments = this.#state.segmentsFrom(from).filter(each => each.hasAbortedIndex || each.damage.length > 0)
     for (const segment of segments) {
       const { found, isComplete } = await this.#read([], () => {
-        if (segment.isRemoved || segment.damage.length > 0) throw aborted(this.#state)
+        if (segment.isRemoved || (segment.damage.length > 0 && !this.#passed.includes(segment)))
+          throw aborted(this.#state)
         const found: AbortedTransaction[] = []
         return { found, isComplete: segment.collectAborted(from, to, found) }
       })
@@ -460,7 +488,13 @@ class Compaction {
     const isThere = segments.every(
       segment => !segment.isRemoved && segment !== state.active && segment.damage.length === 0,
     )
-    if (state.isClosed || !isThere || state.truncations !== this.#plan.truncations) throw aborted(state)
+    if (
+      state.isClosed ||
+      !isThere ||
+      this.#passed.some(({ isRemoved }) => isRemoved) ||
+      state.truncations !== this.#plan.truncations
+    )
+      throw aborted(state)
   }
 }
 

@@ -12,6 +12,7 @@ import { folderName } from '../file-names.js'
 import type { PartitionLog } from '../log/log.js'
 import type { LogConfig } from '../log/log-config.js'
 import { LogError } from '../log-error.js'
+import type { Segment } from '../segment/segment.js'
 import type { LogDirectory } from './log-directory.js'
 
 export interface LogCleanerOptions {
@@ -20,6 +21,8 @@ export interface LogCleanerOptions {
   readonly lastStableOffsetOf: (log: PartitionLog) => number
   /** Returns for how long a log keeps tombstones and markers beyond their delete horizon. */
   readonly holdMsOf?: (log: PartitionLog) => number
+  /** Whether a log's damage stays until an operator acts. Compaction then passes it, so that the log does not grow. */
+  readonly isLeftDamaged?: (log: PartitionLog) => boolean
   /** Creates the map for the keys of one round. */
   readonly createMap: () => OffsetMap
   /** Throttles compaction and yields to the event loop. See CompactionOptions. */
@@ -118,7 +121,9 @@ export class LogCleaner {
       if (failure !== undefined && !isRetryDue(failure, nowMs)) continue
       // Skip a log that has damaged batches or may have lost some. Compaction needs all batches to find each key's
       // latest record and each transaction's outcome.
-      if (log.state.damagedSegments.length > 0 || log.state.integrity.isDoubted || log.state.isCompacting) continue
+      const passed = log.state.damagedSegments
+      if (!passed.every(one => this.#mayPass(log, one)) || log.state.integrity.isDoubted || log.state.isCompacting)
+        continue
       const plan = await this.#plan(log, expiryMs)
       if (plan === null || plan.cleanableBytes === 0) {
         this.#failures.delete(log)
@@ -127,9 +132,14 @@ export class LogCleaner {
       // Retry an uncleanable log even if its dirty ratio is low. Otherwise the log would still be reported as
       // uncleanable after its problem is gone.
       const isWanted = plan.dirtyRatio > log.config.minCleanableDirtyRatio || plan.isOverdue || failure !== undefined
-      if (isWanted && (best === null || plan.dirtyRatio > best.plan.dirtyRatio)) best = { log, plan }
+      if (isWanted && (best === null || plan.dirtyRatio > best.plan.dirtyRatio)) best = { log, plan, passed }
     }
     return best
+  }
+
+  #mayPass(log: PartitionLog, { damage, areAbortsKnown }: Segment): boolean {
+    const hidesNoAbort = areAbortsKnown || !log.state.abortedCheckpoint.hasAborted
+    return damage[0]!.kind === 'batches' && hidesNoAbort && this.#options.isLeftDamaged?.(log) === true
   }
 
   /** Plans the compaction of a log. Returns null if the log was closed or moved in the meantime. */
@@ -149,7 +159,7 @@ export class LogCleaner {
     }
   }
 
-  async #cleanOne({ log, plan }: Choice, nowMs: number, expiryMs: number): Promise<CleaningReport> {
+  async #cleanOne({ log, plan, passed }: Choice, nowMs: number, expiryMs: number): Promise<CleaningReport> {
     const { directory, createMap, holdMsOf, pace, runJob } = this.#options
     const { config, logStartOffset } = log
     const earlier = this.#failures.get(log)
@@ -161,7 +171,7 @@ export class LogCleaner {
         throw log.isClosed && directory.offline === null ? new CompactionAbortedError('the log was closed') : error
       })
       const holdMs = holdMsOf?.(log)
-      const result = await compact(log, plan, { nowMs, expiryMs, holdMs, map: createMap(), pace, runJob })
+      const result = await compact(log, plan, { nowMs, expiryMs, holdMs, passed, map: createMap(), pace, runJob })
       this.#failures.delete(log)
       if (log.state.integrity.isDirty) log.syncInBackground()
       if (directory.get(log.topic, log.partition) === log)
@@ -188,4 +198,5 @@ function isRetryDue({ log, failedAtMs, pauseMs, config, logStartOffset, truncati
 interface Choice {
   readonly log: PartitionLog
   readonly plan: CompactionPlan
+  readonly passed: readonly Segment[]
 }

@@ -67,6 +67,8 @@ export async function examineSegment(
     else damage.push(...reading.wholeDamage('file', describeFile(reading, files.logBytes)))
   }
   if (damage.length === 0) damage.push(...(await checkDerived(reading, files, indexes, aborts, onRebuilt)))
+  else if (files.logBytes >= 0 && [indexSuffix, timeIndexSuffix].some(suffix => files.indexBytes.get(suffix) === -1))
+    await reading.attempt(() => segment.indexes.rebuildOffLoop(indexSuffix))
   // The segment may have been marked as outdated during the scan.
   if (isOutdated()) return []
   if (damage.length > 0) {

@@ -24,10 +24,7 @@ import { undoFlippedBit } from './flipped-bit.js'
 import { SegmentRewrite } from './rewrite.js'
 import { SegmentReading } from './segment-reading.js'
 
-interface Range {
-  fromOffset: number
-  toOffset: number
-}
+type Range = Record<'fromOffset' | 'toOffset', number>
 
 /** Consecutive closed segments whose valid batches can be kept. The range is that of their offsets. */
 export interface Salvage extends Readonly<Range> {
@@ -117,13 +114,12 @@ export async function salvage(log: PartitionLog, plan: Salvage, timeMs: number):
   if (plan.bytes === 0) {
     const segment = segments[0]!
     assert.ok(isValid && segments.length === 1, `intact batches win: ${state.name} would accept damaged bytes`)
-    state.environment.guarded(`repairing ${state.place.path}`, () => {
-      // No segment is uploaded twice, and local retention would delete the only copy.
-      const cause = { kind: 'loss', reason: 'the object store may lack these restored records', timeMs } as const
-      if (state.isTiered && isRestored(plan)) setSegmentsAside(state, segments, toOffset, cause)
-      // The file may be older than the cleaner's checkpoint, so the cleaner must visit it again.
-      state.noteTruncation(segment.baseOffset)
-    })
+    // No segment is uploaded twice, and local retention would delete the only copy.
+    const cause = { kind: 'loss', reason: 'the object store may lack these restored records', timeMs } as const
+    if (state.isTiered && isRestored(plan))
+      state.environment.guarded(`repairing ${state.place.path}`, () =>
+        setSegmentsAside(state, segments, toOffset, cause),
+      )
     segment.recorded = { size: segment.size, maxTimestamp: null, digest: null }
     log.markDamaged(segment, 'salvage', wholeDamage(segment, toOffset, 'derived', reason))
     // The indexes may belong to another version of the file. An examination rebuilds them.

@@ -1,7 +1,8 @@
 /** Prepares the upload of a segment that stays damaged, so that readers get its intact batches, and only those. */
 import { writeInt32, writeInt64 } from '#protocol/records/batch.js'
-import type { BatchScan } from '../integrity/batch-scan.js'
 import { baseOffsetAt, lastOffsetAt, maxTimestampAt } from '../segment/any-batch.js'
+import type { Damage } from '../segment/damage.js'
+import type { ScannedBatch } from '../segment/header-scan.js'
 
 const INDEX_INTERVAL_BYTES = 16 * 1024
 /** Where a batch has its length. */
@@ -14,8 +15,14 @@ export interface DamagedCopy {
   readonly blanks: readonly (readonly [from: number, to: number])[]
 }
 
+/** Visits the intact batches of a segment, and lists the damage that it has passed. */
+interface Scan {
+  readonly damage: readonly Damage[]
+  run(visit: (batch: ScannedBatch) => boolean): Promise<unknown>
+}
+
 /** Indexes the intact batches. The first one after each damaged part gets entries, so that a reader can begin there. */
-export async function planDamagedCopy(scan: BatchScan, baseOffset: number): Promise<DamagedCopy> {
+export async function planDamagedCopy(scan: Scan, baseOffset: number): Promise<DamagedCopy> {
   const [offsets, times]: [Buffer[], Buffer[]] = [[], []]
   let [indexedAt, newest] = [0, { timestamp: -1, offset: 0, isIndexed: true }]
   const indexTime = (): void => {

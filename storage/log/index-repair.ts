@@ -59,13 +59,24 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
     // `producers` current. Otherwise we would have to load the producer state again for a later segment, which might
     // replay the whole log.
     if (isSuspect || (producers !== null && (suspectsUnlisted || unindexed.has(segment)))) {
-      producers ??= state.loadProducers(segment.baseOffset)
-      const found: AbortedTransaction[] = []
-      yield* walkHeaders(segment, 0, replayInto(producers, segment, found))
-      const isRebuilt = isSuspect && !producers.isPartial && (found.length > 0 || segment.hasAbortedIndex)
-      if (isRebuilt && segment.aborted.replace(found)) {
-        abortedCheckpoint.noteChange()
-        notes.push(`Rebuilt ${segment.pathOf(txnIndexSuffix)}, which was missing or damaged`)
+      const isCarried = producers !== null
+      let replayed: Replayed = yield* replay(segment, producers ?? state.loadProducers(segment.baseOffset))
+      const differs = (): boolean =>
+        isSuspect && (replayed.found.length > 0 || segment.hasAbortedIndex) && !segment.aborted.confirm(replayed.found)
+      // The replay of earlier segments may have passed damage that nobody has found yet. Its repair ends at the first
+      // snapshot that is right, so it would not correct this index. Therefore a snapshot has the last word.
+      if (isCarried && differs() && state.snapshots.load(segment.baseOffset)?.endOffset === segment.baseOffset)
+        replayed = yield* replay(segment, state.loadProducers(segment.baseOffset))
+      const { found, isDamaged } = replayed
+      producers = replayed.producers
+      if (!producers.isPartial && differs()) {
+        // The batches may be wrong, and not the index.
+        if (isIntact) yield* markIfDamaged(state, segment)
+        if (segment.damage.length === 0 && !(isDamaged && isIntact && segment.hasAbortedIndex)) {
+          segment.aborted.rewrite(found)
+          abortedCheckpoint.noteChange()
+          notes.push(`Rebuilt ${segment.pathOf(txnIndexSuffix)}, which was missing or damaged`)
+        }
       }
     } else producers = null
 
@@ -75,6 +86,18 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
       if (end < segment.size) notes.push(segment.damaged(end).message)
     }
   }
+}
+
+interface Replayed {
+  readonly producers: ProducerState
+  readonly found: AbortedTransaction[]
+  readonly isDamaged: boolean
+}
+
+function* replay(segment: Segment, producers: ProducerState): Generator<void, Replayed, void> {
+  const found: AbortedTransaction[] = []
+  const { isDamaged } = yield* walkHeaders(segment, 0, replayInto(producers, segment, found))
+  return { producers, found, isDamaged }
 }
 
 /** Checks the batches from which a damaged transaction index would be rebuilt, because they may be damaged too. */

@@ -530,7 +530,11 @@ export class PartitionLog {
   markDamaged(segment: Segment, event: DamageEvent, damage: readonly Damage[]): void {
     const { state } = this
     const isKnown = segment.damage[0]?.reason === damage[0]!.reason && segment.damage[0].kind === damage[0]!.kind
+    const wasUnreadable = segment.needsRewrite
     segment.changeDamage(event, damage)
+    // Compaction may have passed the segment, or the file may be an older one, so the cleaner must visit it again.
+    if (wasUnreadable && !segment.needsRewrite)
+      state.environment.guarded(`repairing ${state.place.path}`, () => state.noteTruncation(segment.baseOffset))
     // Only a closed segment can be rewritten.
     if (segment === state.active && segment.needsRewrite) this.roll(segment.createdMs)
     if (!isKnown) this.storeIntegrity()

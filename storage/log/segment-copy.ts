@@ -180,9 +180,6 @@ function areValid({ offsetIndex, timeIndex }: IndexFiles, offsets: number, size:
   return (
     offsetIndex.length % 8 === 0 &&
     timeIndex.length % 12 === 0 &&
-    // Treat an empty time index as damaged. It may only mean that no record has a timestamp, but rebuilding it is
-    // harmless.
-    timeIndex.length > 0 &&
     ascends(offsetIndex, 8, 0, readInt32, offsets) &&
     ascends(offsetIndex, 8, 4, readInt32, size) &&
     ascends(timeIndex, 12, 0, readInt64, Infinity) &&

@@ -31,7 +31,7 @@ export function offsetForTime(
     }
     for (const segment of [...state.segments]) {
       const known = segment.indexes.knownMaxTimestamp ?? -1
-      if (known >= 0 && known < timestamp) continue
+      if (known >= 0 && known < timestamp && !segment.needsRewrite) continue
       const from = await state.environment.io.read(() => startIn(segment))
       if (from === -1) continue
       const search = (start: number, end?: number) => findRecord(state, segment, start, isBatch, wanted, runJob, end)

@@ -103,18 +103,15 @@ export class AbortedIndex {
     return isMatch && entries.length * ENTRY_BYTES === this.#open().size
   }
 
-  /** Replaces the file atomically and durably, unless it already has these entries. Returns true if it was replaced. */
-  replace(transactions: readonly AbortedTransaction[]): boolean {
-    const { disk } = this.#home
-    const path = this.#home.pathOf(txnIndexSuffix)
+  /** Whether the file has exactly these entries. If so, their digest counts from now on. */
+  confirm(transactions: readonly AbortedTransaction[]): boolean {
     const entries = transactions.map(encodeEntry)
-    const isSame = readIfPresent(disk, path)?.equals(Buffer.concat(entries)) === true
-    if (isSame) this.#restart(entries)
-    else this.rewrite(transactions)
-    return !isSame
+    const isSame = readIfPresent(this.#home.disk, this.#home.pathOf(txnIndexSuffix))?.equals(Buffer.concat(entries))
+    if (isSame === true) this.#restart(entries)
+    return isSame === true
   }
 
-  /** Like `replace`, but without reading the old file. */
+  /** Replaces the file atomically and durably. */
   rewrite(transactions: readonly AbortedTransaction[]): void {
     const entries = transactions.map(encodeEntry)
     this.#restart(entries)

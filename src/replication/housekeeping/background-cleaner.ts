@@ -54,6 +54,7 @@ export class BackgroundCleaner {
         directory,
         lastStableOffsetOf: log => this.#compactionEndOf(log),
         holdMsOf: log => this.#holdMsOf(log),
+        isLeftDamaged: log => replicas.topics.byName(log.topic)?.hosted[log.partition]?.isLeftDamaged === true,
         createMap: () =>
           new OffsetMap(config.cleanerDedupeBytesMax / replicas.directories.length, config.cleanerLoadFactor),
         pace: bytes => this.#pace(bytes),

@@ -106,8 +106,8 @@ export class Partition {
   isPassedOver = false
   /** True while this replica has damaged records, and no other replica has an intact copy. ReplicaRepair sets it. */
   isBeyondRepair = false
-  /** Whether the repair of this replica waits for space, or is disabled. */
-  isRepairBlocked = false
+  /** Whether this is the only replica, and its damage stays until an operator acts. */
+  isLeftDamaged = false
   /** True once `log.highestRemoteOffset` comes from the loaded metadata of tiered storage. */
   areUploadsKnown = false
   /**

@@ -107,10 +107,9 @@ export class Remedies {
   /** Gives each damaged segment its own batches back, or else those of other replicas. Nothing is lost. */
   async #patch(findings: Findings): Promise<void> {
     const { log, replicas } = this.#partition
-    const isAlone = replicas.length === 1
     for (const segment of this.#damagedSegments()) {
       // The damaged bytes of the only replica may be the valid batches of other segments, so leave them to `keep`.
-      if (isAlone && segment.damage[0]?.kind !== 'file') continue
+      if (replicas.length === 1 && segment.damage[0]?.kind !== 'file') continue
       // If an operator has put a complete file back, its digest and the other replicas still have the old gap.
       const plans = hasGrown(segment) ? await planSalvages(log) : []
       const refusesGaps = plans.some(plan => plan.segments[0] === segment && isRestored(plan))

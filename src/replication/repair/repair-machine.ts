@@ -175,8 +175,7 @@ export class RepairMachine {
         return this.#onEnded(event.obstacle, view, now)
       case 'interrupted':
         if (this.#task === 'check') this.#running.situation = this.#situationOf(view)
-        this.#backOff(now)
-        return []
+        return this.#backOff(now)
       case 'retry':
         this.#retries++
         return []
@@ -232,8 +231,8 @@ export class RepairMachine {
     const found: RepairEffect[] = isNew ? [{ type: 'found' }] : []
 
     if (this.#mustDrop(view)) return [...found, ...this.#prepareRefetch(view, now)]
-    // A compaction uses the same temporary file names. It will stop soon, because the log is damaged.
-    if (view.damage !== 'none' && view.isCompacting) return [...found, ...this.#wait(view, now)]
+    // A compaction uses the same temporary file names. Until it ends, the last findings stay.
+    if (view.damage !== 'none' && view.isCompacting) return this.#backOff(now, found)
     if (view.damage !== 'batches') return [...found, ...this.#rebuild(view, now)]
     return [...found, ...this.#begin({ type: 'patch', findings: this.#running.findings })]
   }
@@ -275,8 +274,7 @@ export class RepairMachine {
     this.#refetch = 'fetching'
     this.#missedAt = null
     this.#last = newAttempt()
-    this.#backOff(now)
-    return [drop]
+    return this.#backOff(now, [drop])
   }
 
   #mustDrop(view: ReplicaView): boolean {
@@ -311,9 +309,8 @@ export class RepairMachine {
   /** Ends an attempt, and tells the operator what is new about it. */
   #wait(view: ReplicaView, now: Millis): RepairEffect[] {
     const attempt = this.#running
-    this.#backOff(now)
     // If the damage has changed, the findings are outdated, and the next attempt is due at once.
-    if (attempt.situation !== this.#situationOf(view)) return []
+    if (attempt.situation !== this.#situationOf(view)) return this.#backOff(now)
     this.#last = attempt
 
     const effects: RepairEffect[] = []
@@ -323,13 +320,14 @@ export class RepairMachine {
     const ranges = this.isBeyondRepair ? formatRanges(findings.missing) : this.#toldLoss
     if (ranges !== this.#toldLoss) effects.push({ type: 'lost', ranges })
     this.#toldLoss = ranges
-    return effects
+    return this.#backOff(now, effects)
   }
 
-  #backOff(now: Millis): void {
+  #backOff(now: Millis, effects: RepairEffect[] = []): RepairEffect[] {
     const isPolling = this.#running.isUnderWay || this.#refetch !== 'none'
     this.#task = null
     this.#dueAt = now + Math.min(backOffMs(BACK_OFF, this.#attempts++), isPolling ? POLL_MS : Infinity)
+    return effects
   }
 
   #situationOf({ ranges }: ReplicaView): string {

@@ -62,7 +62,6 @@ export class Repairs {
     const { clock, logger, peers = NO_PEERS } = options
     this.#replicas = replicas
     this.#options = options
-    const times = { now: () => clock.now(), wallTime: () => clock.wallTime() }
     const examiner = new Examiner(clock, ({ topic, partition }, reason) =>
       this.addReport({ topic, partition, reason, ranges: [], sources: [], givenUp: [], timeMs: clock.wallTime() }),
     )
@@ -72,7 +71,8 @@ export class Repairs {
       examiner,
       image: () => replicas.image,
       logger,
-      ...times,
+      now: () => clock.now(),
+      wallTime: () => clock.wallTime(),
       isEnabled: () => options.config.isRepairEnabled,
       canHandOver: partition => this.#canHandOver(partition),
       isReleased: partition => replicas.cluster?.handOver?.isReleased(partition) === true,

@@ -181,10 +181,8 @@ export class IntegrityRecord {
    * log's `integrity-checkpoint` file, or comes from another log whose batches are being copied into this one.
    */
   copyFacts(other: Pick<RecordContent, (typeof FACTS)[number] | 'doubtedStart' | 'thinnedBelow'>): void {
-    this.deletedBelow = other.deletedBelow
-    this.doubtedStart = other.doubtedStart
-    this.purgedBelow = other.purgedBelow
-    this.compactedBelow = other.compactedBelow
+    for (const fact of ['deletedBelow', 'doubtedStart', 'purgedBelow', 'compactedBelow'] as const)
+      this[fact] = other[fact]
     this.thinnedBelow = other.thinnedBelow ?? 0
     this.gapsBelow = Math.max(this.gapsBelow, other.gapsBelow)
     this.noteChange()

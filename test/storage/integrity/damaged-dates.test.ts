@@ -80,3 +80,12 @@ test('a lookup by time fails only if its record may be a damaged one', async () 
   assert.deepEqual(await found([15], [14, 15, 501]), [14, code, 16])
   assert.deepEqual(await found([13], [0], 14), [14])
 })
+
+test('the intact batches of a damaged segment stay readable if its indexes are deleted too', async () => {
+  const { log, disk } = await withZeros([13])
+  for (const suffix of ['.index', '.timeindex']) disk.remove(fileOf(12, suffix))
+  log.state.segments[3]!.close()
+  await examineAll(log)
+  assert.deepEqual([disk.exists(fileOf(12, '.index')), disk.exists(fileOf(12, '.timeindex'))], [true, true])
+  assert.equal((await log.offsetForTime(startMs + 15, Infinity))?.offset, 15)
+})

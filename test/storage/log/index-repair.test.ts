@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { buildControlBatch } from '#protocol/records/control.js'
 import { offsetName } from '#storage/file-names.js'
 import { LogState } from '#storage/log/log-state.js'
+import { open, overwrite, reopen } from '../integrity/support.js'
 import { batchOf, marker, names, put, startMs } from '../support.js'
 import { tiered } from '../tiered-support.js'
 import type { Watched } from './support.js'
@@ -161,3 +162,35 @@ test('an entry of a damaged transaction index is not kept because it seems to co
   made.disk.open(fileOf(10, '.txnindex')).writeAt(17, Buffer.from([2]))
   assert.equal(loadFolder(made, clean).log.abortedTransactions(0, 12)[0]?.firstOffset, 10)
 })
+
+for (const [name, change] of [
+  ['zeros', (bytes: Buffer) => bytes.fill(0)],
+  ['a wrong bit', (bytes: Buffer) => bytes.fill(bytes.at(-2)! ^ 1, bytes.length - 2, bytes.length - 1)],
+] as const) {
+  test(`no transaction index is rebuilt from a COMMIT marker with ${name}, in its own or an earlier segment`, async () => {
+    for (const rollsBetween of [true, false]) {
+      const made = open()
+      put(made.log, ['committed'], inTransaction(7))
+      const from = made.log.size
+      marker(made.log, 'COMMIT', 7)
+      const to = made.log.size
+      if (rollsBetween) made.log.roll(startMs)
+      put(made.log, ['aborted'], inTransaction(7, 1))
+      marker(made.log, 'ABORT', 7)
+      made.log.roll(startMs)
+      const path = fileOf(rollsBetween ? 2 : 0, '.txnindex')
+      await made.log.sync()
+      const index = made.disk.readFile(path)
+      const { disk } = await reopen(made, disk => {
+        overwrite(
+          disk,
+          fileOf(0, '.log'),
+          from,
+          change(Buffer.from(disk.readFile(fileOf(0, '.log')).subarray(from, to))),
+        )
+        disk.writeFile(checkpoint, Buffer.alloc(20))
+      })
+      assert.deepEqual(disk.readFile(path), index)
+    }
+  })
+}

@@ -306,11 +306,17 @@ test('an entry in the middle of an index that is out of order or out of range is
   }
 })
 
-test('an empty time index is rebuilt before the upload', async () => {
+test('an empty time index is no damage if no record has a timestamp', async () => {
   const { log, restored } = rig()
   put(log, ['a'], { timestamp: -1 })
   log.roll(startMs)
-  assert.deepEqual([(await prepareUpload(log, 0)).indexes.timeIndex.length, restored.length], [0, 1])
+  assert.deepEqual([(await prepareUpload(log, 0)).indexes.timeIndex.length, restored.length], [0, 0])
+})
+
+test('an empty time index is rebuilt before the upload if a record has a timestamp', async () => {
+  const empty = (disk: SimDisk) => disk.writeFile(pathOf(0, 'timeindex'), Buffer.alloc(0))
+  const { log } = await reopened(await segmentsOf([0, 0]), 'inline', empty)
+  assert.equal((await prepareUpload(log, 0)).indexes.timeIndex.length, 12)
 })
 
 test('an empty closed segment is copied without a read of its file, and gets no transaction index', async () => {

@@ -221,8 +221,7 @@ export class LeaderTask {
       log.config.tiering?.isCopyDisabled === false && log.segments[0]!.baseOffset <= baseOffset
     if (!(await this.#withLog(isWanted))) return
 
-    const { isBeyondRepair, isRepairBlocked, replicas } = this.#partition
-    const isHopeless = isBeyondRepair || (isRepairBlocked && replicas.length === 1)
+    const isHopeless = this.#partition.isBeyondRepair || this.#partition.isLeftDamaged
     const copy = await prepareUpload(log, baseOffset, isHopeless ? context.replicas.expiryTime() : undefined)
     const epochs = await this.#withLog(() => epochsBetween(log.epochEntries(), baseOffset, copy.nextOffset))
     const segment: RemoteSegment = {
