@@ -57,6 +57,8 @@ interface Failure extends UncleanableLog {
   readonly config: LogConfig
   readonly logStartOffset: number
   readonly truncations: number
+  /** How many damaged segments the round has passed. If it has found another, the next one can pass that too. */
+  readonly passedCount: number
 }
 
 /** The result of one round of compaction. */
@@ -118,10 +120,10 @@ export class LogCleaner {
     for (const [index, log] of this.#compactedLogs().entries()) {
       if (index % PLANS_PER_SLICE === PLANS_PER_SLICE - 1) await pace?.(0)
       const failure = this.#failures.get(log)
-      if (failure !== undefined && !isRetryDue(failure, nowMs)) continue
+      const passed = log.state.damagedSegments
+      if (failure !== undefined && passed.length <= failure.passedCount && !isRetryDue(failure, nowMs)) continue
       // Skip a log that has damaged batches or may have lost some. Compaction needs all batches to find each key's
       // latest record and each transaction's outcome.
-      const passed = log.state.damagedSegments
       if (!passed.every(one => this.#mayPass(log, one)) || log.state.integrity.isDoubted || log.state.isCompacting)
         continue
       const plan = await this.#plan(log, expiryMs)
@@ -183,7 +185,8 @@ export class LogCleaner {
       const pauseMs = earlier === undefined ? RETRY_MS_MIN : Math.min(2 * earlier.pauseMs, RETRY_MS_MAX)
       const { cleanableBytes: bytes, truncations } = plan
       const reason = error.message
-      this.#failures.set(log, { log, reason, bytes, failedAtMs: nowMs, pauseMs, config, logStartOffset, truncations })
+      const situation = { config, logStartOffset, truncations, passedCount: passed.length }
+      this.#failures.set(log, { log, reason, bytes, failedAtMs: nowMs, pauseMs, ...situation })
       return { ...report, uncleanable: reason }
     }
   }

@@ -131,7 +131,9 @@ async function refuseRequests(trial: Trial, relay: Relay): Promise<string[]> {
     trial.untried.add(`error responses from ${relay.name}. The relay can send them only in HTTP/1 without TLS.`)
     return []
   }
-  const outage = await causeOutage(trial, relay, { isOutage: true, isStatus: true }, hasStopped)
+  // The cut connections have stopped a record's first request. This outage begins at its last one, usually the write.
+  const skip = Math.max(0, relay.httpSteps - 1)
+  const outage = await causeOutage(trial, relay, { isOutage: true, isStatus: true, skip }, hasStopped)
   return [`answered ${counted(count, 'request')} with 503`, ...outage]
 }
 

@@ -49,6 +49,7 @@ export const STATUS_CASES: readonly StatusCase[] = [
     isShort: true,
   },
   { name: 'giving up after three 503s fails', variant: 'give-up', flags: ERRORS, advice: /503.*gave the record up/ },
+  { name: 'giving up after a retried lookup fails', variant: 'look-up-and-give-up', flags: ERRORS, advice: /503/ },
   {
     name: 'an ignored rare 500 is named',
     variant: 'ignore',

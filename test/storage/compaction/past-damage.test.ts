@@ -67,14 +67,17 @@ function readTable({ log, disk }: Rig): Map<string, string> {
   return table
 }
 
-async function clean({ directory }: Rig, nowMs: number, isLeftDamaged = true): Promise<boolean> {
-  const report = await new LogCleaner({
+function cleanerOf({ directory }: Rig, isLeftDamaged = true): LogCleaner {
+  return new LogCleaner({
     directory,
     lastStableOffsetOf: log => log.logEndOffset,
     createMap: () => new OffsetMap(1 << 16, 0.9),
     isLeftDamaged: () => isLeftDamaged,
-  }).clean(nowMs)
-  return report?.result != null
+  })
+}
+
+async function clean(made: Rig, nowMs: number, isLeftDamaged = true): Promise<boolean> {
+  return (await cleanerOf(made, isLeftDamaged).clean(nowMs))?.result != null
 }
 
 /** Returns a log with one damaged segment, and the path and the right content of its file. */
@@ -123,6 +126,17 @@ test('a damaged log does not grow with its writes', async () => {
     sizes.push(made.log.size)
   }
   assert(sizes[1]! <= sizes[0]!, String(sizes))
+})
+
+test('a round that has met new damage is tried again as soon as it can pass that', async () => {
+  const made = open(undefined, { config })
+  new Writer(1).write(made, 8)
+  flip(made.disk, fileOf(0, '.log'), 65, 3)
+  const cleaner = cleanerOf(made)
+  assert.match((await cleaner.clean(startMs))?.uncleanable ?? '', /checksum/)
+  assert.equal(await cleaner.clean(startMs), null)
+  await examineAll(made.log)
+  assert.notEqual((await cleaner.clean(startMs))?.result ?? null, null)
 })
 
 test('compaction waits for damage that may be repaired, or that may hide an abort', async () => {

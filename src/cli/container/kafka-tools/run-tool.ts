@@ -78,7 +78,8 @@ export async function runTool(name: string, words: readonly string[], stdio: Std
   const status = await runSession(stdio, {}, options, async ({ client, terminal }) => {
     const deadline = now() + (task.waitMs ?? TIMEOUT_MS)
     await untilReachable(client, deadline)
-    await terminal.write((await task.run(client, deadline)).map(line => `${line}\n`).join(''))
+    const lines = await task.run(client, deadline, line => terminal.note(line))
+    await terminal.write(lines.map(line => `${line}\n`).join(''))
   })
   return status === Status.OK ? Status.OK : Status.FAILED
 }

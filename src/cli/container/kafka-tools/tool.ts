@@ -86,8 +86,11 @@ export function aligned(rows: readonly (readonly unknown[])[], widthsMin: readon
 export interface ToolTask {
   /** How long to wait for a cluster that is still starting. Default: 60 s, as in Kafka's admin client. */
   readonly waitMs?: number
-  /** Runs the task, waiting for the cluster until `deadline` at most. Resolves with lines that are safe to print. */
-  run(client: Client, deadline: number): Promise<readonly string[]>
+  /**
+   * Runs the task, waiting for the cluster until `deadline` at most. Resolves with lines that are safe to print. `note`
+   * prints a line to the standard error.
+   */
+  run(client: Client, deadline: number, note: (line: string) => void): Promise<readonly string[]>
 }
 
 /** An emulation of a Kafka script. It covers only what health checks and init containers need. */

@@ -40,6 +40,10 @@ const handlers = {
   ignore: post,
   retry: postUntilAccepted,
   'give-up': message => postUntilAccepted(message, 3),
+  async 'look-up-and-give-up'(message) {
+    while ((await fetch(`${API_URL}/prices`).catch(() => null))?.ok !== true) await setTimeout(100)
+    await postUntilAccepted(message, 3)
+  },
   exit: async message => (await post(message)) === 200 || exit('not charged'),
   'dead-letter': async message =>
     (await postUntilAccepted(message, 2)) || producer.send({ topic: 'dead', messages: [message] }).catch(exit),
