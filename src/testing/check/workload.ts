@@ -19,6 +19,8 @@ export interface WorkRecord {
 const NUMBER = /^[1-9]\d*$|^0$/
 /** The usual names of a field or header by which consumers deduplicate, without separators. */
 const EVENT_ID = /^x?(event|message|msg|request|idempotency|dedup(e|lication)?|ce)(id|key|uuid|guid)$/i
+/** A key that ends with a number, such as `ORD-000001`. */
+const NUMBERED = /^(.*?)(\d+)$/
 const GENERATED = /^[\da-f]{6}-\d+$/
 /** No check reuses its input this often. The number fits into 32 bits, and all numbers up to 16 divide it. */
 const UNUSED_ROUND = 720_720_000
@@ -50,13 +52,14 @@ export function workloadOf({ records, keys = Infinity }: CheckPlan): (index: num
     }
   }
   const originals = records.map(keyed)
-  const step = originals.reduce((max, { key }) => (NUMBER.test(key) && BigInt(key) > max ? BigInt(key) : max), 0n) + 1n
+  const numbers = originals.map(({ key }) => BigInt((UUID.test(key) ? null : NUMBERED.exec(key))?.[2] ?? 0))
+  const step = numbers.reduce((max, number) => (number > max ? number : max), 0n) + 1n
   const ids = numericEventIds(originals)
   return index => {
     const original = { ...originals[index % originals.length]!, keepsNumericIds: ids.areShared }
     const round = Math.floor(index / originals.length)
     if (round === 0) return original
-    return copyOf(original, newKey(original.key, round, step), id => newKey(id, round, ids.step))
+    return copyOf(original, nextKey(original.key, round, step), id => newKey(id, round, ids.step))
   }
 }
 
@@ -65,6 +68,14 @@ export function withNewKey(work: WorkRecord): WorkRecord {
   const { key } = work
   const unused = (id: string) => newKey(id, UNUSED_ROUND, 1n)
   return copyOf(work, GENERATED.test(key) ? (key.startsWith('0') ? '1' : '0') + key.slice(1) : unused(key), unused)
+}
+
+/** Like `newKey`, but counts on in a number at the end of the key, so that the key still fits into its column. */
+function nextKey(key: string, round: number, step: bigint): string {
+  const [, start, digits] = (UUID.test(key) ? null : NUMBERED.exec(key)) ?? []
+  return digits === undefined
+    ? newKey(key, round, step)
+    : start + newKey(String(BigInt(digits)), round, step).padStart(digits.length, '0')
 }
 
 /**

@@ -98,3 +98,12 @@ test('numeric event ids stay unique, unless different keys share one', () => {
     { unique: [103, 105, 106], shared: [5, 5, 5] },
   )
 })
+
+test('a key that ends with a number keeps its length, and meets no other key', () => {
+  const records = ['ORD-000001', 'ORD-000002', '000002', '2'].map(key => ({ key, value: 'v' }))
+  const work = workload({ records })
+  assert.deepEqual(
+    [4, 5, 6, 7].map(index => work(index).key),
+    ['ORD-000004', 'ORD-000005', '000005', '5'],
+  )
+})
