@@ -224,12 +224,16 @@ export class Segment implements IndexOwner {
   /** The timestamp that `retention.ms` checks: the max record timestamp, or else the file's modification time. */
   get largestTimestamp(): number {
     // Prefer the timestamp in the integrity record, which has a checksum.
-    const timestamp = this.recorded?.maxTimestamp ?? (this.needsRewrite ? this.#estimateTimestamp() : this.maxTimestamp)
+    const timestamp = this.recorded?.maxTimestamp ?? this.#estimateTimestamp()
     return timestamp >= 0 ? timestamp : this.modifiedMs
   }
 
   /** The newest records are usually the last ones. If those are damaged, they are no newer than the file. */
   #estimateTimestamp(): number {
+    if (!this.needsRewrite) {
+      const { maxTimestamp, wasContradicted } = this.indexes
+      return wasContradicted ? Math.max(maxTimestamp, this.modifiedMs) : maxTimestamp
+    }
     const { intactTimestamp = -1 } = this.damage[0]!
     const { fromOffset, toOffset, endPosition } = this.damage.at(-1)!
     const isEndDamaged = fromOffset < toOffset && endPosition >= this.size

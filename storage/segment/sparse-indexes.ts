@@ -38,6 +38,7 @@ export class SparseIndexes {
   #areEndsChecked: boolean
   /** Whether this process has written all entries of the offset index. */
   #isIndexOwn: boolean
+  #wasContradicted = false
 
   constructor(segment: Segment, environment: SegmentEnvironment) {
     this.#segment = segment
@@ -59,9 +60,17 @@ export class SparseIndexes {
     return [this.#offsets?.file, this.#times?.file].filter(file => file !== undefined)
   }
 
-  /** Like `maxTimestamp`, but never reads: it is null if the value is not in memory. */
+  /**
+   * Whether an index has contradicted the batch headers. The headers win, but nobody has verified their checksums, so
+   * `maxTimestamp` may be too low.
+   */
+  get wasContradicted(): boolean {
+    return this.#wasContradicted
+  }
+
+  /** Like `maxTimestamp`, but never reads: it is null if the value is not in memory, or in doubt. */
   get knownMaxTimestamp(): number | null {
-    return Number.isNaN(this.#maxTimestamp) ? null : this.#maxTimestamp
+    return Number.isNaN(this.#maxTimestamp) || this.#wasContradicted ? null : this.#maxTimestamp
   }
 
   /** The greatest timestamp of all batches, -1 if they have none. */
@@ -262,6 +271,10 @@ export class SparseIndexes {
    */
   #repair(suffix: string): void {
     const path = this.#segment.pathOf(suffix)
+    if (!this.#wasContradicted && this.#segment.recorded?.maxTimestamp == null) {
+      this.#wasContradicted = true
+      this.#environment.suspect(this.#segment.pathOf(logSuffix))
+    }
     if (this.#environment.io.mustNotWait) {
       // Load the indexes now, so that the rebuild does not block on loading them.
       void [this.offsets.count, this.times.count]

@@ -1,7 +1,9 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { PeerError } from '#src/peers/peer.js'
+import { SCRUB_REQUEST_TAG } from '#src/replication/repair/scrub-tag.js'
 import type { SeededRandom } from '../../support/random.js'
 import { Violation } from '../checkers/history.js'
 import type { LoggedBatch } from '../checkers/logs.js'
@@ -19,8 +21,9 @@ const TOPIC = 'sectors'
 const PARTITION = `${TOPIC}-0`
 const SECTOR_BYTES = 512
 const RETENTION_MS = 14_000
-/** Within this time, the node starts, and its scrubber reads all of its logs. */
-const FOUND_MS = 9000
+/** Within this time, the node starts, and its scrubber reads all logs except those of a stall drill. */
+const FOUND_MS = 8000
+const REQUESTED_SCRUB_MS = 1000
 /** Retention runs every second. */
 const EXPIRY_MS = 3000
 const EARLIEST = -2
@@ -66,10 +69,18 @@ export class BadSector {
     const { damaged, intact } = this.#zeroSector()
     world.coverage.count(`bad sector: the node ${how}`)
     await this.#client.clock.sleep(FOUND_MS)
+    // At its usual rate, the scrubber needs longer than the retention for the records of a drill.
+    if (world.plan.io?.hasDrill === true) await this.#scrub()
 
     for (const found of intact) await this.#expectBatch(found)
     for (const found of damaged) await this.#expectNotServed(found)
     await this.#expectExpiry((await this.#write(1 + random.below(5))) + 1)
+  }
+
+  async #scrub(): Promise<void> {
+    const scrub = SCRUB_REQUEST_TAG.write({ action: 'scrub', topic: TOPIC, ranges: [], unreachable: [] })
+    await this.#ask(() => this.#client.ask(this.#node.id, DescribeLogDirs, 2, { topics: [], ...scrub }))
+    await this.#client.clock.sleep(REQUESTED_SCRUB_MS)
   }
 
   /** Resolves with the last offset. */

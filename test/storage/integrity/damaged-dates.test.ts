@@ -2,10 +2,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { LogConfig } from '#storage/log/log-config.js'
+import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { fileOf } from '../log/support.js'
 import { put, startMs } from '../support.js'
 import { tiered } from '../tiered-support.js'
-import { BATCH_BYTES, corrupt, examineAll, filled, overwrite, reopen } from './support.js'
+import { BATCH_BYTES, corrupt, examineAll, filled, overwrite, reopen, suspectsOf } from './support.js'
 
 const FILE_MS = startMs + 500
 
@@ -47,6 +48,21 @@ test('after a restart, a damaged segment expires once it is examined', async () 
   assert.equal(log.logStartOffset, 12)
   await examineAll(log)
   log.deleteOldSegments(startMs + 16, 17)
+  assert.equal(log.logStartOffset, 16)
+})
+
+test('a damaged timestamp that nobody has found yet does not make a segment expire early', async () => {
+  const zeroTimestamp = (disk: SimDisk) => overwrite(disk, fileOf(12, '.log'), 3 * BATCH_BYTES + 35, Buffer.alloc(8))
+  const made = await reopen(await filled({ config: { retentionMs: 0 } }), zeroTimestamp)
+  const { log, disk } = made
+  disk.modifiedTime = () => FILE_MS
+  log.deleteOldSegments(startMs + 15, 16)
+  assert.deepEqual([log.logStartOffset, suspectsOf(made)], [12, [12]])
+  log.roll(startMs)
+  await log.sync()
+  log.deleteOldSegments(startMs + 15, 16)
+  assert.equal(log.logStartOffset, 12)
+  log.deleteOldSegments(FILE_MS + 1, 16)
   assert.equal(log.logStartOffset, 16)
 })
 
