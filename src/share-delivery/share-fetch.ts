@@ -2,7 +2,9 @@ import { ErrorCode } from '#protocol/errors.js'
 import type { ShareFetchRequest } from '#protocol/messages/share-fetch.js'
 import { REFERENCE_BYTES_MIN } from '#protocol/writer.js'
 import { ColdRead } from '#storage/directory-io.js'
+import { suspectOffset } from '#storage/integrity/checked-batches.js'
 import type { ReadLocation } from '#storage/log/log-types.js'
+import { LogError } from '#storage/log-error.js'
 import { LATE, within } from '../base/waits.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
 import type { Channel } from '../request/raw-handler.js'
@@ -242,7 +244,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
     const buffer = this.#takeBuffer(bytes)
     try {
       load.copy(buffer, 0, 0, bytes)
-      const batches = parseBatches(buffer, bytes, fetchOffset)
+      const batches = parseBatches(buffer, bytes, fetchOffset, nextOffset)
       const { firstOffset } = batches[0]!
       if (firstOffset > fetchOffset) skipGap(inFlight, { firstOffset: fetchOffset, lastOffset: firstOffset - 1 })
       const aborted = { abortedTransactions: () => load.abortedBefore(nextOffset) }
@@ -326,8 +328,14 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
   }
 
   #batchesIn(share: SharePartition, buffer: Buffer, length: number, fetchOffset: number): readonly ReadBatch[] {
-    const batches = parseBatches(buffer, length, fetchOffset)
-    if (this.config.isReadCommitted) markAborted(batches, buffer, share.partition.log)
+    const { log } = share.partition
+    const batches = parseBatches(buffer, length, fetchOffset, log.logEndOffset)
+    // The log locates its recent batches from memory, so it has not seen the first header yet.
+    if (batches.length > 0 && batches[0]!.firstOffset > fetchOffset) {
+      suspectOffset(log, fetchOffset)
+      throw new LogError('KAFKA_STORAGE_ERROR', `The batch at offset ${fetchOffset} has a damaged base offset`)
+    }
+    if (this.config.isReadCommitted) markAborted(batches, buffer, log)
     return batches
   }
 

@@ -230,7 +230,9 @@ export class HandOver {
       else if (state !== undefined) this.#settle(partition, state, view)
     } else if (state.stage === 'away') {
       const isInMetadata = isMarkedLost(view) || partitionEpoch > state.askedInEpoch
-      if (isInMetadata && mustReturn(view, servingState)) {
+      // A repair waits for a new epoch as proof of the release. If the replica was marked already, none will come.
+      const isInVain = partitionEpoch === state.askedInEpoch && clock.now() - state.leftAt >= CONTROLLER_MS
+      if (isInMetadata && (mustReturn(view, servingState) || (isInVain && this.#parts.repairs?.isOut(partition)))) {
         round.returned++
         this.#return(partition, state)
       } else if (leaves && isMarkedLost(view) && isr.includes(view.nodeId)) {

@@ -21,8 +21,8 @@ const TOPIC = 'sectors'
 const PARTITION = `${TOPIC}-0`
 const SECTOR_BYTES = 512
 const RETENTION_MS = 14_000
-/** Within this time, the node starts, and its scrubber reads all logs except those of a stall drill. */
-const FOUND_MS = 8000
+/** Within this time, the node starts, or its scrubber reads all logs except those of a stall drill. */
+const FOUND_MS = 8500
 const REQUESTED_SCRUB_MS = 1000
 /** Retention runs every second. */
 const EXPIRY_MS = 3000
@@ -69,8 +69,8 @@ export class BadSector {
     const { damaged, intact } = this.#zeroSector()
     world.coverage.count(`bad sector: the node ${how}`)
     await this.#client.clock.sleep(FOUND_MS)
-    // At its usual rate, the scrubber needs longer than the retention for the records of a drill.
-    if (world.plan.io?.hasDrill === true) await this.#scrub()
+    // The records would expire before a scrubber that starts late, or must first read a drill's, has reached them.
+    if (how !== 'runs' || world.plan.io?.hasDrill === true) await this.#scrub()
 
     for (const found of intact) await this.#expectBatch(found)
     for (const found of damaged) await this.#expectNotServed(found)

@@ -3,7 +3,9 @@ import { test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { crc32 } from '#protocol/records/checksum/crc32.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
+import { parseBatches } from '#src/share-delivery/share-reading.js'
 import { LogError } from '#storage/log-error.js'
+import { batchOf } from '../../storage/support.js'
 import { shareSetting, summaryOf } from './support.js'
 
 test('only the batches that a member gets are read', async t => {
@@ -29,6 +31,32 @@ test('gaps of compaction are skipped, also where records were released', async t
   assert.equal(await a.fetch({ maxRecords: 5 }), '20-24x1')
   assert.equal(await a.acknowledge([10, 11, 1], [20, 24, 1, 1, 0, 0, 0]), 'NONE')
   assert.equal(await a.fetch(), '5000000-5000001x1')
+})
+
+test('a read ends before a base offset that cannot be right, so that the group skips no records', () => {
+  const parse = (...baseOffsets: number[]) => {
+    const bytes = Buffer.concat(baseOffsets.map(baseOffset => batchOf({ baseOffset })))
+    return parseBatches(bytes, bytes.length, 0, 10).map(({ firstOffset }) => firstOffset)
+  }
+  assert.deepEqual(parse(0, 1, 5, 9), [0, 1, 5, 9])
+  assert.deepEqual(parse(0, 1, 10), [0, 1])
+  assert.deepEqual(parse(0, 1, 6, 3), [0, 1])
+  assert.deepEqual(parse(0, 0, 2), [0])
+})
+
+test('a recent batch whose base offset has grown on the disk is not delivered', async t => {
+  const { a, produce, partition } = await shareSetting(t)
+  await produce([1])
+  const { log } = partition()
+  const readInto = log.readInto.bind(log)
+  const damaged = t.mock.method(log, 'readInto', (...[location, target, at]: Parameters<typeof readInto>) => {
+    const length = readInto(location, target, at)
+    target[at + 4] = 1
+    return length
+  })
+  assert.equal(await a.fetch(), 'KAFKA_STORAGE_ERROR')
+  damaged.mock.restore()
+  assert.equal(await a.fetch(), '0-0x1')
 })
 
 test('fetches wait if the log ends with a gap', async t => {

@@ -5,9 +5,13 @@ import { AlterReplicaLogDirs } from '#protocol/messages/alter-replica-log-dirs.j
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { DirectoryId } from '#src/metadata/directory-id.js'
+import { HandOver, type HandOverParts } from '#src/replication/health/hand-over.js'
+import type { Partition } from '#src/replication/partition/partition.js'
 import { HEALTH_TAG } from '#src/replication/private-tags.js'
 import { reportDisks } from '#src/services/metrics/disk-metrics.js'
 import { diskFindings } from '#src/tools/doctor/disks.js'
+import { keepingLogger } from '../../../support/quiet-logger.js'
+import { VirtualClock } from '../../../support/virtual-clock.js'
 import { StallingCluster } from './stalling-cluster.js'
 
 const { NONE, NOT_LEADER_OR_FOLLOWER } = ErrorCode
@@ -189,4 +193,35 @@ test('a broker whose metadata stands still stops leading what it gave up, and se
   node.recover()
   await cluster.until(() => cluster.state('led') === `${3 - id}: 1,2,3`, 10_000)
   assert.equal((await cluster.ask(id, [Metadata, 9], { topics: null })).topics.length, 1)
+})
+
+test('a damaged replica is released although the controller had it marked before the hand-over', async () => {
+  const clock = new VirtualClock()
+  const partition = { topic: { id: 't' }, index: 0, leader: null, config: { minInsyncReplicas: 1 } } as Partition
+  const directories = [DirectoryId.LOST, 'd']
+  const image = { replicas: [1, 2], directories, leader: 2, isr: [2], elr: [], lastKnownElr: [], partitionEpoch: 5 }
+  const assign = (directory: string) => (_: Partition, done: (isAccepted: boolean) => void) => {
+    if (directories[0] !== directory) image.partitionEpoch++
+    directories[0] = directory
+    done(true)
+  }
+  const handOver = new HandOver({
+    nodeId: 1,
+    clock,
+    logger: keepingLogger(),
+    servingStates: { cannotServe: false, update() {}, of: () => 'in' },
+    image: () => ({
+      features: { metadataVersion: 30 },
+      topics: { partitionById: () => image },
+      cluster: { brokers: new Map() },
+    }),
+    repairs: { damaged: () => [partition], isDamaged: () => true, isOut: () => true },
+    actions: { mark: assign(DirectoryId.LOST), unmark: assign('d') },
+  } as unknown as HandOverParts)
+  handOver.checkSoon()
+  await clock.advance(900)
+  assert.deepEqual([handOver.isAway(partition), handOver.isReleased(partition)], [true, false])
+  await clock.advance(1000)
+  assert.deepEqual([handOver.isReleased(partition), image.partitionEpoch], [true, 7])
+  handOver.close()
 })
