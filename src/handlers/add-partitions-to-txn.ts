@@ -9,7 +9,7 @@ import { entryOf } from '../base/lists.js'
 import { fencedErrorFor } from '../coordinator/coordinator-error.js'
 import type { TopicPartitions } from '../coordinator/transaction/marker-order.js'
 import type { TransactionCoordinator } from '../coordinator/transaction/transaction-coordinator.js'
-import { isInternalTopic } from '../replication/topic-index.js'
+import { isInternalTopic } from '../replication/partition/topic-index.js'
 import { handler, requireCluster } from '../request/handler.js'
 import type { TopicLookup } from './support/committed-partitions.js'
 

@@ -4,9 +4,9 @@ import { entryOf } from '../base/lists.js'
 import { expectNoCopy } from '../controller/topics/copy-guard.js'
 import type { MetadataImage } from '../metadata/image.js'
 import { findRegistryBroker } from '../metadata/registration/registry-topics.js'
+import { isInternalTopic } from '../replication/partition/topic-index.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
-import { isInternalTopic } from '../replication/topic-index.js'
 import { handler } from '../request/handler.js'
 
 export interface DeleteRecordsServices {

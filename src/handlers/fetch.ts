@@ -2,7 +2,7 @@ import { Fetch } from '#protocol/messages/fetch.js'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js'
 import type { FetchHandler } from '../replication/fetch/fetch-handler.js'
 import { readFetchRequest } from '../replication/fetch/fetch-request.js'
-import type { TopicIndex } from '../replication/topic-index.js'
+import type { TopicIndex } from '../replication/partition/topic-index.js'
 import { rawHandler } from '../request/raw-handler.js'
 
 export interface FetchServices {

@@ -5,8 +5,8 @@
 import type { UncleanableLog } from '#storage/directory/cleaner.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { privateTag, type Tagged } from '../base/private-tag.js'
-import { DIRECTORY_STATES, type DirectoryState } from './health/directory-health.js'
-import type { TierStatus } from './tiered/tier.js'
+import { DIRECTORY_STATES, type DirectoryState } from '../health/directory-health.js'
+import type { TierStatus } from '../tiered/tier.js'
 
 /** ListOffsets: the leader epoch of a replica's last record. `elect-leaders --unclean` uses it to rank replicas. */
 export const LAST_EPOCH_TAG = privateTag<number>(30_000, {

@@ -1,5 +1,5 @@
 import { OFFSETS_TOPIC, TRANSACTION_TOPIC } from '../controller/internal-topics.js'
-import type { DismissalRound } from '../replication/health/peer-watch.js'
+import type { DismissalRound } from '../health/peer-watch.js'
 import { CONSOLE_CLIENT_ID } from '../request/audit/request-audit.js'
 import type { ServerConnection } from './connection.js'
 

@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { Partition } from '../replication/partition/partition.js'
-import { absenceCode, type HostedTopic } from '../replication/topic-index.js'
+import { absenceCode, type HostedTopic } from '../replication/partition/topic-index.js'
 import { SHARE_PARTITION_BYTES, SharePartition, type SharePartitionHost } from './partition/share-partition.js'
 
 interface Group {

@@ -1,7 +1,7 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { ShareFetchRequest } from '#protocol/messages/share-fetch.js'
 import type { StateAccount } from '../coordinator/state-budget.js'
-import type { HostedTopic } from '../replication/topic-index.js'
+import type { HostedTopic } from '../replication/partition/topic-index.js'
 import type { Channel } from '../request/raw-handler.js'
 import type { SharePartitions } from './share-partitions.js'
 

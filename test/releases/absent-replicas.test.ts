@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { formatAbsences, parseAbsences } from '#src/replication/reports/absence-file.js'
+import { formatAbsences, parseAbsences } from '#src/repair/log-ends/absence-file.js'
 
 const LINEAGE = 'ottla.integrity:a'
 const place = { topicId: 'T8L3HquYhG7NA021pOoJWw', partition: 2 }

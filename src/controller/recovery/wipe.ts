@@ -8,7 +8,7 @@
  *    new directories. Unclean recovery then compares the logs as usual. A broker that is down may have its disk, so it
  *    prevents a wipe.
  * 3. The registrations now list the old directories as `wiped`. If one returns, its broker keeps the logs as strays
- *    instead of truncating them (`replication/set-aside/wiped-logs.ts`). If all return, that is another wipe, after
+ *    instead of truncating them (`repair/set-aside/wiped-logs.ts`). If all return, that is another wipe, after
  *    which their logs lead again.
  */
 import type { BrokerRegistrationRequest } from '#protocol/messages/broker-registration.js'

@@ -4,9 +4,8 @@ import { encodeResponse } from '#protocol/frame.js'
 import { Reader } from '#protocol/reader.js'
 import { parseCopyWriter } from '../../config/copy-writer.js'
 import { type ItemError, itemError, NO_ERROR } from '../../controller/command.js'
-import { copySupportProblem } from '../../metadata/registration/copy-feature.js'
-import { CopyAppend } from '../../replication/copies/copy-append.js'
-import { CopyWaits } from '../../replication/copies/copy-waits.js'
+import { CopyAppend } from '../../copies/copy-append.js'
+import { CopyWaits } from '../../copies/copy-waits.js'
 import {
   type CopiesRequest,
   type CopiesResponse,
@@ -15,7 +14,8 @@ import {
   WRITES_MAX,
   WriteCopies,
   type WriteResult,
-} from '../../replication/copies/write-copies.js'
+} from '../../copies/write-copies.js'
+import { copySupportProblem } from '../../metadata/registration/copy-feature.js'
 import type { Partition } from '../../replication/partition/partition.js'
 import { KeptRequest } from '../../replication/produce/kept-request.js'
 import type { ReplicaManager } from '../../replication/replica-manager.js'

@@ -5,7 +5,7 @@
 import { array, bool, type DecodedFields, float64, message, struct, uuid } from '#protocol/schema.js'
 import { sum } from '../../base/lists.js'
 import { privateMessageTag } from '../../base/private-tag.js'
-import { addTraffic, type TopicIndex, type TopicTraffic } from '../../replication/topic-index.js'
+import { addTraffic, type TopicIndex, type TopicTraffic } from '../../replication/partition/topic-index.js'
 import type { Permissions } from '../../security/acl/authorizer.js'
 
 /** The most topics in one response, at 57 bytes each. */

@@ -12,8 +12,8 @@ import {
   isSameWriter,
   parseCopyWriter,
 } from '../../config/copy-writer.js'
+import { type CopiesResponse, WriteCopies } from '../../copies/write-copies.js'
 import { ResourceType } from '../../metadata/image.js'
-import { type CopiesResponse, WriteCopies } from '../../replication/copies/write-copies.js'
 import { COPY_FENCE_TAG } from '../../request/copy-fence.js'
 import { describeConfigs, RESOURCES_PER_REQUEST } from '../admin/configs.js'
 import type { Client } from '../client.js'

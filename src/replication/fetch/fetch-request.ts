@@ -1,7 +1,7 @@
 import { ProtocolError } from '#protocol/errors.js'
 import { Reader, textAt } from '#protocol/reader.js'
 import { ZERO_UUID } from '#protocol/schema.js'
-import type { TopicIndex } from '../topic-index.js'
+import type { TopicIndex } from '../partition/topic-index.js'
 import { readCount, readTaggedFields, skipTaggedFields } from '../wire.js'
 import { FetchPartition } from './fetch-partition.js'
 

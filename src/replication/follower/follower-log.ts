@@ -1,8 +1,8 @@
 import { checkBatches } from '#storage/integrity/checked-batches.js'
 import { lastOffsetAt } from '#storage/segment/any-batch.js'
+import { restartCause } from '../../repair/set-aside/causes.js'
+import { adoptNotes, type DeletionNotes } from '../partition/deletion-notes.js'
 import type { Partition } from '../partition/partition.js'
-import { adoptNotes, type DeletionNotes } from '../repair/deletion-notes.js'
-import { restartCause } from '../set-aside/causes.js'
 
 /** The data that the leader's Fetch response contains for one partition. */
 export interface LeaderData {

@@ -9,8 +9,8 @@ import {
 } from '#protocol/records/validate.js'
 import type { AppendInfo, AppendOptions } from '#storage/log/log-types.js'
 import type { VerificationGuard } from '#storage/producers/verification-guards.js'
-import { ConditionalAppends, isConditional } from '../produce/conditional-append.js'
 import { apiError } from '../replication-error.js'
+import { ConditionalAppends, isConditional } from './conditional-append.js'
 import type { Partition, PartitionHost } from './partition.js'
 import { buildAppendPolicy } from './partition-config.js'
 

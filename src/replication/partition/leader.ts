@@ -1,10 +1,10 @@
+import { Succession } from '../../health/succession.js'
 import { canSpareReplica } from '../../metadata/demotion.js'
 import { DirectoryId } from '../../metadata/directory-id.js'
 import type { PartitionImage } from '../../metadata/image.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { BrokerView } from '../broker-view.js'
 import { type IsrProposal, IsrState } from './isr.js'
-import { Succession } from './succession.js'
 
 /** What a leader knows about a follower. */
 export interface FollowerState {

@@ -4,8 +4,8 @@ import { errorForOldClients, type PartitionVerifier } from '../../coordinator/tr
 import type { ProducerIdentity } from '../../coordinator/transaction/transaction-coordinator.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
 import type { Partition } from '../partition/partition.js'
+import { absenceCode, type HostedTopic } from '../partition/topic-index.js'
 import { produceErrorCodeOf } from '../replication-error.js'
-import { absenceCode, type HostedTopic } from '../topic-index.js'
 
 const ABORTABLE_FROM = 11
 const ADDS_PARTITIONS_FROM = 12

@@ -3,8 +3,8 @@ import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { setAsideKinds } from '#storage/set-aside/entry.js'
 import { sum } from '../../base/lists.js'
 import type { NodeParts } from '../../broker/node-parts.js'
-import { DIRECTORY_STATES } from '../../replication/health/directory-health.js'
-import { IO_BUCKETS_MS, type IoTimes } from '../../replication/health/directory-watch.js'
+import { DIRECTORY_STATES } from '../../health/directory-health.js'
+import { IO_BUCKETS_MS, type IoTimes } from '../../health/directory-watch.js'
 import { type ReportSeries, toLabel } from './catalog.js'
 
 /** Reports each log directory's space, I/O queue and state. The last two stay 0 if I/O runs on the event loop. */

@@ -1,7 +1,7 @@
 import type { MetadataImage } from '../../metadata/image.js'
 import type { Partition } from '../../replication/partition/partition.js'
+import { addTraffic, type TopicIndex, type TopicTraffic } from '../../replication/partition/topic-index.js'
 import type { ReplicaManager } from '../../replication/replica-manager.js'
-import { addTraffic, type TopicIndex, type TopicTraffic } from '../../replication/topic-index.js'
 import type { MetricName, ReportSeries, Scrape } from './catalog.js'
 
 class Counts {

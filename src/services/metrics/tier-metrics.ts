@@ -2,7 +2,7 @@
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { Partition } from '../../replication/partition/partition.js'
 import type { ReplicaManager } from '../../replication/replica-manager.js'
-import type { Tier, TierCounts, TierStatus } from '../../replication/tiered/tier.js'
+import type { Tier, TierCounts, TierStatus } from '../../tiered/tier.js'
 import { type MetricName, type ReportSeries, type Scrape, toLabel } from './catalog.js'
 
 const COUNTS: readonly (readonly [MetricName, keyof TierCounts])[] = [

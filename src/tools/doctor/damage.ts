@@ -3,8 +3,8 @@
 import { groupBy, sortedBy, sum, unique } from '../../base/lists.js'
 import { shellWord } from '../../kafka-client/failure.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
-import { addRange } from '../../replication/repair/offset-ranges.js'
-import type { OffsetRange, ScrubStatus } from '../../replication/repair/scrub-tag.js'
+import { addRange } from '../../repair/offset-ranges.js'
+import type { OffsetRange, ScrubStatus } from '../../repair/scrub-tag.js'
 import { abridged, counted, nodesText } from '../../runtime/text.js'
 import { ageText, CheckSkipped, type Examined, type Finding, firstFew, newError, newWarning } from './finding.js'
 

@@ -1,6 +1,6 @@
+import { addRange, formatRanges } from '#src/repair/offset-ranges.js'
+import type { OffsetRange } from '#src/repair/scrub-tag.js'
 import { Partition } from '#src/replication/partition/partition.js'
-import { addRange, formatRanges } from '#src/replication/repair/offset-ranges.js'
-import type { OffsetRange } from '#src/replication/repair/scrub-tag.js'
 import { cleanedSuffix, logSuffix } from '#storage/file-names.js'
 import type { DiskChange } from '../../support/disks/sim-disk.js'
 import { Violation } from '../checkers/history.js'

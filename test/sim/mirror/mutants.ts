@@ -21,7 +21,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     seed: 2,
     edits: [
       {
-        file: 'src/replication/copies/copy-append.js',
+        file: 'src/copies/copy-append.js',
         find: 'requireCopyWriter(partition.topic.name,',
         put: 'void (partition.topic.name,',
       },
@@ -39,16 +39,14 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     breaks: 'promoted topics take producers',
     episode: 'failover',
     seed: 1,
-    edits: [{ file: 'src/replication/copies/copied-batches.js', find: 'stampForeignProducer(batches, at)', put: '' }],
+    edits: [{ file: 'src/copies/copied-batches.js', find: 'stampForeignProducer(batches, at)', put: '' }],
   },
   {
     name: 'a leader that has lost records goes on after the gap',
     breaks: 'a promotion misses nothing',
     episode: 'power',
     seed: 19,
-    edits: [
-      { file: 'src/replication/copies/copy-append.js', find: 'partition.log.logEndOffset < afterOffset', put: 'false' },
-    ],
+    edits: [{ file: 'src/copies/copy-append.js', find: 'partition.log.logEndOffset < afterOffset', put: 'false' }],
   },
   {
     name: 'a leader answers a copy writer before the commit',
@@ -57,7 +55,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     seed: 1,
     edits: [
       {
-        file: 'src/replication/copies/copy-append.js',
+        file: 'src/copies/copy-append.js',
         find: 'await this.#waits.forCommit(partition, this.#endOffset)',
         put: '',
       },

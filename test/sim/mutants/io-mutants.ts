@@ -111,7 +111,7 @@ export const IO_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'keeps the leaderships of a stalled directory',
-    file: 'src/replication/health/hand-over-rules.js',
+    file: 'src/health/hand-over-rules.js',
     find: 'return image.leader === nodeId ||',
     put: 'return image.leader !== nodeId &&',
     nodes: 3,
@@ -121,7 +121,7 @@ export const IO_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'does not take back its replicas after a stall',
-    file: 'src/replication/health/hand-over-rules.js',
+    file: 'src/health/hand-over-rules.js',
     find: "servingState === 'in' || ",
     put: '',
     nodes: 3,

@@ -40,10 +40,10 @@ export interface Mutant extends Edit {
 const SILENCED = [
   'src/coordinator/group/invariants.js',
   'src/share-delivery/partition/invariants.js',
-  'src/replication/tiered/invariants.js',
+  'src/tiered/invariants.js',
   'storage/log/tiering-invariants.js',
   'src/planner/invariants.js',
-  'src/replication/move-invariants.js',
+  'src/replication/partition/move-invariants.js',
 ]
 
 const LATE = 'late markers and verifications'
@@ -89,7 +89,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'loses the last record when a replica moves',
     seed: 2,
-    file: 'src/replication/future-replicas.js',
+    file: 'src/replication/directories/future-replicas.js',
     find: 'if (this.#isSynced.has(future))',
     put: 'future.log.truncateTo(Math.max(log.logStartOffset, log.logEndOffset - 1)); if (this.#isSynced.has(future))',
     nodes: 1,

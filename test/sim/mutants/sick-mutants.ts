@@ -27,7 +27,7 @@ export const SICK_MUTANTS: readonly Mutant[] = [
   {
     ...during('isolated', 20_000),
     name: 'sick broker keeps its clients while it is cut off',
-    file: 'src/replication/health/peer-watch.js',
+    file: 'src/health/peer-watch.js',
     find: 'this.#dismissClients(health.standing, effect.mobility)',
     put: 'void 0',
     breaks: PROGRESS,
@@ -44,7 +44,7 @@ export const SICK_MUTANTS: readonly Mutant[] = [
     ...during('port-dropped', 12_000),
     name: 'sick leader hands over before its followers have its records',
     seed: 5,
-    file: 'src/replication/partition/succession.js',
+    file: 'src/health/succession.js',
     find: 'lacking.length === 0 &&',
     put: '',
     breaks: GIVEN,
@@ -52,7 +52,7 @@ export const SICK_MUTANTS: readonly Mutant[] = [
   {
     ...during('link', 12_000),
     name: 'sick leader hands over although a producer writes with acks=0',
-    file: 'src/replication/health/hand-over.js',
+    file: 'src/health/hand-over.js',
     find: 'succession.hasAcksNoneProducer',
     put: 'false',
     breaks: GIVEN,

@@ -1,6 +1,6 @@
 import type { Mutant } from './mutants.js'
 
-const FOLDER = 'src/replication/tiered'
+const FOLDER = 'src/tiered'
 const READABLE = 'records within retention are readable'
 const WAIT = 'local segments wait for their copy'
 const LIVE = 'live objects stay'

@@ -60,7 +60,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   {
     ...CALM,
     name: 'guard: truncates committed records without setting them aside',
-    file: 'src/replication/set-aside/causes.js',
+    file: 'src/repair/set-aside/causes.js',
     find: 'const { logStartOffset } = partition.log;',
     put: 'return null;',
     mistake: 'hasty-election',

@@ -2,14 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { baseOffset } from '#protocol/records/batch.js'
 import { StoreFailure } from '#src/object-store/object-store.js'
-import {
-  addTier,
-  markerOf,
-  TIME,
-  tieredConfig,
-  timedBatch,
-  transactionalBatch,
-} from '../replication/tiered/reading/support.js'
+import { addTier, markerOf, TIME, tieredConfig, timedBatch, transactionalBatch } from '../tiered/reading/support.js'
 import { shareSetting, summaryOf, topicsOf } from './support.js'
 
 const ACCEPT = 1

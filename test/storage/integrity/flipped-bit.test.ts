@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { listLastEpochs } from '#src/replication/reports/log-end-reporter.js'
+import { listLastEpochs } from '#src/repair/log-ends/log-end-reporter.js'
 import { rebuildEpochs } from '#storage/integrity/examine.js'
 import { readMended, undoFlippedBit } from '#storage/integrity/flipped-bit.js'
 import type { PartitionLog } from '#storage/log/log.js'

@@ -5,12 +5,7 @@ import { poll } from '../../../base/retry.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure, hasCode } from '../../../kafka-client/failure.js'
 import type { TopicPartition } from '../../../kafka-client/partitions.js'
-import {
-  SCRUB_REQUEST_TAG,
-  SCRUB_STATUS_TAG,
-  type ScrubRequest,
-  type ScrubStatus,
-} from '../../../replication/repair/scrub-tag.js'
+import { SCRUB_REQUEST_TAG, SCRUB_STATUS_TAG, type ScrubRequest, type ScrubStatus } from '../../../repair/scrub-tag.js'
 import type { Damage, Repair } from '../../../tools/doctor/damage.js'
 
 const POLL_MS = 200

@@ -1,6 +1,6 @@
 /*
  * Any node can write. It plans the write against the state at the log end offset, and sends a batch that the leader
- * appends only at that offset (replication/produce/conditional-append.ts). The writer then reads the outcome from the
+ * appends only at that offset (replication/partition/conditional-append.ts). The writer then reads the outcome from the
  * log, because a response can be lost, and Apache Kafka acknowledges the loser of a race as a duplicate:
  *
  *   committed at the offset     the writer
@@ -12,7 +12,7 @@ import { ErrorCode, errorName } from '#protocol/errors.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { INFLATED_AT_ONCE_BYTES_MAX } from '#protocol/records/compression/compression.js'
 import { LATE } from '../../../base/waits.js'
-import { encodeCondition, WAITED_HEADER } from '../../../replication/produce/conditional-append.js'
+import { encodeCondition, WAITED_HEADER } from '../../../replication/partition/conditional-append.js'
 import type { Clock, Millis, Random } from '../../../runtime/ports.js'
 import type { EncodedRecord } from '../../../serde/registry/stored/encode.js'
 import { type ReplayedLog, type ReplayedState, WRITE_HEADER } from '../../../serde/registry/stored/replayed-log.js'

@@ -15,7 +15,7 @@ import { listContent } from '#storage/system-entries.js'
 import { RefusedError } from '../../../base/errors.js'
 import { COMMITTED_NAME, HISTORY_NAME, SYNCED_NAME } from '../../../raft/history/history-files.js'
 import { ABSTAINS_NAME } from '../../../raft/repair/folder-check.js'
-import { ABSENCE_FILE } from '../../../replication/reports/absence-file.js'
+import { ABSENCE_FILE } from '../../../repair/log-ends/absence-file.js'
 
 const MIB = 1024 * 1024
 const SNAPSHOT_BYTES_MAX = 512 * MIB

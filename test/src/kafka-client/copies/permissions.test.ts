@@ -10,7 +10,7 @@ import { claimCopies, fencedClient, releaseCopies, requireCopySupport } from '#s
 import { accessOfFile } from '#src/kafka-client/dial-security.js'
 import { fetchFromLeader } from '#src/kafka-client/leader-requests.js'
 import { nameOf } from '#src/kafka-client/partitions.js'
-import type { HostedTopic } from '#src/replication/topic-index.js'
+import type { HostedTopic } from '#src/replication/partition/topic-index.js'
 import { ALL_PERMISSIONS } from '#src/security/acl/authorizer.js'
 import { accessCode } from '#src/share-delivery/acknowledgements.js'
 import { startBroker } from '#src/testing/start-broker.js'

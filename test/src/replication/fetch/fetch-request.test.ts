@@ -7,7 +7,7 @@ import { Reader } from '#protocol/reader.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'
 import { readFetchRequest } from '#src/replication/fetch/fetch-request.js'
-import { TopicIndex } from '#src/replication/topic-index.js'
+import { TopicIndex } from '#src/replication/partition/topic-index.js'
 import { damaged, SeededRandom, testSeed } from '../../../support/random.js'
 
 const KNOWN_ID = 'AAAAAAAAAAAAAAAAAAAACQ'

@@ -7,7 +7,7 @@ import { ZERO_UUID } from '#protocol/schema.js'
 import { FollowerFetchState } from '#src/replication/follower/follower-replica.js'
 import type { FollowedPartitionId } from '#src/replication/follower/follower-session.js'
 import { decodeFollowerFetch, encodeFollowerFetch, readCorrelationId } from '#src/replication/follower/follower-wire.js'
-import { TopicIndex } from '#src/replication/topic-index.js'
+import { TopicIndex } from '#src/replication/partition/topic-index.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 
 const VERSIONS = [13, 14, 15, 16, 17, 18]

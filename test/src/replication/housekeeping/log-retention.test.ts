@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ALL, DamagedCluster } from '../repair/support.js'
+import { ALL, DamagedCluster } from '../../repair/support.js'
 
 test('segments that retention has announced to delete, but then keeps, are still there after a restart', async t => {
   const c = await DamagedCluster.start(t, {}, { 'log.dir.io.mode': 'queued' }, [1])

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { mock, test } from 'node:test'
-import { encodeCondition } from '#src/replication/produce/conditional-append.js'
+import { encodeCondition } from '#src/replication/partition/conditional-append.js'
 import { batchOf, startMs } from '../../../storage/support.js'
 import { alone, refusalOf, TestReplica } from './support.js'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { findOffset, type OffsetQuery } from '#src/replication/partition/offset-lookup.js'
-import type { Tier } from '#src/replication/tiered/tier.js'
+import type { Tier } from '#src/tiered/tier.js'
 import { startMs } from '../../../storage/support.js'
 import { tiered } from '../../../storage/tiered-support.js'
 import { alone, fill, nameOf, settle, TestReplica } from './support.js'

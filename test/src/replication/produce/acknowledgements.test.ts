@@ -12,7 +12,7 @@ import { keepingLogger } from '../../../support/quiet-logger.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
 import type { WireClient } from '../../../support/wire-client.js'
 import { batchOf, replicaSetting } from '../../handlers/replica-support.js'
-import { StallingCluster } from '../health/stalling-cluster.js'
+import { StallingCluster } from '../../health/stalling-cluster.js'
 
 const PAUSE_MS = 11_000
 const TIMEOUT_MS = 20_000

@@ -6,12 +6,7 @@ import { Metadata } from '#protocol/messages/metadata.js'
 import { AdminSession, reportFailure } from '#src/cli/admin/session.js'
 import { Terminal } from '#src/cli/admin/terminal.js'
 import { resolveTarget } from '#src/cli/connection/target.js'
-import {
-  SCRUB_REQUEST_TAG,
-  SCRUB_STATUS_TAG,
-  type ScrubRequest,
-  type ScrubStatus,
-} from '#src/replication/repair/scrub-tag.js'
+import { SCRUB_REQUEST_TAG, SCRUB_STATUS_TAG, type ScrubRequest, type ScrubStatus } from '#src/repair/scrub-tag.js'
 import { keepProcessAlive } from '#src/runtime/node/real-time.js'
 import { scrubStatus } from '../../../../support/fixtures/scrub-status.js'
 import { AnsweringNetwork, answerer } from '../../../../support/network/answering-network.js'

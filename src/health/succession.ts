@@ -1,0 +1,53 @@
+import { type Deferred, deferred } from '#storage/control-flow.js'
+import type { Partition } from '../replication/partition/partition.js'
+import type { Millis } from '../runtime/ports.js'
+
+/** New writes are held until this long after the followers last had all records. */
+const HOLD_MS_MAX: Millis = 1000
+
+/**
+ * What a leader needs to give its partition away without losing an accepted record.
+ *
+ * A write with acks=all is accepted only when the whole ISR has it. One with acks=1 is accepted once the leader has
+ * stored it, and one with acks=0 on arrival. So the leader remembers where those end, and holds new writes while the
+ * followers copy the rest. A held write is appended if the leader stays, and otherwise gets NOT_LEADER_OR_FOLLOWER.
+ */
+export class Succession {
+  /** Resolves when new writes may go on; null unless they are held. */
+  hold: Deferred<void> | null = null
+  /**
+   * True once a producer has written with acks=0, even if that write still waits. Such a producer learns of a new
+   * leader only by losing a request, and kafkajs loses them for five minutes.
+   */
+  hasAcksNoneProducer = false
+  #acksLeaderEnd: number
+
+  /** The records before `inheritedEnd` may have been accepted by an earlier leader. */
+  constructor(inheritedEnd: number) {
+    this.#acksLeaderEnd = inheritedEnd
+  }
+
+  onAcksLeader(endOffset: number): void {
+    if (endOffset > this.#acksLeaderEnd) this.#acksLeaderEnd = endOffset
+  }
+
+  /** Whether each follower that could be elected has all accepted records, or may have them within a moment. */
+  readiness({ leader, log, durability, highWatermark }: Partition, now: Millis): 'ready' | 'soon' | 'behind' {
+    const acknowledgedEnd = Math.min(this.#acksLeaderEnd, durability.storedEnd(0))
+    const acceptedEnd = this.hasAcksNoneProducer ? log.logEndOffset : acknowledgedEnd
+    const lacking = [...leader!.followers()].filter(
+      ([id, { logEndOffset }]) => leader!.isr.mayHave(id) && Math.max(logEndOffset, highWatermark) < acceptedEnd,
+    )
+    if (lacking.length === 0 && leader!.isr.pending === null) return 'ready'
+    return lacking.every(([, { caughtUpAt }]) => now - caughtUpAt < HOLD_MS_MAX) ? 'soon' : 'behind'
+  }
+
+  holdWrites(): void {
+    this.hold ??= deferred()
+  }
+
+  release(): void {
+    this.hold?.resolve()
+    this.hold = null
+  }
+}
