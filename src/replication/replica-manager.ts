@@ -43,7 +43,7 @@ import { absenceCode, type HostedTopic, TopicIndex } from './partition/topic-ind
 import { createFetchChecks, createProduceChecks } from './permission-checks.js'
 import { Acknowledgements } from './produce/acknowledgements.js'
 import { GatheredAppends } from './produce/gathered-appends.js'
-import { ProduceHandler } from './produce/produce-handler.js'
+import { ProduceHandler } from './produce/produce-operation.js'
 import { type SchemaCheck, withoutRegistry } from './produce/schema-check.js'
 import { NO_TRANSACTIONS } from './produce/transaction-verification.js'
 import { ReplicaUpdater } from './replica-updater.js'
