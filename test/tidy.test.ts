@@ -56,6 +56,10 @@ const FOLDERS = [
   'controller',
   'coordinator',
   'replication',
+  'copies',
+  'tiered',
+  'health',
+  'repair',
   'share-delivery',
   'telemetry',
   'handlers',
@@ -195,20 +199,29 @@ test('folders of src depend on each other in one direction, types included', () 
   )
 })
 
-test('folders of storage depend on each other in one direction, types included', () => {
-  // Files directly in `storage/` come first.
-  const order = 'system queue segment checkpoints set-aside producers log compaction integrity directory'.split(' ')
-  const rank = (path: string) => order.indexOf(path.split('/')[1]!)
-  const sources = layers.filter(({ path }) => path.startsWith('storage/'))
-  assert.deepEqual(new Set(sources.flatMap(({ path }) => path.split('/').slice(1, -1).slice(0, 1))), new Set(order))
-  const problems = sources.flatMap(source =>
-    importsOf(source)
-      .map(path => resolveImport(source, path))
-      .filter(target => target.startsWith('storage/') && rank(target) > rank(source.path))
-      .map(target => `${source.path} imports ${target}`),
-  )
-  expectNone(problems, 'Keep the order of storage/README.md.')
-})
+/** The parts of two folders, lowest first, as in their READMEs. The files that are not listed come first. */
+const PARTS: Readonly<Record<string, string>> = {
+  storage: 'system queue segment checkpoints set-aside producers log compaction integrity directory',
+  'src/replication':
+    'partition hooks produce fetch follower reports directories housekeeping cluster-replication replica-updater ' +
+    'replica-manager',
+}
+
+for (const [folder, parts] of Object.entries(PARTS))
+  test(`the parts of ${folder} depend on each other in one direction, types included`, () => {
+    const order = parts.split(' ')
+    const rank = (path: string) => order.indexOf(path.slice(folder.length + 1).split(/[/.]/)[0]!)
+    const sources = layers.filter(({ path }) => path.startsWith(`${folder}/`))
+    assert.deepEqual(new Set(sources.map(({ path }) => rank(path))), new Set([-1, ...order.keys()]))
+    const unranked = sources.filter(({ path }) => rank(path) === -1 && posix.dirname(path) !== folder)
+    const upward = sources.flatMap(source =>
+      importsOf(source)
+        .map(path => resolveImport(source, path))
+        .filter(target => target.startsWith(`${folder}/`) && rank(target) > rank(source.path))
+        .map(target => `${source.path} imports ${target}`),
+    )
+    expectNone([...unranked.map(({ path }) => path), ...upward], `Keep the order of ${folder}/README.md.`)
+  })
 
 test('only the storage layer and the repair use the internal state of a log', () => {
   const use =

@@ -11,10 +11,9 @@ import { ShareGroups } from '../coordinator/group/share/share-groups.js'
 import { StreamsTopics } from '../coordinator/group/streams/streams-topics.js'
 import { StateBudget } from '../coordinator/state-budget.js'
 import type { DirectoryWatches } from '../health/directory-watches.js'
-import { PeerWatch, type PeerWatchParts } from '../health/peer-watch.js'
-import { ServingStates } from '../health/serving-states.js'
+import type { PeerWatchParts } from '../health/peer-watch.js'
 import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
-import { DEMOTION_FEATURE, isFastFailover } from '../metadata/demotion.js'
+import { DEMOTION_FEATURE } from '../metadata/demotion.js'
 import type { MetadataImage } from '../metadata/image.js'
 import { ProducerIdBlocks } from '../metadata/producer-id-blocks.js'
 import type { MetadataPublisher } from '../metadata/publisher.js'
@@ -30,14 +29,14 @@ import type { ControllerChannel, LocalRequests } from '../peers/controller-chann
 import type { Forwarder } from '../peers/forwarder.js'
 import type { RaftDriver } from '../raft/driver.js'
 import { ClusterClock } from '../repair/cluster-clock.js'
-import { AbsentReplicas } from '../repair/log-ends/absent-replicas.js'
 import { LogEndReporter } from '../repair/log-ends/log-end-reporter.js'
-import type { StallLink } from '../replication/cluster-replication.js'
-import { ReplicaManager } from '../replication/replica-manager.js'
+import { ReplicaManager, type ReplicaManagerOptions } from '../replication/replica-manager.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
 import type { Turn } from '../runtime/turn.js'
 import type { Authorizer } from '../security/acl/authorizer.js'
+import type { Tier } from '../tiered/tier.js'
+import { Additions } from './additions.js'
 import { type ControlledShutdownParts, waitForControlledShutdown } from './controlled-shutdown.js'
 import { TopicRequests } from './controller/topic-requests.js'
 import {
@@ -101,10 +100,13 @@ export interface BrokerRoleParts {
   readonly fail: (error: Error) => void
 }
 
+type SharedOptions = Pick<ReplicaManagerOptions, 'config' | 'logger'>
+
 /** The parts of a node with the role `broker`. */
 export class BrokerRole {
   readonly telemetry: Telemetry
   readonly replicas: ReplicaManager
+  readonly additions: Additions
   readonly lifecycle: BrokerLifecycle
   readonly groups: Groups
   readonly transactions: Transactions
@@ -117,10 +119,8 @@ export class BrokerRole {
   readonly #parts: BrokerRoleParts
   readonly #producerIds: ProducerIdBlocks
   readonly #coordinators: CoordinatorLeadership
-  readonly #absent: AbsentReplicas
   readonly #logEnds: LogEndReporter
   readonly #pauses: PauseWatch
-  readonly #peerWatch: PeerWatch
   /** The connections to the other brokers, used to compare clocks and to fetch records for the repair of a replica. */
   readonly #peers: ConnectedBrokers
   readonly #clusterClock: ClusterClock | undefined
@@ -156,7 +156,7 @@ export class BrokerRole {
     })
 
     const clock = ports.dataClock ?? ports.clock
-    const reachesNobody = () => this.replicas.peerHealth?.isUndecided === true
+    const reachesNobody = () => this.additions.peerWatch.isUndecided
     this.groups = openGroups(options, this.#image, budget, { ...ports, clock }, reachesNobody)
     if (ports.onRebalance !== undefined) this.groups.watchRebalances(ports.onRebalance)
     this.#consumerGroups = new ConsumerGroups(this.groups, ports)
@@ -173,7 +173,7 @@ export class BrokerRole {
       image: this.#image,
       ports,
       budget,
-      mayBeReplaced: (topic, partition) => this.#peerWatch.mayBeReplaced(topic, partition),
+      mayBeReplaced: (topic, partition) => this.additions.peerWatch.mayBeReplaced(topic, partition),
       nextProducerId: () => this.#producerIds.next(),
       ownRequests: parts.ownRequests,
     })
@@ -182,10 +182,10 @@ export class BrokerRole {
     this.#coordinators = new CoordinatorLeadership(this.groups, this.transactions.coordinator, wallTime)
     this.#pauses = this.#makePauseWatch(parts)
 
-    this.replicas = this.#makeReplicas(options)
-    this.#absent = new AbsentReplicas(this.replicas, parts.directories.metadata.path, ports)
+    const shared = { config: new LiveReplicationConfig(options), logger: ports.logger.child({ component: 'replicas' }) }
+    this.replicas = this.#makeReplicas(shared)
+    this.additions = this.#makeAdditions(options, shared)
     this.#logEnds = this.#makeLogEnds()
-    this.#peerWatch = this.#makePeerWatch(options)
     this.lifecycle = this.#makeLifecycle()
 
     const { forwarder, controllerChannel: channel, publisher } = parts
@@ -199,6 +199,11 @@ export class BrokerRole {
   }
 
   readonly #image = (): MetadataImage => this.#parts.publisher.image
+
+  /** The broker's tiered storage, or null if it has no object store. */
+  get tier(): Tier | null {
+    return this.#tiering.tier
+  }
 
   /** The metadata subscribers of the broker, in the order in which they must be called. */
   get subscribers(): readonly MetadataSubscriber[] {
@@ -216,9 +221,10 @@ export class BrokerRole {
         this.#onRegistration(delta, image)
       },
     }
-    const logs = [loader, this.#peers, this.#logEnds.damageCheck, this.#absent, this.replicas, this.#logEnds]
+    const { absent, peerWatch } = this.additions
+    const logs = [loader, this.#peers, this.#logEnds.damageCheck, absent, this.replicas, this.#logEnds]
     const acting = [...logs, this.#coordinators, this.shareState, ...this.transactions.subscribers]
-    return [...gateUntilRegistered(config.node.nodeId, incarnationId, [...acting, this.#tiering, this.#peerWatch]), own]
+    return [...gateUntilRegistered(config.node.nodeId, incarnationId, [...acting, this.#tiering, peerWatch]), own]
   }
 
   /** The services for request handlers. */
@@ -233,7 +239,8 @@ export class BrokerRole {
       replicas: this.replicas,
       allDirectories: this.#parts.directories.all,
       watches: this.#parts.watches,
-      peerWatch: this.#peerWatch,
+      additions: this.additions,
+      tier: () => this.tier,
       groups: this.groups,
       consumerGroups: this.#consumerGroups,
       streamsTopics: new StreamsTopics(this.#topicMaker, ports.clock),
@@ -244,7 +251,7 @@ export class BrokerRole {
       partitionVerifier: this.transactions.verifier,
       clock: ports.clock,
       topics: topicLookup(this.#image),
-      coordinators: coordinatorLocator(this.#image, this.#topicMaker, this.#peerWatch),
+      coordinators: coordinatorLocator(this.#image, this.#topicMaker, this.additions.peerWatch),
     }
   }
 
@@ -270,6 +277,7 @@ export class BrokerRole {
     await this.lifecycle.setReady()
     await this.#seenUnfenced.promise
     this.replicas.startHousekeeping()
+    this.additions.repairs.start()
     this.#tiering.start()
   }
 
@@ -283,7 +291,7 @@ export class BrokerRole {
   async leave(): Promise<void> {
     await waitForControlledShutdown(this.#parts.leaving, this.lifecycle.stop(CONTROLLED_SHUTDOWN_MS_MAX))
     this.lifecycle.close()
-    this.#peerWatch.close()
+    this.additions.peerWatch.close()
     this.#tiering.close()
   }
 
@@ -300,7 +308,7 @@ export class BrokerRole {
     this.#pauses.close()
     this.#clusterClock?.close()
     this.#peers.close()
-    this.#absent.close()
+    this.additions.close()
     // If a log is damaged, store no broker epoch, so that the shutdown counts as unclean. The next process could not
     // detect the damage itself.
     return this.replicas.close(this.#logEnds.hasDamage ? -1 : this.lifecycle.epoch)
@@ -311,10 +319,10 @@ export class BrokerRole {
     this.#clusterClock?.close()
     this.#peers.close()
     this.lifecycle.close()
-    this.#peerWatch.close()
+    this.additions.peerWatch.close()
     this.#tiering.close()
     this.closeCoordinators()
-    this.#absent.close()
+    this.additions.close()
     this.replicas.halt()
   }
 
@@ -409,18 +417,19 @@ export class BrokerRole {
     })
   }
 
-  #makePeerWatch(config: () => BrokerConfig): PeerWatch {
-    const { ports, watches, dismissClients } = this.#parts
-    return new PeerWatch({
-      clock: ports.clock,
-      logger: ports.logger.child({ component: 'peers' }),
-      config,
+  #makeAdditions(current: () => BrokerConfig, shared: SharedOptions): Additions {
+    return new Additions({
+      ...this.#parts,
+      current,
       replicas: this.replicas,
-      watches,
-      probes: connectBrokers({ ...this.#parts, config, image: this.#image }, OWN_CLIENT_ID, PROBE_LIMITS),
-      isAwaited: brokerId => this.transactions.isWaitingFor(brokerId),
-      sendHeartbeat: () => this.lifecycle.reportSoon(),
-      dismissClients,
+      repair: { ...shared, peers: this.#peers, clusterClock: this.#clusterClock },
+      peerWatch: {
+        probes: connectBrokers({ ...this.#parts, config: current, image: this.#image }, OWN_CLIENT_ID, PROBE_LIMITS),
+        isAwaited: brokerId => this.transactions.isWaitingFor(brokerId),
+        sendHeartbeat: () => this.lifecycle.reportSoon(),
+        dismissClients: this.#parts.dismissClients,
+      },
+      withdraw: isWithdrawn => this.lifecycle.setWithdrawn(isWithdrawn),
     })
   }
 
@@ -434,33 +443,27 @@ export class BrokerRole {
     return new ProducerIdBlocks(() => this.#allocateProducerIds(), onNoBlock, clusterNextId)
   }
 
-  #makeReplicas(options: () => BrokerConfig): ReplicaManager {
+  #makeReplicas(shared: SharedOptions): ReplicaManager {
     const { config, ports, directories, dynamic, turn, pool, budget, replicationChannel } = this.#parts
-    const { logger, network } = ports
     return new ReplicaManager({
       ...ports,
+      ...shared,
       nodeId: config.node.nodeId,
       directories: directories.data,
-      watches: this.#parts.watches,
       pauses: this.#pauses,
-      peers: this.#peers,
-      quorum: this.#parts.quorum,
       clusterClock: this.#clusterClock,
       isCordoned: this.#isCordoned,
-      logger: logger.child({ component: 'replicas' }),
       turn,
       pool,
       budget,
-      config: new LiveReplicationConfig(options),
       configOf: topic => dynamic.ofTopic(topic),
       verifier: this.transactions.verifier,
       authorizer: this.#parts.authorizer,
       cluster: {
-        network,
+        network: ports.network,
         controller: replicationChannel,
         brokerEpoch: () => this.lifecycle.epoch,
         interBrokerListener: config.node.interBrokerListenerName,
-        stalls: this.#makeStalls(),
       },
       onLeadership: (partition, isLeader) => {
         this.#coordinators.onLeadership(partition, isLeader)
@@ -469,32 +472,13 @@ export class BrokerRole {
     })
   }
 
-  #makeStalls(): StallLink {
-    const { config, directories, watches, quorum, dynamic } = this.#parts
-    // Create the link even if stall detection is off. An earlier process may have given up replicas because their disk
-    // stalled, and this process must bring them back.
-    const isOff = config.get('log.dir.stall.timeout.ms') === 0
-    const servingStates = new ServingStates({
-      ...directories,
-      stalledAt: directory => (isOff ? Infinity : watches.stalledAt(directory)),
-      stuckMs: directory => watches.of(directory).stuckMs,
-      forcedMs: () => {
-        if (config.effective.has('log.dir.stall.timeout.ms')) return 0
-        return isFastFailover(dynamic.current) ? dynamic.current.get('sick.broker.timeout.ms') : Infinity
-      },
-      metadataWaitsForDisk: () => quorum.waitsForDisk,
-      sessionTimeoutMs: config.get('broker.session.timeout.ms'),
-    })
-    return { servingStates, withdraw: isWithdrawn => this.lifecycle.setWithdrawn(isWithdrawn) }
-  }
-
   #makeLogEnds(): LogEndReporter {
     const { config, directories, ports } = this.#parts
     return new LogEndReporter({
       nodeId: config.node.nodeId,
       directories: directories.data,
       topics: this.replicas.topics,
-      absent: this.#absent,
+      absent: this.additions.absent,
       logger: ports.logger,
       onNews: () => this.lifecycle.reportSoon(),
     })
@@ -536,7 +520,7 @@ export class BrokerRole {
     return new BrokerLifecycle({
       registration,
       logEnds: this.#logEnds,
-      health: this.#peerWatch,
+      health: this.additions.peerWatch,
       controller: {
         register: async () => {
           await this.#clusterKnown.promise

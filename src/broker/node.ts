@@ -6,7 +6,7 @@ import type { BrokerConfig } from '../config/broker-config.js'
 import { controllerHandlers } from '../handlers/controller.js'
 import { FORWARDABLE_KEYS } from '../handlers/support/forwarded.js'
 import { writeTxnMarkers } from '../handlers/write-txn-markers.js'
-import { awaitClose, DirectoryWatches } from '../health/directory-watches.js'
+import { DirectoryWatches } from '../health/directory-watches.js'
 import type { MetadataSubscriber } from '../metadata/delta.js'
 import type { MetadataImage } from '../metadata/image.js'
 import { METADATA_VERSION } from '../metadata/metadata-version.js'
@@ -18,6 +18,7 @@ import { PeerError } from '../peers/peer.js'
 import type { RaftDriver } from '../raft/driver.js'
 import { findDeletion } from '../repair/set-aside/deleted.js'
 import { SetAsideKeeper } from '../repair/set-aside/keeper.js'
+import { awaitClose } from '../replication/directories/closing.js'
 import type { AuditLog } from '../request/audit/audit-log.js'
 import { RequestAudit } from '../request/audit/request-audit.js'
 import type { RequestContext } from '../request/request-context.js'
@@ -324,7 +325,7 @@ export class Node {
       clock: this.#ports.clock,
       logger: this.#ports.logger.child({ component: 'disks' }),
       stallTimeoutMs: this.#config.get(option),
-      onStallChange: () => this.#broker?.replicas.cluster?.handOver?.checkSoon(),
+      onStallChange: () => this.#broker?.additions.handOver.checkSoon(),
     })
   }
 
@@ -564,7 +565,7 @@ export class Node {
       rates: this.#rates,
       writeGathered: () => this.#broker?.replicas.appends.write(),
       noteRefusal: (...refusal) => this.#broker?.replicas.firstSequences.noteRefusal(...refusal),
-      isMetadataOutdated: () => this.#broker?.replicas.cluster?.handOver?.isMetadataOutdated === true,
+      isMetadataOutdated: () => this.#broker?.additions.handOver.isMetadataOutdated === true,
       services: this.#services,
     })
   }

@@ -5,9 +5,11 @@ import type { PartitionLog } from '#storage/log/log.js'
 import { LogError } from '#storage/log-error.js'
 import { entryOf } from '../base/lists.js'
 import type { DirectoryWatches } from '../health/directory-watches.js'
+import type { HandOver } from '../health/hand-over.js'
 import type { PeerWatch } from '../health/peer-watch.js'
 import { PROBE_ANSWER_TAG, PROBE_TAG } from '../health/probe-tag.js'
 import { ANSWER_TAG, QUESTION_TAG } from '../repair/peer-tag.js'
+import type { Repairs } from '../repair/repairs.js'
 import { SCRUB_REQUEST_TAG, SCRUB_STATUS_TAG, type ScrubRequest } from '../repair/scrub-tag.js'
 import type { Partition } from '../replication/partition/partition.js'
 import { HEALTH_TAG, summarizeSetAside, summarizeUncleanable, TIER_TAG } from '../replication/private-tags.js'
@@ -19,11 +21,13 @@ import type { RequestContext } from '../request/request-context.js'
 import { pauseUntil } from '../runtime/pause.js'
 import type { Clock, Millis } from '../runtime/ports.js'
 import type { Permissions } from '../security/acl/authorizer.js'
+import type { Tier } from '../tiered/tier.js'
 
 export interface DescribeLogDirsServices extends AuditServices {
   readonly replicas: ReplicaManager
   readonly watches?: Pick<DirectoryWatches, 'stateOf'>
-  readonly peerWatch?: Pick<PeerWatch, 'answer'>
+  readonly additions: { readonly repairs: Repairs; readonly handOver?: HandOver; readonly peerWatch?: PeerWatch }
+  readonly tier?: () => Tier | null
   /** All log directories, including the directory of the metadata log. */
   readonly allDirectories?: readonly LogDirectory[]
   readonly clock: Clock
@@ -55,15 +59,16 @@ export const describeLogDirs = handler(
   DescribeLogDirs,
   (services: DescribeLogDirsServices, request, context, permissions) => {
     const { replicas, watches, clock } = services
+    const { repairs, peerWatch } = services.additions
     const probe = PROBE_TAG.read(request)
-    if (probe !== null && services.peerWatch !== undefined) {
+    if (probe !== null && peerWatch !== undefined) {
       requireCluster(permissions, DescribeLogDirs, 'CLUSTER_ACTION')
-      return { results: [], ...PROBE_ANSWER_TAG.write(services.peerWatch.answer(probe)) }
+      return { results: [], ...PROBE_ANSWER_TAG.write(peerWatch.answer(probe)) }
     }
     const question = QUESTION_TAG.read(request)
     if (question !== null) {
       requireCluster(permissions, DescribeLogDirs, 'CLUSTER_ACTION')
-      return Promise.resolve(replicas.repairs.answer(question)).then(answer => ({
+      return Promise.resolve(repairs.answer(question)).then(answer => ({
         results: [],
         ...ANSWER_TAG.write(answer),
       }))
@@ -71,7 +76,7 @@ export const describeLogDirs = handler(
     const scrub = SCRUB_REQUEST_TAG.read(request)
     if (scrub !== null && scrub.action !== 'status') performAudited(services, scrub, context, permissions)
     else requireCluster(permissions, DescribeLogDirs, 'DESCRIBE')
-    if (scrub !== null) return { results: [], ...SCRUB_STATUS_TAG.write(replicas.repairs.status()) }
+    if (scrub !== null) return { results: [], ...SCRUB_STATUS_TAG.write(repairs.status()) }
 
     const measuring = replicas.directories
       .filter(directory => directory.offline === null && watches?.stateOf(directory) !== 'stalled')
@@ -84,7 +89,7 @@ export const describeLogDirs = handler(
 
 /** Starts a scrub or gives up records, and writes the outcome to the audit log. Throws ApiError. */
 function performAudited(
-  { replicas, audit }: DescribeLogDirsServices,
+  { replicas, additions, audit }: DescribeLogDirsServices,
   scrub: ScrubRequest,
   context: RequestContext,
   permissions: Permissions,
@@ -92,7 +97,7 @@ function performAudited(
   let errorCode: ErrorCode = ErrorCode.NONE
   try {
     requireCluster(permissions, DescribeLogDirs, 'ALTER')
-    replicas.repairs.perform(scrub)
+    additions.repairs.perform(scrub)
   } catch (error) {
     errorCode = errorCodeOf(error)
     throw error
@@ -108,15 +113,15 @@ function performAudited(
 }
 
 function buildResponse(
-  { replicas, watches, allDirectories = [] }: DescribeLogDirsServices,
+  { replicas, additions, tier, watches, allDirectories = [] }: DescribeLogDirsServices,
   request: DescribeLogDirsRequest,
 ) {
   const isWanted = createFilter(request.topics)
   const results = replicas.directories.map(directory => {
-    const result = describe(replicas, directory, isWanted, TIER_TAG.isIn(request))
+    const result = describe(replicas, directory, isWanted, TIER_TAG.isIn(request) ? tier?.() : null)
     if (!HEALTH_TAG.isIn(request)) return result
     // A damaged replica says nothing about the speed of its disk, and the scrub status reports it.
-    const handedOver = replicas.cluster?.handOver?.countIn(directory, false) ?? 0
+    const handedOver = additions.handOver?.countIn(directory, false) ?? 0
     const health = watches && HEALTH_TAG.write({ state: watches.stateOf(directory), handedOver })
     const uncleanable = summarizeUncleanable(replicas.cleaner.uncleanableIn(directory))
     return { ...result, unknownTaggedFields: [health, uncleanable].flatMap(tag => tag?.unknownTaggedFields ?? []) }
@@ -136,13 +141,13 @@ function createFilter(topics: DescribeLogDirsRequest['topics']): Filter {
   return (topic, partition) => wanted.get(topic)?.has(partition) === true
 }
 
-function describe(replicas: ReplicaManager, directory: LogDirectory, isWanted: Filter, tellsTier: boolean) {
+function describe(replicas: ReplicaManager, directory: LogDirectory, isWanted: Filter, tier: Tier | null | undefined) {
   const offline = { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, logDir: directory.absolutePath, topics: [] }
   if (directory.offline !== null) return offline
   try {
     const topics = new Map<string, DescribedPartition[]>()
-    for (const log of directory.logs()) add(topics, replicas, log, false, isWanted, tellsTier)
-    for (const log of directory.futureLogs()) add(topics, replicas, log, true, isWanted, false)
+    for (const log of directory.logs()) add(topics, replicas, log, false, isWanted, tier)
+    for (const log of directory.futureLogs()) add(topics, replicas, log, true, isWanted, null)
     return {
       errorCode: ErrorCode.NONE,
       logDir: directory.absolutePath,
@@ -165,12 +170,12 @@ function add(
   log: PartitionLog,
   isFutureKey: boolean,
   isWanted: Filter,
-  tellsTier: boolean,
+  tier: Tier | null | undefined,
 ): void {
   if (!isWanted(log.topic, log.partition)) return
   const partitions = entryOf(topics, log.topic, () => [])
   const replica = replicas.topics.byName(log.topic)?.hosted[log.partition]
-  const status = tellsTier && replica !== undefined ? replicas.tier?.statusOf(replica) : null
+  const status = replica && tier?.statusOf(replica)
   partitions.push({
     partitionIndex: log.partition,
     partitionSize: log.size,

@@ -1,5 +1,5 @@
 import { Produce } from '#protocol/messages/produce.js'
-import type { ProduceHandler } from '../replication/produce/produce-operation.js'
+import type { ProduceHandler } from '../replication/produce/produce-handler.js'
 import { rawHandler } from '../request/raw-handler.js'
 
 /**

@@ -32,8 +32,7 @@ export class CommitWaits {
 
   /** Watches a partition until all its records are committed. */
   watch(partition: Partition): void {
-    partition.isCommitWatched = true
-    this.#waits.set(partition, null)
+    if (!this.#waits.has(partition)) this.#waits.set(partition, null)
   }
 
   onSent(followerId: number, bytes: number): void {
@@ -50,7 +49,6 @@ export class CommitWaits {
     for (const [partition, wait] of this.#waits) {
       const { leader, leaderEpoch, highWatermark, log } = partition
       if (leader === null || leader.isAlone || partition.isOffline || highWatermark >= log.logEndOffset) {
-        partition.isCommitWatched = false
         this.#waits.delete(partition)
       } else if (wait?.leaderEpoch !== leaderEpoch || highWatermark >= wait.endOffset) {
         this.#waits.set(partition, { endOffset: log.logEndOffset, leaderEpoch, waitedMs: null })
@@ -61,7 +59,6 @@ export class CommitWaits {
   }
 
   clear(): void {
-    for (const partition of this.#waits.keys()) partition.isCommitWatched = false
     this.#waits.clear()
     this.#backlogs.clear()
   }

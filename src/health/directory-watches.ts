@@ -1,4 +1,4 @@
-import type { CloseProgress, LogDirectory } from '#storage/directory/log-directory.js'
+import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { pauseUntil } from '../runtime/pause.js'
 import type { Clock, Logger, Millis } from '../runtime/ports.js'
 import type { DirectoryState } from './directory-health.js'
@@ -20,7 +20,6 @@ const REPORTED_STALL_MS: Millis = 2000
 /** During shutdown, the node stops waiting for a directory that has been stalled for this long. */
 const STOP_STALL_MS: Millis = 3000
 const STOP_CHECK_MS: Millis = 100
-const STOP_PROGRESS_MS: Millis = 2000
 
 /** Watches all log directories of a node. A directory in the inline I/O mode is not watched and counts as healthy. */
 export class DirectoryWatches {
@@ -75,35 +74,5 @@ export class DirectoryWatches {
     }
     await step
     return true
-  }
-}
-
-/**
- * Waits until a log directory is closed, but gives up if it stays stalled. A stalled directory remains locked, because
- * its pending writes may still take effect. Never rejects.
- */
-export async function awaitClose(
-  directory: LogDirectory,
-  closing: Promise<void>,
-  { watches, logger }: { readonly watches?: Pick<DirectoryWatches, 'unlessStalled'>; readonly logger: Logger },
-): Promise<void> {
-  try {
-    if (await (watches?.unlessStalled(directory, closing) ?? closing.then(() => true))) return
-    logger.error({ directory: directory.path }, 'stopping without closing a stalled log directory')
-  } catch (error) {
-    logger.error({ err: error, directory: directory.path }, 'a log directory was not closed cleanly')
-  }
-}
-
-/** Returns a callback for `LogDirectory.close` that logs how far a long shutdown is. A short one logs nothing. */
-export function logCloseProgress(
-  { path }: LogDirectory,
-  { clock, logger }: { readonly clock: Pick<Clock, 'now'>; readonly logger: Logger },
-): CloseProgress {
-  let loggedAt = clock.now()
-  return (closedLogs, totalLogs) => {
-    if (clock.now() - loggedAt < STOP_PROGRESS_MS) return
-    loggedAt = clock.now()
-    logger.info({ directory: path }, `stopping: ${closedLogs} of ${totalLogs} logs are synced to disk`)
   }
 }

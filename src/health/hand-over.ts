@@ -3,7 +3,6 @@ import { entryOf } from '../base/lists.js'
 import { isActiveBroker } from '../controller/cluster-view.js'
 import type { MetadataImage } from '../metadata/image.js'
 import { metadataAllows } from '../metadata/metadata-version.js'
-import type { Repairs } from '../repair/repairs.js'
 import { expectDispensable } from '../replication/partition/move-invariants.js'
 import type { Partition } from '../replication/partition/partition.js'
 import type { Clock, Logger, Millis, Timer } from '../runtime/ports.js'
@@ -16,7 +15,7 @@ import {
   type ReplicaMetadata,
 } from './hand-over-rules.js'
 import type { ServingState, ServingStates } from './serving-states.js'
-import type { Succession } from './succession.js'
+import { type Succession, successionOf } from './succession.js'
 
 /** The operations on replicas and the requests to the controller that HandOver uses. */
 export interface HandOverActions {
@@ -32,6 +31,20 @@ export interface HandOverActions {
   withdraw(isWithdrawn: boolean): void
 }
 
+/**
+ * What health needs to know of the repair. If a repair takes long, its replica leaves the ISR, as it would on a stalled
+ * disk. But it keeps fetching from the leader.
+ */
+export interface DamagedReplicas {
+  /** Returns the replicas with confirmed damage. */
+  damaged(): Partition[]
+  isDamaged(partition: Partition): boolean
+  /** Whether a damaged replica should leave the ISR, and with it any leadership. */
+  isOut(partition: Partition): boolean
+  /** Whether uncommitted records are damaged. Followers cannot copy past them, so they would never catch up. */
+  blocksFollowers(partition: Partition): boolean
+}
+
 export interface HandOverParts {
   readonly nodeId: number
   readonly clock: Clock
@@ -39,11 +52,7 @@ export interface HandOverParts {
   readonly servingStates: ServingStates<LogDirectory>
   readonly image: () => MetadataImage | null
   readonly partitions: () => Iterable<Partition>
-  /**
-   * Tells which replicas are damaged. If the repair of a replica takes long, the replica leaves the ISR, as it would on
-   * a stalled disk. The damaged replica still keeps fetching from the leader.
-   */
-  readonly repairs?: Pick<Repairs, 'damaged' | 'isDamaged' | 'isOut' | 'blocksFollowers'>
+  readonly repairs: DamagedReplicas
   readonly isPeerWell: (brokerId: number) => boolean
   readonly actions: HandOverActions
 }
@@ -131,16 +140,17 @@ export class HandOver {
   countIn(directory: LogDirectory, countsDamaged = true): number {
     let count = 0
     for (const [partition, { stage }] of this.#states) {
-      if (!countsDamaged && this.#parts.repairs?.isDamaged(partition) === true) continue
+      if (!countsDamaged && this.#parts.repairs.isDamaged(partition)) continue
       if (stage === 'away' && partition.directory === directory) count++
     }
     return count
   }
 
   /** Tracks a replica that was still handed over when the broker restarted, so that the broker takes it back. */
-  adopt(partition: Partition): void {
+  adopt(partition: Partition): true {
     this.#states.set(partition, newState('away'))
     this.checkSoon()
+    return true
   }
 
   /** Call this with each response to a heartbeat. */
@@ -179,7 +189,7 @@ export class HandOver {
     const { clock, servingStates } = this.#parts
     servingStates.update(clock.now())
     const image = this.#parts.image()
-    const damaged = this.#parts.repairs?.damaged() ?? []
+    const damaged = this.#parts.repairs.damaged()
     if (image !== null && metadataAllows(image.features.metadataVersion, 'directoryAssignment'))
       this.#checkAll(image, damaged)
     const unfinished = this.#states.size + this.#resigned.size + this.#holding.length + damaged.length
@@ -232,7 +242,7 @@ export class HandOver {
       const isInMetadata = isMarkedLost(view) || partitionEpoch > state.askedInEpoch
       // A repair waits for a new epoch as proof of the release. If the replica was marked already, none will come.
       const isInVain = partitionEpoch === state.askedInEpoch && clock.now() - state.leftAt >= CONTROLLER_MS
-      if (isInMetadata && (mustReturn(view, servingState) || (isInVain && this.#parts.repairs?.isOut(partition)))) {
+      if (isInMetadata && (mustReturn(view, servingState) || (isInVain && this.#parts.repairs.isOut(partition)))) {
         round.returned++
         this.#return(partition, state)
       } else if (leaves && isMarkedLost(view) && isr.includes(view.nodeId)) {
@@ -247,15 +257,15 @@ export class HandOver {
   #servingStateOf(partition: Partition, view: ReplicaMetadata): ServingState {
     const { repairs, servingStates } = this.#parts
     const isSickLeader = this.#isAsked && partition.isLeader && !this.#kept.has(partition) && hasEnoughOthers(view)
-    return isSickLeader || repairs?.isOut(partition) === true ? 'out' : servingStates.of(partition.directory)
+    return isSickLeader || repairs.isOut(partition) ? 'out' : servingStates.of(partition.directory)
   }
 
   /** Decides whether a replica that is `out` can leave now. A leader may first hold new writes for a few checks. */
   #mayOffer(partition: Partition, round: Round): boolean {
     const { nodeId, repairs, servingStates, clock, isPeerWell } = this.#parts
-    const succession = partition.leader?.succession
+    const succession = successionOf(partition)
     if (succession === undefined) return true
-    const isDamaged = repairs?.isOut(partition) === true
+    const isDamaged = repairs.isOut(partition)
     const urgency = servingStates.urgencyOf(partition.directory)
     if (urgency === 'forced' || (isDamaged && repairs.blocksFollowers(partition))) return true
     // Nodes may share their storage, and then a new leader would be no better.
@@ -282,7 +292,7 @@ export class HandOver {
 
     // The controller may elect another leader at any time from now on. So only its refusal ends this hold, or else the
     // end of the leader epoch.
-    const succession = partition.leader?.succession
+    const succession = successionOf(partition)
     succession?.holdWrites()
     if (succession !== undefined) round.offered.add(succession)
     this.#parts.actions.mark(partition, isAccepted => {
@@ -314,7 +324,7 @@ export class HandOver {
       state.askedInEpoch = image.partitionEpoch
       return
     }
-    if (this.#servingStateOf(partition, view) !== 'in' || this.#parts.repairs?.isDamaged(partition) === true) return
+    if (this.#servingStateOf(partition, view) !== 'in' || this.#parts.repairs.isDamaged(partition)) return
     this.#states.delete(partition)
   }
 

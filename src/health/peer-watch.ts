@@ -8,11 +8,13 @@ import type { MetadataImage } from '../metadata/image.js'
 import { HAND_OVER_TAG, type HealthReport } from '../metadata/registration/health-tag.js'
 import type { ConnectedBrokers } from '../peers/broker-clients.js'
 import { isConnectionRefused } from '../peers/versioned-peer.js'
+import type { Partition } from '../replication/partition/partition.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import type { Clock, Logger, Millis } from '../runtime/ports.js'
 import { Ticker } from '../runtime/ticker.js'
 import { CommitWaits } from './commit-waits.js'
 import type { DirectoryWatches } from './directory-watches.js'
+import type { DamagedReplicas, HandOver } from './hand-over.js'
 import { type HealthEffect, PeerHealth, type PeerSample, type Standing, type Traffic } from './peer-health.js'
 import { PROBE_ANSWER_TAG, PROBE_TAG, type Probe, type ProbeAnswer } from './probe-tag.js'
 
@@ -32,6 +34,8 @@ export interface PeerWatchParts {
   readonly logger: Logger
   readonly config: () => BrokerConfig
   readonly replicas: ReplicaManager
+  readonly handOver: Pick<HandOver, 'setAsked'>
+  readonly repairs: DamagedReplicas
   readonly watches: Pick<DirectoryWatches, 'of' | 'isAnyStalled'>
   /** Connections that carry only probes. */
   readonly probes: Pick<ConnectedBrokers, 'call' | 'reset' | 'close'>
@@ -86,6 +90,29 @@ export class PeerWatch implements MetadataSubscriber {
     this.#setRunning(isInCluster && this.#timeoutMs !== Infinity)
   }
 
+  /** Whether this broker reaches no other, and does not know yet whether that is its own fault. */
+  get isUndecided(): boolean {
+    return this.#health?.isUndecided === true
+  }
+
+  isWell(brokerId: number): boolean {
+    return this.#health?.isWell(brokerId) ?? true
+  }
+
+  refusesWrite(mobility: number, needsFollowers: boolean): boolean {
+    return this.#health?.refusesWrite(mobility, needsFollowers) === true
+  }
+
+  onAppended(partition: Partition): void {
+    if (this.#health !== null) this.#waits.watch(partition)
+  }
+
+  onFollowerServed(followerId: number, bytes: number): void {
+    if (this.#health === null) return
+    this.#fetchedIds.add(followerId)
+    this.#waits.onSent(followerId, bytes)
+  }
+
   /** Whether the controller may have given a partition another leader, without this broker's metadata showing it. */
   mayBeReplaced(topic: string, index: number): boolean {
     const partition = this.#parts.replicas.topics.byName(topic)?.hosted[index]
@@ -110,7 +137,7 @@ export class PeerWatch implements MetadataSubscriber {
     this.#health?.step({ type: 'renewed' })
     const isAsked = HAND_OVER_TAG.read(response)
     this.#hasOldController = isAsked === null
-    this.#parts.replicas.cluster?.handOver?.setAsked(isAsked === true)
+    this.#parts.handOver.setAsked(isAsked === true)
   }
 
   /** Whether the controller takes the leaderships of a demoted broker. */
@@ -158,16 +185,8 @@ export class PeerWatch implements MetadataSubscriber {
     if (this.#health !== null && this.#health.standing !== 'connected') this.#enter('connected')
     this.#health = isRunning ? new PeerHealth(replicas.nodeId) : null
     this.#waits.clear()
-    replicas.peerHealth = this.#health
-    replicas.commitWaits = isRunning ? this.#waits : null
-    replicas.fetchHandler.onFollowerServed = isRunning ? this.#onFollowerServed : null
     if (isRunning) this.#ticker.start()
     else this.#ticker.stop()
-  }
-
-  readonly #onFollowerServed = (followerId: number, bytes: number): void => {
-    this.#fetchedIds.add(followerId)
-    this.#waits.onSent(followerId, bytes)
   }
 
   /**
@@ -175,7 +194,7 @@ export class PeerWatch implements MetadataSubscriber {
    * waiting for that would spare other directories, or if the user has chosen its timeout.
    */
   get #isHandingOver(): boolean {
-    const { replicas, watches, config } = this.#parts
+    const { replicas, watches, config, repairs } = this.#parts
     const isAwaited = replicas.directories.length > 1 || config().effective.has('log.dir.stall.timeout.ms')
     const hasStall = replicas.directories
       .map(directory => watches.of(directory))
@@ -183,7 +202,7 @@ export class PeerWatch implements MetadataSubscriber {
         ({ state, withoutProgressMs }) =>
           state === 'stalled' || (isAwaited && withoutProgressMs >= this.#timeoutMs / 2),
       )
-    return hasStall || replicas.repairs.damaged().length > 0
+    return hasStall || repairs.damaged().length > 0
   }
 
   #tick(pauseMs: Millis): void {

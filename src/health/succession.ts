@@ -1,4 +1,5 @@
 import { type Deferred, deferred } from '#storage/control-flow.js'
+import type { SuccessionHooks } from '../replication/partition/leader.js'
 import type { Partition } from '../replication/partition/partition.js'
 import type { Millis } from '../runtime/ports.js'
 
@@ -12,19 +13,30 @@ const HOLD_MS_MAX: Millis = 1000
  * stored it, and one with acks=0 on arrival. So the leader remembers where those end, and holds new writes while the
  * followers copy the rest. A held write is appended if the leader stays, and otherwise gets NOT_LEADER_OR_FOLLOWER.
  */
-export class Succession {
-  /** Resolves when new writes may go on; null unless they are held. */
-  hold: Deferred<void> | null = null
+export class Succession implements SuccessionHooks {
+  #hold: Deferred<void> | null = null
   /**
    * True once a producer has written with acks=0, even if that write still waits. Such a producer learns of a new
    * leader only by losing a request, and kafkajs loses them for five minutes.
    */
-  hasAcksNoneProducer = false
+  #hasAcksNoneProducer = false
   #acksLeaderEnd: number
 
   /** The records before `inheritedEnd` may have been accepted by an earlier leader. */
   constructor(inheritedEnd: number) {
     this.#acksLeaderEnd = inheritedEnd
+  }
+
+  get hold(): Promise<void> | null {
+    return this.#hold?.promise ?? null
+  }
+
+  get hasAcksNoneProducer(): boolean {
+    return this.#hasAcksNoneProducer
+  }
+
+  onAcksNone(): void {
+    this.#hasAcksNoneProducer = true
   }
 
   onAcksLeader(endOffset: number): void {
@@ -43,11 +55,16 @@ export class Succession {
   }
 
   holdWrites(): void {
-    this.hold ??= deferred()
+    this.#hold ??= deferred()
   }
 
   release(): void {
-    this.hold?.resolve()
-    this.hold = null
+    this.#hold?.resolve()
+    this.#hold = null
   }
+}
+
+/** Returns the Succession that `broker/` has given a leader, or undefined for a follower. */
+export function successionOf({ leader }: Partition): Succession | undefined {
+  return leader?.succession as Succession | undefined
 }

@@ -1,6 +1,7 @@
 import { strict as assert } from 'node:assert'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { entryOf } from '../base/lists.js'
+import type { HandOver } from '../health/hand-over.js'
 import { mayLeave } from '../health/hand-over-rules.js'
 import { METADATA_TOPIC } from '../metadata/metadata-log.js'
 import { metadataAllows } from '../metadata/metadata-version.js'
@@ -27,6 +28,8 @@ export interface RepairsOptions extends Pick<ScrubberParts, 'quorum'> {
   readonly peers?: Peers | undefined
   /** Compares the wall clock with the other brokers' clocks. If absent, the local clock is trusted. */
   readonly clusterClock?: ClusterClock | undefined
+  /** Lets a damaged replica leave the ISR. If absent, none does. */
+  readonly handOver?: () => HandOver
 }
 
 /** How many replicas of one log directory are repaired at a time. */
@@ -75,7 +78,7 @@ export class Repairs {
       wallTime: () => clock.wallTime(),
       isEnabled: () => options.config.isRepairEnabled,
       canHandOver: partition => this.#canHandOver(partition),
-      isReleased: partition => replicas.cluster?.handOver?.isReleased(partition) === true,
+      isReleased: partition => options.handOver?.().isReleased(partition) === true,
       lagOf: partition => replicas.cluster?.fetchers.lagOf(partition) ?? -1,
       refetch: partition => this.#refetch(partition),
       onFound: partition => this.#onChange(partition),
@@ -192,7 +195,7 @@ export class Repairs {
       cluster.fetchers.stop(partition)
       cluster.follow([partition], image)
     }
-    if (this.#repairs.has(partition)) cluster.handOver?.checkSoon()
+    if (this.#repairs.has(partition)) this.#options.handOver?.().checkSoon()
   }
 
   /* ---- Leaving the ISR ---- */
@@ -218,9 +221,9 @@ export class Repairs {
   }
 
   #canHandOver(partition: Partition): boolean {
-    const { cluster, image: metadata, nodeId } = this.#replicas
+    const { image: metadata, nodeId } = this.#replicas
     const image = metadata?.topics.partitionById(partition.topic.id, partition.index)
-    if (cluster?.handOver == null || metadata === null || image === undefined) return false
+    if (this.#options.handOver === undefined || metadata === null || image === undefined) return false
     // A Kafka leader would put the replica back into the ISR, although it is handed over.
     if (!partition.isLeaderAccounting || !metadataAllows(metadata.features.metadataVersion, 'directoryAssignment'))
       return false

@@ -84,8 +84,7 @@ export class ReplicaRepair {
     const view = this.#view()
     const effects = this.#machine.step(event, view, this.#parts.now())
     const isBlocked = !this.isDone && (this.#machine.outcome(view)?.obstacle?.kind ?? 'source') !== 'source'
-    this.partition.isBeyondRepair = this.#machine.isBeyondRepair
-    this.partition.isLeftDamaged = this.partition.replicas.length === 1 && (this.#machine.isBeyondRepair || isBlocked)
+    this.partition.noteDamage(this.#machine.isBeyondRepair, isBlocked)
     this.#noteRanges(view.ranges)
     return effects.map(effect => this.#perform(effect, view)).at(-1) ?? null
   }

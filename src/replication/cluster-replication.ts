@@ -1,7 +1,5 @@
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { directoryOfReplica, isDirectoryGone } from '../controller/cluster-view.js'
-import { HandOver, type HandOverActions, type HandOverParts } from '../health/hand-over.js'
-import type { ServingStates } from '../health/serving-states.js'
 import { DirectoryId } from '../metadata/directory-id.js'
 import type { MetadataImage, PartitionImage } from '../metadata/image.js'
 import { metadataAllows } from '../metadata/metadata-version.js'
@@ -9,20 +7,15 @@ import type { ControllerChannel } from '../peers/controller-channel.js'
 import type { Clock, Millis, Network } from '../runtime/ports.js'
 import type { FetcherParts } from './follower/fetcher.js'
 import { FetcherManager } from './follower/fetcher-manager.js'
+import type { Hooks } from './hooks.js'
 import type { Partition } from './partition/partition.js'
-import { ignoreLogError } from './replication-error.js'
 import { ReplicationQuota } from './replication-quota.js'
 import { DirectoryReporter } from './reports/directory-reporter.js'
 import { IsrManager } from './reports/isr-manager.js'
 
 export interface ClusterReplicationParts extends Omit<FetcherParts, 'network' | 'quota' | 'brokerEpoch' | 'versions'> {
   readonly cluster: ClusterLink
-  readonly repairs: NonNullable<HandOverParts['repairs']>
-  readonly isPeerWell: HandOverParts['isPeerWell']
   readonly image: () => MetadataImage | null
-  readonly partitions: () => Iterable<Partition>
-  /** Called when this broker stops leading a partition before the metadata shows the change. */
-  readonly onResigned: (partition: Partition) => void
 }
 
 /** The target directory of a moving replica, kept so that it can be reported to the controller again. */
@@ -40,8 +33,7 @@ const REPEAT_MS: Millis = 1000
 export class ClusterReplication {
   readonly fetchers: FetcherManager
   readonly isrManager: IsrManager
-  /** Hands sick, stalled or damaged replicas over to other brokers. Null if that feature is off. */
-  readonly handOver: HandOver | null
+  readonly #hooks: Hooks
   readonly #reporter: DirectoryReporter
   readonly #announcements = new WeakMap<Partition, Announcement>()
   readonly #nodeId: number
@@ -52,6 +44,7 @@ export class ClusterReplication {
   constructor(parts: ClusterReplicationParts) {
     const { cluster, config, image } = parts
     this.#image = image
+    this.#hooks = parts.hooks
     const { nodeId, clock, logger, turn } = parts
     this.#nodeId = nodeId
     this.#clock = clock
@@ -67,42 +60,13 @@ export class ClusterReplication {
     const onSettled = (): void => turn.request()
     this.isrManager = new IsrManager({ nodeId, brokerEpoch, controller, clock, logger, onSettled })
     this.#reporter = new DirectoryReporter({ nodeId, brokerEpoch, controller, clock, logger })
-    const { stalls } = cluster
-    this.handOver = stalls === undefined ? null : this.#makeHandOver(parts, stalls)
-  }
-
-  #makeHandOver(parts: ClusterReplicationParts, { servingStates, withdraw }: StallLink): HandOver {
-    const { turn, onResigned } = parts
-    const actions: HandOverActions = {
-      mark: ({ topic, index }, done) =>
-        this.#reporter.report({ topicId: topic.id, partition: index, directoryId: DirectoryId.LOST }, done),
-      unmark: (partition, done) => {
-        const announced = this.#announcements.get(partition)
-        const isMoving = announced !== undefined && announced.directory === partition.future?.directory
-        this.#report(
-          partition,
-          isMoving ? announced : { directory: partition.directory, done: undefined, reports: 0 },
-          done,
-        )
-        partition.onConfirmed()
-      },
-      stopFetching: partition => this.fetchers.stop(partition),
-      resumeFetching: partitions => this.follow(partitions, this.#image()!),
-      resign: partition => {
-        ignoreLogError(() => partition.resign())
-        onResigned(partition)
-        turn.request()
-      },
-      withdraw,
-    }
-    return new HandOver({ ...parts, servingStates, actions })
   }
 
   /** Makes replicas fetch from their current leader, except those that are paused because their disk is stalled. */
   follow(partitions: readonly Partition[], image: MetadataImage): void {
     // Skip a resigned leader that the metadata still lists as leader, or it would fetch from itself.
     const waits = (partition: Partition): boolean =>
-      this.handOver?.isPaused(partition) === true || (partition.leaderId === this.#nodeId && !partition.isLeader)
+      this.#hooks.health.isPaused(partition) || (partition.leaderId === this.#nodeId && !partition.isLeader)
     this.fetchers.update(
       partitions.filter(partition => !waits(partition)),
       image,
@@ -117,7 +81,21 @@ export class ClusterReplication {
   reportDirectory(partition: Partition, directory: LogDirectory, done?: () => void): void {
     const announcement = { directory, done, reports: 0 }
     if (done !== undefined) this.#announcements.set(partition, announcement)
-    if (this.handOver?.isAway(partition) !== true) this.#report(partition, announcement)
+    if (!this.#hooks.health.isAway(partition)) this.#report(partition, announcement)
+  }
+
+  /** Assigns a replica to the LOST directory, which takes it out of the ISR. Tells `done` whether that was accepted. */
+  reportLost({ topic, index }: Partition, done: (isAccepted: boolean) => void): void {
+    this.#reporter.report({ topicId: topic.id, partition: index, directoryId: DirectoryId.LOST }, done)
+  }
+
+  /** Undoes `reportLost`: assigns a replica to its directory, or to the target of its move. */
+  reportFound(partition: Partition, done: () => void): void {
+    const announced = this.#announcements.get(partition)
+    const isMoving = announced !== undefined && announced.directory === partition.future?.directory
+    const current = { directory: partition.directory, done: undefined, reports: 0 }
+    this.#report(partition, isMoving ? announced : current, done)
+    partition.onConfirmed()
   }
 
   /** Sends a replica's directory to the controller. Calls `onEnd` when the report is accepted, refused or replaced. */
@@ -148,7 +126,7 @@ export class ClusterReplication {
       const isCurrent =
         this.#announcements.get(partition) === announcement && partition.future?.directory === announcement.directory
       if (!isCurrent || announcement.done === undefined || announcement.reports > 0) return
-      if (this.handOver?.isAway(partition) === true) this.#repeatLater(partition, announcement)
+      if (this.#hooks.health.isAway(partition)) this.#repeatLater(partition, announcement)
       else this.#report(partition, announcement)
     })
   }
@@ -172,7 +150,6 @@ export class ClusterReplication {
 
   close(): void {
     this.#isClosed = true
-    this.handOver?.close()
     this.fetchers.close()
     this.isrManager.close()
     this.#reporter.close()
@@ -216,12 +193,4 @@ export interface ClusterLink {
   readonly brokerEpoch: () => number
   /** The name of the inter-broker listener (`inter.broker.listener.name`), in upper case. */
   readonly interBrokerListener: string
-  /** Enables handing over the replicas of a stalled log directory to other brokers. */
-  readonly stalls?: StallLink
-}
-
-export interface StallLink {
-  readonly servingStates: ServingStates<LogDirectory>
-  /** Starts or stops asking the controller to fence this broker. */
-  readonly withdraw: (isWithdrawn: boolean) => void
 }

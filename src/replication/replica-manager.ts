@@ -5,14 +5,10 @@ import type { PartitionLog } from '#storage/log/log.js'
 import { LogError } from '#storage/log-error.js'
 import { inSlices } from '../base/slices.js'
 import type { PartitionVerifier } from '../coordinator/transaction/partition-verifier.js'
-import type { CommitWaits } from '../health/commit-waits.js'
-import { awaitClose, type DirectoryWatches, logCloseProgress } from '../health/directory-watches.js'
-import type { PeerHealth } from '../health/peer-health.js'
 import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
 import { demotionIn } from '../metadata/demotion.js'
 import type { MetadataImage } from '../metadata/image.js'
 import type { PauseWatch } from '../metadata/registration/pause-watch.js'
-import { Repairs, type RepairsOptions } from '../repair/repairs.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
 import { ParkingPlace } from '../runtime/parked.js'
@@ -20,16 +16,17 @@ import type { BatchThreads, Clock, Logger, Millis, Random } from '../runtime/por
 import type { Turn } from '../runtime/turn.js'
 import { WorkBudget } from '../runtime/work-budget.js'
 import type { Authorizer } from '../security/acl/authorizer.js'
-import type { Tier } from '../tiered/tier.js'
 import { batchJobRunner } from './batch-jobs.js'
 import { createBrokerView } from './broker-view.js'
 import { type ClusterLink, ClusterReplication } from './cluster-replication.js'
+import { awaitClose, logCloseProgress } from './directories/closing.js'
 import { DirectoryChooser } from './directories/directory-chooser.js'
 import { FutureReplicas } from './directories/future-replicas.js'
 import { FetchHandler } from './fetch/fetch-handler.js'
 import type { FetchPartition } from './fetch/fetch-partition.js'
 import type { FetchParameters } from './fetch/fetch-reading.js'
 import { FetchSessions } from './fetch/fetch-session.js'
+import { type Hooks, NO_HOOKS } from './hooks.js'
 import { BackgroundCleaner } from './housekeeping/background-cleaner.js'
 import { DelayedDeletions } from './housekeeping/delayed-deletions.js'
 import { Housekeeping } from './housekeeping/housekeeping.js'
@@ -43,14 +40,14 @@ import { absenceCode, type HostedTopic, TopicIndex } from './partition/topic-ind
 import { createFetchChecks, createProduceChecks } from './permission-checks.js'
 import { Acknowledgements } from './produce/acknowledgements.js'
 import { GatheredAppends } from './produce/gathered-appends.js'
-import { ProduceHandler } from './produce/produce-operation.js'
+import { ProduceHandler } from './produce/produce-handler.js'
 import { type SchemaCheck, withoutRegistry } from './produce/schema-check.js'
 import { NO_TRANSACTIONS } from './produce/transaction-verification.js'
 import { ReplicaUpdater } from './replica-updater.js'
 import type { ReplicationConfig } from './replication-config.js'
-import { apiError } from './replication-error.js'
+import { apiError, ignoreLogError } from './replication-error.js'
 
-export interface ReplicaManagerOptions extends Pick<RepairsOptions, 'peers' | 'clusterClock' | 'quorum'> {
+export interface ReplicaManagerOptions {
   readonly nodeId: number
   /** All of the broker's log directories, including offline ones. They must already be loaded. */
   readonly directories: readonly LogDirectory[]
@@ -70,8 +67,8 @@ export interface ReplicaManagerOptions extends Pick<RepairsOptions, 'peers' | 'c
   readonly verifier?: PartitionVerifier
   /** Authorizes Produce and Fetch requests. Without an authorizer, all requests are allowed. */
   readonly authorizer?: Authorizer | null
-  /** Reports the health of the log directories. By default, all directories count as healthy. */
-  readonly watches?: Pick<DirectoryWatches, 'stateOf' | 'unlessStalled'>
+  /** Decides by the clocks of all brokers what has expired. By default, this broker's clock decides. */
+  readonly clusterClock?: ExpiryClock | undefined
   /** Notices pauses of this process. By default, none is noticed. */
   readonly pauses?: Pick<PauseWatch, 'check' | 'isInDoubt'> | undefined
   /** Whether `cordoned.log.dirs` names a directory. By default, no directory is cordoned. */
@@ -80,6 +77,12 @@ export interface ReplicaManagerOptions extends Pick<RepairsOptions, 'peers' | 'c
   readonly cluster?: ClusterLink | null
   /** Called when this broker starts or stops leading a partition, and when it keeps leading in a new epoch. */
   readonly onLeadership?: (partition: Partition, isLeader: boolean) => void
+}
+
+interface ExpiryClock {
+  expiryTime(): Millis
+  readonly expiryLagMs: Millis
+  readonly machineAheadMs: Millis
 }
 
 /** The maximum number of delayed Fetch, Produce and DeleteRecords requests. */
@@ -110,19 +113,14 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   readonly cleaner: BackgroundCleaner
   readonly retention: LogRetention
   readonly futures: FutureReplicas
-  readonly repairs: Repairs
+  readonly hooks: Hooks = { ...NO_HOOKS }
   readonly brokers = { ...createBrokerView(() => this.#image), isDemoted: (id: number) => id === this.demotedId }
   /** The broker that the metadata shows as demoted, or -1. */
   demotedId = -1
-  /** PeerWatch sets these while it runs. */
-  peerHealth: PeerHealth | null = null
-  commitWaits: CommitWaits | null = null
   /** Replication with other brokers; null if this broker runs alone. */
   readonly cluster: ClusterReplication | null
   /** Validates the schema ids of produced records. The schema registry sets it when it opens. */
   schemaCheck: SchemaCheck | null = null
-  /** The broker's tiered storage, or null. It is set before the first metadata arrives. */
-  tier: Tier | null = null
   readonly #options: ReplicaManagerOptions
   #image: MetadataImage | null = null
   readonly #updater: ReplicaUpdater
@@ -141,7 +139,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.firstSequences = new FirstSequences(options)
     this.nodeId = options.nodeId
     const { clock, logger, turn, config, cluster = null } = options
-    const { topics } = this
+    const { topics, hooks } = this
 
     this.parking = new ParkingPlace(clock, PARKED_MAX)
     this.#deletions = new DelayedDeletions(this.parking)
@@ -157,10 +155,9 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.housekeeping = new Housekeeping(clock, logger)
     this.retention = new LogRetention(this, logger)
     this.cleaner = new BackgroundCleaner(this, options)
-    this.#placement = new DirectoryChooser(options)
-    this.repairs = new Repairs(this, options)
+    this.#placement = new DirectoryChooser({ ...options, hooks })
 
-    this.cluster = cluster === null ? null : this.#createClusterReplication(cluster)
+    this.cluster = cluster && new ClusterReplication({ ...options, cluster, topics, hooks, image: () => this.#image })
     this.futures = new FutureReplicas({
       clock,
       logger,
@@ -181,7 +178,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       futures: this.futures,
       deletions: this.#deletions,
       cleaner: this.cleaner,
-      repairs: this.repairs,
+      hooks,
       cluster: this.cluster,
       configOf: options.configOf,
       onLeadership: (partition, isLeader) => options.onLeadership?.(partition, isLeader),
@@ -192,23 +189,9 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     turn.add('wake', () => this.#wake())
   }
 
-  #createClusterReplication(cluster: ClusterLink): ClusterReplication {
-    return new ClusterReplication({
-      ...this.#options,
-      cluster,
-      topics: this.topics,
-      image: () => this.#image,
-      partitions: () => this.onlinePartitions(),
-      tier: () => this.tier,
-      repairs: this.repairs,
-      isPeerWell: id => this.peerHealth?.isWell(id) ?? true,
-      onBadBatches: partition => this.repairs.complain(partition),
-      onMissedTombstones: partition => this.repairs.onMissedTombstones(partition),
-      onResigned: partition => {
-        this.#deletions.onMoved(partition)
-        this.#options.onLeadership?.(partition, false)
-      },
-    })
+  /** Attaches what Ottla adds to replication. Call this before the first metadata. */
+  attach(hooks: Partial<Hooks>): void {
+    Object.assign(this.hooks, hooks)
   }
 
   #createProduceHandler(work: WorkBudget, acknowledgements: Acknowledgements): ProduceHandler {
@@ -225,7 +208,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       work,
       runJob: this.runJob,
       verifier,
-      refusesWrite: (mobility, needsFollowers) => this.peerHealth?.refusesWrite(mobility, needsFollowers) === true,
+      hooks: this.hooks,
       retry: config,
       firstSequences: this.firstSequences,
       schemaCheck: () => this.schemaCheck ?? withoutRegistry(config.hasRegistry === true),
@@ -250,6 +233,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       image: () => this.#image,
       nodeId,
       config,
+      hooks: this.hooks,
     })
   }
 
@@ -257,7 +241,6 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   startHousekeeping(): void {
     addChores(this.housekeeping, this, this.#options)
     this.cleaner.start()
-    this.repairs.start()
   }
 
   get directories(): readonly LogDirectory[] {
@@ -355,10 +338,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     const isFirst = this.#image === null
     this.#image = image
     this.demotedId = demotionIn(image)?.brokerId ?? -1
-    if (delta.brokers.size > 0) {
-      this.#options.clusterClock?.setBrokers(image)
-      this.repairs.retry()
-    }
+    if (delta.brokers.size > 0) this.hooks.repair.onBrokersChanged(image)
     const steps = this.#updater.apply(delta, image, isFirst)
     return inSlices(steps, { clock, sliceMs: SLICE_MS, isOver: () => this.#isHalted })
   }
@@ -368,7 +348,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.#placement.count(from, -1)
     this.#placement.count(partition.directory, 1)
     this.cluster?.fetchers.touch(partition)
-    if (!partition.isHighWatermarkMoved) this.markHighWatermarkMoved(partition)
+    partition.requestCheckpoint()
     const fields = { partition: partition.name, from: from.path, to: partition.directory.path }
     this.#options.logger.info(fields, 'moved a replica to another log directory')
   }
@@ -409,11 +389,19 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   }
 
   mayBeDeposed(partition: Partition): boolean {
-    return this.#options.pauses?.isInDoubt === true || this.cluster?.handOver?.isAway(partition) === true
+    return this.#options.pauses?.isInDoubt === true || this.hooks.health.isAway(partition)
   }
 
   isSidelined(partition: Partition): boolean {
-    return this.demotedId === this.nodeId || this.cluster?.handOver?.isAway(partition) === true
+    return this.demotedId === this.nodeId || this.hooks.health.isAway(partition)
+  }
+
+  /** Stops leading a partition that has a new leader, before the metadata shows that. */
+  resign(partition: Partition): void {
+    ignoreLogError(() => partition.resign())
+    this.#deletions.onMoved(partition)
+    this.#options.onLeadership?.(partition, false)
+    this.#options.turn.request()
   }
 
   /** Call this when the metadata is up to date again after a pause. */
@@ -448,14 +436,13 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   /* ---- Checkpoints of high watermarks ---- */
 
   markHighWatermarkMoved(partition: Partition): void {
-    partition.isHighWatermarkMoved = true
     this.#movedHighWatermarks.push(partition)
   }
 
   /** Writes the checkpoint of a log directory if a high watermark moved in it. */
   async checkpointHighWatermarks(directory: LogDirectory): Promise<void> {
     for (const partition of this.#movedHighWatermarks.splice(0)) {
-      partition.isHighWatermarkMoved = false
+      partition.onCheckpointing()
       this.#movedDirectories.add(partition.directory)
     }
     if (!this.#movedDirectories.delete(directory) || directory.offline !== null) return
@@ -514,7 +501,6 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.cleaner.close()
     this.retention.close()
     this.futures.close()
-    this.repairs.close()
     this.parking.close()
     this.fetchHandler.loads.close()
   }
@@ -526,7 +512,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     for (const directory of this.directories) {
       const onProgress = logCloseProgress(directory, this.#options)
       const closing = directory.close(brokerEpoch, log => this.highWatermarkOf(log), onProgress)
-      await awaitClose(directory, closing, this.#options)
+      await awaitClose(directory, closing, { watches: this.hooks.health, logger: this.#options.logger })
     }
   }
 }

@@ -4,12 +4,11 @@ import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import type { MetadataDelta, TopicDelta } from '../metadata/delta.js'
 import { DirectoryId } from '../metadata/directory-id.js'
 import { type MetadataImage, type PartitionImage, ResourceType } from '../metadata/image.js'
-import { removalCause } from '../repair/set-aside/causes.js'
-import { isFromBeforeWipe, judgeWipedLog } from '../repair/set-aside/wiped-logs.js'
 import type { Clock, Logger } from '../runtime/ports.js'
 import type { ClusterReplication } from './cluster-replication.js'
 import type { DirectoryChooser } from './directories/directory-chooser.js'
 import type { FutureReplicas } from './directories/future-replicas.js'
+import type { Hooks } from './hooks.js'
 import type { BackgroundCleaner } from './housekeeping/background-cleaner.js'
 import type { DelayedDeletions } from './housekeeping/delayed-deletions.js'
 import { Partition, type PartitionHost } from './partition/partition.js'
@@ -26,7 +25,7 @@ export interface ReplicaUpdaterParts {
   readonly futures: FutureReplicas
   readonly deletions: DelayedDeletions
   readonly cleaner: BackgroundCleaner
-  readonly repairs: { retry(): void }
+  readonly hooks: Hooks
   readonly cluster: ClusterReplication | null
   /** The current options of a topic. */
   readonly configOf: (topic: string) => PartitionConfig
@@ -56,11 +55,6 @@ export class ReplicaUpdater {
    * offsets at once, because no writer would raise them again after a crash.
    */
   readonly #released = new Map<LogDirectory, Partition>()
-  /**
-   * Replicas without a leader whose logs are from before a wipe. They do not report their directory, because the
-   * controller would accept it as soon as the partition has a leader.
-   */
-  readonly #fromBeforeWipe = new WeakSet<Partition>()
   /** True while the first metadata after startup is applied. Existing replicas should then have logs on disk. */
   #isFirst = false
   /** The metadata that is being applied. */
@@ -158,44 +152,43 @@ export class ReplicaUpdater {
   }
 
   #changePartition(topic: HostedTopic, index: number, image: PartitionImage): void {
-    this.#settleWipedLog(topic.hosted[index], image, false)
+    const old = topic.hosted[index]
+    const isCurrent = old !== undefined && this.#judgeLog(old, image, false)
     const partition = topic.hosted[index]
     if (!image.replicas.includes(this.#parts.host.nodeId)) {
       topic.offline.delete(index)
       if (partition === undefined) return
-      const nowMs = this.#parts.clock.wallTime()
-      this.#removeReplica(partition, removalCause(this.#isPassedOver(partition), this.#step!.isFromSnapshot, nowMs))
+      const { isFromSnapshot } = this.#step!
+      const drop = { type: 'removal', isPassedOver: this.#isPassedOver(partition), isFromSnapshot } as const
+      this.#removeReplica(partition, this.#parts.hooks.repair.causeToKeep(partition, drop))
       return
     }
     if (partition === undefined) this.#missing.push({ topic, index, image })
-    else this.#changeReplica(partition, image, false)
+    else this.#changeReplica(partition, image, false, isCurrent)
   }
 
-  /** Removes a replica and keeps its log as a stray, if the partition has gone on without that log after a wipe. */
-  #settleWipedLog(partition: Partition | undefined, image: PartitionImage, isNew: boolean): void {
-    if (partition === undefined || !this.#fromBeforeWipe.has(partition)) return
-    const verdict = judgeWipedLog(partition, this.#parts.host.nodeId, image, isNew)
-    if (verdict !== 'undecided') this.#fromBeforeWipe.delete(partition)
-    if (verdict !== 'stray') return
-    const advice = `To get its records, see \`ottla set-aside list ${partition.directory.absolutePath}\``
-    const fields = { folder: partition.log.directoryPath }
-    this.#parts.logger.warn(fields, `found a stray log: it is from before the brokers were wiped. ${advice}`)
-    this.#removeReplica(partition, 'stray')
+  /**
+   * Removes a replica whose log has turned out to be a stray. Returns whether the log is known to be current. Otherwise
+   * its directory must not be reported, because the controller would accept it as soon as the partition has a leader.
+   */
+  #judgeLog(partition: Partition, image: PartitionImage, isNew: boolean): boolean {
+    const verdict = this.#parts.hooks.repair.judgeLog(partition, image, isNew)
+    if (verdict === 'stray') this.#removeReplica(partition, 'stray')
+    return verdict === 'current'
   }
 
   #isPassedOver({ topic, index }: Partition): boolean {
     return this.#step!.image.topics.isPassedOver(topic.id, index, this.#parts.host.nodeId)
   }
 
-  #changeReplica(partition: Partition, image: PartitionImage, isNew: boolean): void {
+  #changeReplica(partition: Partition, image: PartitionImage, isNew: boolean, checksDirectory = false): void {
     const { cluster, deletions, onLeadership } = this.#parts
     const wasLeader = partition.isLeader
     const epoch = partition.leaderEpoch
-    partition.isPassedOver = this.#isPassedOver(partition)
-    ignoreLogError(() => partition.apply(image))
+    ignoreLogError(() => partition.apply(image, this.#isPassedOver(partition)))
     if (epoch !== partition.leaderEpoch || isNew) this.#changed.add(partition)
     else deletions.onMoved(partition)
-    if (!isNew && !this.#fromBeforeWipe.has(partition)) cluster?.expectDirectory(partition, image)
+    if (checksDirectory) cluster?.expectDirectory(partition, image)
     const isOtherLeadership = partition.isLeader && epoch !== partition.leaderEpoch
     if (wasLeader !== partition.isLeader || isOtherLeadership) onLeadership(partition, partition.isLeader)
   }
@@ -212,7 +205,7 @@ export class ReplicaUpdater {
    * already removed if its log has turned out to be a stray.
    */
   #createReplica({ topic, index, image }: MissingReplica): Partition | null {
-    const { host, placement, clock, futures, cluster, logger, configOf } = this.#parts
+    const { host, placement, clock, futures, cluster, logger, configOf, hooks } = this.#parts
     const config = configOf(topic.name)
     const assigned = image.directories[image.replicas.indexOf(host.nodeId)] ?? DirectoryId.UNASSIGNED
 
@@ -234,14 +227,12 @@ export class ReplicaUpdater {
       topic.offline.delete(index)
       placement.count(directory, 1)
 
-      if (isFromBeforeWipe(partition, host.nodeId, this.#step!.image)) this.#fromBeforeWipe.add(partition)
-      this.#settleWipedLog(partition, image, true)
-      if (partition.isRemoved || this.#fromBeforeWipe.has(partition)) return partition
+      if (!this.#judgeLog(partition, image, true)) return partition
 
       ignoreLogError(() => futures.resumeIn(placement.online(), partition, placement.isAnyOffline))
       // Tell the controller the replica's actual directory if the metadata lists none or a different one.
-      if (assigned === DirectoryId.LOST && cluster?.handOver != null) cluster.handOver.adopt(partition)
-      else if (directory.metaProperties?.directoryId !== assigned) cluster?.reportDirectory(partition, directory)
+      if (assigned === DirectoryId.LOST && hooks.health.adopt(partition)) return partition
+      if (directory.metaProperties?.directoryId !== assigned) cluster?.reportDirectory(partition, directory)
       return partition
     } catch (error) {
       if (!(error instanceof LogError)) throw error
@@ -251,11 +242,11 @@ export class ReplicaUpdater {
   }
 
   #changeConfigs({ configs }: MetadataDelta, image: MetadataImage): void {
-    const { topics, cluster, cleaner, repairs } = this.#parts
+    const { topics, cluster, cleaner, hooks } = this.#parts
     if (configs.some(({ type }) => type === ResourceType.BROKER)) {
       cluster?.fetchers.optionsChanged(image)
       cleaner.optionsChanged()
-      repairs.retry()
+      hooks.repair.retry()
       for (const topic of topics.all()) this.#updateConfig(topic)
       return
     }

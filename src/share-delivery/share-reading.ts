@@ -6,7 +6,7 @@ import type { ReadLocation } from '#storage/log/log-types.js'
 import { readLocation } from '#storage/log/reader.js'
 import type { AbortedTransaction } from '#storage/segment/aborted-index.js'
 import { baseOffsetAt, lastOffsetAt } from '#storage/segment/any-batch.js'
-import type { RemoteLoad } from '../tiered/reading/remote-load.js'
+import type { RemoteRead } from '../replication/partition/remote-log.js'
 import { canAcquire, type Demand, type LogBatch, lastWantedOffset, skipGap } from './partition/acquire.js'
 import type { InclusiveRange } from './partition/in-flight.js'
 import type { SharePartition } from './partition/share-partition.js'
@@ -57,7 +57,7 @@ export function isRemote(share: SharePartition): boolean {
  * Returns the finished remote read of the first available records, or null. If the read is still running, the share
  * partition wakes its fetches when it finishes. Throws ApiError.
  */
-export function loadAvailable(share: SharePartition, config: DeliveryConfig): RemoteLoad | null {
+export function loadAvailable(share: SharePartition, config: DeliveryConfig): RemoteRead | null {
   const { partition } = share
   const inFlight = share.inFlight!
   skipDeleted(share)

@@ -4,7 +4,7 @@
  */
 import { strict as assert } from 'node:assert'
 import type { LocalBeginning } from '#storage/log/tiering-types.js'
-import type { RemoteTarget } from '../replication/follower/reset.js'
+import type { RemoteTarget } from '../replication/hooks.js'
 import { findSharedEnd } from './metadata/lineage.js'
 import type { PartitionSegments } from './metadata/partition-segments.js'
 import { type Lineage, type RemoteSegment, SegmentState } from './remote-segment.js'

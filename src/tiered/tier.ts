@@ -2,9 +2,9 @@
  * The interface of tiered storage to the rest of the broker. This file has only types, because the code in this folder
  * is loaded only by brokers that have an object store.
  */
-import type { LocalBeginning } from '#storage/log/tiering-types.js'
+
 import type { ObjectStore } from '../object-store/object-store.js'
-import type { RemoteTarget } from '../replication/follower/reset.js'
+import type { TierHooks } from '../replication/hooks.js'
 import type { Partition } from '../replication/partition/partition.js'
 import type { RemoteReader } from './reading/remote-reader.js'
 import type { Catalog } from './remote-segment.js'
@@ -43,7 +43,7 @@ export interface TierStatus {
   readonly failure: string | null
 }
 
-export interface Tier {
+export interface Tier extends TierHooks {
   readonly store: ObjectStore
   readonly catalog: Catalog
   readonly reader: RemoteReader
@@ -53,11 +53,6 @@ export interface Tier {
   readonly totals: TierCounts
   /** Adds to the counts of a topic and to the totals. */
   count(topic: string, name: keyof TierCounts, amount?: number): void
-  /**
-   * Reads the leader epochs and producer state that a follower needs to restart its log at or shortly after `target`.
-   * Resolves with null if `isOver` cancels the lookup. Rejects if the segment is unknown or the store fails.
-   */
-  findBeginning(partition: Partition, target: RemoteTarget, isOver: () => boolean): Promise<LocalBeginning | null>
   /** The tiering state of a partition; null unless it is tiered and this broker leads it. */
   statusOf(partition: Partition): TierStatus | null
 }

@@ -79,8 +79,8 @@ async function startNode(path: string) {
   const config = validConfig(singleNodeOptions(new Map(Object.entries(options)), profile))
   const broker = createBroker(config, { ...embeddedPorts(true), logger: silentLogger })
   await broker.start()
-  const { replicas } = broker.parts!.broker!
-  const catalog = replicas.tier!.catalog as MetadataTopic
+  const { replicas, tier } = broker.parts!.broker!
+  const catalog = tier!.catalog as MetadataTopic
   return { broker, replicas, catalog, loaded: async () => assert.ok(await poll(WAIT_MS, 1, () => catalog.isComplete)) }
 }
 

@@ -13,6 +13,8 @@ import type { MetadataSubscriber } from '#src/metadata/delta.js'
 import type { PauseWatch } from '#src/metadata/registration/pause-watch.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
 import { NO_PARTITION_CHANGE } from '#src/metadata/state/partition-state.js'
+import { createRepairHooks } from '#src/repair/repair-hooks.js'
+import { Repairs } from '#src/repair/repairs.js'
 import type { ClusterLink } from '#src/replication/cluster-replication.js'
 import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
 import { ReplicaManager } from '#src/replication/replica-manager.js'
@@ -160,6 +162,10 @@ export class ReplicaBroker {
       configOf: topic => this.#configOf(topic),
       ...(options.verifier === undefined ? {} : { verifier: options.verifier }),
     })
+    const repairOptions = { clock, logger, config: this.#config }
+    const repairs = new Repairs(this.replicas, repairOptions)
+    this.replicas.attach({ repair: createRepairHooks({ ...repairOptions, replicas: this.replicas, repairs }) })
+    const metadata = { image: new MetadataState() }
     const table: readonly AnyHandler<never>[] = [
       apiVersions,
       produce,
@@ -187,7 +193,7 @@ export class ReplicaBroker {
     this.dispatcher = new Dispatcher<unknown>({
       broker: table as unknown as readonly AnyHandler<unknown>[],
       controller: [apiVersions] as unknown as readonly AnyHandler<unknown>[],
-      services: { replicas: this.replicas, clock, advertised, broker: this, metadata: { image: new MetadataState() } },
+      services: { replicas: this.replicas, clock, advertised, broker: this, metadata, additions: { repairs } },
       clock,
       logger,
       unstableVersions,

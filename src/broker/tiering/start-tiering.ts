@@ -8,6 +8,7 @@ import type { MemoryBudget } from '../../runtime/memory-budget.js'
 import { Beginnings } from '../../tiered/beginning.js'
 import { RemoteReader } from '../../tiered/reading/remote-reader.js'
 import { TieredStorage } from '../../tiered/tasks/tiered-storage.js'
+import type { Tier } from '../../tiered/tier.js'
 import { type BrokerConnectionParts, connectBrokers } from '../network/broker-connections.js'
 
 export interface TieringParts extends BrokerConnectionParts {
@@ -20,6 +21,7 @@ export interface TieringParts extends BrokerConnectionParts {
 }
 
 export interface RunningTiering extends Pick<MetadataSubscriber, 'onMetadata'> {
+  readonly tier: Tier
   /** Starts the background tasks of tiered storage. Call this when the broker has joined the cluster. */
   start(): void
   close(): void
@@ -42,7 +44,7 @@ export async function openTiering(parts: TieringParts): Promise<RunningTiering> 
   const reader = new RemoteReader({ ...parts, store, catalog, count, clock, logger, runJob: replicas.runJob })
   const beginnings = new Beginnings({ store, catalog, count, runJob: replicas.runJob })
 
-  replicas.tier = {
+  const tier: Tier = {
     store,
     catalog,
     reader,
@@ -52,9 +54,11 @@ export async function openTiering(parts: TieringParts): Promise<RunningTiering> 
     statusOf: partition => tasks.statusOf(partition),
     findBeginning: (partition, target, isOver) => beginnings.find(partition, target, isOver),
   }
+  replicas.attach({ tier })
 
   logger.info({ store: store.url }, 'tiered storage is on')
   return {
+    tier,
     onMetadata: delta => {
       for (const subscriber of [reading, writing, tasks]) subscriber.onMetadata(delta)
     },

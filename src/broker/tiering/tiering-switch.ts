@@ -3,6 +3,7 @@ import { tieringSettingsOf } from '../../config/tiering/tiering-settings.js'
 import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
+import type { Tier } from '../../tiered/tier.js'
 import type { openTiering, RunningTiering, TieringParts } from './start-tiering.js'
 
 let open: typeof openTiering | null = null
@@ -17,6 +18,10 @@ export class TieringSwitch implements MetadataSubscriber {
   readonly name = 'tiered storage'
   #tiering: RunningTiering | null = null
   #isClosed = false
+
+  get tier(): Tier | null {
+    return this.#tiering?.tier ?? null
+  }
 
   /** Opens tiered storage, or returns null if it is off. Call this before the first metadata is published. */
   open(parts: Omit<TieringParts, 'settings'>): Promise<void> | null {

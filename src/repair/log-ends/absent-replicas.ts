@@ -16,7 +16,7 @@ import { ABSENCE_FILE, formatAbsences, parseAbsences, type StoredAbsence } from 
  */
 const QUIET_MS: Millis = 1000
 
-type Replicas = Pick<ReplicaManager, 'nodeId' | 'image' | 'onlinePartitions' | 'fetchHandler'>
+type Replicas = Pick<ReplicaManager, 'nodeId' | 'image' | 'onlinePartitions'>
 type Ports = { readonly disk: Disk; readonly clock: Clock; readonly logger: Logger }
 
 /**
@@ -59,7 +59,6 @@ export class AbsentReplicas implements MetadataSubscriber {
     this.#replicas = replicas
     this.#folder = folder
     this.#ports = ports
-    replicas.fetchHandler.withholds = brokerId => this.#onFetch(brokerId)
   }
 
   absenceOf({ topic, index }: Partition): Absence | undefined {
@@ -97,7 +96,7 @@ export class AbsentReplicas implements MetadataSubscriber {
    * Called when a broker fetches, which means that it is no longer absent. Removes the broker from `#absences`. Returns
    * true if the broker must get no records yet, because the file on disk may still list it as absent.
    */
-  #onFetch(brokerId: number): boolean {
+  withholds(brokerId: number): boolean {
     if (this.#timer !== null) this.#heard.add(brokerId)
     if (this.#named.has(brokerId)) {
       this.#withdraw(({ id }) => id === brokerId)

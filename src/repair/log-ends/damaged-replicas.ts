@@ -1,7 +1,7 @@
 import type { LogDirectory } from '#storage/directory/log-directory.js'
-import type { PartitionLog } from '#storage/log/log.js'
-import type { MetadataImage, PartitionImage } from '../../metadata/image.js'
+import type { MetadataImage } from '../../metadata/image.js'
 import type { LogEnds } from '../../metadata/registration/log-ends-tag.js'
+import { isMisplaced } from '../../replication/directories/log-choice.js'
 import type { Logger } from '../../runtime/ports.js'
 import { named } from '../../runtime/text.js'
 
@@ -9,11 +9,6 @@ interface StartingBroker {
   readonly nodeId: number
   readonly directories: readonly LogDirectory[]
   readonly logger: Logger
-}
-
-/** Whether a log has the records of another partition, and other replicas can supply the right ones. */
-export function isMisplaced({ integrity }: PartitionLog, { replicas }: Pick<PartitionImage, 'replicas'>): boolean {
-  return integrity.isMisplaced && replicas.length > 1
 }
 
 /**

@@ -5,8 +5,16 @@
  * crash it is as old as the last checkpoint. So records are kept unless they are provably not needed. The high
  * watermark can show that committed records were lost, but never that records are safe to delete.
  */
+
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
+import type { Drop } from '../../replication/hooks.js'
 import type { Partition } from '../../replication/partition/partition.js'
+
+export function causeToKeep(partition: Partition, drop: Drop, nodeId: number, timeMs: number): SetAsideCause | null {
+  if (drop.type === 'truncation') return truncationCause(partition, nodeId, drop.offset, timeMs)
+  if (drop.type === 'restart') return restartCause(partition, timeMs)
+  return removalCause(drop.isPassedOver, drop.isFromSnapshot, timeMs)
+}
 
 /** Returns why the records that a follower truncates at `offset` must be set aside, or null to delete them. */
 export function truncationCause(
@@ -44,7 +52,7 @@ export function restartCause(partition: Partition, timeMs: number): SetAsideCaus
  * another replica won an unclean election (`isPassedOver`), this log may be the only copy of some records. A metadata
  * snapshot does not show such elections, so the log is also kept if the change came from a snapshot.
  */
-export function removalCause(isPassedOver: boolean, isFromSnapshot: boolean, timeMs: number): SetAsideCause | null {
+function removalCause(isPassedOver: boolean, isFromSnapshot: boolean, timeMs: number): SetAsideCause | null {
   if (isPassedOver) return { kind: 'loss', reason: 'the replica was reassigned after an unclean election', timeMs }
   if (!isFromSnapshot) return null
   return { kind: 'precaution', reason: 'the replica was reassigned while the node was cut off', timeMs }

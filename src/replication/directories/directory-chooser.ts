@@ -1,20 +1,19 @@
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { readGeneration, writeGeneration } from '#storage/log/log-generation.js'
-import type { DirectoryWatches } from '../../health/directory-watches.js'
 import { DirectoryId, isReservedDirectoryId } from '../../metadata/directory-id.js'
 import type { MetadataImage, PartitionImage } from '../../metadata/image.js'
-import { isMisplaced } from '../../repair/log-ends/damaged-replicas.js'
 import type { Clock, Logger } from '../../runtime/ports.js'
+import type { Hooks } from '../hooks.js'
 import { ignoreLogError } from '../replication-error.js'
-import { chooseLog } from './log-choice.js'
+import { chooseLog, isMisplaced } from './log-choice.js'
 
 export interface DirectoryChooserParts {
   readonly nodeId: number
   readonly directories: readonly LogDirectory[]
   readonly clock: Clock
   readonly logger: Logger
-  readonly watches?: Pick<DirectoryWatches, 'stateOf'>
+  readonly hooks: Hooks
   /** Whether `cordoned.log.dirs` names a directory. By default, no directory is cordoned. */
   readonly isCordoned?: (directory: LogDirectory) => boolean
 }
@@ -141,7 +140,7 @@ export class DirectoryChooser {
     this.#settleCopies(wanted, replica)
     if (wanted !== undefined) return wanted
     this.#warnIfMissing(assigned)
-    const working = online.filter(directory => this.#parts.watches?.stateOf(directory) !== 'stalled')
+    const working = online.filter(directory => !this.#parts.hooks.health.isStalled(directory))
     const open = working.filter(directory => !this.isCordoned(directory))
     if (preferred !== undefined && open.includes(preferred)) return preferred
     let best: LogDirectory | null = null

@@ -109,7 +109,7 @@ export class FutureReplicas {
     // The copy takes its own file along when it replaces the log, so that copies of earlier moves stay cancelled.
     writeMoveTarget(log, NOWHERE)
     writeMoveTarget(partition.log, toTarget(directory))
-    partition.future = { log, directory }
+    partition.beginMove({ log, directory })
     this.#queue.push(partition)
     this.#run()
   }
@@ -160,7 +160,7 @@ export class FutureReplicas {
   cancel(partition: Partition): void {
     const { future } = partition
     if (future === null) return
-    partition.future = null
+    partition.cancelMove()
     // If the controller was already told about the target directory, report the original directory again.
     if (this.#announced.has(future)) this.#options.announce(partition, partition.directory, () => {})
     this.#noteCancelled(partition)

@@ -1,6 +1,8 @@
 /** Chooses the log to use if several directories have the same partition. See storage/log/log-generation.ts. */
+
 import type { PartitionLog } from '#storage/log/log.js'
 import { readGeneration } from '#storage/log/log-generation.js'
+import type { PartitionImage } from '../../metadata/image.js'
 
 /**
  * Chooses which log to use when a replica has logs in several directories. `named` is the log in the directory that the
@@ -37,4 +39,9 @@ function continues(log: PartitionLog, other: PartitionLog): boolean {
 /** The last batch's leader epoch; undefined for an empty log. `latestEpoch` also counts epochs without records. */
 function lastBatchEpoch(log: PartitionLog): number | undefined {
   return log.epochEntries().findLast(([, startOffset]) => startOffset < log.logEndOffset)?.[0]
+}
+
+/** Whether a log has the records of another partition, and other replicas can supply the right ones. */
+export function isMisplaced({ integrity }: PartitionLog, { replicas }: Pick<PartitionImage, 'replicas'>): boolean {
+  return integrity.isMisplaced && replicas.length > 1
 }

@@ -6,12 +6,12 @@ import { LogError } from '#storage/log-error.js'
 import { isStagingPartition } from '../../config/copy-writer.js'
 import { CLUSTER_NAME } from '../../metadata/acl/acl-codes.js'
 import type { MetadataImage } from '../../metadata/image.js'
-import { OverrunCheck } from '../../repair/overrun-check.js'
 import type { Channel, RawRequest } from '../../request/raw-handler.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../../runtime/memory-budget.js'
 import type { ParkingPlace } from '../../runtime/parked.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
+import type { Hooks } from '../hooks.js'
 import type { LeaderHint } from '../partition/leader-hint.js'
 import type { Partition } from '../partition/partition.js'
 import { absenceCode, type HostedTopic, type TopicIndex } from '../partition/topic-index.js'
@@ -71,6 +71,7 @@ export interface FetchHandlerOptions {
   readonly nodeId: number
   readonly checks: FetchChecks | null
   readonly config: ReplicationConfig
+  readonly hooks: Hooks
 }
 
 /** A response of at least this size suggests that the consumer is catching up and will fetch again at once. */
@@ -89,18 +90,10 @@ export class FetchHandler {
   readonly loads: RecordLoads
   /** A callback that records the duration of each fetch; null while metrics are off. */
   onTime: ((elapsed: Millis, isFollower: boolean) => void) | null = null
-  /** Called with the size of the records in each response to a follower. PeerWatch sets this function. */
-  onFollowerServed: ((replicaId: number, bytes: number) => void) | null = null
-  /**
-   * Whether a follower must get no records yet. This is true while a file on our disk may still say that we have sent
-   * the follower nothing since it was fenced. AbsentReplicas sets this function, and updates that file.
-   */
-  withholds: (replicaId: number) => boolean = () => false
   readonly #options: FetchHandlerOptions
   readonly #preferred: PreferredReplicas
   readonly #throttle: LeaderThrottle
   readonly #ahead: ReadAhead
-  readonly #overruns: OverrunCheck
   readonly #waitMsMax: Millis
   /**
    * A scratch ReadLocation in which `bytesReadable` locates records. That method must not use the ReadLocation of the
@@ -119,16 +112,14 @@ export class FetchHandler {
     this.#waitMsMax = options.config.consumerFetchWaitMsMax ?? -1
     this.#preferred = new PreferredReplicas(options)
     this.#throttle = new LeaderThrottle(options)
-    this.#overruns = new OverrunCheck(options.clock, options.logger)
     this.#ahead = new ReadAhead(options.clock, this.#onUnexpected)
   }
 
-  /**
-   * Whether a follower must get no records now. That is the case if `withholds` says so, or if the follower lags and
-   * the replication quota is exceeded.
-   */
-  isThrottled(partition: Partition, { replicaId }: FetchParameters): boolean {
-    return replicaId >= 0 && (this.withholds(replicaId) || this.#throttle.isThrottled(partition, replicaId))
+  /** Whether a fetch may get records of a partition now. A follower may have to wait, for safety or for a quota. */
+  mayGetRecords(partition: Partition, { replicaId }: FetchParameters): boolean {
+    if (replicaId < 0) return true
+    if (!this.#options.hooks.repair.maySendTo(replicaId)) return false
+    return !this.#throttle.isThrottled(partition, replicaId)
   }
 
   /** Caps a consumer's `maxWaitMs` at `consumer.fetch.max.wait.ms`. */
@@ -304,9 +295,9 @@ export class FetchHandler {
     channel.noteMobility?.(partition.mobility)
     const preferred =
       rackId === '' ? -1 : this.#preferred.of(partition, asked.fetchOffset, rackId, channel.listenerName)
-    pass.read(asked, partition, preferred === -1 && !this.isThrottled(partition, parameters))
+    pass.read(asked, partition, preferred === -1 && this.mayGetRecords(partition, parameters))
     if (asked.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && isConsumer(parameters.replicaId)) {
-      this.#overruns.onOutOfRange(partition.log, asked.fetchOffset)
+      this.#options.hooks.repair.onOutOfRange(partition.log, asked.fetchOffset)
     }
     // Name a preferred replica only after the fetch offset has been validated.
     if (asked.errorCode === ErrorCode.NONE && !asked.isUnchecked) asked.preferredReadReplica = preferred
@@ -347,7 +338,7 @@ export class FetchHandler {
     const { log } = partition
     const bound = readBound(partition, parameters)
     if (bound <= asked.fetchOffset || asked.fetchOffset < log.localStartOffset) return 0
-    if (this.isThrottled(partition, parameters)) return 0
+    if (!this.mayGetRecords(partition, parameters)) return 0
     let bytes: number
     try {
       log.io.withoutWaiting(() => log.locate(asked.fetchOffset, asked.maxBytes, bound, true, this.#counted))
@@ -382,7 +373,7 @@ export class FetchHandler {
     }
     if (operation.parameters.replicaId >= 0) {
       this.#throttle.record(partitions)
-      this.onFollowerServed?.(operation.parameters.replicaId, totalBytes(partitions))
+      this.#options.hooks.health.onFollowerServed(operation.parameters.replicaId, totalBytes(partitions))
     }
     this.#sendResponse(operation, response, this.#takeLoads(partitions))
   }

@@ -153,7 +153,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
     const { log } = partition
     if (moved.fetchOffset > log.logEndOffset || !log.isHistoryLoaded) return true
     const bound = readBound(partition, parameters)
-    if (bound <= moved.fetchOffset || this.#handler.isThrottled(partition, parameters)) return false
+    if (bound <= moved.fetchOffset || !this.#handler.mayGetRecords(partition, parameters)) return false
     if (parameters.minBytes <= 1 || moved.fetchOffset < log.localStartOffset) return true
     return this.#countReadable(moved) >= parameters.minBytes
   }

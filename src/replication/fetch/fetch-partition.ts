@@ -1,10 +1,10 @@
 import type { PartitionLog } from '#storage/log/log.js'
 import type { ReadLocation } from '#storage/log/log-types.js'
 import type { AbortedTransaction } from '#storage/segment/aborted-index.js'
-import type { RemoteLoad } from '../../tiered/reading/remote-load.js'
 import type { DeletionNotes } from '../partition/deletion-notes.js'
 import type { LeaderHint } from '../partition/leader-hint.js'
 import type { Partition } from '../partition/partition.js'
+import type { RemoteRead } from '../partition/remote-log.js'
 import type { HostedTopic } from '../partition/topic-index.js'
 import type { WaitingFetch } from '../partition/waiting-requests.js'
 import type { FetchOperation } from './fetch-operation.js'
@@ -57,7 +57,7 @@ export class FetchPartition implements WaitingFetch {
   /** The finished background read with the records, used instead of `location`. Valid for one event loop turn. */
   load: RecordLoad | null = null
   /** The finished read that holds records from the remote storage. `remoteNextOffset` is the offset after them. */
-  remote: RemoteLoad | null = null
+  remote: RemoteRead | null = null
   remoteNextOffset = -1
   /** True if the records come from the remote storage, or the fetch waits for a background read of this log. */
   isLoading = false

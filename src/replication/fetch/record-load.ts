@@ -5,11 +5,11 @@ import { isOutdated, readLocation } from '#storage/log/reader.js'
 import { LogError } from '#storage/log-error.js'
 import type { AbortedTransaction } from '#storage/segment/aborted-index.js'
 import type { Millis } from '../../runtime/ports.js'
-import type { RemoteLoad } from '../../tiered/reading/remote-load.js'
 import type { Partition } from '../partition/partition.js'
+import type { RemoteRead } from '../partition/remote-log.js'
 import { endsBefore, type FetchParameters, isConsumer, readBound } from './fetch-reading.js'
 
-export type FetchLoad = RecordLoad | RemoteLoad
+export type FetchLoad = RecordLoad | RemoteRead
 
 export interface LoadWaiter {
   /** Called when the load has finished, with or without records. */

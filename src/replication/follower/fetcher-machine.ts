@@ -4,11 +4,12 @@ import type { LocalBeginning } from '#storage/log/tiering-types.js'
 import { BackOff, backOffMs, doubling } from '../../base/back-off.js'
 import type { Machine } from '../../runtime/machine.js'
 import type { Millis } from '../../runtime/ports.js'
+import type { RemoteTarget } from '../hooks.js'
 import type { DeletionNotes } from '../partition/deletion-notes.js'
 import { truncationTarget } from '../partition/truncation-target.js'
 import { FollowerFetchState, type FollowerReplica } from './follower-replica.js'
 import { FollowerSession, type SessionRequest } from './follower-session.js'
-import { afterMovedToStore, afterOutOfRange, type LookupResult, type OffsetLookup, type RemoteTarget } from './reset.js'
+import { afterMovedToStore, afterOutOfRange, type LookupResult, type OffsetLookup } from './reset.js'
 
 /** The leader's response for one partition. */
 export interface FetchedPart {

@@ -2,14 +2,13 @@ import { AssertionError } from 'node:assert'
 import { ErrorCode, errorName, ProtocolError } from '#protocol/errors.js'
 import { LogError } from '#storage/log-error.js'
 import type { PeerNetwork } from '../../peers/reachability.js'
-import { restartCause, truncationCause } from '../../repair/set-aside/causes.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
 import type { Address } from '../../runtime/host-addresses.js'
 import type { MemoryBudget } from '../../runtime/memory-budget.js'
 import { OnceLog } from '../../runtime/once-log.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import type { Turn } from '../../runtime/turn.js'
-import type { Tier } from '../../tiered/tier.js'
+import type { Hooks, RemoteTarget } from '../hooks.js'
 import { hasMissedTombstones } from '../partition/deletion-notes.js'
 import type { Partition } from '../partition/partition.js'
 import type { TopicIndex } from '../partition/topic-index.js'
@@ -28,7 +27,7 @@ import type { FollowerFetchState } from './follower-replica.js'
 import type { SessionRequest } from './follower-session.js'
 import { decodeFollowerFetch, encodeFollowerFetch, readCorrelationId } from './follower-wire.js'
 import { LeaderConnection } from './leader-connection.js'
-import type { OffsetLookup, RemoteTarget } from './reset.js'
+import type { OffsetLookup } from './reset.js'
 import { type EncodedLookup, encodeLookup } from './reset-wire.js'
 
 export interface FetcherParts {
@@ -46,12 +45,7 @@ export interface FetcherParts {
   readonly brokerEpoch: () => number
   /** API versions that all brokers support, according to the metadata.version. */
   readonly versions: () => { readonly fetch: number; readonly listOffsets: number }
-  /** Returns the broker's tiered storage, or null if it has no object store. */
-  readonly tier: () => Pick<Tier, 'findBeginning'> | null
-  /** Called when the leader has sent batches that cannot be appended. */
-  readonly onBadBatches?: (partition: Partition) => void
-  /** Called when a follower has missed tombstones. Returns true if it must append nothing, because its log will go. */
-  readonly onMissedTombstones?: (partition: Partition) => boolean
+  readonly hooks: Hooks
 }
 
 /** The first ListOffsets version that supports the "earliest pending upload" lookup. */
@@ -222,7 +216,7 @@ export class Fetcher {
         const fields = { leader: this.leaderId, partition: state?.replica.name, code: errorName(code) }
         // OFFSET_MOVED_TO_TIERED_STORAGE needs an operator if this broker has no object store. If it has one, the error
         // goes away as soon as its metadata shows that the topic is tiered.
-        const hasNoStore = code === ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE && this.#parts.tier() === null
+        const hasNoStore = code === ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE && this.#parts.hooks.tier === null
         const why = hasNoStore ? NO_STORE : LASTING_ERRORS.get(code)
         if (why === undefined) this.#parts.logger.debug(fields, message)
         else this.#lastingErrors.warn(fields, `cannot fetch from broker ${this.leaderId}: ${why} (${fields.code})`)
@@ -234,7 +228,7 @@ export class Fetcher {
     const { state } = effect
     if (state.isOver) return
     const { partition } = state.replica as FollowerPartition
-    const { logger, clock } = this.#parts
+    const { logger, hooks } = this.#parts
 
     try {
       const preparing = prepareChange(effect, partition)
@@ -258,7 +252,7 @@ export class Fetcher {
               ? [start, 'the log ends before the log start offset of the leader']
               : [start.offset, 'the log continues behind the records in tiered storage']
           logger.info({ partition: partition.name, offset }, `deleting all records: ${why}`)
-          partition.restartAt(start, restartCause(partition, clock.wallTime()))
+          partition.restartAt(start, hooks.repair.causeToKeep(partition, { type: 'restart' }))
           this.#awaitWritten(state, outcomes)
         }
       }
@@ -271,22 +265,22 @@ export class Fetcher {
       // A failed log directory was already logged when it went offline.
       if (code !== 'KAFKA_STORAGE_ERROR')
         logger.error({ err: error, partition: partition.name }, 'a follower cannot apply the response of its leader')
-      if (isCorrupt || code === 'UNEXPECTED_APPEND_OFFSET') this.#parts.onBadBatches?.(partition)
+      if (isCorrupt || code === 'UNEXPECTED_APPEND_OFFSET') hooks.repair.onBadBatches(partition)
       outcomes.failures.push({ state, kind: isCorrupt ? 'corrupt' : 'broken' })
     }
   }
 
   #append(state: FollowerFetchState, part: FetchedPart, outcomes: Outcomes): void {
-    const { clock, quota } = this.#parts
+    const { clock, quota, hooks } = this.#parts
     const { partition, isThrottled } = state.replica as FollowerPartition
     const { log } = partition
     const endOffset = log.logEndOffset
     if (isThrottled && part.records !== null) quota.record(part.records.length, clock.now())
     const { deletionNotes: notes, logStartOffset } = part
     const isOutdated = notes !== undefined && hasMissedTombstones(partition, notes, logStartOffset)
-    if (isOutdated && this.#parts.onMissedTombstones?.(partition) === true) part = { ...part, records: null }
+    if (isOutdated && hooks.repair.onMissedTombstones(partition)) part = { ...part, records: null }
     if (state.expectsRecords) outcomes.wallTime ??= clock.wallTime()
-    const needsSync = appendFetched(partition, state.leaderEpoch, part, outcomes.wallTime ?? 0)
+    const needsSync = appendFetched(partition, state.leaderEpoch, part, outcomes.wallTime ?? 0, hooks.repair)
     if (log.logEndOffset !== endOffset) state.hasAppended = true
     if (needsSync) {
       outcomes.syncing.push(state)
@@ -294,11 +288,11 @@ export class Fetcher {
     } else if (log.logEndOffset !== endOffset) this.#awaitWritten(state, outcomes)
     // The response has records, but none was appended. A leader always sends the first batch whole, so that batch must
     // have a damaged length or leader epoch.
-    else if (part.records !== null && part.records.length > 0) this.#parts.onBadBatches?.(partition)
+    else if (part.records !== null && part.records.length > 0) hooks.repair.onBadBatches(partition)
   }
 
   #truncate(state: FollowerFetchState, offset: number, outcomes: Outcomes): void {
-    const { logger, nodeId, clock } = this.#parts
+    const { logger, hooks } = this.#parts
     const { partition } = state.replica as FollowerPartition
     if (offset < partition.log.logEndOffset) {
       const fields = { partition: partition.name, from: partition.log.logEndOffset, to: offset }
@@ -306,8 +300,8 @@ export class Fetcher {
     }
     // The leader tells us to truncate, although we have already appended batches from it in its current epoch. That
     // happens only if one of those batches had a damaged leader epoch.
-    if (state.hasAppended) this.#parts.onBadBatches?.(partition)
-    const cause = truncationCause(partition, nodeId, offset, clock.wallTime())
+    if (state.hasAppended) hooks.repair.onBadBatches(partition)
+    const cause = hooks.repair.causeToKeep(partition, { type: 'truncation', offset })
     partition.truncateTo(offset, cause)
     // Wait until the truncated records have left the log files. The follower must not join the ISR before that.
     if (cause !== null) this.#awaitWritten(state, outcomes)
@@ -434,7 +428,8 @@ export class Fetcher {
   async #restore(state: FollowerFetchState, target: RemoteTarget): Promise<void> {
     const { partition } = state.replica as FollowerPartition
     const isOver = (): boolean => state.isOver || this.#isClosed
-    const finding = this.#parts.tier()?.findBeginning(partition, target, isOver) ?? Promise.reject(new Error(NO_STORE))
+    const { tier } = this.#parts.hooks
+    const finding = tier?.findBeginning(partition, target, isOver) ?? Promise.reject(new Error(NO_STORE))
     const beginning = await finding.catch((error: Error) => {
       const fields = { leader: this.leaderId, partition: partition.name, offset: target.offset }
       const text = `cannot continue ${partition.name} behind its records in tiered storage; retrying: ${error.message}`

@@ -1,6 +1,6 @@
 import { checkBatches } from '#storage/integrity/checked-batches.js'
 import { lastOffsetAt } from '#storage/segment/any-batch.js'
-import { restartCause } from '../../repair/set-aside/causes.js'
+import type { RepairHooks } from '../hooks.js'
 import { adoptNotes, type DeletionNotes } from '../partition/deletion-notes.js'
 import type { Partition } from '../partition/partition.js'
 
@@ -17,7 +17,13 @@ export interface LeaderData {
  * Appends the leader's batches unchanged, then applies its high watermark and log start offset. Returns true if
  * `flush.messages` requires a sync. Throws LogError; after CORRUPT_MESSAGE and INVALID_RECORD the log is unchanged.
  */
-export function appendFetched(partition: Partition, leaderEpoch: number, data: LeaderData, nowMs: number): boolean {
+export function appendFetched(
+  partition: Partition,
+  leaderEpoch: number,
+  data: LeaderData,
+  nowMs: number,
+  repair: RepairHooks,
+): boolean {
   const { records, deletionNotes = null } = data
   const { log } = partition
   const fetchOffset = log.logEndOffset
@@ -28,7 +34,7 @@ export function appendFetched(partition: Partition, leaderEpoch: number, data: L
     const end = checkBatches(records, leaderEpoch, { fromOffset: fetchOffset, gapsBelow, epochMin })
     const options = { leaderEpoch, nowMs, origin: 'replication' } as const
     if (end > 0) {
-      startWithinBatch(partition, records, data.logStartOffset, nowMs)
+      startWithinBatch(partition, records, data.logStartOffset, repair)
       adoptNotes(partition, deletionNotes, data.logStartOffset)
       needsSync = log.append(records, 0, end, options).needsSync
       partition.topic.traffic.replicationBytesIn += end
@@ -45,10 +51,10 @@ export function appendFetched(partition: Partition, leaderEpoch: number, data: L
  * log may start in the middle of a batch. The follower's log is then empty, or has only records before that start: if
  * it diverged there, the leader no longer has the epochs to say where, and names its start instead.
  */
-function startWithinBatch(partition: Partition, records: Buffer, leaderStartOffset: number, nowMs: number): void {
+function startWithinBatch(partition: Partition, records: Buffer, leaderStartOffset: number, repair: RepairHooks): void {
   const { logStartOffset, logEndOffset: end } = partition.log
   if (end > Math.max(logStartOffset, leaderStartOffset)) return
   const firstOffset = Number(records.readBigInt64BE(0))
   if (firstOffset < 0 || firstOffset >= end || lastOffsetAt(records, 0) < end) return
-  partition.restartAt(firstOffset, end === logStartOffset ? null : restartCause(partition, nowMs))
+  partition.restartAt(firstOffset, end === logStartOffset ? null : repair.causeToKeep(partition, { type: 'restart' }))
 }

@@ -1,4 +1,5 @@
 /** The offset lookups that tell a follower where to continue if the leader cannot serve its fetch offset. */
+import type { RemoteTarget } from '../hooks.js'
 import type { FollowerReplica } from './follower-replica.js'
 
 /** Special timestamps of ListOffsets. `local` is the local log start offset, `pending` the first offset to upload. */
@@ -12,15 +13,6 @@ export type OffsetLookup = OffsetKind | { readonly endOfEpoch: number }
 export interface LookupResult {
   readonly offset: number
   readonly epoch: number
-}
-
-/** The offset from which a follower copies the leader's log. The records before it stay in the object store. */
-export interface RemoteTarget {
-  readonly offset: number
-  readonly logStartOffset: number
-  /** The epoch of the record before `offset`, and where that epoch ends in the leader's log. */
-  readonly epoch: number
-  readonly epochEndOffset: number
 }
 
 export type ResetDecision =

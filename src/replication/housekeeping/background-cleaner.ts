@@ -5,10 +5,9 @@ import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { LogError } from '#storage/log-error.js'
 import { inSlices } from '../../base/slices.js'
-import { isNearlyFull } from '../../repair/obstacles.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
-import type { ReplicaManager } from '../replica-manager.js'
 import type { ReplicationConfig } from '../replication-config.js'
+import type { HostedReplicas } from './hosted-replicas.js'
 
 const SECOND_MS = 1000
 /** How long retention runs before it yields to the event loop. */
@@ -33,7 +32,7 @@ interface DirectoryCleaner {
  * they share `log.cleaner.dedupe.buffer.size` and `log.cleaner.io.max.bytes.per.second`.
  */
 export class BackgroundCleaner {
-  readonly #replicas: ReplicaManager
+  readonly #replicas: HostedReplicas
   readonly #config: ReplicationConfig
   readonly #clock: Clock
   readonly #logger: Logger
@@ -43,7 +42,7 @@ export class BackgroundCleaner {
   #second: Millis = 0
   #bytesInSecond = 0
 
-  constructor(replicas: ReplicaManager, options: BackgroundCleanerOptions) {
+  constructor(replicas: HostedReplicas, options: BackgroundCleanerOptions) {
     this.#replicas = replicas
     this.#config = options.config
     this.#clock = options.clock
@@ -161,14 +160,9 @@ export class BackgroundCleaner {
     return partition?.log === log && partition.future === null ? partition.lastStableOffset : log.logStartOffset
   }
 
-  /**
-   * Returns for how long a log keeps expired tombstones and markers. A replica that is out of sync may not have fetched
-   * them yet, and would keep the deleted values for ever. Followers keep them too, because they may become the leader.
-   */
   #holdMsOf(log: PartitionLog): Millis {
     const partition = this.#replicas.topics.byName(log.topic)?.hosted[log.partition]
-    if (partition === undefined || partition.replicas.every(id => partition.isr.includes(id))) return 0
-    return isNearlyFull(partition) ? 0 : this.#config.tombstoneHoldMs
+    return partition === undefined ? 0 : this.#replicas.hooks.repair.tombstoneHoldMs(partition)
   }
 
   /** Yields to the event loop. At the `log.cleaner.io.max.bytes.per.second` limit, sleeps until the next second. */

@@ -7,7 +7,7 @@ import { LogError } from '#storage/log-error.js'
 import { StoreFailure } from '../../object-store/object-store.js'
 import type { Logger } from '../../runtime/ports.js'
 import type { Partition } from '../partition/partition.js'
-import type { ReplicaManager } from '../replica-manager.js'
+import type { HostedReplicas } from './hosted-replicas.js'
 
 /**
  * Deletes segments that exceed `retention.ms` or `retention.bytes`, or lie below the log start offset. As in Kafka, two
@@ -22,12 +22,12 @@ import type { ReplicaManager } from '../replica-manager.js'
  * handled later by a background loop for its directory.
  */
 export class LogRetention {
-  readonly #replicas: ReplicaManager
+  readonly #replicas: HostedReplicas
   readonly #logger: Logger
   readonly #waiting = new Map<LogDirectory, Set<Partition>>()
   #isClosed = false
 
-  constructor(replicas: ReplicaManager, logger: Logger) {
+  constructor(replicas: HostedReplicas, logger: Logger) {
     this.#replicas = replicas
     this.#logger = logger
   }
@@ -104,7 +104,7 @@ export class LogRetention {
     if (plan?.needsSync === true) {
       const isFirstBack = await log.repairSnapshots(offset => this.#readUploadedSnapshot(partition, offset, isGone))
       // A repair may be waiting for the first snapshot.
-      if (isFirstBack) this.#replicas.repairs.retry()
+      if (isFirstBack) this.#replicas.hooks.repair.retry()
       plan = await log.sync().then(planNow)
     }
     if (plan === null || isIdle(plan)) return
@@ -142,7 +142,7 @@ export class LogRetention {
     // reads past the end of the leader epoch, so we tell it that the epoch ends at `offset`.
     const target = { offset, epoch, epochEndOffset: offset, logStartOffset: log.logStartOffset }
     try {
-      return (await this.#replicas.tier?.findBeginning(partition, target, isGone))?.producerSnapshot ?? null
+      return (await this.#replicas.hooks.tier?.findBeginning(partition, target, isGone))?.producerSnapshot ?? null
     } catch (error) {
       const reason = (error as Error).message
       this.#logger.warn({ partition: name, reason }, 'cannot read the producer state from tiered storage')

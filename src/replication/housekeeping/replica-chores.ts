@@ -3,8 +3,8 @@ import type { TimedFlush } from '#storage/log/log-environment.js'
 import { LogError } from '#storage/log-error.js'
 import type { Logger } from '../../runtime/ports.js'
 import type { Partition } from '../partition/partition.js'
-import type { ReplicaManager } from '../replica-manager.js'
 import type { ReplicationConfig } from '../replication-config.js'
+import type { HostedReplicas } from './hosted-replicas.js'
 import type { Chore, Housekeeping } from './housekeeping.js'
 
 /** The maximum interval between checks for files to remove, in case the wall clock jumps ahead. */
@@ -30,13 +30,13 @@ export interface ChoreOptions {
 }
 
 /** Adds the periodic tasks of Kafka's LogManager and ReplicaManager, each with Kafka's own initial delay and period. */
-export function addChores(housekeeping: Housekeeping, replicas: ReplicaManager, options: ChoreOptions): void {
+export function addChores(housekeeping: Housekeeping, replicas: HostedReplicas, options: ChoreOptions): void {
   for (const chore of createChores(replicas, options)) housekeeping.add(chore)
   addFlush(housekeeping, replicas, options.config)
   addRemoval(housekeeping, replicas, options.logger)
 }
 
-function createChores(replicas: ReplicaManager, { config }: ChoreOptions): readonly Chore[] {
+function createChores(replicas: HostedReplicas, { config }: ChoreOptions): readonly Chore[] {
   const { initialTaskDelayMs, producerExpirationCheckMs } = config
   return [
     {
@@ -70,7 +70,7 @@ function createChores(replicas: ReplicaManager, { config }: ChoreOptions): reado
 /** Creates one directory's checkpoint tasks. They are separate so that a stalled directory cannot delay the others. */
 function createCheckpointChores(
   directory: LogDirectory,
-  replicas: ReplicaManager,
+  replicas: HostedReplicas,
   config: ReplicationConfig,
 ): readonly Chore[] {
   const ifOnline = (write: () => Promise<void>) => () => (directory.offline === null ? write() : undefined)
@@ -106,7 +106,7 @@ function createCheckpointChores(
  * Enforces `flush.ms`. If `log.flush.scheduler.interval.ms` is set, all logs are checked at that interval, as in Kafka.
  * Otherwise each log tells us when its next sync is due, so we never check a log that is idle or has no `flush.ms`.
  */
-function addFlush(housekeeping: Housekeeping, replicas: ReplicaManager, config: ReplicationConfig): void {
+function addFlush(housekeeping: Housekeeping, replicas: HostedReplicas, config: ReplicationConfig): void {
   if (config.flushCheckMs !== Infinity) {
     housekeeping.add({
       name: 'log flush',
@@ -146,7 +146,7 @@ function addFlush(housekeeping: Housekeeping, replicas: ReplicaManager, config: 
 }
 
 /** Removes deleted files as soon as their delay is over, because they hold disk space and memory. */
-function addRemoval(housekeeping: Housekeeping, replicas: ReplicaManager, logger: Logger): void {
+function addRemoval(housekeeping: Housekeeping, replicas: HostedReplicas, logger: Logger): void {
   const { directories } = replicas
   const delayUntil = (dueMs: number) => Math.min(Math.max(dueMs - replicas.wallTime(), REMOVAL_MS), SECOND_MS)
   const nextDelay = () =>
@@ -174,7 +174,7 @@ function addRemoval(housekeeping: Housekeeping, replicas: ReplicaManager, logger
 }
 
 /** Applies retention to all logs that are not compacted. The log cleaner does that for compacted logs. */
-function* enforceRetention(replicas: ReplicaManager): Generator<void, void, void> {
+function* enforceRetention(replicas: HostedReplicas): Generator<void, void, void> {
   for (const partition of replicas.onlinePartitions()) {
     if (!partition.config.cleanupPolicy.compact) replicas.retention.enforce(partition)
     yield
@@ -182,7 +182,7 @@ function* enforceRetention(replicas: ReplicaManager): Generator<void, void, void
 }
 
 /** Removes followers from the ISR that have not caught up within `replica.lag.time.max.ms`. */
-export function* checkInSync(replicas: ReplicaManager): Generator<void, void, void> {
+export function* checkInSync(replicas: HostedReplicas): Generator<void, void, void> {
   const isrs = replicas.cluster?.isrManager
   if (isrs === undefined) return
   for (const partition of [...replicas.partitions()]) {
@@ -194,7 +194,7 @@ export function* checkInSync(replicas: ReplicaManager): Generator<void, void, vo
   }
 }
 
-function* expireProducers(replicas: ReplicaManager, config: ReplicationConfig): Generator<void, void, void> {
+function* expireProducers(replicas: HostedReplicas, config: ReplicationConfig): Generator<void, void, void> {
   for (const partition of replicas.onlinePartitions()) {
     partition.log.expireProducers(replicas.expiryTime(), config.producerExpirationMs)
     yield
@@ -202,7 +202,7 @@ function* expireProducers(replicas: ReplicaManager, config: ReplicationConfig): 
 }
 
 /** Flushes logs whose oldest unflushed record has waited for `flush.ms`. */
-function* flushDue(replicas: ReplicaManager): Generator<void, void, void> {
+function* flushDue(replicas: HostedReplicas): Generator<void, void, void> {
   const timed: Partition[] = []
   for (const partition of replicas.partitions()) {
     if (partition.config.flushMs !== Infinity) timed.push(partition)
@@ -219,7 +219,7 @@ function* flushDue(replicas: ReplicaManager): Generator<void, void, void> {
  * Stores why log start offsets have moved, as often as the offsets themselves. After a crash, a replica that knew only
  * the offset would set the deleted records aside.
  */
-function* syncDeletions(replicas: ReplicaManager): Generator<void, void, void> {
+function* syncDeletions(replicas: HostedReplicas): Generator<void, void, void> {
   for (const { log } of replicas.onlinePartitions()) {
     log.syncDeletion()
     yield

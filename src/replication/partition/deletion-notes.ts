@@ -88,7 +88,7 @@ export function hasMissedTombstones(
 export function adoptNotes(partition: Partition, notes: DeletionNotes | null, leaderStart: number): void {
   const { log } = partition
   const earlier = hasRecords(partition, leaderStart) ? partition.copiedCleanedBelow : Infinity
-  partition.copiedCleanedBelow = Math.min(notes?.cleanedBelow ?? 0, earlier)
+  partition.noteCopying(Math.min(notes?.cleanedBelow ?? 0, earlier))
   if (notes === null) return
   if (notes.thinnedBelow > log.logEndOffset) log.noteThinned(notes.thinnedBelow)
   if (notes.purgedBelow > log.logEndOffset) log.notePurged(notes.purgedBelow)

@@ -202,7 +202,7 @@ export class LeaderAppender {
     topic.traffic.recordsIn += recordCount
     topic.traffic.bytesIn += info.byteCount
     durability.onAppended(info)
-    if (!this.#partition.isCommitWatched) this.#host.commitWaits?.watch(this.#partition)
+    this.#host.hooks.health.onAppended(this.#partition)
   }
 
   /** Writes the staged batches to the log. A failure takes the log directory offline and throws LogError. */

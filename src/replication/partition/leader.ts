@@ -1,4 +1,3 @@
-import { Succession } from '../../health/succession.js'
 import { canSpareReplica } from '../../metadata/demotion.js'
 import { DirectoryId } from '../../metadata/directory-id.js'
 import type { PartitionImage } from '../../metadata/image.js'
@@ -24,11 +23,23 @@ export interface FollowerState {
 export type LeaderMetadata = Pick<PartitionImage, 'replicas' | 'isr' | 'leaderEpoch' | 'partitionEpoch'> &
   Partial<Pick<PartitionImage, 'directories' | 'elr'>>
 
+/** Learns which writes a leader has accepted on its own, and may hold new ones before it gives the partition away. */
+export interface SuccessionHooks {
+  /** Resolves when new writes may go on; null unless they are held. */
+  readonly hold: Promise<void> | null
+  onAcksNone(): void
+  onAcksLeader(endOffset: number): void
+  release(): void
+}
+
+export const NO_SUCCESSION: SuccessionHooks = { hold: null, onAcksNone() {}, onAcksLeader() {}, release() {} }
+
 export interface LeaderOptions {
   readonly nodeId: number
   readonly image: LeaderMetadata
   /** The log end offset at which this broker became leader. Default: 0. */
   readonly inheritedEnd?: number
+  readonly succession?: SuccessionHooks
   /** `min.insync.replicas`. */
   readonly minInsyncReplicas: number
   /** `replica.lag.time.max.ms`. */
@@ -56,7 +67,7 @@ export interface LeaderOptions {
  */
 export class LeaderState {
   readonly isr: IsrState
-  readonly succession: Succession
+  readonly succession: SuccessionHooks
   readonly #nodeId: number
   readonly #lagMsMax: Millis
   readonly #brokers: BrokerView
@@ -79,7 +90,7 @@ export class LeaderState {
     this.isr = new IsrState(image.isr, image.leaderEpoch, image.partitionEpoch)
     this.#minInsyncReplicas = options.minInsyncReplicas
     this.#inheritedEnd = options.inheritedEnd ?? 0
-    this.succession = new Succession(this.#inheritedEnd)
+    this.succession = options.succession ?? NO_SUCCESSION
     this.#epochWithoutElr = image.elr?.length === 0 ? image.partitionEpoch : null
     this.#alignFollowers(now)
   }

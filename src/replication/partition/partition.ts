@@ -9,7 +9,6 @@ import { canSpareReplica, Mobility } from '../../metadata/demotion.js'
 import { DirectoryId } from '../../metadata/directory-id.js'
 import type { PartitionImage } from '../../metadata/image.js'
 import type { Millis } from '../../runtime/ports.js'
-import type { Tier } from '../../tiered/tier.js'
 import type { BrokerView } from '../broker-view.js'
 import { expectFollower, expectOrderedOffsets, expectSuccession } from '../invariants.js'
 import { apiError, ignoreLogError } from '../replication-error.js'
@@ -17,12 +16,20 @@ import { Durability } from './durability.js'
 import type { FirstSequences } from './first-sequences.js'
 import { alignFutureLog } from './future-log.js'
 import type { IsrOutcome, IsrProposal, IsrResponse } from './isr.js'
-import { LeaderState } from './leader.js'
+import { LeaderState, type SuccessionHooks } from './leader.js'
 import { LeaderAppender } from './leader-appender.js'
 import { type OffsetWaiter, OffsetWaiters } from './offset-waiters.js'
 import { buildAppendPolicy, type PartitionConfig } from './partition-config.js'
+import type { RemoteLog } from './remote-log.js'
 import type { HostedTopic } from './topic-index.js'
 import { WaitingRequests } from './waiting-requests.js'
+
+/** The part of HealthHooks that a partition calls. */
+export interface LeaderHooks {
+  /** Called when a replica becomes leader. An earlier leader may have accepted the records before `inheritedEnd`. */
+  newSuccession(inheritedEnd: number): SuccessionHooks
+  onAppended(partition: Partition): void
+}
 
 /** What a partition needs from the broker. */
 export interface PartitionHost {
@@ -36,13 +43,10 @@ export interface PartitionHost {
   readonly firstSequences: FirstSequences
   /** Runs CPU-heavy work on a record batch without blocking the event loop. */
   readonly runJob?: RunBatchJob
-  /** The broker's tiered storage, if it has an object store. */
-  readonly tier?: Pick<Tier, 'reader'> | null
+  readonly hooks: { readonly health: LeaderHooks; readonly tier: { readonly reader: RemoteLog } | null }
   /** Both are 0 while the brokers' clocks agree; see ClusterClock. */
   readonly expiryLagMs?: Millis
   readonly machineAheadMs?: Millis
-  /** Measures how long appended records wait for their commit; null if nobody needs to know. */
-  readonly commitWaits?: { watch(partition: Partition): void } | null
   /** Whether the replica is handed over, or its broker is demoted. */
   isSidelined?(partition: Partition): boolean
   /** Monotonic time. */
@@ -61,6 +65,11 @@ export interface PartitionHost {
   onSyncFailure(partition: Partition, log: PartitionLog, error: unknown): void
 }
 
+interface LogPlace {
+  readonly log: PartitionLog
+  readonly directory: LogDirectory
+}
+
 type ControllerState = Pick<PartitionImage, 'leader' | 'leaderEpoch' | 'partitionEpoch' | 'replicas' | 'isr'>
 
 /**
@@ -69,8 +78,7 @@ type ControllerState = Pick<PartitionImage, 'leader' | 'leaderEpoch' | 'partitio
  *   log start        high watermark       stored end        log end
  *   |----- committed ------|-- being replicated --|-- being stored --|
  *
- * The stored end equals the log end, unless records still wait for a queued write or a sync (see Durability). Only this
- * class assigns its fields, unless the comment of a field names another class.
+ * The stored end equals the log end, unless records still wait for a queued write or a sync (see Durability).
  */
 export class Partition {
   readonly topic: HostedTopic
@@ -81,41 +89,22 @@ export class Partition {
   readonly durability: Durability
   readonly waiting = new WaitingRequests()
 
-  /** The replica's log and its directory. A directory move replaces both, so reread them after any await. */
-  log: PartitionLog
-  directory: LogDirectory
-  /** The options of the topic. `updateConfig` passes each change on to the logs, the appender and the leader. */
-  config: PartitionConfig
-  /** The future replica during a directory move. It is never ahead of the log. FutureReplicas sets it. */
-  future: { readonly log: PartitionLog; readonly directory: LogDirectory } | null = null
-  /** The state of the leader. It is null on a follower, after `resign`, and after the replica is removed. */
-  leader: LeaderState | null = null
-  /** The log end offset when this broker became leader in this epoch; -1 on a follower. */
-  leaderEpochStartOffset = -1
-  /** Always between the log start offset and the log end offset. Only the truncation of a follower lowers it. */
-  highWatermark: number
-  /** True while the new high watermark waits for the next checkpoint. ReplicaManager sets and clears this. */
-  isHighWatermarkMoved = false
-  /** True while CommitWaits watches the partition. That class sets and clears this. */
-  isCommitWatched = false
-  /** True once the log or its directory has failed. It never becomes false again. */
-  isOffline = false
-  /** True once the topic is deleted or the replica is reassigned. If the replica returns, it gets a new Partition. */
-  isRemoved = false
-  /** True if another replica won an unclean election, until this one rejoins the ISR. ReplicaUpdater sets it. */
-  isPassedOver = false
-  /** True while this replica has damaged records, and no other replica has an intact copy. ReplicaRepair sets it. */
-  isBeyondRepair = false
-  /** Whether this is the only replica, and its damage stays until an operator acts. */
-  isLeftDamaged = false
-  /** True once `log.highestRemoteOffset` comes from the loaded metadata of tiered storage. */
-  areUploadsKnown = false
-  /**
-   * If this follower has copied all its records from compacted logs, this is the offset up to which all of those logs
-   * were compacted. Otherwise it is 0. `adoptNotes` sets it.
-   */
-  copiedCleanedBelow = 0
-
+  #log: PartitionLog
+  #directory: LogDirectory
+  #config: PartitionConfig
+  #future: LogPlace | null = null
+  #leader: LeaderState | null = null
+  #leaderEpochStartOffset = -1
+  #highWatermark: number
+  #isOffline = false
+  #isRemoved = false
+  #isPassedOver = false
+  #isBeyondRepair = false
+  #isLeftDamaged = false
+  #areUploadsKnown = false
+  #copiedCleanedBelow = 0
+  /** True while the high watermark waits for the next checkpoint. */
+  #isCheckpointDue = false
   readonly #host: PartitionHost
   /** The latest leader and ISR from the controller. Epochs never decrease, and each leader epoch has one leader. */
   #state: ControllerState = { leader: -1, leaderEpoch: -1, partitionEpoch: -1, replicas: [], isr: [] }
@@ -130,21 +119,90 @@ export class Partition {
     host: PartitionHost,
     topic: HostedTopic,
     index: number,
-    place: { readonly log: PartitionLog; readonly directory: LogDirectory; readonly highWatermark: number },
+    place: LogPlace & { readonly highWatermark: number },
     config: PartitionConfig,
   ) {
     this.#host = host
     this.topic = topic
     this.index = index
     this.name = `${topic.name}-${index}`
-    this.log = place.log
-    this.directory = place.directory
-    this.config = config
+    this.#log = place.log
+    this.#directory = place.directory
+    this.#config = config
     this.appender = new LeaderAppender(this, host)
     this.durability = new Durability(this, host)
     // The high watermark is at least the local start offset, because only committed records are uploaded.
     const { localStartOffset, logEndOffset } = place.log
-    this.highWatermark = Math.min(Math.max(place.highWatermark, localStartOffset), logEndOffset)
+    this.#highWatermark = Math.min(Math.max(place.highWatermark, localStartOffset), logEndOffset)
+  }
+
+  /** The replica's log. A directory move replaces it and the directory, so reread both after any await. */
+  get log(): PartitionLog {
+    return this.#log
+  }
+
+  get directory(): LogDirectory {
+    return this.#directory
+  }
+
+  /** The options of the topic. `updateConfig` passes each change on to the logs, the appender and the leader. */
+  get config(): PartitionConfig {
+    return this.#config
+  }
+
+  /** The future replica during a directory move. It is never ahead of the log. */
+  get future(): LogPlace | null {
+    return this.#future
+  }
+
+  /** The state of the leader. It is null on a follower, after `resign`, and after the replica is removed. */
+  get leader(): LeaderState | null {
+    return this.#leader
+  }
+
+  /** The log end offset when this broker became leader in this epoch; -1 on a follower. */
+  get leaderEpochStartOffset(): number {
+    return this.#leaderEpochStartOffset
+  }
+
+  /** Always between the log start offset and the log end offset. Only the truncation of a follower lowers it. */
+  get highWatermark(): number {
+    return this.#highWatermark
+  }
+
+  /** True once the log or its directory has failed. It never becomes false again. */
+  get isOffline(): boolean {
+    return this.#isOffline
+  }
+
+  /** True once the topic is deleted or the replica is reassigned. If the replica returns, it gets a new Partition. */
+  get isRemoved(): boolean {
+    return this.#isRemoved
+  }
+
+  /** True if another replica won an unclean election, until this one rejoins the ISR. */
+  get isPassedOver(): boolean {
+    return this.#isPassedOver
+  }
+
+  /** True while this replica has damaged records, and no other replica has an intact copy. */
+  get isBeyondRepair(): boolean {
+    return this.#isBeyondRepair
+  }
+
+  /** Whether this is the only replica, and its damage stays until an operator acts. */
+  get isLeftDamaged(): boolean {
+    return this.#isLeftDamaged
+  }
+
+  /** True once `log.highestRemoteOffset` comes from the loaded metadata of tiered storage. */
+  get areUploadsKnown(): boolean {
+    return this.#areUploadsKnown
+  }
+
+  /** If this follower has copied all its records from compacted logs, the offset up to which all of them were; or 0. */
+  get copiedCleanedBelow(): number {
+    return this.#copiedCleanedBelow
   }
 
   get runJob(): RunBatchJob | undefined {
@@ -152,8 +210,8 @@ export class Partition {
   }
 
   /** The reader for records in the object store. Throws ApiError if this broker has no tiered storage. */
-  get remote(): Tier['reader'] {
-    const reader = this.#host.tier?.reader
+  get remote(): RemoteLog {
+    const reader = this.#host.hooks.tier?.reader
     if (reader === undefined) throw apiError('REPLICA_NOT_AVAILABLE', `The first records of ${this.name} are remote`)
     return reader
   }
@@ -207,7 +265,7 @@ export class Partition {
   }
 
   updateConfig(config: PartitionConfig): void {
-    this.config = config
+    this.#config = config
     this.appender.policy = buildAppendPolicy(config)
     const wasTiered = this.log.isTiered
     this.log.updateConfig(config)
@@ -228,7 +286,8 @@ export class Partition {
    * Becomes leader or follower as the metadata says. Ignores metadata older than what the partition knows already.
    * Throws LogError if gathered records cannot be written.
    */
-  apply(image: PartitionImage): void {
+  apply(image: PartitionImage, isPassedOver = false): void {
+    this.#isPassedOver = isPassedOver
     if (image.partitionEpoch < this.#state.partitionEpoch) return
     expectSuccession(this, image)
     const isNewEpoch = image.leaderEpoch !== this.leaderEpoch
@@ -238,7 +297,7 @@ export class Partition {
     this.#trackSidelined(image)
     const { leader, leaderEpoch, partitionEpoch, replicas } = image
     this.#state = { leader, leaderEpoch, partitionEpoch, replicas, isr: this.isr }
-    if (leads) this.copiedCleanedBelow = 0
+    if (leads) this.#copiedCleanedBelow = 0
     if (leads) this.#lead(image, isNewEpoch)
     else this.#follow(isNewEpoch)
     this.#state = { ...this.#state, isr: this.leader?.isr.committed ?? image.isr }
@@ -273,16 +332,17 @@ export class Partition {
       this.leader.update(image, now)
       return
     }
-    this.leaderEpochStartOffset = this.log.logEndOffset
+    this.#leaderEpochStartOffset = this.log.logEndOffset
     this.#isEpochAssigned = false
     if (this.leader !== null) {
       this.leader.renew(image, this.log.logEndOffset, now)
       return
     }
-    this.leader = new LeaderState({
+    this.#leader = new LeaderState({
       nodeId: this.#host.nodeId,
       image,
       inheritedEnd: this.log.logEndOffset,
+      succession: this.#host.hooks.health.newSuccession(this.log.logEndOffset),
       minInsyncReplicas: this.config.minInsyncReplicas,
       lagMsMax: this.#host.replicaLagMsMax,
       brokers: this.#host.brokers,
@@ -293,8 +353,8 @@ export class Partition {
 
   #follow(isNewEpoch: boolean): void {
     const wasLeader = this.leader !== null
-    this.leader = null
-    this.leaderEpochStartOffset = -1
+    this.#leader = null
+    this.#leaderEpochStartOffset = -1
     this.durability.onFollowing()
     if (wasLeader || isNewEpoch) this.#failWaiters(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
@@ -333,14 +393,14 @@ export class Partition {
   /** Takes the replica offline after its log directory has failed, and fails the waiting requests. */
   goOffline(): void {
     if (this.isOffline) return
-    this.isOffline = true
+    this.#isOffline = true
     this.#failWaiters(ErrorCode.KAFKA_STORAGE_ERROR)
   }
 
   /** Retires the replica after a topic deletion or a reassignment, and fails the waiting requests. */
   markRemoved(): void {
-    this.isRemoved = true
-    this.leader = null
+    this.#isRemoved = true
+    this.#leader = null
     this.#failWaiters(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   }
 
@@ -447,18 +507,33 @@ export class Partition {
     const highWatermark = Math.min(Math.max(this.highWatermark, localStartOffset), logEndOffset)
     this.durability.isCatchingUp ||= highWatermark > this.highWatermark
     if (highWatermark !== this.highWatermark) {
-      this.highWatermark = highWatermark
-      if (!this.isHighWatermarkMoved) this.#host.markHighWatermarkMoved(this)
+      this.#highWatermark = highWatermark
+      this.requestCheckpoint()
     }
     this.wakeLater()
+  }
+
+  /** Call this before a follower appends batches from a log that is compacted up to `cleanedBelow`. */
+  noteCopying(cleanedBelow: number): void {
+    this.#copiedCleanedBelow = cleanedBelow
+  }
+
+  /* ---- Moves between directories, damage and uploads ---- */
+
+  beginMove(future: LogPlace): void {
+    this.#future = future
+  }
+
+  cancelMove(): void {
+    this.#future = null
   }
 
   /** Switches to the log's copy in another directory. The copy must be complete, and synced if that is required. */
   replaceLog(log: PartitionLog, directory: LogDirectory): void {
     log.takeOver(this.log)
-    this.log = log
-    this.directory = directory
-    this.future = null
+    this.#log = log
+    this.#directory = directory
+    this.#future = null
     this.#isEpochAssigned = false
     // Keep the high watermark within the new log, which can start later than the old one if it missed a truncation.
     this.#setHighWatermark(log.localStartOffset)
@@ -470,6 +545,16 @@ export class Partition {
     }
     ignoreLogError(syncName)
     if (log.isTiered) this.checkpointStart()
+  }
+
+  /** Records how far a repair has got. `isBlocked` means that it waits for an operator, although it has a source. */
+  noteDamage(isBeyondRepair: boolean, isBlocked: boolean): void {
+    this.#isBeyondRepair = isBeyondRepair
+    this.#isLeftDamaged = this.replicas.length === 1 && (isBeyondRepair || isBlocked)
+  }
+
+  noteUploads(areKnown: boolean): void {
+    this.#areUploadsKnown = areKnown
   }
 
   get expiryLagMs(): Millis {
@@ -508,11 +593,22 @@ export class Partition {
   #setHighWatermark(highWatermark: number): void {
     if (highWatermark <= this.highWatermark) return
     expectOrderedOffsets(this.log, highWatermark, highWatermark)
-    this.highWatermark = highWatermark
-    if (!this.isHighWatermarkMoved) this.#host.markHighWatermarkMoved(this)
+    this.#highWatermark = highWatermark
+    this.requestCheckpoint()
     this.waiting.commits.advance(highWatermark)
     this.waiting.confirmations?.advance(highWatermark)
     this.wakeLater()
+  }
+
+  /** Has the host write the high watermark with its next checkpoint. The host then calls `onCheckpointing`. */
+  requestCheckpoint(): void {
+    if (this.#isCheckpointDue) return
+    this.#isCheckpointDue = true
+    this.#host.markHighWatermarkMoved(this)
+  }
+
+  onCheckpointing(): void {
+    this.#isCheckpointDue = false
   }
 
   /** Calls the waiter when its records are committed, at once if they are committed already. */

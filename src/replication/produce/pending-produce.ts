@@ -24,8 +24,8 @@ interface Findings {
 /**
  * The progress of one Produce request, from its first check until its response is encoded.
  *
- * ProduceHandler reuses one instance for all requests that finish in one turn of the event loop, so those requests
- * allocate nothing here. A request that continues in later turns keeps the instance, which is then never reused.
+ * All requests that finish in one turn of the event loop reuse one instance, so they allocate nothing here. A request
+ * that continues in later turns keeps the instance.
  */
 export class PendingProduce {
   readonly results = new ProduceResults()

@@ -7,12 +7,12 @@ import type { VerificationGuard } from '#storage/producers/verification-guards.j
 import { explainReadOnly } from '../../config/copy-writer.js'
 import type { PartitionVerifier } from '../../coordinator/transaction/partition-verifier.js'
 import type { ProducerIdentity } from '../../coordinator/transaction/transaction-coordinator.js'
-import type { PeerHealth } from '../../health/peer-health.js'
 import type { RawRequest, Response } from '../../request/raw-handler.js'
 import type { ParkingPlace } from '../../runtime/parked.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import type { Turn } from '../../runtime/turn.js'
 import { HEAVY_BYTES, type WorkBudget } from '../../runtime/work-budget.js'
+import type { Hooks } from '../hooks.js'
 import type { FirstSequences } from '../partition/first-sequences.js'
 import type { LeaderHint } from '../partition/leader-hint.js'
 import type { Partition } from '../partition/partition.js'
@@ -56,7 +56,7 @@ const WIDE_PARTITIONS_MIN = 16
  */
 const DIRECTORY_TIMEOUT_MS_MIN: Millis = 1000
 
-export interface ProduceHandlerOptions {
+export interface ProduceOptions {
   readonly topics: TopicIndex
   readonly appends: GatheredAppends
   readonly acknowledgements: Acknowledgements
@@ -71,34 +71,36 @@ export interface ProduceHandlerOptions {
   readonly verifier: PartitionVerifier
   readonly retry: VerificationRetry
   readonly checks: ProduceChecks | null
-  /** Whether a write must go to another broker, although the metadata does not show it. */
-  readonly refusesWrite?: PeerHealth['refusesWrite']
+  readonly hooks: Hooks
   readonly firstSequences: FirstSequences
   readonly schemaCheck: () => SchemaCheck
 }
 
 /**
- * Handles Produce requests: reads them in place, gathers their batches and writes the responses, which are sent at the
+ * A Produce request in progress: reads it in place, gathers its batches and writes the response, which is sent at the
  * end of the turn. Error codes and their order follow Kafka's KafkaApis.handleProduceRequest and ReplicaManager.
  *
  * Most requests are handled in one turn. A request continues in later turns in three cases. If its transaction must be
  * verified, the whole request waits. If a batch needs CPU time or a check (see `Need`), the following batches wait for
  * it. If a log directory is not ready, its batches are skipped and retried after the other batches.
  */
-export class ProduceHandler {
-  readonly #options: ProduceHandlerOptions
+export class ProduceOperation {
+  readonly #options: ProduceOptions
+  readonly #wallTime: () => number
   readonly #request = new ProduceRequestReader()
-  #pending: PendingProduce
-  #time = 0
-  #timeIn = -1
+  readonly #pending = new PendingProduce()
 
-  constructor(options: ProduceHandlerOptions, pending = new PendingProduce()) {
+  constructor(options: ProduceOptions, wallTime: () => number) {
     this.#options = options
-    this.#pending = pending
+    this.#wallTime = wallTime
   }
 
-  /** Handles one Produce request. If it is malformed, throws ProtocolError and appends nothing. */
-  handle(raw: RawRequest): void {
+  /** Whether the request continues in later turns. Otherwise this object may begin the next request. */
+  get isDeferred(): boolean {
+    return this.#pending.findings !== null
+  }
+
+  begin(raw: RawRequest): void {
     const request = this.#request
     request.read(raw.buffer, raw.start, raw.end, raw.apiVersion)
     const { acks } = request
@@ -128,18 +130,14 @@ export class ProduceHandler {
   }
 
   /**
-   * Hands the request to a new ProduceHandler, which finishes it in later turns. `next` is the position of the next
-   * batch, or -1 to verify the transaction first. Later requests of the connection wait until the last batch is
-   * appended, so records keep their order.
+   * Finishes the request in later turns. `next` is the position of the next batch, or -1 to verify the transaction
+   * first. Later requests of the connection wait until the last batch is appended, so records keep their order.
    */
   #continueLater(raw: RawRequest, next: number): void {
     const kept = new KeptRequest(raw)
     const response = raw.channel.responses.defer('serial', kept.copiedBytes)
-    const pending = this.#pending
-    this.#pending = new PendingProduce()
-    pending.defer()
-    new ProduceHandler(this.#options, pending)
-      .#finish(kept, response, next)
+    this.#pending.defer()
+    this.#finish(kept, response, next)
       .catch(error => {
         this.#options.logger.error({ err: error }, 'a Produce request that took several turns failed')
         kept.channel.refuse('a Produce request that took several turns failed')
@@ -270,16 +268,6 @@ export class ProduceHandler {
 
   #partitionOf(raw: RawRequest, i: number): Partition | undefined {
     return this.#topicOf(raw, i)?.hosted[this.#request.partitionIndex[i]!]
-  }
-
-  /** The wall clock time, read once per turn. */
-  #wallTime(): number {
-    const { turn, clock } = this.#options
-    if (this.#timeIn !== turn.number) {
-      this.#timeIn = turn.number
-      this.#time = clock.wallTime()
-    }
-    return this.#time
   }
 
   /** Runs the checks that apply to the whole request. If one fails, fails all partitions and returns true. */
@@ -422,7 +410,7 @@ export class ProduceHandler {
   #turnsAway({ channel }: RawRequest, { mobility }: Partition): boolean {
     channel.noteMobility?.(mobility)
     if (this.#request.acks === ACKS_NONE) channel.hasAcksNone = true
-    if (this.#options.refusesWrite?.(mobility, this.#request.acks === ACKS_ALL) !== true) return false
+    if (!this.#options.hooks.health.refusesWrite(mobility, this.#request.acks === ACKS_ALL)) return false
     channel.isDismissed = true
     return true
   }
@@ -487,7 +475,7 @@ export class ProduceHandler {
 
     try {
       const { succession } = partition.leader!
-      if (acks === ACKS_NONE) succession.hasAcksNoneProducer = true
+      if (acks === ACKS_NONE) succession.onAcksNone()
       if (this.#skips(raw, i, partition)) return
       const records = findings?.records.get(i)
       const checked = records !== undefined && records.policy === partition.appender.policy ? records.checked : null
@@ -524,7 +512,7 @@ export class ProduceHandler {
   #skips(raw: RawRequest, i: number, partition: Partition): boolean {
     const pending = this.#pending
     if (pending.skipped?.has(partition) !== true) {
-      const preparing = partition.leader!.succession.hold?.promise ?? prepareAppend(partition.log)
+      const preparing = partition.leader!.succession.hold ?? prepareAppend(partition.log)
       if (preparing === null) return false
       pending.skipped ??= new DirectoryWait(this.#options, raw.channel)
       pending.skipped.add(partition, preparing)

@@ -101,12 +101,12 @@ export class Collector {
     await run(reportController(parts, report))
     if (parts.controller !== null) await run(reportCopies(parts.image().configs, report))
     if (parts.broker === null) return
-    const { replicas, groups } = parts.broker
+    const { replicas, groups, tier } = parts.broker
     await run(reportReplicas(replicas, parts.image, report))
     await run(reportTraffic(replicas.topics, report))
-    if (replicas.tier !== null) {
+    if (tier !== null) {
       const { reportTier } = await import('./tier-metrics.js')
-      await run(reportTier(replicas, replicas.tier, report))
+      await run(reportTier(replicas, tier, report))
     }
     await run(reportGroups(groups.machines(), report))
     if (!showsNames) return

@@ -20,7 +20,7 @@ export function reportDisks(parts: NodeParts, report: ReportSeries): void {
     reportUncleanable(broker?.replicas.cleaner.uncleanableIn(directory) ?? [], label, report)
     const watch = watches.of(directory)
     const { operations, bytes } = directory.io.load
-    const handedOver = broker?.replicas.cluster?.handOver?.countIn(directory) ?? 0
+    const handedOver = broker?.additions.handOver.countIn(directory) ?? 0
     report('ottla_log_directory_state', DIRECTORY_STATES.indexOf(watch.state), label)
     report('ottla_log_directory_stalls_total', watch.stalls, label)
     report('ottla_log_directory_handed_over_replicas', handedOver, label)

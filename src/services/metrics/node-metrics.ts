@@ -36,7 +36,7 @@ export function reportNode(parts: NodeParts, report: ReportSeries): void {
   report('ottla_dead_letters_total', broker.shareState.deadLetterCounts.written, 'written')
   report('ottla_dead_letters_total', broker.shareState.deadLetterCounts.failed, 'failed')
   report('ottla_client_metrics_dropped_total', broker.telemetry.metrics?.dropped ?? 0)
-  reportIntegrity(broker.replicas.repairs.status(), report)
+  reportIntegrity(broker.additions.repairs.status(), report)
 }
 
 export function reportIntegrity(status: ScrubStatus, report: ReportSeries): void {

@@ -1,5 +1,6 @@
 import type { LimitedTask, Limiter } from '#storage/queue/limiter.js'
 import { bisect, sum } from '../../base/lists.js'
+import type { Loan } from '../../replication/partition/remote-log.js'
 import { type BufferPool, pooledBytes } from '../../runtime/buffer-pool.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
 import type { LogObject } from '../objects/log-object.js'
@@ -39,12 +40,6 @@ export class CachedChunk implements LimitedTask {
     })
     this.run = () => read(this).then(settle)
   }
-}
-
-/** Parts of chunks that a response sends without copying them. */
-export interface Loan {
-  readonly slices: readonly Buffer[]
-  release(): void
 }
 
 /** The fraction of the cache that responses may reference directly. It is small because clients may read slowly. */

@@ -3,8 +3,7 @@ import type { PartitionLog } from '#storage/log/log.js'
 import { readRecordsUnblocked } from '#storage/log/unblocked-read.js'
 import type { AbortedTransaction } from '#storage/segment/aborted-index.js'
 import { lastOffsetAt } from '#storage/segment/any-batch.js'
-import type { LoadWaiter } from '../../replication/fetch/record-load.js'
-import type { Partition } from '../../replication/partition/partition.js'
+import type { BatchPrefix, RemoteRead, RemoteRequest } from '../../replication/partition/remote-log.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { RemoteSegment } from '../remote-segment.js'
 import { type AbortedRange, abortedWithin, collectAborted } from './aborted-transactions.js'
@@ -14,16 +13,6 @@ import { HeldBytes } from './held-bytes.js'
 import { type ReadAheadWindow, readAhead } from './read-ahead.js'
 import type { ReadTools } from './reader-parts.js'
 import { SegmentSpans, type Span } from './segment-spans.js'
-
-export interface RemoteRequest {
-  readonly partition: Partition
-  readonly fetchOffset: number
-  /** Only records before this offset are read. */
-  readonly boundOffset: number
-  /** The size limit of the read. The first batch is read even if it is larger. */
-  readonly bytesMax: number
-  readonly isReadCommitted: boolean
-}
 
 /** The read-ahead state of a sequential consumer. Each background read passes it on to the next one. */
 export interface ReadAheadState {
@@ -36,25 +25,14 @@ export interface ReadAheadState {
 
 export const NO_READ_AHEAD: ReadAheadState = { place: null, aheadBytes: 0, aborted: null }
 
-/** The first few batches of a background read: their total size, and the offset that follows them. */
-export interface BatchPrefix {
-  readonly bytes: number
-  readonly nextOffset: number
-}
-
-/**
- * A background read of whole batches from one remote segment. A load outlives its request: if the fetch is answered
- * first, the next fetch of the same offset picks up the result.
- */
-export class RemoteLoad implements BatchPrefix {
+/** Performs a RemoteRead. */
+export class RemoteLoad implements RemoteRead {
   readonly isRemote = true
   request: RemoteRequest
   readonly log: PartitionLog
   readonly lease: ChunkLease
-  readonly waiters = new Set<LoadWaiter>()
-  /** A dormant load has not started to read. It only remembers where a reader is expected to continue. */
+  readonly waiters: RemoteRead['waiters'] = new Set()
   state: 'dormant' | 'running' | 'done' = 'dormant'
-  /** When a fetch first asked for these records. Null if they are being prefetched and no fetch has asked yet. */
   askedAt: Millis | null = null
   /** The offset up to which the latest fetch could read, such as the high watermark. Read-ahead stops there. */
   askedBoundOffset: number
@@ -64,7 +42,6 @@ export class RemoteLoad implements BatchPrefix {
   waitedMs: Millis = 0
   /** The earliest time at which the load may start. It implements the backoff after a failure. */
   startsAt: Millis = -Infinity
-  /** An ApiError or LogError for the client; null if the load has not failed. */
   error: unknown = null
 
   bytes = 0
@@ -168,7 +145,6 @@ export class RemoteLoad implements BatchPrefix {
     return this.nextOffset <= boundOffset && this.log.epochOf(this.nextOffset - 1) === this.#lastEpoch
   }
 
-  /** Selects the batches up to `lastOffset` that fit into `bytesMax`. `minOneBatch` allows a larger first batch. */
   portion(bytesMax: number, minOneBatch: boolean, lastOffset = Infinity): BatchPrefix {
     if (this.bytes <= bytesMax && this.nextOffset - 1 <= lastOffset) return this
     const held = this.#held!
@@ -194,13 +170,11 @@ export class RemoteLoad implements BatchPrefix {
     }
   }
 
-  /** The aborted transactions of the records before `offset`. */
   abortedBefore(offset: number): AbortedTransaction[] {
     const { aborted } = this.ahead
     return aborted === null || !this.#isTransactional ? [] : abortedWithin(aborted, this.request.fetchOffset, offset)
   }
 
-  /** Copies `length` loaded bytes, starting at byte `from`, into `target`. Call this before `RemoteReader.take`. */
   copy(target: Buffer, at: number, from: number, length: number): void {
     this.lease.requireOpen()
     this.#held!.copy(target, at, this.position + from, length)

@@ -1,10 +1,11 @@
 import type { Partition } from '../../replication/partition/partition.js'
+import type { RemoteRequest } from '../../replication/partition/remote-log.js'
 import type { Clock, Millis, Timer } from '../../runtime/ports.js'
 import type { ChunkCache } from './chunk-cache.js'
 import { AHEAD_SHARE, ChunkLease } from './chunk-lease.js'
 import type { ReadAheadWindow } from './read-ahead.js'
 import type { ReadCounts, ReadTools } from './reader-parts.js'
-import { NO_READ_AHEAD, type ReadAheadState, RemoteLoad, type RemoteRequest } from './remote-load.js'
+import { NO_READ_AHEAD, type ReadAheadState, RemoteLoad } from './remote-load.js'
 
 const LOADS_MAX = 20_000
 /** One load reads at most LOAD_BYTES_MAX and at most LOAD_SHARE of the cache, unless its first batch is larger. */

@@ -12,15 +12,16 @@ import { Limiter } from '#storage/queue/limiter.js'
 import { LATE, within } from '../../base/waits.js'
 import { StoreFailure } from '../../object-store/object-store.js'
 import type { Partition } from '../../replication/partition/partition.js'
+import type { Loan, RemoteLog, RemoteRequest } from '../../replication/partition/remote-log.js'
 import { apiError, errorCodeOf, isExpectedError } from '../../replication/replication-error.js'
 import { ReplicationQuota } from '../../replication/replication-quota.js'
 import { OnceLog } from '../../runtime/once-log.js'
 import type { Millis, Timer } from '../../runtime/ports.js'
-import { ChunkCache, type Loan } from './chunk-cache.js'
+import { ChunkCache } from './chunk-cache.js'
 import { ChunkLease } from './chunk-lease.js'
 import { IndexCache } from './index-cache.js'
 import { ReadCounts, type ReadTools, type RemoteReaderParts } from './reader-parts.js'
-import { NO_READ_AHEAD, RemoteLoad, type RemoteRequest } from './remote-load.js'
+import { NO_READ_AHEAD, RemoteLoad } from './remote-load.js'
 import { RemoteLoads } from './remote-loads.js'
 import { SegmentFiles } from './segment-files.js'
 import { SegmentSpans } from './segment-spans.js'
@@ -37,7 +38,7 @@ const STEPS_PER_TURN = 4096
 /** The read size for `batchAt`. It exceeds one batch, because the dead-letter writer often needs the next batch. */
 const SINGLE_BATCH_WINDOW = { bytes: 0, readBytes: 256 * 1024 }
 
-export class RemoteReader {
+export class RemoteReader implements RemoteLog {
   readonly counts = new ReadCounts()
   readonly #parts: RemoteReaderParts
   readonly #closing = new AbortController()
@@ -111,16 +112,10 @@ export class RemoteReader {
     return this.#slots.running
   }
 
-  /** `remote.fetch.max.wait.ms`. */
   get fetchWaitMs(): Millis {
     return this.#parts.config().get('remote.fetch.max.wait.ms')
   }
 
-  /**
-   * Returns the running or finished background read for a request, starting one if needed and `mayStart` is true.
-   * Returns null if none could be started or the fetch quota is exceeded. Throws a retriable error if the read has
-   * failed. The log's leader epochs must already be loaded.
-   */
   load(request: RemoteRequest, mayStart = true): RemoteLoad | null {
     if (this.#isThrottled()) return null
     this.#sweepLater()
@@ -130,12 +125,10 @@ export class RemoteReader {
     throw load.error
   }
 
-  /** Lets a response send remote records straight from the cache. Returns null if it must copy them instead. */
   lend({ segment, position }: RemoteLoad, bytes: number): Loan | null {
     return segment === null ? null : this.#chunks.lend(segment, position, position + bytes)
   }
 
-  /** Counts the remote bytes in a response towards metrics and the quota, then prefetches from `nextOffset`. */
   take(load: RemoteLoad, bytes: number, nextOffset: number): void {
     const { count, clock } = this.#parts
     const topic = load.request.partition.topic.name
@@ -157,7 +150,6 @@ export class RemoteReader {
     return true
   }
 
-  /** Reads the first remote batch that ends at or after `fetchOffset`; null if there is none. */
   batchAt(partition: Partition, fetchOffset: number): Promise<Buffer | null> {
     const boundOffset = partition.log.logEndOffset
     const request = { partition, fetchOffset, boundOffset, bytesMax: 1, isReadCommitted: false }
@@ -173,11 +165,6 @@ export class RemoteReader {
     })
   }
 
-  /**
-   * Finds the first remote record whose timestamp is at least `timestamp`. With `isLargest`, finds the one with the
-   * largest timestamp instead. Times out `timeoutMs` after `startedAt`. A timeout of 0 selects
-   * `remote.list.offsets.request.timeout.ms`.
-   */
   search(
     partition: Partition,
     query: { readonly timestamp: number; readonly isLargest: boolean },

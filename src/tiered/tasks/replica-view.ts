@@ -21,7 +21,7 @@ export function noteRemoteOffset({ metadata, enforceRetention }: TieringContext,
   if (!log.isTiered || log.isClosed) return
   const before = log.highestRemoteOffset
   log.highestRemoteOffset = metadata.segmentsOf(of)?.highestOffset(lineageOf(log), log.localStartOffset) ?? -1
-  partition.areUploadsKnown = metadata.isReady(of)
+  partition.noteUploads(metadata.isReady(of))
   if (log.highestRemoteOffset > before) enforceRetention(partition)
 }
 

@@ -49,9 +49,9 @@ export class TierAdmin {
   async truncateAsAdvised(): Promise<void> {
     for (; ; await this.#client.pause(1000)) {
       for (const { broker, hostName } of this.#world.nodes) {
-        const replicas = broker?.parts?.broker?.replicas
+        const { replicas, tier } = broker?.parts?.broker ?? {}
         for (const partition of [...(replicas?.onlinePartitions() ?? [])]) {
-          const advice = / --before (\d+)$/.exec(replicas!.tier?.statusOf(partition)?.failure ?? '')
+          const advice = / --before (\d+)$/.exec(tier?.statusOf(partition)?.failure ?? '')
           if (advice === null) continue
           const partitions = [{ partitionIndex: partition.index, offset: Number(advice[1]) }]
           const request = { topics: [{ name: partition.topic.name, partitions }], timeoutMs: 2000 }

@@ -130,6 +130,6 @@ export class BoundaryChecker {
 /** Returns what a node would tell `ottla cluster scrub` about a replica that stays damaged. */
 function reportOf({ broker }: SimNode, name: string) {
   const [topic, partition] = splitPartition(name)
-  const { damaged = [] } = broker?.parts?.broker?.replicas.repairs.status() ?? {}
+  const { damaged = [] } = broker?.parts?.broker?.additions.repairs.status() ?? {}
   return damaged.find(one => one.topic === topic && one.partition === partition)
 }

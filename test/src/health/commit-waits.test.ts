@@ -10,7 +10,6 @@ const [LEADER, FOLLOWER] = [1, 2]
 function begin({ storedEnd = 10, followerEnd = 10, isInIsr = true }) {
   const awaited = new Set([FOLLOWER])
   const partition = {
-    isCommitWatched: false,
     leaderEpoch: 0,
     highWatermark: 0,
     log: { logEndOffset: 10 },
@@ -52,7 +51,7 @@ test('a partition is forgotten once its records are committed', () => {
   partition.highWatermark = 10
   tick()
   partition.log.logEndOffset = 20
-  assert.deepEqual([tick(), tick(), partition.isCommitWatched], [{}, {}, false])
+  assert.deepEqual([tick(), tick()], [{}, {}])
 })
 
 for (const isInIsr of [true, false])

@@ -1,4 +1,5 @@
 /** Three nodes with fast failover. test/src/health/succession.test.ts has the default behaviour. */
+
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
@@ -12,6 +13,7 @@ import { Produce } from '#protocol/messages/produce.js'
 import { ShareFetch } from '#protocol/messages/share-fetch.js'
 import { ShareGroupHeartbeat } from '#protocol/messages/share-group-heartbeat.js'
 import { TRANSACTION_TOPIC } from '#src/controller/internal-topics.js'
+import { CommitWaits } from '#src/health/commit-waits.js'
 import { demotionIn } from '#src/metadata/demotion.js'
 import { ResourceType } from '#src/metadata/image.js'
 import { CONSOLE_CLIENT_ID } from '#src/request/audit/request-audit.js'
@@ -287,8 +289,8 @@ test('a leader that gets no metadata learns of its demotion from a peer, and clo
 
 test('a deposed leader counts no lag against its former followers', async t => {
   const { cluster, two } = await begin(t)
-  const tick = t.mock.method(two.broker.parts!.broker!.replicas.commitWaits!, 'tick')
-  const laggingIds = () => [...tick.mock.calls.at(-1)!.result!.keys()]
+  const tick = t.mock.method(CommitWaits.prototype, 'tick')
+  const laggingIds = () => tick.mock.calls.slice(-cluster.nodes.length).flatMap(({ result }) => [...result!.keys()])
   cluster.network.cut('node1', 'node2')
   two.connect().send(Produce, 9, produceRequest(batchOf(['record'])))
   await cluster.clock.advance(1500)
@@ -393,9 +395,9 @@ test('a follower that answers probes but copies nothing is demoted', async t => 
 
 test('followers that all have a backlog to copy are not blamed, and neither is their leader', async t => {
   const { cluster, two, demotedId } = await begin(t)
-  const { replicas } = two.broker.parts!.broker!
-  const served = replicas.fetchHandler.onFollowerServed!
-  replicas.fetchHandler.onFollowerServed = id => served(id, 1_000_000)
+  const { health } = two.broker.parts!.broker!.replicas.hooks
+  const served = health.onFollowerServed
+  health.onFollowerServed = id => served(id, 1_000_000)
   await cluster.clock.advance(600)
   for (const id of [0, 2]) cluster.nodes[id]!.broker.parts!.broker!.replicas.cluster!.fetchers.close()
   await cluster.clock.advance(50)
@@ -406,10 +408,10 @@ test('followers that all have a backlog to copy are not blamed, and neither is t
 
 test('a follower with a backlog is blamed while its peer keeps up with ease, and only then', async t => {
   const { cluster, two, demotedId } = await begin(t)
-  const { fetchHandler } = two.broker.parts!.broker!.replicas
-  const served = fetchHandler.onFollowerServed!
+  const { health } = two.broker.parts!.broker!.replicas.hooks
+  const served = health.onFollowerServed
   let onServed = (_id: number): void => {}
-  fetchHandler.onFollowerServed = id => onServed(id)
+  health.onFollowerServed = id => onServed(id)
   for (const id of [1, 3]) served(id, 1_000_000)
   cluster.nodes[2].broker.parts!.broker!.replicas.cluster!.fetchers.close()
   two.connect().send(Produce, 9, produceRequest(batchOf(['record'])))

@@ -153,8 +153,8 @@ for (const acks of [0, 1])
 /** Asks broker 2 for a hand-over, as the controller would, while its followers lack a record with acks=1. */
 async function beginHeld(t: TestContext) {
   const setting = await begin(t)
-  const { cluster, replicasOf, send, setCopying } = setting
-  const handOver = replicasOf(2).cluster!.handOver!
+  const { cluster, send, setCopying } = setting
+  const handOver = cluster.nodes[1].broker.parts!.broker!.additions.handOver
   setCopying(false)
   send(1)
   handOver.setAsked(true)
@@ -182,7 +182,7 @@ test('held writes are appended after a moment if the followers do not catch up',
 test('writes stay held while the controller has not answered an offer', async t => {
   const { cluster, replicasOf, send, cut } = await begin(t)
   cut(1)
-  replicasOf(2).cluster!.handOver!.setAsked(true)
+  cluster.nodes[1].broker.parts!.broker!.additions.handOver.setAsked(true)
   await cluster.clock.advance(1500)
   send(1)
   await cluster.clock.advance(500)
@@ -190,11 +190,11 @@ test('writes stay held while the controller has not answered an offer', async t 
 })
 
 test('a partition stays after a write with acks=0, even if its followers have that record', async t => {
-  const { cluster, replicasOf, send } = await begin(t)
+  const { cluster, send } = await begin(t)
   await cluster.createTopic('other', [[2, 1, 3]])
   send(0)
   await cluster.clock.advance(1000)
-  replicasOf(2).cluster!.handOver!.setAsked(true)
+  cluster.nodes[1].broker.parts!.broker!.additions.handOver.setAsked(true)
   await cluster.clock.advance(1000)
   assert.deepEqual([cluster.partition('led').leader, cluster.partition('other').leader], [2, 1])
 })

@@ -57,7 +57,7 @@ test('a follower that has missed a tombstone fetches its log again, without free
 
 test('a follower keeps its outdated log while the leader cannot verify its own', async t => {
   const c = await DamagedCluster.start(t, COMPACTED, NO_HOLD)
-  const answer = t.mock.method(c.replicas(1).repairs, 'answer', () => ({ kind: 'damaged', nextOffset: 4 }))
+  const answer = t.mock.method(c.repairer(1), 'answer', () => ({ kind: 'damaged', nextOffset: 4 }))
   await c.restart(2, () => deleteKey(c, [1, 3]))
   await c.cluster.clock.advance(5000)
   assert.deepEqual(c.values(2), ALL)

@@ -57,7 +57,7 @@ for (const [name, change] of [
     suspectOffset(node.partition.log, 1)
     await waitFor('the repair has given up', () => node.partition.isBeyondRepair)
     node.broker.parts!.broker!.replicas.retention.enforce(node.partition)
-    const [{ reason = '' } = {}] = node.broker.parts!.broker!.replicas.repairs.status().damaged
+    const [{ reason = '' } = {}] = node.broker.parts!.broker!.additions.repairs.status().damaged
     assert.match(reason, /The object store has a copy: .* local\.retention\.bytes/)
     assert.equal(node.partition.log.localStartOffset, 0)
 

@@ -114,7 +114,7 @@ test('a leader whose repair takes long is handed over, and rejoins the ISR after
   const c = await DamagedCluster.start(t)
   let release = () => {}
   const held = new Promise<void>(resolve => (release = resolve))
-  const { repairs } = c.replicas(2)
+  const repairs = c.repairer(2)
   const answer = repairs.answer.bind(repairs)
   repairs.answer = question => (question.action === 'read' ? held.then(() => answer(question)) : answer(question))
   c.flip(1, 5)
@@ -131,14 +131,14 @@ test('a damaged leader is handed over only when its followers have its records w
   const c = await DamagedCluster.start(t)
   const followers = [2, 3].map(id => ({ replicas: c.replicas(id), partition: c.partition(id) }))
   for (const { replicas, partition } of followers) {
-    replicas.repairs.answer = () => new Promise(() => {})
+    c.repairer(replicas.nodeId).answer = () => new Promise(() => {})
     replicas.cluster!.fetchers.stop(partition)
   }
   const batch = batchOf({ values: ['only here'], keys: ['k'], timestamp: c.cluster.clock.wallTime() })
   await c.cluster.ask(1, [Produce, 9], produceRequest(batch, { acks: 1 }))
   c.flip(1, 5)
   c.log(1).state.environment.suspect(c.fileOf(5))
-  await c.cluster.until(() => c.replicas(1).repairs.isOut(c.partition(1)))
+  await c.cluster.until(() => c.repairer(1).isOut(c.partition(1)))
   await c.cluster.clock.advance(3000)
   assert.equal(c.cluster.partition('t').leader, 1)
 
@@ -149,23 +149,23 @@ test('a damaged leader is handed over only when its followers have its records w
 
 test('a damaged replica is not handed over again and again once its directory has failed', async t => {
   const c = await DamagedCluster.start(t)
-  for (const id of [2, 3]) c.replicas(id).repairs.answer = () => new Promise(() => {})
+  for (const id of [2, 3]) c.repairer(id).answer = () => new Promise(() => {})
   c.flip(1, 5)
   c.log(1).state.environment.suspect(c.fileOf(5))
-  await c.cluster.until(() => c.replicas(1).repairs.damaged().length > 0)
+  await c.cluster.until(() => c.repairer(1).damaged().length > 0)
   // Take the replica offline locally, before the controller has heard of the failure.
   Object.defineProperty(c.partition(1), 'isOffline', { value: true })
   await c.cluster.clock.advance(3000)
-  assert.deepEqual([c.replicas(1).repairs.damaged().length, c.lines(1, /because of damage/)], [1, []])
+  assert.deepEqual([c.repairer(1).damaged().length, c.lines(1, /because of damage/)], [1, []])
 })
 
 test('a damaged replica stays in the ISR if producers need it, unless it blocks their commits', async t => {
   const c = await DamagedCluster.start(t, { 'min.insync.replicas': '3' })
-  for (const id of [2, 3]) c.replicas(id).repairs.answer = () => new Promise(() => {})
+  for (const id of [2, 3]) c.repairer(id).answer = () => new Promise(() => {})
   c.flip(1, 5)
   c.log(1).state.environment.suspect(c.fileOf(5))
   await c.cluster.clock.advance(3000)
-  const { repairs } = c.replicas(1)
+  const repairs = c.repairer(1)
   assert.deepEqual([c.cluster.state('t'), repairs.damaged().length], ['1: 1,2,3', 1])
   const outAt = (highWatermark: number) => repairs.isOut(Object.assign(c.partition(1), { highWatermark }))
   assert.deepEqual([outAt(5), outAt(6), outAt(12)], [true, false, false])
@@ -179,7 +179,7 @@ test('a wrong suspicion is no repair, and a deleted topic ends its repair', asyn
     await c.cluster.clock.advance(100)
   }
   assert.deepEqual(
-    [c.status(1).checkedBytes, c.status(1).damagedCount, c.replicas(1).repairs.damaged()],
+    [c.status(1).checkedBytes, c.status(1).damagedCount, c.repairer(1).damaged()],
     [4 * c.batchBytes, 0, []],
   )
   await c.cluster.clock.advance(5000)
@@ -216,7 +216,7 @@ test('a move to another directory starts again after a repair', async t => {
 test('the status lists only the last 100 repairs', async t => {
   const c = await DamagedCluster.start(t, {}, {}, [1])
   const report = { topic: 't', reason: '', ranges: [], sources: [], givenUp: [], timeMs: 0 }
-  for (let partition = 0; partition <= 100; partition++) c.replicas(1).repairs.addReport({ ...report, partition })
+  for (let partition = 0; partition <= 100; partition++) c.repairer(1).addReport({ ...report, partition })
   const { repairs, repairCount } = c.status(1)
   assert.deepEqual([repairCount, repairs.length, repairs[0]!.partition], [101, 100, 1])
 })
@@ -230,7 +230,7 @@ test('new damage is repaired at once, although other damage of the replica has t
   await c.scrub(1)
   const missing = () => c.status(1).damaged.map(one => [one.ranges, one.missing])
   assert.deepEqual(missing(), [[[range(5, 6)], [range(5, 6)]]])
-  c.replicas(1).repairs.retry()
+  c.repairer(1).retry()
   assert.deepEqual(missing(), [[[range(5, 6)], []]])
 })
 
@@ -258,10 +258,10 @@ test('a false suspicion ends although the scrubber examines its segment all the 
 
 test('a follower complains about one partition at most every 5 s', async t => {
   const c = await DamagedCluster.start(t)
-  const answer = t.mock.method(c.replicas(1).repairs, 'answer')
+  const answer = t.mock.method(c.repairer(1), 'answer')
   const counts: number[] = []
   for (const ms of [1000, 3999, 1, 100]) {
-    c.replicas(2).repairs.complain(c.partition(2))
+    c.repairer(2).complain(c.partition(2))
     await c.cluster.clock.advance(ms)
     counts.push(answer.mock.calls.filter(call => call.arguments[0].action === 'check').length)
   }
@@ -304,7 +304,7 @@ test('no segment is replaced while the log is compacted', async t => {
 
 test('the status has the damage of the metadata log, and the doubts of a scrub that could not check it', async t => {
   const c = await DamagedCluster.start(t)
-  const { repairs } = c.replicas(1)
+  const repairs = c.repairer(1)
   t.mock.getter(MetadataScrubber.prototype, 'damage', () => 'it is torn')
   t.mock.method(MetadataScrubber.prototype, 'scrub', () => Promise.reject(new Error('unreadable')))
   repairs.scrubber.request(null)

@@ -46,7 +46,7 @@ test('a requested scrub covers one topic or all, and reports its progress', asyn
   const c = await DamagedCluster.start(t)
   await c.cluster.createTopic('u', [[1, 2, 3]])
   await c.cluster.produce(1, 'u')
-  const { scrubber } = c.replicas(1).repairs
+  const { scrubber } = c.repairer(1)
   const scrub = async (...topics: (string | null)[]) => {
     for (const topic of topics) scrubber.request(topic)
     const { totalBytes } = scrubber.requested

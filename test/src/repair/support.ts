@@ -92,13 +92,17 @@ export class DamagedCluster {
     return SCRUB_STATUS_TAG.read(response) ?? response.errorCode
   }
 
+  repairer(id: number) {
+    return this.node(id).broker.parts!.broker!.additions.repairs
+  }
+
   status(id: number) {
-    return this.replicas(id).repairs.status()
+    return this.repairer(id).status()
   }
 
   /** Scrubs the topic on these nodes, and gives the repairs some time. */
   async scrub(...ids: readonly number[]): Promise<void> {
-    for (const id of ids) this.replicas(id).repairs.scrubber.request('t')
+    for (const id of ids) this.repairer(id).scrubber.request('t')
     await this.cluster.until(() => ids.every(id => !this.status(id).requested.isRunning))
     await this.cluster.clock.advance(300)
   }

@@ -1,9 +1,11 @@
 /** Records that are in the queue of a log directory count for nothing until they are written. */
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { appendFetched } from '#src/replication/follower/follower-log.js'
+import { NO_HOOKS } from '#src/replication/hooks.js'
 import type { Partition } from '#src/replication/partition/partition.js'
 import { HeldThreads } from '../../storage/queue/support.js'
 import { ReplicaCluster } from '../../support/replica-cluster.js'
@@ -131,7 +133,7 @@ test('a new follower reads its cold epochs on a thread before it fetches', async
 function fetchTwo(partition: Partition, highWatermark: number): void {
   const records = Buffer.from(batchOf(['a', 'b']))
   records.writeInt32BE(0, 12)
-  appendFetched(partition, partition.leaderEpoch, { records, highWatermark, logStartOffset: 0 }, 0)
+  appendFetched(partition, partition.leaderEpoch, { records, highWatermark, logStartOffset: 0 }, 0, NO_HOOKS.repair)
 }
 
 for (const [what, change, waits] of [

@@ -42,7 +42,7 @@ function enforceRetention({ broker, ports }: NodeParts, partition: Partition, ag
   const { log, config, highWatermark } = partition
   const startBefore = log.logStartOffset
   if (config.cleanupPolicy.delete && config.retentionMs >= 0) {
-    for (const segment of ages.segmentsOf(log, remoteSegmentsOf(broker!.replicas.tier, partition))) {
+    for (const segment of ages.segmentsOf(log, remoteSegmentsOf(broker!.tier, partition))) {
       if (wallTime - segment.wallTime < config.retentionMs || segment.endOffset > highWatermark) break
       log.advanceStart(segment.endOffset)
     }

@@ -29,8 +29,7 @@ async function begin(disk = new SimDisk(), { fenced = [] as number[], lineage = 
   const log = { logEndOffset: 7, syncInBackground: () => counts.syncs++ }
   const state = { leaderId: 1, leaderEpoch: 4, replicas: [1, 2, 3], isr: [1, 2] }
   const partition = { topic: { id: DirectoryId.LOST }, index: 0, log, wakeLater: () => counts.wakes++, ...state }
-  const fetchHandler = { withholds: (_: number) => false }
-  const replicas = { nodeId: 1, image, fetchHandler, onlinePartitions: () => (topics.size > 0 ? [partition] : []) }
+  const replicas = { nodeId: 1, image, onlinePartitions: () => (topics.size > 0 ? [partition] : []) }
   const absent = new AbsentReplicas(replicas as unknown as ReplicaManager, '', { disk, clock, logger })
   const publish = (changed: 'brokers' | 'topics', ms = 1000) => {
     const delta = { brokers: new Map(), topics: new Map(), [changed]: new Map([[1, {}]]) }
@@ -52,7 +51,7 @@ async function begin(disk = new SimDisk(), { fenced = [] as number[], lineage = 
     return `${absence.wasLeader ? 'leader' : 'follower'} in ${absence.leaderEpoch} at ${absence.endOffset}: ${names}`
   }
   await publish('brokers', 0)
-  const { withholds } = fetchHandler
+  const withholds = (id: number) => absent.withholds(id)
   return { absent, disk, clock, logger, brokers, topics, partition, counts, publish, fence, stated, withholds }
 }
 

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { NO_PARTITION_CHANGE } from '#src/metadata/state/partition-state.js'
 import { restartCause, truncationCause } from '#src/repair/set-aside/causes.js'
 import { batchOf, produceTo, replicaSetting } from '../../handlers/replica-support.js'
+import { pretendHighWatermark } from '../../replication/partition/support.js'
 
 /** Broker 1 has four records, and knows that two are committed. */
 async function withRecords() {
@@ -10,7 +11,7 @@ async function withRecords() {
   broker.createTopic('t', 1, { replicas: [1, 2], isr: [1] })
   for (const value of 'abcd') produceTo(client, batchOf([value]))
   const partition = broker.replicas.partitionOf('t', 0)
-  partition.highWatermark = 2
+  pretendHighWatermark(partition, 2)
   /** The broker sees the election and the recovery of the leader in one step, with the next change. */
   const missUncleanElection = (): void => {
     for (const change of [{ leader: 2, isr: [2], leaderRecoveryState: 1 }, { leaderRecoveryState: 0 }]) {
@@ -34,11 +35,11 @@ test('an ordinary failover raises no alarm, unless committed records go', async 
 test('a log that drops everything is kept, but raises no alarm if nothing was known to be committed', async () => {
   const { broker, partition, kindsAt } = await withRecords()
   broker.changePartition('t', 0, { leader: 2, isr: [1, 2] })
-  partition.highWatermark = 0
+  pretendHighWatermark(partition, 0)
   assert.deepEqual(kindsAt(0), ['precaution'])
   broker.changePartition('t', 0, { isr: [2] })
   assert.deepEqual(kindsAt(0), ['precaution'])
-  partition.highWatermark = 1
+  pretendHighWatermark(partition, 1)
   assert.deepEqual(kindsAt(0), ['loss'])
 })
 

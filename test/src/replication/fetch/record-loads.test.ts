@@ -7,6 +7,7 @@ import type { File } from '#storage/disk.js'
 import type { SimDisk } from '../../../support/disks/sim-disk.js'
 import type { WireClient } from '../../../support/wire-client.js'
 import { batchOf, produceTo, replicaSetting } from '../../handlers/replica-support.js'
+import { pretendHighWatermark } from '../partition/support.js'
 
 const IDS = { slow: 'AAAAAAAAAAAAAAAAAAAAQA', fast: 'AAAAAAAAAAAAAAAAAAAAQQ' }
 type Topic = keyof typeof IDS
@@ -276,7 +277,7 @@ test('records that were loaded before a truncation are not sent', async () => {
   assert.ok(broker.budget.used > 0)
   cold.isGuarded = false
   log.truncateTo(2)
-  broker.replicas.partitionOf('slow', 0).highWatermark = 2
+  pretendHighWatermark(broker.replicas.partitionOf('slow', 0), 2)
   broker.replicas.partitionOf('slow', 0).appender.appendFromCoordinator(batchOf(['new']), 0)
   await clock.settle()
   send(client, [['slow', 0, 1]])

@@ -133,7 +133,7 @@ test('a search by time prefers a remote record, and needs an object store to loo
     searches.push(query)
     return query.timestamp <= startMs + 5 ? { timestamp: startMs + 5, offset: 5, leaderEpoch: 0 } : null
   }
-  replica.host.tier = { reader: { search } as Tier['reader'] }
+  replica.host.hooks.tier = { reader: { search } } as Tier
   assert.deepEqual([await ask(replica, startMs), await ask(replica, startMs + 6)], [5, 10])
   assert.equal(await ask(replica, MAX_TIMESTAMP), 11)
   assert.deepEqual(searches, [

@@ -3,10 +3,11 @@ import { mock, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { appendFetched } from '#src/replication/follower/follower-log.js'
+import { NO_HOOKS } from '#src/replication/hooks.js'
 import { startMs } from '../../../storage/support.js'
 import { tiered } from '../../../storage/tiered-support.js'
 import { batchOf, produceRequest, produceTo, replicaSetting } from '../../handlers/replica-support.js'
-import { alone, refusalOf, settle, TestReplica } from './support.js'
+import { alone, pretendHighWatermark, refusalOf, settle, TestReplica } from './support.js'
 
 async function leading() {
   const { broker, client } = await replicaSetting()
@@ -25,10 +26,10 @@ test('a decreasing leader epoch violates an invariant', async () => {
 test('a high watermark outside of the log violates an invariant', async () => {
   const { partition } = await leading()
   assert.equal(partition.lastStableOffset, 2)
-  partition.highWatermark = 3
+  pretendHighWatermark(partition, 3)
   assert.throws(() => partition.lastStableOffset, /offsets are in order: t-0 has start 0, .* high watermark 3, end 2/)
   partition.deleteRecords(2)
-  partition.highWatermark = 1
+  pretendHighWatermark(partition, 1)
   assert.throws(() => partition.lastStableOffset, /offsets are in order: t-0 has start 2, .* high watermark 1, end 2/)
 })
 
@@ -49,7 +50,7 @@ test('wrong offsets from a leader are refused and leave the offsets of the follo
   for (const [records, code] of cases) {
     partition.restartAt(5)
     const data = { records, highWatermark: 10, logStartOffset: 5 }
-    assert.throws(() => appendFetched(partition, 1, data, 0), { code })
+    assert.throws(() => appendFetched(partition, 1, data, 0, NO_HOOKS.repair), { code })
     assert.ok(partition.log.logStartOffset >= 0)
     assert.equal(partition.lastStableOffset, partition.log.logEndOffset)
   }
@@ -127,7 +128,13 @@ test('a batch of a coordinator above max.message.bytes is replicated and recover
   const id = follower.broker.createTopic('t', 1)
   for (const offset of [0, 2]) {
     const records = Buffer.from(partition.log.read(offset, 1, 3, true)!.buffer)
-    appendFetched(follower.broker.replicas.partitionOf('t', 0), 4, { records, highWatermark: 0, logStartOffset: 0 }, 0)
+    appendFetched(
+      follower.broker.replicas.partitionOf('t', 0),
+      4,
+      { records, highWatermark: 0, logStartOffset: 0 },
+      0,
+      NO_HOOKS.repair,
+    )
   }
   const { broker } = await replicaSetting({
     disk: follower.disk.killed(),
@@ -154,7 +161,7 @@ test("a follower that ends inside the leader's first batch starts anew only if i
   const records = Buffer.from(batchOf([...'xyz']))
   records.writeBigInt64BE(2n)
   const append = (logStartOffset: number) =>
-    appendFetched(partition, 1, { records, highWatermark: 5, logStartOffset }, 0)
+    appendFetched(partition, 1, { records, highWatermark: 5, logStartOffset }, 0, NO_HOOKS.repair)
   assert.throws(() => append(2), { code: 'UNEXPECTED_APPEND_OFFSET' })
   assert.deepEqual([partition.log.logStartOffset, partition.log.logEndOffset], [0, 3])
   append(3)

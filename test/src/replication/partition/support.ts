@@ -1,12 +1,12 @@
 import { type ErrorCode, errorName } from '#protocol/errors.js'
 import type { PartitionImage } from '#src/metadata/image.js'
+import { NO_HOOKS } from '#src/replication/hooks.js'
 import { FirstSequences } from '#src/replication/partition/first-sequences.js'
 import { Partition, type PartitionHost } from '#src/replication/partition/partition.js'
 import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
 import { TopicIndex } from '#src/replication/partition/topic-index.js'
 import type { WaitingFetch } from '#src/replication/partition/waiting-requests.js'
 import { errorCodeOf, isExpectedError } from '#src/replication/replication-error.js'
-import type { Tier } from '#src/tiered/tier.js'
 import type { IoMode } from '#storage/directory-io.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { type BatchSpec, batchOf, configOf, put, rig, startMs, topicId } from '../../../storage/support.js'
@@ -28,7 +28,7 @@ class TestHost implements PartitionHost {
   })
   readonly asked = { writes: 0, wakeUps: 0, checkpoints: 0, pauseChecks: 0 }
   readonly syncFailures: string[] = []
-  tier: Pick<Tier, 'reader'> | null = null
+  readonly hooks = { ...NO_HOOKS }
   nowMs = 0
   /** True after a pause of the process that the broker has not noticed yet. */
   hasPaused = false
@@ -58,9 +58,8 @@ class TestHost implements PartitionHost {
     queueMicrotask(() => partition.waiting.wakeFetches())
   }
 
-  markHighWatermarkMoved(partition: Partition): void {
+  markHighWatermarkMoved(): void {
     this.asked.checkpoints++
-    partition.isHighWatermarkMoved = true
   }
 
   onSyncFailure(_partition: Partition, _log: PartitionLog, error: unknown): void {
@@ -167,7 +166,7 @@ export class TestReplica {
     const { directory } = rig(config, disk, startMs, ioMode)
     const log = directory.create({ topic: 'events', partition: 0, topicId, config, nowMs: startMs, isFuture: true })
     fill(log, records)
-    this.partition.future = { log, directory }
+    this.partition.beginMove({ log, directory })
     const finish = (): void => {
       directory.promoteFuture(log, startMs)
       this.partition.replaceLog(log, directory)
@@ -199,4 +198,9 @@ export function refusalOf(action: () => unknown): string {
   } catch (error) {
     return nameOf(error)
   }
+}
+
+/** Makes a partition report a high watermark that none of its methods would set. */
+export function pretendHighWatermark(partition: Partition, value: number): void {
+  Object.defineProperty(partition, 'highWatermark', { value, configurable: true })
 }

@@ -77,7 +77,7 @@ export function addTier(setting: Pick<ReplicaSetting, 'broker' | 'clock' | 'logg
     budget,
     runJob: replicas.runJob,
   })
-  replicas.tier = { reader } as Tier
+  replicas.attach({ tier: { reader } as Tier })
   const random = new SeededRandom(1)
 
   /** Copies the closed segments of a partition. */

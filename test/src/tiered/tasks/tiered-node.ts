@@ -79,7 +79,7 @@ export class TieredNode {
   }
 
   get tier(): Tier {
-    return this.broker.parts!.broker!.replicas.tier!
+    return this.broker.parts!.broker!.tier!
   }
 
   get partition(): Partition {

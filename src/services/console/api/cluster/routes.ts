@@ -51,7 +51,7 @@ function nameOfLevel(level: number | undefined): string | null {
 
 /** Asks only one broker, because tiered storage needs the same object store on all brokers. */
 async function hasObjectStore({ client, node }: ConsoleContext): Promise<boolean | null> {
-  if (node?.parts?.broker) return node.parts.broker.replicas.tier !== null
+  if (node?.parts?.broker) return node.parts.broker.tier !== null
   const survey = new Survey(client)
   for (const { nodeId } of (await client.metadata([])).brokers) {
     const broker = { resourceType: RESOURCE_TYPES.broker, resourceName: String(nodeId) }
