@@ -259,7 +259,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
   }
 
   #awaitSync(state: FollowerFetchState): void {
-    state.stage = 'syncing'
+    state.enter('syncing')
     this.#syncing.add(state)
     this.#syncWaits.reset()
   }
@@ -314,7 +314,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
     for (const state of this.#states.values()) {
       state.isDirty = false
       // The offset lookup was lost with the connection. The next fetch gets the same error and repeats the lookup.
-      if (state.stage === 'resetting') state.stage = 'fetching'
+      if (state.stage === 'resetting') state.enter('fetching')
       this.#markDirty(state)
     }
   }
@@ -404,7 +404,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
 
   #reset(state: FollowerFetchState, begin: typeof afterOutOfRange, effects: FetcherEffect[], now: Millis): void {
     const { replica } = state
-    state.stage = 'resetting'
+    state.enter('resetting')
     state.reset = begin(
       replica,
       replica.isTiered === true && replica.logEndOffset === 0 && this.#options.skipsUploaded(),
@@ -429,7 +429,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
       return
     }
     const decision = step.value
-    state.stage = decision.type === 'restore' ? 'restoring' : 'fetching'
+    state.enter(decision.type === 'restore' ? 'restoring' : 'fetching')
     switch (decision.type) {
       case 'truncate':
         this.#change(effects, { type: 'truncate', state, offset: decision.offset })
@@ -452,13 +452,13 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
 
   #retryReset(state: FollowerFetchState, code: number, effects: FetcherEffect[], now: Millis): void {
     effects.push({ type: 'log', state, message: 'the leader returned no offset; retrying', code })
-    state.stage = 'fetching'
+    state.enter('fetching')
     this.#delay(state, now)
   }
 
   #restored(state: FollowerFetchState, start: LocalBeginning | null, effects: FetcherEffect[], now: Millis): void {
     if (state.isOver || state.stage !== 'restoring') return
-    state.stage = 'fetching'
+    state.enter('fetching')
     if (start === null) this.#delay(state, now)
     else this.#change(effects, { type: 'restart', state, start })
   }
@@ -498,7 +498,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
     this.#syncing.delete(state)
     this.#writing.delete(state)
     if (state.isOver || state.stage !== 'syncing') return
-    state.stage = succeeded ? 'fetching' : 'failed'
+    state.enter(succeeded ? 'fetching' : 'failed')
     this.#markDirty(state)
     if (state.hasBegun) state.refresh()
     else if (succeeded) this.#begin(state, effects)
@@ -511,7 +511,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
   }
 
   #fail(state: FollowerFetchState): void {
-    state.stage = 'failed'
+    state.enter('failed')
     this.#markDirty(state)
   }
 

@@ -9,6 +9,7 @@ import { OnceLog } from '../../runtime/once-log.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import type { Turn } from '../../runtime/turn.js'
 import type { Hooks, RemoteTarget } from '../hooks.js'
+import { expectCurrentLeader } from '../invariants.js'
 import { hasMissedTombstones } from '../partition/deletion-notes.js'
 import type { Partition } from '../partition/partition.js'
 import type { TopicIndex } from '../partition/topic-index.js'
@@ -229,6 +230,7 @@ export class Fetcher {
     if (state.isOver) return
     const { partition } = state.replica as FollowerPartition
     const { logger, hooks } = this.#parts
+    expectCurrentLeader(partition, this.leaderId, state.leaderEpoch)
 
     try {
       const preparing = prepareChange(effect, partition)

@@ -1,3 +1,4 @@
+import { strict as assert } from 'node:assert'
 import type { Millis } from '../../runtime/ports.js'
 import type { FollowerEpochs } from '../partition/truncation-target.js'
 import type { Reset } from './reset.js'
@@ -32,11 +33,19 @@ export interface FollowerReplica extends FollowerEpochs {
  */
 export type FollowerFetchStage = 'fetching' | 'syncing' | 'resetting' | 'restoring' | 'failed'
 
+const NEXT_STAGES: Readonly<Record<FollowerFetchStage, readonly FollowerFetchStage[]>> = {
+  fetching: ['fetching', 'syncing', 'resetting', 'failed'],
+  syncing: ['fetching', 'failed'],
+  resetting: ['fetching', 'restoring', 'failed'],
+  restoring: ['fetching', 'failed'],
+  failed: ['failed'],
+}
+
 /** The fetch state of one follower replica. */
 export class FollowerFetchState {
   readonly replica: FollowerReplica
   readonly leaderEpoch: number
-  stage: FollowerFetchStage = 'fetching'
+  #stage: FollowerFetchStage = 'fetching'
   /** The sequence of offset lookups that runs in the stage `resetting`. */
   reset: Reset | null = null
   /** True once `fetchOffset`, `logStartOffset` and `lastFetchedEpoch` have been initialized from the log. */
@@ -71,6 +80,16 @@ export class FollowerFetchState {
   constructor(replica: FollowerReplica, leaderEpoch: number) {
     this.replica = replica
     this.leaderEpoch = leaderEpoch
+  }
+
+  get stage(): FollowerFetchStage {
+    return this.#stage
+  }
+
+  enter(stage: FollowerFetchStage): void {
+    if (!NEXT_STAGES[this.#stage].includes(stage))
+      assert.fail(`only written data counts: the follower ${this.replica.name} goes from ${this.#stage} to ${stage}`)
+    this.#stage = stage
   }
 
   /** Reads the current offsets and epoch of the log. */

@@ -9,6 +9,7 @@ import {
 } from '#protocol/records/validate.js'
 import type { AppendInfo, AppendOptions } from '#storage/log/log-types.js'
 import type { VerificationGuard } from '#storage/producers/verification-guards.js'
+import { expectNewOffsets } from '../invariants.js'
 import { apiError } from '../replication-error.js'
 import { ConditionalAppends, isConditional } from './conditional-append.js'
 import type { Partition, PartitionHost } from './partition.js'
@@ -198,7 +199,8 @@ export class LeaderAppender {
   }
 
   #onAppended(info: AppendInfo, recordCount = info.lastOffset - info.baseOffset + 1): void {
-    const { topic, durability } = this.#partition
+    const { topic, durability, name, highWatermark } = this.#partition
+    expectNewOffsets(name, info.baseOffset, highWatermark)
     topic.traffic.recordsIn += recordCount
     topic.traffic.bytesIn += info.byteCount
     durability.onAppended(info)

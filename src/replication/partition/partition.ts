@@ -10,7 +10,13 @@ import { DirectoryId } from '../../metadata/directory-id.js'
 import type { PartitionImage } from '../../metadata/image.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { BrokerView } from '../broker-view.js'
-import { expectFollower, expectOrderedOffsets, expectSuccession } from '../invariants.js'
+import {
+  expectElected,
+  expectFollower,
+  expectOrderedOffsets,
+  expectReplicated,
+  expectSuccession,
+} from '../invariants.js'
 import { apiError, ignoreLogError } from '../replication-error.js'
 import { Durability } from './durability.js'
 import type { FirstSequences } from './first-sequences.js'
@@ -301,8 +307,14 @@ export class Partition {
     if (leads) this.#lead(image, isNewEpoch)
     else this.#follow(isNewEpoch)
     this.#state = { ...this.#state, isr: this.leader?.isr.committed ?? image.isr }
+    this.#expectConsistent()
     if (leads) this.advanceHighWatermark()
     this.wakeLater()
+  }
+
+  #expectConsistent(): void {
+    expectOrderedOffsets(this.log, this.highWatermark, this.highWatermark)
+    if (this.leader !== null) expectElected(this, this.#host.nodeId, this.leader.isr, this.#state.partitionEpoch)
   }
 
   #trackSidelined({ replicas, isr, directories }: PartitionImage): void {
@@ -374,6 +386,7 @@ export class Partition {
     if (outcome === 'committed') {
       this.#state = { ...this.#state, isr: leader.isr.committed, partitionEpoch: leader.isr.partitionEpoch }
     }
+    this.#expectConsistent()
     if (outcome === 'committed' || outcome === 'rolled back') this.advanceHighWatermark()
     return outcome
   }
@@ -440,6 +453,7 @@ export class Partition {
     fetchOffset = this.log.logEndOffset,
     deletedBelow = logStartOffset,
   ): void {
+    expectFollower(this)
     const { log } = this
     if (logStartOffset > log.logStartOffset) {
       if (this.topic.name !== SHARE_TOPIC) log.advanceStart(Math.min(logStartOffset, log.logEndOffset), deletedBelow)
@@ -447,6 +461,7 @@ export class Partition {
     }
     this.#setHighWatermark(Math.min(Math.max(highWatermark, log.localStartOffset), log.logEndOffset))
     this.durability.isCatchingUp = this.highWatermark > fetchOffset
+    this.#expectConsistent()
     this.wakeLater()
   }
 
@@ -510,6 +525,7 @@ export class Partition {
       this.#highWatermark = highWatermark
       this.requestCheckpoint()
     }
+    this.#expectConsistent()
     this.wakeLater()
   }
 
@@ -537,6 +553,7 @@ export class Partition {
     this.#isEpochAssigned = false
     // Keep the high watermark within the new log, which can start later than the old one if it missed a truncation.
     this.#setHighWatermark(log.localStartOffset)
+    this.#expectConsistent()
     const syncName = (): void => {
       // Sync the rename. Until then, a power failure would restore the old log, which may lack the latest records.
       directory.syncNameOf(log)
@@ -586,7 +603,9 @@ export class Partition {
       this.#host.checkForPause()
       if (this.#host.mayBeDeposed(this)) return
     }
-    this.#setHighWatermark(leader.highWatermark(this.highWatermark, storedEnd, this.#host.now()))
+    const highWatermark = leader.highWatermark(this.highWatermark, storedEnd, this.#host.now())
+    if (highWatermark > this.highWatermark && !leader.isAlone) expectReplicated(this.name, leader, highWatermark)
+    this.#setHighWatermark(highWatermark)
   }
 
   /** Raises the high watermark and completes the requests that wait for it. A lower value is ignored. */
@@ -699,6 +718,7 @@ export class Partition {
 
   /** Raises the leader's log start offset to `offset`, which is at most the high watermark. Throws LogError. */
   advanceStart(offset: number): void {
+    expectOrderedOffsets(this.log, Math.max(offset, this.log.logStartOffset), this.highWatermark)
     this.log.advanceStart(offset)
     // Raise the future replica's start offset too. DeleteRecords waits for it, and the move may take hours.
     this.#alignFutureLog()

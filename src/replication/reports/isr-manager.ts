@@ -7,6 +7,7 @@ import {
 import { backOffMs, doubling } from '../../base/back-off.js'
 import { groupBy } from '../../base/lists.js'
 import type { Timer } from '../../runtime/ports.js'
+import { expectCaughtUp, expectShrunk } from '../invariants.js'
 import type { IsrProposal, IsrResponse } from '../partition/isr.js'
 import type { Partition } from '../partition/partition.js'
 import { partitionKey, type ReportOutcome, type ReportRules } from './controller-outbox.js'
@@ -98,6 +99,8 @@ export class IsrManager {
     if (leader === null || this.#isClosed || leader.isr.has(followerId)) return
     const proposal = leader.expand(followerId, partition.highWatermark, partition.leaderEpochStartOffset)
     if (proposal === null) return
+    const committedEnd = Math.max(partition.highWatermark, partition.leaderEpochStartOffset)
+    expectCaughtUp(partition.name, followerId, leader.follower(followerId)!.logEndOffset, committedEnd)
     this.#log(partition, proposal, 'expanding the ISR')
     this.#submit(partition, proposal)
   }
@@ -108,6 +111,7 @@ export class IsrManager {
     if (leader === null || partition.isOffline || this.#isClosed) return
     const proposal = leader.shrink(partition.log.logEndOffset, this.#parts.clock.now())
     if (proposal === null) return
+    expectShrunk(partition.name, partition.leaderId, leader.isr.committed, proposal.isr)
     this.#log(partition, proposal, 'shrinking the ISR')
     this.#submit(partition, proposal)
   }

@@ -43,6 +43,7 @@ const SILENCED = [
   'src/tiered/invariants.js',
   'storage/log/tiering-invariants.js',
   'src/planner/invariants.js',
+  'src/replication/invariants.js',
   'src/replication/partition/move-invariants.js',
 ]
 

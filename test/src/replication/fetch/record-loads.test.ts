@@ -267,7 +267,8 @@ test('a fetch whose reads hang notices a change of leadership and a closed conne
 
 test('records that were loaded before a truncation are not sent', async () => {
   const { client, clock, cold, broker } = await restarted()
-  const { log } = broker.replicas.partitionOf('slow', 0)
+  const partition = broker.replicas.partitionOf('slow', 0)
+  const { log } = partition
   cold.stall()
   send(client, [['slow', 0, 1]])
   await clock.advance(500)
@@ -277,8 +278,9 @@ test('records that were loaded before a truncation are not sent', async () => {
   assert.ok(broker.budget.used > 0)
   cold.isGuarded = false
   log.truncateTo(2)
-  pretendHighWatermark(broker.replicas.partitionOf('slow', 0), 2)
-  broker.replicas.partitionOf('slow', 0).appender.appendFromCoordinator(batchOf(['new']), 0)
+  pretendHighWatermark(partition, 2)
+  partition.appender.appendFromCoordinator(batchOf(['new']), 0)
+  pretendHighWatermark(partition, 3)
   await clock.settle()
   send(client, [['slow', 0, 1]])
   await clock.settle()

@@ -28,6 +28,7 @@ test('a high watermark outside of the log violates an invariant', async () => {
   assert.equal(partition.lastStableOffset, 2)
   pretendHighWatermark(partition, 3)
   assert.throws(() => partition.lastStableOffset, /offsets are in order: t-0 has start 0, .* high watermark 3, end 2/)
+  pretendHighWatermark(partition, 2)
   partition.deleteRecords(2)
   pretendHighWatermark(partition, 1)
   assert.throws(() => partition.lastStableOffset, /offsets are in order: t-0 has start 2, .* high watermark 1, end 2/)
@@ -125,7 +126,7 @@ test('a batch of a coordinator above max.message.bytes is replicated and recover
   const { partition } = await leading()
   partition.appender.appendFromCoordinator(batchOf(['x'.repeat(3_000_000)]), 0, 0, null, true)
   const follower = await replicaSetting()
-  const id = follower.broker.createTopic('t', 1)
+  const id = follower.broker.createTopic('t', 1, { replicas: [2, 1] })
   for (const offset of [0, 2]) {
     const records = Buffer.from(partition.log.read(offset, 1, 3, true)!.buffer)
     appendFetched(

@@ -19,7 +19,7 @@ function ledPartition() {
     isr: isr.committed,
     highWatermark: 0,
     leaderEpochStartOffset: 0,
-    leader: { isr, follower: () => ({ brokerEpoch: 20 }), expand: () => isr.propose([1, 2]) },
+    leader: { isr, follower: () => ({ brokerEpoch: 20, logEndOffset: 0 }), expand: () => isr.propose([1, 2]) },
     settleIsr: (proposal: IsrProposal, answer: IsrResponse) => {
       const outcome = isr.settle(proposal, answer)
       partition.isr = isr.committed
