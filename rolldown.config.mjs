@@ -41,7 +41,7 @@ const external = ['@node-rs/crc32', 'fs-native-extensions', '@bokuweb/zstd-wasm'
  * are loaded only by the nodes that use them, and so are automatic balancing and tiered storage.
  */
 const brokerModules =
-  /dist\/(protocol|storage)\/|dist\/src\/(?!(cli|kafka-client|object-store|planner|replication\/tiered|serde|services|telemetry|testing|tools)\/|index\.|main\.|broker\/\w+\/start-(balancer|tiering)\.|controller\/balancer\/|security\/(tls|sasl)\/|runtime\/(x509\/|node\/(tls|lookup-process)))/
+  /dist\/(protocol|storage)\/|dist\/src\/(?!(cli|kafka-client|object-store|planner|serde|services|telemetry|testing|tiered|tools)\/|index\.|main\.|broker\/\w+\/start-(balancer|tiering)\.|controller\/balancer\/|security\/(tls|sasl)\/|runtime\/(x509\/|node\/(tls|lookup-process)))/
 
 /** Other commands use these, too. As scripts of their own, they would make each start read more files. */
 const programModules = /node_modules\/commander\/|dist\/src\/cli\/(program|output|signals)\.js/
@@ -57,8 +57,7 @@ const dataModules =
 const isHot = matching(
   /dist\/protocol\/(reader|writer)\.js/,
   /dist\/storage\/(log|producers|queue|segment|system)\//,
-  /dist\/src\/(raft|server)\//,
-  /dist\/src\/replication\/(?!tiered)/,
+  /dist\/src\/(copies|health|raft|repair|replication|server)\//,
   /dist\/src\/runtime\/([\w-]+|node\/(network|busy-poll))\.js/,
 )
 
