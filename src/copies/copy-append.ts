@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
+import type { PartitionWrite, WriteResult } from '#protocol/ottla/write-copies.js'
 import { baseOffset } from '#protocol/records/batch.js'
 import { buildFiller } from '#protocol/records/foreign-producers.js'
 import type { ActiveProducer } from '#storage/producers/producer-state.js'
@@ -10,7 +11,6 @@ import type { ReplicaManager } from '../replication/replica-manager.js'
 import { apiError } from '../replication/replication-error.js'
 import { buildAbortMarker, checkCopiedBatches, findAppendEnd, skipBelow, stampCopiedBatches } from './copied-batches.js'
 import type { CopyWaits } from './copy-waits.js'
-import type { PartitionWrite, WriteResult } from './write-copies.js'
 
 /** The most transactions that are aborted in one step. */
 const ABORTS_MAX = 5000

@@ -4,6 +4,7 @@ import {
   type DescribeConfigsRequest,
   type DescribeConfigsResponse,
 } from '#protocol/messages/describe-configs.js'
+import { reportNoEffects } from '#protocol/ottla/no-effect-tag.js'
 import { entryOf } from '../base/lists.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import {
@@ -23,7 +24,6 @@ import { ResourceType } from '../metadata/image.js'
 import { handler } from '../request/handler.js'
 import { configDenial } from '../security/acl/config-resources.js'
 import type { BrokerLoggers } from './support/broker-loggers.js'
-import { reportNoEffects } from './support/no-effect-tag.js'
 import { RepeatedItems } from './support/repeated-items.js'
 
 export interface DescribeConfigsServices {

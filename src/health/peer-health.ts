@@ -1,7 +1,7 @@
+import type { HealthReport } from '#protocol/ottla/broker-health-tag.js'
 import { BackOff, doubling } from '../base/back-off.js'
 import { entryOf } from '../base/lists.js'
 import { LASTING_MS, Mobility } from '../metadata/demotion.js'
-import type { HealthReport } from '../metadata/registration/health-tag.js'
 import type { Millis } from '../runtime/ports.js'
 import { TICK_MS } from '../runtime/ticker.js'
 

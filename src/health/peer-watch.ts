@@ -1,11 +1,12 @@
 import type { BrokerHeartbeatResponse } from '#protocol/messages/broker-heartbeat.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
+import { HAND_OVER_TAG, type HealthReport } from '#protocol/ottla/broker-health-tag.js'
+import { PROBE_ANSWER_TAG, PROBE_TAG, type Probe, type ProbeAnswer } from '#protocol/ottla/probe-tag.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { INTERNAL_TOPICS, TRANSACTION_TOPIC } from '../controller/internal-topics.js'
 import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
 import { allowsDemotion, demotionIn, isFastFailover, Mobility, sickTimeoutOf } from '../metadata/demotion.js'
 import type { MetadataImage } from '../metadata/image.js'
-import { HAND_OVER_TAG, type HealthReport } from '../metadata/registration/health-tag.js'
 import type { ConnectedBrokers } from '../peers/broker-clients.js'
 import { isConnectionRefused } from '../peers/versioned-peer.js'
 import type { Partition } from '../replication/partition/partition.js'
@@ -16,7 +17,6 @@ import { CommitWaits } from './commit-waits.js'
 import type { DirectoryWatches } from './directory-watches.js'
 import type { DamagedReplicas, HandOver } from './hand-over.js'
 import { type HealthEffect, PeerHealth, type PeerSample, type Standing, type Traffic } from './peer-health.js'
-import { PROBE_ANSWER_TAG, PROBE_TAG, type Probe, type ProbeAnswer } from './probe-tag.js'
 
 export interface DismissalRound {
   /** Whether other brokers have certainly taken over. */

@@ -10,9 +10,9 @@
  * Without such evidence the verdict is 'unknown', and the tools trust the equal ids.
  */
 import { ErrorCode } from '#protocol/errors.js'
+import { FOUNDING_TAG } from '#protocol/ottla/founding-tag.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { OFFSETS_TOPIC } from '../controller/internal-topics.js'
-import { FOUNDING_TAG } from '../metadata/founding-tag.js'
 import { addressText } from '../runtime/host-addresses.js'
 import type { Client, ClusterMetadata } from './client.js'
 

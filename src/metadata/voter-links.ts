@@ -5,8 +5,8 @@
  */
 
 import { ApiError } from '#protocol/errors.js'
+import { privateMessageTag, privateTag, type Tagged } from '#protocol/ottla/private-tag.js'
 import { array, int32, message, string, struct } from '#protocol/schema.js'
-import { privateMessageTag, privateTag, type Tagged } from '../base/private-tag.js'
 
 /** The result of one voter's attempt to reach another. */
 export interface VoterLink {

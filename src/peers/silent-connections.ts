@@ -1,5 +1,5 @@
 import { ApiVersions } from '#protocol/messages/api-versions.js'
-import { privateTag } from '../base/private-tag.js'
+import { privateTag } from '#protocol/ottla/private-tag.js'
 import { type Address, addressText } from '../runtime/host-addresses.js'
 import { OnceLog } from '../runtime/once-log.js'
 import type { Clock, Logger, Millis, Network } from '../runtime/ports.js'

@@ -1,5 +1,6 @@
 /** Answers the questions of other brokers about this broker's replicas. */
 
+import type { AnswerFields, Question } from '#protocol/ottla/peer-tag.js'
 import { batchPositions } from '#protocol/records/batch.js'
 import { suspectOffset } from '#storage/integrity/checked-batches.js'
 import { readIntact } from '#storage/integrity/intact-read.js'
@@ -9,7 +10,6 @@ import { baseOffsetAt, lastOffsetAt } from '#storage/segment/any-batch.js'
 import { digestBatch } from '#storage/segment/digest.js'
 import type { Partition } from '../replication/partition/partition.js'
 import type { Examiner } from './examiner.js'
-import type { AnswerFields, Question } from './peer-tag.js'
 
 /** The approximate limit on the bytes that we hash for one digest request, so that we answer before its timeout. */
 const DIGESTED_BYTES_MAX = 16 * 1024 * 1024

@@ -1,4 +1,4 @@
-import type { OffsetRange } from './scrub-tag.js'
+import type { OffsetRange } from '#protocol/ottla/scrub-tag.js'
 
 /** What one attempt to repair a replica has learned from the other replicas. */
 export class Findings {

@@ -1,4 +1,4 @@
-import type { OffsetRange } from './scrub-tag.js'
+import type { OffsetRange } from '#protocol/ottla/scrub-tag.js'
 
 /** Appends a range to an ascending list, and merges it with the last one if they touch. Ignores an empty range. */
 export function addRange(ranges: OffsetRange[], { fromOffset, toOffset }: OffsetRange): void {

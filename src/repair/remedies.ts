@@ -1,3 +1,4 @@
+import type { OffsetRange, ScrubStatus } from '#protocol/ottla/scrub-tag.js'
 import { rebuildDerived } from '#storage/integrity/derived.js'
 import { rebuildEpochs } from '#storage/integrity/examine.js'
 import { readMended } from '#storage/integrity/flipped-bit.js'
@@ -14,7 +15,6 @@ import { dropExpiredStart, settleDoubt, skipLostStart } from './lost-record.js'
 import { countLostBytes, Obstacle, requireSpace } from './obstacles.js'
 import { addRange, covers, formatRanges } from './offset-ranges.js'
 import type { Task } from './repair-machine.js'
-import type { OffsetRange, ScrubStatus } from './scrub-tag.js'
 import { type Expendable, type PatchOptions, SegmentPatch } from './segment-patch.js'
 import type { SourceParts } from './sources.js'
 

@@ -14,12 +14,12 @@
  */
 
 import { strict as assert } from 'node:assert'
+import type { OffsetRange } from '#protocol/ottla/scrub-tag.js'
 import { backOffMs, doubling } from '../base/back-off.js'
 import type { Millis } from '../runtime/ports.js'
 import { Findings } from './findings.js'
 import { Obstacle } from './obstacles.js'
 import { formatRanges } from './offset-ranges.js'
-import type { OffsetRange } from './scrub-tag.js'
 
 /** The replica at the moment of an event. */
 export interface ReplicaView {

@@ -1,4 +1,5 @@
 import { AssertionError } from 'node:assert'
+import type { OffsetRange, ScrubStatus } from '#protocol/ottla/scrub-tag.js'
 import { lostBytesOf } from '#storage/integrity/lost-files.js'
 import { LogError } from '#storage/log-error.js'
 import type { Partition } from '../replication/partition/partition.js'
@@ -6,7 +7,6 @@ import type { Millis } from '../runtime/ports.js'
 import { addRange, formatRanges } from './offset-ranges.js'
 import { Remedies, type RemedyParts, type RepairReport } from './remedies.js'
 import { type RepairEffect, type RepairEvent, RepairMachine, type ReplicaView, type Task } from './repair-machine.js'
-import type { OffsetRange, ScrubStatus } from './scrub-tag.js'
 
 export interface ReplicaRepairParts extends RemedyParts {
   /** Whether the controller has committed that this replica is neither in sync nor eligible, and cannot become so. */

@@ -12,6 +12,7 @@
  */
 
 import { strict as assert } from 'node:assert'
+import type { OffsetRange, ScrubRequest } from '#protocol/ottla/scrub-tag.js'
 import { lostBytesIn } from '#storage/integrity/lost-files.js'
 import { SegmentRewrite } from '#storage/integrity/rewrite.js'
 import type { PartitionLog } from '#storage/log/log.js'
@@ -25,7 +26,6 @@ import { purgedBelow } from './answers.js'
 import type { Findings } from './findings.js'
 import { countLostBytes, hasSpareSpace } from './obstacles.js'
 import { addRange, covers } from './offset-ranges.js'
-import type { OffsetRange, ScrubRequest } from './scrub-tag.js'
 import { hasOurEpochs, isLeftToStore, isOfOurHistory, type Piece, readPiece, type SourceParts } from './sources.js'
 
 /** The offsets that may be dropped if no replica has them, and the replicas whose answers need not be waited for. */

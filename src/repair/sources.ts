@@ -2,6 +2,7 @@
 
 import { ErrorCode } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
+import { type Answer, askPeer, type Peers } from '#protocol/ottla/peer-tag.js'
 import { batchPositions } from '#protocol/records/batch.js'
 import { checkBatches, isWholeAndIntact, splitByLength } from '#storage/integrity/checked-batches.js'
 import { baseOffsetAt, lastOffsetAt, leaderEpochAt } from '#storage/segment/any-batch.js'
@@ -9,7 +10,6 @@ import type { MetadataImage } from '../metadata/image.js'
 import { findLineageId } from '../metadata/registration/integrity-feature.js'
 import type { Partition } from '../replication/partition/partition.js'
 import { type AnswerParts, matchedEpochOf, type ReadRange, readForRepair } from './answers.js'
-import { type Answer, askPeer, type Peers } from './peer-tag.js'
 
 export interface SourceParts extends AnswerParts {
   readonly peers: Peers

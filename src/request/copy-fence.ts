@@ -3,7 +3,7 @@
  * the request is refused unless the topic has that writer. So a mirror that was replaced or promoted changes nothing.
  */
 import { ApiError, ErrorCode } from '#protocol/errors.js'
-import { privateTag, type Tagged } from '../base/private-tag.js'
+import { privateTag, type Tagged } from '#protocol/ottla/private-tag.js'
 import {
   COPY_WRITER_OPTION,
   type CopyWriter,

@@ -1,5 +1,5 @@
 import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
-import type { Tagged } from '../base/private-tag.js'
+import type { Tagged } from '#protocol/ottla/private-tag.js'
 import type { PublishedWait } from '../metadata/publisher.js'
 import type { Logger } from '../runtime/ports.js'
 import type { ServedApi } from './api-table.js'

@@ -1,6 +1,6 @@
+import type { HealthReport } from '#protocol/ottla/broker-health-tag.js'
 import { type Hold, nextHoldMs } from '../../base/hold.js'
 import { DELAY_KINDS, type Delay, type Demotion, LASTING_MS } from '../../metadata/demotion.js'
-import type { HealthReport } from '../../metadata/registration/health-tag.js'
 import type { Millis } from '../../runtime/ports.js'
 import { TICK_MS } from '../../runtime/ticker.js'
 

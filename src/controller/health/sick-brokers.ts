@@ -1,3 +1,4 @@
+import type { HealthReport } from '#protocol/ottla/broker-health-tag.js'
 import type { MetadataDelta } from '../../metadata/delta.js'
 import {
   allowsDemotion,
@@ -11,7 +12,6 @@ import {
 } from '../../metadata/demotion.js'
 import { type MetadataImage, ResourceType } from '../../metadata/image.js'
 import { configRecord } from '../../metadata/image-to-records.js'
-import type { HealthReport } from '../../metadata/registration/health-tag.js'
 import type { Millis } from '../../runtime/ports.js'
 import { isActiveBroker } from '../cluster-view.js'
 import type { Command, CommandResult, ControllerContext } from '../command.js'

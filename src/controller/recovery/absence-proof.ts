@@ -15,8 +15,9 @@
  * If more epochs have followed E, there is no proof. The metadata does not name the leaders of those epochs, so X
  * itself may have been a leader.
  */
+
+import type { Absence } from '#protocol/ottla/log-ends-tag.js'
 import type { ClusterImage, PartitionImage } from '../../metadata/image.js'
-import type { Absence } from '../../metadata/registration/log-ends-tag.js'
 import { absentEpochOf } from '../../metadata/registration/recovery-features.js'
 import type { ReportedLog } from './replica-reports.js'
 

@@ -1,5 +1,5 @@
 /* Compares the logs of one partition. Two logs with the same leader epoch at an offset are identical up to it. */
-import type { LogEnd } from '../../metadata/registration/log-ends-tag.js'
+import type { LogEnd } from '#protocol/ottla/log-ends-tag.js'
 
 type Log = Pick<LogEnd, 'endOffset' | 'epochs'>
 

@@ -1,5 +1,5 @@
+import type { LogEnd } from '#protocol/ottla/log-ends-tag.js'
 import { type MetadataImage, NO_LEADER } from '../../metadata/image.js'
-import type { LogEnd } from '../../metadata/registration/log-ends-tag.js'
 import type { Millis } from '../../runtime/ports.js'
 
 /** A broker's report on its replica of a partition that has no leader. */

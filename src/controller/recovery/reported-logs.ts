@@ -1,7 +1,8 @@
 /** Processes a heartbeat's report on the broker's replicas: where their logs end, and which of them are damaged. */
+
+import type { LogEnd, LogEnds } from '#protocol/ottla/log-ends-tag.js'
 import type { BrokerRegistration } from '../../metadata/image.js'
 import type { MetadataRecord } from '../../metadata/record.js'
-import type { LogEnd, LogEnds } from '../../metadata/registration/log-ends-tag.js'
 import { named } from '../../runtime/text.js'
 import { isDirectoryGone } from '../cluster-view.js'
 import type { ControllerContext } from '../command.js'

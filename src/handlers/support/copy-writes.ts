@@ -1,11 +1,6 @@
 import { requestCodec } from '#protocol/codec.js'
 import { ApiError, ErrorCode, errorName, ProtocolError } from '#protocol/errors.js'
 import { encodeResponse } from '#protocol/frame.js'
-import { Reader } from '#protocol/reader.js'
-import { parseCopyWriter } from '../../config/copy-writer.js'
-import { type ItemError, itemError, NO_ERROR } from '../../controller/command.js'
-import { CopyAppend } from '../../copies/copy-append.js'
-import { CopyWaits } from '../../copies/copy-waits.js'
 import {
   type CopiesRequest,
   type CopiesResponse,
@@ -14,7 +9,12 @@ import {
   WRITES_MAX,
   WriteCopies,
   type WriteResult,
-} from '../../copies/write-copies.js'
+} from '#protocol/ottla/write-copies.js'
+import { Reader } from '#protocol/reader.js'
+import { parseCopyWriter } from '../../config/copy-writer.js'
+import { type ItemError, itemError, NO_ERROR } from '../../controller/command.js'
+import { CopyAppend } from '../../copies/copy-append.js'
+import { CopyWaits } from '../../copies/copy-waits.js'
 import { copySupportProblem } from '../../metadata/registration/copy-feature.js'
 import type { Partition } from '../../replication/partition/partition.js'
 import { KeptRequest } from '../../replication/produce/kept-request.js'

@@ -1,9 +1,9 @@
 /** Finds options that are accepted but do not apply, so that the commands and the console can say so. */
 
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
+import { NO_EFFECT_TAG } from '#protocol/ottla/no-effect-tag.js'
 import { ascending, entryOf } from '../../base/lists.js'
 import { CONFIG_SOURCES } from '../../config/describe.js'
-import { NO_EFFECT_TAG } from '../../handlers/support/no-effect-tag.js'
 import { abridged } from '../../runtime/text.js'
 import type { Client } from '../client.js'
 import { type ConfigEntry, type ConfigTargetType, RESOURCE_TYPES } from './configs.js'

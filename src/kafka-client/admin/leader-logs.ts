@@ -1,7 +1,7 @@
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
+import { type ReportedTier, TIER_TAG } from '#protocol/ottla/log-dir-tags.js'
 import { allFinished } from '../../base/concurrency.js'
 import { batches } from '../../base/lists.js'
-import { type ReportedTier, TIER_TAG } from '../../replication/private-tags.js'
 import { byLeader, byTopic, nameOf, type PartitionInfo } from '../partitions.js'
 import type { Survey } from './survey.js'
 

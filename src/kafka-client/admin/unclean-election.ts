@@ -6,11 +6,11 @@
 
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeTopicPartitions } from '#protocol/messages/describe-topic-partitions.js'
+import { LAST_EPOCH_TAG } from '#protocol/ottla/log-dir-tags.js'
 import type { ResponseOutputOf } from '#protocol/schema.js'
 import { allFinished } from '../../base/concurrency.js'
 import { ascending, batches, groupBy, unique } from '../../base/lists.js'
 import { poll } from '../../base/retry.js'
-import { LAST_EPOCH_TAG } from '../../replication/private-tags.js'
 import type { Client } from '../client.js'
 import { type ApiOutcome, checked, hasCode } from '../failure.js'
 import { LATEST, type ListedOffset, listFromReplica } from '../leader-requests.js'

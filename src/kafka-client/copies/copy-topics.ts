@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
+import { type CopiesResponse, WriteCopies } from '#protocol/ottla/write-copies.js'
 import { batches, unique } from '../../base/lists.js'
 import { OPERATIONS } from '../../config/alter.js'
 import {
@@ -12,7 +13,6 @@ import {
   isSameWriter,
   parseCopyWriter,
 } from '../../config/copy-writer.js'
-import { type CopiesResponse, WriteCopies } from '../../copies/write-copies.js'
 import { ResourceType } from '../../metadata/image.js'
 import { COPY_FENCE_TAG } from '../../request/copy-fence.js'
 import { describeConfigs, RESOURCES_PER_REQUEST } from '../admin/configs.js'

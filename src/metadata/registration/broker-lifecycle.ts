@@ -1,11 +1,11 @@
 import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
 import type { BrokerHeartbeatRequest, BrokerHeartbeatResponse } from '#protocol/messages/broker-heartbeat.js'
 import type { BrokerRegistrationRequest, BrokerRegistrationResponse } from '#protocol/messages/broker-registration.js'
+import { HEALTH_REPORT_TAG, type HealthReport } from '#protocol/ottla/broker-health-tag.js'
+import { encodeLogEnds, type LogEnds } from '#protocol/ottla/log-ends-tag.js'
+import { joinTags } from '#protocol/ottla/private-tag.js'
 import { BackOff, backOffMs, doubling } from '../../base/back-off.js'
-import { joinTags } from '../../base/private-tag.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
-import { HEALTH_REPORT_TAG, type HealthReport } from './health-tag.js'
-import { encodeLogEnds, type LogEnds } from './log-ends-tag.js'
 
 /** Requests to the active controller, in this process or over the network. */
 export interface BrokerToController {

@@ -8,6 +8,7 @@
  * Each entry ends with a CRC-32C. A missing or damaged file is not an error: the history is just less complete.
  */
 import { encodeMessage, messageCodec } from '#protocol/codec.js'
+import { Spans } from '#protocol/ottla/history-tag.js'
 import { Reader } from '#protocol/reader.js'
 import { readInt64, writeInt64 } from '#protocol/records/batch.js'
 import { crc32c } from '#protocol/records/checksum/crc32c.js'
@@ -16,7 +17,6 @@ import { type Disk, type File, readIfPresent } from '#storage/disk.js'
 import type { EpochEnd } from '#storage/log/log-types.js'
 import type { SnapshotContent } from '../../metadata/snapshot-file.js'
 import type { LogHistory } from './history.js'
-import { Spans } from './history-tag.js'
 
 export const HISTORY_NAME = 'quorum-history'
 export const COMMITTED_NAME = 'quorum-committed'

@@ -11,8 +11,9 @@
  */
 
 import { ErrorCode } from '#protocol/errors.js'
+import { foreignNodesFields, HISTORY_TAG } from '#protocol/ottla/history-tag.js'
+import type { Tagged } from '#protocol/ottla/private-tag.js'
 import type { EpochEnd } from '#storage/log/log-types.js'
-import type { Tagged } from '../../base/private-tag.js'
 import { replicaKey, sameAddress, type VoterSet } from '../../metadata/voters.js'
 import type { Address } from '../../runtime/host-addresses.js'
 import { OnceLog } from '../../runtime/once-log.js'
@@ -34,7 +35,6 @@ import {
   recoveriesIn,
   spanOfBatch,
 } from './history.js'
-import { foreignNodesFields, HISTORY_TAG } from './history-tag.js'
 import {
   foreignNodeText,
   foreignVotersError,

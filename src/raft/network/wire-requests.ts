@@ -10,7 +10,7 @@ import type { FetchSnapshotRequest, FetchSnapshotResponse } from '#protocol/mess
 import type { RemoveRaftVoterRequest, RemoveRaftVoterResponse } from '#protocol/messages/remove-raft-voter.js'
 import type { UpdateRaftVoterRequest, UpdateRaftVoterResponse } from '#protocol/messages/update-raft-voter.js'
 import type { VoteRequest, VoteResponse } from '#protocol/messages/vote.js'
-import type { Tagged } from '../../base/private-tag.js'
+import type { Tagged } from '#protocol/ottla/private-tag.js'
 import { METADATA_TOPIC, METADATA_TOPIC_ID } from '../../metadata/metadata-log.js'
 import { addressOn, replicaKey } from '../../metadata/voters.js'
 import type { HistoryGuard } from '../history/history-guard.js'

@@ -1,9 +1,9 @@
 /** The file `absent-replicas` in the metadata log directory: a CRC-32C of 4 bytes, and then the message below. */
 import { encodeMessage, messageCodec } from '#protocol/codec.js'
+import { ABSENCE_FIELDS } from '#protocol/ottla/log-ends-tag.js'
 import { Reader } from '#protocol/reader.js'
 import { crc32c } from '#protocol/records/checksum/crc32c.js'
 import { array, type DecodedFields, int32, message, string, struct, uuid } from '#protocol/schema.js'
-import { ABSENCE_FIELDS } from '../../metadata/registration/log-ends-tag.js'
 
 export const ABSENCE_FILE = 'absent-replicas'
 const CHECKSUM_BYTES = 4

@@ -1,6 +1,6 @@
+import type { LogEnds } from '#protocol/ottla/log-ends-tag.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { MetadataImage } from '../../metadata/image.js'
-import type { LogEnds } from '../../metadata/registration/log-ends-tag.js'
 import { isMisplaced } from '../../replication/directories/log-choice.js'
 import type { Logger } from '../../runtime/ports.js'
 import { named } from '../../runtime/text.js'

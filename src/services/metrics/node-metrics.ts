@@ -1,6 +1,6 @@
+import type { ScrubStatus } from '#protocol/ottla/scrub-tag.js'
 import type { NodeParts } from '../../broker/node-parts.js'
 import type { LifecycleState } from '../../metadata/registration/broker-lifecycle.js'
-import type { ScrubStatus } from '../../repair/scrub-tag.js'
 import type { ReportSeries } from './catalog.js'
 import { reportDisks } from './disk-metrics.js'
 

@@ -1,12 +1,12 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeConfigs, type DescribeConfigsRequest } from '#protocol/messages/describe-configs.js'
+import { NO_EFFECT_TAG } from '#protocol/ottla/no-effect-tag.js'
 import { batches } from '../../base/lists.js'
 import { type ConfigLayers, MIN_ISR_OF_TOPICS } from '../../broker/overridden-settings.js'
 import type { NamedValue } from '../../config/alter.js'
 import { CONFIG_SOURCES } from '../../config/describe.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { LISTENER_PREFIX } from '../../config/listener-options.js'
-import { NO_EFFECT_TAG } from '../../handlers/support/no-effect-tag.js'
 import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
 import type { BrokerLink } from './connect.js'
 

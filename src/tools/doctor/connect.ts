@@ -1,8 +1,8 @@
 /** Connects as a client does, step by step, and explains the step that fails. */
 
 import { Metadata } from '#protocol/messages/metadata.js'
+import { FOUNDING_TAG } from '#protocol/ottla/founding-tag.js'
 import type { ClusterMetadata } from '../../kafka-client/client.js'
-import { FOUNDING_TAG } from '../../metadata/founding-tag.js'
 import { SaslConnection } from '../../peers/sasl-connection.js'
 import { UnsupportedVersionError, VersionedPeer } from '../../peers/versioned-peer.js'
 import { type Address, addressText } from '../../runtime/host-addresses.js'

@@ -1,10 +1,10 @@
 /** The doctor's findings about damaged replicas, repairs and clock skew. Commands such as `scrub` reuse the texts. */
 
+import type { OffsetRange, ScrubStatus } from '#protocol/ottla/scrub-tag.js'
 import { groupBy, sortedBy, sum, unique } from '../../base/lists.js'
 import { shellWord } from '../../kafka-client/failure.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
 import { addRange } from '../../repair/offset-ranges.js'
-import type { OffsetRange, ScrubStatus } from '../../repair/scrub-tag.js'
 import { abridged, counted, nodesText } from '../../runtime/text.js'
 import { ageText, CheckSkipped, type Examined, type Finding, firstFew, newError, newWarning } from './finding.js'
 

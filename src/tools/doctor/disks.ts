@@ -1,13 +1,13 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeLogDirsResponse } from '#protocol/messages/describe-log-dirs.js'
-import { shellWord } from '../../kafka-client/failure.js'
 import {
   HEALTH_TAG,
   type ReportedHealth,
   SET_ASIDE_TAG,
   UNCLEANABLE_TAG,
   type UncleanableSummary,
-} from '../../replication/private-tags.js'
+} from '#protocol/ottla/log-dir-tags.js'
+import { shellWord } from '../../kafka-client/failure.js'
 import { counted } from '../../runtime/text.js'
 import { CheckSkipped, type Finding, newError, newWarning } from './finding.js'
 

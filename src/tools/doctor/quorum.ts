@@ -2,12 +2,12 @@
 
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { DescribeQuorum, type DescribeQuorumResponse } from '#protocol/messages/describe-quorum.js'
+import { foreignNodesFields, readForeignNodes } from '#protocol/ottla/history-tag.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { LINKS_REQUEST, QUORUM_REQUEST, votersOf, watchQuorum } from '../../kafka-client/admin/quorum.js'
 import { isTemporary } from '../../kafka-client/failure.js'
 import { brokenLinks, describeLink, type LinkReport, readLinkReport } from '../../metadata/voter-links.js'
 import { PeerError } from '../../peers/peer.js'
-import { foreignNodesFields, readForeignNodes } from '../../raft/history/history-tag.js'
 import type { Millis } from '../../runtime/ports.js'
 import { abridged } from '../../runtime/text.js'
 import type { ExaminedClient } from './client.js'

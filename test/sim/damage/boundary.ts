@@ -1,5 +1,5 @@
+import type { OffsetRange } from '#protocol/ottla/scrub-tag.js'
 import { addRange, formatRanges } from '#src/repair/offset-ranges.js'
-import type { OffsetRange } from '#src/repair/scrub-tag.js'
 import { Partition } from '#src/replication/partition/partition.js'
 import { cleanedSuffix, logSuffix } from '#storage/file-names.js'
 import type { DiskChange } from '../../support/disks/sim-disk.js'

@@ -1,7 +1,7 @@
 import { errorName } from '#protocol/errors.js'
+import { type PartitionWrite, WriteCopies } from '#protocol/ottla/write-copies.js'
 import { batchPositions, lastOffset } from '#protocol/records/batch.js'
 import { type CopyWriter, formatCopyWriter } from '#src/config/copy-writer.js'
-import { type PartitionWrite, WriteCopies } from '#src/copies/write-copies.js'
 import { writeTxnMarkers } from '#src/handlers/write-txn-markers.js'
 import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
 import type { AnyHandler } from '#src/request/api-table.js'

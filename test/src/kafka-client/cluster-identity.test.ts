@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import { FOUNDING_TAG } from '#protocol/ottla/founding-tag.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import type { Client } from '#src/kafka-client/client.js'
 import { compareClusters, findOtherCluster, reachOneCluster, readIdentity } from '#src/kafka-client/cluster-identity.js'
-import { FOUNDING_TAG } from '#src/metadata/founding-tag.js'
 
 const OFFSETS = '__consumer_offsets'
 

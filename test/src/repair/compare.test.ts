@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { ANSWER_TAG, type AnswerFields } from '#protocol/ottla/peer-tag.js'
 import { compareRange } from '#src/repair/compare.js'
-import { ANSWER_TAG, type AnswerFields } from '#src/repair/peer-tag.js'
 import type { SourceParts } from '#src/repair/sources.js'
 import type { Partition } from '#src/replication/partition/partition.js'
 

@@ -1,5 +1,5 @@
+import { ANSWER_TAG, type AnswerFields, QUESTION_TAG, type Question } from '#protocol/ottla/peer-tag.js'
 import { Examiner } from '#src/repair/examiner.js'
-import { ANSWER_TAG, type AnswerFields, QUESTION_TAG, type Question } from '#src/repair/peer-tag.js'
 import type { ReplicaRepairParts } from '#src/repair/replica-repair.js'
 import type { Partition } from '#src/replication/partition/partition.js'
 import { type Rig, startMs } from '../../storage/support.js'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { OffsetRange } from '#protocol/ottla/scrub-tag.js'
 import { addRange, covers, formatRanges } from '#src/repair/offset-ranges.js'
-import type { OffsetRange } from '#src/repair/scrub-tag.js'
 
 const range = (fromOffset: number, toOffset: number) => ({ fromOffset, toOffset })
 

@@ -1,11 +1,11 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
-import type { Tagged } from '../../../base/private-tag.js'
+import type { Tagged } from '#protocol/ottla/private-tag.js'
+import { SCRUB_REQUEST_TAG, SCRUB_STATUS_TAG, type ScrubRequest, type ScrubStatus } from '#protocol/ottla/scrub-tag.js'
 import { poll } from '../../../base/retry.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure, hasCode } from '../../../kafka-client/failure.js'
 import type { TopicPartition } from '../../../kafka-client/partitions.js'
-import { SCRUB_REQUEST_TAG, SCRUB_STATUS_TAG, type ScrubRequest, type ScrubStatus } from '../../../repair/scrub-tag.js'
 import type { Damage, Repair } from '../../../tools/doctor/damage.js'
 
 const POLL_MS = 200

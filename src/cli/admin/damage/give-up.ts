@@ -1,10 +1,10 @@
 /** `ottla cluster give-up-damaged`: lists the records that are damaged on every replica, and then drops them. */
 
+import type { ScrubRequest } from '#protocol/ottla/scrub-tag.js'
 import { ascending, unique } from '../../../base/lists.js'
 import { Failure, shellWord } from '../../../kafka-client/failure.js'
 import { getPartitions, nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { covers } from '../../../repair/offset-ranges.js'
-import type { ScrubRequest } from '../../../repair/scrub-tag.js'
 import { nodesText } from '../../../runtime/text.js'
 import { mergeRanges, obstacleText, offsetsText, sentence } from '../../../tools/doctor/damage.js'
 import type { AdminSession } from '../session.js'

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
+import { TRAFFIC_TAG, type TrafficCounters } from '#protocol/ottla/traffic-tag.js'
 import { allFinished } from '../../../base/concurrency.js'
-import { TRAFFIC_TAG, type TrafficCounters } from '../../../handlers/support/traffic-tag.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { Failure, hasCode, Status } from '../../../kafka-client/failure.js'
 import { withTimeout } from '../../../runtime/node/real-time.js'

@@ -14,12 +14,12 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { HAND_OVER_TAG, HEALTH_REPORT_TAG, type HealthReport } from '#protocol/ottla/broker-health-tag.js'
 import { alterPartition } from '#src/controller/partitions/alter-partition.js'
 import { balanceLeaders } from '#src/controller/partitions/elect-leaders.js'
 import { DEMOTION_FEATURE, parseDemotion, storedDemotionText } from '#src/metadata/demotion.js'
 import { ResourceType } from '#src/metadata/image.js'
 import { configRecord } from '#src/metadata/image-to-records.js'
-import { HAND_OVER_TAG, HEALTH_REPORT_TAG, type HealthReport } from '#src/metadata/registration/health-tag.js'
 import { registeredFeatures } from '#src/metadata/supported-features.js'
 import { placedTopic } from '../../../support/fixtures/new-topics.js'
 import { sourceFolder, testTranscripts } from '../../../support/transcript.js'

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { decodeLogEnds, encodeLogEnds } from '#protocol/ottla/log-ends-tag.js'
 import type { MetadataDelta } from '#src/metadata/delta.js'
 import { DirectoryId } from '#src/metadata/directory-id.js'
 import { NO_LEADER } from '#src/metadata/image.js'
-import { decodeLogEnds, encodeLogEnds } from '#src/metadata/registration/log-ends-tag.js'
 import { LogEndReporter, type LogEndReporterParts } from '#src/repair/log-ends/log-end-reporter.js'
 
 /** A reporter whose partitions have just lost their leaders. They share one log, whose last epoch has no records. */

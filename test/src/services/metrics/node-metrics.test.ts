@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { ScrubStatus } from '#src/repair/scrub-tag.js'
+import type { ScrubStatus } from '#protocol/ottla/scrub-tag.js'
 import { reportIntegrity } from '#src/services/metrics/node-metrics.js'
 import { damage, range, scrubStatus } from '../../../support/fixtures/scrub-status.js'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { ScrubStatus } from '#src/repair/scrub-tag.js'
+import type { ScrubStatus } from '#protocol/ottla/scrub-tag.js'
 import { examineIntegrity, mergeRanges, offsetsText } from '#src/tools/doctor/damage.js'
 import { CheckSkipped } from '#src/tools/doctor/finding.js'
 import { damage, range, repair, scrubStatus } from '../../../support/fixtures/scrub-status.js'

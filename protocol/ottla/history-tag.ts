@@ -3,8 +3,8 @@
  * only if its request has it. In DescribeQuorum, the field lists the nodes with a conflicting history.
  */
 
-import { array, bool, int32, int64, message, struct } from '#protocol/schema.js'
-import { privateMessageTag, type Tagged } from '../../base/private-tag.js'
+import { array, bool, int32, int64, message, struct } from '../schema.js'
+import { privateMessageTag, type Tagged } from './private-tag.js'
 
 const TAG = 30_010
 

@@ -1,6 +1,6 @@
 /** A private tagged field of BrokerHeartbeat, in which a broker tells the controller for whom it is waiting. */
-import { array, bool, type DecodedFields, int32, message, string, struct } from '#protocol/schema.js'
-import { privateMessageTag, privateTag } from '../../base/private-tag.js'
+import { array, bool, type DecodedFields, int32, message, string, struct } from '../schema.js'
+import { privateMessageTag, privateTag } from './private-tag.js'
 
 const HealthMessage = message({
   name: 'BrokerHealth',

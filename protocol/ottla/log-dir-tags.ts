@@ -2,11 +2,12 @@
  * Private tagged fields, which give Ottla's CLI replica details that Kafka's responses lack. A broker adds such a field
  * only on request, so other clients never see one.
  */
+
+import { DIRECTORY_STATES, type DirectoryState } from '#src/health/directory-health.js'
+import type { TierStatus } from '#src/tiered/tier.js'
 import type { UncleanableLog } from '#storage/directory/cleaner.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
-import { privateTag, type Tagged } from '../base/private-tag.js'
-import { DIRECTORY_STATES, type DirectoryState } from '../health/directory-health.js'
-import type { TierStatus } from '../tiered/tier.js'
+import { privateTag, type Tagged } from './private-tag.js'
 
 /** ListOffsets: the leader epoch of a replica's last record. `elect-leaders --unclean` uses it to rank replicas. */
 export const LAST_EPOCH_TAG = privateTag<number>(30_000, {

@@ -1,6 +1,7 @@
 /** A private tagged field of DescribeLogDirs, with which brokers ask each other for times, digests and records. */
 
-import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
+import type { BrokerClients } from '#src/peers/broker-clients.js'
+import { DescribeLogDirs } from '../messages/describe-log-dirs.js'
 import {
   bool,
   bytes,
@@ -13,9 +14,8 @@ import {
   uint32,
   uuid,
   ZERO_UUID,
-} from '#protocol/schema.js'
-import { privateMessageTag } from '../base/private-tag.js'
-import type { BrokerClients } from '../peers/broker-clients.js'
+} from '../schema.js'
+import { privateMessageTag } from './private-tag.js'
 
 const QuestionMessage = message({
   name: 'RepairQuestion',

@@ -1,7 +1,7 @@
-import { encodeMessage, messageCodec } from '#protocol/codec.js'
-import { ApiError, ErrorCode, ProtocolError } from '#protocol/errors.js'
-import { Reader } from '#protocol/reader.js'
-import type { DecodedFields, Encodable, Fields, Message, UnknownTaggedField } from '#protocol/schema.js'
+import { encodeMessage, messageCodec } from '../codec.js'
+import { ApiError, ErrorCode, ProtocolError } from '../errors.js'
+import { Reader } from '../reader.js'
+import type { DecodedFields, Encodable, Fields, Message, UnknownTaggedField } from '../schema.js'
 
 /** A message, or a struct within one, that can carry tagged fields which its schema does not declare. */
 export interface Tagged {

@@ -1,4 +1,4 @@
-import { privateTag } from '../base/private-tag.js'
+import { privateTag } from './private-tag.js'
 
 /**
  * The timestamp of the first record of the metadata log, in a Metadata response. It tells apart two clusters that were

@@ -1,6 +1,6 @@
 /** A private tagged field of DescribeLogDirs, with which a broker tests its link to another. */
-import { bool, bytes, type DecodedFields, int32, int64, message } from '#protocol/schema.js'
-import { privateMessageTag } from '../base/private-tag.js'
+import { bool, bytes, type DecodedFields, int32, int64, message } from '../schema.js'
+import { privateMessageTag } from './private-tag.js'
 
 const ProbeMessage = message({
   name: 'HealthProbe',

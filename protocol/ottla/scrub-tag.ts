@@ -4,8 +4,8 @@
  * do not send it in the response.
  */
 
-import { array, bool, type DecodedFields, int32, int64, message, string, struct } from '#protocol/schema.js'
-import { privateMessageTag } from '../base/private-tag.js'
+import { array, bool, type DecodedFields, int32, int64, message, string, struct } from '../schema.js'
+import { privateMessageTag } from './private-tag.js'
 
 /** The offsets from `fromOffset` (inclusive) to `toOffset` (exclusive). */
 const range = struct({ fromOffset: int64, toOffset: int64 })

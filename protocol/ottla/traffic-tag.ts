@@ -2,11 +2,12 @@
  * A private tagged field of DescribeCluster, with which a console reads the traffic counters of a broker. The broker
  * updates those counters anyway, so it does no work and keeps no state for consoles between their requests.
  */
-import { array, bool, type DecodedFields, float64, message, struct, uuid } from '#protocol/schema.js'
-import { sum } from '../../base/lists.js'
-import { privateMessageTag } from '../../base/private-tag.js'
-import { addTraffic, type TopicIndex, type TopicTraffic } from '../../replication/partition/topic-index.js'
-import type { Permissions } from '../../security/acl/authorizer.js'
+
+import { sum } from '#src/base/lists.js'
+import { addTraffic, type TopicIndex, type TopicTraffic } from '#src/replication/partition/topic-index.js'
+import type { Permissions } from '#src/security/acl/authorizer.js'
+import { array, bool, type DecodedFields, float64, message, struct, uuid } from '../schema.js'
+import { privateMessageTag } from './private-tag.js'
 
 /** The most topics in one response, at 57 bytes each. */
 const TOPICS_MAX = 10_000

@@ -4,8 +4,8 @@
  * the broker epoch.
  */
 
-import { array, bool, type DecodedFields, int32, int64, message, struct, uuid } from '#protocol/schema.js'
-import { privateMessageTag, type Tagged } from '../../base/private-tag.js'
+import { array, bool, type DecodedFields, int32, int64, message, struct, uuid } from '../schema.js'
+import { privateMessageTag, type Tagged } from './private-tag.js'
 
 /**
  * A replica's statement that the replicas on some absent brokers are not ahead of it. It says: "in `leaderEpoch`, my

@@ -2,12 +2,13 @@
  * A private tagged field of DescribeConfigs, with which a client asks which configs have no effect on this node. The
  * answer covers the config keys that the request's first resource names. Apache Kafka ignores the field.
  */
-import type { DescribeConfigsRequest } from '#protocol/messages/describe-configs.js'
-import { array, bool, message, string, struct } from '#protocol/schema.js'
-import { privateMessageTag, type Tagged } from '../../base/private-tag.js'
-import { scopeOfResourceType } from '../../config/alter.js'
-import type { NodeConfig } from '../../config/broker-config.js'
-import { findNoEffect } from '../../config/warnings.js'
+
+import { scopeOfResourceType } from '#src/config/alter.js'
+import type { NodeConfig } from '#src/config/broker-config.js'
+import { findNoEffect } from '#src/config/warnings.js'
+import type { DescribeConfigsRequest } from '../messages/describe-configs.js'
+import { array, bool, message, string, struct } from '../schema.js'
+import { privateMessageTag, type Tagged } from './private-tag.js'
 
 /** The maximum number of keys that are examined in one request. It is well above the number of existing configs. */
 const KEYS_MAX = 2000

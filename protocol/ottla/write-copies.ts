@@ -12,7 +12,7 @@ import {
   string,
   struct,
   uuid,
-} from '#protocol/schema.js'
+} from '../schema.js'
 
 const TAG = 30_000
 /** How the body begins: no markers, one tagged field, and TAG as a varint. */
