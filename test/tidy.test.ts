@@ -344,6 +344,22 @@ test('clients build Fetch, ListOffsets and Produce requests in one place', () =>
   expectNone(problems, 'Use src/kafka-client/leader-requests.ts.')
 })
 
+/** Finds private tags that are defined with a helper, in a schema, by number for their own codec, or in place. */
+function findPrivateTags({ path, text }: Source): string[] {
+  const declaration =
+    /\bprivate\w*Tag[<(]|\.tagged\(([A-Z]|[\d_]{3})|(TAG|\b[tT]ag)(:| =+) [\d_]{5}|unknownTaggedFields(: | \S*= )\[/g
+  return [...codeOf(text).matchAll(declaration)].map(([found]) => `${path}: ${found}`)
+}
+
+test('only protocol/ottla declares private tagged fields', () => {
+  const calls = ['privateTag<A>(a)', 'privateMessageTag(a)', 'bool.tagged(A)', 'bool.tagged(30_000)']
+  for (const text of [...calls, 'A_TAG = 30_000', 'tag === 30000', '{ unknownTaggedFields: [a] }']) {
+    assert.equal(findPrivateTags(sourceOf('src/a.ts', text)).length, 1, text)
+  }
+  const others = layers.filter(({ path }) => !/^protocol\/(ottla\/|codec\.ts)/.test(path))
+  expectNone(others.flatMap(findPrivateTags), 'Declare it in protocol/ottla/, with a row in the README there.')
+})
+
 test('the page of the console has no code of the server', () => {
   const problems = page.filter(({ text }) => /^import (?!type )[^']*'(#|node:)/m.test(text)).map(({ path }) => path)
   expectNone(problems, 'Import only types.')

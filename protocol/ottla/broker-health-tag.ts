@@ -23,7 +23,7 @@ const HealthMessage = message({
 
 export type HealthReport = DecodedFields<typeof HealthMessage.fields>
 
-export const HEALTH_REPORT_TAG = privateMessageTag(30_001, HealthMessage)
+export const BROKER_HEALTH_TAG = privateMessageTag(30_001, HealthMessage)
 
 /**
  * The answer to a report: whether the broker should hand over its leaderships, because its fault has lasted.

@@ -4,9 +4,7 @@
  */
 
 import { array, bool, int32, int64, message, struct } from '../schema.js'
-import { privateMessageTag, type Tagged } from './private-tag.js'
-
-const TAG = 30_010
+import { privateMessageTag } from './private-tag.js'
 
 export const Spans = array(
   struct({
@@ -36,14 +34,6 @@ const ForeignNodesField = message({
 /** History fields above this size are ignored, to bound comparison work. A real history is under 3 KiB. */
 const FIELD_BYTES_MAX = 16 * 1024
 
-export const HISTORY_TAG = privateMessageTag(TAG, HistoryField, FIELD_BYTES_MAX)
-const FOREIGN_NODES_TAG = privateMessageTag(TAG, ForeignNodesField, FIELD_BYTES_MAX)
-
-/** Encodes the ids of nodes whose log history conflicts with ours. In a request, an empty list asks for the ids. */
-export function foreignNodesFields(nodeIds: readonly number[]): Tagged {
-  return FOREIGN_NODES_TAG.write({ nodeIds })
-}
-
-export function readForeignNodes(tagged: Tagged): number[] {
-  return FOREIGN_NODES_TAG.read(tagged)?.nodeIds ?? []
-}
+export const HISTORY_TAG = privateMessageTag(30_010, HistoryField, FIELD_BYTES_MAX)
+/** In a request, an empty list asks for the ids. */
+export const FOREIGN_NODES_TAG = privateMessageTag(30_010, ForeignNodesField, FIELD_BYTES_MAX)

@@ -5,7 +5,7 @@
  */
 
 import { array, bool, type DecodedFields, int32, int64, message, struct, uuid } from '../schema.js'
-import { privateMessageTag, type Tagged } from './private-tag.js'
+import { privateMessageTag } from './private-tag.js'
 
 /**
  * A replica's statement that the replicas on some absent brokers are not ahead of it. It says: "in `leaderEpoch`, my
@@ -53,15 +53,4 @@ const LogEndsMessage = message({
 export type LogEnds = DecodedFields<typeof LogEndsMessage.fields>
 export type LogEnd = LogEnds['ends'][number]
 
-const LOG_ENDS_TAG = privateMessageTag(30_000, LogEndsMessage)
-
-/** Encodes the log ends as tagged fields of a heartbeat. */
-export function encodeLogEnds(logEnds: LogEnds): Tagged {
-  if (logEnds.ends.length === 0 && logEnds.damaged.length === 0) return {}
-  return LOG_ENDS_TAG.write(logEnds)
-}
-
-/** Reads the log ends from a heartbeat. Throws INVALID_REQUEST if the field is malformed. */
-export function decodeLogEnds(request: Tagged): LogEnds {
-  return LOG_ENDS_TAG.read(request) ?? { ends: [], damaged: [] }
-}
+export const LOG_ENDS_TAG = privateMessageTag(30_000, LogEndsMessage)

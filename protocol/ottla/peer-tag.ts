@@ -1,7 +1,5 @@
 /** A private tagged field of DescribeLogDirs, with which brokers ask each other for times, digests and records. */
 
-import type { BrokerClients } from '#src/peers/broker-clients.js'
-import { DescribeLogDirs } from '../messages/describe-log-dirs.js'
 import {
   bool,
   bytes,
@@ -85,30 +83,9 @@ const AnswerMessage = message({
 })
 
 export type Question = DecodedFields<typeof QuestionMessage.fields>
+export type QuestionFields = Encodable<typeof QuestionMessage.fields>
 export type Answer = DecodedFields<typeof AnswerMessage.fields>
 export type AnswerFields = Encodable<typeof AnswerMessage.fields>
 
 export const QUESTION_TAG = privateMessageTag(30_021, QuestionMessage)
 export const ANSWER_TAG = privateMessageTag(30_021, AnswerMessage)
-
-export type Peers = Pick<BrokerClients, 'call'>
-
-/**
- * Sends a question to another broker. Resolves with null if that broker cannot answer now, or does not know the tagged
- * field. Never rejects: if the request fails, it calls `onSilence`.
- */
-export async function askPeer(
-  peers: Peers,
-  nodeId: number,
-  question: Encodable<typeof QuestionMessage.fields>,
-  onSilence?: () => void,
-): Promise<Answer | null> {
-  try {
-    const response = await peers.call(nodeId, DescribeLogDirs, 2, { topics: [], ...QUESTION_TAG.write(question) })
-    const answer = ANSWER_TAG.read(response)
-    return answer?.kind === 'unavailable' ? null : answer
-  } catch {
-    onSilence?.()
-    return null
-  }
-}

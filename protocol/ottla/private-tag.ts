@@ -55,6 +55,20 @@ export function privateMessageTag<F extends Fields>(tag: number, schema: Message
   })
 }
 
+/** Defines a tagged field that holds JSON. `read` returns null if the text is malformed, or if `check` throws. */
+export function privateJsonTag<T>(tag: number, check: (parsed: T) => T | null) {
+  return privateTag<T>(tag, {
+    encode: value => Buffer.from(JSON.stringify(value)),
+    decode(data) {
+      try {
+        return check(JSON.parse(data.toString()))
+      } catch {
+        return null
+      }
+    },
+  })
+}
+
 /** Combines the tagged fields of one message. Pass them in the order of their tags. */
 export function joinTags(...parts: readonly Tagged[]): Tagged {
   const unknownTaggedFields = parts.flatMap(part => part.unknownTaggedFields ?? [])

@@ -14,8 +14,8 @@ import {
   uuid,
 } from '../schema.js'
 
-const TAG = 30_000
-/** How the body begins: no markers, one tagged field, and TAG as a varint. */
+const WRITE_COPIES_TAG = 30_000
+/** How the body begins: no markers, one tagged field, and WRITE_COPIES_TAG as a varint. */
 const PREFIX = [0x01, 0x01, 0xb0, 0xea, 0x01]
 
 /**
@@ -50,7 +50,7 @@ export const WriteCopies = api({
     })
       .nullable()
       .default(null)
-      .tagged(TAG),
+      .tagged(WRITE_COPIES_TAG),
   }),
   response: () => ({
     markers: array(int8),
@@ -71,7 +71,7 @@ export const WriteCopies = api({
     })
       .nullable()
       .default(null)
-      .tagged(TAG),
+      .tagged(WRITE_COPIES_TAG),
   }),
 })
 

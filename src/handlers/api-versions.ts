@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ApiVersions, type ApiVersionsRequest } from '#protocol/messages/api-versions.js'
+import { BUSY_TAG } from '#protocol/ottla/busy-tag.js'
 import type { ListenerKind } from '#protocol/schema.js'
-import { BUSY_TAG } from '../peers/silent-connections.js'
 import { handler } from '../request/handler.js'
 
 /** The API versions and features that this node advertises. The functions return the current state. */

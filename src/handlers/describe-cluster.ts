@@ -1,11 +1,12 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeCluster, type DescribeClusterResponse } from '#protocol/messages/describe-cluster.js'
-import { readTrafficCounters, TRAFFIC_TAG, type TrafficSources } from '#protocol/ottla/traffic-tag.js'
+import { TRAFFIC_TAG } from '#protocol/ottla/traffic-tag.js'
 import type { PublishedMetadata } from '../metadata/delta.js'
 import { handler, requireCluster } from '../request/handler.js'
 import type { RequestContext } from '../request/request-context.js'
 import { clusterOperations } from '../security/acl/authorizer.js'
 import { controllerForClients, endpointOf } from './support/cluster-endpoints.js'
+import { readTrafficCounters, type TrafficSources } from './support/traffic-counters.js'
 
 export interface DescribeClusterServices {
   readonly brokerId: number

@@ -4,7 +4,6 @@ import {
   type DescribeConfigsRequest,
   type DescribeConfigsResponse,
 } from '#protocol/messages/describe-configs.js'
-import { reportNoEffects } from '#protocol/ottla/no-effect-tag.js'
 import { entryOf } from '../base/lists.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import {
@@ -24,6 +23,7 @@ import { ResourceType } from '../metadata/image.js'
 import { handler } from '../request/handler.js'
 import { configDenial } from '../security/acl/config-resources.js'
 import type { BrokerLoggers } from './support/broker-loggers.js'
+import { reportNoEffects } from './support/no-effects.js'
 import { RepeatedItems } from './support/repeated-items.js'
 
 export interface DescribeConfigsServices {

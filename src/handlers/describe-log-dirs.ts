@@ -1,7 +1,8 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeLogDirs, type DescribeLogDirsRequest } from '#protocol/messages/describe-log-dirs.js'
-import { HEALTH_TAG, summarizeSetAside, summarizeUncleanable, TIER_TAG } from '#protocol/ottla/log-dir-tags.js'
+import { DIRECTORY_HEALTH_TAG, TIER_TAG } from '#protocol/ottla/log-dir-tags.js'
 import { ANSWER_TAG, QUESTION_TAG } from '#protocol/ottla/peer-tag.js'
+import { joinTags } from '#protocol/ottla/private-tag.js'
 import { PROBE_ANSWER_TAG, PROBE_TAG } from '#protocol/ottla/probe-tag.js'
 import { SCRUB_REQUEST_TAG, SCRUB_STATUS_TAG, type ScrubRequest } from '#protocol/ottla/scrub-tag.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
@@ -22,6 +23,7 @@ import { pauseUntil } from '../runtime/pause.js'
 import type { Clock, Millis } from '../runtime/ports.js'
 import type { Permissions } from '../security/acl/authorizer.js'
 import type { Tier } from '../tiered/tier.js'
+import { summarizeSetAside, summarizeUncleanable } from './support/log-dir-summaries.js'
 
 export interface DescribeLogDirsServices extends AuditServices {
   readonly replicas: ReplicaManager
@@ -119,14 +121,13 @@ function buildResponse(
   const isWanted = createFilter(request.topics)
   const results = replicas.directories.map(directory => {
     const result = describe(replicas, directory, isWanted, TIER_TAG.isIn(request) ? tier?.() : null)
-    if (!HEALTH_TAG.isIn(request)) return result
+    if (!DIRECTORY_HEALTH_TAG.isIn(request)) return result
     // A damaged replica says nothing about the speed of its disk, and the scrub status reports it.
     const handedOver = additions.handOver?.countIn(directory, false) ?? 0
-    const health = watches && HEALTH_TAG.write({ state: watches.stateOf(directory), handedOver })
-    const uncleanable = summarizeUncleanable(replicas.cleaner.uncleanableIn(directory))
-    return { ...result, unknownTaggedFields: [health, uncleanable].flatMap(tag => tag?.unknownTaggedFields ?? []) }
+    const health = watches ? DIRECTORY_HEALTH_TAG.write({ state: watches.stateOf(directory), handedOver }) : {}
+    return { ...result, ...joinTags(health, summarizeUncleanable(replicas.cleaner.uncleanableIn(directory))) }
   })
-  return { results, ...(HEALTH_TAG.isIn(request) && summarizeSetAside(allDirectories)) }
+  return { results, ...(DIRECTORY_HEALTH_TAG.isIn(request) && summarizeSetAside(allDirectories)) }
 }
 
 type Filter = (topic: string, partition: number) => boolean

@@ -15,7 +15,7 @@ export interface QuorumView {
  * Behaviour: the quorum leader returns the state of voters and observers; other nodes return NOT_LEADER_OR_FOLLOWER.
  *            The only partition is partition 0 of `__cluster_metadata`. An observer disappears after five minutes
  *            without a fetch. A node that is stopping returns BROKER_NOT_AVAILABLE. On request, a tagged field says
- *            which voters can reach each other (metadata/voter-links.ts).
+ *            which voters can reach each other (voter-links-tag.ts).
  * Needs:     DESCRIBE on the cluster.
  * Versions:  1 times of fetches (KIP-836), 2 directory ids, endpoints of the voters and error messages (KIP-853).
  */

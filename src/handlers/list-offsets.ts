@@ -1,6 +1,6 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { ListOffsets, type ListOffsetsRequest } from '#protocol/messages/list-offsets.js'
-import { LAST_EPOCH_TAG } from '#protocol/ottla/log-dir-tags.js'
+import { LAST_EPOCH_TAG } from '#protocol/ottla/last-epoch-tag.js'
 import type { ResponseOf } from '#protocol/schema.js'
 import { entryOf } from '../base/lists.js'
 import { listLastEpochs } from '../repair/log-ends/log-end-reporter.js'

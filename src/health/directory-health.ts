@@ -1,3 +1,4 @@
+import type { DIRECTORY_STATES } from '#protocol/ottla/log-dir-tags.js'
 import type { IoKind, IoLoad } from '#storage/directory-io.js'
 import type { Millis } from '../runtime/ports.js'
 
@@ -7,7 +8,6 @@ import type { Millis } from '../runtime/ports.js'
  *   healthy --an operation waits for SLOW_MS--> slow --no progress within the limit--> stalled
  *      ^-------all fast for RECOVERY_MS--------'  ^------------operations complete-------'
  */
-export const DIRECTORY_STATES = ['healthy', 'slow', 'stalled'] as const
 export type DirectoryState = (typeof DIRECTORY_STATES)[number]
 
 /** The health check intervals for an active directory and for an idle directory. */

@@ -10,11 +10,11 @@ import { ErrorCode } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { Produce } from '#protocol/messages/produce.js'
-import { LAST_EPOCH_TAG } from '#protocol/ottla/log-dir-tags.js'
+import { LAST_EPOCH_TAG } from '#protocol/ottla/last-epoch-tag.js'
+import type { Tagged } from '#protocol/ottla/private-tag.js'
 import { batchPositions } from '#protocol/records/batch.js'
 import { readControlMarker } from '#protocol/records/control.js'
 import { describeBatch } from '#protocol/records/reader.js'
-import type { UnknownTaggedField } from '#protocol/schema.js'
 import { entryOf } from '../base/lists.js'
 import type { ApiOutcome } from './failure.js'
 import { byTopic, type TopicPartition } from './partitions.js'
@@ -40,13 +40,12 @@ const LEFT_OUT: ApiOutcome = { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorM
 type AbortedTransaction = { readonly producerId: number; readonly firstOffset: number }
 export type LeaderTransport = Pick<Transport, 'toLeader'>
 
-export interface ListedOffset extends ApiOutcome {
+export interface ListedOffset extends ApiOutcome, Tagged {
   /** The offset that was found, or -1 if all records are older than the timestamp. */
   readonly offset: number
   /** The timestamp of the record at `offset`, if the lookup was by time. */
   readonly timestamp?: number
   readonly leaderEpoch?: number
-  readonly unknownTaggedFields?: UnknownTaggedField[]
 }
 
 /** Asks a leader for offsets. With `isCommitted`, the end of a partition is its last stable offset. */

@@ -1,77 +1,12 @@
-/**
- * A private tagged field of DescribeQuorum that reports which voters can reach each other. Followers call each other
- * only during an election, so a wrong address would otherwise go unnoticed until the leader stops. A node probes the
- * other voters and adds the field only if the request has the tag too.
- */
-
+/** Judges from a report of the voters' links whether they could elect another leader. */
 import { ApiError } from '#protocol/errors.js'
-import { privateMessageTag, privateTag, type Tagged } from '#protocol/ottla/private-tag.js'
-import { array, int32, message, string, struct } from '#protocol/schema.js'
-
-/** The result of one voter's attempt to reach another. */
-export interface VoterLink {
-  readonly from: number
-  readonly to: number
-  /** The address that was probed: the one in the voter set, or the advertised address if `to` is the leader. */
-  readonly address: string
-  /** Why `to` is not reachable at `address`; null if it is. */
-  readonly problem: string | null
-  /** Another address at which voter `from` can reach voter `to` when `address` fails; null if there is none. */
-  readonly detour: string | null
-}
-
-/** A voter's advertised address that the leader refused to store, because the voter did not answer there. */
-export interface RefusedAddress {
-  readonly voter: number
-  readonly address: string
-  readonly problem: string
-}
-
-export interface LinkReport {
-  readonly links: readonly VoterLink[]
-  readonly refused: readonly RefusedAddress[]
-}
-
-/** The scope of a connectivity report: one voter's 'own' links, or 'all' links as collected by the leader. */
-export type LinkScope = (typeof SCOPES)[number]
-
-const TAG = 30_020
-const SCOPES = ['own', 'all'] as const
-const Report = message({
-  name: 'VoterLinks',
-  versions: '0',
-  flexible: '0+',
-  fields: {
-    links: array(
-      struct({ from: int32, to: int32, address: string, problem: string.nullable(), detour: string.nullable() }),
-    ),
-    refused: array(struct({ voter: int32, address: string, problem: string })),
-  },
-})
-const REPORT_TAG = privateMessageTag(TAG, Report)
-const SCOPE_TAG = privateTag<LinkScope>(TAG, {
-  encode: scope => Uint8Array.of(SCOPES.indexOf(scope)),
-  decode: data => SCOPES[data[0] ?? -1] ?? null,
-})
-
-/** Builds the tagged fields with which a DescribeQuorum request asks for the link report. */
-export function askForLinks(scope: LinkScope): Tagged {
-  return SCOPE_TAG.write(scope)
-}
-
-/** Reads the scope of the voter connectivity report that a request asks for; null if it asks for none. */
-export function readLinkScope(request: Tagged): LinkScope | null {
-  return SCOPE_TAG.read(request)
-}
-
-export function writeLinkReport(report: LinkReport): Tagged {
-  return REPORT_TAG.write(report)
-}
+import type { Tagged } from '#protocol/ottla/private-tag.js'
+import { LINK_REPORT_TAG, type LinkReport, type VoterLink } from '#protocol/ottla/voter-links-tag.js'
 
 /** Reads the voter connectivity report from a response. The report is empty if the tag is missing or invalid. */
 export function readLinkReport(response: Tagged): LinkReport {
   try {
-    const report = REPORT_TAG.read(response)
+    const report = LINK_REPORT_TAG.read(response)
     if (report !== null) return report
   } catch (error) {
     if (!(error instanceof ApiError)) throw error

@@ -1,16 +1,10 @@
 import { ApiVersions } from '#protocol/messages/api-versions.js'
-import { privateTag } from '#protocol/ottla/private-tag.js'
+import { BUSY_TAG } from '#protocol/ottla/busy-tag.js'
 import { type Address, addressText } from '../runtime/host-addresses.js'
 import { OnceLog } from '../runtime/once-log.js'
 import type { Clock, Logger, Millis, Network } from '../runtime/ports.js'
 import { TICK_MS, Ticker } from '../runtime/ticker.js'
 import { Peer } from './peer.js'
-
-/** ApiVersions: whether another connection with the same client id and principal has a request in progress. */
-export const BUSY_TAG = privateTag<boolean>(30_030, {
-  encode: isBusy => Uint8Array.of(Number(isBusy)),
-  decode: data => (data.length === 1 ? data[0] !== 0 : null),
-})
 
 export interface WatchedConnection {
   /** The number of reads from the socket so far. */

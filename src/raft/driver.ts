@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeQuorumRequest, DescribeQuorumResponse } from '#protocol/messages/describe-quorum.js'
+import { LINK_REPORT_TAG, LINK_SCOPE_TAG } from '#protocol/ottla/voter-links-tag.js'
 import { readIfPresent } from '#storage/disk.js'
 import type { Pace } from '#storage/integrity/segment-reading.js'
 import { readBootstrapRecords } from '../metadata/format/bootstrap-records.js'
@@ -13,7 +14,6 @@ import {
   type SnapshotSource,
 } from '../metadata/metadata-log.js'
 import type { MetadataRecord } from '../metadata/record.js'
-import { readLinkScope, writeLinkReport } from '../metadata/voter-links.js'
 import type { VoterSet } from '../metadata/voters.js'
 import type { Ticket } from '../runtime/machine.js'
 import { OnceLog } from '../runtime/once-log.js'
@@ -348,9 +348,11 @@ export class RaftDriver implements MetadataLog {
   /** Answers DescribeQuorum. If the request asks for it, also reports which voters can reach each other. */
   describeQuorum(request: DescribeQuorumRequest): Promise<DescribeQuorumResponse> {
     const describe = () => answerDescribeQuorum(this.asker(), request, time => this.wallTimeOf(time))
-    const scope = readLinkScope(request)
+    const scope = LINK_SCOPE_TAG.read(request)
     if (scope === null) return describe().then(response => ({ ...response, ...this.guard.describeFields(request) }))
-    return this.#addresses.report(scope).then(async report => ({ ...(await describe()), ...writeLinkReport(report) }))
+    return this.#addresses
+      .report(scope)
+      .then(async report => ({ ...(await describe()), ...LINK_REPORT_TAG.write(report) }))
   }
 
   /** Converts a `Clock.now()` time to milliseconds since 1970. */

@@ -1,8 +1,8 @@
-import { askPeer, type Peers } from '#protocol/ottla/peer-tag.js'
 import type { MetadataImage } from '../metadata/image.js'
 import { findLineageId } from '../metadata/registration/integrity-feature.js'
 import { pauseUntil } from '../runtime/pause.js'
 import type { Clock, Logger, Millis, Timer } from '../runtime/ports.js'
+import { askPeer, type Peers } from './ask-peer.js'
 
 export interface ClusterClockParts {
   readonly nodeId: number

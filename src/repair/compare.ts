@@ -1,8 +1,9 @@
-import { type Answer, askPeer } from '#protocol/ottla/peer-tag.js'
+import type { Answer } from '#protocol/ottla/peer-tag.js'
 import type { DigestedRange } from '#storage/integrity/examine.js'
 import { findLineageId } from '../metadata/registration/integrity-feature.js'
 import type { Partition } from '../replication/partition/partition.js'
 import { isComparable } from './answers.js'
+import { askPeer } from './ask-peer.js'
 import type { SourceParts } from './sources.js'
 
 /**

@@ -1,6 +1,6 @@
 /** Asks the other replicas which records a log should have, if the log's own files no longer show that. */
 
-import { type Answer, askPeer } from '#protocol/ottla/peer-tag.js'
+import type { Answer } from '#protocol/ottla/peer-tag.js'
 import type { OffsetRange } from '#protocol/ottla/scrub-tag.js'
 import { findLostEnd, skipLostFiles } from '#storage/integrity/lost-files.js'
 import { SegmentReading } from '#storage/integrity/segment-reading.js'
@@ -8,6 +8,7 @@ import type { PartitionLog } from '#storage/log/log.js'
 import type { Segment } from '#storage/segment/segment.js'
 import { findLineageId } from '../metadata/registration/integrity-feature.js'
 import type { Partition } from '../replication/partition/partition.js'
+import { askPeer } from './ask-peer.js'
 import type { SourceParts } from './sources.js'
 
 /**

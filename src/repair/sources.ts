@@ -2,7 +2,7 @@
 
 import { ErrorCode } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
-import { type Answer, askPeer, type Peers } from '#protocol/ottla/peer-tag.js'
+import type { Answer } from '#protocol/ottla/peer-tag.js'
 import { batchPositions } from '#protocol/records/batch.js'
 import { checkBatches, isWholeAndIntact, splitByLength } from '#storage/integrity/checked-batches.js'
 import { baseOffsetAt, lastOffsetAt, leaderEpochAt } from '#storage/segment/any-batch.js'
@@ -10,6 +10,7 @@ import type { MetadataImage } from '../metadata/image.js'
 import { findLineageId } from '../metadata/registration/integrity-feature.js'
 import type { Partition } from '../replication/partition/partition.js'
 import { type AnswerParts, matchedEpochOf, type ReadRange, readForRepair } from './answers.js'
+import { askPeer, type Peers } from './ask-peer.js'
 
 export interface SourceParts extends AnswerParts {
   readonly peers: Peers

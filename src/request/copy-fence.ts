@@ -3,35 +3,17 @@
  * the request is refused unless the topic has that writer. So a mirror that was replaced or promoted changes nothing.
  */
 import { ApiError, ErrorCode } from '#protocol/errors.js'
-import { privateTag, type Tagged } from '#protocol/ottla/private-tag.js'
+import { COPY_FENCE_TAG } from '#protocol/ottla/copy-fence-tag.js'
+import type { Tagged } from '#protocol/ottla/private-tag.js'
 import {
   COPY_WRITER_OPTION,
   type CopyWriter,
-  formatCopyWriter,
   parseCopyWriter,
   requireCopyWriter,
   unknownWriterError,
 } from '../config/copy-writer.js'
 import { type MetadataImage, ResourceType } from '../metadata/image.js'
 import type { Permissions } from '../security/acl/authorizer.js'
-
-interface CopyFence {
-  readonly topic: string
-  readonly writer: CopyWriter
-}
-
-/** The longest topic name, a colon and the longest value of an option. */
-const FENCE_BYTES_MAX = 249 + 1 + 32_767
-
-/** The field holds `TOPIC:WRITER` in UTF-8. */
-export const COPY_FENCE_TAG = privateTag<CopyFence>(30_100, {
-  encode: ({ topic, writer }) => Buffer.from(`${topic}:${formatCopyWriter(writer)}`),
-  decode(data) {
-    const match = data.length > FENCE_BYTES_MAX ? null : /^([\w.-]{1,249}):(.*)$/s.exec(data.toString())
-    const writer = parseCopyWriter(match?.[2])
-    return writer && { topic: match![1]!, writer }
-  },
-})
 
 interface ImageHolder {
   readonly image: MetadataImage
@@ -50,18 +32,19 @@ interface FenceServices {
 export function applyCopyFence<Services>(services: Services, request: Tagged, permissions: Permissions): Services {
   permissions.require('ALTER', 'CLUSTER')
   const fence = COPY_FENCE_TAG.read(request)
-  if (fence === null) throw new ApiError(ErrorCode.INVALID_REQUEST, 'The copy fence is malformed.')
+  const writer = parseCopyWriter(fence?.writer)
+  if (fence === null || writer === null) throw new ApiError(ErrorCode.INVALID_REQUEST, 'The copy fence is malformed.')
   const { metadata, controller } = services as FenceServices
-  checkFence(metadata.image, fence)
+  checkFence(metadata.image, fence.topic, writer)
   const run: typeof controller.run = (command, options) =>
     controller.run(context => {
-      checkFence(context.image, fence)
+      checkFence(context.image, fence.topic, writer)
       return command(context)
     }, options)
   return { ...services, controller: { run } }
 }
 
-function checkFence({ topics, configs }: MetadataImage, { topic, writer }: CopyFence): void {
+function checkFence({ topics, configs }: MetadataImage, topic: string, writer: CopyWriter): void {
   if (topics.byName(topic) === undefined) throw unknownWriterError(topic)
   requireCopyWriter(topic, parseCopyWriter(configs.of(ResourceType.TOPIC, topic).get(COPY_WRITER_OPTION)), writer)
 }

@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { BrokerHeartbeatRequest, BrokerHeartbeatResponse } from '#protocol/messages/broker-heartbeat.js'
-import { HAND_OVER_TAG, HEALTH_REPORT_TAG } from '#protocol/ottla/broker-health-tag.js'
-import { decodeLogEnds } from '#protocol/ottla/log-ends-tag.js'
+import { BROKER_HEALTH_TAG, HAND_OVER_TAG } from '#protocol/ottla/broker-health-tag.js'
+import { LOG_ENDS_TAG } from '#protocol/ottla/log-ends-tag.js'
 import { sortedUuids } from '../../metadata/directory-id.js'
 import type { BrokerRegistration } from '../../metadata/image.js'
 import { metadataAllows } from '../../metadata/metadata-version.js'
@@ -44,9 +44,9 @@ export function processHeartbeat(
     const { brokerId, brokerEpoch, currentMetadataOffset } = request
     checkBrokerEpoch(context, brokerId, brokerEpoch)
     const broker = context.image.cluster.broker(brokerId)!
-    const { ends, damaged } = decodeLogEnds(request)
+    const { ends, damaged } = LOG_ENDS_TAG.read(request) ?? { ends: [], damaged: [] }
     // A fenced broker may not know that it has lost its partitions, and then it blames its former followers.
-    if (!broker.fenced) context.health.hear(context, brokerId, HEALTH_REPORT_TAG.read(request))
+    if (!broker.fenced) context.health.hear(context, brokerId, BROKER_HEALTH_TAG.read(request))
 
     const session = ensureSession(context, broker)
     const state = stateOf(broker, session)
@@ -85,7 +85,7 @@ export function processHeartbeat(
         isCaughtUp: currentMetadataOffset >= session.registrationOffset,
         isFenced: next === 'FENCED' || next === 'SHUTDOWN_NOW',
         shouldShutDown: next === 'SHUTDOWN_NOW',
-        ...(HEALTH_REPORT_TAG.isIn(request) && HAND_OVER_TAG.write(context.health.asksForHandOver(context, brokerId))),
+        ...(BROKER_HEALTH_TAG.isIn(request) && HAND_OVER_TAG.write(context.health.asksForHandOver(context, brokerId))),
       },
     }
   }

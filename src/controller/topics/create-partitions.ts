@@ -1,11 +1,11 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { CreatePartitionsRequest, CreatePartitionsResponse } from '#protocol/messages/create-partitions.js'
+import { COPY_FENCE_TAG } from '#protocol/ottla/copy-fence-tag.js'
 import { inHashOrder } from '../../config/java-text.js'
 import { REMOTE_METADATA_TOPIC } from '../../config/tiering/tiering-settings.js'
 import type { TopicImage } from '../../metadata/image.js'
 import { partitionRecord } from '../../metadata/image-to-records.js'
 import type { MetadataRecord } from '../../metadata/record.js'
-import { COPY_FENCE_TAG } from '../../request/copy-fence.js'
 import { ALL_PERMISSIONS, type Permissions, splitAllowed } from '../../security/acl/authorizer.js'
 import { type MutationQuota, NO_MUTATION_QUOTA } from '../../security/quota/mutation-quota.js'
 import {

@@ -1,9 +1,10 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
+import { LINK_SCOPE_TAG, type LinkReport } from '#protocol/ottla/voter-links-tag.js'
 import { type ResponseOutputOf, ZERO_UUID } from '#protocol/schema.js'
 import { sortedBy } from '../../base/lists.js'
 import { poll } from '../../base/retry.js'
-import { askForLinks, type LinkReport, readLinkReport } from '../../metadata/voter-links.js'
+import { readLinkReport } from '../../metadata/voter-links.js'
 import type { RaftEndpoint } from '../../metadata/voters.js'
 import type { Client } from '../client.js'
 import { checked, refusal } from '../failure.js'
@@ -38,7 +39,7 @@ export interface WatchedQuorum {
 type Response = ResponseOutputOf<typeof DescribeQuorum>
 
 export const QUORUM_REQUEST = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] }
-export const LINKS_REQUEST = { ...QUORUM_REQUEST, ...askForLinks('all') }
+export const LINKS_REQUEST = { ...QUORUM_REQUEST, ...LINK_SCOPE_TAG.write('all') }
 
 /** A node counts as down after this time without a fetch. A running node fetches at least every 500 ms. */
 const SILENCE_MS = 2500

@@ -1,7 +1,8 @@
 /** Finds the risks of stopping some nodes, given the state of their cluster. */
 
+import type { LinkReport } from '#protocol/ottla/voter-links-tag.js'
 import { ascending, groupBy, unique } from '../../base/lists.js'
-import { brokenLinks, describeLink, hasConnectedGroup, type LinkReport } from '../../metadata/voter-links.js'
+import { brokenLinks, describeLink, hasConnectedGroup } from '../../metadata/voter-links.js'
 import { abridged, counted, nodesText } from '../../runtime/text.js'
 import { nameOf, type PartitionInfo } from '../partitions.js'
 import { majorityOf, votersOf, type WatchedQuorum } from './quorum.js'

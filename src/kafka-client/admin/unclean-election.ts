@@ -6,7 +6,7 @@
 
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeTopicPartitions } from '#protocol/messages/describe-topic-partitions.js'
-import { LAST_EPOCH_TAG } from '#protocol/ottla/log-dir-tags.js'
+import { LAST_EPOCH_TAG } from '#protocol/ottla/last-epoch-tag.js'
 import type { ResponseOutputOf } from '#protocol/schema.js'
 import { allFinished } from '../../base/concurrency.js'
 import { ascending, batches, groupBy, unique } from '../../base/lists.js'

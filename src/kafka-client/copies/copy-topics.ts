@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
+import { COPY_FENCE_TAG } from '#protocol/ottla/copy-fence-tag.js'
 import { type CopiesResponse, WriteCopies } from '#protocol/ottla/write-copies.js'
 import { batches, unique } from '../../base/lists.js'
 import { OPERATIONS } from '../../config/alter.js'
@@ -14,7 +15,6 @@ import {
   parseCopyWriter,
 } from '../../config/copy-writer.js'
 import { ResourceType } from '../../metadata/image.js'
-import { COPY_FENCE_TAG } from '../../request/copy-fence.js'
 import { describeConfigs, RESOURCES_PER_REQUEST } from '../admin/configs.js'
 import type { Client } from '../client.js'
 import { checked, Failure, fallback, refusal, Status } from '../failure.js'
@@ -38,7 +38,7 @@ export function newCopyWriter(kind: CopyWriter['kind'], name: string, previous: 
 
 /** Returns a client on the same connections, whose changes are refused unless `topic` has this writer. */
 export function fencedClient(client: Client, topic: string, writer: CopyWriter): Client {
-  return client.withTag(COPY_FENCE_TAG.write({ topic, writer }))
+  return client.withTag(COPY_FENCE_TAG.write({ topic, writer: formatCopyWriter(writer) }))
 }
 
 /** Rejects unless all nodes support copies and the user has ALTER on the cluster. Changes nothing. */

@@ -1,8 +1,9 @@
 import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
 import type { BrokerHeartbeatRequest, BrokerHeartbeatResponse } from '#protocol/messages/broker-heartbeat.js'
 import type { BrokerRegistrationRequest, BrokerRegistrationResponse } from '#protocol/messages/broker-registration.js'
-import { HEALTH_REPORT_TAG, type HealthReport } from '#protocol/ottla/broker-health-tag.js'
-import { encodeLogEnds, type LogEnds } from '#protocol/ottla/log-ends-tag.js'
+import { BROKER_HEALTH_TAG, type HealthReport } from '#protocol/ottla/broker-health-tag.js'
+import type { LogEnds } from '#protocol/ottla/log-ends-tag.js'
+import { LOG_ENDS_TAG } from '#protocol/ottla/log-ends-tag.js'
 import { joinTags } from '#protocol/ottla/private-tag.js'
 import { BackOff, backOffMs, doubling } from '../../base/back-off.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
@@ -312,7 +313,10 @@ export class BrokerLifecycle {
       wantShutDown: this.#wantsStop,
       offlineLogDirs: [...this.#offlineDirectories],
       cordonedLogDirs: [...this.#cordonedDirectories],
-      ...joinTags(encodeLogEnds(logs), health === null ? {} : HEALTH_REPORT_TAG.write(health)),
+      ...joinTags(
+        logs.ends.length + logs.damaged.length === 0 ? {} : LOG_ENDS_TAG.write(logs),
+        health === null ? {} : BROKER_HEALTH_TAG.write(health),
+      ),
     })
     if (response.errorCode !== ErrorCode.NONE) throw new ApiError(response.errorCode as ErrorCode)
 

@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
-import type { RefusedAddress } from '../../metadata/voter-links.js'
+import type { RefusedAddress } from '#protocol/ottla/voter-links-tag.js'
 import { addressOn, endpointsOf, isVoter, kraftVersions, replicaKey, sameAddress } from '../../metadata/voters.js'
 import { type Address, addressText } from '../../runtime/host-addresses.js'
 import { pauseUntil } from '../../runtime/pause.js'

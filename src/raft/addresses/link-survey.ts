@@ -1,7 +1,8 @@
 import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
+import { LINK_SCOPE_TAG, type LinkScope, type VoterLink } from '#protocol/ottla/voter-links-tag.js'
 import { entryOf } from '../../base/lists.js'
 import { METADATA_TOPIC } from '../../metadata/metadata-log.js'
-import { askForLinks, type LinkScope, readLinkReport, type VoterLink } from '../../metadata/voter-links.js'
+import { readLinkReport } from '../../metadata/voter-links.js'
 import { addressOn, type ReplicaKey } from '../../metadata/voters.js'
 import { type Address, addressText } from '../../runtime/host-addresses.js'
 import { pauseUntil } from '../../runtime/pause.js'
@@ -67,7 +68,7 @@ export class LinkSurvey {
   #ask(nodeId: number, address: Address): Promise<readonly VoterLink[]> {
     const request = {
       topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }],
-      ...askForLinks('own'),
+      ...LINK_SCOPE_TAG.write('own'),
     }
     return this.#parts.channel
       .to(nodeId, address, 'describeQuorum')

@@ -1,6 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
+import type { LinkReport, LinkScope } from '#protocol/ottla/voter-links-tag.js'
 import { entryOf } from '../../base/lists.js'
-import type { LinkReport, LinkScope } from '../../metadata/voter-links.js'
 import { type ReplicaKey, replicaKey } from '../../metadata/voters.js'
 import type { Address } from '../../runtime/host-addresses.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'

@@ -11,7 +11,7 @@
  */
 
 import { ErrorCode } from '#protocol/errors.js'
-import { foreignNodesFields, HISTORY_TAG } from '#protocol/ottla/history-tag.js'
+import { FOREIGN_NODES_TAG, HISTORY_TAG } from '#protocol/ottla/history-tag.js'
 import type { Tagged } from '#protocol/ottla/private-tag.js'
 import type { EpochEnd } from '#storage/log/log-types.js'
 import { replicaKey, sameAddress, type VoterSet } from '../../metadata/voters.js'
@@ -154,7 +154,8 @@ export class HistoryGuard {
   }
 
   describeFields(request: Tagged): Tagged {
-    return HISTORY_TAG.isIn(request) ? foreignNodesFields(this.#peers.foreignNodes(this.#options.clock.now())) : {}
+    if (!FOREIGN_NODES_TAG.isIn(request)) return {}
+    return FOREIGN_NODES_TAG.write({ nodeIds: this.#peers.foreignNodes(this.#options.clock.now()) })
   }
 
   // Calls to peers

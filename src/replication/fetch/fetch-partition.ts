@@ -1,7 +1,7 @@
+import type { DeletionNotes } from '#protocol/ottla/deletion-notes-tag.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { ReadLocation } from '#storage/log/log-types.js'
 import type { AbortedTransaction } from '#storage/segment/aborted-index.js'
-import type { DeletionNotes } from '../partition/deletion-notes.js'
 import type { LeaderHint } from '../partition/leader-hint.js'
 import type { Partition } from '../partition/partition.js'
 import type { RemoteRead } from '../partition/remote-log.js'

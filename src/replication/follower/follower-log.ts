@@ -1,7 +1,8 @@
+import type { DeletionNotes } from '#protocol/ottla/deletion-notes-tag.js'
 import { checkBatches } from '#storage/integrity/checked-batches.js'
 import { lastOffsetAt } from '#storage/segment/any-batch.js'
 import type { RepairHooks } from '../hooks.js'
-import { adoptNotes, type DeletionNotes } from '../partition/deletion-notes.js'
+import { adoptNotes } from '../partition/deletion-notes.js'
 import type { Partition } from '../partition/partition.js'
 
 /** The data that the leader's Fetch response contains for one partition. */

@@ -1,9 +1,9 @@
+import { DIRECTORY_STATES } from '#protocol/ottla/log-dir-tags.js'
 import type { UncleanableLog } from '#storage/directory/cleaner.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { setAsideKinds } from '#storage/set-aside/entry.js'
 import { sum } from '../../base/lists.js'
 import type { NodeParts } from '../../broker/node-parts.js'
-import { DIRECTORY_STATES } from '../../health/directory-health.js'
 import { IO_BUCKETS_MS, type IoTimes } from '../../health/directory-watch.js'
 import { type ReportSeries, toLabel } from './catalog.js'
 

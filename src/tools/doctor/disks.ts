@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeLogDirsResponse } from '#protocol/messages/describe-log-dirs.js'
 import {
-  HEALTH_TAG,
+  DIRECTORY_HEALTH_TAG,
   type ReportedHealth,
   SET_ASIDE_TAG,
   UNCLEANABLE_TAG,
@@ -41,7 +41,7 @@ export function* diskFindings(nodeId: number, response: DescribeLogDirsResponse)
         settings: { 'retention.bytes': '<bytes to keep in each partition>' },
       })
     }
-    const health = HEALTH_TAG.read(result)
+    const health = DIRECTORY_HEALTH_TAG.read(result)
     if (health !== null) yield* healthFindings(subject, health, drain)
     const uncleanable = UNCLEANABLE_TAG.read(result)
     if (uncleanable !== null) yield uncleanableFinding(nodeId, uncleanable)

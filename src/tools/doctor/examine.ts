@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
-import { HEALTH_TAG } from '#protocol/ottla/log-dir-tags.js'
+import { DIRECTORY_HEALTH_TAG } from '#protocol/ottla/log-dir-tags.js'
 import { SCRUB_REQUEST_TAG, SCRUB_STATUS_TAG } from '#protocol/ottla/scrub-tag.js'
 import { batches, sortedBy } from '../../base/lists.js'
 import type { ConfigMap } from '../../config/layers.js'
@@ -238,12 +238,12 @@ class Examination {
   }
 
   async disks(): Promise<string> {
-    const request = { topics: [], ...HEALTH_TAG.request }
+    const request = { topics: [], ...DIRECTORY_HEALTH_TAG.request }
     const responses = await this.#askBrokers(({ peer }) => peer.send(DescribeLogDirs, 1, request))
     if (responses.length === 0) throw new CheckSkipped('no broker was reached')
     for (const [nodeId, response] of responses) this.findings.push(...diskFindings(nodeId, response))
     this.#hasDisks = true
-    this.#canDemote = responses.length >= 3 && responses.every(([, response]) => HEALTH_TAG.isIn(response))
+    this.#canDemote = responses.length >= 3 && responses.every(([, response]) => DIRECTORY_HEALTH_TAG.isIn(response))
     return `log directories of ${counted(responses.length, 'broker')}`
   }
 

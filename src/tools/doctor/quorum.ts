@@ -2,11 +2,12 @@
 
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { DescribeQuorum, type DescribeQuorumResponse } from '#protocol/messages/describe-quorum.js'
-import { foreignNodesFields, readForeignNodes } from '#protocol/ottla/history-tag.js'
+import { FOREIGN_NODES_TAG } from '#protocol/ottla/history-tag.js'
+import type { LinkReport } from '#protocol/ottla/voter-links-tag.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { LINKS_REQUEST, QUORUM_REQUEST, votersOf, watchQuorum } from '../../kafka-client/admin/quorum.js'
 import { isTemporary } from '../../kafka-client/failure.js'
-import { brokenLinks, describeLink, type LinkReport, readLinkReport } from '../../metadata/voter-links.js'
+import { brokenLinks, describeLink, readLinkReport } from '../../metadata/voter-links.js'
 import { PeerError } from '../../peers/peer.js'
 import type { Millis } from '../../runtime/ports.js'
 import { abridged } from '../../runtime/text.js'
@@ -35,7 +36,7 @@ export async function readQuorum({ peer }: BrokerLink, client: ExaminedClient): 
   const sentAt = client.wallTime()
   let response: DescribeQuorumResponse
   try {
-    response = await peer.send(DescribeQuorum, 1, { ...QUORUM_REQUEST, ...foreignNodesFields([]) })
+    response = await peer.send(DescribeQuorum, 1, { ...QUORUM_REQUEST, ...FOREIGN_NODES_TAG.write({ nodeIds: [] }) })
   } catch (error) {
     // Do not blame the broker: it has answered the earlier checks, and only forwards this request to the controller.
     if (error instanceof PeerError) return noController(`asked through the broker at ${peer.address}`)
@@ -54,7 +55,14 @@ export async function readQuorum({ peer }: BrokerLink, client: ExaminedClient): 
   // If the clocks agree, the leader's time lies between `sentAt` and `receivedAt`. Count only its distance from that
   // interval, so that latency is not mistaken for clock skew.
   const aheadMs = Math.min(Math.max(leaderTime, sentAt), receivedAt) - leaderTime
-  return { leaderId, voters, observers, leaderTime, aheadMs, foreignNodes: readForeignNodes(response) }
+  return {
+    leaderId,
+    voters,
+    observers,
+    leaderTime,
+    aheadMs,
+    foreignNodes: FOREIGN_NODES_TAG.read(response)?.nodeIds ?? [],
+  }
 }
 
 /** Asks the voters to test their connections to each other, which can take seconds. */

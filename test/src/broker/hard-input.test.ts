@@ -1,5 +1,6 @@
 /** Values that are legal on the wire but unusual. Each gets an answer, and none is logged as a fault of the node. */
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { after, afterEach, test } from 'node:test'
 import { inspect } from 'node:util'
 import { ErrorCode } from '#protocol/errors.js'
@@ -229,7 +230,11 @@ for (const startOffset of [LONG_MAX, LONG_MIN]) {
   })
 }
 
-const PRIVATE_TAGS = [30_000, 30_001, 30_002, 30_010, 30_020, 30_021, 30_022, 30_030, 30_040, 30_100]
+const PRIVATE_TAGS = new Set(
+  readFileSync('protocol/ottla/README.md', 'utf8')
+    .match(/\b3\d{4}\b/g)!
+    .map(Number),
+)
 const MALFORMED = [[], [0xff], Array(40).fill(0xff), Array(40).fill(0x7f)].map(bytes => Uint8Array.from(bytes))
 
 test('a malformed private tag is the mistake of the client, in every API', async t => {

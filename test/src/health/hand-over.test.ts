@@ -4,7 +4,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { AlterReplicaLogDirs } from '#protocol/messages/alter-replica-log-dirs.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { Metadata } from '#protocol/messages/metadata.js'
-import { HEALTH_TAG } from '#protocol/ottla/log-dir-tags.js'
+import { DIRECTORY_HEALTH_TAG } from '#protocol/ottla/log-dir-tags.js'
 import { HandOver, type HandOverParts } from '#src/health/hand-over.js'
 import { DirectoryId } from '#src/metadata/directory-id.js'
 import type { Partition } from '#src/replication/partition/partition.js'
@@ -58,7 +58,7 @@ test('new replicas avoid a stalled directory, and doctor and the metrics show it
   const findings = async (tags: object) => [
     ...diskFindings(1, await cluster.ask(1, [DescribeLogDirs, 4], { topics: [], ...tags })),
   ]
-  const [stalled, ...others] = await findings(HEALTH_TAG.request)
+  const [stalled, ...others] = await findings(DIRECTORY_HEALTH_TAG.request)
   assert.match(stalled!.problem, /\/a of broker 1 is stalled.* handed over 1 replica\./)
   assert.deepEqual([stalled!.id, others, await findings({})], ['disk-stalled', [], []])
   const series = new Map<string, number>()
@@ -68,7 +68,7 @@ test('new replicas avoid a stalled directory, and doctor and the metrics show it
   assert.ok(seen('io_seconds_bucket /b probe +Inf')! > 0)
   one.recover()
   await cluster.clock.advance(2000)
-  assert.equal((await findings(HEALTH_TAG.request))[0]!.id, 'disk-slow')
+  assert.equal((await findings(DIRECTORY_HEALTH_TAG.request))[0]!.id, 'disk-slow')
 })
 
 test('if all disks stall at once, each partition keeps a leader, and the ISR is whole again afterwards', async t => {

@@ -14,7 +14,7 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { HAND_OVER_TAG, HEALTH_REPORT_TAG, type HealthReport } from '#protocol/ottla/broker-health-tag.js'
+import { BROKER_HEALTH_TAG, HAND_OVER_TAG, type HealthReport } from '#protocol/ottla/broker-health-tag.js'
 import { alterPartition } from '#src/controller/partitions/alter-partition.js'
 import { balanceLeaders } from '#src/controller/partitions/elect-leaders.js'
 import { DEMOTION_FEATURE, parseDemotion, storedDemotionText } from '#src/metadata/demotion.js'
@@ -91,7 +91,7 @@ class Scene {
     this.#controller.controller.sessions.expire(id)
     this.#controller.register(id, { features: [...registeredFeatures(), ...(isOttla ? [DEMOTION_FEATURE] : [])] })
     this.#controller.heartbeat(id)
-    this.#controller.heartbeat(id, HEALTH_REPORT_TAG.write(parseReport([])))
+    this.#controller.heartbeat(id, BROKER_HEALTH_TAG.write(parseReport([])))
     this.#reports.set(id, parseReport([]))
   }
 
@@ -113,7 +113,7 @@ class Scene {
     for (let passedMs = 250; passedMs <= ms; passedMs += 250) {
       this.#controller.now += 250
       const isAsked = ([id, report]: [number, HealthReport]) =>
-        HAND_OVER_TAG.read(this.#controller.heartbeat(id, HEALTH_REPORT_TAG.write(this.#grow(report))).response)
+        HAND_OVER_TAG.read(this.#controller.heartbeat(id, BROKER_HEALTH_TAG.write(this.#grow(report))).response)
       this.#askedId = [...this.#reports].filter(isAsked)[0]?.[0] ?? null
       this.#controller.tick()
       lines.push(...this.#changes().map(line => `after ${passedMs} ms: ${line}`))
@@ -153,7 +153,7 @@ testTranscripts(sourceFolder(import.meta.url, 'transcripts'), () => {
 test('a heartbeat with a malformed health report is refused', () => {
   const controller = new TestController()
   controller.addBrokers(1)
-  assert.throws(() => controller.heartbeat(1, HEALTH_REPORT_TAG.request), /Malformed BrokerHealth/)
+  assert.throws(() => controller.heartbeat(1, BROKER_HEALTH_TAG.request), /Malformed BrokerHealth/)
 })
 
 test('a demotion that 0.18.0 or 0.22.0 has stored is readable', () => {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
-import { type Absence, encodeLogEnds, type LogEnd } from '#protocol/ottla/log-ends-tag.js'
+import type { Absence, LogEnd } from '#protocol/ottla/log-ends-tag.js'
+import { LOG_ENDS_TAG } from '#protocol/ottla/log-ends-tag.js'
 import { unregisterBroker } from '#src/controller/nodes/register-broker.js'
 import { assignReplicasToDirs } from '#src/controller/partitions/assign-replicas-to-dirs.js'
 import { electLeaders } from '#src/controller/partitions/elect-leaders.js'
@@ -85,7 +86,7 @@ class Outage {
     const place = { topicId: this.topicId, partition: 0, leaderEpoch: this.partition.leaderEpoch, directoryId }
     const epochs = endOffset === 0 ? [] : [{ epoch: 0, startOffset: 0 }]
     const ends = [{ ...place, endOffset, highWatermark: 0, epochs, absences: [], ...log }]
-    this.controller.heartbeat(id, encodeLogEnds({ ends, damaged: [] }))
+    this.controller.heartbeat(id, LOG_ENDS_TAG.write({ ends, damaged: [] }))
     return this.partition.leader
   }
 
@@ -165,7 +166,7 @@ for (const [name, options] of Object.entries({
     const outage = new Outage(options)
     outage.register(3, 'clean')
     const damaged = [{ topicId: outage.topicId, partition: 0 }]
-    outage.controller.heartbeat(3, { wantFence: true, ...encodeLogEnds({ ends: [], damaged }) })
+    outage.controller.heartbeat(3, { wantFence: true, ...LOG_ENDS_TAG.write({ ends: [], damaged }) })
     outage.controller.heartbeat(3)
     assert.equal(outage.report(3, 0), NO_LEADER)
     outage.start(1, 'clean', 7)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { encodeLogEnds } from '#protocol/ottla/log-ends-tag.js'
+import { LOG_ENDS_TAG } from '#protocol/ottla/log-ends-tag.js'
 import { assignReplicasToDirs } from '#src/controller/partitions/assign-replicas-to-dirs.js'
 import { createTopics } from '#src/controller/topics/create-topics.js'
 import { NO_LEADER } from '#src/metadata/image.js'
@@ -55,7 +55,7 @@ class Brokers {
         ? [{ ...log, topicId, leaderEpoch: partition!.leaderEpoch }]
         : [],
     )
-    this.controller.heartbeat(id, { currentMetadataOffset: 1e9, ...encodeLogEnds({ ends, damaged: [] }) })
+    this.controller.heartbeat(id, { currentMetadataOffset: 1e9, ...LOG_ENDS_TAG.write({ ends, damaged: [] }) })
   }
 
   assign(brokerId: number, name: string, disk: number): void {

@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ApiError, ErrorCode } from '#protocol/errors.js'
-import { COPY_WRITER_OPTION, parseCopyWriter } from '#src/config/copy-writer.js'
+import { COPY_FENCE_TAG } from '#protocol/ottla/copy-fence-tag.js'
+import { COPY_WRITER_OPTION } from '#src/config/copy-writer.js'
 import type { Command } from '#src/controller/command.js'
 import { incrementalAlterConfigs } from '#src/controller/configs/alter-configs.js'
 import { registerBroker } from '#src/controller/nodes/register-broker.js'
 import { registerController } from '#src/controller/nodes/register-controller.js'
 import { createTopics } from '#src/controller/topics/create-topics.js'
 import { COPY_FEATURE } from '#src/metadata/registration/copy-feature.js'
-import { applyCopyFence, COPY_FENCE_TAG } from '#src/request/copy-fence.js'
+import { applyCopyFence } from '#src/request/copy-fence.js'
 import { ALL_PERMISSIONS } from '#src/security/acl/authorizer.js'
 import { newTopic } from '../../../support/fixtures/new-topics.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
@@ -31,7 +32,7 @@ function setting() {
     controller,
     create: () => controller.run(createTopics({ topics, timeoutMs: 1, validateOnly: false })),
     services: { metadata: controller, controller: { run: (command: Command<unknown>) => controller.run(command) } },
-    fence: () => COPY_FENCE_TAG.write({ topic: 't', writer: parseCopyWriter(WRITER)! }),
+    fence: () => COPY_FENCE_TAG.write({ topic: 't', writer: WRITER }),
   }
 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { DescribeConfigsRequest } from '#protocol/messages/describe-configs.js'
-import { reportNoEffects } from '#protocol/ottla/no-effect-tag.js'
+import { reportNoEffects } from '#src/handlers/support/no-effects.js'
 import { readConfigWarnings } from '#src/kafka-client/admin/config-warnings.js'
 import { Survey } from '#src/kafka-client/admin/survey.js'
 import type { Client } from '#src/kafka-client/client.js'

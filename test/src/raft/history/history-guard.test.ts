@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { foreignNodesFields, readForeignNodes } from '#protocol/ottla/history-tag.js'
+import { FOREIGN_NODES_TAG } from '#protocol/ottla/history-tag.js'
 import { writeNewQuorum } from '#src/cli/recovery/new-quorum.js'
 import { readStoredMetadata } from '#src/cli/recovery/stored-metadata.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
@@ -121,7 +121,8 @@ class Site {
   }
 
   foreignNodes(id: number): number[] {
-    return readForeignNodes(this.node(id).driver.guard.describeFields(foreignNodesFields([])))
+    const request = FOREIGN_NODES_TAG.write({ nodeIds: [] })
+    return FOREIGN_NODES_TAG.read(this.node(id).driver.guard.describeFields(request))?.nodeIds ?? []
   }
 
   setAsideKinds(id: number): string[] {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { decodeLogEnds, encodeLogEnds } from '#protocol/ottla/log-ends-tag.js'
+import { LOG_ENDS_TAG } from '#protocol/ottla/log-ends-tag.js'
 import type { MetadataDelta } from '#src/metadata/delta.js'
 import { DirectoryId } from '#src/metadata/directory-id.js'
 import { NO_LEADER } from '#src/metadata/image.js'
@@ -40,7 +40,7 @@ test('100,000 log ends take 25 heartbeats, and are repeated in turn until their 
   assert.equal(reporter.take(true).ends[0]!.partition, 1)
   const logEnds = reporter.take(true)
   assert.equal(logEnds.ends[0]!.partition, 4001)
-  assert.deepEqual(decodeLogEnds(encodeLogEnds(logEnds)), logEnds)
+  assert.deepEqual(LOG_ENDS_TAG.read(LOG_ENDS_TAG.write(logEnds)), logEnds)
   reporter.reportAgain()
   assert.ok(reporter.hasNews)
 })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { EventEmitter, once } from 'node:events'
 import { test } from 'node:test'
-import { summarizeSetAside } from '#protocol/ottla/log-dir-tags.js'
+import { summarizeSetAside } from '#src/handlers/support/log-dir-summaries.js'
 import { SetAsideKeeper } from '#src/repair/set-aside/keeper.js'
 import { silentLogger } from '#src/runtime/logger.js'
 import { setAsideFindings } from '#src/tools/doctor/disks.js'

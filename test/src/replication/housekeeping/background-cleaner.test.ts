@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
-import { HEALTH_TAG } from '#protocol/ottla/log-dir-tags.js'
+import { DIRECTORY_HEALTH_TAG } from '#protocol/ottla/log-dir-tags.js'
 import { batchPositions, lastOffset, recordsCount } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
@@ -174,7 +174,9 @@ test('retention goes on in an uncleanable log, and compaction resumes when it ha
 
 test('the doctor names an uncleanable log until it is no longer compacted', async () => {
   const { broker, client, log } = await damaged()
-  const findings = () => [...diskFindings(1, client.ask(DescribeLogDirs, 4, { topics: [], ...HEALTH_TAG.request }))]
+  const findings = () => [
+    ...diskFindings(1, client.ask(DescribeLogDirs, 4, { topics: [], ...DIRECTORY_HEALTH_TAG.request })),
+  ]
   const [finding] = findings()
   assert.equal(finding?.id, 'uncleanable')
   assert.match(finding.problem, /cannot compact t-0 .*checksum/)

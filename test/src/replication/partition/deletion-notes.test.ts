@@ -1,14 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Reader } from '#protocol/reader.js'
-import {
-  adoptNotes,
-  DELETION_NOTES_BYTES,
-  deletionNotesFor,
-  hasMissedTombstones,
-  readDeletionNotes,
-  writeDeletionNotes,
-} from '#src/replication/partition/deletion-notes.js'
+import { adoptNotes, deletionNotesFor, hasMissedTombstones } from '#src/replication/partition/deletion-notes.js'
 import type { Partition } from '#src/replication/partition/partition.js'
 import { filled, flip } from '../../../storage/integrity/support.js'
 import { rig } from '../../../storage/support.js'
@@ -22,15 +14,6 @@ const notes = (purgedBelow: number, cleanedBelow = purgedBelow) => ({
   thinnedBelow: cleanedBelow,
 })
 
-test('the notes survive their encoding, also with fields of a later version', () => {
-  const buffer = Buffer.alloc(DELETION_NOTES_BYTES + 3)
-  const sent = { deletedBelow: 2 ** 40, purgedBelow: 2, cleanedBelow: 3, gapsEnd: 4, thinnedBelow: 5 }
-  assert.equal(writeDeletionNotes(buffer, 0, sent), DELETION_NOTES_BYTES)
-  const reader = new Reader(buffer)
-  assert.deepEqual([reader.unsignedVarint(), readDeletionNotes(reader, reader.unsignedVarint() + 3)], [30_000, sent])
-  reader.finish()
-})
-
 test('only a follower that is behind a deletion gets notes', async () => {
   const { log } = await filled()
   log.advanceStart(2)
@@ -41,12 +24,6 @@ test('only a follower that is behind a deletion gets notes', async () => {
   log.noteGap(11)
   assert.deepEqual([at(11, 2), at(10, 2)], [null, { ...sent, gapsEnd: 11 }])
   assert.equal(deletionNotesFor({ log: rig().log } as Partition, 0, -1), null)
-})
-
-test('the notes of 0.16.0 have four offsets', () => {
-  const buffer = Buffer.alloc(DELETION_NOTES_BYTES)
-  writeDeletionNotes(buffer, 0, notes(2, 3))
-  assert.deepEqual(readDeletionNotes(new Reader(buffer.subarray(4, 36)), 32), notes(2, 3))
 })
 
 test('a follower has missed a tombstone that was purged at its log end or later, if it has older records', async () => {

@@ -1,0 +1,47 @@
+import type { TrafficCounters } from '#protocol/ottla/traffic-tag.js'
+import { sum } from '../../base/lists.js'
+import { addTraffic, type TopicIndex, type TopicTraffic } from '../../replication/partition/topic-index.js'
+import type { Permissions } from '../../security/acl/authorizer.js'
+
+/** The most topics in one response, at 57 bytes each. */
+const TOPICS_MAX = 10_000
+
+export interface TrafficSources {
+  readonly incarnationId: string
+  readonly topics: TopicIndex
+  /** The request counters of the broker listeners. */
+  apis(): readonly { apiName: string; responses: number; timeMs: number; errors: number }[]
+}
+
+/** Reads the counters that a client may see. With CLUSTER_ACTION it sees all, as it may also replicate all topics. */
+export function readTrafficCounters(
+  sources: TrafficSources,
+  permissions: Pick<Permissions, 'allowsQuietly'>,
+): TrafficCounters {
+  const isFiltered = !permissions.allowsQuietly('CLUSTER_ACTION', 'CLUSTER')
+  const total = { ...sources.topics.removedTraffic }
+  const topics: TrafficCounters['topics'] = []
+  let isTruncated = false
+  for (const { id: topicId, name, traffic } of sources.topics.all()) {
+    const { bytesIn, bytesOut, replicationBytesIn, replicationBytesOut, failedProduces, failedFetches } = traffic
+    if (bytesIn + bytesOut + replicationBytesIn + replicationBytesOut + failedProduces + failedFetches === 0) continue
+    addTraffic(total, traffic)
+    if (isFiltered && !permissions.allowsQuietly('DESCRIBE', 'TOPIC', name)) continue
+    if (topics.length === TOPICS_MAX) isTruncated = true
+    else topics.push({ topicId, bytesIn, bytesOut, replicationBytesIn, failedProduces, failedFetches })
+  }
+
+  const seesTotal = !isFiltered || permissions.allowsQuietly('DESCRIBE', 'CLUSTER')
+  const { incarnationId } = sources
+  return { incarnationId, total: seesTotal ? withRequests(total, sources) : null, topics, isFiltered, isTruncated }
+}
+
+function withRequests(total: TopicTraffic, sources: TrafficSources): TrafficCounters['total'] {
+  const apis = sources.apis()
+  const responsesOf = (name: string) => {
+    const api = apis.find(({ apiName }) => apiName === name)
+    return { count: api?.responses ?? 0, totalMs: api?.timeMs ?? 0 }
+  }
+  const failedRequests = sum(apis.map(({ errors }) => errors))
+  return { ...total, failedRequests, produce: responsesOf('Produce'), fetch: responsesOf('Fetch') }
+}
