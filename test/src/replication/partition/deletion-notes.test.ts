@@ -34,7 +34,8 @@ test('a follower has missed a tombstone that was purged at its log end or later,
 })
 
 test('a follower that copies a compacted log misses no tombstone that this compaction had passed', async () => {
-  const partition = { log: (await filled()).log, copiedCleanedBelow: 0 } as Partition
+  const noteCopying = (copiedCleanedBelow: number): void => void Object.assign(partition, { copiedCleanedBelow })
+  const partition = { log: (await filled()).log, copiedCleanedBelow: 0, noteCopying } as Partition
   adoptNotes(partition, notes(20, 30), 16)
   adoptNotes(partition, notes(25, 40), 0)
   assert.equal(hasMissedTombstones(partition, notes(30), 0), false)
