@@ -47,7 +47,7 @@ export function openRegistry({ broker, identify }: RegistryOptions): Registry {
   return {
     routes: routes.map(route => withConfirmedAbsence(route, log)),
     ready: log.ready,
-    state: () => log.state,
+    state: () => log.content,
     close: () => log.close(),
   }
 }

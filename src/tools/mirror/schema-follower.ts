@@ -63,7 +63,7 @@ export class SchemaFollower {
    */
   async sync(): Promise<string[]> {
     await this.#readTopic()
-    if (this.#reader.partition !== null) return this.#merge(this.#reader.log.state)
+    if (this.#reader.partition !== null) return this.#merge(this.#reader.log.content)
     if (this.#poller === null) {
       const reason = this.#refusal?.reason
       const advice = 'Allow it, or add --source-registry URL or --without schemas.'
@@ -125,7 +125,7 @@ export class SchemaFollower {
     await this.#writer.write(() => {
       if (reader.revision === this.#settledRevision) return []
       const isMirrored = (record: RegistryRecord) => reader.findOrigin(record) === origin
-      const changes = planSchemaChanges(state, reader.log.state, isMirrored, state === this.#reader.log.state)
+      const changes = planSchemaChanges(state, reader.log.content, isMirrored, state === this.#reader.log.content)
       this.#problems = limitProblems(changes.problems, 'schemas')
       for (const note of changes.notes) notes.add(note)
       if (changes.records.length === 0) this.#settledRevision = reader.revision

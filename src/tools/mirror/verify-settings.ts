@@ -151,11 +151,11 @@ export async function noteSource(job: VerifyJob, { reading: { client, findings }
     await reader.read()
     const isStage = job.selection.topics.length + job.selection.exclude.length > 0
     const versions = listVersionsIn(source, null)
-    const copied = versions.filter(one => isSameSchema(one, reader.log.state.version(one.subject, one.version)))
+    const copied = versions.filter(one => isSameSchema(one, reader.log.content.version(one.subject, one.version)))
     const copiedIdMax = copied.reduce((most, { id }) => Math.max(most, id), 0)
     for (const version of versions) {
-      const own = reader.log.state.version(version.subject, version.version)
-      const [wanted, served] = [source, reader.log.state].map(one =>
+      const own = reader.log.content.version(version.subject, version.version)
+      const [wanted, served] = [source, reader.log.content].map(one =>
         one.schemaOfId(version.id, contextOf(version.subject)),
       )
       if (isSameSchema(version, own) && isSameSchema(wanted!, served) && (version.deleted || !own!.deleted)) continue
@@ -181,6 +181,6 @@ async function readSchemas({ source: { client, registry }, without, signal }: Ve
     const isHidden = hasCode(error, ErrorCode.TOPIC_AUTHORIZATION_FAILED) && reader.log.topicId === null
     if (registry === null && !(isHidden && without.includes('hidden'))) throw error
   })
-  if (reader.partition !== null) return reader.log.state
+  if (reader.partition !== null) return reader.log.content
   return registry && readRegistry(registry).then(replayRecords, error => Promise.reject(new Failure(error.message)))
 }

@@ -118,7 +118,7 @@ export class SchemasReader {
   #trackOrigin(record: RegistryRecord, headers: StoredRecord['headers']): void {
     const origin = headers.find(({ key }) => key === ORIGIN_HEADER)?.value
     if (record.type === 'DELETE_SUBJECT') {
-      for (const { subject, version } of this.log.state.versionsOf(record.subject)) {
+      for (const { subject, version } of this.log.content.versionsOf(record.subject)) {
         this.#origins.delete(encodeKey({ type: 'SCHEMA', subject, version, value: null }))
       }
     } else if (origin && 'value' in record && record.value !== null) {

@@ -52,7 +52,7 @@ export async function planSchemas(
   if (ofTopics.length + named.length === 0) return { additions: [], conflicts: [], notes: [], apply: async () => {} }
   const writer = await openSchemasWriter(target, clock)
   const plan = () => {
-    const { state } = writer.reader.log
+    const state = writer.reader.log.content
     const merge = mergeSchemas(source, [...ofTopics, ...named], state)
     const restored = new Set(merge.additions.map(({ subject }) => subject))
     const notes: string[] = []

@@ -45,10 +45,10 @@ export class Registries {
     const wanted = this.#newSchema()
     const writer = await openSchemasWriter(target, REAL_TIME)
     const { reader } = writer
-    const find = () => reader.log.state.versionsOf(wanted.subject)[0]
+    const find = () => reader.log.content.versionsOf(wanted.subject)[0]
     for (await reader.read(); find() === undefined; ) {
       const { revision } = reader
-      const { records } = await decide(reader.log.state, wanted)
+      const { records } = await decide(reader.log.content, wanted)
       await writer.write(() => (reader.revision === revision ? records : []), null)
     }
     this.#remember(find()!.id, wanted.schema)
@@ -59,7 +59,7 @@ export class Registries {
     const { reader } = await openSchemasWriter(target, REAL_TIME)
     await reader.read()
     for (const [id, schema] of this.#schemas) {
-      const found = reader.log.state.schemaOfId(id, '.')?.schema
+      const found = reader.log.content.schemaOfId(id, '.')?.schema
       if (found !== schema)
         throw new Violation(`an id means one schema: the target has ${found} for ${id}, not ${schema}`)
     }

@@ -4,22 +4,22 @@ import type { Decide, RegistryLog } from '#src/services/registry/store/log.js'
 
 /** The log of a registry without a broker. */
 export class MemoryRegistryLog<S extends ReplayedState> implements RegistryLog<S> {
-  readonly state: S
+  readonly content: S
   readonly records: RegistryRecord[] = []
   #last: Promise<unknown> = Promise.resolve()
 
   constructor(state: S) {
-    this.state = state
+    this.content = state
   }
 
   async catchUp(): Promise<void> {}
 
   write<T>(decide: Decide<S, T>): Promise<T> {
     const written = this.#last.then(async () => {
-      const { records, result } = await decide(this.state)
+      const { records, result } = await decide(this.content)
       for (const record of records) {
         this.records.push(record)
-        this.state.replay(record)
+        this.content.replay(record)
       }
       return result
     })

@@ -21,7 +21,7 @@ type ReplayLogger = Pick<Logger, 'warn' | 'debug'>
 
 /** The state from replaying all batches below `offset`. It is replaced if the topic is deleted or truncated. */
 export class ReplayedLog<S extends ReplayedState> {
-  readonly state: S
+  readonly content: S
   readonly inventory = new Inventory()
   /** The id of the schemas topic, or null if it does not exist. */
   readonly topicId: string | null
@@ -41,13 +41,13 @@ export class ReplayedLog<S extends ReplayedState> {
 
   constructor(topicId: string | null, state: S, logger: ReplayLogger) {
     this.topicId = topicId
-    this.state = state
+    this.content = state
     this.#logger = logger
   }
 
   /** Reserves the ids that were used before a truncation, so that they are not assigned again. */
   keepIdsOf(earlier: ReplayedLog<S>): void {
-    for (const used of earlier.inventory.usedIds) this.state.replay(this.inventory.reserve(used)!)
+    for (const used of earlier.inventory.usedIds) this.content.replay(this.inventory.reserve(used)!)
   }
 
   /** Replays batches, and yields between records. Each batch is applied in one step, so writes are atomic. */
@@ -57,7 +57,7 @@ export class ReplayedLog<S extends ReplayedState> {
       if (end <= this.offset) continue
       const isCurrent = batch.magic(bytes, at) === batch.CURRENT_MAGIC
       const records = isCurrent && batch.isControl(bytes, at) ? [] : yield* this.#decode(bytes, at, end)
-      for (const record of records) this.state.replay(record)
+      for (const record of records) this.content.replay(record)
       this.offset = end
       this.lastEpoch = leaderEpochAt(bytes, at)
       this.lastProducerId = isCurrent ? batch.producerId(bytes, at) : batch.NO_PRODUCER_ID

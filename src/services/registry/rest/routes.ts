@@ -44,7 +44,7 @@ export function registryRoutes(options: RegistryRouteOptions): Route[] {
       const { permissions } = await identify(request)
       headers['content-type'] = chooseResponseType(request.header('accept'))
       await log.catchUp()
-      const { state } = log
+      const state = log.content
       const pace = new Pace(clock, request.signal)
       const call = { state, log, schemas, equivalents, defaultLevel, pace, access: new Access(permissions, pace) }
       const body = await endpoint(call, new Input(request, state))

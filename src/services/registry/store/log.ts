@@ -12,10 +12,10 @@ export type Decide<S, T> = (state: S) => WritePlan<T> | Promise<WritePlan<T>>
 
 export interface RegistryLog<S extends ReplayedState> {
   /** The replayed state. It is replaced by a new object if the topic is deleted or truncated. */
-  readonly state: S
+  readonly content: S
   /**
-   * Waits until `state` includes every write that any node acknowledged before the call. If no leader is reachable, it
-   * resolves anyway, and `state` may be stale. Rejects with StoreError if the topic was never loaded.
+   * Waits until `content` includes every write that any node acknowledged before the call. If no leader is reachable,
+   * it resolves anyway, and `content` may be stale. Rejects with StoreError if the topic was never loaded.
    */
   catchUp(): Promise<void>
   /**

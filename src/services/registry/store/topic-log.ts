@@ -54,8 +54,8 @@ export class TopicLog<S extends ReplayedState> implements RegistryLog<S> {
     void this.#poll(new BackOff(POLL_PAUSES))
   }
 
-  get state(): S {
-    return this.#reader.log.state
+  get content(): S {
+    return this.#reader.log.content
   }
 
   write<T>(decide: Decide<S, T>): Promise<T> {

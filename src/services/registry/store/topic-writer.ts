@@ -91,7 +91,7 @@ export class TopicWriter<S extends ReplayedState> {
   async #propose<T>(decide: Decide<S, T>): Promise<{ proposal: Proposal<S> | null; result: T }> {
     const { topic, bytesMax, random } = this.#options
     const { log } = this.#reader
-    const { records, result } = await decide(log.state)
+    const { records, result } = await decide(log.content)
     if (records.length === 0) return { proposal: null, result }
     topic.expectNoRetention()
     const { encoded, addedBytes } = log.inventory.prepare(records)

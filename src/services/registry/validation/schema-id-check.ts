@@ -27,7 +27,7 @@ const RECORD_ERRORS_MAX = 1000
 type Part = 'key' | 'value'
 
 export interface SchemaIdCheckParts {
-  readonly log: Pick<TopicLog<RegistryState>, 'state' | 'confirm'>
+  readonly log: Pick<TopicLog<RegistryState>, 'content' | 'confirm'>
   readonly parse: (state: RegistryState, version: SchemaVersion) => Promise<CheckedSchema>
 }
 
@@ -79,7 +79,7 @@ export class SchemaIdCheck implements SchemaCheck {
 
   async #namesOf(version: SchemaVersion): Promise<readonly string[]> {
     try {
-      const schema = await this.#parts.parse(this.#parts.log.state, version)
+      const schema = await this.#parts.parse(this.#parts.log.content, version)
       const { recordName } = schema
       const messages = await schema.messages()
       return messages.length > 0 || recordName === undefined ? messages : [recordName]
@@ -124,7 +124,7 @@ export class SchemaIdCheck implements SchemaCheck {
   }
 
   #problemOf({ topic, validation }: SchemaCheckedBatch, part: Part, id: number, findings: Findings): string | null {
-    const { state } = this.#parts.log
+    const state = this.#parts.log.content
     const strategy = validation[part]
     const isIn = (subject: string): boolean =>
       state.subjectVersionsWithId(state.resolveAlias(qualify(subject)), id).some(({ deleted }) => !deleted)

@@ -69,7 +69,7 @@ test('a permanently deleted version stays readable until its number is used agai
   assert.deepEqual([await follower.sync(), await target.versions()], [[], ['a/1=2']])
   const reader = new SchemasReader(target.client, '_schemas')
   await reader.read()
-  assert.equal(reader.log.state.idMax('.'), 3)
+  assert.equal(reader.log.content.idMax('.'), 3)
 })
 
 test("the target's own schemas and settings stay, and conflicts are problems", async t => {

@@ -22,7 +22,7 @@ function setUp() {
     log().append(buildBatch({ records: [{ ...encodeRecord(record), timestamp: 1, headers }] }))
   }
   const reader = new SchemasReader(cluster.client, '_schemas')
-  const read = () => reader.read().then(() => [...reader.log.state.subjectNames()].join())
+  const read = () => reader.read().then(() => [...reader.log.content.subjectNames()].join())
   return { cluster, create, log, write, reader, read }
 }
 

@@ -80,5 +80,5 @@ test('encoding rules and records of unknown types pass through a restore and a m
   assert.deepEqual((await mirrored.call('GET', '/schemas/ids/1')).ruleSet, ruleSet)
   const { reader } = await openSchemasWriter(mirrored.client, REAL_TIME)
   await reader.read()
-  assert.deepEqual([...reader.log.state.unknownRecords.values()], [backup[1]])
+  assert.deepEqual([...reader.log.content.unknownRecords.values()], [backup[1]])
 })

@@ -22,8 +22,8 @@ const [first, second] = [encodeRecord(schemaRecord('a', 41)), encodeRecord(schem
 test('a record keeps its id, wherever its key or value is cut off', () => {
   for (const part of ['key', 'value'] as const) {
     for (let length = 1; length < second[part]!.length; length++) {
-      const { state } = replayed(batchOf(0, first, { ...second, [part]: second[part]!.subarray(0, length) }))
-      assert.deepEqual([state.subjectNames(), state.idMax('.')], [['a'], 42])
+      const { content } = replayed(batchOf(0, first, { ...second, [part]: second[part]!.subarray(0, length) }))
+      assert.deepEqual([content.subjectNames(), content.idMax('.')], [['a'], 42])
     }
   }
 })
@@ -32,18 +32,18 @@ test('unknown records and a damaged batch do not stop the load', () => {
   const damaged = batchOf(1, second, second).fill(0, 70, 80)
   const unknown = { key: Buffer.from('{"keytype":"NEW"}'), value: Buffer.from('{"id":999}') }
   const last = batchOf(3, unknown, { key: null, value: null }, encodeRecord(schemaRecord('c', 1)))
-  const { state, offset } = replayed(batchOf(0, first), damaged, last)
-  assert.deepEqual([state.subjectNames(), state.idMax('.'), offset], [['a', 'c'], 43, 6])
+  const { content, offset } = replayed(batchOf(0, first), damaged, last)
+  assert.deepEqual([content.subjectNames(), content.idMax('.'), offset], [['a', 'c'], 43, 6])
 })
 
 test('half of a batch is never visible', () => {
   const log = replayed()
-  const seen = Array.from(log.replay(batchOf(0, first, second)), () => log.state.subjectNames().length)
-  assert.deepEqual([...seen, log.state.subjectNames().length], [0, 0, 2])
+  const seen = Array.from(log.replay(batchOf(0, first, second)), () => log.content.subjectNames().length)
+  assert.deepEqual([...seen, log.content.subjectNames().length], [0, 0, 2])
 })
 
 test('a deletion saves the highest id of its context', () => {
   const { inventory } = replayed(batchOf(0, first, encodeRecord(schemaRecord(':.x:a', 7))))
-  const { state } = replayed(batchOf(0, ...inventory.prepare(remove(':.x:a')().records).encoded))
-  assert.deepEqual([state.idMax('.'), state.idMax('.x')], [0, 7])
+  const { content } = replayed(batchOf(0, ...inventory.prepare(remove(':.x:a')().records).encoded))
+  assert.deepEqual([content.idMax('.'), content.idMax('.x')], [0, 7])
 })

@@ -64,10 +64,10 @@ test('a deleted topic empties the registry, and the next write creates it again'
   })
   await broker.catchUp()
   await one.confirm()
-  assert.deepEqual(one.state.subjectNames(), [])
+  assert.deepEqual(one.content.subjectNames(), [])
   await one.write(add('new'))
   await other.confirm()
-  assert.deepEqual(other.state.subjectNames(), ['new'])
+  assert.deepEqual(other.content.subjectNames(), ['new'])
 })
 
 test('after compaction, deleted schemas stay deleted and their ids stay used', async t => {
@@ -89,7 +89,7 @@ test('after compaction, deleted schemas stay deleted and their ids stay used', a
   await until(keys, text => !text.includes('gone'))
   const loaded = await openLog(t, broker)
   assert.equal(await loaded.write(add('a')), 8)
-  assert.deepEqual(loaded.state.subjectNames(), ['a'])
+  assert.deepEqual(loaded.content.subjectNames(), ['a'])
 })
 
 test('a log that has lost records is loaded again, and their ids are not reused', async t => {
@@ -108,7 +108,7 @@ test('a log that has lost records is loaded again, and their ids are not reused'
   await cluster.restore(snapshot)
   current = nodes[0]!.running!
   assert.equal(await survivor.write(add('new')), 3)
-  assert.deepEqual(survivor.state.subjectNames(), ['kept', 'new'])
+  assert.deepEqual(survivor.content.subjectNames(), ['kept', 'new'])
 })
 
 test('reads see the writes of other nodes, share requests, and use the memory without a leader', async t => {
@@ -125,12 +125,12 @@ test('reads see the writes of other nodes, share requests, and use the memory wi
   for (let round = 0; round < 10; round++) {
     const id = await writer.write(add('a'))
     await Promise.all(Array.from({ length: 100 }, () => reader.catchUp()))
-    assert.ok(reader.state.hasId('a', id))
+    assert.ok(reader.content.hasId('a', id))
   }
   assert.ok(calls < 500, `${calls} requests for 1000 reads`)
   await leader.stop()
   const get = async (id: number) => {
-    const handle = () => reader.catchUp().then(() => json({}, reader.state.hasId('a', id) ? 200 : 404))
+    const handle = () => reader.catchUp().then(() => json({}, reader.content.hasId('a', id) ? 200 : 404))
     return (await withConfirmedAbsence({ method: 'GET', path: '/', handle }, reader).handle({} as HttpRequest)).status
   }
   assert.deepEqual([await get(11), await get(12)], [200, 500])

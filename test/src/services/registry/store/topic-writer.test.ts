@@ -69,7 +69,7 @@ test('a late batch of a stopped node is refused, also when the producer state ha
   assert.equal(stored.expireProducers(Infinity, 1), 1)
   await late()
   assert.equal(await log.write(add('a')), 2)
-  assert.deepEqual(log.state.subjectNames(), ['a'])
+  assert.deepEqual(log.content.subjectNames(), ['a'])
 })
 
 test('a slow writer gets its turn among busy ones', async t => {
@@ -87,7 +87,7 @@ test('a slow writer gets its turn among busy ones', async t => {
       isDone = true
     })
   await Promise.all(busy)
-  assert.ok(slow.state.hasId('slow', id))
+  assert.ok(slow.content.hasId('slow', id))
 })
 
 test('each write is applied once while requests are lost, late and repeated, and the leader is killed', async t => {
@@ -125,7 +125,7 @@ test('each write is applied once while requests are lost, late and repeated, and
   const survivor = nodes.find(node => node.isRunning)!.running!
   const log = await openLog(t, survivor)
   await log.write(add('s', 'last'))
-  const versions = log.state.versionsOf('s')
+  const versions = log.content.versionsOf('s')
   const topic = new SchemasTopic(survivor)
   assert.equal(await topic.offset(topic.leader!, 'end'), versions.length)
   assert.equal(new Set(versions.map(({ schema }) => schema)).size, versions.length)
@@ -167,7 +167,7 @@ test('a power failure at each I/O operation loses no acknowledged write, and lea
     const loaded = await openLog(t, restarted)
     const id = await loaded.write(addPair)
     assert.ok(id > acknowledged, `operation ${point}`)
-    assert.deepEqual([loaded.state.versionsOf('a').length, loaded.state.versionsOf('b').length], [id, id])
+    assert.deepEqual([loaded.content.versionsOf('a').length, loaded.content.versionsOf('b').length], [id, id])
     loaded.close()
     restarted.abandon()
   }
