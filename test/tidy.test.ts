@@ -223,15 +223,19 @@ for (const [folder, parts] of Object.entries(PARTS))
     expectNone([...unranked.map(({ path }) => path), ...upward], `Keep the order of ${folder}/README.md.`)
   })
 
-test('only the storage layer and the repair use the internal state of a log', () => {
-  const use =
-    /\b\w*([lL]og|future)[!?]?\.state\b|\bstate\b[^}]*\}(: PartitionLog| = [\w.#]*log$)|\blog: \{[^}]*\bstate\b/
-  // In the last three folders, `log.state` is the state of the schema registry.
-  const exempt = /^src\/((replication|raft)\/repair|tools\/(mirror|transfer)|services\/registry)\//
-  const problems = layers
-    .filter(({ path }) => path.startsWith('src/') && !exempt.test(path))
-    .flatMap(({ path, lines }) => lines.flatMap((line, index) => (use.test(line) ? `${path}:${index + 1}` : [])))
-  expectNone(problems, 'Use a method of PartitionLog.')
+/** The lines of `src` that match a pattern. */
+function findInSrc(pattern: RegExp): string[] {
+  return layers
+    .filter(({ path }) => path.startsWith('src/'))
+    .flatMap(({ path, lines }) => lines.flatMap((line, index) => (pattern.test(line) ? `${path}:${index + 1}` : [])))
+}
+
+test('only the storage layer uses the internal state of a log, and only the repair uses LogRepair', () => {
+  const direct = /([lL]og|future)[!?]?(\.state\b|\['state'\])|\bLogState\b/
+  const destructured = /\bstate\b[^}]*\}(: \w*Log\b| = [\w.#]*log$)|\blog: \{[^}]*\bstate\b/
+  expectNone([direct, destructured].flatMap(findInSrc), 'Use a method of PartitionLog, or of LogRepair.')
+  const users = findInSrc(/integrity\/log-repair\.js/).filter(place => !/^src\/(raft\/)?repair\//.test(place))
+  expectNone(users, 'Use a method of PartitionLog.')
 })
 
 /** Cycles of imports, each as the list of its files. Every knot of files has at least one in the result. */

@@ -4,6 +4,7 @@ import type { AnswerFields, Question } from '#protocol/ottla/peer-tag.js'
 import { batchPositions } from '#protocol/records/batch.js'
 import { suspectOffset } from '#storage/integrity/checked-batches.js'
 import { readIntact } from '#storage/integrity/intact-read.js'
+import { LogRepair } from '#storage/integrity/log-repair.js'
 import { findLostEnd } from '#storage/integrity/lost-files.js'
 import { LogError } from '#storage/log-error.js'
 import { baseOffsetAt, lastOffsetAt } from '#storage/segment/any-batch.js'
@@ -41,13 +42,13 @@ export async function answerQuestion(
 }
 
 function describeStart({ log, isr, highWatermark }: Partition, fromOffset: number, nodeId: number): AnswerFields {
-  const { isDoubted, deletedBelow } = log.state.integrity
+  const { isDoubted, deletedBelow } = log.integrity
   const kind = log.logEndOffset < fromOffset ? 'absent' : isDoubted ? 'damaged' : 'intact'
   const committedBelow = isr.includes(nodeId) ? highWatermark : 0
   return {
     kind,
     nextOffset: log.logStartOffset,
-    baseOffset: log.state.segments[0]!.baseOffset,
+    baseOffset: log.segments[0]!.baseOffset,
     lostBelow: findLostEnd(log),
     deletedBelow,
     committedBelow,
@@ -71,12 +72,13 @@ export async function readForRepair(
 ) {
   const { nodeId, examiner } = parts
   const { log } = partition
-  const { state } = log
+  const { integrity } = log
+  const files = new LogRepair(log)
   // If the log may have gaps between offsets, a batch with a damaged base offset looks like a batch after a gap. Only
   // the digest of the whole segment can reveal that damage, so check the segment before we send its batches.
   // Also check a segment whose damage is not located yet, or the asking broker would take all of it for lost.
-  const segment = state.segments[state.segmentIndexOf(fromOffset)]
-  const needsDigest = fromOffset < state.integrity.contiguousFrom && segment?.digest != null
+  const segment = files.segmentAt(fromOffset)
+  const needsDigest = fromOffset < integrity.contiguousFrom && segment?.digest != null
   if (needsDigest || segment?.damage[0]?.kind === 'unexamined') await examiner.examineUnlessRecent(log, segment!)
 
   const read = await readIntact(log, fromOffset, toOffset, ignoresEpochs)
@@ -85,10 +87,10 @@ export async function readForRepair(
     batches: null,
     ...read,
     ...(omitsBatches === true && read.kind === 'intact' && { batches: null, omittedBytes: read.batches.length }),
-    isDamaged: state.integrity.isDoubted || state.damagedSegments.some(({ needsRewrite }) => needsRewrite),
-    cleanedBelow: cleanedBelow(partition),
-    purgedBelow: purgedBelow(partition),
-    thinnedBelow: thinnedBelow(partition),
+    isDamaged: integrity.isDoubted || files.damagedSegments.some(({ needsRewrite }) => needsRewrite),
+    cleanedBelow: integrity.cleanedBelow,
+    purgedBelow: integrity.mayBePurgedBelow,
+    thinnedBelow: integrity.mayBeThinnedBelow,
     committedBelow,
     matchedEpoch: matchedEpochOf(parts, partition),
   }
@@ -99,25 +101,6 @@ export function matchedEpochOf({ lagOf }: AnswerParts, partition: Partition): nu
   return partition.isLeader || lagOf(partition) >= 0 ? partition.leaderEpoch : -1
 }
 
-/** Returns the offset up to which the log is compacted: every tombstone below it has removed its key's older values. */
-export function cleanedBelow({ log: { state } }: Partition): number {
-  return Math.max(state.cleanedOffset, state.integrity.purgedBelow)
-}
-
-/**
- * Returns the offset below which the log may lack tombstones or transaction markers. `integrity.purgedBelow` misses the
- * compactions that ran before we began to track it, so we assume that those removed tombstones too.
- */
-export function purgedBelow({ log: { state } }: Partition): number {
-  return Math.max(state.integrity.purgedBelow, Math.min(state.integrity.gapsBelow, state.cleanedOffset))
-}
-
-/** Returns the offset below which the compaction of this or another replica may have removed records from the log. */
-export function thinnedBelow(partition: Partition): number {
-  const { integrity } = partition.log.state
-  return Math.max(cleanedBelow(partition), integrity.compactedBelow, integrity.thinnedBelow)
-}
-
 /** Whether this range can be compared between replicas: every in-sync replica must have the same batches there. */
 export function isComparable(
   partition: Partition,
@@ -126,7 +109,7 @@ export function isComparable(
 ): boolean {
   const { log, config, isr, highWatermark } = partition
   if (config.cleanupPolicy.compact || !isr.includes(nodeId) || leaderEpoch !== partition.leaderEpoch) return false
-  const firstOffset = Math.max(log.localStartOffset, thinnedBelow(partition))
+  const firstOffset = Math.max(log.localStartOffset, log.integrity.mayBeThinnedBelow)
   return fromOffset >= firstOffset && toOffset <= highWatermark
 }
 

@@ -1,4 +1,5 @@
 import { type DigestedRange, examineSegment } from '#storage/integrity/examine.js'
+import { LogRepair } from '#storage/integrity/log-repair.js'
 import type { Pace } from '#storage/integrity/segment-reading.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { Segment } from '#storage/segment/segment.js'
@@ -42,7 +43,7 @@ export class Examiner {
       async bytes => {
         this.checkedBytes += bytes
         await (pace?.(bytes) ?? new Promise<void>(resolve => this.#clock.soon(resolve)))
-        if (this.#isClosed) throw log.state.closedError()
+        if (this.#isClosed) throw new LogRepair(log).closedError()
       },
       reason => this.#onRebuilt(log, reason),
     )

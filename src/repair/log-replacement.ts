@@ -5,6 +5,7 @@
  */
 
 import { strict as assert } from 'node:assert'
+import { LogRepair } from '#storage/integrity/log-repair.js'
 import { SegmentRewrite } from '#storage/integrity/rewrite.js'
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import type { Partition } from '../replication/partition/partition.js'
@@ -32,15 +33,15 @@ export async function verifyLeader(parts: SourceParts, partition: Partition): Pr
  */
 export async function copyLog(parts: SourceParts, partition: Partition, source: number, cause: SetAsideCause) {
   const { log } = partition
-  const { segments, active, integrity } = log.state
-  const range = { fromOffset: log.localStartOffset, toOffset: active.baseOffset }
-  const expectedBytes = log.size - active.size + countLostBytes(partition)
-  const rewrite = new SegmentRewrite(log, segments.slice(0, -1), cause.timeMs)
+  const { integrity } = log
+  const files = new LogRepair(log)
+  const range = { fromOffset: log.localStartOffset, toOffset: log.activeBaseOffset }
+  const expectedBytes = log.size - log.activeSegmentBytes + countLostBytes(partition)
+  const rewrite = new SegmentRewrite(log, files.segments.slice(0, -1), cause.timeMs)
   let [bytes, cleanedBelow, purgedBelow] = [0, Infinity, integrity.purgedBelow]
   const refuse = (why: string) => new Obstacle('source', `node ${source} ${why}`)
 
-  if (log.state.isCompacting) throw new Obstacle('source', 'the log is being compacted')
-  log.state.isCompacting = true
+  if (!files.beginCopy()) throw new Obstacle('source', 'the log is being compacted')
   try {
     await requireSpace(partition, expectedBytes)
     // The source may lack values because later records replace them. So a power failure must not take those from us.
@@ -57,11 +58,11 @@ export async function copyLog(parts: SourceParts, partition: Partition, source: 
     }
     // Our active segment stays, so it must not lack the tombstone of a value that we have copied.
     if (integrity.purgedBelow > Math.max(range.toOffset, cleanedBelow)) throw refuse('has not compacted its log yet')
-    log.noteGap(range.toOffset)
+    files.noteGap(range.toOffset)
     log.noteThinned(range.toOffset)
     await rewrite.finish(cause, purgedBelow, await hasSpareSpace(partition))
   } finally {
-    log.state.isCompacting = false
+    files.endCopy()
     rewrite.discard()
   }
 }

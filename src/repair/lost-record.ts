@@ -2,10 +2,8 @@
 
 import type { Answer } from '#protocol/ottla/peer-tag.js'
 import type { OffsetRange } from '#protocol/ottla/scrub-tag.js'
+import { LogRepair } from '#storage/integrity/log-repair.js'
 import { findLostEnd, skipLostFiles } from '#storage/integrity/lost-files.js'
-import { SegmentReading } from '#storage/integrity/segment-reading.js'
-import type { PartitionLog } from '#storage/log/log.js'
-import type { Segment } from '#storage/segment/segment.js'
 import { findLineageId } from '../metadata/registration/integrity-feature.js'
 import type { Partition } from '../replication/partition/partition.js'
 import { askPeer } from './ask-peer.js'
@@ -24,51 +22,18 @@ import type { SourceParts } from './sources.js'
  */
 export async function settleDoubt(parts: SourceParts, partition: Partition, nowMs: number): Promise<void> {
   const { log } = partition
-  const { integrity, truncations } = log.state
-  const gaps = await findGaps(log)
+  const { integrity, truncations } = log
+  const files = new LogRepair(log)
+  const gaps = await files.findGaps()
   const answers = await askStarts(parts, partition)
-  if (partition.log !== log || log.isClosed || log.state.truncations !== truncations) return
+  if (partition.log !== log || log.isClosed || log.truncations !== truncations) return
   if (integrity.isStartDoubted && !settleStart(partition, answers, nowMs)) return
 
   // A witness is another replica that still knows which segments it should have. If there is a witness, we try to
   // refill each of our gaps. This is harmless if compaction made the gap: the witness has no batches there either.
   const hasWitness = answers.some(answer => answer?.kind === 'intact')
   if ((gaps.length > 0 || integrity.isStale) && !hasWitness && answers.includes(null)) return
-  if (integrity.isStale) {
-    const { segments, cleanedOffset } = log.state
-    const cleaned = segments.slice(0, -1).filter(({ baseOffset }) => baseOffset < cleanedOffset)
-    integrity.compactedBelow = log.state.endOffsetOf(cleaned.at(-1)!)
-    if (hasWitness) log.markOutdated(cleaned, 'older files have replaced those of a compacted log', nowMs)
-  }
-  for (const [segment, fromOffset] of hasWitness ? gaps : []) {
-    if (segment.isRemoved || segment.damage.length > 0) continue
-    const range = {
-      fromOffset,
-      toOffset: log.state.endOffsetOf(segment),
-      position: segment.size,
-      endPosition: segment.size,
-    }
-    log.markDamaged(segment, 'contradict', [
-      { ...range, kind: 'outdated', reason: 'the integrity record is lost, and the log has gaps' },
-    ])
-  }
-  integrity.doubtStart(-1)
-}
-
-/**
- * Finds the gaps between segments. Returns each segment that is followed by a gap, with the offset at which the gap
- * begins. If a segment cannot be read, reports it as possibly damaged.
- */
-async function findGaps({ state }: PartitionLog): Promise<[Segment, number][]> {
-  const gaps: [Segment, number][] = []
-  for (const segment of state.segments.slice(0, -1)) {
-    const reading = new SegmentReading(state, segment)
-    const endOffset = (await reading.lookUp(() => segment.readNextOffset())) ?? Infinity
-    if (endOffset === Infinity) state.environment.suspect(state.pathOf(reading.name))
-    if (Math.max(endOffset, state.logStartOffset) < reading.toOffset) gaps.push([segment, endOffset])
-    segment.closeIdleFiles()
-  }
-  return gaps
+  files.endDoubt(gaps, hasWitness, nowMs)
 }
 
 /**
@@ -78,7 +43,7 @@ async function findGaps({ state }: PartitionLog): Promise<[Segment, number][]> {
  */
 function settleStart(partition: Partition, answers: readonly (Answer | null)[], nowMs: number): boolean {
   const { log } = partition
-  const { integrity, localStartOffset, isTiered } = log.state
+  const { localStartOffset, isTiered } = log
   const deletedBelow = Math.max(0, ...answers.map(answer => answer?.deletedBelow ?? 0))
   const startOf = ({ nextOffset, baseOffset }: Answer): number => Math.max(nextOffset, baseOffset, deletedBelow)
   const mayHaveMore = (one: Answer | null) => one === null || (one.kind !== 'absent' && startOf(one) < localStartOffset)
@@ -86,8 +51,9 @@ function settleStart(partition: Partition, answers: readonly (Answer | null)[], 
     .flatMap(one => (one !== null && mayHaveMore(one) && one.committedBelow >= localStartOffset ? [one] : []))
     .sort((left, right) => startOf(left) - startOf(right))
   if (best === undefined && deletedBelow < localStartOffset && answers.some(mayHaveMore)) return false
-  integrity.doubtStart(0)
-  if (best !== undefined) log.restoreStart(best.baseOffset, isTiered ? log.logStartOffset : startOf(best), nowMs)
+  const files = new LogRepair(log)
+  files.endStartDoubt()
+  if (best !== undefined) files.restoreStart(best.baseOffset, isTiered ? log.logStartOffset : startOf(best), nowMs)
   partition.wakeLater()
   return true
 }

@@ -13,9 +13,10 @@
  * Most such fetches come from consumers with stale offsets. The response therefore never waits for a check, and checks
  * that exceed the budget are left to the scrubber.
  */
+
 import { AssertionError } from 'node:assert'
 import { suspectOffset } from '#storage/integrity/checked-batches.js'
-import { SegmentReading } from '#storage/integrity/segment-reading.js'
+import { LogRepair } from '#storage/integrity/log-repair.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { LogError } from '#storage/log-error.js'
 import type { Clock, Logger, Millis } from '../runtime/ports.js'
@@ -47,7 +48,7 @@ export class OverrunCheck {
   /** Called when a consumer gets OFFSET_OUT_OF_RANGE. Any check runs in the background. */
   onOutOfRange(log: PartitionLog, fetchOffset: number): void {
     const now = this.#clock.now()
-    const { integrity, segments } = log.state
+    const { integrity, segments } = log
     if (fetchOffset <= log.logEndOffset || !integrity.isEnabled) return
     if (now - (this.#lookedUpAt.get(log) ?? -Infinity) < LOOKUP_PAUSE_MS) return
     this.#lookedUpAt.set(log, now)
@@ -69,7 +70,7 @@ export class OverrunCheck {
         const offset = claimedOffset - bit
         if (offset >= log.logEndOffset) continue
         if (!this.#spend(ACCESS_BYTES, 0)) return
-        if (await isDamagedAt(log, offset)) suspectOffset(log, offset)
+        if (await new LogRepair(log).hasNewDamageAt(offset)) suspectOffset(log, offset)
       }
     } catch (error) {
       if (error instanceof AssertionError) throw error
@@ -88,12 +89,4 @@ export class OverrunCheck {
     this.#refilledAt = now + spentBytes / REFILL_BYTES_PER_MS
     return true
   }
-}
-
-/** Reads the batch headers around `offset` from the file. A fetch might use a remembered position instead. */
-async function isDamagedAt({ state }: PartitionLog, offset: number): Promise<boolean> {
-  const segment = state.segments[Math.max(0, state.segmentIndexOf(offset))]!
-  if (segment.damage.length > 0) return false
-  const find = () => segment.find(offset, { position: 0, size: 0, baseOffset: 0 }, state.endOffsetOf(segment))
-  return (await new SegmentReading(state, segment).lookUp(find)) === null
 }

@@ -2,9 +2,9 @@ import type { OffsetRange, ScrubStatus } from '#protocol/ottla/scrub-tag.js'
 import { rebuildDerived } from '#storage/integrity/derived.js'
 import { rebuildEpochs } from '#storage/integrity/examine.js'
 import { readMended } from '#storage/integrity/flipped-bit.js'
+import { LogRepair } from '#storage/integrity/log-repair.js'
 import { skipLostEnd } from '#storage/integrity/lost-files.js'
 import { hasGrown, isRestored, planSalvages, type Salvage, salvage } from '#storage/integrity/salvage.js'
-import { endOfUploadedLoss } from '#storage/log/retention.js'
 import type { Segment } from '#storage/segment/segment.js'
 import { ascending, unique } from '../base/lists.js'
 import type { Partition } from '../replication/partition/partition.js'
@@ -89,11 +89,11 @@ export class Remedies {
   async #check(rereadsDamage: boolean): Promise<void> {
     const { log } = this.#partition
     const { examiner, now, wallTime } = this.#parts
-    if (log.state.integrity.isDoubted) await settleDoubt(this.#parts, this.#partition, wallTime())
+    if (log.integrity.isDoubted) await settleDoubt(this.#parts, this.#partition, wallTime())
 
     const suspects = new Set(this.suspects)
     for (const baseOffset of suspects) if (log.baseOffsetOf(baseOffset) !== baseOffset) this.suspects.delete(baseOffset)
-    for (const segment of [...log.state.segments]) {
+    for (const segment of [...new LogRepair(log).segments]) {
       const kind = segment.damage[0]?.kind
       // Frequent scrubs could postpone the end of the pause forever, so it begins with this repair at the latest.
       const pausedMs = now() - Math.min(examiner.examinedAt(segment), this.#beganAt)
@@ -115,7 +115,7 @@ export class Remedies {
       const refusesGaps = plans.some(plan => plan.segments[0] === segment && isRestored(plan))
       if (!refusesGaps) await this.#patchSegment(segment, new Findings(findings.unreachable), { isExact: true })
       await this.#patchSegment(segment, findings, { refusesGaps })
-      if (segment.baseOffset < endOfUploadedLoss(log.state, this.#uploadedOffset)) findings.wholeLogFrom = null
+      if (segment.baseOffset < new LogRepair(log).endOfUploadedLoss(this.#uploadedOffset)) findings.wholeLogFrom = null
       if (findings.wholeLogFrom !== null) return
     }
   }
@@ -143,7 +143,7 @@ export class Remedies {
     }
 
     // Retention drops the lost first files of a tiered log, so that the object store serves their records.
-    if (endOfUploadedLoss(log.state, this.#uploadedOffset) > 0 && expendable.ranges.length === 0) {
+    if (new LogRepair(log).endOfUploadedLoss(this.#uploadedOffset) > 0 && expendable.ranges.length === 0) {
       findings.missing.length = 0
       throw new Obstacle('source', 'the object store may have the records')
     }
@@ -180,7 +180,7 @@ export class Remedies {
   }
 
   #damagedSegments(): Segment[] {
-    return this.#partition.log.state.damagedSegments.filter(isPatchable)
+    return new LogRepair(this.#partition.log).damagedSegments.filter(isPatchable)
   }
 
   /** Undoes a flipped bit. Resolves with its offsets if an obstacle has prevented that. */
@@ -271,7 +271,7 @@ export class Remedies {
     growth.at = this.#parts.now()
     await requireSpace(partition, growth.bytes)
     await log.prepareEpochs()
-    if (partition.log !== log || log.isClosed) throw log.state.closedError()
+    if (partition.log !== log || log.isClosed) throw new LogRepair(log).closedError()
   }
 
   /** Removes the deleted keys that a slow refetch has kept, by copying the closed segments of an in-sync replica. */
@@ -280,22 +280,22 @@ export class Remedies {
     const source = [leaderId, ...isr].find(id => id >= 0 && id !== this.#parts.nodeId)
     if (source === undefined) throw new Obstacle('source', 'no other replica is in sync')
     await log.prepare()
-    if (log.isClosed) throw log.state.closedError()
-    if (log.state.integrity.purgedBelow > log.activeBaseOffset) log.roll(this.#parts.wallTime())
+    if (log.isClosed) throw new LogRepair(log).closedError()
+    if (log.integrity.purgedBelow > log.activeBaseOffset) log.roll(this.#parts.wallTime())
     if (log.segmentCount > 1) await this.#copy(source)
     await this.#rebuild()
   }
 
   async #rebuild(): Promise<void> {
     const { log } = this.#partition
-    for (const segment of log.state.damagedSegments) {
+    for (const segment of new LogRepair(log).damagedSegments) {
       if (!segment.isRemoved && segment.damage[0]?.kind === 'derived') await rebuildDerived(log, segment)
     }
   }
 
   async #finish(): Promise<void> {
     const { log } = this.#partition
-    if (this.#areEpochsWrong || !log.state.epochFile.isComplete) await rebuildEpochs(log)
+    if (this.#areEpochsWrong || !new LogRepair(log).areEpochsComplete) await rebuildEpochs(log)
     if (this.#report.reason !== '') await log.sync()
   }
 

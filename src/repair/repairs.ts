@@ -2,6 +2,7 @@ import { strict as assert } from 'node:assert'
 import type { AnswerFields, Question } from '#protocol/ottla/peer-tag.js'
 import type { ScrubRequest, ScrubStatus } from '#protocol/ottla/scrub-tag.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
+import { LogRepair } from '#storage/integrity/log-repair.js'
 import { entryOf } from '../base/lists.js'
 import type { HandOver } from '../health/hand-over.js'
 import { mayLeave } from '../health/hand-over-rules.js'
@@ -92,9 +93,9 @@ export class Repairs {
     for (const partition of this.#replicas.onlinePartitions()) {
       const { log } = partition
       // A future replica has reported its damage under the name that its folder had before it replaced the log.
-      if (log.state.integrity.isDoubted || log.state.damagedSegments.length > 0) this.#repairOf(partition)
+      if (log.integrity.isDoubted || new LogRepair(log).damagedSegments.length > 0) this.#repairOf(partition)
       // Write the log's `integrity-checkpoint` (its list of segments) if the file is missing, or outdated by a crash.
-      if (log.state.integrity.isDirty) ignoreLogError(() => log.syncInBackground())
+      if (log.integrity.isDirty) ignoreLogError(() => log.syncInBackground())
     }
     this.#run()
     this.scrubber.start()
@@ -216,8 +217,9 @@ export class Repairs {
   }
 
   /** Whether uncommitted records are damaged. Followers cannot copy past them, so they would never catch up. */
-  blocksFollowers({ log: { state }, highWatermark }: Partition): boolean {
-    const segments = state.damagedSegments.filter(segment => state.endOffsetOf(segment) > highWatermark)
+  blocksFollowers({ log, highWatermark }: Partition): boolean {
+    const files = new LogRepair(log)
+    const segments = files.damagedSegments.filter(segment => files.endOffsetOf(segment) > highWatermark)
     return segments.some(({ damage }) => damage.some(({ toOffset }) => toOffset > highWatermark))
   }
 

@@ -1,5 +1,6 @@
 import { AssertionError } from 'node:assert'
 import type { OffsetRange, ScrubStatus } from '#protocol/ottla/scrub-tag.js'
+import { LogRepair } from '#storage/integrity/log-repair.js'
 import { lostBytesOf } from '#storage/integrity/lost-files.js'
 import { LogError } from '#storage/log-error.js'
 import type { Partition } from '../replication/partition/partition.js'
@@ -127,11 +128,12 @@ export class ReplicaRepair {
     const { nodeId, isEnabled, isReleased, canHandOver, lagOf } = this.#parts
     const { partition } = this
     const { log, isr, config, replicas } = partition
-    const { damagedSegments, integrity, isCompacting } = log.state
+    const files = new LogRepair(log)
+    const { damagedSegments, isCompacting } = files
     const ranges: OffsetRange[] = []
     for (const segment of damagedSegments) {
       for (const { fromOffset, toOffset } of segment.damage) {
-        const end = Math.min(toOffset, log.state.endOffsetOf(segment))
+        const end = Math.min(toOffset, files.endOffsetOf(segment))
         addRange(ranges, { fromOffset: Math.max(fromOffset, log.logStartOffset), toOffset: end })
       }
     }
@@ -144,7 +146,7 @@ export class ReplicaRepair {
       isEnabled: isEnabled(),
       damage: damagedSegments.length === 0 ? 'none' : worst,
       ranges,
-      isSuspected: this.remedies.suspects.size > 0 || integrity.isDoubted,
+      isSuspected: this.remedies.suspects.size > 0 || log.integrity.isDoubted,
       isCompacting,
       needsCompaction: config.cleanupPolicy.compact && lostBytesOf(log) === 0,
       logEndOffset: log.logEndOffset,
@@ -160,7 +162,7 @@ export class ReplicaRepair {
   }
 
   get #reason(): string {
-    return this.partition.log.state.damagedSegments[0]?.damage[0]?.reason ?? this.#report.reason
+    return new LogRepair(this.partition.log).damagedSegments[0]?.damage[0]?.reason ?? this.#report.reason
   }
 
   /** Returns the reason, and tells if the operator need not give up these offsets. */
@@ -172,7 +174,8 @@ export class ReplicaRepair {
 
   /** Adds offsets to those that the report names as damaged. Unexamined segments would add too many. */
   #noteRanges(ranges: readonly OffsetRange[]): void {
-    const isExact = this.partition.log.state.damagedSegments.every(({ damage }) => damage[0]!.kind !== 'unexamined')
+    const { damagedSegments } = new LogRepair(this.partition.log)
+    const isExact = damagedSegments.every(({ damage }) => damage[0]!.kind !== 'unexamined')
     if (!isExact || !this.isConfirmed) return
     const known = [...this.#report.ranges, ...ranges].sort((left, right) => left.fromOffset - right.fromOffset)
     this.#report.ranges = []

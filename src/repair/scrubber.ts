@@ -1,5 +1,6 @@
 import { AssertionError } from 'node:assert'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
+import { LogRepair } from '#storage/integrity/log-repair.js'
 import type { Pace } from '#storage/integrity/segment-reading.js'
 import { LogError } from '#storage/log-error.js'
 import type { Segment } from '#storage/segment/segment.js'
@@ -166,10 +167,11 @@ export class Scrubber {
   ) {
     for (let attempts = 1; offset <= lastOffset; attempts++) {
       await before(offset)
-      const { state } = partition.log
-      if (this.#isClosed || partition.isRemoved || partition.isOffline || state.isClosed) return
-      const segment = state.segments[Math.max(0, state.segmentIndexOf(offset))]!
-      const endOffset = segment === state.active ? Infinity : state.endOffsetOf(segment)
+      const { log } = partition
+      if (this.#isClosed || partition.isRemoved || partition.isOffline || log.isClosed) return
+      const files = new LogRepair(log)
+      const segment = files.segmentAt(offset) ?? files.segments[0]!
+      const endOffset = segment === files.segments.at(-1) ? Infinity : files.endOffsetOf(segment)
       const isChecked = await this.#guarded(() => this.#scrubSegment(partition, segment, pace))
       if (isChecked === undefined && attempts < ATTEMPTS_MAX) continue
       if (isChecked === undefined) {
@@ -180,17 +182,17 @@ export class Scrubber {
       attempts = 0
     }
     const { log } = partition
-    await this.#guarded(() => log.state.folder.restoreTopicId())
-    if (log.state.integrity.isDirty && !log.isClosed) await this.#guarded(() => log.recordIntegrity())
+    await this.#guarded(() => new LogRepair(log).restoreTopicId())
+    if (log.integrity.isDirty && !log.isClosed) await this.#guarded(() => log.recordIntegrity())
   }
 
   async #scrubSegment(partition: Partition, segment: Segment, pace: Pace): Promise<true> {
     const { examiner, clock, logger, onDamage } = this.#parts
     const { log } = partition
-    const { truncations } = log.state
+    const { truncations } = log
     for (const range of await examiner.examine(log, segment, pace)) {
       const verdict = await compareRange(this.#parts, partition, range)
-      if (segment.isRemoved || log.isClosed || this.#isClosed || truncations !== log.state.truncations) break
+      if (segment.isRemoved || log.isClosed || this.#isClosed || truncations !== log.truncations) break
       const ranges = formatRanges([range])
       if (verdict === 'undecided') {
         logger.error({ partition: partition.name, ranges }, 'the replicas differ, and no majority says which is right')
@@ -201,7 +203,7 @@ export class Scrubber {
       if (verdict !== 'wrong') continue
       await log.prepare()
       if (!segment.isRemoved)
-        log.markOutdated([segment], `other replicas have other batches at ${ranges}`, clock.wallTime())
+        new LogRepair(log).markOutdated([segment], `other replicas have other batches at ${ranges}`, clock.wallTime())
       break
     }
     if (segment.damage.length > 0) onDamage()

@@ -13,6 +13,7 @@
 
 import { strict as assert } from 'node:assert'
 import type { OffsetRange, ScrubRequest } from '#protocol/ottla/scrub-tag.js'
+import { LogRepair } from '#storage/integrity/log-repair.js'
 import { lostBytesIn } from '#storage/integrity/lost-files.js'
 import { SegmentRewrite } from '#storage/integrity/rewrite.js'
 import type { PartitionLog } from '#storage/log/log.js'
@@ -22,7 +23,6 @@ import { digestBatch } from '#storage/segment/digest.js'
 import type { Segment } from '#storage/segment/segment.js'
 import { entryOf } from '../base/lists.js'
 import type { Partition } from '../replication/partition/partition.js'
-import { purgedBelow } from './answers.js'
 import type { Findings } from './findings.js'
 import { countLostBytes, hasSpareSpace } from './obstacles.js'
 import { addRange, covers } from './offset-ranges.js'
@@ -82,7 +82,7 @@ export class SegmentPatch {
     this.#partition = partition
     this.#log = partition.log
     this.#segment = segment
-    this.#span = { fromOffset: segment.baseOffset, toOffset: this.#log.state.endOffsetOf(segment) }
+    this.#span = { fromOffset: segment.baseOffset, toOffset: new LogRepair(this.#log).endOffsetOf(segment) }
     this.#damaged = segment.damage.map(one => ({ ...one, toOffset: Math.min(one.toOffset, this.#span.toOffset) }))
     this.#findings = findings
     this.#options = options
@@ -136,13 +136,13 @@ export class SegmentPatch {
     const isKept = isLoss || kind === 'outdated' || (await hasSpareSpace(this.#partition))
     // Another replica may lack values because later records replace them. So a power failure must not take those.
     if (thinnedBelow > 0) await log.sync()
-    if (log.isClosed) throw log.state.closedError()
+    if (log.isClosed) throw new LogRepair(log).closedError()
 
     const lastGapEnd = endOffset < toOffset ? toOffset : gapEnd
-    if (lastGapEnd > (isLoss ? 0 : log.state.integrity.contiguousFrom)) log.noteGap(lastGapEnd)
+    if (lastGapEnd > (isLoss ? 0 : log.integrity.contiguousFrom)) new LogRepair(log).noteGap(lastGapEnd)
     log.noteThinned(Math.min(thinnedBelow, toOffset))
-    // The rewrite lowers the cleaner's offset, from which `purgedBelow` concludes what Kafka may have purged.
-    log.notePurged(purgedBelow(this.#partition))
+    // The rewrite lowers the cleaner's offset, from which `mayBePurgedBelow` concludes what Kafka may have purged.
+    log.notePurged(log.integrity.mayBePurgedBelow)
     await rewrite.finish({ kind: isLoss ? 'loss' : 'precaution', reason, timeMs: this.#options.nowMs }, 0, isKept)
   }
 
@@ -222,7 +222,7 @@ export class SegmentPatch {
     // No replica has a batch at exactly `fromOffset`. Accept the gap if our log is known to have gaps in this part.
     const gapEnd = withGap === null ? Infinity : firstOffsetOf(withGap)
     const isGivenUp = this.#isGivenUp({ fromOffset, toOffset: gapEnd })
-    const gapsBelow = this.#options.refusesGaps === true ? 0 : this.#log.state.integrity.gapsBelow
+    const gapsBelow = this.#options.refusesGaps === true ? 0 : this.#log.integrity.gapsBelow
     if (withGap !== null && gapEnd <= gapsBelow && !isGivenUp) return withGap
 
     for (const source of damagedToo) findings.damagedToo.add(source)
@@ -250,12 +250,14 @@ export class SegmentPatch {
     if (firstOffsetOf(piece) < collected.endOffset || piece.nextOffset > this.#span.toOffset) return 'misfit'
 
     const from = Math.max(this.#span.fromOffset, this.#log.logStartOffset)
-    return isTrusted || Math.max(purgedBelow(partition), piece.purgedBelow) <= from ? 'usable' : 'misfit'
+    return isTrusted || Math.max(partition.log.integrity.mayBePurgedBelow, piece.purgedBelow) <= from
+      ? 'usable'
+      : 'misfit'
   }
 
   #mayHaveGaps({ nodeId, cleanedBelow, thinnedBelow = 0 }: Piece, fromOffset: number): boolean {
     if (this.#options.isExact || this.#log.config.cleanupPolicy.compact) return true
-    if (nodeId === this.#parts.nodeId && fromOffset < this.#log.state.integrity.contiguousFrom) return true
+    if (nodeId === this.#parts.nodeId && fromOffset < this.#log.integrity.contiguousFrom) return true
     return Math.max(cleanedBelow, thinnedBelow) > fromOffset
   }
 

@@ -5,6 +5,7 @@ import { Fetch } from '#protocol/messages/fetch.js'
 import type { Answer } from '#protocol/ottla/peer-tag.js'
 import { batchPositions } from '#protocol/records/batch.js'
 import { checkBatches, isWholeAndIntact, splitByLength } from '#storage/integrity/checked-batches.js'
+import { LogRepair } from '#storage/integrity/log-repair.js'
 import { baseOffsetAt, lastOffsetAt, leaderEpochAt } from '#storage/segment/any-batch.js'
 import type { MetadataImage } from '../metadata/image.js'
 import { findLineageId } from '../metadata/registration/integrity-feature.js'
@@ -51,7 +52,7 @@ export async function readPiece(
     const place = { topicId: partition.topic.id, partition: partition.index }
     read = await askPeer(parts.peers, nodeId, { action: 'read', ...place, ...range })
   }
-  if (partition.log !== log || log.isClosed) throw log.state.closedError()
+  if (partition.log !== log || log.isClosed) throw new LogRepair(log).closedError()
   if (read === null) return null
 
   const batches = read.kind === 'intact' ? splitBatches(read.batches, read.nextOffset) : []

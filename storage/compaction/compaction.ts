@@ -162,9 +162,7 @@ class Compaction {
   }
 
   async run(): Promise<CompactionResult> {
-    // A repair may be using the temporary file names.
-    if (this.#state.isCompacting) throw aborted(this.#state)
-    this.#state.isCompacting = true
+    if (!this.#state.beginCompacting()) throw aborted(this.#state)
     try {
       await this.#buildMap()
       const endOffset = this.#options.map.latestOffset + 1
@@ -177,7 +175,7 @@ class Compaction {
       if (!environment.isDamage(error)) throw environment.fail(`compacting ${place.path}`, error)
       throw new UncleanableError(environment.failRead(place.path, error).message)
     } finally {
-      this.#state.isCompacting = false
+      this.#state.endCompacting()
       this.#state.integrity.resume()
     }
   }
@@ -302,7 +300,7 @@ class Compaction {
 
     this.#expect([])
     const rewrittenEnd = sources.length === 0 ? 0 : state.endOffsetOf(sources.at(-1)!.segment)
-    state.integrity.compactedBelow = Math.max(state.integrity.compactedBelow, rewrittenEnd)
+    state.integrity.noteCompacted(rewrittenEnd)
 
     // If there are many groups, a few share one write of the integrity record, which describes only the first swap.
     const groups = groupSegments(state, sources, upperBoundOffset).filter(([first]) => !this.#passed.includes(first!))

@@ -16,6 +16,7 @@ import type { Segment } from '../segment/segment.js'
 import { AbortCheck } from './abort-check.js'
 import type { BatchScan } from './batch-scan.js'
 import { IndexCheck } from './index-check.js'
+import { LogRepair } from './log-repair.js'
 import { type Pace, SegmentReading } from './segment-reading.js'
 
 /** A range of offsets whose batches can be compared with another replica's. */
@@ -72,7 +73,11 @@ export async function examineSegment(
   // The segment may have been marked as outdated during the scan.
   if (isOutdated()) return []
   if (damage.length > 0) {
-    log.markDamaged(segment, 'examine', damage.with(0, { ...damage[0]!, intactTimestamp: indexes.maxTimestamp }))
+    new LogRepair(log).markDamaged(
+      segment,
+      'examine',
+      damage.with(0, { ...damage[0]!, intactTimestamp: indexes.maxTimestamp }),
+    )
     return []
   }
 
@@ -81,7 +86,8 @@ export async function examineSegment(
 
   // Record any offset gap that we did not know of. A log that Kafka or another program wrote may have such gaps.
   const withGap = ranges.findLast(range => range.offsetCount < range.toOffset - range.fromOffset)
-  if (withGap !== undefined && withGap.toOffset > log.state.integrity.contiguousFrom) log.noteGap(withGap.toOffset)
+  if (withGap !== undefined && withGap.toOffset > log.state.integrity.contiguousFrom)
+    new LogRepair(log).noteGap(withGap.toOffset)
   if (reading.isClosed && segment.recorded?.digest == null) {
     segment.recorded = { size: reading.size, maxTimestamp: indexes.maxTimestamp, digest }
     log.state.integrity.noteChange()

@@ -10,6 +10,7 @@ import { decodeSnapshot } from '../producers/snapshot.js'
 import { type Damage, wholeDamage } from '../segment/damage.js'
 import { scanHeaders, type Visit } from '../segment/header-scan.js'
 import type { Segment } from '../segment/segment.js'
+import { LogRepair } from './log-repair.js'
 import { SegmentReading } from './segment-reading.js'
 
 /** Returns by how many bytes the files of a log grow if its damaged segments get their recorded sizes back. */
@@ -67,7 +68,7 @@ export async function skipLostEnd(log: PartitionLog, segment: Segment, keptAtMs:
   const toOffset = state.endOffsetOf(segment)
   assert.ok(damage.length === 1, `intact batches win: ${state.name} has batches after offset ${fromOffset}`)
 
-  log.noteGap(toOffset)
+  new LogRepair(log).noteGap(toOffset)
   state.environment.guarded(`repairing ${state.place.path}`, () => {
     if (keptAtMs !== null && position < cutAt && !segment.isLost)
       setRestAside(state, segment, damage[0]!, { kind: 'loss', reason, timeMs: keptAtMs })
@@ -78,7 +79,7 @@ export async function skipLostEnd(log: PartitionLog, segment: Segment, keptAtMs:
   })
   segment.isLost = false
   segment.recorded = { size: position, maxTimestamp: null, digest: null }
-  log.markDamaged(segment, 'unindex', wholeDamage(segment, toOffset, 'derived', reason))
+  new LogRepair(log).markDamaged(segment, 'unindex', wholeDamage(segment, toOffset, 'derived', reason))
   return [{ ...damage[0]!, fromOffset: Math.max(fromOffset, state.logStartOffset), toOffset }]
 }
 

@@ -21,6 +21,7 @@ import type { Segment } from '../segment/segment.js'
 import { SCAN_BYTES } from './batch-scan.js'
 import { examineSegment } from './examine.js'
 import { undoFlippedBit } from './flipped-bit.js'
+import { LogRepair } from './log-repair.js'
 import { SegmentRewrite } from './rewrite.js'
 import { SegmentReading } from './segment-reading.js'
 
@@ -109,7 +110,7 @@ export async function salvage(log: PartitionLog, plan: Salvage, timeMs: number):
   const files = segments.map(segment => new ValidBatches(log, segment))
   const reason = segments.flatMap(({ damage }) => damage)[0]?.reason
   if (reason === undefined) return
-  if (gaps.length > 0 || plan.isCompacted) log.noteGap(toOffset)
+  if (gaps.length > 0 || plan.isCompacted) new LogRepair(log).noteGap(toOffset)
 
   if (plan.bytes === 0) {
     const segment = segments[0]!
@@ -121,7 +122,7 @@ export async function salvage(log: PartitionLog, plan: Salvage, timeMs: number):
         setSegmentsAside(state, segments, toOffset, cause),
       )
     segment.recorded = { size: segment.size, maxTimestamp: null, digest: null }
-    log.markDamaged(segment, 'salvage', wholeDamage(segment, toOffset, 'derived', reason))
+    new LogRepair(log).markDamaged(segment, 'salvage', wholeDamage(segment, toOffset, 'derived', reason))
     // The indexes may belong to another version of the file. An examination rebuilds them.
     await examineSegment(log, segment)
     return

@@ -65,8 +65,6 @@ export class LogState {
   rewrites = 0
   /** The lowest offset for which `loadProducers` has returned a partial state; Infinity if there is none. */
   unindexedFrom = Infinity
-  /** Whether the cleaner, or a copy of another replica's log, is rewriting segments of this log. */
-  isCompacting = false
   /**
    * The lowest retention limits that this log has had since the process started. The leader may have deleted records
    * under these limits, even if the current ones are higher.
@@ -82,6 +80,7 @@ export class LogState {
   #truncations = 0
   #isModified = false
   #isClosed = false
+  #isCompacting = false
   /** Whether the log is tiered, or was tiered earlier in this process. */
   #wasTiered: boolean
   /** The producer state, which includes staged batches. Null before its first use and after a truncation. */
@@ -169,6 +168,22 @@ export class LogState {
 
   markModified(): void {
     this.#isModified = true
+  }
+
+  /** Whether the cleaner, or a copy of another replica's log, is rewriting segments of this log. */
+  get isCompacting(): boolean {
+    return this.#isCompacting
+  }
+
+  /** Returns false if another rewrite is running. Both would use the same temporary file names. */
+  beginCompacting(): boolean {
+    if (this.#isCompacting) return false
+    this.#isCompacting = true
+    return true
+  }
+
+  endCompacting(): void {
+    this.#isCompacting = false
   }
 
   get isClosed(): boolean {

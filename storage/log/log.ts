@@ -7,15 +7,12 @@ import type { ActiveProducer } from '../producers/producer-state.js'
 import type { VerificationGuard, VerificationRequest } from '../producers/verification-guards.js'
 import type { Removals } from '../removals.js'
 import type { AbortedTransaction } from '../segment/aborted-index.js'
-import { type Damage, type DamageEvent, wholeDamage } from '../segment/damage.js'
 import { knownDamage, type Segment } from '../segment/segment.js'
 import type { SetAsideCause } from '../set-aside/entry.js'
 import { Appender } from './appender.js'
 import { setAllAside } from './dropped-records.js'
 import type { EpochEntry } from './epoch-history.js'
-import { expectOrderedBounds } from './invariants.js'
 import type { LogConfig } from './log-config.js'
-import { newSegment } from './log-loader.js'
 import type { LogState } from './log-state.js'
 import type {
   AppendInfo,
@@ -44,7 +41,7 @@ import { truncateFullyAndStartAt, truncateTo } from './truncation.js'
  * Created by LogDirectory (`create`, `load`, `openMetadataLog`).
  */
 export class PartitionLog {
-  /** The internal state, which only the storage layer and the repair folders may use. `tidy.test.ts` checks that. */
+  /** The internal state, which only the storage layer may use. `tidy.test.ts` checks that. */
   readonly state: LogState
   readonly #appender: Appender
   readonly #syncer: Syncer
@@ -237,11 +234,6 @@ export class PartitionLog {
   get areEpochsLoaded(): boolean {
     const { epochFile, logEndOffset, environment } = this.state
     return epochFile.isLoaded || logEndOffset === 0 || environment.io.mode === 'inline'
-  }
-
-  /** False while the leader epochs are those that were rebuilt from damaged batches. */
-  get areEpochsComplete(): boolean {
-    return this.state.epochFile.isComplete
   }
 
   /**
@@ -526,57 +518,6 @@ export class PartitionLog {
     if (damage !== undefined) throw knownDamage(damage)
   }
 
-  /** Records durably what is wrong with a segment, and asks for its repair. Throws LogError. */
-  markDamaged(segment: Segment, event: DamageEvent, damage: readonly Damage[]): void {
-    const { state } = this
-    const isKnown = segment.damage[0]?.reason === damage[0]!.reason && segment.damage[0].kind === damage[0]!.kind
-    const wasUnreadable = segment.needsRewrite
-    segment.changeDamage(event, damage)
-    // Compaction may have passed the segment, or the file may be an older one, so the cleaner must visit it again.
-    if (wasUnreadable && !segment.needsRewrite)
-      state.environment.guarded(`repairing ${state.place.path}`, () => state.noteTruncation(segment.baseOffset))
-    // Only a closed segment can be rewritten.
-    if (segment === state.active && segment.needsRewrite) this.roll(segment.createdMs)
-    if (!isKnown) this.storeIntegrity()
-    state.environment.suspect(segment.pathOf(logSuffix), true)
-  }
-
-  /**
-   * Marks segments as outdated, so that a repair replaces their valid batches with another replica's. Throws LogError.
-   */
-  markOutdated(segments: readonly Segment[], reason: string, nowMs: number): void {
-    const { state } = this
-    if (segments.includes(state.active)) this.roll(nowMs)
-    const closed = segments.filter(segment => segment !== state.active)
-    for (const segment of closed)
-      segment.changeDamage('contradict', wholeDamage(segment, state.endOffsetOf(segment), 'outdated', reason))
-    this.storeIntegrity()
-    for (const segment of closed) state.environment.suspect(segment.pathOf(logSuffix), true)
-  }
-
-  /**
-   * Lowers the log start offset of a log that has lost its first segments. The offsets from `baseOffset` up to the
-   * first remaining segment are marked as lost, so that a repair fetches them from another replica. Throws LogError.
-   */
-  restoreStart(baseOffset: number, logStartOffset: number, nowMs: number): void {
-    const { state } = this
-    const toOffset = state.segments[0]!.baseOffset
-    if (!state.isTiered) expectOrderedBounds(state, baseOffset, logStartOffset)
-    state.environment.guarded(`repairing ${state.place.path}`, () => {
-      state.integrity.firstOffset = 0
-      if (!state.isTiered) state.integrity.noteDeleted(logStartOffset)
-      const segment = newSegment(state.environment, state.place, baseOffset, nowMs)
-      state.spliceSegments(0, 0, segment)
-      state.folder.namesChanged()
-      state.logStartOffset = logStartOffset
-      this.markDamaged(
-        segment,
-        'contradict',
-        wholeDamage(segment, toOffset, 'outdated', `the segments before offset ${toOffset} are missing`),
-      )
-    })
-  }
-
   /** Writes and syncs the `integrity-checkpoint` file before any later change of the log. Throws LogError. */
   storeIntegrity(): void {
     this.state.environment.guarded(`writing ${this.state.place.path}`, () => this.state.integrity.store())
@@ -595,12 +536,8 @@ export class PartitionLog {
   relistKept(): void {
     const { integrity, segments, isClosed, environment } = this.state
     if (integrity.firstOffset <= segments[0]!.baseOffset || isClosed || environment.failure !== null) return
-    integrity.firstOffset = segments[0]!.baseOffset
+    integrity.relistFrom(segments[0]!.baseOffset)
     this.storeIntegrity()
-  }
-
-  noteGap(endOffset: number): void {
-    this.state.environment.guarded(`writing ${this.state.place.path}`, () => this.state.integrity.noteGap(endOffset))
   }
 
   /** Call this before the log comes to lack tombstones or markers below `offset`. Throws LogError. */
@@ -610,9 +547,7 @@ export class PartitionLog {
 
   /** Call this before copying batches below `offset` from a replica that has compacted them. Throws LogError. */
   noteThinned(offset: number): void {
-    if (offset <= this.state.integrity.thinnedBelow) return
-    this.state.integrity.thinnedBelow = offset
-    this.storeIntegrity()
+    if (this.state.integrity.noteThinned(offset)) this.storeIntegrity()
   }
 
   /** Rolls the active segment, unless it is empty. */
@@ -698,21 +633,17 @@ export class PartitionLog {
   }
 
   /**
-   * Takes over the verification guards and each producer's recent batches from `other`, the log being replaced.
-   * Duplicate detection needs those batches. A copy of a tiered log may lack them, because it starts from a producer
-   * snapshot, which has only one batch per producer.
+   * Takes over what `other`, the log being replaced, knows beyond its batches. That includes the verification guards
+   * and each producer's recent batches, which duplicate detection needs. A copy of a tiered log may lack those batches,
+   * because it starts from a producer snapshot, which has only one batch per producer.
    */
-  adoptProducers(other: PartitionLog): void {
-    if (!other.state.areProducersLoaded) return
-    this.state.producers.adoptGuards(other.state.producers)
-    this.state.producers.adoptBatches(other.state.producers)
-    this.state.producers.adoptEarlier(other.state.producers)
-    this.state.markModified()
-  }
-
-  /** Takes over what `other`, the log being replaced, knows beyond its batches. */
   takeOver(other: PartitionLog): void {
-    this.adoptProducers(other)
+    if (other.state.areProducersLoaded) {
+      this.state.producers.adoptGuards(other.state.producers)
+      this.state.producers.adoptBatches(other.state.producers)
+      this.state.producers.adoptEarlier(other.state.producers)
+      this.state.markModified()
+    }
     this.highestRemoteOffset = other.highestRemoteOffset
     this.state.integrity.copyFacts(other.state.integrity)
   }

@@ -2,7 +2,9 @@ import * as batch from '#protocol/records/batch.js'
 import { isMissing } from '#storage/disk.js'
 import { done, type FileCalls, type FileSteps } from '#storage/file-job.js'
 import { logSuffix } from '#storage/file-names.js'
+import { LogRepair } from '#storage/integrity/log-repair.js'
 import type { Pace } from '#storage/integrity/segment-reading.js'
+import type { Segment } from '#storage/segment/segment.js'
 import { METADATA_TOPIC, METADATA_TOPIC_ID, type SnapshotId } from '../../metadata/metadata-log.js'
 import { OnceLog } from '../../runtime/once-log.js'
 import { pauseUntil } from '../../runtime/pause.js'
@@ -78,7 +80,7 @@ export class MetadataScrubber {
     const { log, snapshots, clock } = this.#options
     const checks = [
       ...snapshots.all.map(snapshot => () => this.#checkSnapshot(snapshot, pace)),
-      ...log.state.segments.map(segment => () => this.#checkSegment(segment, pace)),
+      ...new LogRepair(log).segments.map(segment => () => this.#checkSegment(segment, pace)),
     ]
     for (const check of checks) if (this.#repair === null && !this.#isClosed) this.#begin(await check())
     if (this.#repair !== null) await pauseUntil(clock, clock.now() + REPAIR_WAIT_MS, this.#repair.ended)
@@ -160,7 +162,7 @@ export class MetadataScrubber {
     return this.#checkFile(snapshots.pathOf(snapshot.id), snapshot.sizeInBytes, visit, isGone, pace)
   }
 
-  async #checkSegment(segment: RaftLog['state']['active'], pace?: Pace): Promise<Damage | null> {
+  async #checkSegment(segment: Segment, pace?: Pace): Promise<Damage | null> {
     if (segment.isRemoved) return null
     const { log, onUnreadable } = this.#options
     const { truncations } = segment
@@ -202,8 +204,9 @@ export class MetadataScrubber {
     logger.warn({ reason }, 'found damage in the metadata log')
     // Recreate any file that another program has deleted. The repair renames the old files in order to delete them, and
     // a rename of a missing file would take the log directory offline.
+    const files = new LogRepair(log)
     const paths = [
-      ...log.state.segments.flatMap(one => one.paths()),
+      ...files.segments.flatMap(one => one.paths()),
       ...snapshots.all.map(({ id }) => snapshots.pathOf(id)),
     ]
     log.io.runInOrder(log.directoryPath, function* (calls) {
@@ -212,9 +215,7 @@ export class MetadataScrubber {
     const names = { topic: METADATA_TOPIC, partition: 0, topicId: METADATA_TOPIC_ID }
     const cause = { kind: 'precaution', reason, timeMs: clock.wallTime() } as const
     const manifest = { ...names, ...cause, startOffset: 0, endOffset: null }
-    log.state.environment.setAside.add(log.directoryPath, manifest, [
-      { name: path.slice(log.directoryPath.length + 1) },
-    ])
+    files.setFileAside(path.slice(log.directoryPath.length + 1), manifest)
     const ended = this.#replaceFiles(reason).finally(() => {
       this.#repair = null
     })
@@ -237,7 +238,7 @@ export class MetadataScrubber {
           endOffset = log.logEndOffset
         }
         isWritten = (await replaceLog(!isWritten)) || isWritten
-        if (isWritten && log.state.segments[0]!.baseOffset >= endOffset) return this.noteRepaired(reason)
+        if (isWritten && log.segments[0]!.baseOffset >= endOffset) return this.noteRepaired(reason)
       } catch (error) {
         this.#errors.warn({ reason }, `cannot repair the metadata log: ${error}`)
       }

@@ -1,5 +1,6 @@
 import type { LogEnd, LogEnds } from '#protocol/ottla/log-ends-tag.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
+import { LogRepair } from '#storage/integrity/log-repair.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
 import { DirectoryId } from '../../metadata/directory-id.js'
@@ -151,6 +152,6 @@ export function listLastEpochs(log: PartitionLog): LogEnd['epochs'] {
   if (log.logEndOffset === 0) return []
   const entries = log.epochEntries().filter(([, startOffset]) => startOffset < log.logEndOffset)
   // Epochs from damaged batches would make equal logs look diverged. The controller then compares only the offsets.
-  if (!log.areEpochsComplete) return []
+  if (!new LogRepair(log).areEpochsComplete) return []
   return entries.slice(-EPOCHS_MAX).map(([epoch, startOffset]) => ({ epoch, startOffset }))
 }

@@ -1,5 +1,4 @@
 import type { DeletionNotes } from '#protocol/ottla/deletion-notes-tag.js'
-import { cleanedBelow, thinnedBelow } from '../../repair/answers.js'
 import type { Partition } from './partition.js'
 
 export function deletionNotesFor(
@@ -7,13 +6,12 @@ export function deletionNotesFor(
   fetchOffset: number,
   followerStart: number,
 ): DeletionNotes | null {
-  const { integrity, logStartOffset } = partition.log.state
+  const { integrity, logStartOffset } = partition.log
   if (!integrity.isEnabled) return null
-  const { deletedBelow, purgedBelow, gapsEnd } = integrity
-  const thinned = thinnedBelow(partition)
+  const { deletedBelow, purgedBelow, gapsEnd, mayBeThinnedBelow: thinned } = integrity
   const knowsStart = followerStart >= logStartOffset && (fetchOffset > logStartOffset || deletedBelow === 0)
   if (knowsStart && fetchOffset >= Math.max(thinned, gapsEnd)) return null
-  return { deletedBelow, purgedBelow, cleanedBelow: cleanedBelow(partition), gapsEnd, thinnedBelow: thinned }
+  return { deletedBelow, purgedBelow, cleanedBelow: integrity.cleanedBelow, gapsEnd, thinnedBelow: thinned }
 }
 
 /**
@@ -27,7 +25,7 @@ export function hasMissedTombstones(
   leaderStart: number,
 ): boolean {
   const { log, copiedCleanedBelow } = partition
-  const harmlessBelow = Math.max(log.logEndOffset, log.state.integrity.purgedBelow, copiedCleanedBelow)
+  const harmlessBelow = Math.max(log.logEndOffset, log.integrity.purgedBelow, copiedCleanedBelow)
   return purgedBelow > harmlessBelow && hasRecords(partition, leaderStart)
 }
 

@@ -13,13 +13,12 @@ const NOTHING_HELD: Held = { from: 0, to: 0 }
 const FACTS = ['deletedBelow', 'purgedBelow', 'compactedBelow', 'gapsBelow'] as const
 const GAP_RESERVE_MAX = 2 ** 24
 
-/** What code outside the storage layer and the repair may know about the integrity of a log. */
-export type IntegrityView = Readonly<
-  Pick<
-    IntegrityRecord,
-    'isEnabled' | 'isThinned' | 'isStartDoubted' | 'mayStartEarlier' | 'hasLostTail' | 'isMisplaced' | 'deletedBelow'
-  >
->
+/** What code outside the storage layer may know about the integrity of a log: all properties, but no method. */
+export type IntegrityView = {
+  readonly [Key in keyof IntegrityRecord as IntegrityRecord[Key] extends number | boolean
+    ? Key
+    : never]: IntegrityRecord[Key]
+}
 
 /**
  * Records which segments and gaps a log should have, in the file `integrity-checkpoint`. At startup, this lets us tell
@@ -113,6 +112,24 @@ export class IntegrityRecord {
   /** Whether the compaction of any replica may have removed records from the log. */
   get isThinned(): boolean {
     return this.purgedBelow + this.compactedBelow + this.thinnedBelow > 0
+  }
+
+  /** The offset up to which the log is compacted: every tombstone below it has removed its key's older values. */
+  get cleanedBelow(): number {
+    return Math.max(this.#log.cleanedOffset, this.purgedBelow)
+  }
+
+  /**
+   * The offset below which the log may lack tombstones or transaction markers. `purgedBelow` misses the compactions
+   * that ran before we began to track it, so we assume that those removed tombstones too.
+   */
+  get mayBePurgedBelow(): number {
+    return Math.max(this.purgedBelow, Math.min(this.gapsBelow, this.#log.cleanedOffset))
+  }
+
+  /** The offset below which the compaction of this or another replica may have removed records from the log. */
+  get mayBeThinnedBelow(): number {
+    return Math.max(this.cleanedBelow, this.compactedBelow, this.thinnedBelow)
   }
 
   get isDirty(): boolean {
@@ -209,6 +226,22 @@ export class IntegrityRecord {
     if (offset <= this.purgedBelow) return
     this.purgedBelow = offset
     this.store()
+  }
+
+  /** Raises `thinnedBelow`. Returns true if it has changed, so that the caller must store the file. */
+  noteThinned(offset: number): boolean {
+    if (offset <= this.thinnedBelow) return false
+    this.thinnedBelow = offset
+    return true
+  }
+
+  noteCompacted(offset: number): void {
+    this.compactedBelow = Math.max(this.compactedBelow, offset)
+  }
+
+  /** Takes back `release`, so that the next write lists the segments from `offset` on. */
+  relistFrom(offset: number): void {
+    this.firstOffset = offset
   }
 
   noteDeleted(offset: number): void {

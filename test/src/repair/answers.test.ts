@@ -4,6 +4,7 @@ import type { Question } from '#protocol/ottla/peer-tag.js'
 import { answerQuestion, readForRepair } from '#src/repair/answers.js'
 import { Examiner } from '#src/repair/examiner.js'
 import type { Partition } from '#src/replication/partition/partition.js'
+import { LogRepair } from '#storage/integrity/log-repair.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { BATCH_BYTES, damageOf, examineAll, filled, flip, reopen } from '../../storage/integrity/support.js'
 import { fileOf } from '../../storage/log/support.js'
@@ -63,7 +64,7 @@ test('damage that is not located yet is examined before an answer, however recen
 test('a segment with gaps is examined before an answer only if it has a digest', async () => {
   const made = await filled()
   const { parts, partition } = amongPeers(made)
-  made.log.noteGap(8)
+  new LogRepair(made.log).noteGap(8)
   Object.defineProperty(made.log.state.segments[0], 'digest', { value: null })
   const checked: number[] = []
   for (const fromOffset of [0, 8, 4]) {

@@ -4,6 +4,7 @@ import { ANSWER_TAG, type AnswerFields } from '#protocol/ottla/peer-tag.js'
 import { compareRange } from '#src/repair/compare.js'
 import type { SourceParts } from '#src/repair/sources.js'
 import type { Partition } from '#src/replication/partition/partition.js'
+import { IntegrityRecord } from '#storage/log/record/record.js'
 
 const same = { kind: 'intact', nextOffset: 8, digest: 1, offsetCount: 4 }
 
@@ -15,7 +16,7 @@ async function compare(
   answers: Record<number, AnswerFields | null>,
   offsetCount = 4,
   changes: object = {},
-  state: object = {},
+  { cleanedOffset = 0, ...facts } = {},
 ) {
   const asked: number[] = []
   const call = async (id: number) => {
@@ -25,10 +26,8 @@ async function compare(
   }
   const broker = (id: number) => ({ features: id in answers ? [{ name: 'ottla.integrity:a' }] : [] })
   const parts = { nodeId: 2, peers: { call }, image: () => ({ cluster: { broker } }) } as unknown as SourceParts
-  const log = {
-    localStartOffset: 4,
-    state: { cleanedOffset: 0, integrity: { compactedBelow: 0, purgedBelow: 0, thinnedBelow: 0 }, ...state },
-  }
+  const record = new IntegrityRecord({ cleanedOffset, environment: { lineage: null } } as never)
+  const log = { localStartOffset: 4, integrity: Object.assign(record, facts) }
   const config = { cleanupPolicy: { compact: false } }
   const topic = { id: 'AAAAAAAAAAAAAAAAAAAAAQ' }
   const partition = { log, config, topic, index: 0, isr: [1, 2, 3], leaderEpoch: 0, highWatermark: 8, ...changes }
@@ -60,11 +59,7 @@ test('only committed records of in-sync replicas that no compaction has touched 
   for (const changes of [{ isr: [1, 3] }, { highWatermark: 7 }, { config: { cleanupPolicy: { compact: true } } }]) {
     assert.equal(await compare(against, 4, changes), 'fine ')
   }
-  for (const state of [
-    { cleanedOffset: 5 },
-    { integrity: { compactedBelow: 5, purgedBelow: 0, thinnedBelow: 0 } },
-    { integrity: { compactedBelow: 0, purgedBelow: 0, thinnedBelow: 5 } },
-  ]) {
+  for (const state of [{ cleanedOffset: 5 }, { compactedBelow: 5 }, { thinnedBelow: 5 }]) {
     assert.equal(await compare(against, 4, {}, state), 'fine ')
   }
 })

@@ -294,11 +294,11 @@ test('a follower that has given up fetches again after its repair', async t => {
 
 test('no segment is replaced while the log is compacted', async t => {
   const c = await DamagedCluster.start(t)
-  c.log(2).state.isCompacting = true
+  c.log(2).state.beginCompacting()
   c.flip(2, 5)
   await c.scrub(2)
   assert.deepEqual([c.repairs(2), c.status(2).damagedCount], [[], 1])
-  c.log(2).state.isCompacting = false
+  c.log(2).state.endCompacting()
   await c.whenRepaired(2)
 })
 

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { compact, planCompaction } from '#storage/compaction/compaction.js'
 import { OffsetMap } from '#storage/compaction/offset-map.js'
 import { rebuildDerived } from '#storage/integrity/derived.js'
+import { LogRepair } from '#storage/integrity/log-repair.js'
 import { prepareUpload } from '#storage/integrity/upload.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { ProducerState } from '#storage/producers/producer-state.js'
@@ -228,7 +229,7 @@ test('an abort needs no entry if its records may be gone, or if no snapshot tell
     return (await examineAll(log)).length
   }
   assert.equal(await damageAfter('d|a', () => {}), 1)
-  assert.equal(await damageAfter('d|a', log => log.noteGap(1)), 0)
+  assert.equal(await damageAfter('d|a', log => new LogRepair(log).noteGap(1)), 0)
   assert.equal(await damageAfter('d|a', log => log.state.snapshots.remove(() => true)), 0)
   assert.equal(await damageAfter('dpa', log => log.advanceStart(1)), 0)
   assert.equal(await damageAfter('pda', log => log.advanceStart(1)), 1)
@@ -256,7 +257,7 @@ test('a snapshot with a wrong sequence is replaced even where the log has gaps',
   const [{ log, disk }, other] = [write(0), write(1)]
   const path = fileOf(2, '.snapshot')
   const right = Buffer.from(disk.readFile(path))
-  log.noteGap(2)
+  new LogRepair(log).noteGap(2)
   log.state.snapshots.add(2, other.disk.readFile(path))
   await rebuildDerived(log, mark(log, 0))
   assert.deepEqual(disk.readFile(path), right)
@@ -274,5 +275,5 @@ test('a rebuild drops a producer that no batch has, unless its batch may have be
   }
   assert.equal(await isKept(log => log.advanceStart(1)), false)
   assert.equal(await isKept(log => log.advanceStart(2)), true)
-  assert.equal(await isKept(log => log.noteGap(2)), true)
+  assert.equal(await isKept(log => new LogRepair(log).noteGap(2)), true)
 })

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { examineSegment, rebuildEpochs } from '#storage/integrity/examine.js'
+import { LogRepair } from '#storage/integrity/log-repair.js'
 import { prepareUpload } from '#storage/integrity/upload.js'
 import { digestBatch } from '#storage/segment/digest.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
@@ -222,7 +223,7 @@ test('a large segment has several ranges, which cover its gaps', async () => {
 
 test('no examination clears an outdated segment, not even after a restart', async () => {
   const made = await filled()
-  made.log.markOutdated(made.log.state.segments.slice(2), 'a tombstone is missing', startMs)
+  new LogRepair(made.log).markOutdated(made.log.state.segments.slice(2), 'a tombstone is missing', startMs)
   const expected = ['outdated 8-12', 'outdated 12-16']
   assert.deepEqual([await examineAll(made.log), suspectsOf(made)], [expected, [8, 12]])
   assert.deepEqual(await examineAll((await reopen(made)).log), expected)
@@ -309,7 +310,9 @@ test('an index that another program has replaced is rebuilt, although the open o
 test('a segment that is marked as outdated during its examination stays so', async () => {
   const { log } = await filled()
   const segment = log.state.segments[1]!
-  const ranges = await examineSegment(log, segment, async () => log.markOutdated([segment], 'test', startMs))
+  const ranges = await examineSegment(log, segment, async () =>
+    new LogRepair(log).markOutdated([segment], 'test', startMs),
+  )
   assert.deepEqual([ranges, damageOf(log)], [[], ['outdated 4-8']])
 })
 
@@ -338,7 +341,7 @@ test('the epoch history is not rebuilt while another segment is damaged', async 
 
 test('a segment with gaps has lost only its end if its file is shorter than recorded', async () => {
   const made = await filled()
-  made.log.noteGap(12)
+  new LogRepair(made.log).noteGap(12)
   const { log } = await reopen(made, disk => disk.open(LOG).truncate(2 * BATCH_BYTES))
   assert.deepEqual(await examineAll(log), ['batches 6-8'])
 })

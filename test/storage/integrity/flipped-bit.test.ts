@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { listLastEpochs } from '#src/repair/log-ends/log-end-reporter.js'
 import { rebuildEpochs } from '#storage/integrity/examine.js'
 import { readMended, undoFlippedBit } from '#storage/integrity/flipped-bit.js'
+import { LogRepair } from '#storage/integrity/log-repair.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { digestBatch } from '#storage/segment/digest.js'
 import { SeededRandom } from '../../support/random.js'
@@ -83,9 +84,9 @@ test('a batch that does not have all missing offsets is mended only where the lo
   await examineAll(log)
   const segment = log.state.segments[3]!
   segment.changeDamage('examine', [{ ...segment.damage[0]!, toOffset: 15 }])
-  log.noteGap(14)
+  new LogRepair(log).noteGap(14)
   assert.equal(await readMended(log, segment), null)
-  log.noteGap(15)
+  new LogRepair(log).noteGap(15)
   assert.deepEqual(await readMended(log, segment), [batchAt(13)])
   segment.changeDamage('examine', [{ ...segment.damage[0]!, fromOffset: 14 }])
   assert.equal(await readMended(log, segment), null)

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { rebuildDerived } from '#storage/integrity/derived.js'
+import { LogRepair } from '#storage/integrity/log-repair.js'
 import { SegmentRewrite } from '#storage/integrity/rewrite.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { checkLog } from '../check.js'
@@ -136,7 +137,7 @@ test('a cut segment of a log with gaps does not pass for complete after a crash 
       file.truncate(BATCH_BYTES)
       file.syncNow()
     })
-    log.noteGap(12)
+    new LogRepair(log).noteGap(12)
     await examineAll(log)
     disk.failAt(step, 'crash')
     isDone = await replace(log, [1, 2], [4, 5, 6, 7]).then(

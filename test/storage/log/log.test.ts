@@ -252,7 +252,7 @@ test('a log takes over the verification guards and the recent batches of the log
   const request = { producerId: 2, producerEpoch: 0, baseSequence: 0, addsPartition: false, leaderEpoch: 0 }
   const guard = old.log.beginVerification({ ...request, nowMs: startMs })
 
-  log.adoptProducers(old.log)
+  log.takeOver(old.log)
   assert.equal(append(log, idempotent(0)).isDuplicate, true)
   const verified = { guard, verification: { transactionVerification: true } }
   assert.equal(append(log, batchOf(inTransaction(2)), verified).baseOffset, 2)
@@ -262,7 +262,7 @@ test('producers are not loaded only to be expired or taken over', async () => {
   const old = watched()
   put(old.log, ['a'], { producerId: 1, producerEpoch: 0, baseSequence: 0 })
   const { log, device } = await reopened(old)
-  rig().log.adoptProducers(log)
+  rig().log.takeOver(log)
   assert.deepEqual([log.expireProducers(Infinity, 0), device.takeReads()], [0, []])
   log.loadHistory()
   assert.equal(log.expireProducers(Infinity, 0), 1)

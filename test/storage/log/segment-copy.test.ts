@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { openLogDirectory } from '#storage/directory/log-directory.js'
 import type { IoMode } from '#storage/directory-io.js'
 import { offsetName } from '#storage/file-names.js'
+import { LogRepair } from '#storage/integrity/log-repair.js'
 import { prepareUpload } from '#storage/integrity/upload.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { repairSnapshots } from '#storage/log/segment-copy.js'
@@ -186,7 +187,7 @@ test('the snapshot after a damaged segment comes from the object store, and the 
   })
   const first = log.state.segments[0]!
   log.highestRemoteOffset = 1
-  log.markDamaged(first, 'examine', wholeDamage(first, 1, 'batches', 'a flipped bit'))
+  new LogRepair(log).markDamaged(first, 'examine', wholeDamage(first, 1, 'batches', 'a flipped bit'))
   const snapshots = () => filesIn(disk).filter(name => name.endsWith('snapshot'))
   const retain = async () => log.sync().then(() => log.deleteOldSegments(startMs, 3).length)
 

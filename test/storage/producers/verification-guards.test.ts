@@ -164,7 +164,7 @@ test('a log that replaces another one has its guards', () => {
   const { log } = rig()
   const copy = rig().log
   const guard = begin(log)
-  copy.adoptProducers(log)
+  copy.takeOver(log)
   write(copy, guard)
   assert.equal(copy.logEndOffset, 1)
 })

@@ -12,7 +12,7 @@ function leaderless(count: number) {
   const log = {
     areEpochsLoaded: true,
     logEndOffset: 9,
-    areEpochsComplete: true,
+    state: { epochFile: { isComplete: true } },
     epochEntries: () => [
       [1, 0],
       [2, 9],

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { adoptNotes, deletionNotesFor, hasMissedTombstones } from '#src/replication/partition/deletion-notes.js'
 import type { Partition } from '#src/replication/partition/partition.js'
+import { LogRepair } from '#storage/integrity/log-repair.js'
 import { filled, flip } from '../../../storage/integrity/support.js'
 import { rig } from '../../../storage/support.js'
 import { ALL, DamagedCluster } from '../../repair/support.js'
@@ -21,7 +22,7 @@ test('only a follower that is behind a deletion gets notes', async () => {
   const sent = { deletedBelow: 2, purgedBelow: 9, cleanedBelow: 9, gapsEnd: 0, thinnedBelow: 9 }
   const at = (fetchOffset: number, start: number) => deletionNotesFor({ log } as Partition, fetchOffset, start)
   assert.deepEqual([at(9, 2), at(8, 2), at(9, 1)], [null, sent, sent])
-  log.noteGap(11)
+  new LogRepair(log).noteGap(11)
   assert.deepEqual([at(11, 2), at(10, 2)], [null, { ...sent, gapsEnd: 11 }])
   assert.equal(deletionNotesFor({ log: rig().log } as Partition, 0, -1), null)
 })
