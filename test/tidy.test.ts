@@ -238,6 +238,24 @@ test('only the storage layer uses the internal state of a log, and only the repa
   expectNone(users, 'Use a method of PartitionLog.')
 })
 
+/** Files whose exported classes change their state only through their own methods. */
+const ENCAPSULATED = ['src/testing/check/ledger.ts', 'storage/log/log.ts', 'storage/segment/segment.ts']
+
+/** Finds the setters of exported classes, and their fields that are neither `readonly` nor private. */
+function findWritableMembers(text: string): string[] {
+  const classes = codeOf(text).match(/^export class [\s\S]*?^\}/gm) ?? []
+  return classes.flatMap(body => body.match(/(?<=^ {2})(set \w+|(static |public )?\w+(?=[?!]?(:| =|$)))/gm) ?? [])
+}
+
+test('the classes at the core have no field that others can write', () => {
+  const members = ['a = 0', 'b?: B', 'set c(c: C) {}', 'readonly d: D', '#e = 0', 'get f(): F {}', 'g(h = 0): G {}']
+  assert.deepEqual(findWritableMembers(`export class A {\n  ${members.join('\n  ')}\n}`), ['a', 'b', 'set c'])
+  expectNone(
+    ENCAPSULATED.flatMap(path => findWritableMembers(readFileSync(path, 'utf8')).map(name => `${path}: ${name}`)),
+    'Make the field private, and change it in a method that names the transition.',
+  )
+})
+
 /** Cycles of imports, each as the list of its files. Every knot of files has at least one in the result. */
 function importCycles(sources: readonly Source[], listImports = valueImportsOf): string[][] {
   const byStem = new Map(sources.map(source => [source.path.replace(/\.tsx?$/, ''), source]))

@@ -58,8 +58,7 @@ export class CompactionWriter {
 
   write(): void {
     if (this.#pieces.length === 0) return
-    this.segment.file.append(this.#pieces)
-    this.segment.size += this.#bytes
+    this.segment.writeCopied(this.#pieces, this.#bytes)
     this.#pieces = []
     this.#bytes = 0
   }
@@ -70,7 +69,7 @@ export class CompactionWriter {
     const { disk } = segment
     this.write()
     segment.indexes.seal()
-    segment.recorded = { size: segment.size, maxTimestamp: segment.maxTimestamp, digest: this.#digest }
+    segment.adoptRecord({ size: segment.size, maxTimestamp: segment.maxTimestamp, digest: this.#digest })
     for (const suffix of [logSuffix, indexSuffix, timeIndexSuffix])
       disk.setModifiedTime(segment.pathOf(suffix), modifiedMs)
     await segment.sync(true)

@@ -47,7 +47,7 @@ export async function examineSegment(
   if (isOutdated()) return []
   const reading = new SegmentReading(log.state, segment, pace)
   const files = await measureFiles(reading)
-  segment.isLost = files.logBytes < 0 && reading.size > 0
+  segment.noteFileSearch(files.logBytes < 0 && reading.size > 0)
   const isInPlace = reading.isClosed ? files.logBytes === reading.size : files.logBytes >= reading.size
   // Reopen the file, in case another program has replaced it. But keep the descriptor of a file that is missing or
   // resized, because it may be the only way left to read the batches.
@@ -89,7 +89,7 @@ export async function examineSegment(
   if (withGap !== undefined && withGap.toOffset > log.state.integrity.contiguousFrom)
     new LogRepair(log).noteGap(withGap.toOffset)
   if (reading.isClosed && segment.recorded?.digest == null) {
-    segment.recorded = { size: reading.size, maxTimestamp: indexes.maxTimestamp, digest }
+    segment.adoptRecord({ size: reading.size, maxTimestamp: indexes.maxTimestamp, digest })
     log.state.integrity.noteChange()
   }
   if (reading.isClosed) segment.closeIdleFiles()

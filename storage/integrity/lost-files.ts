@@ -77,8 +77,7 @@ export async function skipLostEnd(log: PartitionLog, segment: Segment, keptAtMs:
     segment.indexes.seal()
     segment.syncTruncation()
   })
-  segment.isLost = false
-  segment.recorded = { size: position, maxTimestamp: null, digest: null }
+  segment.acceptFile()
   new LogRepair(log).markDamaged(segment, 'unindex', wholeDamage(segment, toOffset, 'derived', reason))
   return [{ ...damage[0]!, fromOffset: Math.max(fromOffset, state.logStartOffset), toOffset }]
 }

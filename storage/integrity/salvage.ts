@@ -121,7 +121,7 @@ export async function salvage(log: PartitionLog, plan: Salvage, timeMs: number):
       state.environment.guarded(`repairing ${state.place.path}`, () =>
         setSegmentsAside(state, segments, toOffset, cause),
       )
-    segment.recorded = { size: segment.size, maxTimestamp: null, digest: null }
+    segment.acceptFile()
     new LogRepair(log).markDamaged(segment, 'salvage', wholeDamage(segment, toOffset, 'derived', reason))
     // The indexes may belong to another version of the file. An examination rebuilds them.
     await examineSegment(log, segment)

@@ -113,12 +113,10 @@ export class Appender {
       this.#undo(segment)
       throw environment.fail(`appending to ${segment.file.path}`, error)
     }
-    segment.size += this.#bytes
-    if (pieces === 1) this.lastWrite.note(segment, this.#buffers[0]!, this.#starts[0]!, this.#ends[0]!)
     state.bytesAppended += this.#bytes
     environment.bytesAppended += this.#bytes
-    segment.appendMark = environment.bytesAppended
-    segment.appendedBytes += this.#bytes
+    segment.noteWritten(this.#bytes, environment.bytesAppended)
+    if (pieces === 1) this.lastWrite.note(segment, this.#buffers[0]!, this.#starts[0]!, this.#ends[0]!)
     state.logEndOffset = this.#stagedEnd
     state.producers.endOffset = this.#stagedEnd
     this.#clear()

@@ -175,7 +175,8 @@ export class PartitionLog {
     return this.state.highestRemoteOffset
   }
 
-  set highestRemoteOffset(offset: number) {
+  /** Records how far the object store has this log's records. A log that is not tiered ignores it. */
+  noteUploaded(offset: number): void {
     this.state.highestRemoteOffset = this.isTiered ? offset : -1
   }
 
@@ -644,7 +645,7 @@ export class PartitionLog {
       this.state.producers.adoptEarlier(other.state.producers)
       this.state.markModified()
     }
-    this.highestRemoteOffset = other.highestRemoteOffset
+    this.noteUploaded(other.highestRemoteOffset)
     this.state.integrity.copyFacts(other.state.integrity)
   }
 

@@ -233,7 +233,7 @@ function removeFirst(state: LogState, count: number, nowMs: number, reason: Reas
  * `file.delete.delay.ms`.
  */
 export function discard(state: LogState, segment: Segment, nowMs: number): void {
-  segment.isRemoved = true
+  segment.markRemoved()
   const { removals } = state.environment
   const [batches, ...indexes] = segment.paths().map(path => path + deletedSuffix)
   const dueMs = nowMs + state.config.fileDeleteDelayMs

@@ -73,7 +73,7 @@ export function truncateTo(
 
     removeSegmentsAbove(state, offset)
     if (isFound) active.truncate(found.position, offset)
-    active.recorded = null
+    active.reactivate()
 
     state.logEndOffset = offset
     state.logStartOffset = Math.min(offset, state.logStartOffset)

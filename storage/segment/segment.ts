@@ -50,25 +50,16 @@ const NARROW_OFFSETS_MAX = 2 ** 30 - 1
  */
 export class Segment implements IndexOwner {
   readonly baseOffset: number
-  size: number
-  /** How many bytes of the log file are synced. */
-  syncedSize: number
   readonly createdMs: number
-  /** `LogEnvironment.bytesAppended` after the last append to this segment; -Infinity before the first append. */
-  appendMark = -Infinity
-  /** Bytes that this process appended, including truncated ones. */
-  appendedBytes = 0
-  /** Whether the segment was removed from the log. Reads already under way still work until `giveUpFiles`. */
-  isRemoved = false
-  /** Whether another program has removed the log file. */
-  isLost = false
-  /**
-   * The size, max timestamp and digest (checksum) that the `integrity-checkpoint` file has, or will get, for this
-   * segment. Null while the segment can change.
-   */
-  recorded: RecordedSegment | null = null
   readonly #environment: SegmentEnvironment
   readonly #place: LogPlace
+  #size: number
+  #syncedSize: number
+  #appendMark = -Infinity
+  #appendedBytes = 0
+  #isRemoved = false
+  #isLost = false
+  #recorded: RecordedSegment | null = null
   #damage = NO_DAMAGE
   #areAbortsKnown = true
   #suffix: string
@@ -89,11 +80,62 @@ export class Segment implements IndexOwner {
     this.#environment = options.environment
     this.#place = options.place
     this.baseOffset = options.baseOffset
-    this.size = options.size
-    this.syncedSize = options.size
+    this.#size = options.size
+    this.#syncedSize = options.size
     this.createdMs = options.createdMs
     this.#hasAbortedIndex = options.hasAbortedIndex
     this.#suffix = options.suffix ?? ''
+  }
+
+  get size(): number {
+    return this.#size
+  }
+
+  /** How many bytes of the log file are synced. */
+  get syncedSize(): number {
+    return this.#syncedSize
+  }
+
+  /** `LogEnvironment.bytesAppended` after the last append to this segment; -Infinity before the first append. */
+  get appendMark(): number {
+    return this.#appendMark
+  }
+
+  /** Bytes that this process appended, including truncated ones. */
+  get appendedBytes(): number {
+    return this.#appendedBytes
+  }
+
+  /** Counts the bytes that the Appender has written to the log file. */
+  noteWritten(bytes: number, appendMark: number): void {
+    this.#size += bytes
+    this.#appendedBytes += bytes
+    this.#appendMark = appendMark
+  }
+
+  /** Writes batches of `bytes` in total that compaction or a repair has copied. They do not count as appended. */
+  writeCopied(batches: Buffer[], bytes: number): void {
+    this.file.append(batches)
+    this.#size += bytes
+  }
+
+  /** Whether the segment was removed from the log. Reads already under way still work until `giveUpFiles`. */
+  get isRemoved(): boolean {
+    return this.#isRemoved
+  }
+
+  markRemoved(): void {
+    this.#isRemoved = true
+  }
+
+  /** Whether another program has removed the log file. */
+  get isLost(): boolean {
+    return this.#isLost
+  }
+
+  /** Records the result of a search for the log file in its folder. */
+  noteFileSearch(isLost: boolean): void {
+    this.#isLost = isLost
   }
 
   get disk(): Disk {
@@ -136,6 +178,7 @@ export class Segment implements IndexOwner {
     this.close()
     for (const path of this.paths()) this.disk.remove(path)
     this.#hasAbortedIndex = false
+    this.#isLost = false
     this.createFiles()
   }
 
@@ -162,12 +205,35 @@ export class Segment implements IndexOwner {
   }
 
   /**
+   * The size, max timestamp and digest (checksum) that the `integrity-checkpoint` file has, or will get, for this
+   * segment. Null while the segment can change.
+   */
+  get recorded(): RecordedSegment | null {
+    return this.#recorded
+  }
+
+  /** Takes the entry from the `integrity-checkpoint` file, or from code that has read or written all batches. */
+  adoptRecord(recorded: RecordedSegment): void {
+    this.#recorded = recorded
+  }
+
+  /** Accepts the file as it is now, although it differs from its entry. An examination finds its new digest. */
+  acceptFile(): void {
+    this.#recorded = { size: this.size, maxTimestamp: null, digest: null }
+  }
+
+  /** Drops the entry, because a truncation has made this segment the active one. */
+  reactivate(): void {
+    this.#recorded = null
+  }
+
+  /**
    * Returns this segment's entry for the `integrity-checkpoint` file. If there is no entry yet, creates one from the
    * values in memory, without reading the disk. Call this only for a closed segment.
    */
   record(): RecordedSegment {
     const maxTimestamp = this.damage.length === 0 ? (this.#indexes?.knownMaxTimestamp ?? null) : null
-    return (this.recorded ??= { size: this.size, maxTimestamp, digest: this.digest })
+    return (this.#recorded ??= { size: this.size, maxTimestamp, digest: this.digest })
   }
 
   /** The digest of the batches that were written; null if this process has not seen them, and no record has it. */
@@ -335,16 +401,16 @@ export class Segment implements IndexOwner {
     this.indexes.truncateTo(offset)
     if (this.#hasAbortedIndex) this.aborted.truncateTo(offset)
     this.#truncations++
-    this.recorded = null
+    this.#recorded = null
     this.#digestedBytes = -1
     this.changeDamage(
       'truncate',
       this.damage.filter(damage => damage.endPosition <= position && damage.toOffset <= offset),
     )
     if (position < this.file.size) this.file.truncate(position)
-    this.size = position
+    this.#size = position
     // Keep `syncedSize` below the new size, so that the next sync does not skip the truncated file.
-    this.syncedSize = Math.min(this.syncedSize, position - 1)
+    this.#syncedSize = Math.min(this.syncedSize, position - 1)
     this.#isTruncationUnsynced = true
     if (position === 0) this.#firstTimestamp = Number.NaN
     this.indexes.rescanMaxTimestamp(position)
@@ -362,7 +428,7 @@ export class Segment implements IndexOwner {
   syncNow(): void {
     this.file.syncNow()
     this.#isTruncationUnsynced = false
-    this.syncedSize = this.size
+    this.#syncedSize = this.size
   }
 
   /** Removes the index entries from `offset` on, after the write of their batches has failed. */
@@ -397,7 +463,7 @@ export class Segment implements IndexOwner {
 
   /** Marks the whole segment, including any truncation, as needing a sync. Used after an unclean shutdown. */
   markUnsynced(): void {
-    this.syncedSize = -1
+    this.#syncedSize = -1
     this.#isTruncationUnsynced = true
     if (this.size === 0) return
     this.indexes.offsets.file.markUnsynced()
@@ -427,7 +493,7 @@ export class Segment implements IndexOwner {
     // Do not record the sync if the segment was truncated meanwhile: the synced bytes may have been replaced.
     if (truncations !== this.#truncations) return
     this.#isTruncationUnsynced = false
-    this.syncedSize = Math.max(this.syncedSize, size)
+    this.#syncedSize = Math.max(this.syncedSize, size)
   }
 
   /** Renames the files to another suffix, such as `.deleted`. Open descriptors stay valid. */
@@ -464,7 +530,7 @@ export class Segment implements IndexOwner {
 
   /** Closes the files for good, before they are removed or replaced. Running and later reads fail. */
   giveUpFiles(): void {
-    this.isRemoved = true
+    this.#isRemoved = true
     this.#hasFiles = false
     this.#truncations++
     this.close()

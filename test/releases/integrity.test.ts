@@ -81,7 +81,7 @@ test('a stored integrity record tells below which offset a log was thinned', asy
 
 test('a stored integrity record of a tiered log reveals the loss of the seal of its epochs', async () => {
   const made = await filled({ config: tiered({ localRetentionBytes: 1 }) })
-  made.log.highestRemoteOffset = 11
+  made.log.noteUploaded(11)
   made.log.deleteOldSegments(startMs, 16)
   const { log } = await reopen(made, disk => {
     disk.writeFile(recordPath, Buffer.from(WITH_EPOCH_SEAL))

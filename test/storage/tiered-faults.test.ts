@@ -32,7 +32,7 @@ interface Model {
 
 function retain(log: PartitionLog, model: Model, highestRemoteOffset: number): void {
   model.highestRemoteOffset = Math.max(model.highestRemoteOffset, highestRemoteOffset)
-  log.highestRemoteOffset = highestRemoteOffset
+  log.noteUploaded(highestRemoteOffset)
   log.deleteOldSegments(startMs, log.logEndOffset)
 }
 

@@ -20,7 +20,7 @@ export function noteRemoteOffset({ metadata, enforceRetention }: TieringContext,
   const of = idOf(partition)
   if (!log.isTiered || log.isClosed) return
   const before = log.highestRemoteOffset
-  log.highestRemoteOffset = metadata.segmentsOf(of)?.highestOffset(lineageOf(log), log.localStartOffset) ?? -1
+  log.noteUploaded(metadata.segmentsOf(of)?.highestOffset(lineageOf(log), log.localStartOffset) ?? -1)
   partition.noteUploads(metadata.isReady(of))
   if (log.highestRemoteOffset > before) enforceRetention(partition)
 }

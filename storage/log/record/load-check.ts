@@ -96,7 +96,7 @@ export function applyRecord(state: LogState, content: RecordContent, lost: reado
     const { baseOffset } = segment
     const toOffset = state.segments[index + 1]!.baseOffset
     const [, size = segment.size, maxTimestamp = null, digest = null] = listed.get(baseOffset) ?? []
-    if (listed.has(baseOffset)) segment.recorded = { size, maxTimestamp, digest }
+    if (listed.has(baseOffset)) segment.adoptRecord({ size, maxTimestamp, digest })
     else state.integrity.noteChange()
     // The `integrity-checkpoint` file should list every synced segment. If it does not, somebody has replaced it with
     // an older copy, and may have replaced this segment too. So request a check of the segment.
@@ -226,7 +226,7 @@ function hasFlippedEnd(segment: Segment): boolean {
 export function recallLastSegment({ active }: LogState, content: RecordContent): void {
   const [, size, maxTimestamp = null, digest = null] =
     content.segments.find(([base]) => base === active.baseOffset) ?? []
-  if (digest !== null && size === active.size && size > 0) active.recorded = { size, maxTimestamp, digest }
+  if (digest !== null && size === active.size && size > 0) active.adoptRecord({ size, maxTimestamp, digest })
 }
 
 /**

@@ -246,7 +246,7 @@ test('a flipped bit is undone only after the other replicas have failed to suppl
 async function keepTiered(baseOffset: number, highestRemoteOffset: number, changes = {}, replicas?: number[]) {
   const made = await withFiles({ [baseOffset]: [] }, { config: tiered({}) })
   const { run, log, change, report } = begin(made, undefined, replicas)
-  log.highestRemoteOffset = highestRemoteOffset
+  log.noteUploaded(highestRemoteOffset)
   change({ areUploadsKnown: true, ...changes })
   const findings = new Findings(new Set(replicas === undefined ? [2] : []))
   findings.missing.push(range(baseOffset, baseOffset + 4))
@@ -271,7 +271,7 @@ test('a tiered log is fetched again if the others leave its damage to the store,
   const wholeLogFrom = async (baseOffset: number) => {
     const absent: Answering = () => ({ kind: 'absent', nextOffset: 12, committedBelow: 16 })
     const { run, log, change } = begin(await withFiles({ [baseOffset]: [] }, { config: tiered({}) }), absent)
-    log.highestRemoteOffset = 11
+    log.noteUploaded(11)
     change({ areUploadsKnown: true })
     const findings = new Findings()
     await run({ type: 'patch', findings })
@@ -285,7 +285,7 @@ test('a tiered leader verifies only its local records, if the store has the othe
     const leader: Answering = (question, ...rest) =>
       question.fromOffset < 8 ? { kind: 'absent', nextOffset: 8, committedBelow: 16 } : intact(question, ...rest)
     const { run, log } = begin(await filled({ config: tiered({}) }), leader)
-    log.highestRemoteOffset = highestRemoteOffset
+    log.noteUploaded(highestRemoteOffset)
     return run({ type: 'verify' })
   }
   assert.deepEqual([await verify(7), await verify(6)], ['done', 'node 2 cannot supply its whole log intact'])

@@ -37,6 +37,6 @@ test('a segment passes if its beginning was not read, or if it has no digest', a
   flip(made.disk, fileOf(4, '.log'), BATCH_BYTES + 15)
   assert.deepEqual(objections(made, range(5, 16)), [])
   const segment = made.log.state.segments[1]!
-  segment.recorded = { ...segment.record(), digest: null }
+  segment.adoptRecord({ ...segment.record(), digest: null })
   assert.deepEqual(objections(made, range(0, 16)), [])
 })

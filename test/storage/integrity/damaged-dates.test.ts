@@ -75,7 +75,7 @@ test('the damaged first segment of a tiered log expires without an upload, but n
 
 test('the damaged first segment of a tiered log stays while the object store has earlier records', async () => {
   const { log, startAt } = await withZeros([13], tiered({ localRetentionMs: 0 }))
-  log.highestRemoteOffset = 11
+  log.noteUploaded(11)
   await log.sync()
   assert.deepEqual([startAt(2000), startAt(2000), log.localStartOffset], [0, 0, 12])
 })

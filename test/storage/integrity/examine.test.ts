@@ -145,7 +145,7 @@ test('a closed segment that ends early is damaged even if no record lists it, un
     [{ isComplete: false }, []],
   ] as const) {
     const { log } = await reopen(await filled(), disk => disk.open(LOG).truncate(2 * BATCH_BYTES))
-    log.state.segments[1]!.recorded = null
+    log.state.segments[1]!.reactivate()
     log.state.segments[1]!.changeDamage('recover', [])
     Object.assign(log.state.integrity, facts)
     assert.deepEqual(await examineAll(log), expected)
@@ -275,7 +275,7 @@ test('a rebuilt index is reported, unless another program may have written it', 
   ] as const) {
     const { log, disk } = await filled()
     if (isScrubbed) await examineAll(log)
-    else log.state.segments[1]!.recorded = { size: 4 * BATCH_BYTES, maxTimestamp: null, digest: null }
+    else log.state.segments[1]!.adoptRecord({ size: 4 * BATCH_BYTES, maxTimestamp: null, digest: null })
     log.state.integrity.gapsBelow = gapsBelow
     const reasons: string[] = []
     disk.remove(fileOf(4, '.index'))

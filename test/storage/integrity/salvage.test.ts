@@ -323,7 +323,7 @@ test('a restored file of a tiered log is set aside too, because it is not upload
     [false, 2, []],
   ] as const) {
     const { log, directory } = await filled()
-    log.state.segments[1]!.recorded = { size: recordedBatches * BATCH_BYTES, maxTimestamp: null, digest: 1 }
+    log.state.segments[1]!.adoptRecord({ size: recordedBatches * BATCH_BYTES, maxTimestamp: null, digest: 1 })
     Object.defineProperty(log.state.segments[1], 'digest', { value: 1 })
     Object.defineProperty(log.state, 'isTiered', { value: isTiered })
     await examineAll(log)
@@ -357,7 +357,7 @@ test('a file counts as restored only if it has grown, is complete and uncompacte
     bytes: 0,
   }
   assert.equal(isRestored(plan), false)
-  segment.recorded = { size: 0, maxTimestamp: null, digest: null }
+  segment.adoptRecord({ size: 0, maxTimestamp: null, digest: null })
   assert.equal(isRestored(plan), true)
   for (const flaw of [{ bytes: 1 }, { isCompacted: true }, { gaps: [{ fromOffset: 1, toOffset: 2 }] }])
     assert.equal(isRestored({ ...plan, ...flaw }), false)

@@ -9,7 +9,7 @@ import { folder } from './support.js'
 /** Returns a log whose records below offset 12 are only in the object store. */
 async function mostlyRemote(): Promise<Rig> {
   const made = await filled({ config: tiered({ localRetentionBytes: 1 }) })
-  made.log.highestRemoteOffset = 11
+  made.log.noteUploaded(11)
   made.log.deleteOldSegments(startMs, 16)
   assert.match(String(made.disk.readFile(recordPath)), /"hasEpochSeal":true/)
   return made

@@ -118,7 +118,7 @@ test('only a tiered log has a highest remote offset, which an update of its conf
     [tiered(), 5],
   ] as const) {
     const { log } = rig(config)
-    log.highestRemoteOffset = 5
+    log.noteUploaded(5)
     assert.equal(log.highestRemoteOffset, expected)
     log.updateConfig(configOf(config))
     assert.equal(log.highestRemoteOffset, expected)
@@ -205,7 +205,7 @@ test('the uncopied bytes are those of the closed segments that are not completel
     for (let count = 0; count < 2; count++) append(log, batchOfSize(bytes))
   }
   const uncopied = [-1, 10, 11, 12, 13, 15].map(offset => {
-    log.highestRemoteOffset = offset
+    log.noteUploaded(offset)
     return log.uncopiedBytes
   })
   assert.deepEqual([uncopied, log.activeSegmentBytes], [[1200, 1200, 800, 800, 0, 0], 1600])

@@ -193,7 +193,7 @@ test('timestamps in the future keep a segment that is not tiered', async () => {
 
 test('a tiered segment is as old as its records, unless they are from the future', async () => {
   const { log, disk } = await segmentsOf([0, 0], tiered({ localRetentionMs: 10 }))
-  log.highestRemoteOffset = 0
+  log.noteUploaded(0)
   disk.setModifiedTime(fileOf(0, '.log'), 0)
   const counts = [-1, 0, 10, 11].map(ms => planRetention(log.state, startMs + ms, 2).count)
   assert.deepEqual(counts, [1, 0, 0, 1])
@@ -206,7 +206,7 @@ test('retention loads and stores the epochs only if it deletes segments that are
     [allLocal, 0, true],
   ] as const) {
     const { log } = await reopened(await segmentsOf([0, 1], config))
-    log.highestRemoteOffset = highestRemoteOffset
+    log.noteUploaded(highestRemoteOffset)
     await repairSnapshots(log.state, () => assert.fail())
     planRetention(log.state, startMs, 1)
     assert.equal(log.state.epochFile.isLoaded, isUsed)
@@ -218,7 +218,7 @@ test('retention loads and stores the epochs only if it deletes segments that are
 
 test('local retention only renames files if the epochs are durable and the log start stays', async () => {
   const { log, device } = await segmentsOf([0, 1], allLocal)
-  log.highestRemoteOffset = 0
+  log.noteUploaded(0)
   log.deleteOldSegments(startMs, 1)
   const renames = ['log', 'index', 'timeindex'].map(kind => `rename to 0.${kind}.deleted`)
   assert.deepEqual([device.takeChanges(), device.openFiles.filter(name => name.startsWith('0'))], [renames, []])
@@ -278,7 +278,7 @@ test('a transaction that ended below the log start no longer holds back the stab
 
 test('unchanged epochs that are not synced are stored before uploaded segments go', async () => {
   const { log } = await segmentsOf([0, 1], allLocal)
-  log.highestRemoteOffset = 0
+  log.noteUploaded(0)
   log.state.epochFile.markUnsynced()
   log.deleteOldSegments(startMs, 1)
   assert.equal(log.state.epochFile.isDurable, true)

@@ -168,7 +168,7 @@ test('snapshots are repaired only at the ends of uploaded segments, and only if 
   const { log, disk, device } = await reopened(await segmentsOf([0, 0, 0, 0], tiered()), 'inline', disk => {
     for (const offset of [1, 2, 3]) disk.remove(pathOf(offset, 'snapshot'))
   })
-  log.highestRemoteOffset = 1
+  log.noteUploaded(1)
   await repairSnapshots(log.state, () => assert.fail())
   assert.deepEqual(
     filesIn(disk).filter(name => name.endsWith('snapshot')),
@@ -186,7 +186,7 @@ test('the snapshot after a damaged segment comes from the object store, and the 
     for (const offset of [1, 2]) disk.remove(pathOf(offset, 'snapshot'))
   })
   const first = log.state.segments[0]!
-  log.highestRemoteOffset = 1
+  log.noteUploaded(1)
   new LogRepair(log).markDamaged(first, 'examine', wholeDamage(first, 1, 'batches', 'a flipped bit'))
   const snapshots = () => filesIn(disk).filter(name => name.endsWith('snapshot'))
   const retain = async () => log.sync().then(() => log.deleteOldSegments(startMs, 3).length)

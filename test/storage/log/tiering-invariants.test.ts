@@ -9,9 +9,9 @@ test('deleting a segment without a copy, or before its producers are stored, vio
   put(log, ['a', 'b'])
   log.roll(startMs)
   const deleting = () => expectCopied(log.state, log.state.active)
-  log.highestRemoteOffset = 0
+  log.noteUploaded(0)
   assert.throws(deleting, /local segments wait for their copy/)
-  log.highestRemoteOffset = 1
+  log.noteUploaded(1)
   assert.throws(deleting, /replicas know the remote part/)
   await log.sync()
   deleting()

@@ -26,7 +26,7 @@ async function filled(changes: Partial<LogConfig>, timestamp = startMs): Promise
 /** The offsets 0 to 3 are only remote. */
 async function halfRemote(): Promise<Rig> {
   const now = await filled(allLocal)
-  now.log.highestRemoteOffset = 3
+  now.log.noteUploaded(3)
   now.log.deleteOldSegments(startMs, 8)
   return now
 }
@@ -41,7 +41,7 @@ const epochs = (log: PartitionLog): string =>
 test('local retention deletes only segments that are copied completely, and keeps the log start', async () => {
   const { log } = await filled(allLocal)
   assert.deepEqual(log.deleteOldSegments(startMs, 8), [])
-  log.highestRemoteOffset = 4
+  log.noteUploaded(4)
   const deleted = log.deleteOldSegments(startMs, 8).map(({ baseOffset, reason }) => `${baseOffset} ${reason}`)
   assert.deepEqual(deleted, ['0 local.retention.bytes', '2 local.retention.bytes'])
   assert.deepEqual([bounds(log), epochs(log)], [[0, 4, 8], '0@0 1@2 2@4 3@6'])
@@ -61,12 +61,12 @@ test('an active segment that is past the local retention is rolled, and deleted 
   const { log } = await filled(
     tiered({ localRetentionMs: hourMs }, { cleanupPolicy: { delete: false, compact: false } }),
   )
-  log.highestRemoteOffset = 5
+  log.noteUploaded(5)
   log.deleteOldSegments(startMs + hourMs, 8)
   assert.deepEqual([bounds(log), log.activeBaseOffset], [[0, 0, 8], 6])
   log.deleteOldSegments(startMs + 2 * hourMs, 8)
   assert.deepEqual([bounds(log), log.activeBaseOffset], [[0, 6, 8], 8])
-  log.highestRemoteOffset = 7
+  log.noteUploaded(7)
   await log.sync()
   log.deleteOldSegments(startMs + 2 * hourMs, 8)
   assert.deepEqual([bounds(log), log.segmentCount], [[0, 8, 8], 1])
@@ -76,10 +76,10 @@ test('a copied segment stays until the start of the next one is on the device', 
   const { log, disk } = await halfRemote()
   const release = disk.holdSyncs()
   log.roll(startMs)
-  log.highestRemoteOffset = 7
+  log.noteUploaded(7)
   put(log, ['8'], {}, 3)
   log.roll(startMs)
-  log.highestRemoteOffset = 8
+  log.noteUploaded(8)
   log.deleteOldSegments(startMs, 9)
   assert.deepEqual([log.localStartOffset, planRetention(log.state, startMs, 9).needsSync], [6, true])
   release()
@@ -98,7 +98,7 @@ for (const damage of ['empty', 'missing']) {
     if (damage === 'empty') before.disk.writeFile(path, Buffer.alloc(0))
     else before.disk.remove(path)
     const { log, disk } = rig(allLocal, before.disk.killed())
-    log.highestRemoteOffset = 0
+    log.noteUploaded(0)
     await log.sync()
     assert.deepEqual(log.deleteOldSegments(startMs, 1), [])
     await repairSnapshots(log.state, () => assert.fail())
@@ -110,7 +110,7 @@ for (const damage of ['empty', 'missing']) {
 
 test('timestamps in the future do not keep copied segments', async () => {
   const { log } = await filled(tiered({ localRetentionMs: hourMs }), startMs + 1000 * hourMs)
-  log.highestRemoteOffset = 5
+  log.noteUploaded(5)
   assert.equal(log.deleteOldSegments(startMs + hourMs, 8).length, 0)
   assert.equal(log.deleteOldSegments(startMs + 2 * hourMs, 8).length, 3)
 })
@@ -119,7 +119,7 @@ test('with copying disabled, local segments follow the total retention and move 
   const { log } = await halfRemote()
   const disabled = { localRetentionBytes: 0, isCopyDisabled: true }
   log.updateConfig(configOf(tiered(disabled)))
-  log.highestRemoteOffset = 5
+  log.noteUploaded(5)
   log.deleteOldSegments(startMs, 8)
   assert.deepEqual(bounds(log), [0, 4, 8])
   log.updateConfig(configOf(tiered(disabled, { retentionMs: 1 })))
@@ -175,7 +175,7 @@ for (const content of ['garbage', '0\n0\n', null]) {
 
 test('a truncation of the local part keeps the remote part, and lowers the highest remote offset', async () => {
   const { log } = await halfRemote()
-  log.highestRemoteOffset = 7
+  log.noteUploaded(7)
   log.truncateTo(4)
   assert.deepEqual([bounds(log), epochs(log), log.highestRemoteOffset], [[0, 4, 4], '0@0 1@2', 3])
 })
@@ -204,7 +204,7 @@ test('epochs that were written without a sync before the log was tiered are sync
     const { log, disk } = await filled({})
     log.truncateTo(6)
     log.updateConfig(configOf(allLocal))
-    log.highestRemoteOffset = 3
+    log.noteUploaded(3)
     log.deleteOldSegments(startMs, 6)
     disk.syncDirectory(log.directoryPath)
     assert.equal(epochs(rig(allLocal, disk.crashed(seed)).log), '0@0 1@2 2@4')

@@ -237,7 +237,7 @@ async function tieredBroker(recordBytes = 600_000) {
   }
   const retain = async (highestRemoteOffset: number): Promise<void> => {
     await clock.settle()
-    partition.log.highestRemoteOffset = highestRemoteOffset
+    partition.log.noteUploaded(highestRemoteOffset)
     broker.replicas.retention.enforce(partition)
     await clock.settle()
   }

@@ -93,7 +93,7 @@ test('the pending upload begins after the last tiered offset, but not before the
   const replica = new TestReplica({ records: 5, config: tiered() }).elect(1, alone)
   const offsets = () => askAll(replica, [LATEST_TIERED, PENDING_UPLOAD])
   assert.deepEqual(await offsets(), [-1, 0])
-  replica.partition.log.highestRemoteOffset = 1
+  replica.partition.log.noteUploaded(1)
   assert.deepEqual(await offsets(), [1, 2])
   replica.partition.deleteRecords(3)
   assert.equal(await ask(replica, PENDING_UPLOAD), 3)
@@ -102,7 +102,7 @@ test('the pending upload begins after the last tiered offset, but not before the
 test('a tiered offset is told only if it is below the high watermark', async () => {
   const replica = new TestReplica({ records: 3, highWatermark: 2, config: tiered() }).elect(2)
   const offsets = () => askAll(replica, [LATEST_TIERED, PENDING_UPLOAD], { onlyLeader: false })
-  replica.partition.log.highestRemoteOffset = 1
+  replica.partition.log.noteUploaded(1)
   assert.deepEqual(await offsets(), [1, -1])
   replica.elect(1)
   assert.deepEqual(await offsets(), [1, 'OFFSET_NOT_AVAILABLE'])
@@ -121,7 +121,7 @@ async function withRemotePart(): Promise<TestReplica> {
 test('the pending upload is unknown while the end of the remote records is unknown', async () => {
   const replica = await withRemotePart()
   assert.deepEqual(await askAll(replica, [EARLIEST, EARLIEST_LOCAL, LATEST_TIERED, PENDING_UPLOAD]), [4, 10, 9, 10])
-  replica.partition.log.highestRemoteOffset = -1
+  replica.partition.log.noteUploaded(-1)
   assert.deepEqual(await askAll(replica, [LATEST_TIERED, PENDING_UPLOAD]), [-1, -1])
 })
 

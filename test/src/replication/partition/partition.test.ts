@@ -497,7 +497,7 @@ test('the high watermark rises to the start of a new log that begins later than 
 test('a move checkpoints the log start offset only for a tiered log, which keeps its remote offset', () => {
   const move = (config: object) => {
     const replica = new TestReplica({ records: 3, config }).elect(2)
-    replica.partition.log.highestRemoteOffset = 1
+    replica.partition.log.noteUploaded(1)
     const future = replica.startMove(3)
     const checkpoint = mock.method(future.directory, 'checkpointLogStartOffsets').mock
     future.finish()

@@ -102,7 +102,7 @@ export function addTier(setting: Pick<ReplicaSetting, 'broker' | 'clock' | 'logg
       }
       await uploadSegment(store, segment, source)
       catalog.segments.push(segment)
-      log.highestRemoteOffset = segment.endOffset
+      log.noteUploaded(segment.endOffset)
     }
     bucket.calls.length = 0
   }

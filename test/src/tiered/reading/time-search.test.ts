@@ -23,7 +23,7 @@ test('the special offsets of tiered storage follow the copies and the local dele
   assert.equal(await all(), '0 in 0, 0 in 0, 7 in 1, 8 in 1')
   await offload()
   assert.equal(await all(), '0 in 0, 8 in 1, 7 in 1, 8 in 1')
-  partition().log.highestRemoteOffset = -1
+  partition().log.noteUploaded(-1)
   assert.equal(await all(), '0 in 0, 8 in 1, -1 in -1, -1 in -1')
 })
 

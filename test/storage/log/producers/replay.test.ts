@@ -23,7 +23,7 @@ async function withRemoteRecord() {
   append(log, batchOf(inTransaction(PRODUCER)))
   log.roll(startMs)
   await log.sync()
-  log.highestRemoteOffset = 0
+  log.noteUploaded(0)
   log.deleteOldSegments(startMs, log.logEndOffset)
   assert.equal(log.localStartOffset, LOCAL_START)
   return { made, uploaded: disk.readFile(fileOf(LOCAL_START, '.snapshot')) }
@@ -207,7 +207,7 @@ test('producers that were replayed over a damaged segment are corrected when tha
   const { log } = await reopen(made, lose(/0\.log|snapshot/))
   assert.equal(log.state.producers.get(PRODUCER), undefined)
 
-  log.highestRemoteOffset = 0
+  log.noteUploaded(0)
   await repairSnapshots(log.state, async () => uploaded)
   await log.sync()
   log.deleteOldSegments(startMs, 1)
@@ -219,7 +219,7 @@ test('a lost first segment stays while the store does not answer', async () => {
   const made = await filled({ config: tiered({}) })
   const uploaded = made.disk.readFile(fileOf(4, '.snapshot'))
   const { log } = await reopen(made, lose(/00\.log/))
-  log.highestRemoteOffset = 11
+  log.noteUploaded(11)
   const localStartAfter = async (answer: Buffer | null) => {
     await repair(log, answer)
     await log.sync()
