@@ -11,8 +11,8 @@ import type { SourceParts } from './sources.js'
 
 /**
  * Finds out which records a log has lost, if its integrity record (the file that lists its segments) is missing or
- * outdated. Whatever removed that file may have removed segments too. So this function asks the other replicas, and
- * marks these parts for repair:
+ * outdated. Whatever removed that file may have removed segments too, so we call such a log *doubted*. This function
+ * asks the other replicas, and marks these parts for repair:
  *
  * - the offsets before the log's start, if an in-sync replica has them;
  * - the gaps between the log's segments;

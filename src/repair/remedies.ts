@@ -85,7 +85,10 @@ export class Remedies {
     }
   }
 
-  /** Finds out what is damaged: settles a doubt about lost files, and examines the suspected segments. */
+  /**
+   * Finds out what is damaged. Asks the other replicas if the log may have lost files, and reads the *suspects*: the
+   * segments about which a reader has complained.
+   */
   async #check(rereadsDamage: boolean): Promise<void> {
     const { log } = this.#partition
     const { examiner, now, wallTime } = this.#parts
@@ -138,7 +141,7 @@ export class Remedies {
     const mendable: OffsetRange[] = []
     if (haveAllAnswered && (isAlone || findings.missing.length > 0)) {
       for (const segment of this.#damagedSegments()) mendable.push(...(await this.#mend(segment)))
-      // A bit that waits for space must not be taken for a valid offset.
+      // An obstacle may have kept us from undoing a flipped bit. A salvage would then take a wrong offset for valid.
       if (this.#obstacle === null) await this.#salvage(findings)
     }
 
@@ -153,7 +156,7 @@ export class Remedies {
       for (const segment of this.#damagedSegments())
         this.#noteLoss(await this.#patchSegment(segment, findings, { expendable }), null)
     }
-    // A bit that waits to be undone is no loss.
+    // Offsets are not lost if they only need a flipped bit undone, which an obstacle has delayed.
     findings.missing.splice(0, Infinity, ...findings.missing.filter(range => !covers(mendable, range)))
     const [first] = findings.missing
     if (first?.fromOffset === log.logStartOffset) await dropExpiredStart(this.#parts, partition, first.toOffset)

@@ -32,6 +32,7 @@ const SAVE_MS: Millis = 10_000
  * The maximum number of attempts to check a segment. An attempt fails if compaction or a truncation changes the log.
  */
 const ATTEMPTS_MAX = 5
+/** A *doubt* is a warning that a requested scrub gives the operator. We keep at most this many. */
 const DOUBTS_MAX = 10
 
 /**

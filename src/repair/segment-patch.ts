@@ -2,8 +2,8 @@
  * Replaces one damaged segment with a file that is built from the intact batches of any replicas. So a repair succeeds
  * even if several replicas are damaged in different places. The log changes only when the whole segment is complete.
  *
- * An *exact* patch proves its result with the segment's digest, so it may take each batch from anywhere. Without that
- * proof, a *mixed* patch follows these rules:
+ * A segment's *digest* is a checksum over all of its batches. An *exact* patch proves its result with that digest, so
+ * it may take each batch from anywhere. Without that proof, a *mixed* patch follows these rules:
  *
  * - Other replicas come first. No checksum covers a base offset, so our own batches may be valid but wrong.
  * - The other replica must have our history, and no gap that our log may not have.
@@ -62,7 +62,10 @@ export type PatchResult = Pick<Collected, 'sources' | 'givenUp' | 'hasOtherEpoch
 
 const OWN = { kind: 'intact', bytes: 0, cleanedBelow: 0, purgedBelow: 0, committedBelow: 0 } as const
 
-/** What trials have shown about a damage, so that a repair that waits does not repeat their reads. */
+/**
+ * A *trial* fetches the damaged offsets without writing them, to find out whether a patch can succeed. This map keeps
+ * the results, so that a repair that waits does not repeat those reads.
+ */
 const trials = new WeakMap<readonly Damage[], { bytes: number; isInexact: boolean }>()
 
 export class SegmentPatch {

@@ -1,4 +1,4 @@
-/** Segments whose files another program has deleted or shortened. */
+/** Handles *lost* files: segments that another program has deleted or shortened. */
 
 import { strict as assert } from 'node:assert'
 import { setRestAside } from '../log/dropped-records.js'
@@ -56,8 +56,9 @@ export function skipLostFiles(log: PartitionLog, offset: number): void {
 }
 
 /**
- * Lets a segment end after its last complete batch, if the loss is self-contained. The rest of an incomplete batch is
- * set aside at the time `keptAtMs`. If that is null, it is dropped like a torn write, which needs no free space.
+ * Lets a segment whose file is gone or cut short end after its last complete batch, unless a transaction was open
+ * there. The rest of an incomplete batch is set aside at the time `keptAtMs`. If that is null, it is dropped like a
+ * torn write, which needs no free space.
  * Resolves with the offsets that are skipped from now on. Rejects with LogError.
  */
 export async function skipLostEnd(log: PartitionLog, segment: Segment, keptAtMs: number | null): Promise<Damage[]> {

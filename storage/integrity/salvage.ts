@@ -1,5 +1,5 @@
 /*
- * Keeps the valid batches of damaged segments, if no other replica has a better copy.
+ * A *salvage* keeps the valid batches of damaged segments, if no other replica has a better copy.
  *
  * A segment can count as damaged although each of its batches is valid. That happens if the directory of a running node
  * is copied while compaction merges segments: the copy then has files from before and after the merge.

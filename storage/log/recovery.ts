@@ -36,7 +36,10 @@ const BATCH_BYTES_MAX = 256 * 1024 * 1024
 const SEARCHED_BYTES_MAX = 64 * 1024 * 1024
 /** A gap counts as real if the offsets of this many later batches ascend, even if each follows another gap. */
 const WITNESSES_MAX = 4
-/** Smaller gaps too often equal one bit by chance. */
+/**
+ * A flipped bit in a base offset looks like a gap: the offset differs from the expected one in exactly that bit. We
+ * suspect this only if the bit has at least this value, because a small real gap too often changes one bit by chance.
+ */
 const FLIPPED_GAP_MIN = 16n
 /** How many bytes are checked before other work may run. */
 const YIELD_BYTES = 4 * CHUNK_BYTES
