@@ -88,7 +88,7 @@ export class CompactionWriter {
 export function swapSegments(state: LogState, old: readonly Segment[], added: readonly Segment[], nowMs: number): void {
   const { disk } = state.environment
   const [first, ...others] = added
-  expectReplaceable(state, old, first!)
+  expectReplaceable(state, old, added)
   // Rename the segments from `.cleaned` to `.swap`, the first segment last. A restart ignores all `.swap` files as long
   // as the first segment is still `.cleaned`, so the last rename commits the whole swap.
   for (const segment of others) segment.changeSuffix(swapSuffix)

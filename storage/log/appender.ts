@@ -6,7 +6,7 @@ import type { EndedTransaction } from '../producers/producer-state.js'
 import { baseOffsetAt, lastOffsetAt, leaderEpochAt, maxTimestampAt } from '../segment/any-batch.js'
 import { RELATIVE_OFFSET_MAX, type Segment } from '../segment/segment.js'
 import type { EpochEntry } from './epoch-history.js'
-import { expectOrderedBounds } from './invariants.js'
+import { expectAdvance, expectKnownGap, expectOrderedBounds } from './invariants.js'
 import { LastWrite } from './last-write.js'
 import type { LogConfig } from './log-config.js'
 import { newSegment } from './log-loader.js'
@@ -102,6 +102,7 @@ export class Appender {
     const state = this.#state
     const { environment, active: segment } = state
     expectOrderedBounds(state, state.logStartOffset, this.#stagedEnd)
+    expectAdvance(state, 'end', state.logEndOffset, this.#stagedEnd, Infinity)
     try {
       if (environment.failure !== null) throw environment.offlineError()
       if (segment.file.size !== segment.size) throw new Error(`${segment.file.path} does not have the expected size`)
@@ -137,6 +138,7 @@ export class Appender {
     const at = Math.max(state.logEndOffset, baseOffset)
     const old = state.active
     if (old.size === 0 && old.baseOffset === at) return
+    expectKnownGap(state, at)
     state.environment.guarded(`rolling ${state.place.path}`, () => {
       // Do not finish the indexes or take a producer snapshot if the segment is damaged. Its files may be gone, and its
       // repair replaces them anyway.

@@ -1,3 +1,4 @@
+import { expectAscendingEpochs } from './invariants.js'
 import type { EpochEnd } from './log-types.js'
 
 export type EpochEntry = readonly [epoch: number, startOffset: number]
@@ -97,6 +98,7 @@ export class EpochHistory {
 
   /** Returns a copy of the entries. */
   entries(): EpochEntry[] {
+    expectAscendingEpochs(this.#entries)
     return [...this.#entries]
   }
 

@@ -2,7 +2,7 @@ import { deletedSuffix } from '../file-names.js'
 import type { Segment } from '../segment/segment.js'
 import type { Appender } from './appender.js'
 import { setSegmentsAside } from './dropped-records.js'
-import { expectOrderedBounds } from './invariants.js'
+import { expectAdvance, expectCommitted } from './invariants.js'
 import type { PartitionLog } from './log.js'
 import type { LogConfig } from './log-config.js'
 import type { LogState } from './log-state.js'
@@ -64,7 +64,9 @@ export function deleteOldSegments(
       setSegmentsAside(state, doubted, endOffset, { kind: 'precaution', reason, timeMs: nowMs })
     }
 
-    if (total > 0) state.integrity.release(state.segments[Math.min(total, state.segments.length - 1)]!.baseOffset)
+    const firstKept = state.segments[Math.min(total, state.segments.length - 1)]!
+    expectCommitted(state, firstKept, highWatermark)
+    if (total > 0) state.integrity.release(firstKept.baseOffset)
     for (const { reason, count } of sweeps) {
       deleted.push(...removeFirst(state, Math.min(count, state.segments.length - 1), nowMs, reason))
     }
@@ -248,7 +250,7 @@ export function discard(state: LogState, segment: Segment, nowMs: number): void 
 
 /** Sets the log start offset. The caller checks that `offset` is in the log and above the present start. */
 export function moveStart(state: LogState, offset: number): void {
-  expectOrderedBounds(state, offset, state.logEndOffset)
+  expectAdvance(state, 'start', state.logStartOffset, offset, state.logEndOffset)
   state.logStartOffset = offset
   state.markModified()
   if (state.epochFile.isLoaded) state.epochs.truncateStart(offset)

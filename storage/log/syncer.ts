@@ -2,6 +2,7 @@ import { type Deferred, deferred } from '../control-flow.js'
 import { isMissing } from '../disk.js'
 import { partitionMetadataName } from '../file-names.js'
 import { LogError } from '../log-error.js'
+import { expectAdvance } from './invariants.js'
 import type { LogState } from './log-state.js'
 
 const done = Promise.resolve()
@@ -79,7 +80,7 @@ export class Syncer {
     const isMore = this.#isRunning || this.#hasUnsyncedFiles() || state.recoveryPoint < active.baseOffset
     if (isMore || active.hasAbortedIndex || !state.epochFile.isDurable) return false
     environment.guarded(`syncing ${state.place.path}`, () => active.syncNow())
-    state.recoveryPoint = state.logEndOffset
+    this.#advanceTo(state.logEndOffset)
     this.#unflushedSinceMs = Infinity
     return true
   }
@@ -161,8 +162,14 @@ export class Syncer {
     if (state.integrity.isDirty) await state.integrity.sync(() => Math.max(this.#target, state.recoveryPoint))
 
     const target = Math.min(this.#target, state.logEndOffset)
-    if (target > state.recoveryPoint) state.recoveryPoint = target
+    if (target > state.recoveryPoint) this.#advanceTo(target)
     this.#noteSync(isWhole)
+  }
+
+  #advanceTo(offset: number): void {
+    const state = this.#state
+    expectAdvance(state, 'recovery point', state.recoveryPoint, offset, state.logEndOffset)
+    state.recoveryPoint = offset
   }
 
   #noteSync(isWhole: boolean): void {

@@ -4,7 +4,7 @@ import type { FoundBatch } from '../segment/segment.js'
 import type { SetAsideCause } from '../set-aside/entry.js'
 import type { Appender } from './appender.js'
 import { setAllAside, setEndAside } from './dropped-records.js'
-import { expectOrderedBounds, expectReadyToTruncate } from './invariants.js'
+import { expectOrderedBounds, expectReadyToTruncate, expectTruncated } from './invariants.js'
 import { newSegment } from './log-loader.js'
 import type { LogState } from './log-state.js'
 import type { Syncer } from './syncer.js'
@@ -86,7 +86,7 @@ export function truncateTo(
     }
   })
 
-  finishTruncation(state, appender)
+  finishTruncation(state, appender, offset)
   // Sync the truncated segment in the background now. Otherwise the next roll has to wait for it.
   if (state.active.isTruncationUnsynced) syncer.syncRolled()
 }
@@ -133,7 +133,7 @@ function truncateDamaged(
     if (epochs.truncateEnd(offset)) state.epochFile.write()
   })
 
-  finishTruncation(state, appender)
+  finishTruncation(state, appender, offset)
   if (!damaged.isRemoved) environment.suspect(damaged.pathOf(logSuffix))
 }
 
@@ -186,7 +186,7 @@ export function truncateFullyAndStartAt(
     state.environment.disk.syncDirectory(state.place.path)
   })
 
-  finishTruncation(state, appender)
+  finishTruncation(state, appender, offset)
 }
 
 /**
@@ -212,7 +212,8 @@ function removeSegmentsAbove(state: LogState, offset: number): void {
   if (removed.length > 0 || hasSnapshots) state.environment.disk.syncDirectory(state.place.path)
 }
 
-function finishTruncation(state: LogState, appender: Appender): void {
+function finishTruncation(state: LogState, appender: Appender, offset: number): void {
+  expectTruncated(state, offset)
   if (state.abortedCheckpoint.hasAborted) state.abortedCheckpoint.noteChange()
   state.markModified()
   state.forgetProducers()

@@ -1,8 +1,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { CompactionWriter, swapSegments } from '#storage/compaction/compaction-writer.js'
-import { expectReadyToTruncate } from '#storage/log/invariants.js'
+import {
+  expectAscendingEpochs,
+  expectCommitted,
+  expectKnownGap,
+  expectReadyToTruncate,
+  expectTruncated,
+} from '#storage/log/invariants.js'
 import { moveStart } from '#storage/log/retention.js'
+import type { Segment } from '#storage/segment/segment.js'
 import { put, rig, startMs, values } from '../support.js'
 
 /** A log with three segments of one record each. */
@@ -15,9 +22,10 @@ function threeSegments() {
   return made
 }
 
-test('a log start offset above the log end offset is a bug, and changes nothing', () => {
+test('a log start offset that falls, or passes the log end offset, is a bug, and changes nothing', () => {
   const { log } = threeSegments()
-  assert.throws(() => moveStart(log.state, 4), /offsets are in order: events-0 would start at 4 and end at 3/)
+  for (const offset of [-1, 4])
+    assert.throws(() => moveStart(log.state, offset), /offsets are in order: the start of events-0 would move from 0/)
   assert.throws(() => log.truncateFullyAndStartAt(7, 8), /offsets are in order: events-0 would start at 8 and end at 7/)
   assert.deepEqual([values(log), log.failure], [['a', 'b', 'c'], null])
 })
@@ -30,16 +38,42 @@ test('a truncation below the recovery point or with staged batches is a bug', as
   assert.throws(() => expectReadyToTruncate(log.state, 3, 70), /offsets are in order: .* 70 staged bytes/)
 })
 
-test('a swap of the active segment, of segments out of order or with another base offset is a bug', () => {
+test('a truncation that leaves a later leader epoch is a bug', () => {
+  const { state } = threeSegments().log
+  expectTruncated(state, 3)
+  state.epochs.assign(9, 4)
+  assert.throws(() => expectTruncated(state, 3), /log matching: .* truncated to 3, .*"epochStart":4/)
+})
+
+test('a roll after a gap that the integrity record lacks is a bug', () => {
+  const { state } = threeSegments().log
+  assert.throws(() => expectKnownGap(state, 5), /no false alarm: events-0 ends at 3, but would roll at 5/)
+  state.integrity.noteGap(5)
+  expectKnownGap(state, 5)
+})
+
+test('a leader epoch or its start offset that does not ascend is a bug', () => {
+  const follow = (epoch: number, offset: number) => expectAscendingEpochs([[2, 5] as const, [epoch, offset]])
+  follow(3, 6)
+  assert.throws(() => follow(2, 6), /epochs never decrease: 2@6 follows 2@5/)
+  assert.throws(() => follow(3, 5), /epochs never decrease: 3@5 follows 2@5/)
+})
+
+test('a deletion of records from the high watermark on is a bug', () => {
+  const { state } = threeSegments().log
+  expectCommitted(state, state.active, 2)
+  assert.throws(() => expectCommitted(state, state.active, 1), /offsets are in order: .* beyond the high watermark 1/)
+})
+
+test('a swap of the active segment, out of order, at another offset or for an unfinished one is a bug', async () => {
   const { log } = threeSegments()
   const [first, second, active] = log.state.segments
   const writer = new CompactionWriter(log.state, 0, startMs)
-  for (const old of [[first!, second!, active!], [first!, active!], [first!, first!], [second!], []]) {
-    assert.throws(
-      () => swapSegments(log.state, old, [writer.segment], startMs),
-      /log matching: segment 0 of events-0 cannot replace/,
-    )
-  }
+  const refuses = (old: Segment[]) =>
+    assert.throws(() => swapSegments(log.state, old, [writer.segment], startMs), /log matching: segment 0 of events-0/)
+  refuses([first!])
+  await writer.finish(startMs)
+  for (const old of [[first!, second!, active!], [first!, active!], [first!, first!], [second!], []]) refuses(old)
   assert.deepEqual(values(log), ['a', 'b', 'c'])
 })
 
