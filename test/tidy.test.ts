@@ -239,7 +239,12 @@ test('only the storage layer uses the internal state of a log, and only the repa
 })
 
 /** Files whose exported classes change their state only through their own methods. */
-const ENCAPSULATED = ['src/testing/check/ledger.ts', 'storage/log/log.ts', 'storage/segment/segment.ts']
+const ENCAPSULATED = [
+  'src/replication/partition/partition.ts',
+  'src/testing/check/ledger.ts',
+  'storage/log/log.ts',
+  'storage/segment/segment.ts',
+]
 
 /** Finds the setters of exported classes, and their fields that are neither `readonly` nor private. */
 function findWritableMembers(text: string): string[] {

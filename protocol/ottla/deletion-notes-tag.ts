@@ -19,7 +19,7 @@ export const DELETION_NOTES_BYTES = 4 + VALUE_BYTES
 
 /**
  * Offsets that tell where the leader has deleted or compacted records. The fields are documented in the class
- * IntegrityRecord and at the functions `cleanedBelow` and `thinnedBelow`.
+ * IntegrityRecord, where `thinnedBelow` is `mayBeThinnedBelow`.
  */
 export interface DeletionNotes {
   readonly deletedBelow: number
