@@ -21,7 +21,15 @@ import type { Ticket } from '../../runtime/machine.js'
 import type { Millis } from '../../runtime/ports.js'
 import { QuorumConnections } from './connections.js'
 import { Election, sameElection } from './election.js'
-import { expectOneLeader, expectOneVote, expectRising } from './invariants.js'
+import {
+  expectNextElection,
+  expectNextRole,
+  expectOneLeader,
+  expectOneVote,
+  expectStored,
+  expectSyncedClaim,
+} from './invariants.js'
+import { expectSafeVoterChange, expectWriter } from './log-invariants.js'
 import { LogPositions } from './log-positions.js'
 import type { ElectionState, LogQueries, Loss, RaftStart } from './log-queries.js'
 import { LeaderProgress } from './progress.js'
@@ -203,6 +211,7 @@ export class RaftCore {
   }
 
   emit(effect: RaftEffect): void {
+    if (effect.type === 'call' || effect.type === 'response') expectStored(this.#persisted, this.#epoch, this.#voted)
     if (effect.type === 'persistElection') this.#dropSupersededElection()
     this.#effects.push(effect)
   }
@@ -248,6 +257,7 @@ export class RaftCore {
   /** Sends a request, unless the node has a request pending or is in backoff. Returns whether it was sent. */
   call(nodeId: number, address: Address | null, call: OutboundCall): boolean {
     if (address === null || this.connections.readyAt(nodeId) > this.#now) return false
+    expectSyncedClaim(call, this.#role.name, this.syncedOffset)
     const correlationId = this.connections.begin(nodeId, call, this.#now)
     this.emit({ type: 'call', correlationId, nodeId, address, call })
     return true
@@ -302,7 +312,6 @@ export class RaftCore {
   }
 
   becomeUnattached(epoch: number, leaderId = -1): void {
-    expectRising(this, epoch)
     const sameEpoch = epoch === this.#epoch
     const voted = sameEpoch ? this.#voted : null
     // Keep the deadline of a pending election. Otherwise a node that keeps hearing of new epochs would never start one.
@@ -445,6 +454,7 @@ export class RaftCore {
   /** All changes of role and epoch go through this method. */
   #enter(role: RaftRole, epoch: number): void {
     const left = this.#role
+    expectNextRole(left, role.name, epoch !== this.#epoch)
     this.#role = role
     this.#epoch = epoch
     if (role.name === 'leader' || role.name === 'follower') this.#silentLeaderId = -1
@@ -462,6 +472,7 @@ export class RaftCore {
     const last = this.#persisted
     const isSame = last !== null && sameElection(last, state)
     if (isSame) return
+    if (last !== null) expectNextElection(last, state, nodeId)
     this.#persisted = state
     this.emit({ type: 'persistElection', state })
   }
@@ -546,20 +557,25 @@ export class RaftCore {
 
   /** Appends control records as one batch. Voter changes apply immediately. */
   appendControl(records: readonly RaftControlRecord[]): number {
+    const role = this.#role
+    expectWriter(role, 'leader')
     const baseOffset = this.endOffset
     this.emit({ type: 'appendControl', baseOffset, epoch: this.#epoch, records })
     for (const [index, record] of records.entries()) {
       const offset = baseOffset + index
       if (record.type === 'kraftVersion') this.history.add({ offset, kraftVersion: record.kraftVersion })
-      if (record.type === 'voters') this.history.add({ offset, voters: record.voters })
+      if (record.type !== 'voters') continue
+      expectSafeVoterChange(this.history, record.voters, role.progress.highWatermark)
+      this.history.add({ offset, voters: record.voters })
     }
     this.positions.extend(baseOffset + records.length, this.#epoch)
-    if (this.#role.name === 'leader') this.#role.progress.setVoters(this.history.voters, this.#now)
+    role.progress.setVoters(this.history.voters, this.#now)
     return baseOffset + records.length - 1
   }
 
   /** Truncates the log. Committed records must not be truncated. */
   truncate(endOffset: number): void {
+    expectWriter(this.#role, 'follower')
     this.positions.truncate(endOffset)
     this.history.truncateTo(this.endOffset)
   }

@@ -7,6 +7,7 @@ import {
   type VoterSet,
 } from '../../metadata/voters.js'
 import type { Millis } from '../../runtime/ports.js'
+import { expectCommittable } from './log-invariants.js'
 import type { QuorumReplica } from './raft-calls.js'
 
 /** Observers that have not fetched for this long are forgotten. */
@@ -142,6 +143,7 @@ export class LeaderProgress {
     const ends = [...this.#voters.values()].map(replica => replica.endOffset).sort((a, b) => b - a)
     const candidate = ends[Math.floor(ends.length / 2)] ?? -1
     if (candidate <= this.#epochStartOffset || candidate <= this.#highWatermark) return false
+    expectCommittable(candidate, ends, this.#epochStartOffset)
     this.#highWatermark = candidate
     return true
   }

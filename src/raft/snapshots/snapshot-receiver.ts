@@ -9,6 +9,7 @@ import {
 } from '../../metadata/snapshot-file.js'
 import type { Logger } from '../../runtime/ports.js'
 import type { RaftLog } from '../log/raft-log.js'
+import { expectCovered } from '../machine/log-invariants.js'
 import type { SnapshotStore } from './snapshot-store.js'
 
 /**
@@ -75,6 +76,7 @@ export class SnapshotReceiver {
     this.#disk.syncDirectory(directory)
     this.#snapshots.add(id, snapshot.sizeInBytes, snapshot.lastContainedLogTimestamp)
 
+    expectCovered(id.endOffset, this.#snapshots.all)
     // After a crash here, the next start finds a snapshot beyond the end of the log and completes the installation.
     this.#log.truncateFullyAndStartAt(id.endOffset)
     this.#snapshots.removeDeleted(this.#snapshots.forgetBefore(id))

@@ -5,6 +5,7 @@ import { compareSnapshots, type SnapshotContent, SnapshotWriter } from '../../me
 import type { VoterSet } from '../../metadata/voters.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import type { RaftLog } from '../log/raft-log.js'
+import { expectCommitted, expectCovered } from '../machine/log-invariants.js'
 import type { SnapshotStore } from './snapshot-store.js'
 
 /** Number of records to write before other work gets its turn. */
@@ -167,6 +168,7 @@ export class SnapshotGenerator {
     if (this.#isClosed) return
     if (last === null) throw new Error(`cannot read the metadata log at offset ${image.offset}`)
     const content = { id, lastContainedLogTimestamp: batch.maxTimestamp(last.buffer, 0), ...quorum }
+    expectCommitted(id, this.#options.highWatermark())
     await this.#writeImage(image, content, reason)
     if (!this.#isClosed) await this.#clean()
   }
@@ -235,6 +237,7 @@ export class SnapshotGenerator {
 
   #deleteBefore(oldest: SnapshotId): void {
     const { clock, log, snapshots, limits, logger } = this.#options
+    expectCovered(oldest.endOffset, snapshots.all)
     log.advanceStart(oldest.endOffset)
     const segments = log.deleteOldSegments(clock.wallTime(), Math.max(oldest.endOffset, this.#options.highWatermark()))
     const paths = snapshots.forgetBefore(oldest)

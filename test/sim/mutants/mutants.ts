@@ -38,6 +38,7 @@ export interface Mutant extends Edit {
 
 /** The assertions in these files would find bugs before the checkers, which the mutants are meant to test. */
 const SILENCED = [
+  'src/raft/machine/log-invariants.js',
   'src/coordinator/group/invariants.js',
   'src/share-delivery/partition/invariants.js',
   'src/tiered/invariants.js',
