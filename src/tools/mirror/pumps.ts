@@ -216,10 +216,8 @@ export class Pumps {
     // Before we report a gap as a loss, reread the topic config: compaction may have been turned on a moment ago.
     if (gaps.some(gap => log.isLoss(gap)) && !log.history.missing) await this.#topics.readCompaction(log.topic)
 
-    // An offset gap may hide the marker of an open transaction. If we missed that marker, the producer's next marker
-    // would wrongly commit or abort the mirrored records. So check that the source still has the transaction's last
-    // mirrored batch. Compaction removes a marker only after it has removed the transaction's batches, and a lost
-    // segment may have held both the batch and the marker.
+    // A gap may hide the marker of an open transaction, so check that the source still has its last mirrored batch.
+    // Compaction removes a marker only after the transaction's batches, and a lost segment may have held both.
     for (const { batches } of log.findTransactionsAtRisk({ records, gaps }, clock.wallTime())) {
       const { offset } = batches.at(-1)!
       const probe = await fetchOne(source.client, log, offset)

@@ -180,9 +180,7 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     breaks: 'tables',
     episode: 'tombstone',
     seed: 1,
-    edits: [
-      { file: 'src/tools/transfer/source/holes.js', find: 'this.#holeAgeMs >= this.#tombstoneMs / 2', put: 'false' },
-    ],
+    edits: [{ file: 'src/tools/transfer/source/holes.js', find: 'ageMs >= tombstoneMs / 2', put: 'false' }],
   },
   {
     name: 'restores commits from after the cut',

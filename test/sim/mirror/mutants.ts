@@ -259,7 +259,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     breaks: 'what a copy lacks is reported',
     episode: 'missing-segments',
     seed: 7,
-    edits: [{ file: 'src/tools/mirror/source/source-log.js', find: "cause === 'unknown' &&", put: 'false &&' }],
+    edits: [{ file: 'src/tools/transfer/source/losses.js', find: "cause === 'unknown' &&", put: 'false &&' }],
   },
   {
     name: 'the mirror keeps quiet about deleted records',
@@ -306,7 +306,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     breaks: 'checkpoints go on',
     episode: 'transaction-gaps',
     seed: 1,
-    edits: [{ file: 'src/tools/mirror/source/source-log.js', find: "cause !== 'transactions'", put: 'true' }],
+    edits: [{ file: 'src/tools/mirror/source/source-log.js', find: "gap.cause !== 'transactions'", put: 'true' }],
   },
   {
     name: 'the mirror believes a damaged base offset',

@@ -12,8 +12,8 @@ import {
 } from '../../../kafka-client/leader-requests.js'
 import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { recycleFrame } from '../../../peers/spare-frames.js'
-import { allowsGaps, partitionOf, type Report } from '../../transfer/report.js'
-import { isTailEmpty, silence } from '../../transfer/source/empty-tail.js'
+import { partitionOf, type Report } from '../../transfer/report.js'
+import { EMPTY_FETCHES_MIN, isTailEmpty, silence } from '../../transfer/source/empty-tail.js'
 import { REPARTITION_TOPIC } from '../../transfer/source/losses.js'
 import type { OtherHistory } from '../../transfer/source/same-history.js'
 import { SavedLog, type TakenBatches } from '../../transfer/source/saved-log.js'
@@ -26,8 +26,6 @@ const MIB = 1024 * 1024
 const RESPONSES_BYTES = 32 * MIB
 const PARTITIONS_PER_FETCH = 500
 const WAIT_MS = 500
-/** After this many empty fetch responses in a row, the copier checks whether the partition has any more batches. */
-const EMPTY_FETCHES_MAX = 3
 const CATCH_UPS_MAX = 4
 /** How often we copy a partition again from scratch because a second read returned other batches than we saved. */
 const MISMATCHES_MAX = 3
@@ -275,14 +273,12 @@ export class Copier {
   async #gotNothing(log: SavedLog, { highWatermark }: LeaderFetch): Promise<OtherHistory | null> {
     const count = (this.#emptyFetches.get(log) ?? 0) + 1
     this.#emptyFetches.set(log, count)
-    if (count < EMPTY_FETCHES_MAX) return null
+    if (count < EMPTY_FETCHES_MIN) return null
     // The log has become shorter than the offset up to which we meant to copy, as after an unclean election.
     const isLost = highWatermark >= 0 && highWatermark < log.target
     const { partitions, report } = this.#parts
-    const isExpected = log.tail.cause === 'transactions' || allowsGaps(report.acceptances, log.topic)
-    if (!isLost && !(await isTailEmpty(partitions.client, log.position, log.target, isExpected))) {
+    if (!isLost && !(await isTailEmpty(partitions.client, log.position, log.tail, report.acceptances)))
       throw silence(log.position)
-    }
     this.#emptyFetches.delete(log)
     return isLost ? 'diverged' : log.takeNothing()
   }

@@ -16,7 +16,6 @@ import type { Client } from '../../../kafka-client/client.js'
 import { upgradeLegacyBatches } from '../../../kafka-client/copies/legacy-batches.js'
 import { checked, fallback } from '../../../kafka-client/failure.js'
 import { EARLIEST, type FetchPosition, fetchOne, LATEST } from '../../../kafka-client/leader-requests.js'
-import { allowsGaps } from '../../transfer/report.js'
 import { isTailEmpty, silence } from '../../transfer/source/empty-tail.js'
 import type { MirrorSession } from '../session.js'
 import type { MirrorTarget } from '../target/mirror-target.js'
@@ -53,8 +52,9 @@ export async function checkHistory({ job, target }: MirrorSession, log: SourceLo
   if (log.lastBatch === undefined) await readLastBatch(target, log)
   const last = log.lastBatch
   const found = await readSourceBatch(source, log, led)
-  const isExpected = allowsGaps(job.settings, log.topic)
-  if (found === undefined && !(await isTailEmpty(source, led, sourceEnd, isExpected))) throw silence(led)
+  // The tail begins with a batch that we have copied, so transactions cannot explain it.
+  const tail = { startOffset: led.offset, endOffset: sourceEnd, cause: 'unknown' } as const
+  if (found === undefined && !(await isTailEmpty(source, led, tail, job.settings))) throw silence(led)
   const isAtEnd = found != null && found.baseOffset < endOffset
   if (last === null) return isAtEnd && !found.isAdded ? 'skipped' : 'plausible'
   if (isAtEnd) {

@@ -1,17 +1,11 @@
 import { BackOff, doubling } from '../../../base/back-off.js'
 import { mapConcurrently } from '../../../base/concurrency.js'
 import { nullIfFailure } from '../../../kafka-client/failure.js'
-import { allowsGaps } from '../../transfer/report.js'
-import { isTailEmpty } from '../../transfer/source/empty-tail.js'
+import { EMPTY_FETCHES_MIN, isTailEmpty } from '../../transfer/source/empty-tail.js'
 import type { MirrorSession } from '../session.js'
 import { positionAt } from './requests.js'
 import type { SourceLog } from './source-log.js'
 
-/**
- * We investigate a partition only after this many fetch responses in a row had no records for it. A single empty
- * response is normal, for example when another partition has filled the response.
- */
-const EMPTY_RESPONSES_MIN = 3
 const EXAMINATIONS = doubling(250, 5000)
 
 interface Silence {
@@ -43,11 +37,11 @@ export class Silences {
 
   /**
    * Returns when the partition's current series of empty fetch responses began, in monotonic time. Returns null if
-   * there is no such series, or if it is shorter than EMPTY_RESPONSES_MIN.
+   * there is no such series, or if it is shorter than EMPTY_FETCHES_MIN.
    */
   sinceAt(log: SourceLog): number | null {
     const silence = this.#silences.get(log)
-    return silence !== undefined && silence.count >= EMPTY_RESPONSES_MIN ? silence.sinceAt : null
+    return silence !== undefined && silence.count >= EMPTY_FETCHES_MIN ? silence.sinceAt : null
   }
 
   /**
@@ -60,9 +54,8 @@ export class Silences {
       log.stage.name === 'copying' && this.sinceAt(log) !== null && dueAt <= clock.now()
     await mapConcurrently([...this.#silences].filter(isDue), async ([log, silence]) => {
       const { generation, fetchOffset, sourceEndOffset } = log
-      const { cause } = log.gaps.explain({ startOffset: fetchOffset, endOffset: sourceEndOffset })
-      const isExpected = cause === 'transactions' || allowsGaps(settings, log.topic)
-      const examine = () => isTailEmpty(source.client, positionAt(log, fetchOffset), sourceEndOffset, isExpected)
+      const tail = log.gaps.explain({ startOffset: fetchOffset, endOffset: sourceEndOffset })
+      const examine = () => isTailEmpty(source.client, positionAt(log, fetchOffset), tail, settings)
       const isEmpty = sourceEndOffset > fetchOffset && (await examine().catch(nullIfFailure))
       silence.dueAt = clock.now() + silence.backOff.next()
       if (!isEmpty || log.generation !== generation || log.fetchOffset !== fetchOffset) return

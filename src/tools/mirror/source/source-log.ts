@@ -6,7 +6,8 @@ import { sortedBy } from '../../../base/lists.js'
 import type { Failure } from '../../../kafka-client/failure.js'
 import { type Gap, GapFinder } from '../../../kafka-client/gaps.js'
 import { leaderless, type TopicPartition } from '../../../kafka-client/partitions.js'
-import { REPARTITION_TOPIC, widen } from '../../transfer/source/losses.js'
+import { mayHaveExpired } from '../../transfer/source/holes.js'
+import { isHole, isLoss, REPARTITION_TOPIC, widen } from '../../transfer/source/losses.js'
 import type { Copy } from '../target/mirror-target.js'
 import { type Chunk, isCommitMarker } from '../target/staging.js'
 import type { HistoryRow } from '../target/state.js'
@@ -197,9 +198,8 @@ export class SourceLog implements TopicPartition {
     return offset === this.#endOffset ? this.reachedOffset : offset
   }
 
-  /** Whether the source may have lost records in this gap, because neither compaction nor transactions explain it. */
-  isLoss({ cause }: Gap): boolean {
-    return cause === 'unknown' && !this.compaction.isOn && !this.#history.wasCompacted
+  isLoss(gap: Gap): boolean {
+    return isLoss(gap, this.compaction.isOn || this.#history.wasCompacted === true)
   }
 
   remember(change: Partial<HistoryRow>): void {
@@ -258,12 +258,12 @@ export class SourceLog implements TopicPartition {
     const startOffset = Math.max(this.fetchOffset, this.reachedOffset)
     // The skipped records count as lost unless the initial copy is just starting. In that case, the source deleted them
     // before the mirror began.
-    const isLoss = this.#endOffset > 0 || this.#wasComplete || this.hasCaughtUp
+    const hasBegun = this.#endOffset > 0 || this.#wasComplete || this.hasCaughtUp
     // Kafka Streams deletes the records of a repartition topic once it has read them, which is normally no loss. So for
     // these topics, report only the records below `cutOffset`. After a failover, consumers resume from the offsets of
     // the last checkpoint, and may still need those records.
     const endOffset = REPARTITION_TOPIC.test(this.topic) ? Math.min(offset, cutOffset) : offset
-    if (isLoss && endOffset > startOffset) {
+    if (hasBegun && endOffset > startOffset) {
       this.remember({ deleted: widen(this.#history.deleted, { startOffset, endOffset }) })
     }
     this.#start = { offset, idleSinceMs }
@@ -394,17 +394,17 @@ export class SourceLog implements TopicPartition {
     const { isOn, tombstoneMs } = this.compaction
     if (!(isOn || this.#readsUnwatched) || this.#endOffset <= this.#start.offset) return false
     const isOtherReplica = this.#isFirstPass && !this.hasCaughtUp && this.leader !== this.#history.firstLeader
-    return isOtherReplica || Math.abs(nowMs - this.#completeMs) >= tombstoneMs / 2
+    return isOtherReplica || mayHaveExpired(Math.abs(nowMs - this.#completeMs), tombstoneMs)
   }
 
-  #addGap({ cause }: Gap, nowMs: number): void {
+  #addGap(gap: Gap, nowMs: number): void {
     // If records were removed in this gap, increase the generation, which makes a checkpoint in progress start again.
     // Do not increase it for the offset that some brokers skip for every transaction, or no checkpoint would ever
     // complete.
-    const isRemoval = cause !== 'transactions'
+    const isRemoval = gap.cause !== 'transactions'
     if (isRemoval) this.#generation++
     else this.#gapCounts = { ...this.#gapCounts, ofTransactions: this.#gapCounts.ofTransactions + 1 }
-    if (!isRemoval && !this.compaction.isOn && !this.#history.wasCompacted) return
+    if (!isHole(gap, this.compaction.isOn || this.#history.wasCompacted === true)) return
 
     // If records were removed although the topic config shows no compaction, we may have missed tombstones too.
     // Compaction may have been on briefly, between two of our reads of the config.

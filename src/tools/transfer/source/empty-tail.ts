@@ -14,10 +14,14 @@ import { baseOffset, batchPositions } from '#protocol/records/batch.js'
 import { lastOffsetAt, maxTimestampAt } from '#storage/segment/any-batch.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure, Status } from '../../../kafka-client/failure.js'
+import type { Gap } from '../../../kafka-client/gaps.js'
 import { type FetchPosition, fetchOne, listFromLeader } from '../../../kafka-client/leader-requests.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
+import { type Acceptances, allowsGaps } from '../report.js'
 import { isKafka4 } from './options.js'
 
+/** How many empty responses in a row call for `isTailEmpty`. One is normal if other partitions fill the response. */
+export const EMPTY_FETCHES_MIN = 3
 const FETCH_BYTES = 1024 * 1024
 
 /** Returns the temporary error for a source that sends no batches, although its log should have more. */
@@ -27,11 +31,12 @@ export function silence(position: FetchPosition): Failure {
 }
 
 /**
- * Returns true if fetches and timestamp lookups confirm that the log has no batch from `position.offset` up to
- * `endOffset`. `isExpected` is true if transactions explain such a gap, or if the user has allowed gaps.
+ * Returns true if fetches and timestamp lookups confirm that the log has no batch from `position.offset` to the end of
+ * `tail`. In Kafka 4 and Ottla, only transactions explain such a gap, unless the user has allowed gaps.
  */
-export async function isTailEmpty(client: Client, position: FetchPosition, endOffset: number, isExpected: boolean) {
-  if (!isExpected && (await isKafka4(client))) return false
+export async function isTailEmpty(client: Client, position: FetchPosition, tail: Gap, accepted: Acceptances) {
+  const { endOffset, cause } = tail
+  if (cause !== 'transactions' && !allowsGaps(accepted, position.topic) && (await isKafka4(client))) return false
   const { offset } = position
   const name = nameOf(position)
   const isInTail = (found: number) => found >= offset && found < endOffset

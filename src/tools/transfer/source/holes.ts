@@ -19,6 +19,11 @@ import type { LastBatch, SavedPartition, UnfinishedLog } from '../saved.js'
 const FOREVER_MS = Number.MAX_SAFE_INTEGER
 const NO_AGE = -1
 
+/** Whether a tombstone or marker may be gone `ageMs` after a backup or mirror last had all records. */
+export function mayHaveExpired(ageMs: number, tombstoneMs: number): boolean {
+  return ageMs >= tombstoneMs / 2
+}
+
 export class Holes {
   /** Whether we have met offsets removed by compaction during the current attempt to take a consistent snapshot. */
   areNew = false
@@ -41,7 +46,7 @@ export class Holes {
   }
 
   get mayLackTombstones(): boolean {
-    return this.#holeAgeMs >= this.#tombstoneMs / 2
+    return mayHaveExpired(this.#holeAgeMs, this.#tombstoneMs)
   }
 
   get progress(): Omit<UnfinishedLog, 'producerIdMax'> {

@@ -1,10 +1,24 @@
-/** Builds the problem reports about records that the source lost before they could be copied. */
-import type { OffsetRange } from '../../../kafka-client/gaps.js'
+/** Decides what an offset gap in the source means for a backup or mirror, and describes the records that are lost. */
+import type { Gap, OffsetRange } from '../../../kafka-client/gaps.js'
 import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { type Problem, partitionOf } from '../report.js'
 
 /** Kafka Streams deletes the records of these topics as soon as it has processed them. */
 export const REPARTITION_TOPIC = /-(repartition|subscription-(registration|response)(-\d+)?-topic)$/i
+
+/**
+ * Whether the source may have lost records in this gap, because neither compaction nor transactions explain it. The
+ * marker of an open transaction may be among them. The producer's next marker would then wrongly commit or abort the
+ * copied records, so the caller must check that the source still has the copied batch before such a gap.
+ */
+export function isLoss({ cause }: Gap, mayBeCompacted: boolean): boolean {
+  return cause === 'unknown' && !mayBeCompacted
+}
+
+/** Whether the gap may have held a record, such as a tombstone. Compaction can leave a gap like a transaction's. */
+export function isHole({ cause }: Gap, mayBeCompacted: boolean): boolean {
+  return cause !== 'transactions' || mayBeCompacted
+}
 
 /** Returns the smallest range that contains both ranges. */
 export function widen(range: OffsetRange | null | undefined, { startOffset, endOffset }: OffsetRange): OffsetRange {

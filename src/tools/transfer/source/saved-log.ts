@@ -12,7 +12,7 @@ import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js
 import type { LastBatch, SavedPartition, SavedTopic } from '../saved.js'
 import type { TxnPart } from './cut.js'
 import { Holes } from './holes.js'
-import { trim, widen } from './losses.js'
+import { isHole, isLoss, trim, widen } from './losses.js'
 import { compareHistory, describeBatch, type OtherHistory, type SourceBatch } from './same-history.js'
 
 /**
@@ -373,15 +373,10 @@ export class SavedLog implements TopicPartition {
     this.#isGapShown = true
   }
 
-  /**
-   * Whether this offset gap may mean that the source has lost a segment with the marker of a transaction that we still
-   * see as open. Without that marker, the producer's next marker would wrongly commit or abort the saved records. If
-   * this returns true, the caller must check that the source still has the last saved batch, which that segment may
-   * have held.
-   */
+  /** Whether this gap is a loss that may hide the marker of an open transaction. See `isLoss`. */
   #mayHaveLostMarker(gap: Gap | undefined): boolean {
     const isNew = gap?.startOffset === this.#offset && this.#checkedGapOffset !== this.#offset && !this.needsCheck
-    return isNew && gap.cause === 'unknown' && !this.isCompacted && this.#open.size > 0
+    return isNew && isLoss(gap, this.isCompacted) && this.#open.size > 0
   }
 
   /**
@@ -396,10 +391,10 @@ export class SavedLog implements TopicPartition {
     return regularGaps.count >= REGULAR_GAPS_MIN
   }
 
-  #addGap({ cause, ...range }: Gap, isRegular = false): void {
+  #addGap(gap: Gap, isRegular = false): void {
     const mayBeCompaction = this.isCompacted || this.wasCompacted
-    if (cause !== 'transactions' || mayBeCompaction) this.holes.addHole(!isRegular || cause !== 'transactions')
-    if (cause === 'unknown' && !mayBeCompaction) this.#missing = widen(this.#missing, range)
+    if (isHole(gap, mayBeCompaction)) this.holes.addHole(!isRegular || gap.cause !== 'transactions')
+    if (isLoss(gap, mayBeCompaction)) this.#missing = widen(this.#missing, gap)
   }
 
   #check(found: SourceBatch | null): 'same' | OtherHistory {

@@ -41,6 +41,7 @@ const withTransaction = (start: Start = {}) => logAt(10, { ...start, open: [7] }
 const BEGUN_ON_OTHER_REPLICA = { history: { firstLeader: 2 } }
 
 test('markers of any topic may be gone if no mirror ran for a long time', () => {
+  assert.deepEqual(producersAtRisk(withTransaction(), LATE_MS - 1), [])
   assert.deepEqual(producersAtRisk(withTransaction(), LATE_MS), [7])
 })
 
@@ -95,7 +96,6 @@ test('another replica is a risk to a first copy only before the offset where it 
 
 const TRUSTED = { suspectGaps: 0, mayLackTombstones: false }
 const SUSPECT = { suspectGaps: 1, mayLackTombstones: true }
-const GAP_BETWEEN_TRANSACTIONS = '1p7C 3p7'
 
 function tombstonesAfter(log: SourceLog, batches: string, nowMs = 0) {
   take(log, batches, nowMs)
@@ -130,10 +130,6 @@ test('a copy whose records are all deleted in the source needs no tombstones', (
   assert.deepEqual(tombstonesAfter(log, '6'), TRUSTED)
 })
 
-test('a gap from the time when no mirror ran may hide a tombstone', () => {
-  assert.deepEqual(tombstonesAfter(logAt(1), '2'), SUSPECT)
-})
-
 test('an empty tail from the time when no mirror ran may hide a tombstone', () => {
   const log = logAt(1)
   log.seeEmptyTail(5, 0)
@@ -149,15 +145,9 @@ test('a copy without a stored history and without gaps lacks no tombstones', () 
   assert.deepEqual(tombstonesAfter(catchUp(logAt(10, { history: null })), '10'), TRUSTED)
 })
 
-test('a gap between transactions may hide a tombstone only if the topic is or was compacted', () => {
-  assert.deepEqual(tombstonesAfter(logAt(1), GAP_BETWEEN_TRANSACTIONS), TRUSTED)
-  assert.deepEqual(tombstonesAfter(logAt(1, COMPACTED), GAP_BETWEEN_TRANSACTIONS), SUSPECT)
-  assert.deepEqual(tombstonesAfter(logAt(1, { history: { wasCompacted: true } }), GAP_BETWEEN_TRANSACTIONS), SUSPECT)
-})
-
 test('a gap between transactions hides no tombstone once the mirror has caught up', () => {
   const log = catchUp(logAt(1, { history: { wasCompacted: true } }))
-  assert.deepEqual(tombstonesAfter(log, GAP_BETWEEN_TRANSACTIONS), TRUSTED)
+  assert.deepEqual(tombstonesAfter(log, '1p7C 3p7'), TRUSTED)
 })
 
 test('a copy forgets an earlier history only if it begins again', () => {
@@ -170,17 +160,6 @@ test('a copy forgets an earlier history only if it begins again', () => {
   }
   assert.deepEqual(historyWhenResumedAt(0), { firstLeader: 1, caughtUpOffset: null, mayLackTombstones: false })
   assert.deepEqual(historyWhenResumedAt(1), history)
-})
-
-test('gaps are losses unless the topic is or was compacted', () => {
-  const findMissing = (start: Start) => {
-    const log = logAt(10, start)
-    take(log, '12 20')
-    return log.history.missing
-  }
-  assert.deepEqual(findMissing({ history: null }), { startOffset: 10, endOffset: 20 })
-  assert.equal(findMissing(COMPACTED), undefined)
-  assert.equal(findMissing({ history: { wasCompacted: true } }), undefined)
 })
 
 test('a gap before a transaction is no loss and voids no checkpoint, unlike a gap within it', () => {

@@ -13,7 +13,7 @@ function examine(
   timestamps: string,
   silent: string,
   change: (cluster: ModelCluster) => void = () => {},
-  isExpected = false,
+  allowGaps: string[] = [],
 ) {
   const cluster = new ModelCluster()
   const log = cluster.create('t')[0]!
@@ -23,12 +23,8 @@ function examine(
   }
   log.isSilent = offset => silent.includes(String(offset))
   change(cluster)
-  return isTailEmpty(
-    cluster.client,
-    { topic: 't', topicId: ZERO_UUID, partition: 0, leader: 1, offset: 3 },
-    6,
-    isExpected,
-  )
+  const position = { topic: 't', topicId: ZERO_UUID, partition: 0, leader: 1, offset: 3 }
+  return isTailEmpty(cluster.client, position, { startOffset: 3, endOffset: 6, cause: 'unknown' }, { allowGaps })
 }
 
 test('a tail is empty if the source reads the records before it, and finds none in it', async () => {
@@ -71,9 +67,9 @@ test('the search by time goes past all earlier records, and the tail is fetched 
   assert.equal(await examine('123---', '', ignoreTimes), false)
 })
 
-test('Kafka 4 keeps the last batch, so its tail is empty only if that is expected', async () => {
+test('Kafka 4 keeps the last batch, so its tail is empty only if gaps are allowed', async () => {
   const upgrade = (cluster: ModelCluster) => Object.assign(cluster, { isKafka4: true })
-  assert.deepEqual([await examine('123---', '', upgrade), await examine('123---', '', upgrade, true)], [false, true])
+  assert.deepEqual([await examine('123---', '', upgrade), await examine('123---', '', upgrade, ['t'])], [false, true])
 })
 
 test('a batch whose offset is too low may belong in the tail', async () => {

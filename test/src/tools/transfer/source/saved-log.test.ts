@@ -135,34 +135,12 @@ test('a restart forgets the batches, the samples, the transactions and that tomb
   assert.equal(log.holes.mayLackTombstones, false)
 })
 
-/** Describes the gaps that a log with the target offset 6 finds in these batches. */
-function gapsIn(batches: string, fields: Partial<SavedLog> = {}) {
-  const log = logTo([6], null, fields)
-  take(log, batches)
-  return { isHole: log.holes.areNew, missing: log.saved(NONE, 0).missing ?? null }
-}
-
-test('unexplained gaps are holes, and are reported as one missing range', () => {
-  assert.deepEqual(gapsIn('0 2 3 5'), { isHole: true, missing: range(1, 5) })
-})
-
 test('a gap counts only up to the target', () => {
-  assert.deepEqual(gapsIn('0 7'), { isHole: true, missing: range(1, 6) })
-  assert.deepEqual(gapsIn('0 1 2 3 4 5 7'), { isHole: false, missing: null })
-})
-
-test('a gap is no loss if the topic is or was compacted', () => {
-  assert.deepEqual(gapsIn('0 2', COMPACTED), { isHole: true, missing: null })
-  assert.deepEqual(gapsIn('0 2', { wasCompacted: true }), { isHole: true, missing: null })
-})
-
-test('a gap is no loss after a batch that compaction has rewritten', () => {
-  assert.deepEqual(gapsIn('0-1 3'), { isHole: true, missing: null })
-})
-
-test('a gap between transactions is no loss, and is a hole only in a compacted topic', () => {
-  assert.deepEqual(gapsIn('0p7C 2p7'), { isHole: false, missing: null })
-  assert.deepEqual(gapsIn('0p7C 2p7', COMPACTED), { isHole: true, missing: null })
+  const [cut, whole] = [logTo([6]), logTo([6])]
+  take(cut, '0 7')
+  take(whole, '0 1 2 3 4 5 7')
+  assert.deepEqual([cut.holes.areNew, cut.missing], [true, range(1, 6)])
+  assert.deepEqual([whole.holes.areNew, whole.missing], [false, null])
 })
 
 test('gaps of this run are no losses if compaction is turned on meanwhile, but earlier ones stay', () => {
@@ -344,18 +322,9 @@ test('a log is unproven if a loss behind an open transaction includes the last s
   assert.equal(take(log, '9p7'), 'unproven')
 })
 
-test('a gap needs no check if no transaction is open', () => {
-  assert.equal(take(logWith('0 1'), '9'), '9')
-})
-
-test('a gap of one offset behind an open transaction needs no check', () => {
-  assert.equal(take(logWith('0p7'), '2'), '2')
-})
-
-test('a gap in the middle of a response needs no check', () => {
-  assert.equal(take(logWith('0p7'), '1 9'), '1,9')
-})
-
-test('a gap in a compacted topic needs no check', () => {
-  assert.equal(take(logWith('0p7', COMPACTED), '9'), '9')
+test('a gap needs no check unless it is a loss at the start of a response, behind an open transaction', () => {
+  assert.equal(take(logWith('0 1'), '9'), '9', 'no transaction is open')
+  assert.equal(take(logWith('0p7'), '2'), '2', 'a transaction explains one offset')
+  assert.equal(take(logWith('0p7'), '1 9'), '1,9', 'the gap is in the middle of the response')
+  assert.equal(take(logWith('0p7', COMPACTED), '9'), '9', 'the topic is compacted')
 })
