@@ -14,7 +14,7 @@ import type { Changes } from './changes.js'
 import type { SavedGroup, SavedTopic } from './saved.js'
 
 const THROTTLES = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas']
-const TIERED = 'remote.storage.enable'
+export const TIERED = 'remote.storage.enable'
 const TIERED_REMEDY = 'restore with the configs remote.log.storage.system.enable=true and remote.log.storage.url=URL'
 const ONLY_FOR_TIERED = /^(local\.retention|remote\.copy\.lag)\./
 /** Inherited options that always keep their old value, because they decide which records a topic keeps. */

@@ -10,12 +10,10 @@ import { registeredBrokers } from '../../kafka-client/admin/registrations.js'
 import type { Client } from '../../kafka-client/client.js'
 import { usage } from '../../kafka-client/failure.js'
 import { counted } from '../../runtime/text.js'
-import { adaptTopicOptions } from './adapt-options.js'
+import { adaptTopicOptions, TIERED } from './adapt-options.js'
 import { brokerDefaultNames } from './broker-defaults.js'
 import { Changes } from './changes.js'
 import type { SavedTopic } from './saved.js'
-
-const TIERED = 'remote.storage.enable'
 
 export interface TargetCluster {
   /** The number of registered brokers. A broker that is restarting counts, because it can get replicas. */

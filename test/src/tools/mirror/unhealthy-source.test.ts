@@ -38,6 +38,15 @@ async function startWith(context: TestContext, values: string, options: StartBro
   return { ...pair, write, copied, from, to }
 }
 
+/** Starts a mirror of four records, and waits until the target has the offset 1 of the group. */
+async function startWithGroup(context: TestContext) {
+  const pair = await startWith(context, 'abcd')
+  await commit(pair.from, 1)
+  await (await pair.start()).settled()
+  await until(async () => (await readTargetOffsets(pair.to, GROUP)).length > 0, Boolean)
+  return pair
+}
+
 function brief(problems: readonly Problem[]): string[] {
   return problems.map(({ kind, topic, partition, startOffset, endOffset }) =>
     [kind, topic, partition, startOffset, endOffset].filter(one => one !== undefined).join(' '),
@@ -317,13 +326,7 @@ describe('a promotion', { concurrency: 4 }, () => {
     ['source', 1],
   ] as const) {
     test(`lists a group that is ahead in the target, and takes the offsets of side ${groupOffsets}`, async context => {
-      const { start, promote, from, to } = await startWith(context, 'abcd')
-      await commit(from, 1)
-      await (await start()).settled()
-      await until(
-        () => readTargetOffsets(to, GROUP),
-        offsets => offsets.length > 0,
-      )
+      const { promote, to } = await startWithGroup(context)
       assert.deepEqual((await promote({ isDryRun: true })).groupsAhead, [])
       await commit(to, 4)
       const ahead = [{ group: 'g', topic: 't', partition: 0, offset: 4, sourceOffset: 1 }]
@@ -439,13 +442,7 @@ describe('a promotion', { concurrency: 4 }, () => {
   })
 
   test('warns of a group that has members in the target, and so keeps older offsets', async context => {
-    const { start, promote, from, to } = await startWith(context, 'abcd')
-    await commit(from, 1)
-    await (await start()).settled()
-    await until(
-      () => readTargetOffsets(to, GROUP),
-      offsets => offsets.length > 0,
-    )
+    const { promote, from, to } = await startWithGroup(context)
     const member = { groupId: 'g', memberId: 'trial', memberEpoch: 0, rebalanceTimeoutMs: 60_000 }
     const join = { ...member, subscribedTopicNames: ['t'], topicPartitions: [] }
     await to.toCoordinator('g', ConsumerGroupHeartbeat, join, response => [response])
