@@ -367,7 +367,10 @@ export class Segment implements IndexOwner {
     if (this.size === 0) return this.baseOffset
     const cursor = this.indexes.cursorNear(Infinity)
     let next = this.baseOffset
-    while (cursor.next()) next = lastOffsetAt(cursor.buffer, cursor.at) + 1
+    while (cursor.next()) {
+      next = lastOffsetAt(cursor.buffer, cursor.at) + 1
+      if (next <= baseOffsetAt(cursor.buffer, cursor.at)) throw this.damaged(cursor.position)
+    }
     if (cursor.isDamaged) throw this.damaged(cursor.position)
     return next
   }

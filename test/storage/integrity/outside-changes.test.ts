@@ -76,3 +76,9 @@ test('a truncation reports damage that hides the timestamps before it', async ()
   made.log.state.active.truncate(3 * BATCH_BYTES, 15)
   assert.deepEqual(suspectsOf(made), [12])
 })
+
+test('a last batch that ends before it begins does not lower the end of a log that Kafka has written', async () => {
+  const negate = (disk: SimDisk) => flip(disk, fileOf(12, '.log'), 3 * BATCH_BYTES + 23, 0x80)
+  const { log } = await reopen(await filled(), negate, { id: 'other', isNew: true })
+  assert.deepEqual([log.logEndOffset, values(log).length], [15, 15])
+})
