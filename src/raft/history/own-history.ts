@@ -1,10 +1,10 @@
-import { strict as assert } from 'node:assert'
 import * as batch from '#protocol/records/batch.js'
 import type { Disk } from '#storage/disk.js'
 import type { EpochEnd } from '#storage/log/log-types.js'
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import type { CommittedBatch } from '../../metadata/metadata-log.js'
 import type { SnapshotContent } from '../../metadata/snapshot-file.js'
+import { requireCommittedKept } from '../machine/log-positions.js'
 import {
   boundedSpans,
   committedSpans,
@@ -53,7 +53,7 @@ export class OwnHistory {
   /** Removes the spans from `endOffset` on. Call this before the log is truncated. */
   truncating(endOffset: number): void {
     const { spans, committedOffset: committed } = this.#current
-    assert(endOffset >= committed, `committed metadata is kept: truncation to ${endOffset} below ${committed}`)
+    requireCommittedKept(endOffset, committed)
     this.#current = { ...this.#current, spans: spansBelow(spans, endOffset) }
     this.#syncedFile.clear()
   }

@@ -403,7 +403,7 @@ export class RaftCore {
     ]
     const { kraftVersion, votersOffset } = this.history
     if (kraftVersion > 0) {
-      assert(votersOffset !== null, `kraft.version is ${kraftVersion}, but no record contains the voters`)
+      if (votersOffset === null) throw new Error(`kraft.version is ${kraftVersion}, but no record contains the voters`)
       if (votersOffset === -1 || needsUpdate(voters, this.storableLocalVoter)) {
         const updated = withUpdatedVoter(voters, this.storableLocalVoter) ?? voters
         records.push({ type: 'kraftVersion', kraftVersion }, { type: 'voters', voters: updated })

@@ -1,10 +1,12 @@
 /** Fetch and FetchSnapshot: how followers copy records and snapshots from the leader. */
+
 import { ErrorCode } from '#protocol/errors.js'
 import type { EpochEnd } from '#storage/log/log-types.js'
 import type { SnapshotId } from '../../metadata/metadata-log.js'
 import { replicaKey, sameReplica } from '../../metadata/voters.js'
 import type { Ticket } from '../../runtime/machine.js'
 import type { RaftCore } from './core.js'
+import { requireCommittedKept } from './log-positions.js'
 import type {
   FetchCall,
   FetchedBatch,
@@ -222,7 +224,9 @@ export function handleFetchResponse(core: RaftCore, call: FetchCall, response: F
  */
 function truncateTo(core: RaftCore, leaderEnd: EpochEnd): void {
   const own = core.positions.endOffsetForEpoch(leaderEnd.epoch)
-  core.truncate(own.epoch === leaderEnd.epoch ? Math.min(own.endOffset, leaderEnd.endOffset) : own.endOffset)
+  const endOffset = own.epoch === leaderEnd.epoch ? Math.min(own.endOffset, leaderEnd.endOffset) : own.endOffset
+  requireCommittedKept(endOffset, core.highWatermark)
+  core.truncate(endOffset)
 }
 
 function appendFetched(core: RaftCore, follower: FollowerRole, response: FetchedResult): boolean {

@@ -124,3 +124,9 @@ export class LogPositions {
     return end
   }
 }
+
+/** Stops the node if its leader asks for a truncation to `endOffset` that would drop committed records, as Kafka does. */
+export function requireCommittedKept(endOffset: number, committed: number): void {
+  if (endOffset >= committed) return
+  throw new Error(`the leader of the quorum lacks the committed metadata from offset ${endOffset} to ${committed - 1}`)
+}

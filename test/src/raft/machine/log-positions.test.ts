@@ -46,11 +46,14 @@ test('records that replace truncated ones need their own sync', () => {
   assert.deepEqual(node.respond(2, { batches: [batch(3, 3)] }), ['append fetched up to 4', 'sync'])
 })
 
-test('a truncation to the end of the log does nothing, and one below the high watermark is a bug', () => {
+test('a truncation to the end of the log does nothing, and one below the high watermark stops the node', () => {
   const node = follower()
   node.respond(2, { highWatermark: 3 })
   assert.deepEqual(diverge(node, 4, 2), ['call node-2: fetch epoch=3 log=4/2 hw=3'])
-  assert.throws(() => diverge(node, 2, 1), /committed metadata is kept/)
+  assert.throws(
+    () => diverge(node, 2, 1),
+    /^Error: the leader of the quorum lacks the committed metadata from offset 2 to 2$/,
+  )
 })
 
 test('after a truncation, the last epoch is that of the last record, of the snapshot before the log, or 0', () => {
