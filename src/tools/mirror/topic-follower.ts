@@ -296,9 +296,9 @@ export class TopicFollower {
     for (const log of this.#session.topics.get(name)!) {
       // Once we have seen compaction enabled, keep treating the topic as compacted, because its gaps remain. Also keep
       // the lowest delete.retention.ms seen, because raising it does not bring back removed tombstones.
-      const { isOn, tombstoneMs } = log.compaction
-      const isShorter = compaction.isOn && compaction.tombstoneMs < (tombstoneMs || Infinity)
-      if (!isOn || isShorter) log.compaction = compaction
+      const { isOn, tombstoneMs, isGuess } = log.compaction
+      const isShorter = compaction.isOn && (isGuess || compaction.tombstoneMs < tombstoneMs)
+      if (!isOn || isShorter) log.compaction = isKnown ? compaction : { ...compaction, isGuess: true }
       if (compaction.isOn && isKnown) log.remember({ wasCompacted: true })
     }
   }

@@ -35,6 +35,8 @@ export interface Compaction {
   readonly isOn: boolean
   /** How long the source keeps a tombstone, or a transaction marker whose records compaction has removed. */
   readonly tombstoneMs: number
+  /** Set while the topic's options cannot be read. */
+  readonly isGuess?: true
 }
 
 /**

@@ -382,6 +382,8 @@ test('a topic stays compacted, with the shortest retention of tombstones that it
   assert.deepEqual(await compactionAfter('compact', 60), { isOn: true, tombstoneMs: 50, wasCompacted: true })
   assert.deepEqual(await compactionAfter('compact', 40), { isOn: true, tombstoneMs: 40, wasCompacted: true })
   assert.deepEqual(await compactionAfter('delete', 30), { isOn: true, tombstoneMs: 40, wasCompacted: true })
+  await compactionAfter('compact', 0)
+  assert.equal((await compactionAfter('compact', 50)).tombstoneMs, 0)
 })
 
 test('unreadable options count as compaction for now, but do not explain gaps for good', async () => {
@@ -391,7 +393,7 @@ test('unreadable options count as compaction for now, but do not explain gaps fo
   source.on.DescribeConfigs = refusesOptions(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
   await topics.sync()
   await topics.syncOptions()
-  assert.deepEqual(logOf().compaction, { isOn: true, tombstoneMs: 0 })
+  assert.deepEqual(logOf().compaction, { isOn: true, tombstoneMs: 0, isGuess: true })
   assert.equal(logOf().history.wasCompacted, undefined)
   assert.match(problemsOf(session, 'topic options').join(), /cannot be read/)
   source.on.DescribeConfigs = edits(({ results }) => (results[0].configs[0].value = 'compact'))
