@@ -50,9 +50,10 @@ export function expectStored(stored: ElectionState | null, epoch: number, voted:
     assert.fail(`only written data counts: a message of epoch ${epoch} precedes the write of quorum-state`)
 }
 
-/** Asserts that a vote request, or a follower's fetch that acknowledges records, reports only synced records. */
+/** Asserts that a vote request, or a fetch that acknowledges records, reports only synced records. */
 export function expectSyncedClaim(call: OutboundCall, role: RoleName, syncedOffset: number): void {
-  const acknowledges = call.api === 'fetch' && call.replica.id >= 0 && role === 'follower'
+  const acknowledges =
+    call.api === 'fetch' && call.replica.id >= 0 && (role === 'follower' || call.lastFetchedEpoch === call.epoch)
   const offset = acknowledges ? call.fetchOffset : call.api === 'vote' ? call.lastOffset : -1
   if (offset > syncedOffset)
     assert.fail(`only written data counts: a ${call.api} reports offset ${offset}, but ${syncedOffset} is synced`)

@@ -125,7 +125,7 @@ export class LogPositions {
   }
 }
 
-/** Stops the node if its leader asks for a truncation to `endOffset` that would drop committed records, as Kafka does. */
+/** Stops the node, as Kafka does, if its leader asks for a truncation that would drop committed records. */
 export function requireCommittedKept(endOffset: number, committed: number): void {
   if (endOffset >= committed) return
   throw new Error(`the leader of the quorum lacks the committed metadata from offset ${endOffset} to ${committed - 1}`)

@@ -250,6 +250,8 @@ function fetchFromAnybody(core: RaftCore): Millis {
   const ready = places.filter(place => connections.readyAt(place.nodeId) <= core.now)
   if (ready.length === 0) return Math.min(Infinity, ...places.map(place => connections.readyAt(place.nodeId)))
   const { nodeId, address } = ready[core.random(ready.length)]!
-  core.call(nodeId, address, nextFetch(core, null))
+  // The node may be the leader, which would count our records of its epoch towards their commit.
+  const isUnsynced = core.lastEpoch === core.epoch && core.syncedOffset < core.endOffset
+  core.call(nodeId, address, nextFetch(core, null, core.isAnonymous || isUnsynced))
   return Math.min(connections.readyAt(nodeId), core.now + patienceMs)
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import type { FetchCall } from '#src/raft/machine/raft-calls.js'
 import { endpointOf, voterOf } from '../support/replica.js'
 import {
   batch,
@@ -55,6 +56,14 @@ test('a voter that has voted waits for the winner, and other nodes without a lea
   assert.deepEqual(unattached({ election: { voted, leaderId: 9 } }).awaited, ['3 fetch'])
   assert.deepEqual(unattached({ ...observer, election: { voted } }).awaited, ['2 fetch'])
   assert.deepEqual(unattached().awaited, ['3 fetch'])
+})
+
+test('a node that searches for the leader does not name itself while records of its epoch are unsynced', () => {
+  const idIn = (epoch: number) => {
+    const node = unattached({ holdsSyncs: true, election: { epoch, leaderId: 9 } })
+    return (node.callTo(3).call as FetchCall).replica.id
+  }
+  assert.deepEqual([idIn(2), idIn(3)], [-1, 1])
 })
 
 test('a node asks for votes only after its log is synced', () => {
