@@ -82,7 +82,7 @@ export async function backupBench(args: readonly string[]): Promise<void> {
       figures.add('memory', name, kib / 1024)
     }
   }
-  await node.stop()
+  await node.end()
   const of = (figure: string, name: string): number => median(figures.of(figure).get(name)!)
   const cells = (name: string) => [name, of('speed', name).toFixed(0), `${of('CPU', name).toFixed(1)} s`]
   const rows = PAIRS.map(([ours, theirs]) => [

@@ -1,7 +1,8 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
-import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs'
-import { connect } from 'node:net'
+import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { TestNode } from '../harness/node.js'
+import { responds } from '../harness/wire.js'
 
 const CLOCK_TICKS_PER_SECOND = 100
 const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qk'
@@ -96,21 +97,11 @@ export function writeNodeFile(
   options: Readonly<Record<string, string>>,
 ): string {
   mkdirSync(directory, { recursive: true })
-  const port = ports[id - 1]!
-  const properties = {
-    'process.roles': 'broker,controller',
-    'node.id': String(id),
-    'controller.quorum.voters': ports.map((voter, at) => `${at + 1}@localhost:${voter + 1}`).join(','),
-    listeners: `PLAINTEXT://localhost:${port},CONTROLLER://localhost:${port + 1}`,
-    'advertised.listeners': `PLAINTEXT://localhost:${port}`,
-    'controller.listener.names': 'CONTROLLER',
-    'log.dirs': join(directory, 'data'),
-    ...options,
-  }
-  const file = join(directory, 'server.properties')
-  const lines = Object.entries(properties).map(([name, value]) => `${name}=${value}`)
-  writeFileSync(file, `${lines.join('\n')}\n`)
-  return file
+  const place = { host: 'localhost', folder: directory, data: join(directory, 'data') }
+  const nodes = ports.map((port, at) => new TestNode({ ...place, id: at + 1, port }))
+  const node = nodes[id - 1]!
+  node.configure({ ...node.placeIn(nodes), 'advertised.listeners': `PLAINTEXT://${node.address}`, ...options })
+  return node.file
 }
 
 export const kafka: Kind = {
@@ -223,25 +214,10 @@ async function untilResponse(kind: Pick<Kind, 'name' | 'port'>, child: ChildProc
         `${kind.name} ended with ${child.exitCode}: ${readFileSync(join(directory, 'output.log'), 'utf8').slice(-2000)}`,
       )
     }
-    if (await responds(kind.port)) return
+    if (await responds(`127.0.0.1:${kind.port}`)) return
     await new Promise(resolve => setTimeout(resolve, 2))
   }
   throw new Error(`${kind.name} did not respond within ${START_TIMEOUT_MS} ms`)
-}
-
-function responds(port: number): Promise<boolean> {
-  return new Promise(resolve => {
-    const socket = connect({ port, host: '127.0.0.1' })
-    const end = (hasResponded: boolean) => {
-      socket.destroy()
-      resolve(hasResponded)
-    }
-    socket.setTimeout(20_000, () => end(false))
-    socket.once('error', () => end(false))
-    socket.once('close', () => end(false))
-    socket.once('connect', () => socket.write(Buffer.from('0000000a0012000000000001ffff', 'hex')))
-    socket.once('data', data => end(data.length >= 10 && data.readInt16BE(8) === 0))
-  })
 }
 
 /** Uses `rm`, because Node.js needs minutes for half a million files. */

@@ -35,7 +35,7 @@ export async function registryBench(args: readonly string[]): Promise<void> {
   const [port, address] = [await freePort(), `127.0.0.1:${await freePort()}`]
   const url = `http://${address}`
   const data = join(temporaryFolder(), 'data')
-  const nodeOptions = values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${values.profile}`]
+  const nodeFlags = values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${values.profile}`]
   const rows: Cells[] = []
   const add = (...cells: Cells) => {
     console.log(formatLine(cells))
@@ -52,8 +52,8 @@ export async function registryBench(args: readonly string[]): Promise<void> {
       return performance.now() - startedAt
     }
     const overrides = { 'registry.listener': address }
-    const [node, startMs] = await Promise.all([spawnBroker({ port, data, nodeOptions, overrides }), timeStart()])
-    add(`start, ${name}`, `${startMs.toFixed(0)} ms, ${node.residentMib().toFixed(0)} MiB`)
+    const [node, startMs] = await Promise.all([spawnBroker({ port, data, nodeFlags, overrides }), timeStart()])
+    add(`start, ${name}`, `${startMs.toFixed(0)} ms, ${node.program.residentMib().toFixed(0)} MiB`)
     return node
   }
   const register = (subject: string, id: number) =>
@@ -61,7 +61,7 @@ export async function registryBench(args: readonly string[]): Promise<void> {
   const empty = await start('no schemas')
   await register(subjectOf(1), 1)
   await fill(port, count)
-  await empty.stop()
+  await empty.end()
   const node = await start(`${count.toLocaleString('en')} schemas of ${numberedSchema(count).length} bytes`)
   const idOf = (index: number) => 1 + ((index * 7919) % count)
   await measure('schema by id', index => registryJson(`${url}/schemas/ids/${idOf(index)}`))
@@ -69,9 +69,9 @@ export async function registryBench(args: readonly string[]): Promise<void> {
   await measure('register a known schema', index => register(subjectOf(idOf(index)), idOf(index)))
   await measure('register a new version', index => register(subjectOf(idOf(index)), count + 1 + index))
   await measure('list all subjects', () => registryJson(`${url}/subjects`), 100)
-  add('memory after these requests', `${node.residentMib().toFixed(0)} MiB`)
+  add('memory after these requests', `${node.program.residentMib().toFixed(0)} MiB`)
   publish('registry', formatCells(['Work', 'Result'], rows), 'One request at a time')
-  await node.stop()
+  await node.end()
 }
 
 /** Writes one batch for each schema, as registries do. */

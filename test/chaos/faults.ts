@@ -184,10 +184,10 @@ async function slow(scene: Scene, [node]: readonly Node[]): Promise<string> {
 
 async function fullDisk(scene: Scene, [node]: readonly Node[]): Promise<string> {
   const disk = scene.disks[scene.nodes.indexOf(node!)]!
-  node!.allowEnd()
+  node!.process.mayEnd = true
   disk.fill()
   const held = await hold(scene, 4000, 8000)
-  const ended = !node!.isRunning
+  const ended = !node!.process.isRunning
   disk.free()
   // As in Kafka, a failed log directory stays offline until the next start.
   if (!ended) await node!.kill()
@@ -229,7 +229,7 @@ async function killStalled(scene: Scene, nodes: readonly Node[]): Promise<string
 async function replaceVoter(scene: Scene, [node]: readonly Node[]): Promise<string> {
   const { client, clusterId, random } = scene
   const voterId = node!.id
-  const voterDirectoryId = node!.directoryId()
+  const voterDirectoryId = node!.process.readMeta('directory.id')
   const isKilledFirst = random.below(2) === 0
   const addresses = otherNodes(scene, voterId)
   const ask = async (what: string, request: () => Promise<{ errorCode: number; errorMessage: string | null }>) => {
@@ -246,15 +246,15 @@ async function replaceVoter(scene: Scene, [node]: readonly Node[]): Promise<stri
   if (isKilledFirst) await node!.kill()
   await ask('RemoveRaftVoter', () => client.ask(RemoveRaftVoter, 0, { clusterId, voterId, voterDirectoryId }))
   if (!isKilledFirst) await node!.kill()
-  node!.wipe()
-  node!.format(null)
+  node!.process.wipe()
+  await node!.process.format(clusterId, ['--no-initial-controllers'])
   const held = await hold(scene, 0, 2000)
   await node!.start()
   const added = {
     clusterId,
     timeoutMs: 10_000,
     voterId,
-    voterDirectoryId: node!.directoryId(),
+    voterDirectoryId: node!.process.readMeta('directory.id'),
     listeners: [node!.controllerEndpoint],
   }
   await ask('AddRaftVoter', () => client.ask(AddRaftVoter, 0, added))
@@ -272,19 +272,19 @@ async function storm(scene: Scene, nodes: readonly Node[]): Promise<string> {
     const what = random.pick(['kill', 'freeze', 'cut', 'reset', 'restart'])
     done.push(`${what} ${node.id}`)
     if (what === 'kill') await node.kill()
-    else if (what === 'restart' && node.isRunning && !node.isFrozen) await node.stop()
+    else if (what === 'restart' && node.process.isRunning && !node.isFrozen) await node.stop()
     else if (what === 'freeze') node.freeze()
     else if (what === 'cut') for (const way of bothWays(node, [random.pick(idsBut(scene, node))])) cutWay(scene, way)
     else if (what === 'reset') proxy.reset((from, to) => from === node.id || to === node.id)
     await hold(scene, 100, 1500)
     const back = random.pick(nodes)
     if (back.isFrozen) back.thaw()
-    else if (!back.isRunning) void back.start().catch(() => {})
+    else if (!back.process.isRunning) void back.start().catch(() => {})
     if (random.below(3) === 0) proxy.heal()
   }
   proxy.heal()
   for (const node of nodes) if (node.isFrozen) node.thaw()
-  await Promise.all(nodes.map(node => (node.isRunning ? node.untilAnswers() : node.start())))
+  await Promise.all(nodes.map(node => (node.process.isRunning ? node.untilAnswers() : node.start())))
   return done.join(', ')
 }
 

@@ -1,9 +1,7 @@
-import { execFileSync } from 'node:child_process'
-import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, symlinkSync } from 'node:fs'
 import { connect } from 'node:net'
 import { join, resolve } from 'node:path'
-import { Program } from '../harness/program.js'
-import { responds } from '../harness/wire.js'
+import { TestNode } from '../harness/node.js'
 import { IO_MODES } from '../support/disks/io-modes.js'
 import { GUARDING_BUFFERS } from '../support/spawned-broker.js'
 import type { ProxyNetwork } from './proxy.js'
@@ -50,9 +48,6 @@ export interface NodeOptions {
   readonly directories: readonly string[]
   /** The folder with `dist/bundle`. */
   readonly program: string
-  readonly clusterId: string
-  /** The proxy addresses of all controllers, host:port. */
-  readonly controllers: readonly string[]
   readonly proxy: ProxyNetwork
   /** Options that override those in this file. */
   readonly overrides: Readonly<Record<string, string>>
@@ -69,163 +64,96 @@ export function copyProgram(folder: string): string {
   return program
 }
 
-/** The folder for the data of a node, unless that is on a slow disk. */
-export function dataFolderOf(folder: string, id: number): string {
-  return join(folder, `data-${id}`)
-}
-
-/** A node of the cluster, which is broker and controller. Each start has the next value of log.dir.io.mode. */
+/** A broker and controller behind the proxy. Each start has the next value of log.dir.io.mode. */
 export class Node {
   readonly id: number
-  readonly options: NodeOptions
-  readonly data: string
-  readonly logFile: string
-  readonly #properties: string
-  #process: Program | undefined
-  #mayEnd = true
+  readonly process: TestNode
+  /** The proxy address for clients. */
+  readonly address: string
+  /** The controller's proxy address, for a dynamic quorum. */
+  readonly controllerEndpoint: { readonly name: string; readonly host: string; readonly port: number }
+  readonly #options: NodeOptions
   #starts = 0
   /** The node has responded since its start. Before that, a signal may end it without a clean shutdown. */
   #isReady = false
   isFrozen = false
 
   constructor(options: NodeOptions) {
-    const { id, host, port, folder, proxy } = options
+    const { id, host, port, folder, directories, program, proxy } = options
     this.id = id
-    this.options = options
-    this.data = dataFolderOf(folder, id)
-    this.logFile = join(folder, `node-${id}.log`)
-    this.#properties = join(folder, `node-${id}.properties`)
+    this.#options = options
+    this.address = `${host}:${port + 2}`
+    this.controllerEndpoint = { name: 'CONTROLLER', host, port: port + 3 }
+    this.process = new TestNode({
+      ...{ id, host, port, folder, directories, cwd: program, niceness: 0, hasChannel: true },
+      listeners: { PLAINTEXT: 'PLAINTEXT', CONTROLLER: 'PLAINTEXT' },
+      advertise: listener => (listener === 'PLAINTEXT' ? this.address : `${host}:${port + 3}`),
+      logFile: join(folder, `node-${id}.log`),
+      script: join(program, 'dist', 'bundle', 'main.js'),
+      nodeFlags: GUARDING_BUFFERS,
+      flags: ['--log-level', process.env.CHAOS_LOG_LEVEL ?? 'info', '--log-format', 'json'],
+    })
     proxy.addDoor({ host, node: id, port: port + 2, target: port })
     proxy.addDoor({ host, node: id, port: port + 3, target: port + 1 })
-    this.#writeProperties()
   }
 
-  #writeProperties(): void {
-    const { options } = this
-    const { id, host, port } = options
-    const own = {
-      'process.roles': 'broker,controller',
-      'node.id': String(id),
-      'controller.quorum.bootstrap.servers': options.controllers.join(','),
-      listeners: `PLAINTEXT://${host}:${port},CONTROLLER://${host}:${port + 1}`,
-      'advertised.listeners': `PLAINTEXT://${this.address},CONTROLLER://${this.controllerAddress}`,
-      'inter.broker.listener.name': 'PLAINTEXT',
-      'controller.listener.names': 'CONTROLLER',
-      'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT',
-      'log.dirs': options.directories.join(','),
-      'log.dir.io.mode': IO_MODES[(id + this.#starts) % IO_MODES.length]!,
-    }
-    const lines = Object.entries({ ...OPTIONS, ...own, ...options.overrides }).map(
-      ([name, value]) => `${name}=${value}\n`,
-    )
-    writeFileSync(this.#properties, lines.join(''))
-  }
-
-  /** The proxy address for clients. */
-  get address(): string {
-    return `${this.options.host}:${this.options.port + 2}`
-  }
-
-  get controllerAddress(): string {
-    return `${this.options.host}:${this.options.port + 3}`
-  }
-
-  /** The controller's proxy address, for a dynamic quorum. */
-  get controllerEndpoint(): { readonly name: string; readonly host: string; readonly port: number } {
-    return { name: 'CONTROLLER', host: this.options.host, port: this.options.port + 3 }
-  }
-
-  get isRunning(): boolean {
-    return this.#process?.isRunning === true
-  }
-
-  /** The id of the formatted directory. */
-  directoryId(): string {
-    const text = readFileSync(join(this.options.directories[0]!, 'meta.properties'), 'utf8')
-    const id = /^directory\.id=(.+)$/m.exec(text)?.[1]
-    if (id === undefined) throw new Error(`node ${this.id} has no directory id:\n${text}`)
-    return id
-  }
-
-  /** `initial`: the first voters as id@host:port:directory,...; null to join an existing quorum. */
-  format(initial: string | null): void {
-    mkdirSync(this.data, { recursive: true })
-    const quorum = initial === null ? ['--no-initial-controllers'] : ['--initial-controllers', initial]
-    const args = ['format', this.#properties, '--cluster-id', this.options.clusterId, ...quorum]
-    execFileSync(process.execPath, [this.#main, ...args], { stdio: ['ignore', 'pipe', 'pipe'] })
-  }
-
-  get #main(): string {
-    return join(this.options.program, 'dist', 'bundle', 'main.js')
+  /** Writes the properties file. `nodes` are all nodes of the cluster. */
+  configure(nodes: readonly Node[]): void {
+    const voters = nodes.map(node => node.process)
+    this.process.configure({ ...OPTIONS, ...this.process.placeIn(voters, 'dynamic'), ...this.#options.overrides })
   }
 
   /** Starts the process. Resolves when it responds through the proxy. */
   async start(): Promise<void> {
-    this.#starts++
-    this.#writeProperties()
-    const logging = ['--log-level', process.env.CHAOS_LOG_LEVEL ?? 'info', '--log-format', 'json']
-    const command = [process.execPath, ...GUARDING_BUFFERS, this.#main, 'start', this.#properties, ...logging]
-    const options = { logFile: this.logFile, cwd: this.options.program, niceness: 0, hasChannel: true }
-    this.#process = new Program(`node ${this.id}`, command, options)
-    this.#mayEnd = false
+    const mode = IO_MODES[(this.id + ++this.#starts) % IO_MODES.length]
+    this.process.configure({ 'log.dir.io.mode': mode, ...this.#options.overrides })
+    this.process.launch()
     this.#isReady = false
     this.isFrozen = false
-    void this.#process.exited.then(() => {
-      this.options.proxy.shut(this.id)
-      if (!this.#mayEnd) this.#reportEnd('unexpectedly')
+    void this.process.program.exited.then(() => {
+      this.#options.proxy.shut(this.id)
+      if (!this.process.mayEnd) this.#reportEnd('unexpectedly')
     })
     await this.untilAnswers()
   }
 
   #reportEnd(when: string): void {
-    const { exitCode, signalCode } = this.#process!.child
+    const { exitCode, signalCode } = this.process.program.child
     const how = exitCode === null ? `by ${signalCode}` : `with status ${exitCode}`
-    this.options.onUnexpectedEnd(`node ${this.id} ended ${how} ${when}: see ${this.logFile}`)
+    this.#options.onUnexpectedEnd(`node ${this.id} ended ${how} ${when}: see ${this.process.logFile}`)
   }
 
   /** Resolves when the node responds through the proxy. Throws after the time limit. */
   async untilAnswers(): Promise<void> {
-    const { host, port, proxy } = this.options
+    const { host, port, proxy } = this.#options
     // The node needs the others before it is ready, so open the proxy first.
-    await this.#process!.until(() => listens(host, port + 1), START_MS_MAX)
+    await this.process.program.until(() => listens(host, port + 1), START_MS_MAX)
     await proxy.open(this.id)
-    await this.#process!.until(() => responds(`${host}:${port}`), START_MS_MAX)
+    await this.process.serving(START_MS_MAX)
     this.#isReady = true
   }
 
   /** Kills the process. Resolves when it has ended. */
   async kill(): Promise<void> {
-    this.#mayEnd = true
-    const ended = this.#process?.stop('SIGKILL')
-    this.options.proxy.shut(this.id)
+    const ended = this.process.kill()
+    this.#options.proxy.shut(this.id)
     await ended
   }
 
   /** Sends SIGTERM, and SIGKILL if the node does not end in time. */
   async stop(): Promise<void> {
-    this.#mayEnd = true
-    if ((await this.#process!.stop('SIGTERM', STOP_MS_MAX)) === 0) return
-    if (this.#isReady || this.#process!.child.signalCode !== 'SIGTERM') this.#reportEnd('after SIGTERM')
-  }
-
-  /** The process may end by itself from now on, for example because its disk is full. */
-  allowEnd(): void {
-    this.#mayEnd = true
+    if ((await this.process.end('SIGTERM', STOP_MS_MAX)) === 0) return
+    if (this.#isReady || this.process.program.child.signalCode !== 'SIGTERM') this.#reportEnd('after SIGTERM')
   }
 
   freeze(): void {
     this.isFrozen = true
-    this.#process?.signal('SIGSTOP')
+    this.process.freeze()
   }
 
   thaw(): void {
     this.isFrozen = false
-    this.#process?.signal('SIGCONT')
-  }
-
-  /** Deletes all data of the node. */
-  wipe(): void {
-    for (const directory of this.options.directories) rmSync(directory, { recursive: true, force: true })
+    this.process.thaw()
   }
 }
 

@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, rmSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { createNodeRandom } from '#src/runtime/node/random.js'
@@ -12,7 +12,7 @@ import type { Fault } from './faults.js'
 import { readAll } from './finish.js'
 import { GapMeter } from './gaps.js'
 import { type ChaosEvent, HistoryLog } from './history.js'
-import { copyProgram, dataFolderOf, Node } from './nodes.js'
+import { copyProgram, Node } from './nodes.js'
 import { ProxyNetwork } from './proxy.js'
 import { calm, EXACT_PARTITIONS, leaders, type Scene } from './scene.js'
 import { SmallDisk } from './small-disk.js'
@@ -82,7 +82,7 @@ async function makeSlowDisk(): Promise<SlowDisk> {
 
 /** One node has everything on its slow disk. The others have the metadata log and half of their replicas elsewhere. */
 function directoriesOf(id: number, folder: string, slowDisk: SlowDisk | undefined, seed: number): string[] {
-  const fast = join(dataFolderOf(folder, id), 'log')
+  const fast = join(folder, `data-${id}`, 'log')
   if (slowDisk === undefined) return [fast]
   const slow = join(slowDisk.path, 'log')
   return id % NODES === seed % NODES ? [slow] : [fast, slow]
@@ -107,15 +107,16 @@ async function makeCluster(options: RunOptions): Promise<Cluster> {
   const { host, firstPort, overrides } = options
   const ids = Array.from({ length: NODES }, (_, i) => i + 1)
   const portOf = (id: number) => firstPort + id * PORTS_A_NODE
-  const controllers = ids.map(id => `${host}:${portOf(id) + 3}`)
   const onUnexpectedEnd = (what: string) => log.add({ e: 'wrong', what })
-  const shared = { host, folder, program, clusterId, controllers, proxy, overrides, onUnexpectedEnd }
+  const shared = { host, folder, program, proxy, overrides, onUnexpectedEnd }
   const slowDisks = options.hasSlowDisks ? await Promise.all(ids.map(makeSlowDisk)) : []
   const nodes = ids.map(id => {
     const directories = directoriesOf(id, folder, slowDisks[id - 1], options.seed)
     return new Node({ id, port: portOf(id), directories, ...shared })
   })
-  const disks = options.hasSlowDisks ? [] : nodes.map(node => SmallDisk.mount(node.data)).filter(disk => disk !== null)
+  const disks = options.hasSlowDisks
+    ? []
+    : nodes.map(node => SmallDisk.mount(node.process.data)).filter(disk => disk !== null)
   const addresses = nodes.map(node => node.address)
   const client = new ClusterClient({ name: 'chaos-observer', addresses, requestTimeoutMs: 5000 })
   const unheard = (since: number) => {
@@ -126,13 +127,17 @@ async function makeCluster(options: RunOptions): Promise<Cluster> {
   return { nodes, proxy, client, random, disks, slowDisks, clusterId, unheard, say, folder, log, meter, checker }
 }
 
-async function startCluster({ nodes }: Cluster): Promise<void> {
+async function startCluster({ nodes, clusterId }: Cluster): Promise<void> {
   const random = createNodeRandom()
   const initial = nodes.map(node => {
     const { host, port } = node.controllerEndpoint
     return `${node.id}@${host}:${port}:${random.uuid()}`
   })
-  for (const node of nodes) node.format(initial.join(','))
+  for (const node of nodes) {
+    node.configure(nodes)
+    mkdirSync(node.process.data, { recursive: true })
+    await node.process.format(clusterId, ['--initial-controllers', initial.join()])
+  }
   await Promise.all(nodes.map(node => node.start()))
 }
 
@@ -217,7 +222,7 @@ export async function run(context: SuiteContext, options: RunOptions): Promise<O
     workload.kill()
     cluster.client.close()
     for (const disk of cluster.slowDisks) await disk.resume()
-    for (const node of nodes) if (node.isRunning) await node.kill()
+    for (const node of nodes) if (node.process.isRunning) await node.kill()
     cluster.proxy.close()
     await log.close()
   }
@@ -225,7 +230,7 @@ export async function run(context: SuiteContext, options: RunOptions): Promise<O
   if (violations.length > 0) keepData(cluster)
   for (const disk of cluster.disks) disk.unmount()
   await Promise.all(cluster.slowDisks.map(disk => disk.close()))
-  if (violations.length === 0) for (const node of nodes) rmSync(node.data, { recursive: true, force: true })
+  if (violations.length === 0) for (const node of nodes) rmSync(node.process.data, { recursive: true, force: true })
   const historyFile = log.path
   return { violations, happened, checker, events: log.events, folder, historyFile, skipped }
 }
@@ -233,7 +238,7 @@ export async function run(context: SuiteContext, options: RunOptions): Promise<O
 /** Copies data from memory to the disk. */
 function keepData({ nodes, disks, slowDisks, folder }: Cluster): void {
   for (const node of disks.length > 0 ? nodes : []) {
-    cpSync(node.data, join(folder, `kept-${node.id}`), { recursive: true })
+    cpSync(node.process.data, join(folder, `kept-${node.id}`), { recursive: true })
   }
   for (const [index, { path }] of slowDisks.entries()) {
     cpSync(path, join(folder, `kept-${nodes[index]!.id}`), { recursive: true })

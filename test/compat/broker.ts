@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { withInstallLock } from '../harness/install-lock.js'
+import { BUILT_OTTLA, type Kind, TestNode } from '../harness/node.js'
 import { freePort } from '../harness/ports.js'
 import { runOrThrow } from '../harness/process.js'
-import { Program } from '../harness/program.js'
 import { responds } from '../harness/wire.js'
 import { eventually } from '../support/wait.js'
 import { installed, javaPackages } from './cache.js'
@@ -25,13 +25,8 @@ export interface StartedBroker {
   /** host:port */
   readonly bootstrap: string
   readonly name: string
-  /** The path of its log, if this process started it. */
-  readonly logFile?: string
-  /**
-   * Stops the broker, and deletes its data unless the caller supplied the folder. The default signal is SIGTERM for
-   * Ottla and SIGKILL for Kafka.
-   */
-  readonly stop: (signal?: 'SIGTERM' | 'SIGKILL') => Promise<void>
+  /** Stops the broker, and deletes its data. Ottla gets SIGTERM, and Kafka gets SIGKILL. */
+  readonly stop: () => Promise<void>
 }
 
 export interface BrokerOptions {
@@ -39,8 +34,6 @@ export interface BrokerOptions {
   readonly overrides: readonly string[]
   /** The client port. The controller listens on the next port. By default, two free ports are chosen. */
   readonly port?: number
-  /** A folder that outlives the broker. Kafka's data is in its subfolder node-1/data. Default: a temporary one. */
-  readonly folder?: string
 }
 
 /** Groups start without a delay, and the offsets topic has few partitions. */
@@ -53,9 +46,8 @@ const STOP_MS_MAX = 360_000
 
 /** The command of the Ottla in this working directory. */
 export function builtOttla(): string {
-  const ottla = join(projectDirectory, 'dist', 'bundle', 'main.js')
-  if (!existsSync(ottla)) throw new Error(`${ottla} is not there: run npm run build`)
-  return ottla
+  if (!existsSync(BUILT_OTTLA)) throw new Error(`${BUILT_OTTLA} is not there: run npm run build`)
+  return BUILT_OTTLA
 }
 
 const classpaths = new Map<string, Promise<string>>()
@@ -102,33 +94,34 @@ export async function attachToBroker(bootstrap: string): Promise<StartedBroker> 
   return { bootstrap, name: 'the broker', stop: async () => {} }
 }
 
-export async function startOttla(options: BrokerOptions): Promise<StartedBroker> {
-  return startNode('ottla', [process.execPath, builtOttla(), 'start'], options)
+export function startOttla(options: BrokerOptions): Promise<StartedBroker> {
+  return startNode('ottla', options)
 }
 
 export async function startKafka(options: BrokerOptions): Promise<StartedBroker> {
   await kafkaJars('core')
-  return startNode('kafka', ['bash', oracleScript, 'run'], options)
+  return startNode('kafka', options)
 }
 
 const KINDS = {
-  ottla: { name: 'Ottla', folderFlag: '--data', optionFlag: '--override', signal: 'SIGTERM', stopMs: 10_000 },
-  kafka: { name: 'Apache Kafka', folderFlag: '--dir', optionFlag: '--set', signal: 'SIGKILL', stopMs: STOP_MS_MAX },
+  ottla: { name: 'Ottla', optionFlag: '--override', signal: 'SIGTERM', stopMs: 10_000 },
+  kafka: { name: 'Apache Kafka', optionFlag: '--set', signal: 'SIGKILL', stopMs: STOP_MS_MAX },
 } as const
 
-async function startNode(kind: keyof typeof KINDS, command: string[], options: BrokerOptions): Promise<StartedBroker> {
-  const { name, folderFlag, optionFlag, signal: usualSignal, stopMs } = KINDS[kind]
-  const { port = await freePort(2), folder = mkdtempSync(join(tmpdir(), `ottla-compat-${kind}-`)) } = options
+async function startNode(kind: Kind, options: BrokerOptions): Promise<StartedBroker> {
+  const { name, optionFlag, signal, stopMs } = KINDS[kind]
+  const { port = await freePort(2) } = options
+  const data = mkdtempSync(join(tmpdir(), `ottla-compat-${kind}-`))
   const flags = [...OVERRIDES, ...options.overrides].flatMap(override => [optionFlag, override])
-  const program = new Program(kind, [...command, '--port', String(port), folderFlag, folder, ...flags], { niceness: 0 })
-  const stop: StartedBroker['stop'] = async (signal = usualSignal) => {
-    await program.stop(signal, stopMs)
-    if (options.folder === undefined) rmSync(folder, { recursive: true, force: true })
+  const node = new TestNode({ port, data, flags, host: 'localhost', name: kind, niceness: 0 })
+  if (kind === 'kafka') node.command = ['bash', oracleScript, 'run', '--port', String(port), '--dir', data]
+  const stop = async () => {
+    await node.end(signal, stopMs)
+    rmSync(data, { recursive: true, force: true })
   }
-  const bootstrap = `localhost:${port}`
-  await program.untilServing(bootstrap).catch(async error => {
+  await node.start().catch(async error => {
     await stop()
     throw error
   })
-  return { bootstrap, name, logFile: program.logFile, stop }
+  return { bootstrap: node.address, name, stop }
 }

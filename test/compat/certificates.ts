@@ -1,6 +1,5 @@
-import { join } from 'node:path'
+import { BUILT_OTTLA } from '../harness/node.js'
 import { runOrThrow } from '../harness/process.js'
-import { projectDirectory } from './broker.js'
 
 /** Runs `ottla certificates`. The certificates of the nodes are valid for this machine. */
 export async function createCertificates(
@@ -9,7 +8,7 @@ export async function createCertificates(
   clients: readonly string[],
 ): Promise<void> {
   await runOrThrow(process.execPath, [
-    join(projectDirectory, 'dist', 'bundle', 'main.js'),
+    BUILT_OTTLA,
     ...['certificates', '--out', folder],
     ...nodes.flatMap(name => ['--node', `${name}=localhost,127.0.0.1`]),
     ...clients.flatMap(name => ['--client', name]),

@@ -1,15 +1,20 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { SecurityProtocol } from '#src/config/listeners.js'
-import { logPath } from '../harness/folders.js'
+import {
+  type Kind,
+  type Programs,
+  type Properties,
+  pemStores,
+  propertiesOf,
+  type Roles,
+  TestNode,
+} from '../harness/node.js'
 import { freePort } from '../harness/ports.js'
-import { runOrThrow } from '../harness/process.js'
-import { Program } from '../harness/program.js'
 import { createCertificates } from './certificates.js'
 import { allowUrls, IdentityProvider } from './identity-provider.js'
-import type { Kind, Roles } from './mixed/node.js'
-import { installPrograms, type Programs, withoutJava } from './mixed/programs.js'
+import { installPrograms, withoutJava } from './mixed/programs.js'
 
 const KAFKA_FLAGS = [
   '-Xmx768M',
@@ -53,28 +58,30 @@ export interface GroupPlan extends Access {
   readonly programs?: Programs
 }
 
-/** What one start of a node adds to its command. */
-export interface Launch {
-  /** Both Ottla and Kafka accept `--override name=value`. */
-  readonly args?: readonly string[]
-  readonly env?: Readonly<Record<string, string>>
-}
-
 /** Nodes with several listeners on free ports. Ottla and Apache Kafka get the same properties files. */
 export class NodeGroup {
   /** Contains the data, and the files of `ottla certificates` if a listener uses TLS. */
   readonly folder = mkdtempSync(join(tmpdir(), 'ottla-nodes-'))
   readonly plan: GroupPlan
   readonly provider: IdentityProvider | null
-  readonly #programs: Programs
-  readonly #port: number
-  readonly #running = new Map<number, Program>()
+  readonly nodes: readonly TestNode[]
 
   private constructor(plan: GroupPlan, programs: Programs, port: number, provider: IdentityProvider | null) {
     this.plan = plan
     this.provider = provider
-    this.#programs = programs
-    this.#port = port
+    const protocols = Object.values(plan.listeners)
+    const flags = provider === null ? [] : [allowUrls([provider.keysUrl])]
+    this.nodes = plan.nodes.map(
+      ({ kind, id, roles }, at) =>
+        new TestNode({
+          ...{ kind, id, roles, programs, folder: this.folder, host: 'localhost', name: `${plan.name}-${id}` },
+          port: port + at * (protocols.length + 1),
+          listeners: { ...plan.listeners, CONTROLLER: protocols[0]! },
+          ca: protocols[0]!.endsWith('SSL') ? this.ca : undefined,
+          javaFlags: [...KAFKA_FLAGS, ...flags],
+          env: kind === 'kafka' ? {} : { KAFKA_OPTS: flags.join(' ') },
+        }),
+    )
   }
 
   /** Formats all nodes, and starts those with these ids. */
@@ -84,15 +91,14 @@ export class NodeGroup {
     const port = await freePort(plan.nodes.length * (Object.keys(plan.listeners).length + 1))
     const group = new NodeGroup(plan, programs, port, 'OAUTH' in plan.listeners ? await IdentityProvider.start() : null)
     try {
-      if (group.#usesTls)
-        await createCertificates(
-          group.folder,
-          plan.nodes.map(({ id }) => `node-${id}`),
-          plan.clients ?? [],
-        )
-      for (const { id } of plan.nodes) rmSync(group.logFile(id), { force: true })
+      const names = plan.nodes.map(({ id }) => `node-${id}`)
+      if (group.#usesTls) await createCertificates(group.folder, names, plan.clients ?? [])
+      for (const node of group.nodes) {
+        rmSync(node.logFile, { force: true })
+        node.configure(group.#propertiesOf(node))
+      }
       await Promise.all(plan.nodes.map(({ id }) => group.format(id)))
-      await Promise.all(ids.map(id => group.startNode(id)))
+      await Promise.all(ids.map(id => group.node(id).start()))
     } catch (error) {
       await group.remove()
       throw error
@@ -110,57 +116,22 @@ export class NodeGroup {
     return join(this.folder, `node-${id}.pem`)
   }
 
+  node(id: number): TestNode {
+    return this.nodes.find(node => node.id === id)!
+  }
+
   address(listener: string, id: number): string {
-    const names = [...Object.keys(this.plan.listeners), 'CONTROLLER']
-    if (!names.includes(listener)) throw new Error(`there is no listener ${listener}`)
-    const index = this.plan.nodes.findIndex(node => node.id === id)
-    return `localhost:${this.#port + index * names.length + names.indexOf(listener)}`
+    return this.node(id).addressOf(listener)
   }
 
   /** Returns the addresses of a listener on all running brokers, in the order of the nodes. */
   bootstrap(listener: string): string {
-    const brokers = this.plan.nodes.filter(({ id, roles }) => roles !== 'controller' && this.#running.has(id))
-    return brokers.map(({ id }) => this.address(listener, id)).join()
-  }
-
-  logFile(id: number): string {
-    return logPath(`${this.plan.name}-${id}`)
-  }
-
-  dataFolder(id: number): string {
-    return join(this.folder, `data-${id}`)
-  }
-
-  /** Returns the latest process of a node, unless `kill` has ended it. */
-  program(id: number): Program | undefined {
-    return this.#running.get(id)
-  }
-
-  /** Resolves when the node responds. */
-  async startNode(id: number, { args = [], env = {} }: Launch = {}): Promise<void> {
-    const { kind, roles } = this.plan.nodes.find(node => node.id === id)!
-    const flags = this.provider === null ? [] : [allowUrls([this.provider.keysUrl])]
-    const command =
-      kind === 'kafka'
-        ? this.#programs.kafkaServer(this.#file(id), [...KAFKA_FLAGS, ...flags])
-        : [process.execPath, this.#programs.ottla, 'start', this.#file(id)]
-    const variables = kind === 'kafka' ? env : { KAFKA_OPTS: flags.join(' '), ...env }
-    const program = new Program(`${this.plan.name}-${id}`, [...command, ...args], { env: variables })
-    this.#running.set(id, program)
-    const [listener, protocol] = Object.entries(this.plan.listeners)[0]!
-    const address = this.address(roles === 'controller' ? 'CONTROLLER' : listener, id)
-    const ca = protocol.endsWith('SSL') ? readFileSync(this.ca) : undefined
-    await program.untilServing(address, ca)
-  }
-
-  /** Kills a node with SIGKILL. */
-  async kill(id: number): Promise<void> {
-    await this.#running.get(id)?.stop('SIGKILL')
-    this.#running.delete(id)
+    const brokers = this.nodes.filter(({ roles, mayEnd }) => roles !== 'controller' && !mayEnd)
+    return brokers.map(node => node.addressOf(listener)).join()
   }
 
   async remove(): Promise<void> {
-    await Promise.all(this.plan.nodes.map(({ id }) => this.kill(id)))
+    await Promise.all(this.nodes.map(node => node.kill()))
     this.provider?.stop()
     rmSync(this.folder, { recursive: true, force: true })
   }
@@ -169,56 +140,30 @@ export class NodeGroup {
     return Object.values(this.plan.listeners).some(protocol => protocol.endsWith('SSL'))
   }
 
-  #file(id: number): string {
-    return join(this.folder, `node-${id}.properties`)
+  /** Formats the empty data folder of a node. */
+  format(id: number, clusterId = CLUSTER_ID): Promise<void> {
+    const users = this.node(id).roles === 'broker' ? [] : (this.plan.scram ?? [])
+    const flags = users.flatMap(user => ['--add-scram', user])
+    return this.node(id).format(clusterId, flags)
   }
 
-  /** Writes the properties file of a node, and formats its empty data folder. */
-  async format(id: number, clusterId = CLUSTER_ID): Promise<void> {
-    const node = this.plan.nodes.find(node => node.id === id)!
-    writeFileSync(this.#file(node.id), `${this.#optionsOf(node).join('\n')}\n`)
-    const users = node.roles === 'broker' ? [] : (this.plan.scram ?? [])
-    const args = [this.#file(node.id), '--cluster-id', clusterId, ...users.flatMap(user => ['--add-scram', user])]
-    if (node.kind === 'ottla') await runOrThrow(process.execPath, [this.#programs.ottla, 'format', ...args])
-    else await runOrThrow(...this.#programs.kafkaTool('kafka.tools.StorageTool', ['format', '--config', ...args]))
-  }
-
-  #optionsOf(node: GroupNode): string[] {
+  #propertiesOf(node: TestNode): Properties {
     const { nodes, listeners, advertised = {}, options } = this.plan
-    const { id, roles, rack } = node
-    const names = Object.keys(listeners)
-    const endpoint = (name: string) => `${name}://${this.address(name, id)}`
+    const at = this.nodes.indexOf(node)
     const shown = (name: string) =>
-      name in advertised ? `${name}://localhost:${advertised[name]![nodes.indexOf(node)]}` : endpoint(name)
-    const own = [...(roles === 'controller' ? [] : names), ...(roles === 'broker' ? [] : ['CONTROLLER'])]
-    const protocols = Object.entries({ ...listeners, CONTROLLER: listeners[names[0]!] })
-    const voters = nodes.filter(other => other.roles !== 'broker')
+      `${name}://${name in advertised ? `localhost:${advertised[name]![at]}` : node.addressOf(name)}`
     const replicas = Math.min(3, nodes.filter(other => other.roles !== 'controller').length)
-    const stores = [
-      'ssl.keystore.type=PEM',
-      `ssl.keystore.location=${this.keyStore(id)}`,
-      'ssl.truststore.type=PEM',
-      `ssl.truststore.location=${this.ca}`,
-    ]
-    return [
-      `process.roles=${roles}`,
-      `node.id=${id}`,
-      ...(rack === undefined ? [] : [`broker.rack=${rack}`]),
-      `controller.quorum.voters=${voters.map(voter => `${voter.id}@${this.address('CONTROLLER', voter.id)}`).join()}`,
-      `listeners=${own.map(endpoint).join()}`,
-      ...(roles === 'controller' ? [] : [`advertised.listeners=${names.map(shown).join()}`]),
-      `inter.broker.listener.name=${names[0]}`,
-      'controller.listener.names=CONTROLLER',
-      `listener.security.protocol.map=${protocols.map(pair => pair.join(':')).join()}`,
-      `log.dirs=${this.dataFolder(id)}`,
-      'offsets.topic.num.partitions=5',
-      `offsets.topic.replication.factor=${replicas}`,
-      'transaction.state.log.num.partitions=5',
-      `transaction.state.log.replication.factor=${replicas}`,
-      `transaction.state.log.min.isr=${Math.min(2, replicas)}`,
-      ...(this.#usesTls ? stores : []),
-      ...(this.provider?.brokerOptions('OAUTH') ?? []),
-      ...options,
-    ]
+    return {
+      ...node.placeIn(this.nodes.filter(other => other.roles !== 'broker')),
+      'broker.rack': nodes[at]!.rack,
+      'advertised.listeners': node.roles === 'controller' ? undefined : Object.keys(listeners).map(shown).join(),
+      'offsets.topic.num.partitions': 5,
+      'offsets.topic.replication.factor': replicas,
+      'transaction.state.log.num.partitions': 5,
+      'transaction.state.log.replication.factor': replicas,
+      'transaction.state.log.min.isr': Math.min(2, replicas),
+      ...(this.#usesTls && pemStores(this.keyStore(node.id), this.ca)),
+      ...propertiesOf([...(this.provider?.brokerOptions('OAUTH') ?? []), ...options]),
+    }
   }
 }

@@ -9,11 +9,12 @@ import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import type { Peer } from '#src/peers/peer.js'
 import { check, type SuiteContext, step, temporaryFolder } from '../harness/checks.js'
 import { choice, type FlagValues, number, toggle } from '../harness/flags.js'
+import type { TestNode } from '../harness/node.js'
 import { freePort } from '../harness/ports.js'
 import { defineSuite } from '../harness/suite.js'
 import { IO_MODES } from '../support/disks/io-modes.js'
 import { SeededRandom, testSeed } from '../support/random.js'
-import { type SpawnedBroker, spawnBroker } from '../support/spawned-broker.js'
+import { spawnBroker } from '../support/spawned-broker.js'
 import { checkPartition } from './checker.js'
 import { StalledKills } from './stalled-kills.js'
 import { connectPeer, NumberedWriter } from './writer.js'
@@ -122,7 +123,7 @@ async function crashAndCheck(context: SuiteContext, flags: FlagValues<typeof FLA
   const startFor = (round: number) =>
     spawnBroker({ port, data, overrides: { ...OVERRIDES, 'log.dir.io.mode': modeOf(round) } })
   let broker = await startFor(1)
-  const kill = () => broker.stop('SIGKILL')
+  const kill = () => broker.kill()
   context.defer(() => Promise.all([kill(), stalling?.disk.resume()]))
   const admin = await connectPeer(port, 'admin')
   const topics = [{ name: TOPIC, numPartitions: PARTITIONS, replicationFactor: 1, assignments: [], configs: [] }]
@@ -154,7 +155,7 @@ async function crashAndCheck(context: SuiteContext, flags: FlagValues<typeof FLA
   })
 }
 
-async function checkState(context: SuiteContext, broker: SpawnedBroker, writers: readonly NumberedWriter[]) {
+async function checkState(context: SuiteContext, broker: TestNode, writers: readonly NumberedWriter[]) {
   const reader = await connectPeer(broker.port, 'checker')
   await check(context, 'all created topics exist', () => expectTopics(reader))
   await check(context, 'the committed offset is kept', () => expectOffset(reader))
@@ -167,7 +168,7 @@ async function checkState(context: SuiteContext, broker: SpawnedBroker, writers:
   await check(context, 'the clients get no unexpected error', () =>
     expectNone([...commitFailures, ...writers.flatMap(writer => writer.failures)]),
   )
-  await check(context, 'the broker ends with status 0 after SIGTERM', async () => assert.equal(await broker.stop(), 0))
+  await check(context, 'the broker ends with status 0 after SIGTERM', async () => assert.equal(await broker.end(), 0))
 }
 
 await defineSuite({

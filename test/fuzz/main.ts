@@ -2,11 +2,12 @@ import assert from 'node:assert/strict'
 import { connect, type Socket } from 'node:net'
 import { check, part, type SuiteContext, step, temporaryFolder } from '../harness/checks.js'
 import { type FlagValues, number, text } from '../harness/flags.js'
+import type { TestNode } from '../harness/node.js'
 import { freePort } from '../harness/ports.js'
 import { defineSuite } from '../harness/suite.js'
 import { readJsonLines } from '../support/fixtures/json-lines.js'
 import { SeededRandom, testSeed } from '../support/random.js'
-import { GUARDING_BUFFERS, type SpawnedBroker, spawnBroker } from '../support/spawned-broker.js'
+import { GUARDING_BUFFERS, spawnBroker } from '../support/spawned-broker.js'
 import { makeFrame, type RequestVector } from './frames.js'
 import { awaitGroups, fuzzGroups } from './group-fuzzer.js'
 import { SteadyClient } from './steady-client.js'
@@ -79,9 +80,9 @@ function expectNone(failures: readonly string[]): void {
   assert.ok(failures.length === 0, failures.join('\n'))
 }
 
-async function startBroker(context: SuiteContext, data: string, overrides = {}): Promise<SpawnedBroker> {
-  const broker = await spawnBroker({ port: await freePort(), data, overrides, nodeOptions: GUARDING_BUFFERS })
-  context.defer(() => broker.stop('SIGKILL'))
+async function startBroker(context: SuiteContext, data: string, overrides = {}): Promise<TestNode> {
+  const broker = await spawnBroker({ port: await freePort(), data, overrides, nodeFlags: GUARDING_BUFFERS })
+  context.defer(() => broker.kill())
   return broker
 }
 
@@ -127,9 +128,9 @@ async function sendFrames(context: SuiteContext, seed: number, flags: FlagValues
   const client = await SteadyClient.start(broker.port)
   let peakMib = 0
   const attackUntilEnough = async () => {
-    while (sent < flags.frames && broker.isRunning()) {
+    while (sent < flags.frames && broker.isRunning) {
       await attack(broker.port, random, vectors, flags.frames)
-      peakMib = Math.max(peakMib, broker.isRunning() ? broker.residentMib() : 0)
+      peakMib = Math.max(peakMib, broker.isRunning ? broker.program.residentMib() : 0)
     }
   }
 
@@ -148,7 +149,7 @@ async function sendFrames(context: SuiteContext, seed: number, flags: FlagValues
     return remark
   })
   await check(context, 'the broker ends with status 0 after SIGTERM', async () =>
-    assert.equal(await broker.stop(), 0, broker.output()),
+    assert.equal(await broker.end(), 0, broker.program.lastLines()),
   )
 }
 

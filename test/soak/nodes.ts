@@ -1,4 +1,4 @@
-import { readdirSync, statSync, writeFileSync } from 'node:fs'
+import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
@@ -6,8 +6,9 @@ import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { clusterProfile } from '#src/config/profiles.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
 import { type SuiteContext, temporaryFolder } from '../harness/checks.js'
+import { type Properties, TestNode } from '../harness/node.js'
 import { freePort } from '../harness/ports.js'
-import { Program } from '../harness/program.js'
+import type { Program } from '../harness/program.js'
 import { kafkaTimingProfile } from '../support/kafka-timing.js'
 import type { Holdings, Question } from './probe.js'
 
@@ -21,6 +22,7 @@ export const NODE_IDS = [1, 2, 3]
 export const EXPIRY_MS = 60_000
 
 const CLUSTER_ID = 'b3R0bGEtc29hay0wMDAwMQ'
+/** Each node has a port for each of these, in this order. */
 const LISTENERS = ['PLAINTEXT', 'SASL_SSL', 'CONTROLLER', 'http', 'registry'] as const
 const CHECK_MS = 5000
 
@@ -36,6 +38,8 @@ const V8_FLAGS = [
   '--no-lazy-feedback-allocation',
   '--no-flush-bytecode',
 ]
+const NODE_FLAGS = [...V8_FLAGS, '--import', new URL('./probe.js', import.meta.url).href]
+const VIRTUAL_NODES = fileURLToPath(new URL('./virtual-nodes.js', import.meta.url))
 
 const each = (value: number, names: readonly string[]) => Object.fromEntries(names.map(name => [name, value]))
 const ofGroups = (name: string) => ['consumer', 'share', 'streams'].map(type => `group.${type}.${name}`)
@@ -107,12 +111,13 @@ export class SoakNodes {
   /** The time of the nodes at the start of the current round. */
   wallTime = Date.now()
   readonly #isVirtual: boolean
-  #processes: Program[] = []
+  /** The nodes that have a process. With a virtual clock, the process of the first one runs all three. */
+  #hosts: TestNode[] = []
   #firstPort = 0
 
   constructor(context: SuiteContext, isVirtual: boolean) {
     this.folder = temporaryFolder(context, 'soak')
-    context.defer(() => Promise.all(this.#processes.map(child => child.stop('SIGKILL'))))
+    context.defer(() => Promise.all(this.#hosts.map(node => node.kill())))
     this.#isVirtual = isVirtual
   }
 
@@ -123,13 +128,14 @@ export class SoakNodes {
   /** Resolves when all nodes are ready. The nodes stop by themselves if this process ends. */
   async start(): Promise<void> {
     this.#firstPort = await freePort(NODE_IDS.length * LISTENERS.length)
-    const files = NODE_IDS.map(id => this.#writeOptions(id))
-    const flags = ['--cluster-id', CLUSTER_ID, '--log-level', 'warn', '--log-format', 'json']
-    this.#processes = this.#isVirtual
-      ? [this.#fork('soak-nodes', './virtual-nodes.js', [CLUSTER_ID, ...files])]
-      : files.map((file, at) => this.#fork(`soak-node-${at + 1}`, '../../bundle/main.js', ['start', file, ...flags]))
-    const nodesEach = NODE_IDS.length / this.#processes.length
-    await Promise.all(this.#processes.map(child => receive(child, nodesEach)))
+    const nodes = NODE_IDS.map(id => this.#createNode(id))
+    for (const node of nodes) node.configure(this.#propertiesOf(node, nodes))
+    this.#hosts = this.#isVirtual ? nodes.slice(0, 1) : nodes
+    if (this.#isVirtual) {
+      nodes[0]!.command = [process.execPath, ...NODE_FLAGS, VIRTUAL_NODES, CLUSTER_ID, ...nodes.map(node => node.file)]
+    }
+    for (const node of this.#hosts) node.launch()
+    await Promise.all(this.#processes.map(child => receive(child, nodes.length / this.#hosts.length)))
   }
 
   /** Lets time pass until `roundMs` after the start of the round, and begins the next round. */
@@ -162,30 +168,33 @@ export class SoakNodes {
     }
   }
 
-  #fork(name: string, script: string, args: readonly string[]): Program {
-    const node = [process.execPath, ...V8_FLAGS, '--import', new URL('./probe.js', import.meta.url).href]
-    const onLine = (line: string) => /"level":(50|60)/.test(line) && this.errors.push(line)
-    const command = [...node, fileURLToPath(new URL(script, import.meta.url)), ...args]
-    return new Program(name, command, { onLine, niceness: 0, hasChannel: true })
+  get #processes(): Program[] {
+    return this.#hosts.map(node => node.program)
   }
 
-  #writeOptions(id: number): string {
-    const address = (listener: (typeof LISTENERS)[number], nodeId = id) => `${HOST}:${this.port(nodeId, listener)}`
+  #createNode(id: number): TestNode {
+    return new TestNode({
+      ...{ id, folder: this.folder, host: HOST, port: this.port(id, 'PLAINTEXT'), niceness: 0, hasChannel: true },
+      name: this.#isVirtual ? 'soak-nodes' : `soak-node-${id}`,
+      listeners: { PLAINTEXT: 'PLAINTEXT', SASL_SSL: 'SASL_SSL', CONTROLLER: 'PLAINTEXT' },
+      nodeFlags: NODE_FLAGS,
+      ottlaFlags: ['--cluster-id', CLUSTER_ID, '--log-level', 'warn', '--log-format', 'json'],
+      onLine: line => /"level":(50|60)/.test(line) && this.errors.push(line),
+    })
+  }
+
+  #propertiesOf(node: TestNode, voters: readonly TestNode[]): Properties {
     const { key, chain } = this.authority.issue({ name: 'node', hosts: [HOST], now: Date.now(), days: 30 })
-    const options = {
+    return {
       ...clusterProfile(NODE_IDS.length),
       ...kafkaTimingProfile,
       ...SHORT_EXPIRY,
       ...PATIENCE,
-      'node.id': id,
-      'log.dirs': join(this.folder, `data-${id}`),
-      'controller.quorum.voters': NODE_IDS.map(voter => `${voter}@${address('CONTROLLER', voter)}`).join(),
+      ...node.placeIn(voters),
       ...(!this.#isVirtual && { 'log.dir.io.mode': 'adaptive', 'log.dir.stall.timeout.ms': 0 }),
-      listeners: LISTENERS.slice(0, 3).map(name => `${name}://${address(name)}`),
-      'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT',
-      'http.listener': address('http'),
+      'http.listener': `${HOST}:${this.port(node.id, 'http')}`,
       'http.token': HTTP_TOKEN,
-      'registry.listener': address('registry'),
+      'registry.listener': `${HOST}:${this.port(node.id, 'registry')}`,
       'http.login.listener.name': 'PLAINTEXT',
       'ssl.keystore.type': 'PEM',
       'ssl.keystore.key': key,
@@ -197,10 +206,6 @@ export class SoakNodes {
       'super.users': 'User:ANONYMOUS',
       'delegation.token.secret.key': 'the secret of the tokens',
     }
-    const file = join(this.folder, `node-${id}.properties`)
-    const lines = Object.entries(options).map(([name, value]) => `${name}=${String(value).replaceAll('\n', '\\n')}\n`)
-    writeFileSync(file, lines.join(''))
-    return file
   }
 }
 

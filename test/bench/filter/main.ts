@@ -76,10 +76,10 @@ export async function filterBench(args: readonly string[]): Promise<void> {
   if (values.waits) {
     for (const topic of ['copies', 'large', 'bystander']) await createTopic({ port, registry }, topic)
     const command = (...words: string[]) => [process.execPath, OTTLA, ...words, '-b', brokers, '--registry', registry]
-    const busy = { pid: node.process.pid!, brokers, consoleUrl: `http://${consoleAddress}`, ottla: command }
+    const busy = { pid: node.program.pid, brokers, consoleUrl: `http://${consoleAddress}`, ottla: command }
     const table = await measureWaits(busy, FILTER, rounds)
     publish('filter-waits', table, `${describeRounds(rounds)} with ${count.toLocaleString('en')} records`)
-    return void (await node.stop())
+    return void (await node.end())
   }
   const rows = await compare(count, rounds, matches, {
     Ottla: ottla('payments'),
@@ -93,7 +93,7 @@ export async function filterBench(args: readonly string[]): Promise<void> {
   }
   const header = ['Records found', 'Program', 'Time', 'CPU', 'Peak memory', "Time / Ottla's"]
   publish('filter', formatCells(header, rows), describeRounds(rounds))
-  await node.stop()
+  await node.end()
 }
 
 /** Returns the id of its schema. */

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import type { Api, Encodable, Fields } from '#protocol/schema.js'
 import type { DialSecurity } from '#src/peers/dialer.js'
 import type { Peer } from '#src/peers/peer.js'
+import { pemStores, propertiesOf, TestNode } from '../../harness/node.js'
 import { run, runOrThrow } from '../../harness/process.js'
-import { Program } from '../../harness/program.js'
 import { clientTls, connectTo } from '../../support/cluster-client.js'
 import { SlowDisk } from '../../support/slow/disk.js'
 import { OTTLA_NODE } from '../brokers.js'
@@ -35,7 +35,7 @@ const addressOf = (id: number) => `${ipOf(id)}:${PORTS.clients}`
 export class Cluster {
   readonly ids: readonly number[]
   readonly network: PrivateNetwork
-  readonly programs = new Map<number, Program>()
+  readonly nodes = new Map<number, TestNode>()
   readonly disks = new Map<number, SlowDisk>()
   readonly bootstrap: string
   /** The certificate that clients trust, if the cluster uses TLS. */
@@ -54,18 +54,21 @@ export class Cluster {
   }
 
   async start(): Promise<void> {
-    const ca = this.caFile === undefined ? undefined : await this.#createCertificates(this.caFile)
-    await Promise.all(this.ids.map(async id => (await this.#startNode(id)).untilServing(addressOf(id), ca)))
+    if (this.caFile !== undefined) await this.#createCertificates(this.caFile)
+    await Promise.all(this.ids.map(id => this.#addNode(id)))
+    await Promise.all(this.ids.map(id => this.#startNode(this.nodes.get(id)!)))
   }
 
   async stop(): Promise<void> {
-    const ended = [...this.programs.values()].map(program => program.stop('SIGKILL'))
+    const ended = [...this.nodes.values()].map(node => node.kill())
     await Promise.all([...ended, ...[...this.disks.values()].map(disk => disk.close())])
   }
 
   /** Starts a node again that has ended, with the data that it had. */
   async restart(id: number): Promise<void> {
-    await this.#spawn(id).untilServing(addressOf(id), this.caFile === undefined ? undefined : readFileSync(this.caFile))
+    const node = this.nodes.get(id)!
+    node.script = this.#plan.ottla
+    await node.start()
   }
 
   /** Returns the node that is so many places after another one, in a circle. */
@@ -98,7 +101,8 @@ export class Cluster {
   /** Returns the output of `ottla doctor`. */
   async runDoctor(): Promise<string> {
     const file = join(this.#plan.folder, 'client.properties')
-    writeFileSync(file, this.#plan.hasTls ? ['security.protocol=SSL', ...this.#trustConfigs()].join('\n') : '')
+    const tls = `security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location=${this.caFile}`
+    writeFileSync(file, this.#plan.hasTls ? tls : '')
     const args = ['doctor', this.bootstrap, '--command-config', file]
     const { stdout, stderr } = await run(OTTLA_NODE, [this.#plan.ottla, ...args])
     return stdout + stderr
@@ -108,68 +112,51 @@ export class Cluster {
     return join(this.disks.get(id)?.path ?? this.#plan.folder, `data-${id}`)
   }
 
-  async #createCertificates(caFile: string): Promise<Buffer> {
+  async #createCertificates(caFile: string): Promise<void> {
     const { ottla, folder } = this.#plan
     await runOrThrow(OTTLA_NODE, [ottla, 'certificates', '--out', folder, '--node', `node=${this.ids.map(ipOf)}`])
-    const ca = readFileSync(caFile)
-    this.#security = { tls: await clientTls(ca.toString()), mechanism: null }
-    return ca
+    this.#security = { tls: await clientTls(readFileSync(caFile, 'utf8')), mechanism: null }
   }
 
-  async #startNode(id: number): Promise<Program> {
-    const { kafka, configs } = this.#plan
+  async #addNode(id: number): Promise<void> {
+    const { folder, kafka, ottla, earlier, hasTls, hasBrokerListener } = this.#plan
     // Every node gets a slow disk, because the victim is known only after the controller has been elected.
     if (this.#needs.slowDisk !== undefined) this.disks.set(id, await SlowDisk.create())
-    mkdirSync(this.#dataDirectory(id))
-    const file = this.#propertiesFile(id)
-    writeFileSync(file, [...this.#configsOf(id), ...(this.#needs.configs ?? []), ...configs, ''].join('\n'))
-
-    if (kafka !== null) {
-      const format = ['kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', file]
-      await runOrThrow('java', [...JAVA.slice(1), ...kafka, ...format])
-    }
-    return this.#spawn(id, this.#plan.earlier)
+    const data = this.#dataDirectory(id)
+    mkdirSync(data)
+    const names = Object.keys(PORTS).filter(name => hasBrokerListener || name !== 'brokers')
+    const java = [...JAVA.slice(1), ...(kafka ?? [])]
+    const node = new TestNode({
+      ...{ id, folder, data, host: ipOf(id), port: PORTS.clients, ca: this.caFile, niceness: 0, hasChannel: true },
+      kind: kafka === null ? 'ottla' : 'kafka',
+      listeners: Object.fromEntries(names.map(name => [name.toUpperCase(), hasTls ? 'SSL' : 'PLAINTEXT'])),
+      advertise: (_, address) => address,
+      programs: {
+        ottla: earlier ?? ottla,
+        kafkaServer: file => ['java', ...java, 'kafka.Kafka', file],
+        kafkaTool: (main, args) => ['java', [...java, main, ...args]],
+      },
+      logFile: join(folder, `node-${id}.log`),
+      wrapper: this.network.inside(id, []),
+      nodeBinary: OTTLA_NODE,
+    })
+    this.nodes.set(id, node)
   }
 
-  #propertiesFile(id: number): string {
-    return join(this.#plan.folder, `node-${id}.properties`)
-  }
-
-  #spawn(id: number, ottla = this.#plan.ottla): Program {
-    const { folder, kafka } = this.#plan
-    const file = this.#propertiesFile(id)
-    const command = kafka === null ? [OTTLA_NODE, ottla, 'start', file] : [...JAVA, ...kafka, 'kafka.Kafka', file]
-    const options = { logFile: join(folder, `node-${id}.log`), niceness: 0, hasChannel: kafka === null }
-    const program = new Program(`node ${id}`, this.network.inside(id, command), options)
-    this.programs.set(id, program)
-    return program
-  }
-
-  #trustConfigs(): string[] {
-    return ['ssl.truststore.type=PEM', `ssl.truststore.location=${this.caFile}`]
-  }
-
-  #configsOf(id: number): string[] {
-    const { hasTls, hasBrokerListener, folder, kafka } = this.#plan
-    const ports = Object.entries(PORTS).filter(([name]) => hasBrokerListener || name !== 'brokers')
-    const listeners = ports.map(([name, port]) => `${name.toUpperCase()}://${ipOf(id)}:${port}`)
-    const protocols = ports.map(([name]) => `${name.toUpperCase()}:${hasTls ? 'SSL' : 'PLAINTEXT'}`)
-    const keyConfigs = ['ssl.keystore.type=PEM', `ssl.keystore.location=${join(folder, 'node.pem')}`]
-    return [
-      'process.roles=broker,controller',
-      `node.id=${id}`,
-      `controller.quorum.voters=${this.ids.map(voter => `${voter}@${ipOf(voter)}:${PORTS.controllers}`)}`,
-      `listeners=${listeners}`,
-      `advertised.listeners=${listeners}`,
-      `listener.security.protocol.map=${protocols}`,
-      `inter.broker.listener.name=${hasBrokerListener ? 'BROKERS' : 'CLIENTS'}`,
-      'controller.listener.names=CONTROLLERS',
-      `log.dirs=${this.#dataDirectory(id)}`,
-      ...(this.#needs.slowDisk === 'partitions' ? [`metadata.log.dir=${this.metadataDirectory(id)}`] : []),
-      ...(this.#needs.hasMetrics && kafka === null ? [`http.listener=${ipOf(id)}:${HTTP_PORT}`] : []),
-      'default.replication.factor=3',
-      'min.insync.replicas=2',
-      ...(hasTls ? [...keyConfigs, ...this.#trustConfigs()] : []),
-    ]
+  async #startNode(node: TestNode): Promise<void> {
+    const { hasBrokerListener, folder, configs } = this.#plan
+    const { slowDisk, hasMetrics } = this.#needs
+    node.configure({
+      ...node.placeIn(this.ids.map(id => this.nodes.get(id)!)),
+      'inter.broker.listener.name': hasBrokerListener ? 'BROKERS' : 'CLIENTS',
+      'metadata.log.dir': slowDisk === 'partitions' ? this.metadataDirectory(node.id) : undefined,
+      'http.listener': hasMetrics && node.kind === 'ottla' ? `${ipOf(node.id)}:${HTTP_PORT}` : undefined,
+      'default.replication.factor': 3,
+      'min.insync.replicas': 2,
+      ...(this.caFile !== undefined && pemStores(join(folder, 'node.pem'), this.caFile)),
+      ...propertiesOf([...(this.#needs.configs ?? []), ...configs]),
+    })
+    if (node.kind === 'kafka') await node.format(CLUSTER_ID)
+    await node.start()
   }
 }

@@ -57,7 +57,7 @@ export class Ledger {
 export async function readTopics(cluster: Cluster, topics: readonly string[], isCommitted = false): Promise<Logs> {
   const peers = new Map<number, Peer>()
   try {
-    for (const [id, { isRunning }] of cluster.programs) if (isRunning) peers.set(id, await cluster.connect(id, 5000))
+    for (const [id, { isRunning }] of cluster.nodes) if (isRunning) peers.set(id, await cluster.connect(id, 5000))
     const logs = new Map<string, string[][]>()
     for (const topic of topics) {
       const partitions: string[][] = []

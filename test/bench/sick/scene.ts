@@ -55,9 +55,9 @@ export async function filter(scene: Scene, rules: readonly string[], msMax?: num
 }
 
 export async function freeze(scene: Scene, ids: readonly number[], msMax?: number): Promise<void> {
-  for (const id of ids) scene.cluster.programs.get(id)!.signal('SIGSTOP')
+  for (const id of ids) scene.cluster.nodes.get(id)!.freeze()
   await hold(scene, msMax)
-  for (const id of ids) scene.cluster.programs.get(id)!.signal('SIGCONT')
+  for (const id of ids) scene.cluster.nodes.get(id)!.thaw()
 }
 
 /** Repeats a step until the fault ends, with a healthy period after each. */

@@ -54,7 +54,7 @@ async function measure(plan: Plan, fault: Fault, cluster: Cluster): Promise<Outc
     led: workload.meter.longest(startedAt, healedAt, isLed).probe!,
     followed: workload.meter.longest(startedAt, healedAt, track => !isLed(track)).probe!,
   }
-  for (const { name, isRunning } of [...cluster.programs.values(), ...workload.programs]) {
+  for (const { name, isRunning } of [...cluster.nodes.values(), ...workload.programs]) {
     if (!isRunning) notes.push(`**${name} has exited**`)
   }
   await workload.stop()

@@ -43,6 +43,6 @@ async function startSecuredOttla(context: SuiteContext): Promise<string> {
   const port = await freePort(2)
   const listeners = `PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${port + 1}`
   const broker = await spawnBroker({ port, data, overrides: { ...securedOptions(), listeners } })
-  context.defer(() => broker.stop())
-  return `127.0.0.1:${port}`
+  context.defer(() => broker.end())
+  return broker.address
 }

@@ -1,12 +1,12 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { check, type SuiteContext, step } from '../../harness/checks.js'
+import { type Kind, TestNode } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
 import { type Finished, outputOf, type RunOptions, run } from '../../harness/process.js'
-import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
 import type { MixedCluster } from '../mixed/mixed-cluster.js'
-import { combinedNodes, type Kind, type MixedPlan } from '../mixed/node.js'
+import { combinedNodes, type MixedPlan } from '../mixed/node.js'
 import type { S3Server } from '../object-store/servers.js'
 import type { StoreProxy } from '../object-store/store-proxy.js'
 import { SETTLE_MS } from './partition-client.js'
@@ -18,6 +18,18 @@ export function planNodes(kind: Kind, count: number): MixedPlan {
     ...Object.fromEntries(topics.map(prefix => [`${prefix}.replication.factor`, String(count)])),
   }
   return { ...combinedNodes(kind, count), directories: 2, isUnderLoad: true, options }
+}
+
+/** Runs a single node on a restored folder during `body`, and then deletes the folder. */
+export async function withNodeOn<T>(data: string, script: string, body: (address: string) => Promise<T>): Promise<T> {
+  const node = new TestNode({ data, script, host: 'localhost', port: await freePort(2), name: 'restored' })
+  try {
+    await node.start()
+    return await body(node.address)
+  } finally {
+    await node.kill()
+    rmSync(data, { recursive: true })
+  }
 }
 
 /** What each part of the suite works with: the source cluster, a bucket behind a proxy, and the `ottla` command. */
@@ -67,17 +79,7 @@ export class Drill {
   async withRestored<T>(source: string, body: (address: string) => Promise<T>): Promise<T> {
     const data = mkdtempSync(join(this.cluster.folder, 'restored-'))
     await this.ottla(`restore ${source} --data ${data}`)
-    const port = await freePort(2)
-    const address = `localhost:${port}`
-    const command = [process.execPath, this.#script, 'start', '--data', data, '--port', String(port)]
-    const node = new Program('backup-restored', command)
-    try {
-      await node.untilServing(address)
-      return await body(address)
-    } finally {
-      await node.ended(0)
-      rmSync(data, { recursive: true })
-    }
+    return withNodeOn(data, this.#script, body)
   }
 
   check(name: string, body: () => Promise<void>): Promise<void> {

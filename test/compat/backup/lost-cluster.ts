@@ -29,10 +29,10 @@ export async function lostCluster(drill: Drill, backups: number, usesFolder: boo
       await Promise.all(cluster.nodes.map(node => node.kill()))
       for (const node of cluster.nodes) node.wipe()
       // Only the backup can tell the new nodes that the old ones had 2.
-      for (const node of cluster.nodes) node.configure({ [MIN_ISR]: null })
+      for (const node of cluster.nodes) node.configure({ [MIN_ISR]: undefined })
       cluster.node(1).configure({ 'registry.listener': registry })
-      for (const { properties } of cluster.nodes) {
-        await drill.ottla(`restore ${url} --config ${properties} --brokers 1,2,3 --label drill`)
+      for (const { file } of cluster.nodes) {
+        await drill.ottla(`restore ${url} --config ${file} --brokers 1,2,3 --label drill`)
       }
       await Promise.all(cluster.nodes.map(node => node.startAs('ottla')))
     },

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { check, part, type SuiteContext } from '../../harness/checks.js'
 import { toggle } from '../../harness/flags.js'
+import { propertiesOf } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
 import { defineSuite } from '../../harness/suite.js'
 import { examples, prepareExamples, stable } from '../../src/cli/admin/manual.js'
@@ -24,11 +25,11 @@ export const suite = defineSuite({
 })
 
 async function checkOnOneNode(parent: SuiteContext): Promise<void> {
-  const { node, port } = await singleKafka(parent)
+  const node = await singleKafka(parent)
   const context = { ...parent, bootstrap: node.address }
-  const place = prepareExamples(port, port + 1, await freePort())
+  const place = prepareExamples(node.port, node.port + 1, await freePort())
   context.defer(place.remove)
-  node.configure({ ...Object.fromEntries(place.options.map(option => option.split(/=(.*)/))), ...UNVERIFIED })
+  node.configure({ ...propertiesOf(place.options), ...UNVERIFIED })
   await node.start()
   for (const { command, output } of examples) {
     const compare = async () => assert.equal(stable(await place.shell(command)), stable(output))

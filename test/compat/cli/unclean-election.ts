@@ -27,12 +27,12 @@ export async function checkElectionOnKafka(context: SuiteContext): Promise<void>
       await ok('topics create first')
       await ok('groups reset-offsets first --topic first --to 0 --yes')
       const ids = [2, 3, 4] as const
-      await Promise.all(ids.map(id => group.startNode(id)))
+      await Promise.all(ids.map(id => group.node(id).start()))
       await checkUncleanElection({
         bootstrapServers,
         ids,
-        stop: id => group.kill(id),
-        start: id => group.startNode(id),
+        stop: id => group.node(id).kill(),
+        start: id => group.node(id).start(),
       })
     } finally {
       await group.remove()

@@ -7,7 +7,7 @@ import type { StartedCluster } from './started.js'
 /** Starts three nodes of Apache Kafka, to validate the checks themselves. */
 export async function startKafkaCluster(context: SuiteContext): Promise<StartedCluster> {
   const plan = { ...combinedNodes('kafka', 3), isUnderLoad: true, options: {} }
-  const cluster = await MixedCluster.make(plan, await installPrograms(), {})
+  const cluster = await MixedCluster.make(plan, await installPrograms())
   context.defer(() => cluster.remove())
   await cluster.startAll()
   const { nodes } = cluster
@@ -17,7 +17,7 @@ export async function startKafkaCluster(context: SuiteContext): Promise<StartedC
     kill: node => nodes[node]!.kill(),
     erase: node => {
       nodes[node]!.wipe()
-      return nodes[node]!.format()
+      return cluster.format(nodes[node]!)
     },
     start: node => nodes[node]!.start(),
     stop: () => cluster.stopAll(),

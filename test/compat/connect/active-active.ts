@@ -23,7 +23,7 @@ const REGIONS = ['east', 'west'] as const
 type Region = (typeof REGIONS)[number]
 
 export async function activeActiveChecks(context: SuiteContext, east: MixedCluster): Promise<void> {
-  const west = await MixedCluster.make(east.plan, await installPrograms(), {})
+  const west = await MixedCluster.make(east.plan, await installPrograms())
   context.defer(() => west.remove())
   const clusters = { east, west }
   const flow = (from: Region, to: Region): Flow => {

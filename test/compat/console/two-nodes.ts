@@ -35,7 +35,7 @@ async function startWithKafka(defer: Defer): Promise<TwoNodes> {
   defer(() => nodes.remove())
   const bootstrap = nodes.address('PLAINTEXT', 1)
   const { consoleUrl } = await startOwnConsole(bootstrap, defer)
-  return { bootstrap, consoleUrl, second: { stop: () => nodes.kill(2) } }
+  return { bootstrap, consoleUrl, second: { stop: () => nodes.node(2).kill() } }
 }
 
 /** Runs `ottla console`. */

@@ -6,13 +6,14 @@
 import assert from 'node:assert/strict'
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { BUILT_OTTLA } from '../../harness/node.js'
 import { describeEnd, run, runOrThrow } from '../../harness/process.js'
 import { eventually } from '../../support/wait.js'
 import { pythonPackages } from '../cache.js'
 import { kafkaClasspath, mavenPackages } from '../java.js'
 import { versions } from '../versions.js'
 import { JAVA_FLAGS } from './faults.js'
-import { type Checks, OTTLA } from './started-node.js'
+import type { Checks } from './started-node.js'
 
 export const pytestPython = () =>
   pythonPackages('pytest', { pytest: versions.pytest, 'confluent-kafka': versions.confluentKafka })
@@ -38,7 +39,7 @@ function projectIn(directory: string) {
   const [bin, temporary] = [join(directory, 'node_modules', '.bin'), join(directory, 'temporary')]
   for (const folder of [bin, temporary]) mkdirSync(folder, { recursive: true })
   writeFileSync(join(directory, 'package.json'), '{}')
-  writeFileSync(join(bin, 'ottla'), `#!/bin/sh\nexec '${process.execPath}' '${OTTLA}' "$@"\n`, { mode: 0o755 })
+  writeFileSync(join(bin, 'ottla'), `#!/bin/sh\nexec '${process.execPath}' '${BUILT_OTTLA}' "$@"\n`, { mode: 0o755 })
   return {
     // npx must use this command, and never a package of the registry.
     options: { cwd: directory, env: { TMPDIR: temporary, npm_config_offline: 'true' }, timeoutMs: 300_000 },

@@ -1,13 +1,15 @@
 /** Runs every example of docs/testing/seed.md and docs/testing/http-controls.md, on free ports. */
+
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
-import { freePort } from '../../harness/ports.js'
+import { BUILT_OTTLA } from '../../harness/node.js'
 import { run, runOrThrow } from '../../harness/process.js'
 import { succeeds, systemPackages } from '../cache.js'
+import { jaas } from '../jaas.js'
 import { loadKafkajs } from './kafkajs.js'
-import { type Checks, OTTLA, type StartedNodes } from './started-node.js'
+import type { Checks, StartedNodes } from './started-node.js'
 
 /**
  * The code blocks of a page by language. Fails if the page has others, which would not be tested. Blocks that begin with
@@ -46,7 +48,7 @@ export const pageChecks: Checks = {
   'the examples for seeds; the controls are off by default': async nodes => {
     const { yaml, sh, text } = seedExamples()
     const file = saved(nodes, 'seed.yaml', yaml.replace('partitions', 'partition'))
-    const refused = await run(process.execPath, [OTTLA, 'start', ...flagsOf(sh), '--ephemeral', '--port', '0'], {
+    const refused = await run(process.execPath, [BUILT_OTTLA, 'start', ...flagsOf(sh), '--ephemeral', '--port', '0'], {
       cwd: nodes.directory,
     })
     assert.ok(refused.code !== 0 && refused.stderr.includes(text), refused.stderr + refused.stdout)
@@ -66,25 +68,17 @@ export const pageChecks: Checks = {
     await control('records', { topic: 'payments', keyFormat: 'long', filter, count: 1 })
   },
   'the user of the example seed logs in and has only its permissions': async nodes => {
-    const [port, controller] = [await freePort(), await freePort()]
-    const options = `process.roles=broker,controller
-node.id=1
-controller.quorum.voters=1@127.0.0.1:${controller}
-controller.listener.names=CONTROLLER
-listeners=CLIENT://127.0.0.1:${port},NODES://127.0.0.1:0,CONTROLLER://127.0.0.1:${controller}
-listener.security.protocol.map=CLIENT:SASL_PLAINTEXT,NODES:PLAINTEXT,CONTROLLER:PLAINTEXT
-inter.broker.listener.name=NODES
-sasl.enabled.mechanisms=SCRAM-SHA-512
-listener.name.client.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;
-authorizer.class.name=${STANDARD_AUTHORIZER}
-log.dirs=${nodes.directory}/data`
-    const flags = [
-      saved(nodes, 'server.properties', options),
-      '--controls',
-      '--seed',
-      saved(nodes, 'seed.json', seedExamples().json),
-    ]
-    const { bootstrap, control } = await nodes.start(flags, port)
+    const node = await nodes.add(1, { CLIENT: 'SASL_PLAINTEXT', NODES: 'PLAINTEXT', CONTROLLER: 'PLAINTEXT' })
+    node.configure({
+      ...node.placeIn([node]),
+      listeners: `CLIENT://${node.address},NODES://127.0.0.1:0,CONTROLLER://${node.controllerAddress}`,
+      'inter.broker.listener.name': 'NODES',
+      'sasl.enabled.mechanisms': 'SCRAM-SHA-512',
+      'listener.name.client.scram-sha-512.sasl.jaas.config': jaas('SCRAM-SHA-512'),
+      'authorizer.class.name': STANDARD_AUTHORIZER,
+    })
+    const seed = saved(nodes, 'seed.json', seedExamples().json)
+    const { bootstrap, control } = await nodes.start(node, ['--controls', '--seed', seed])
     await control('createTopics', { topics: ['orders-eu', 'secrets'] })
     const sasl = { mechanism: 'scram-sha-512', username: 'alice', password: 'change-me' }
     const { Kafka } = await loadKafkajs()

@@ -1,24 +1,13 @@
 import assert from 'node:assert/strict'
-import { freePort } from '../../harness/ports.js'
 import { PATIENT } from './kafkajs.js'
 import { saved } from './pages.js'
 import type { Checks, StartedNode, StartedNodes } from './started-node.js'
 
-const IDS = [1, 2, 3]
-
 async function startThree(nodes: StartedNodes, seed: string): Promise<StartedNode[]> {
-  const ports = await Promise.all([...IDS, ...IDS].map(() => freePort()))
-  const start = (id: number): Promise<StartedNode> => {
-    const options = `process.roles=broker,controller
-node.id=${id}
-controller.quorum.voters=${IDS.map(each => `${each}@127.0.0.1:${ports[each + 2]}`)}
-controller.listener.names=CONTROLLER
-listeners=PLAINTEXT://127.0.0.1:${ports[id - 1]},CONTROLLER://127.0.0.1:${ports[id + 2]}
-log.dirs=${nodes.directory}/${id}`
-    const file = saved(nodes, `${id}.properties`, options)
-    return nodes.start([file, '--cluster-id', 'MkU3OEVBNTcwNTJENDM2Qg', '--controls', '--seed', seed], ports[id - 1]!)
-  }
-  return await Promise.all(IDS.map(start))
+  const all = await Promise.all([1, 2, 3].map(id => nodes.add(id)))
+  for (const node of all) node.configure(node.placeIn(all))
+  const flags = ['--cluster-id', 'MkU3OEVBNTcwNTJENDM2Qg', '--controls', '--seed', seed]
+  return await Promise.all(all.map(node => nodes.start(node, flags)))
 }
 
 export const processChecks: Checks = {

@@ -1,9 +1,7 @@
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { type SuiteContext, temporaryFolder } from '../../harness/checks.js'
+import { type NodeSetup, TestNode } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
-import { Program } from '../../harness/program.js'
-
-export const OTTLA = resolve('dist/bundle/main.js')
 
 export interface StartedNode {
   readonly bootstrap: string
@@ -25,26 +23,37 @@ export class StartedNodes {
 
   /** Runs `ottla start` as a single node on free ports. */
   async single(flags: readonly string[]): Promise<StartedNode> {
-    const port = await freePort()
+    const node = new TestNode({ port: await freePort(), name: 'controls' })
     const data = flags.includes('--ephemeral') ? [] : ['--data', join(this.directory, 'data')]
-    return await this.start([...flags, ...data, '--port', String(port)], port)
+    node.command = [process.execPath, node.script, 'start', ...data, '--port', String(node.port)]
+    return await this.start(node, flags)
+  }
+
+  /** Returns a node whose properties the caller has to write. */
+  async add(id: number, listeners?: NodeSetup['listeners']): Promise<TestNode> {
+    return new TestNode({
+      id,
+      port: await freePort(3),
+      folder: this.directory,
+      name: 'controls',
+      ...(listeners && { listeners }),
+    })
   }
 
   /** Runs `ottla start`, and waits for /readyz. */
-  async start(flags: readonly string[], port: number): Promise<StartedNode> {
+  async start(node: TestNode, flags: readonly string[]): Promise<StartedNode> {
     const http = await freePort()
     const url = `http://127.0.0.1:${http}`
-    const command = [process.execPath, OTTLA, 'start', ...flags, '--http', String(http)]
-    const program = new Program('controls', command, { env: { TMPDIR: this.directory } })
-    const kill = () => program.stop('SIGKILL')
+    node.launch({ flags: [...flags, '--http', String(http)], env: { TMPDIR: this.directory } })
+    const kill = () => node.kill()
     this.#context.defer(kill)
-    await program.until(async () => (await fetch(`${url}/readyz`).catch(() => null))?.ok === true)
+    await node.program.until(async () => (await fetch(`${url}/readyz`).catch(() => null))?.ok === true)
     const control = async (name: string, body = {}): Promise<unknown> => {
       const response = await fetch(`${url}/test/${name}`, { method: 'POST', body: JSON.stringify(body) })
       if (!response.ok) throw new Error(`${name}: ${response.status} ${await response.text()}`)
       return await response.json()
     }
-    return { bootstrap: `127.0.0.1:${port}`, url, control, kill }
+    return { bootstrap: node.address, url, control, kill }
   }
 }
 

@@ -3,11 +3,10 @@ import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import type { MirrorStatus, Promotion } from '#src/tools/mirror/types.js'
 import { type SuiteContext, temporaryFolder } from '../../harness/checks.js'
-import { freePort } from '../../harness/ports.js'
 import { outputOf, run } from '../../harness/process.js'
 import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
-import { planNodes } from '../backup/drill.js'
+import { planNodes, withNodeOn } from '../backup/drill.js'
 import { PartitionClient, SETTLE_MS } from '../backup/partition-client.js'
 import { MixedCluster, readSorted } from '../mixed/mixed-cluster.js'
 import { builtOttla, withoutJava } from '../mixed/programs.js'
@@ -45,7 +44,7 @@ export class Site {
   /** Starts `source`, which is formatted already, and a new target cluster. Both are removed when the part ends. */
   static async start(context: SuiteContext, source: MixedCluster): Promise<Site> {
     context.defer(() => source.remove())
-    const target = await MixedCluster.make(planNodes('ottla', 1), withoutJava(), {})
+    const target = await MixedCluster.make(planNodes('ottla', 1), withoutJava())
     context.defer(() => target.remove())
     await Promise.all([source.startAll(), target.startAll()])
     return new Site(context, source.allAddresses, target.allAddresses)
@@ -111,22 +110,7 @@ export class Site {
   async withRestored<T>(script: string, body: (address: string) => Promise<T>): Promise<T> {
     const data = join(temporaryFolder(this.context, 'restored'), 'data')
     await ottla(script, `restore ${this.backups} --data ${data}`)
-    const port = await freePort(2)
-    const node = new Program('copies-restored', [
-      process.execPath,
-      script,
-      'start',
-      '--data',
-      data,
-      '--port',
-      `${port}`,
-    ])
-    try {
-      await node.untilServing(`localhost:${port}`)
-      return await body(`localhost:${port}`)
-    } finally {
-      await node.stop('SIGKILL')
-    }
+    return withNodeOn(data, script, body)
   }
 
   /** Compares the committed records that librdkafka reads from the source and from `address`. */

@@ -6,10 +6,10 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { check, type SuiteContext, step, temporaryFolder } from '../../harness/checks.js'
+import type { Kind } from '../../harness/node.js'
 import { SlowDisk } from '../../support/slow/disk.js'
 import { planNodes } from '../backup/drill.js'
 import { MixedCluster } from '../mixed/mixed-cluster.js'
-import type { Kind } from '../mixed/node.js'
 import { builtOttla, installPrograms, withoutJava } from '../mixed/programs.js'
 import { readRecords, Site } from './site.js'
 
@@ -25,7 +25,7 @@ async function startOnSlowDisk(context: SuiteContext, kind: Kind, keys: number) 
   const plan = planNodes(kind, 1)
   const folders = { 'log.dirs': join(disk.path, 'data'), 'metadata.log.dir': temporaryFolder(context, 'metadata') }
   const programs = kind === 'kafka' ? await installPrograms() : withoutJava()
-  const source = await MixedCluster.make({ ...plan, options: { ...plan.options, ...folders } }, programs, {})
+  const source = await MixedCluster.make({ ...plan, options: { ...plan.options, ...folders } }, programs)
   const site = await Site.start(context, source)
   // Resume the disk during the clean-up, because a process that waits for a stalled disk cannot be killed.
   context.defer(() => disk.resume())

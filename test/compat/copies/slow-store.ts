@@ -31,7 +31,7 @@ export async function slowStore(context: SuiteContext, copier: string): Promise<
     'remote.log.storage.manager.class.name': 'SlowStore',
     'remote.log.storage.manager.class.path': `${classes}:${fixtures}`,
     'rsm.config.slow.reads': String(SLOW_READS),
-    'remote.fetch.max.wait.ms': null,
+    'remote.fetch.max.wait.ms': undefined,
   })
   const site = await Site.start(context, source)
 

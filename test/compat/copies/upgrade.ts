@@ -21,7 +21,7 @@ export async function upgrade(context: SuiteContext, released: string): Promise<
   const current = builtOttla()
   const plan = planNodes('ottla', 1)
   const options = { ...plan.options, 'log.cleaner.backoff.ms': '200' }
-  const site = await Site.start(context, await MixedCluster.make({ ...plan, options }, withoutJava(), {}))
+  const site = await Site.start(context, await MixedCluster.make({ ...plan, options }, withoutJava()))
   const ledger = new Ledger([site.source])
   context.defer(() => ledger.close())
   let savedBytes = 0

@@ -70,7 +70,7 @@ export async function startCountedBroker(
   const copyCountFile = join(folder, `copies-${port}`)
   writeFileSync(copyCountFile, Buffer.alloc(8))
   const readMemoryBytes = () => Number(readFileSync(copyCountFile).readBigUInt64LE())
-  const launcher = [
+  const wrapper = [
     // With -D, the broker is our child and gets our signals.
     ...['strace', '-D', '-f', '--seccomp-bpf', '-o', traceFile, '-e', 'raw=all', '-e', `trace=!${UNCOUNTED_CALLS}`],
     ...(missingCall === undefined ? [] : ['-e', `inject=${missingCall}:error=ENOSYS`]),
@@ -78,9 +78,9 @@ export async function startCountedBroker(
     // The pool of `ottla start`. On a busy machine, a smaller one overflows to workers, which copy what they read.
     ...['-E', 'UV_THREADPOOL_SIZE=16'],
   ]
-  const nodeOptions = ['--require', join(compatDirectory, 'costs', 'hand-overs.cjs')]
-  const broker = await spawnBroker({ port, data, overrides, launcher, nodeOptions })
-  context.defer(() => broker.stop(clusterPort === undefined ? undefined : 'SIGKILL'))
+  const nodeFlags = ['--require', join(compatDirectory, 'costs', 'hand-overs.cjs')]
+  const broker = await spawnBroker({ port, data, overrides, wrapper, nodeFlags })
+  context.defer(() => broker.end(clusterPort === undefined ? undefined : 'SIGKILL'))
   const producer = await connectTo(`127.0.0.1:${port}`)
   const consumer = await connectTo(`127.0.0.1:${port}`)
   return {
@@ -97,7 +97,7 @@ export async function startCountedBroker(
       return { ...countCalls(readFileSync(traceFile).toString('latin1', traceStart)), memoryBytes }
     },
     readDeviceBytes: () =>
-      Number(/^read_bytes: (\d+)/m.exec(readFileSync(`/proc/${broker.process.pid}/io`, 'utf8'))?.[1]),
+      Number(/^read_bytes: (\d+)/m.exec(readFileSync(`/proc/${broker.program.pid}/io`, 'utf8'))?.[1]),
   }
 }
 

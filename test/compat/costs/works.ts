@@ -68,7 +68,7 @@ export async function fillDirectory(data: string): Promise<void> {
     const batch = buildSizedBatch(OLD.batchBytes)
     await repeat(OLD.fileBytes / OLD.batchBytes, () => produce(peer, 'old', range(topics.old.numPartitions), batch))
   } finally {
-    await broker.stop()
+    await broker.end()
   }
 }
 

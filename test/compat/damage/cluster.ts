@@ -5,19 +5,17 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
-import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { SmallDisk } from '../../chaos/small-disk.js'
 import type { SuiteContext } from '../../harness/checks.js'
 import { logPath } from '../../harness/folders.js'
-import { runOrThrow } from '../../harness/process.js'
+import type { Programs, Properties, TestNode } from '../../harness/node.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { placedTopic } from '../../support/fixtures/new-topics.js'
 import { eventually } from '../../support/wait.js'
-import { type Properties, Site, type SiteNode } from '../mistakes/site.js'
-import type { Programs } from '../mixed/programs.js'
+import { Site } from '../mistakes/site.js'
 
 /** The program under test. */
 export interface Target {
@@ -208,8 +206,7 @@ export class Cluster {
 
   async activeController(): Promise<number> {
     return this.eventually(async () => {
-      const request = { topics: [{ topicName: METADATA, partitions: [{ partitionIndex: 0 }] }] }
-      const quorum = (await askAddress(this.#anyAddress, DescribeQuorum, request)).topics[0]?.partitions[0]
+      const quorum = await describeQuorum(this.#anyAddress)
       assert(quorum?.errorCode === 0, 'there is no active controller')
       return quorum.leaderId
     })
@@ -239,16 +236,16 @@ export class Cluster {
     return join(this.site.folder, `clock-shift-${id}`)
   }
 
-  async #prepare(node: SiteNode): Promise<void> {
-    const { kafka, script } = this.target
+  async #prepare(node: TestNode): Promise<void> {
+    const { kafka } = this.target
     if (kafka !== null) {
-      node.command = kafka.kafkaServer(node.file, ['-Dorg.slf4j.simpleLogger.log.org.apache.kafka.raft=warn'])
-      await runOrThrow(...kafka.kafkaTool('kafka.tools.StorageTool', ['format', '-t', CLUSTER_ID, '-c', node.file]))
+      node.kind = 'kafka'
+      node.launchWith({ programs: kafka, javaFlags: ['-Dorg.slf4j.simpleLogger.log.org.apache.kafka.raft=warn'] })
+      await node.format(CLUSTER_ID)
     } else {
       writeFileSync(this.#shiftFile(node.id), '0')
       const preload = fileURLToPath(new URL('shifted-clock.cjs', import.meta.url))
-      const environment = ['env', '-u', 'NODE_EXTRA_CA_CERTS', `CLOCK_SHIFT_FILE=${this.#shiftFile(node.id)}`]
-      node.command = [...environment, process.execPath, '--require', preload, script, 'start', node.file]
+      node.launchWith({ env: { CLOCK_SHIFT_FILE: this.#shiftFile(node.id) }, nodeFlags: ['--require', preload] })
     }
   }
 }

@@ -16,7 +16,7 @@ export async function joinDamagedController(cluster: Cluster): Promise<void> {
   const renewed = site.node(IDS.findLast(id => id !== controller)!)
   await site.stop(renewed.id)
   flipBitNear(filesOf(cluster.folder(METADATA, controller), '.log').at(-1)!, ledger.topic, 0, 0x01)
-  renewed.emptyDisk()
+  renewed.wipe()
   renewed.launch()
 
   await untilAllPass(cluster, [

@@ -1,10 +1,12 @@
 /** Applies each kind of damage to each file of the log directory and the metadata log. Each case restarts the node. */
+
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { check, inParallel, part, type SuiteContext } from '../../harness/checks.js'
 import { askAddress } from '../../support/cluster-client.js'
+import { exited } from '../mistakes/site.js'
 import { QUICK_COMPACTION } from './away.js'
 import { leaderAddress, newRecord, produce, untilRetentionCheck } from './client.js'
 import { Cluster, IDS, METADATA, type Target, VICTIM } from './cluster.js'
@@ -188,14 +190,14 @@ async function survive(cluster: Cluster, ledgers: readonly Ledger[], one: Case):
     await untilAllPass(cluster, [() => hasGivenUp() || checkMetadataLogs(cluster), () => cluster.assertInSync(null)])
     await site.stop(node.id)
   }
-  const hasFailed = (await node.exited()) !== 0
+  const hasFailed = (await exited(node)) !== 0
   assert(!hasFailed || one.file.mayStop, 'the node has failed')
 
   const refusal = await site.start(node.id).catch((error: Error) => error)
   if (refusal !== undefined) {
     if (!one.file.mayNeedPerson) throw refusal
     assert(node.output.includes(basename(files[0]!.path), known), `the refusal names no file: ${refusal.message}`)
-    node.emptyDisk()
+    node.wipe()
     await site.start(node.id)
   }
 

@@ -37,14 +37,14 @@ async function ourFiles(context: SuiteContext): Promise<void> {
   const written = empty()
   const data = temporaryFolder(context, 'disk')
   const broker = await spawnBroker({ port: await freePort(), data, overrides: OVERRIDES })
-  context.defer(() => broker.stop())
+  context.defer(() => broker.end())
   const peer = await connect(broker.port)
   await prepare(peer)
   await write(peer, 'ours', written)
   await commit(peer, 17)
   await check(context, 'what we wrote is there', () => assertContent(peer, written, 17))
   peer.close()
-  await broker.stop()
+  await broker.end()
 
   const tools = new ToolServer()
   context.defer(() => tools.end())
@@ -87,7 +87,8 @@ async function ourFiles(context: SuiteContext): Promise<void> {
 async function kafkasFiles(context: SuiteContext, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
   const how = signal === 'SIGTERM' ? 'a clean stop' : 'kill -9'
   const written = empty()
-  const { node: kafka, port } = await singleKafka(context)
+  const kafka = await singleKafka(context)
+  const { port } = kafka
   kafka.configure(OVERRIDES)
   await kafka.start()
   let peer = await connect(port)
@@ -100,13 +101,13 @@ async function kafkasFiles(context: SuiteContext, signal: 'SIGTERM' | 'SIGKILL')
 
   // Ottla gets no properties file, so it has to learn the node's identity from the directory.
   const broker = await spawnBroker({ port, data: kafka.data, overrides: OVERRIDES })
-  context.defer(() => broker.stop())
+  context.defer(() => broker.end())
   peer = await connect(port)
   await check(context, `Ottla serves what Kafka wrote, after ${how}`, () => assertContent(peer, written, 5))
   await write(peer, 'ottla', written)
   await commit(peer, 9)
   peer.close()
-  await broker.stop(signal)
+  await broker.end(signal)
 
   const aside = join(kafka.data, setAsideName)
   cpSync(join('test/releases/set-aside', setAsideName), aside, { recursive: true })

@@ -1,10 +1,11 @@
 import type { SuiteContext } from '../../harness/checks.js'
+import type { TestNode } from '../../harness/node.js'
 import { MixedCluster } from '../mixed/mixed-cluster.js'
-import { combinedNodes, type MixedNode } from '../mixed/node.js'
+import { combinedNodes } from '../mixed/node.js'
 import { installPrograms } from '../mixed/programs.js'
 
-/** Formats a single-node Kafka cluster, which is removed when the part ends. Its controller listens on `port` + 1. */
-export async function singleKafka(context: SuiteContext): Promise<{ node: MixedNode; port: number }> {
+/** Formats a single-node Kafka cluster, which is removed when the part ends. */
+export async function singleKafka(context: SuiteContext): Promise<TestNode> {
   const options = {
     'default.replication.factor': '1',
     'min.insync.replicas': '1',
@@ -16,8 +17,7 @@ export async function singleKafka(context: SuiteContext): Promise<{ node: MixedN
     'share.coordinator.state.topic.min.isr': '1',
   }
   const plan = { ...combinedNodes('kafka', 1), options }
-  const cluster = await MixedCluster.make(plan, await installPrograms(), {})
+  const cluster = await MixedCluster.make(plan, await installPrograms())
   context.defer(() => cluster.remove())
-  const node = cluster.node(1)
-  return { node, port: Number(node.address.split(':')[1]) }
+  return cluster.node(1)
 }

@@ -34,7 +34,7 @@ async function dieAtFirstRecord({ cluster, victim, peers }: Scene): Promise<void
   cluster.network.setRules([`${packets([victim], peers)} tcp sport ${PORTS.clients} meta length > 100 drop`])
   const unacknowledged = write(leader, 'never acknowledged').catch(() => {})
   await pause(300)
-  await cluster.programs.get(victim)!.stop('SIGKILL')
+  await cluster.nodes.get(victim)!.kill()
   await unacknowledged
   const { leaderId } = await untilPartition('a new leader', id => id > 0 && id !== victim)
   cluster.network.setRules([])
@@ -59,7 +59,7 @@ async function upgradeDuringDemotion(scene: Scene): Promise<void> {
   await until(() => countChanges(directories, startedAt).demotions, Boolean, { what: 'a demotion', pause: 250 })
 
   for (const id of [...peers, victim]) {
-    await cluster.programs.get(id)!.stop('SIGTERM')
+    await cluster.nodes.get(id)!.end()
     await cluster.restart(id)
     await pause(BETWEEN_UPGRADES_MS)
   }

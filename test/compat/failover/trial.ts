@@ -141,7 +141,7 @@ function readSettledLogs(): Promise<Logs> {
 }
 
 async function readAlerts(): Promise<string[]> {
-  const running = cluster.ids.filter(id => plan.kafka === null && cluster.programs.get(id)!.isRunning)
+  const running = cluster.ids.filter(id => plan.kafka === null && cluster.nodes.get(id)!.isRunning)
   const read = async (id: number) =>
     ((await cluster.readMetrics(id)).match(ALERT_SAMPLE) ?? []).map(sample => `alert on node ${id}: ${sample}`)
   return (await Promise.all(running.map(read))).flat()
@@ -198,7 +198,7 @@ async function runScenario(): Promise<Outcome> {
   writeTimeline([...timeline, ...history.events, ...changes.timeline])
 
   for (const client of dead) counts[`${client} dead`] = 1
-  counts['nodes dead'] = [...cluster.programs.values()].filter(({ isRunning }) => !isRunning).length
+  counts['nodes dead'] = [...cluster.nodes.values()].filter(({ isRunning }) => !isRunning).length
   counts['leader changes'] = changes.leaders
   counts.alerts = alerts.length
   return {

@@ -1,6 +1,6 @@
 import type { SuiteContext } from '../../harness/checks.js'
+import type { Kind } from '../../harness/node.js'
 import type { MixedCluster } from '../mixed/mixed-cluster.js'
-import type { Kind } from '../mixed/node.js'
 import type { Clients } from './clients.js'
 
 export interface PartContext extends SuiteContext {

@@ -14,7 +14,7 @@ const PARALLEL = 12
 export const BALANCE = ['cluster', 'balance', '--full-percent', 100]
 
 export async function grow(site: Site): Promise<void> {
-  await Promise.all(site.cluster.nodes.filter(node => node.joins).map(node => node.start()))
+  await Promise.all(site.cluster.joining.map(node => node.start()))
 }
 
 /** Throws unless the nodes are even, and a second plan is empty. */

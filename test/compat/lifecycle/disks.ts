@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict'
-import { readFileSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
+import type { TestNode } from '../../harness/node.js'
 import { runOrThrow } from '../../harness/process.js'
-import type { MixedNode } from '../mixed/node.js'
 import { balance } from './balance.js'
 import type { Site } from './site.js'
 import { replicasOn } from './spread.js'
 import { expectVoters } from './upgrade.js'
 
-async function replicasIn(node: MixedNode, directory: string): Promise<string[]> {
+async function replicasIn(node: TestNode, directory: string): Promise<string[]> {
   return (await replicasOn(node)).filter(replica => replica.directory === directory).map(({ name }) => name)
 }
 
-export async function replaceDisk(site: Site, node: MixedNode): Promise<void> {
+export async function replaceDisk(site: Site, node: TestNode): Promise<void> {
   const disk = node.directories[1]!
   assert.notDeepEqual(await replicasIn(node, disk), [])
   await site.ottla('cluster', 'drain', node.id, '--dir', disk, '--yes')
@@ -26,7 +26,7 @@ export async function replaceDisk(site: Site, node: MixedNode): Promise<void> {
 }
 
 /** The node crashes, and returns with an empty disk in place of one with replicas. */
-export async function loseDisk(node: MixedNode): Promise<void> {
+export async function loseDisk(node: TestNode): Promise<void> {
   const disk = node.directories[1]!
   assert.notDeepEqual(await replicasIn(node, disk), [])
   await node.kill()
@@ -35,12 +35,12 @@ export async function loseDisk(node: MixedNode): Promise<void> {
 }
 
 /** The same for the disk with the metadata log of the active controller. */
-async function loseMetadataDisk(site: Site, node: MixedNode, formatFlags: readonly string[]): Promise<void> {
-  const clusterId = /^cluster\.id=(.*)$/m.exec(readFileSync(`${node.data}/meta.properties`, 'utf8'))![1]!
+async function loseMetadataDisk(site: Site, node: TestNode, formatFlags: readonly string[]): Promise<void> {
+  const clusterId = node.readMeta('cluster.id')
   await node.kill()
   rmSync(node.data, { recursive: true })
   const flags = ['--cluster-id', clusterId, '--ignore-formatted', ...formatFlags]
-  await runOrThrow(process.execPath, [site.program, 'format', node.properties, ...flags])
+  await runOrThrow(process.execPath, [site.program, 'format', node.file, ...flags])
   await node.start()
 }
 
@@ -54,7 +54,7 @@ export async function loseDynamicVoter(site: Site): Promise<void> {
   const voters = (await site.voters()).map(({ id }) => id)
   const node = await site.cluster.quorumLeader()
   const servers = voters.map(id => site.cluster.node(id).controllerAddress).join()
-  node.configure({ 'controller.quorum.voters': null, 'controller.quorum.bootstrap.servers': servers })
+  node.configure({ 'controller.quorum.voters': undefined, 'controller.quorum.bootstrap.servers': servers })
   await loseMetadataDisk(site, node, ['--no-initial-controllers'])
   await site.ottla('cluster', 'add-voter', node.id, '--yes')
   await expectVoters(site, voters)

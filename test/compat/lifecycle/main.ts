@@ -4,10 +4,11 @@ import { check, type SuiteContext, step } from '../../harness/checks.js'
 import { forbidRepairs } from '../../harness/false-alarms.js'
 import { number, text, texts, toggle, UsageError } from '../../harness/flags.js'
 import { logPath } from '../../harness/folders.js'
+import type { Kind } from '../../harness/node.js'
 import { defineSuite } from '../../harness/suite.js'
 import { clusterPart } from '../mixed/cluster-part.js'
 import { MixedCluster } from '../mixed/mixed-cluster.js'
-import type { Kind, MixedPlan } from '../mixed/node.js'
+import type { MixedPlan } from '../mixed/node.js'
 import { CLUSTER_FLAGS, placeOf } from '../mixed/options.js'
 import { builtOttla, installPrograms, withoutJava } from '../mixed/programs.js'
 import { installCommit } from './earlier-version.js'
@@ -53,7 +54,7 @@ acks=all and in transactions. Prints the longest pause of a writer for each step
     const load = new Load(cluster.allAddresses.split(','), flags.interval, flags.kafka)
     parent.defer(() => load.kill())
     const site = new Site(cluster, load, builtOttla(), transcript)
-    for (const node of cluster.nodes) if (node.joins) node.install(site.program)
+    for (const node of cluster.joining) node.script = site.program
     await clusterPart(parent, 'lifecycle', cluster, context => live(site, steps, context))
   },
 })

@@ -9,7 +9,7 @@ import { readRecords } from '#protocol/records/reader.js'
 import { type MetadataImage, type PartitionImage, ResourceType } from '#src/metadata/image.js'
 import { decodeFrame } from '#src/metadata/record-frame.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
-import type { MixedNode } from '../mixed/node.js'
+import type { TestNode } from '../../harness/node.js'
 
 /** A partition after a change, which for a new partition is its creation. */
 export interface PartitionChange {
@@ -29,7 +29,7 @@ export interface MetadataLog {
 }
 
 /** Replays the whole log of a node. Its beginning must not have been deleted. */
-export function readMetadataLog(node: MixedNode): MetadataLog {
+export function readMetadataLog(node: TestNode): MetadataLog {
   const folder = join(node.data, '__cluster_metadata-0')
   const segments = readdirSync(folder).filter(file => file.endsWith('.log'))
   const image = new MetadataState()

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { EXACT_TOPIC } from '../../chaos/scene.js'
-import type { MixedNode } from '../mixed/node.js'
+import type { TestNode } from '../../harness/node.js'
 import { BULK_TOPIC } from './load.js'
 import { isMoving, partitionsOf } from './metadata-log.js'
 import { copiesSince, expectThrottled, RunningCommand } from './moves.js'
@@ -67,7 +67,7 @@ export async function reassignSlowly(site: Site): Promise<string> {
   return `${Math.round(rate / 1024)} of ${SLOW_KIB} KiB/s`
 }
 
-export async function moveBetweenDisks(site: Site, node: MixedNode): Promise<void> {
+export async function moveBetweenDisks(site: Site, node: TestNode): Promise<void> {
   const disk = node.directories[1]!
   const elsewhere = async () => {
     const replicas = (await replicasOn(node)).filter(({ name }) => /^(bulk|exact)-/.test(name))

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
+import type { TestNode } from '../../harness/node.js'
 import { describeEnd } from '../../harness/process.js'
-import type { MixedNode } from '../mixed/node.js'
 import { BALANCE, balance } from './balance.js'
 import { partitionsOf } from './metadata-log.js'
 import { copiesSince, expectHalfway, RunningCommand } from './moves.js'
@@ -10,7 +10,7 @@ import { expectVoters } from './upgrade.js'
 
 const THROTTLED = ['--yes', '--throttle', 4 * 1024 * 1024, '--parallel', 6]
 
-async function expectEmpty(site: Site, { id }: MixedNode): Promise<void> {
+async function expectEmpty(site: Site, { id }: TestNode): Promise<void> {
   const partitions = partitionsOf((await site.metadata()).image)
   assert.deepEqual(
     partitions.filter(({ replicas }) => replicas.includes(id)),
@@ -18,7 +18,7 @@ async function expectEmpty(site: Site, { id }: MixedNode): Promise<void> {
   )
 }
 
-export async function drainAndReturn(site: Site, node: MixedNode): Promise<void> {
+export async function drainAndReturn(site: Site, node: TestNode): Promise<void> {
   await site.ottla('cluster', 'drain', node.id, '--yes')
   await expectEmpty(site, node)
   assert.deepEqual(await rackViolations(site), [])
@@ -28,14 +28,14 @@ export async function drainAndReturn(site: Site, node: MixedNode): Promise<void>
   await balance(site)
 }
 
-export async function addVoter(site: Site, node: MixedNode): Promise<void> {
+export async function addVoter(site: Site, node: TestNode): Promise<void> {
   const voters = (await site.voters()).map(({ id }) => id)
   await site.ottla('cluster', 'add-voter', node.id, '--yes')
   await expectVoters(site, [...voters, node.id])
 }
 
 /** Removes a running node, and stops it. */
-export async function remove(site: Site, node: MixedNode): Promise<void> {
+export async function remove(site: Site, node: TestNode): Promise<void> {
   const voters = (await site.voters()).map(({ id }) => id).filter(id => id !== node.id)
   await site.ottla('cluster', 'remove', node.id, '--yes')
   // An unregistered broker of Kafka waits five minutes for a controller that allows it to stop.
@@ -55,7 +55,7 @@ export async function expectRegistered(site: Site): Promise<void> {
 }
 
 /** Removes a node. The active controller, which also has replicas, is killed halfway and started again. */
-export async function removeWithKill(site: Site, node: MixedNode): Promise<string> {
+export async function removeWithKill(site: Site, node: TestNode): Promise<string> {
   const { end } = await site.metadata()
   const controller = await site.cluster.quorumLeader()
   const command = new RunningCommand(site, ['cluster', 'remove', node.id, ...THROTTLED])

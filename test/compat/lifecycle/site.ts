@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { appendFileSync } from 'node:fs'
 import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { Metadata } from '#protocol/messages/metadata.js'
+import type { TestNode } from '../../harness/node.js'
 import { describeEnd, type Finished, outputOf, type RunOptions, run } from '../../harness/process.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { eventually } from '../../support/wait.js'
 import type { MixedCluster } from '../mixed/mixed-cluster.js'
-import type { MixedNode } from '../mixed/node.js'
 import { type Load, SETTLE_MS } from './load.js'
 import { dynamicOptionsOf, isMoving, type MetadataLog, partitionsOf, readMetadataLog } from './metadata-log.js'
 
@@ -29,7 +29,7 @@ export class Site {
     this.load = load
   }
 
-  get running(): readonly MixedNode[] {
+  get running(): readonly TestNode[] {
     return this.cluster.nodes.filter(node => node.isRunning)
   }
 
@@ -60,7 +60,7 @@ export class Site {
   }
 
   /** Stops a node as soon as the command allows it. Nothing else waits, so a wrong answer shows in the ISRs. */
-  async stopSafely(node: MixedNode): Promise<void> {
+  async stopSafely(node: TestNode): Promise<void> {
     await this.ottla('cluster', 'safe-to-stop', node.id, '--wait')
     await node.stop()
   }

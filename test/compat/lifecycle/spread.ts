@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { sum } from '#src/base/lists.js'
+import type { TestNode } from '../../harness/node.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { eventually } from '../../support/wait.js'
-import type { MixedNode } from '../mixed/node.js'
 import { SETTLE_MS } from './load.js'
 import { partitionsOf } from './metadata-log.js'
 import type { Site } from './site.js'
@@ -21,7 +21,7 @@ export interface StoredReplica {
   readonly isFuture: boolean
 }
 
-export async function replicasOn({ address }: MixedNode): Promise<StoredReplica[]> {
+export async function replicasOn({ address }: TestNode): Promise<StoredReplica[]> {
   const { results } = await askAddress(address, DescribeLogDirs, { topics: null }, 4)
   return results.flatMap(({ logDir: directory, topics }) =>
     topics.flatMap(({ name, partitions }) =>

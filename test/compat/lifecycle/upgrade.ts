@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
-import type { MixedNode } from '../mixed/node.js'
+import type { TestNode } from '../../harness/node.js'
 import type { Site } from './site.js'
 
 /** Restarts a node, with another version if one is given. */
-async function restart(site: Site, node: MixedNode, program?: string): Promise<void> {
+async function restart(site: Site, node: TestNode, program?: string): Promise<void> {
   await site.stopSafely(node)
-  if (program !== undefined) node.install(program)
+  if (program !== undefined) node.script = program
   await node.start()
 }
 
@@ -35,9 +34,6 @@ export async function restartWithRefusal(site: Site): Promise<void> {
 
 /** Throws unless exactly these nodes vote, each with the directory that it has now. */
 export async function expectVoters(site: Site, ids: readonly number[]): Promise<void> {
-  const expected = ids.toSorted().map(id => {
-    const file = readFileSync(`${site.cluster.node(id).data}/meta.properties`, 'utf8')
-    return { id, directoryId: /^directory\.id=(.*)$/m.exec(file)?.[1] }
-  })
+  const expected = ids.toSorted().map(id => ({ id, directoryId: site.cluster.node(id).readMeta('directory.id') }))
   assert.deepEqual(await site.voters(), expected)
 }

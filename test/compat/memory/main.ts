@@ -2,11 +2,12 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { step, temporaryFolder } from '../../harness/checks.js'
 import { number, toggle } from '../../harness/flags.js'
+import type { TestNode } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
 import { runOrThrow } from '../../harness/process.js'
 import { defineSuite } from '../../harness/suite.js'
 import { createTopic } from '../../harness/wire.js'
-import { type SpawnedBroker, type SpawnOptions, spawnBroker } from '../../support/spawned-broker.js'
+import { type SpawnOptions, spawnBroker } from '../../support/spawned-broker.js'
 import { nodeOfVersion } from '../cache.js'
 import { copyClient, kafkajsPackages } from '../suites/kafkajs.js'
 import { versions } from '../versions.js'
@@ -19,7 +20,7 @@ const PARTITIONS_OF_GROUP = 200
 /** The other client must never wait longer than this, ms. */
 const PAUSE_MS_MAX = 5000
 /** A node that shares a large machine, set up as the manual advises. It runs outside the control group. */
-const SMALL_HEAP = { launcher: ['env', 'OTTLA_MEMORY_MIB=256'], nodeOptions: ['--max-old-space-size=128'] }
+const SMALL_HEAP = { wrapper: ['env', 'OTTLA_MEMORY_MIB=256'], nodeFlags: ['--max-old-space-size=128'] }
 
 export const suite = defineSuite({
   about: `Starts a node with default options in a control group, as in a container, and sends it what the options allow:
@@ -36,8 +37,8 @@ Then fills the heap of another node with offsets. Needs root.`,
     const group = createMemoryGroup(flags.mb * MB, flags.parent)
     context.defer(() => group.remove())
     const start = async (options: Partial<SpawnOptions> = {}) => {
-      const broker = await spawnBroker({ port: await freePort(), data, launcher: group.launcher, ...options })
-      context.defer(() => broker.stop())
+      const broker = await spawnBroker({ port: await freePort(), data, wrapper: group.launcher, ...options })
+      context.defer(() => broker.end())
       return broker
     }
     await step(context, 'the limit is found', () => expectLimit(group, flags.mb * MB))
@@ -48,17 +49,17 @@ Then fills the heap of another node with offsets. Needs root.`,
         try {
           return [await body(), describePeak(broker, group)].filter(Boolean).join('; ')
         } catch (error) {
-          console.log(broker.output())
+          console.log(broker.output.slice(-20_000))
           throw error
         }
       })
     await underLoad(measure, broker.port, client)
-    await broker.stop()
+    await broker.end()
     broker = await start()
     await measure('after a restart all offsets are there', () =>
       expectOffsets(broker.port, 'read', GROUPS, PARTITIONS_OF_GROUP),
     )
-    await broker.stop()
+    await broker.end()
 
     await step(
       context,
@@ -66,14 +67,14 @@ Then fills the heap of another node with offsets. Needs root.`,
       async () => {
         const options = {
           ...SMALL_HEAP,
-          node: await nodeOfVersion(versions.node),
+          nodeBinary: await nodeOfVersion(versions.node),
           data: temporaryFolder(context, 'heap'),
         }
         const full = await start(options)
         await createTopic(`localhost:${full.port}`, 'read', PARTITIONS_OF_GROUP)
-        const isFull = () => full.output().includes('have reached their memory limit')
+        const isFull = () => full.output.includes('have reached their memory limit')
         const groups = await fillWithOffsets(full.port, 'read', PARTITIONS_OF_GROUP, isFull)
-        await full.stop()
+        await full.end()
         await expectOffsets((await start(options)).port, 'read', groups, PARTITIONS_OF_GROUP)
         return `${groups * PARTITIONS_OF_GROUP} offsets`
       },
@@ -112,10 +113,10 @@ async function underLoad(measure: Measure, port: number, client: string): Promis
 }
 
 /** What the process took at most; it must not have been killed. */
-function describePeak(broker: SpawnedBroker, group: MemoryGroup): string {
+function describePeak(broker: TestNode, group: MemoryGroup): string {
   assert.equal(group.kills(), 0, 'no process is killed for want of memory')
-  assert.ok(broker.isRunning())
-  const status = readFileSync(`/proc/${broker.process.pid}/status`, 'utf8')
+  assert.ok(broker.isRunning)
+  const status = readFileSync(`/proc/${broker.program.pid}/status`, 'utf8')
   const resident = Number(/VmHWM:\s+(\d+)/.exec(status)?.[1]) / 1024
   const all = group.peakBytes() / MB
   return `peak: ${resident.toFixed(0)} MB resident, ${all.toFixed(0)} MB with cached files`

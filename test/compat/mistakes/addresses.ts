@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
+import type { TestNode } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
 import { eventually } from '../../support/wait.js'
-import { PATIENCE_MS, type Scenario, Site, type SiteNode } from './site.js'
+import { logged, PATIENCE_MS, type Scenario, Site } from './site.js'
 
 const VOTERS = 'controller.quorum.voters'
 
@@ -16,7 +17,7 @@ async function readVoters(site: Site): Promise<Member[]> {
   return nodes.filter(({ role }) => role !== 'observer')
 }
 
-async function readRoles(site: Site): Promise<{ leader: SiteNode; followers: SiteNode[] }> {
+async function readRoles(site: Site): Promise<{ leader: TestNode; followers: TestNode[] }> {
   const leader = site.node((await readVoters(site)).find(({ role }) => role === 'leader')!.node)
   return { leader, followers: site.nodes.filter(node => node !== leader) }
 }
@@ -35,14 +36,13 @@ async function move(site: Site, list: 'voters' | 'bootstrap', ports: readonly nu
   const voters = site.nodes.slice(0, 3)
   for (const node of site.nodes) {
     const isVoter = voters.includes(node)
-    Object.assign(node.properties, {
+    node.configure({
       'process.roles': isVoter ? 'broker,controller' : 'broker',
       listeners: `PLAINTEXT://${node.address}${isVoter ? `,CONTROLLER://${node.controllerAddress}` : ''}`,
       [VOTERS]: list === 'voters' ? voters.map(one => `${one.id}@${one.controllerAddress}`).join() : undefined,
       'controller.quorum.bootstrap.servers':
         list === 'voters' ? undefined : voters.map(one => one.controllerAddress).join(),
     })
-    node.writeFile()
   }
 }
 
@@ -61,7 +61,7 @@ async function expectMoved(site: Site, values: readonly string[]): Promise<void>
   await eventually(() => expectStoredAddresses(site), PATIENCE_MS, 1000)
 }
 
-async function restart(site: Site, { id }: SiteNode): Promise<void> {
+async function restart(site: Site, { id }: TestNode): Promise<void> {
   await site.stop(id)
   await site.start(id)
 }
@@ -93,8 +93,8 @@ export const addressScenarios: readonly Scenario[] = [
       await site.ottla(`cluster safe-to-stop ${leader.id} --wait 60s`)
       await expectStoredAddresses(site)
       for (const node of followers) {
-        await node.logged(new RegExp(`of voter ${node.id} is refused`))
-        await leader.logged(new RegExp(`of voter ${node.id} is refused: nobody listens there`))
+        await logged(node, new RegExp(`of voter ${node.id} is refused`))
+        await logged(leader, new RegExp(`of voter ${node.id} is refused: nobody listens there`))
       }
       assert.match((await site.attempt('doctor --json')).stdout, /"voter-address"/)
       await site.stop(leader.id)
@@ -113,7 +113,7 @@ export const addressScenarios: readonly Scenario[] = [
         [3, 2],
       ] as const) {
         const { properties } = site.node(from)
-        properties[VOTERS] = properties[VOTERS]!.replace(
+        properties[VOTERS] = String(properties[VOTERS]).replace(
           site.node(to).controllerAddress,
           `127.0.0.1:${await freePort()}`,
         )

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { cpSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import type { TestNode } from '../../harness/node.js'
 import { eventually } from '../../support/wait.js'
-import { PATIENCE_MS, type Scenario, type Site, type SiteNode } from './site.js'
+import { logged, PATIENCE_MS, type Scenario, type Site } from './site.js'
 
 const SHORT_SESSIONS = { 'broker.session.timeout.ms': '4000', 'broker.heartbeat.interval.ms': '500' }
 
@@ -25,14 +26,14 @@ function waitForIsr(site: Site, size: number): Promise<void> {
 }
 
 /** Node 1 is the only controller. Node 3 is the last in-sync replica of `orders`, and node 2 has all records too. */
-async function harmLastReplica(site: Site, harm: (node: SiteNode, oldCopy: string) => void): Promise<string[]> {
+async function harmLastReplica(site: Site, harm: (node: TestNode, oldCopy: string) => void): Promise<string[]> {
   await site.install(3, { ...SHORT_SESSIONS, 'default.replication.factor': '2', 'min.insync.replicas': '1' })
   for (const { id, properties, address, controllerAddress } of site.nodes) {
     properties['controller.quorum.voters'] = `1@${site.node(1).controllerAddress}`
     properties['process.roles'] = id === 1 ? 'controller' : 'broker'
     properties.listeners = id === 1 ? `CONTROLLER://${controllerAddress}` : `PLAINTEXT://${address}`
   }
-  site.node(1).writeFile()
+  site.node(1).configure()
   await site.ottla(['format', site.node(1).file, '--cluster-id', 'MkU3OEVBNTcwNTJENDM2Qg'])
   site.node(1).launch()
   await site.start(2, 3)
@@ -58,7 +59,7 @@ export const electionScenarios: readonly Scenario[] = [
     async run(site) {
       const values = await startThree(site)
       await site.kill()
-      site.node(3).emptyDisk()
+      site.node(3).wipe()
       await site.start(1, 2)
       await site.start(3)
       await site.stop(1)
@@ -96,7 +97,7 @@ export const electionScenarios: readonly Scenario[] = [
     async run(site) {
       const values = await harmLastReplica(site, ({ data }) => rmSync(join(data, 'orders-0'), { recursive: true }))
       await site.expectRecords('orders', values)
-      await site.node(3).logged(/logs may have lost committed records/)
+      await logged(site.node(3), /logs may have lost committed records/)
     },
   },
   {
@@ -104,7 +105,7 @@ export const electionScenarios: readonly Scenario[] = [
     isLong: true,
     async run(site) {
       const values = await harmLastReplica(site, (node, oldCopy) => {
-        node.emptyDisk()
+        node.wipe()
         renameSync(oldCopy, node.data)
       })
       await site.expectRecords('orders', values)
@@ -114,8 +115,8 @@ export const electionScenarios: readonly Scenario[] = [
     name: 'the last in-sync replica loses its disk, and the operator decides',
     isLong: true,
     async run(site) {
-      const values = await harmLastReplica(site, node => node.emptyDisk())
-      await site.node(1).logged(/may have more records.*elect-leaders --unclean/)
+      const values = await harmLastReplica(site, node => node.wipe())
+      await logged(site.node(1), /may have more records.*elect-leaders --unclean/)
       assert.match(await site.ottla('cluster elect-leaders --unclean --yes'), /Node 2 leads orders-0/)
       await site.expectRecords('orders', values)
     },
@@ -140,11 +141,11 @@ export const electionScenarios: readonly Scenario[] = [
       await restart(() => {})
       assert.match(await site.ottla('cluster elect-leaders --unclean --dry-run'), /single-0: .* ends at 0/)
       await restart(() => {
-        node.emptyDisk()
+        node.wipe()
         renameSync(volume, node.data)
       })
       await site.expectRecords('single', single)
-      await restart(() => node.emptyDisk())
+      await restart(() => node.wipe())
       await site.ottla('cluster elect-leaders --unclean --yes')
       await site.expectRecords('single', await site.produce('single', 5, 'new'))
       await site.expectRecords('orders', values)

@@ -7,7 +7,7 @@ import { connect } from 'node:net'
 import { join } from 'node:path'
 import { addressOf, codecOfFirstBatch, fetchBody, frameOf } from '../../harness/wire.js'
 import { eventually } from '../../support/wait.js'
-import { PATIENCE_MS, type Scenario, type Site } from './site.js'
+import { exited, PATIENCE_MS, type Scenario, type Site } from './site.js'
 
 /** Where the records begin in the response to `fetchBody` for the topic t. */
 const RECORDS_AT = 53
@@ -75,7 +75,7 @@ async function damagedDirectory(site: Site, damages: readonly ((path: string) =>
     await site.expectRecords('first', first)
     assert.match((await site.attempt('doctor')).stdout, /-second\s+of\s+broker\s+1\s+is\s+offline/)
     await site.stop()
-    assert.deepEqual([await node.exited(), existsSync(join(node.data, 'second-0'))], [0, false])
+    assert.deepEqual([await exited(node), existsSync(join(node.data, 'second-0'))], [0, false])
     rmSync(path, { recursive: true })
   }
   renameSync(`${path}.away`, path)

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
+import type { TestNode } from '../../harness/node.js'
 import { responds } from '../../harness/wire.js'
 import { eventually } from '../../support/wait.js'
-import { PATIENCE_MS, type Scenario, type Site, type SiteNode } from './site.js'
+import { exited, PATIENCE_MS, type Scenario, type Site } from './site.js'
 
 async function startWithRecords(site: Site, flags: readonly string[] = []): Promise<string[]> {
   await site.install()
@@ -19,13 +20,13 @@ function unmount(site: Site, ...ids: number[]): () => void {
   for (const { data } of nodes) renameSync(data, `${data}.volume`)
   return () => {
     for (const node of nodes) {
-      node.emptyDisk()
+      node.wipe()
       renameSync(`${node.data}.volume`, node.data)
     }
   }
 }
 
-function logsOf({ data }: SiteNode): Buffer[] {
+function logsOf({ data }: TestNode): Buffer[] {
   return ['__cluster_metadata-0', 'orders-0'].flatMap(folder => {
     const names = readdirSync(join(data, folder)).filter(name => name.endsWith('.log'))
     return names.map(name => readFileSync(join(data, folder, name)))
@@ -33,17 +34,17 @@ function logsOf({ data }: SiteNode): Buffer[] {
 }
 
 /** Starts a node, which must exit for this reason and leave its logs as they are. */
-async function expectRefusal(node: SiteNode, reason: RegExp): Promise<void> {
+async function expectRefusal(node: TestNode, reason: RegExp): Promise<void> {
   const before = logsOf(node)
   node.launch()
   await eventually(async () => assert(!node.isRunning || (await responds(node.address))), PATIENCE_MS)
   assert(!node.isRunning, `node ${node.id} has joined the other history`)
-  assert.equal(await node.exited(), 1)
+  assert.equal(await exited(node), 1)
   assert.match(node.output, reason)
   assert.deepEqual(logsOf(node), before)
 }
 
-function recoverOn(node: SiteNode, ...flags: string[]): string[] {
+function recoverOn(node: TestNode, ...flags: string[]): string[] {
   return ['recover-quorum', node.file, '--yes', ...flags]
 }
 
@@ -77,7 +78,7 @@ export const historyScenarios: readonly Scenario[] = [
       await site.start(1)
       for (const id of [2, 3]) await expectRefusal(site.node(id), /declared this node lost/)
       await site.kill(1)
-      site.node(1).emptyDisk()
+      site.node(1).wipe()
       await site.start()
       await site.expectRecords('orders', values)
     },
@@ -117,11 +118,11 @@ export const historyScenarios: readonly Scenario[] = [
       const late = await site.produce('late', 100)
       values.push(...(await site.produce('orders', 900, 'late')))
       await site.kill(1, 2)
-      site.node(2).emptyDisk()
+      site.node(2).wipe()
       await site.start(2, 3)
       await expectRefusal(site.node(1), /keeps its metadata and logs/)
       await site.kill(2, 3)
-      for (const id of [2, 3]) site.node(id).emptyDisk()
+      for (const id of [2, 3]) site.node(id).wipe()
       await site.ottla(recoverOn(site.node(1), '--lost', '2,3'))
       await site.start(1)
       await site.expectRecords('orders', values)

@@ -16,7 +16,7 @@ export const setAsideScenarios: readonly Scenario[] = [
       const values = await site.produce('orders', 1000)
       const before = await site.ottla('consume orders --json')
       await site.stop(3)
-      site.node(3).emptyDisk()
+      site.node(3).wipe()
       await electThird(site)
       assert.equal(await importDropped(site), before)
       await site.expectRecords('orders', values)

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { type Properties, TestNode } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
 import { type Finished, outputOf, type RunOptions, run } from '../../harness/process.js'
-import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
 
 /** How long a test waits for something that must happen. Only a failing test waits this long. */
@@ -19,100 +19,21 @@ export interface Scenario {
   readonly run: (site: Site) => Promise<void>
 }
 
-/** Lines of a `server.properties`. `undefined` leaves a line out. */
-export type Properties = Record<string, string | undefined>
+/** Resolves when the node has printed this. */
+export function logged(node: TestNode, pattern: RegExp): Promise<void> {
+  return eventually(async () => assert(pattern.test(node.output), `node ${node.id} logs no ${pattern}`), PATIENCE_MS)
+}
 
-/** One node: its file, its disk and its process. */
-export class SiteNode {
-  readonly id: number
-  readonly file: string
-  /** The log directory, unless the test changes `log.dirs`. */
-  readonly data: string
-  /** Written to the file at each start. */
-  readonly properties: Properties = {}
-  /** The script of the `ottla` command that runs this node. */
-  script: string
-  /** A command line that runs instead of `ottla start`. */
-  command: readonly string[] | null = null
-  /** Flags of each `ottla start`. */
-  flags: readonly string[] = []
-  /** The port for clients. The next one is that of the controller. */
-  port: number
-  readonly #folder: string
-  /** The processes that have run this node, the newest last. */
-  readonly #programs: Program[] = []
-
-  constructor(id: number, folder: string, port: number, script: string) {
-    this.id = id
-    this.file = join(folder, `node-${id}.properties`)
-    this.data = join(folder, `data-${id}`)
-    this.#folder = folder
-    this.port = port
-    this.script = script
-  }
-
-  get address(): string {
-    return `127.0.0.1:${this.port}`
-  }
-
-  get controllerAddress(): string {
-    return `127.0.0.1:${this.port + 1}`
-  }
-
-  get isRunning(): boolean {
-    return this.#programs.at(-1)?.isRunning ?? false
-  }
-
-  /** What all its processes have printed. */
-  get output(): string {
-    return this.#programs.map(program => program.output()).join('')
-  }
-
-  writeFile(): void {
-    const lines = Object.entries(this.properties).filter(([, value]) => value !== undefined)
-    writeFileSync(this.file, lines.map(([name, value]) => `${name}=${value}\n`).join(''))
-  }
-
-  /** Starts the process, without waiting for it. */
-  launch(): void {
-    assert(!this.isRunning, `node ${this.id} runs already`)
-    this.writeFile()
-    const command = [...(this.command ?? [process.execPath, this.script, 'start', this.file]), ...this.flags]
-    const logFile = join(this.#folder, `output-${randomUUID()}`)
-    this.#programs.push(new Program(`node ${this.id}`, command, { logFile, niceness: 0 }))
-  }
-
-  /** Resolves when the node answers clients. */
-  async serving(): Promise<void> {
-    await this.#programs.at(-1)!.untilServing(this.address)
-    assert(this.isRunning, `node ${this.id} has ended`)
-  }
-
-  /** Resolves when the node has printed this. */
-  logged(pattern: RegExp): Promise<void> {
-    return eventually(async () => assert(pattern.test(this.output), `node ${this.id} logs no ${pattern}`), PATIENCE_MS)
-  }
-
-  /** Resolves with the exit status when the process has ended. */
-  async exited(): Promise<number | null> {
-    await eventually(async () => assert(!this.isRunning, `node ${this.id} still runs`), PATIENCE_MS, 20)
-    return this.#programs.at(-1)?.child.exitCode ?? null
-  }
-
-  signal(signal: NodeJS.Signals): void {
-    this.#programs.at(-1)?.signal(signal)
-  }
-
-  emptyDisk(): void {
-    assert(!this.isRunning, `node ${this.id} still runs`)
-    rmSync(this.data, { recursive: true, force: true })
-  }
+/** Resolves with the exit status when the node's process has ended. */
+export async function exited(node: TestNode): Promise<number | null> {
+  await eventually(async () => assert(!node.isRunning, `node ${node.id} still runs`), PATIENCE_MS, 20)
+  return node.end()
 }
 
 /** Nodes on loopback with the `server.properties` of docs/operate/operations.md, and the commands of their operator. */
 export class Site {
   readonly folder = mkdtempSync(join(tmpdir(), 'ottla-mistakes-'))
-  readonly nodes: SiteNode[] = []
+  readonly nodes: TestNode[] = []
   /** The script of the `ottla` command under test. */
   readonly script: string
 
@@ -122,26 +43,29 @@ export class Site {
 
   /** Writes the files of the nodes 1 to `count`, which are all voters. */
   async install(count = 3, properties: Properties = {}): Promise<void> {
-    for (let id = 1; id <= count; id++) this.nodes.push(new SiteNode(id, this.folder, await freePort(2), this.script))
+    for (let id = 1; id <= count; id++) this.add(id, await freePort(2))
     for (const node of this.nodes) {
-      Object.assign(node.properties, {
-        'node.id': String(node.id),
+      node.configure({
+        ...node.placeIn(this.nodes),
         'broker.rack': `zone-${node.id}`,
-        listeners: `PLAINTEXT://${node.address},CONTROLLER://${node.controllerAddress}`,
-        'process.roles': 'broker,controller',
-        'controller.quorum.voters': this.nodes.map(voter => `${voter.id}@${voter.controllerAddress}`).join(),
-        'controller.listener.names': 'CONTROLLER',
-        'log.dirs': node.data,
         'default.replication.factor': String(Math.min(3, count)),
         'min.insync.replicas': String(Math.min(2, count)),
         'auto.create.topics.enable': 'false',
         ...properties,
       })
-      node.writeFile()
     }
   }
 
-  node(id: number): SiteNode {
+  /** Adds a node, or another process that the site ends and whose output it shows after a failure. */
+  add(id: number, port = 0): TestNode {
+    const { folder, script } = this
+    this.nodes.push(
+      new TestNode({ id, port, folder, script, logFile: join(folder, `output-${randomUUID()}`), niceness: 0 }),
+    )
+    return this.nodes.at(-1)!
+  }
+
+  node(id: number): TestNode {
     return this.nodes.find(node => node.id === id) ?? assert.fail(`there is no node ${id}`)
   }
 
@@ -200,12 +124,12 @@ export class Site {
     rmSync(this.folder, { recursive: true, force: true })
   }
 
-  #chosen(ids: readonly number[]): SiteNode[] {
+  #chosen(ids: readonly number[]): TestNode[] {
     return ids.length === 0 ? this.nodes : ids.map(id => this.node(id))
   }
 
   async #end(ids: readonly number[], signal: NodeJS.Signals): Promise<void> {
     for (const node of this.#chosen(ids)) node.signal(signal)
-    await Promise.all(this.#chosen(ids).map(node => node.exited()))
+    await Promise.all(this.#chosen(ids).map(exited))
   }
 }

@@ -1,8 +1,9 @@
 /** All brokers come back with empty disks, as containers without volumes do, while their controller keeps its data. */
+
 import assert from 'node:assert/strict'
 import { renameSync } from 'node:fs'
 import { eventually } from '../../support/wait.js'
-import { PATIENCE_MS, type Scenario, type Site } from './site.js'
+import { logged, PATIENCE_MS, type Scenario, type Site } from './site.js'
 
 const WIPED = /the brokers were wiped/
 
@@ -44,7 +45,7 @@ function unmount(site: Site, brokers: readonly number[]): void {
 
 function mount(site: Site, brokers: readonly number[]): void {
   for (const node of brokers.map(id => site.node(id))) {
-    node.emptyDisk()
+    node.wipe()
     renameSync(`${node.data}-volume`, node.data)
   }
 }
@@ -59,7 +60,7 @@ function waitForIsr(site: Site, size: number): Promise<void> {
 
 /** Expects that the cluster has gone on with an empty topic. Returns the values that are then written to it. */
 async function expectNewBeginning(site: Site, brokers: readonly number[]): Promise<string[]> {
-  await site.node(1).logged(WIPED)
+  await logged(site.node(1), WIPED)
   await waitForIsr(site, brokers.length)
   const values = await site.produce('orders', 200, 'new')
   await expectGroupReads(site, 'orders', values)
@@ -98,7 +99,7 @@ export const wipeScenarios: readonly Scenario[] = [
       unmount(site, [2, 3, 4])
       await site.start(2, 3)
       await site.ottla('topics create early -r 2')
-      await site.node(1).logged(/partitions stay without a leader/)
+      await logged(site.node(1), /partitions stay without a leader/)
       assert.doesNotMatch(site.node(1).output, WIPED)
       await site.start(4)
       const values = await expectNewBeginning(site, [2, 3, 4])

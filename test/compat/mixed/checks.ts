@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { check, type SuiteContext } from '../../harness/checks.js'
+import type { Kind, TestNode } from '../../harness/node.js'
 import { eventually } from '../../support/wait.js'
 import { goOn, kafkajsLoad, kcatLoad, type Load } from '../cluster/load.js'
 import { copyClient, kafkajsPackages } from '../suites/kafkajs.js'
@@ -10,7 +11,6 @@ import { divergenceChecks } from './divergence.js'
 import { beganWithSnapshot, compareFiles, snapshotsOf } from './files.js'
 import { compareSnapshots } from './images.js'
 import { brokersKnownTo, kcat, type MixedCluster, readSorted, SETTLE_MS } from './mixed-cluster.js'
-import type { Kind, MixedNode } from './node.js'
 import { changeMetadata, moveQuorumLeader, replaceVoter } from './quorum.js'
 import type { Scenario } from './scenarios.js'
 import { STATE, TRANSACTIONS, Transactions } from './transactions.js'
@@ -213,12 +213,7 @@ async function losses(checks: Checks, scenario: Scenario, transactions: Transact
 
 const KIND_NAMES: Readonly<Record<Kind, string>> = { kafka: 'Kafka', ottla: 'Ottla' }
 
-async function lose(
-  checks: Checks,
-  node: MixedNode,
-  loads: readonly Load[],
-  watched: readonly string[],
-): Promise<void> {
+async function lose(checks: Checks, node: TestNode, loads: readonly Load[], watched: readonly string[]): Promise<void> {
   const { cluster, tools } = checks
   let before: string[] = []
   await check(checks, `${node.name} is killed: others become leaders, and clients continue`, async () => {
@@ -256,7 +251,7 @@ async function lose(
 /** Restarts a node with an empty directory. It must get a snapshot and copy all records. */
 async function wipe(
   checks: Checks,
-  node: MixedNode,
+  node: TestNode,
   kind: Kind,
   loads: readonly Load[],
   watched: readonly string[],
@@ -279,7 +274,7 @@ async function wipe(
   await check(checks, `${node.name} loses its data and gets a snapshot from ${KIND_NAMES[kind]}`, async () => {
     await node.kill()
     node.wipe()
-    await node.format(true)
+    await cluster.format(node, true)
     await goOn(loads)
     await node.start()
     await eventually(async () => assert.ok(beganWithSnapshot(node)), SETTLE_MS)

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import type { MixedNode } from './node.js'
+import type { TestNode } from '../../harness/node.js'
 
 /** Harmless errors in Kafka's log. */
 const ALLOWED = [
@@ -32,7 +32,7 @@ const SHOWN_MAX = 5
 const LINE_CHARS_MAX = 600
 
 /** Returns unexpected errors in the log of a node. */
-export function complaintsOf(node: Pick<MixedNode, 'name' | 'kind' | 'logFile'>): string[] {
+export function complaintsOf(node: Pick<TestNode, 'name' | 'kind' | 'logFile'>): string[] {
   const lines = readFileSync(node.logFile, 'utf8').split('\n')
   if (node.kind === 'kafka' && !lines.some(line => line.includes(' INFO ')))
     return [`${node.name}: Kafka has logged nothing, so its errors would be hidden`]

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { setTimeout as pause } from 'node:timers/promises'
 import { check } from '../../harness/checks.js'
+import type { TestNode } from '../../harness/node.js'
 import { eventually } from '../../support/wait.js'
 import type { Checks } from './checks.js'
 import { kcat, type MixedCluster, SETTLE_MS } from './mixed-cluster.js'
-import type { MixedNode } from './node.js'
 import { moveQuorumLeader } from './quorum.js'
 
 /** A frozen follower must continue before its session times out, ms. */
@@ -26,20 +26,20 @@ export async function divergenceChecks(checks: Checks): Promise<void> {
 }
 
 /** Returns a broker of each kind other than the given node. */
-function pairOf(cluster: MixedCluster, without: MixedNode): { kafka: MixedNode; ottla: MixedNode } | null {
+function pairOf(cluster: MixedCluster, without: TestNode): { kafka: TestNode; ottla: TestNode } | null {
   const choices = cluster.brokers.filter(({ id }) => id !== without.id)
   const kafka = choices.find(({ kind }) => kind === 'kafka')
   const ottla = choices.find(({ kind }) => kind === 'ottla')
   return kafka === undefined || ottla === undefined ? null : { kafka, ottla }
 }
 
-async function diverge({ cluster, tools }: Checks, old: MixedNode, next: MixedNode): Promise<void> {
+async function diverge({ cluster, tools }: Checks, old: TestNode, next: TestNode): Promise<void> {
   const topic = `diverged-${old.id}-${next.id}`
   const assignment = ['--replica-assignment', `${old.id}:${next.id}`]
   const create = ['--create', '--topic', topic, ...assignment, '--config', 'min.insync.replicas=1']
   await tools().succeed('topics', create)
   await cluster.untilInSync([topic], 2)
-  const write = async (through: MixedNode, acks: string, text: string, count: number) => {
+  const write = async (through: TestNode, acks: string, text: string, count: number) => {
     const lines = Array.from({ length: count }, (_, i) => `${text} ${i}`)
     const flags = [`acks=${acks}`, 'linger.ms=0', 'max.in.flight=1'].flatMap(setting => ['-X', setting])
     await kcat(['-b', through.address, '-P', '-t', topic, ...flags], lines.join('\n'))
@@ -47,7 +47,7 @@ async function diverge({ cluster, tools }: Checks, old: MixedNode, next: MixedNo
   }
   // Metadata may name a broker that does not lead yet. librdkafka would repeat the refused batch after the next one,
   // even with one request in flight. Only a leader tells the end offset.
-  const untilServing = ({ address }: MixedNode) =>
+  const untilServing = ({ address }: TestNode) =>
     eventually(
       async () => assert.match(await kcat(['-b', address, '-Q', '-t', `${topic}:0:-1`]), /offset \d/),
       SETTLE_MS,

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { MixedNode } from './node.js'
+import type { TestNode } from '../../harness/node.js'
 
 /** The bytes of a batch in a file. */
 interface StoredBatch {
@@ -11,7 +11,7 @@ interface StoredBatch {
 
 /** The files of a partition on one node. */
 interface StoredReplica {
-  readonly node: MixedNode
+  readonly node: TestNode
   readonly batches: readonly StoredBatch[]
   /** The entries of its indexes of aborted transactions. */
   readonly aborted: Buffer
@@ -34,8 +34,8 @@ const BATCH_OVERHEAD = 12
  * indexes of aborted transactions. Replicas of topics must have the same end offset. The last nodes to stop still write
  * to the metadata log, so there the common part is compared.
  */
-export function compareFiles(nodes: readonly MixedNode[]): Comparison[] {
-  const names = new Map<string, MixedNode[]>()
+export function compareFiles(nodes: readonly TestNode[]): Comparison[] {
+  const names = new Map<string, TestNode[]>()
   for (const node of nodes) {
     for (const name of partitionsOf(node)) names.set(name, [...(names.get(name) ?? []), node])
   }
@@ -51,7 +51,7 @@ export function compareFiles(nodes: readonly MixedNode[]): Comparison[] {
 /**
  * Whether a node started from a snapshot it got from another one, so that its metadata log does not begin at offset 0.
  */
-export function beganWithSnapshot(node: MixedNode): boolean {
+export function beganWithSnapshot(node: TestNode): boolean {
   const directory = join(node.data, METADATA)
   const files = existsSync(directory) ? readdirSync(directory) : []
   const first = files.filter(file => file.endsWith('.log')).sort()[0] ?? '0'
@@ -59,7 +59,7 @@ export function beganWithSnapshot(node: MixedNode): boolean {
 }
 
 /** The end offsets of a node's snapshots, without the one from formatting. */
-export function snapshotsOf(node: MixedNode): number[] {
+export function snapshotsOf(node: TestNode): number[] {
   const directory = join(node.data, METADATA)
   const files = existsSync(directory) ? readdirSync(directory) : []
   return files
@@ -68,7 +68,7 @@ export function snapshotsOf(node: MixedNode): number[] {
     .filter(offset => offset > 0)
 }
 
-function partitionsOf(node: MixedNode): string[] {
+function partitionsOf(node: TestNode): string[] {
   // Skip directories of deleted and moved partitions, which have another name until they are removed.
   return node.directories.flatMap(directory => {
     const entries = existsSync(directory) ? readdirSync(directory, { withFileTypes: true }) : []
@@ -76,7 +76,7 @@ function partitionsOf(node: MixedNode): string[] {
   })
 }
 
-export function storedReplica(node: MixedNode, partition: string): StoredReplica {
+export function storedReplica(node: TestNode, partition: string): StoredReplica {
   const holding = node.directories.filter(directory => existsSync(join(directory, partition)))
   if (holding.length !== 1) throw new Error(`${partition} is in ${holding.length} directories of ${node.name}`)
   const directory = join(holding[0]!, partition)

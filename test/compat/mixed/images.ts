@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import type { TestNode } from '../../harness/node.js'
 import type { Tools } from '../suites/tools/tools.js'
 import type { MixedCluster } from './mixed-cluster.js'
-import type { MixedNode } from './node.js'
 
 /** How many snapshots are compared, the newest first. */
 const COMPARED_MAX = 6
@@ -13,7 +13,7 @@ const COMPARED_MAX = 6
  * Returns how many there were, which depends on timing.
  */
 export async function compareSnapshots(cluster: MixedCluster, tools: Tools): Promise<number> {
-  const byName = new Map<string, MixedNode[]>()
+  const byName = new Map<string, TestNode[]>()
   for (const node of cluster.nodes) {
     for (const name of snapshotFiles(node)) byName.set(name, [...(byName.get(name) ?? []), node])
   }
@@ -27,9 +27,9 @@ export async function compareSnapshots(cluster: MixedCluster, tools: Tools): Pro
   return Math.min(common.length, COMPARED_MAX)
 }
 
-const pathOf = (node: MixedNode, file: string) => join(node.data, '__cluster_metadata-0', file)
+const pathOf = (node: TestNode, file: string) => join(node.data, '__cluster_metadata-0', file)
 
-function snapshotFiles(node: MixedNode): string[] {
+function snapshotFiles(node: TestNode): string[] {
   const directory = pathOf(node, '')
   if (!existsSync(directory)) return []
   return readdirSync(directory).filter(file => file.endsWith('.checkpoint') && !/^0+-/.test(file))

@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { logDirectory } from '../../harness/folders.js'
+import type { Kind, Programs, TestNode } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
 import { outputOf, run } from '../../harness/process.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { eventually } from '../../support/wait.js'
-import { type Kind, MixedNode, type MixedPlan, type Place } from './node.js'
-import type { Programs } from './programs.js'
+import { createNodes, directoryIdOf, type MixedPlan } from './node.js'
 
 /** How long metadata may take to reach all nodes, and replicas to get in sync, ms. */
 export const SETTLE_MS = 60_000
@@ -25,12 +25,13 @@ export interface ListedPartition {
 
 /** A cluster with nodes of Ottla and Apache Kafka. Each node is a process on this machine. */
 export class MixedCluster {
-  readonly nodes: readonly MixedNode[]
+  readonly nodes: readonly TestNode[]
   readonly folder: string
   readonly plan: MixedPlan
   readonly #isKept: boolean
+  readonly #clusterId = randomBytes(16).toString('base64url').replace(/^-/, 'A')
 
-  private constructor(plan: MixedPlan, nodes: readonly MixedNode[], folder: string, isKept: boolean) {
+  private constructor(plan: MixedPlan, nodes: readonly TestNode[], folder: string, isKept: boolean) {
     this.plan = plan
     this.nodes = nodes
     this.folder = folder
@@ -41,22 +42,42 @@ export class MixedCluster {
   static async make(
     plan: MixedPlan,
     programs: Programs,
-    options: { port?: number; folder?: string },
+    options: { port?: number; folder?: string } = {},
   ): Promise<MixedCluster> {
     const folder = options.folder ?? mkdtempSync(join(tmpdir(), 'ottla-mixed-'))
     const port = options.port ?? (await freePort(2 * IDS_MAX))
-    const clusterId = randomBytes(16).toString('base64url').replace(/^-/, 'A')
-    const place: Place = { folder, port, clusterId, programs }
-    const nodes = plan.nodes.map(node => new MixedNode(node, plan, place))
-    await Promise.all(nodes.map(node => node.format()))
-    return new MixedCluster(plan, nodes, folder, options.folder !== undefined)
+    const cluster = new MixedCluster(
+      plan,
+      createNodes(plan, programs, folder, port),
+      folder,
+      options.folder !== undefined,
+    )
+    await Promise.all(cluster.nodes.map(node => cluster.format(node)))
+    return cluster
   }
 
-  get brokers(): readonly MixedNode[] {
+  /** Formats the directories of a node. `isNewVoter`: as a node that is not a voter yet. */
+  format(node: TestNode, isNewVoter = false): Promise<void> {
+    const { quorum, releaseVersion } = this.plan
+    const flags = releaseVersion === undefined ? [] : ['--release-version', releaseVersion]
+    if (quorum.kind === 'dynamic' || this.joining.includes(node)) {
+      const voters = quorum.voters.map(id => `${id}@${this.node(id).controllerAddress}:${directoryIdOf(id)}`)
+      const isVoter = !isNewVoter && quorum.voters.includes(node.id)
+      flags.push(...(isVoter ? ['--initial-controllers', voters.join()] : ['--no-initial-controllers']))
+    }
+    return node.format(this.#clusterId, flags)
+  }
+
+  /** The controllers that become voters later. */
+  get joining(): readonly TestNode[] {
+    return this.nodes.filter((_, at) => this.plan.nodes[at]!.joins)
+  }
+
+  get brokers(): readonly TestNode[] {
     return this.nodes.filter(node => node.address !== '')
   }
 
-  get controllers(): readonly MixedNode[] {
+  get controllers(): readonly TestNode[] {
     return this.nodes.filter(node => node.controllerAddress !== '')
   }
 
@@ -72,7 +93,7 @@ export class MixedCluster {
     return this.brokers.map(node => node.address).join(',')
   }
 
-  node(id: number): MixedNode {
+  node(id: number): TestNode {
     const found = this.nodes.find(node => node.id === id)
     if (found === undefined) throw new Error(`no node ${id}`)
     return found
@@ -84,12 +105,14 @@ export class MixedCluster {
 
   /** Starts all nodes at the same time, except those that join later. Controllers respond only when a majority runs. */
   async startAll(): Promise<void> {
-    await Promise.all(this.nodes.filter(node => !node.isRunning && !node.joins).map(node => node.start()))
+    await Promise.all(
+      this.nodes.filter(node => !node.isRunning && !this.joining.includes(node)).map(node => node.start()),
+    )
   }
 
   /** Stops the brokers one by one, so that each can hand over its partitions, and then the controllers. */
   async stopAll(): Promise<void> {
-    const alone = (node: MixedNode) => (node.controllerAddress === '' ? 0 : 1)
+    const alone = (node: TestNode) => (node.controllerAddress === '' ? 0 : 1)
     const running = this.nodes.filter(node => node.isRunning).toSorted((a, b) => alone(a) - alone(b))
     for (const node of running) {
       // The last Kafka broker waits five minutes for a controller that allows it to stop.
@@ -133,7 +156,7 @@ export class MixedCluster {
   }
 
   /** Asks the running controllers for the leader of the metadata quorum. */
-  async quorumLeader(): Promise<MixedNode> {
+  async quorumLeader(): Promise<TestNode> {
     return eventually(async () => {
       for (const controller of this.controllers.filter(node => node.isRunning)) {
         const leader = await leaderSaidBy(controller.controllerAddress).catch(() => -1)

@@ -1,17 +1,8 @@
 import assert from 'node:assert/strict'
+import type { Programs } from '../../harness/node.js'
 import { runOrThrow } from '../../harness/process.js'
 import { beforeKafkaJars, builtOttla, classpathFlags, kafkaJars } from '../broker.js'
 import { installed } from '../cache.js'
-
-/** The commands that start Ottla and Apache Kafka. */
-export interface Programs {
-  /** The command of Ottla. */
-  readonly ottla: string
-  /** The command line of a broker of Kafka. */
-  readonly kafkaServer: (properties: string, javaFlags?: readonly string[]) => string[]
-  /** The command line of a class of the broker's jars. */
-  readonly kafkaTool: (main: string, args: readonly string[]) => [string, string[]]
-}
 
 /** Kafka logs nothing without a binding for SLF4J. This one needs no configuration. */
 const SLF4J_SIMPLE = 'org.slf4j:slf4j-simple:1.7.36'

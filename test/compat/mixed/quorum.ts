@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
+import type { TestNode } from '../../harness/node.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { eventually } from '../../support/wait.js'
 import type { Tools } from '../suites/tools/tools.js'
 import { type MixedCluster, SETTLE_MS } from './mixed-cluster.js'
-import { directoryIdOf, type MixedNode } from './node.js'
+import { directoryIdOf } from './node.js'
 
 const TOPIC_RESOURCE = 2
 const SET = 0
@@ -19,8 +20,8 @@ const UNSEEN_CHANGES = 4
  */
 export async function moveQuorumLeader(
   cluster: MixedCluster,
-  isRight: (leader: MixedNode) => boolean,
-): Promise<MixedNode> {
+  isRight: (leader: TestNode) => boolean,
+): Promise<TestNode> {
   const leader = await cluster.quorumLeader()
   if (isRight(leader)) return leader
   const others = cluster.controllers.filter(node => node.isRunning && node !== leader)
@@ -37,7 +38,7 @@ export async function moveQuorumLeader(
  * Freezes some voters, commits records without them, and kills the leader. The remaining voters refuse to vote for the
  * frozen ones, whose logs are behind, and get their votes.
  */
-async function killWithout(leader: MixedNode, behind: readonly MixedNode[]): Promise<void> {
+async function killWithout(leader: TestNode, behind: readonly TestNode[]): Promise<void> {
   // Send the changes directly to the leader. A broker could forward them to an old leader, which may be frozen.
   const commit = (count: number) => changeRetention(leader.controllerAddress, count)
   // The leader of the quorum becomes the active controller a moment later.
@@ -70,13 +71,13 @@ async function changeRetention(address: string, count: number): Promise<void> {
 /**
  * In a dynamic quorum, a controller with a new directory is a new voter. So remove the old voter and add the new one.
  */
-export async function replaceVoter(tools: Tools, cluster: MixedCluster, node: MixedNode): Promise<void> {
+export async function replaceVoter(tools: Tools, cluster: MixedCluster, node: TestNode): Promise<void> {
   const { quorum } = cluster.plan
   if (quorum.kind === 'static' || !quorum.voters.includes(node.id)) return
   const gone = ['--controller-id', String(node.id), '--controller-directory-id', directoryIdOf(node.id)]
   await tools.succeed('metadata-quorum', ['remove-controller', ...gone])
   await eventually(async () => {
-    await tools.succeed('metadata-quorum', ['--command-config', node.properties, 'add-controller'])
+    await tools.succeed('metadata-quorum', ['--command-config', node.file, 'add-controller'])
   }, SETTLE_MS)
   const status = await tools.succeed('metadata-quorum', ['describe', '--status'])
   const voters = JSON.parse(/CurrentVoters:\s+(\[.*\])/.exec(status)?.[1] ?? '[]') as Voter[]

@@ -1,4 +1,5 @@
-import type { Kind, MixedPlan } from './node.js'
+import type { Kind } from '../../harness/node.js'
+import type { MixedPlan } from './node.js'
 
 /** A cluster of both kinds, and the failures to test. */
 export interface Scenario {

@@ -146,7 +146,7 @@ function fullDisk({ prometheus, disk }: Setup): Promise<void> {
 }
 
 async function leakedConnections({ prometheus, nodes: [, two] }: Setup): Promise<void> {
-  await runOrThrow('prlimit', ['--pid', String(two.program!.pid), '--nofile=1000:'])
+  await runOrThrow('prlimit', ['--pid', String(two.process.program.pid), '--nofile=1000:'])
   const sockets: Socket[] = []
   const leak = async () => {
     const count = 830 - (await scrape(two)).get('process_open_fds')!
@@ -186,9 +186,9 @@ async function manyGroups({ prometheus, nodes }: Setup): Promise<void> {
 /** Stops the process again and again, as the CPU limit of a container does. */
 function starvedNode({ prometheus, nodes: [, , three] }: Setup): Promise<void> {
   const throttle = async () => {
-    three.program!.signal('SIGSTOP')
+    three.process.freeze()
     await pause(270)
-    three.program!.signal('SIGCONT')
+    three.process.thaw()
     await pause(90)
   }
   return prometheus.expectAlerts(['OttlaEventLoopBlocked'], ...repeated(throttle))

@@ -83,8 +83,8 @@ async function runChecks(context: SuiteContext, setup: Setup): Promise<void> {
   })
   await check(context, 'a node that shuts down is alive, and says why it is not ready', async () => {
     // The controlled shutdown waits for the frozen controllers.
-    for (const node of nodes) if (node !== two) node.program!.signal('SIGSTOP')
-    two.program!.signal('SIGTERM')
+    for (const node of nodes) if (node !== two) node.process.freeze()
+    two.process.signal('SIGTERM')
     await two.expectReasons('stopping')
     assert.equal((await fetch(`${two.httpUrl}/livez`)).status, 200)
   })

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
-import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { TestNode } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
-import { Program } from '../../harness/program.js'
 import { placedTopic } from '../../support/fixtures/new-topics.js'
 import { createTopicAt } from '../../support/plain-requests.js'
 import { storeOptions } from '../../support/tiered-topic.js'
@@ -12,49 +11,32 @@ export const WAIT_MS = 60_000
 
 /** A broker and controller with two log directories. */
 export class MonitoredNode {
+  readonly process: TestNode
   readonly address: string
   /** The label that Prometheus gives it. */
   readonly instance: string
   readonly httpUrl: string
   /** The log directory without the metadata. */
   readonly secondDirectory: string
-  readonly #directories: readonly string[]
-  readonly #file: string
-  program: Program | null = null
 
-  constructor(folder: string, store: string, id: number, ports: readonly number[]) {
-    const [address, controller, http] = ports.slice(3 * id - 3).map(port => `127.0.0.1:${port}`)
-    this.address = address!
-    this.instance = http!
-    this.httpUrl = `http://${http}`
+  constructor(folder: string, id: number, port: number) {
     this.secondDirectory = join(folder, `second-${id}`)
-    this.#directories = [join(folder, `first-${id}`), this.secondDirectory]
-    this.#file = join(folder, `${id}.properties`)
-    const lines = [
-      `node.id=${id}`,
-      'process.roles=broker,controller',
-      `controller.quorum.voters=${[1, 2, 3].map(voter => `${voter}@127.0.0.1:${ports[3 * voter - 2]}`)}`,
-      'controller.listener.names=CONTROLLER',
-      `listeners=PLAINTEXT://${address},CONTROLLER://${controller}`,
-      `http.listener=${http}`,
-      'offsets.topic.num.partitions=1',
-      'offset.metadata.max.bytes=30000',
-      ...Object.entries(storeOptions(store, 1000)).map(pair => pair.join('=')),
-    ]
-    writeFileSync(this.#file, lines.join('\n'))
+    const directories = [join(folder, `first-${id}`), this.secondDirectory]
+    this.process = new TestNode({ id, port, folder, directories, name: 'monitoring', niceness: 0 })
+    this.address = this.process.address
+    this.instance = `127.0.0.1:${port + 2}`
+    this.httpUrl = `http://${this.instance}`
   }
 
-  /** The heap is small, so that groups can fill their share. */
+  /** Starts the node unless it was started already. The heap is small, so that groups can fill their share. */
   start(heapMib = 128, moreDirectories: readonly string[] = []): void {
-    const heap = [`--max-old-space-size=${heapMib}`, '--max-semi-space-size=4']
-    const directories = ['--override', `log.dirs=${[...this.#directories, ...moreDirectories]}`]
-    const command = [process.execPath, ...heap, 'dist/bundle/main.js', 'start', this.#file, ...directories]
-    this.program ??= new Program('monitoring', command, { niceness: 0 })
+    const nodeFlags = [`--max-old-space-size=${heapMib}`, '--max-semi-space-size=4']
+    const flags = ['--override', `log.dirs=${[...this.process.directories, ...moreDirectories]}`]
+    if (this.process.mayEnd) this.process.launch({ nodeFlags, flags })
   }
 
-  async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
-    await this.program?.stop(signal)
-    this.program = null
+  async stop(signal?: NodeJS.Signals): Promise<void> {
+    await this.process.end(signal)
   }
 
   async restartWith(moreDirectories: readonly string[]): Promise<void> {
@@ -82,9 +64,18 @@ export class MonitoredNode {
 export type Nodes = readonly [MonitoredNode, MonitoredNode, MonitoredNode]
 
 export async function planNodes(folder: string, store: string): Promise<Nodes> {
-  const ports = await Promise.all(Array.from({ length: 9 }, () => freePort()))
-  const nodeOf = (id: number) => new MonitoredNode(folder, store, id, ports)
-  return [nodeOf(1), nodeOf(2), nodeOf(3)]
+  const port = await freePort(9)
+  const nodeOf = (id: number) => new MonitoredNode(folder, id, port + 3 * (id - 1))
+  const nodes = [nodeOf(1), nodeOf(2), nodeOf(3)] as const
+  const options = {
+    'offsets.topic.num.partitions': 1,
+    'offset.metadata.max.bytes': 30_000,
+    ...storeOptions(store, 1000),
+  }
+  for (const { process: node, instance } of nodes) {
+    node.configure({ ...node.placeIn(nodes.map(one => one.process)), 'http.listener': instance, ...options })
+  }
+  return nodes
 }
 
 export async function startAll(nodes: readonly MonitoredNode[]): Promise<void> {

@@ -45,7 +45,7 @@ export async function findFalseAlarms(story: Story, nodes: Nodes, plan: DayPlan)
 
 function readLogs(nodes: Nodes): string[] {
   return nodes.ids.flatMap(id => {
-    const log = readFileSync(nodes.group.logFile(id), 'utf8')
+    const log = readFileSync(nodes.group.node(id).logFile, 'utf8')
     return [...new Set([...findAlarms(log), ...(log.match(ALARMING_LINE) ?? [])])].map(line => `log ${id}: ${line}`)
   })
 }

@@ -1,11 +1,9 @@
-import assert from 'node:assert/strict'
-import { mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { SuiteContext } from '../../harness/checks.js'
+import type { Kind, Launch, Programs } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
-import type { Kind } from '../mixed/node.js'
-import type { Programs } from '../mixed/programs.js'
-import { CLUSTER_ID, type Launch, NodeGroup } from '../node-group.js'
+import { CLUSTER_ID, NodeGroup } from '../node-group.js'
 import { brokerConfigsOf, type Story } from './story.js'
 
 /** The broker on which a story runs. */
@@ -65,7 +63,7 @@ export class Nodes {
   }
 
   get running(): number[] {
-    return this.ids.filter(id => this.group.program(id)?.isRunning)
+    return this.ids.filter(id => this.group.node(id).isRunning)
   }
 
   address(id: number): string {
@@ -77,20 +75,23 @@ export class Nodes {
   }
 
   dataFolder(id: number): string {
-    return this.group.dataFolder(id)
+    return this.group.node(id).data
   }
 
   /** Resolves when the nodes respond. */
-  async start(ids = this.ids, { args = [], env = {} }: Launch = {}): Promise<void> {
+  async start(ids = this.ids, { flags = [], env = {} }: Launch = {}): Promise<void> {
     const start = (id: number) => {
-      const own = ['--cluster-id', this.#clusterId, '--http', this.httpAddress(id), ...(this.#story.ottlaFlags ?? [])]
+      const ottlaFlags = [
+        '--cluster-id',
+        this.#clusterId,
+        '--http',
+        this.httpAddress(id),
+        ...(this.#story.ottlaFlags ?? []),
+      ]
       // With this TMPDIR, the data of `--ephemeral` is measured and removed like any other.
       const TMPDIR = `${this.dataFolder(id)}-tmp`
       mkdirSync(TMPDIR, { recursive: true })
-      return this.group.startNode(id, {
-        args: this.kind === 'ottla' ? [...own, ...args] : args,
-        env: { TMPDIR, ...env },
-      })
+      return this.group.node(id).start({ ottlaFlags, flags, env: { TMPDIR, ...env } })
     }
     await Promise.all(ids.map(start))
   }
@@ -98,11 +99,7 @@ export class Nodes {
   /** Stops nodes. Throws if one has already ended by itself. */
   async stop(ids = this.ids, signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> {
     this.assertAlive()
-    const stop = async (id: number) => {
-      await this.group.program(id)?.stop(signal, STOP_GRACE_MS)
-      await this.group.kill(id)
-    }
-    await Promise.all(ids.map(stop))
+    await Promise.all(ids.map(id => this.group.node(id).end(signal, STOP_GRACE_MS)))
   }
 
   async restart(ids = this.ids): Promise<void> {
@@ -114,20 +111,19 @@ export class Nodes {
   async wipe(ids = this.ids, clusterId = this.#clusterId): Promise<void> {
     this.#clusterId = clusterId
     for (const id of ids) {
-      assert.ok(!this.running.includes(id), `node ${id} is running`)
-      rmSync(this.dataFolder(id), { recursive: true })
+      this.group.node(id).wipe()
       mkdirSync(this.dataFolder(id))
     }
     if (this.kind === 'kafka') await Promise.all(ids.map(id => this.group.format(id, clusterId)))
   }
 
   signal(signal: NodeJS.Signals, ids = this.ids): void {
-    for (const id of ids) this.group.program(id)?.signal(signal)
+    for (const id of ids) this.group.node(id).signal(signal)
   }
 
   /** Throws if a node has ended that the story did not stop. */
   assertAlive(): void {
-    for (const id of this.ids) this.group.program(id)?.assertRunning()
+    for (const node of this.group.nodes) node.assertAlive()
   }
 
   /** Returns the disk use of the fullest node. It includes each folder whose path begins with `dataFolder(id)`. */

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { rmSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { check, part, type SuiteContext } from '../../harness/checks.js'
 import { number, text, toggle } from '../../harness/flags.js'
@@ -132,19 +131,19 @@ async function startCluster(
   }
   const group = await NodeGroup.start(plan, [])
   context.defer(() => group.remove())
-  const start = () => Promise.all(ids.map(id => group.startNode(id, { env: calls.env })))
+  const start = () => Promise.all(ids.map(id => group.node(id).start({ env: calls.env })))
   await start()
 
   return {
     bootstrap: group.bootstrap('CLIENTS'),
     async restart(signal, data) {
       calls.delaySyncs(count === 1 ? SYNC_MS : null)
-      const stopped = Promise.all(ids.map(id => group.program(id)!.stop(signal)))
+      const stopped = Promise.all(ids.map(id => group.node(id).end(signal)))
       await eventually(async () => assert.equal(await responds(group.address('CLIENTS', 1)), false), STOP_MS_MAX, 100)
       calls.delaySyncs(null)
       await stopped
       if (data === 'wiped') {
-        for (const id of ids) rmSync(group.dataFolder(id), { recursive: true })
+        for (const id of ids) group.node(id).wipe()
         await Promise.all(ids.map(id => group.format(id)))
       }
       await start()

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { appendFileSync } from 'node:fs'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { check, type SuiteContext } from '../../harness/checks.js'
 import { MATCH, number, toggle } from '../../harness/flags.js'
@@ -45,8 +44,8 @@ export const suite = defineSuite({
     const urls: string[] = []
     for (const id of IDS) {
       // The second half of the cluster's twenty ports is not in use.
-      const port = Number(cluster.node(id).address.split(':')[1]) + 10
-      appendFileSync(cluster.node(id).properties, `registry.listener=127.0.0.1:${port}\n`)
+      const port = cluster.node(id).port + 10
+      cluster.node(id).configure({ 'registry.listener': `127.0.0.1:${port}` })
       urls.push(`http://127.0.0.1:${port}`)
     }
     await clusterPart(parent, 'registry-nodes', cluster, async context => {

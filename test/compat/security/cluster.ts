@@ -52,9 +52,9 @@ export function clusterChecks(context: SecurityContext): Promise<void> {
         const leader = Number(
           /LeaderId:\s+(\d)/.exec(await tools.succeed(admin, 'metadata-quorum describe --status'))![1],
         )
-        await nodes.kill(leader)
+        await nodes.node(leader).kill()
         await progress()
-        await nodes.startNode(leader)
+        await nodes.node(leader).start()
         await tools.untilPrints(admin, `topics --describe --topic ${PREFIX}killed`, ALL_IN_SYNC)
       })
     })
@@ -63,7 +63,7 @@ export function clusterChecks(context: SecurityContext): Promise<void> {
       await tools.fail(loginOf(nodes, 'bob'), `topics --create --topic ${PREFIX}bob`, /Authorization failed/)
     })
     await check(context, 'the logs contain no password and no key', async () => {
-      for (const id of IDS) assert.doesNotMatch(readFileSync(nodes.logFile(id), 'utf8'), /secret-of-|PRIVATE KEY/)
+      for (const id of IDS) assert.doesNotMatch(readFileSync(nodes.node(id).logFile, 'utf8'), /secret-of-|PRIVATE KEY/)
     })
   })
 }

@@ -1,5 +1,5 @@
 import type { SuiteContext } from '../../harness/checks.js'
-import type { Kind } from '../mixed/node.js'
+import type { Kind } from '../../harness/node.js'
 import type { Client } from './clients.js'
 import type { JavaTools } from './java-tools.js'
 

@@ -20,7 +20,7 @@ export async function mixedChecks(context: SecurityContext): Promise<void> {
   ])
   const checks = async (nodes: NodeGroup) => {
     await forwarding(context, nodes, 'Kafka forwards to Ottla')
-    await nodes.startNode(3)
+    await nodes.node(3).start()
     await check(context, 'brokers of both kinds replicate transactions from each other', () =>
       replication(context, nodes),
     )

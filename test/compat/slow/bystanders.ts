@@ -3,10 +3,10 @@ import { once } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
+import type { TestNode } from '../../harness/node.js'
 import type { BystanderPlan, Disturbance, Waits } from './bystander-thread.js'
 import { SETTLE_MS, type SlowCluster } from './cluster.js'
 import { watchMetadataLog } from './metadata-log.js'
-import type { SlowNode } from './node.js'
 import type { Run } from './report.js'
 import { createTopic } from './topics.js'
 
@@ -20,9 +20,9 @@ const BLOCKED_MS_NOTED = 50
 
 export interface Observation {
   /** The node that suffers. */
-  readonly victim: SlowNode
+  readonly victim: TestNode
   /** The node of the other clients. Default: the victim. */
-  readonly serving?: SlowNode
+  readonly serving?: TestNode
   /** The victim loses its only disk. So it may be fenced, and be replaced as the quorum leader. */
   readonly mayStepDown?: boolean
   readonly oauth?: NonNullable<BystanderPlan['oauth']>
@@ -36,7 +36,7 @@ export async function prepareBystanders(cluster: SlowCluster, replicationFactor 
 }
 
 /** Returns the id of a new group that the node coordinates. */
-function groupOn({ client }: SlowCluster, node: SlowNode): Promise<string> {
+function groupOn({ client }: SlowCluster, node: TestNode): Promise<string> {
   return client.until(`a group on node ${node.id}`, SETTLE_MS, async () => {
     const key = `group-${randomBytes(6).toString('hex')}`
     return (await client.ask(FindCoordinator, 3, { key })).nodeId === node.id ? key : null
@@ -54,7 +54,7 @@ export async function observe(cluster: SlowCluster, run: Run, what: Observation,
     topic: TOPIC,
     partition: serving.id - 1,
     groupId: await groupOn(cluster, serving),
-    pid: victim.pid,
+    pid: victim.program.pid,
     ...(oauth !== undefined && { oauth }),
   }
   const thread = new Worker(new URL('./bystander-thread.js', import.meta.url), { workerData })

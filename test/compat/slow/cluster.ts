@@ -6,16 +6,17 @@ import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import type { IoMode } from '#storage/directory-io.js'
 import { ClusterClient } from '../../chaos/cluster-client.js'
+import { propertiesOf, TestNode } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { SlowDisk } from '../../support/slow/disk.js'
 import { eventually } from '../../support/wait.js'
-import { SlowNode } from './node.js'
 
 export const SETTLE_MS = 120_000
-/** Each node has a port for each of these, in this order. Only nodes with `hasOauth` listen on the last one. */
-const LISTENERS = ['CLIENT', 'INTERNAL', 'CONTROLLER', 'OAUTH'] as const
-type Listener = (typeof LISTENERS)[number]
+const CLUSTER_ID = 'b3R0bGEtc2xvdy1kaXNrcw'
+/** Only nodes with `hasOauth` listen on the last one. */
+const LISTENERS = { CLIENT: 'PLAINTEXT', INTERNAL: 'PLAINTEXT', CONTROLLER: 'PLAINTEXT', OAUTH: 'SASL_PLAINTEXT' }
+const PORTS_PER_NODE = Object.keys(LISTENERS).length
 
 /** What is tested. */
 export interface Subject {
@@ -46,61 +47,58 @@ export function hostNameOf(id: number): string {
 
 /** Nodes with default timeouts, each of them broker and controller. Their ids begin with 1. */
 export class SlowCluster {
-  readonly nodes: SlowNode[] = []
+  readonly nodes: TestNode[] = []
   readonly client: ClusterClient
   readonly #folder = mkdtempSync(join(tmpdir(), 'ottla-slow-'))
-  readonly #disks: SlowDisk[] = []
-  readonly #plan: ClusterPlan
-  readonly #port: number
-  readonly #ids: readonly number[]
+  readonly #disks = new Map<number, SlowDisk>()
 
-  private constructor(plan: ClusterPlan, ids: readonly number[], port: number) {
-    this.#plan = plan
-    this.#ids = ids
-    this.#port = port
-    const addresses = ids.map(id => this.address('CLIENT', id))
+  private constructor(ports: readonly number[]) {
+    const addresses = ports.map(port => `127.0.0.1:${port}`)
     this.client = new ClusterClient({ name: 'slow-observer', addresses, requestTimeoutMs: 60_000 })
   }
 
   /** Starts a cluster, runs the body and removes the cluster. That also happens if this process exits meanwhile. */
   static async run(subject: Subject, plan: ClusterPlan, body: (cluster: SlowCluster) => Promise<void>): Promise<void> {
-    const ids = Array.from({ length: plan.size ?? 3 }, (_, index) => index + 1)
-    const cluster = new SlowCluster(plan, ids, await freePort(ids.length * LISTENERS.length))
+    const size = plan.size ?? 3
+    const first = await freePort(size * PORTS_PER_NODE)
+    const ports = Array.from({ length: size }, (_, at) => first + at * PORTS_PER_NODE)
+    const cluster = new SlowCluster(ports)
     const abandon = () => {
-      for (const node of cluster.nodes) void node.end('SIGKILL')
+      for (const node of cluster.nodes) void node.kill()
       rmSync(cluster.#folder, { recursive: true, force: true, maxRetries: 10 })
     }
     process.once('exit', abandon)
     try {
-      for (const id of ids) await cluster.#addNode(id, subject)
-      await Promise.all(cluster.nodes.map(node => node.format()))
+      for (const port of ports) await cluster.#addNode(port, subject, plan)
+      for (const node of cluster.nodes) cluster.#configure(node, subject, plan)
+      await Promise.all(cluster.nodes.map(node => node.format(CLUSTER_ID)))
       await Promise.all(cluster.nodes.map(node => node.start()))
       await cluster.settle()
       await body(cluster)
     } finally {
       cluster.client.close()
-      const ended = cluster.nodes.map(node => node.end('SIGKILL'))
-      await Promise.all([...ended, ...cluster.#disks.map(disk => disk.close())])
+      const ended = cluster.nodes.map(node => node.kill())
+      await Promise.all([...ended, ...[...cluster.#disks.values()].map(disk => disk.close())])
       process.off('exit', abandon)
       abandon()
     }
   }
 
-  address(listener: Listener, id: number, host = '127.0.0.1'): string {
-    return `${host}:${this.#port + (id - 1) * LISTENERS.length + LISTENERS.indexOf(listener)}`
+  diskOf({ id }: TestNode): SlowDisk {
+    return this.#disks.get(id) ?? assert.fail(`node ${id} has no slow disk`)
   }
 
   /** The node that is so many places after another one, in a circle. */
-  after({ id }: SlowNode, places = 1): SlowNode {
+  after({ id }: TestNode, places = 1): TestNode {
     return this.nodes[(id - 1 + places) % this.nodes.length]!
   }
 
   /** The ids of a node and of those that follow it. */
-  replicasFrom(node: SlowNode, count = this.nodes.length): number[] {
+  replicasFrom(node: TestNode, count = this.nodes.length): number[] {
     return Array.from({ length: count }, (_, places) => this.after(node, places).id)
   }
 
-  quorumLeader(): Promise<SlowNode> {
+  quorumLeader(): Promise<TestNode> {
     return this.client.until('a quorum leader', SETTLE_MS, async () => {
       const { leaderId } = await this.client.quorum()
       return this.nodes.find(node => node.id === leaderId) ?? null
@@ -130,34 +128,30 @@ export class SlowCluster {
     await eventually(attempt, SETTLE_MS, 200)
   }
 
-  async #addNode(id: number, subject: Subject): Promise<void> {
-    const { name, directories: kinds, env = {}, options = [] } = this.#plan
-    const disk = kinds.includes('slow') ? await SlowDisk.create() : null
-    if (disk !== null) this.#disks.push(disk)
-    const directories = kinds.map(kind => join(kind === 'slow' ? disk!.path : this.#folder, `${kind}-${id}`))
-    const mode = subject.mode === null ? [] : [`log.dir.io.mode=${subject.mode}`]
-    const all = [...this.#optionsOf(id), `log.dirs=${directories}`, ...mode, ...options, ...subject.overrides]
-    const place = { id, name: `slow-${name}-${id}`, folder: this.#folder, address: this.address('CLIENT', id) }
-    this.nodes.push(new SlowNode({ ...place, directories, disk, entry: subject.entry, env, options: all }))
+  async #addNode(port: number, { entry: script }: Subject, plan: ClusterPlan): Promise<void> {
+    const { name, directories: kinds, env = {}, usesNames, hasOauth } = plan
+    const [id, folder] = [this.nodes.length + 1, this.#folder]
+    if (kinds.includes('slow')) this.#disks.set(id, await SlowDisk.create())
+    const directories = kinds.map(kind => join(kind === 'slow' ? this.#disks.get(id)!.path : folder, `${kind}-${id}`))
+    const listeners = Object.fromEntries(Object.entries(LISTENERS).slice(0, hasOauth ? 4 : 3))
+    const advertise = (listener: string, address: string) =>
+      usesNames && listener !== 'CLIENT' ? address.replace('127.0.0.1', hostNameOf(id)) : address
+    const launch = { name: `slow-${name}-${id}`, script, env, niceness: 0, hasChannel: true }
+    this.nodes.push(new TestNode({ id, port, folder, directories, listeners, advertise, ...launch }))
   }
 
-  #optionsOf(id: number): string[] {
-    const { usesNames = false, hasOauth = false } = this.#plan
-    const listeners = LISTENERS.filter(listener => hasOauth || listener !== 'OAUTH')
-    const advertised = (listener: Listener, of: number) =>
-      usesNames && listener !== 'CLIENT' ? this.address(listener, of, hostNameOf(of)) : this.address(listener, of)
-    return [
-      'process.roles=broker,controller',
-      `node.id=${id}`,
-      `controller.quorum.voters=${this.#ids.map(voter => `${voter}@${advertised('CONTROLLER', voter)}`)}`,
-      `listeners=${listeners.map(listener => `${listener}://${this.address(listener, id)}`)}`,
-      `advertised.listeners=${listeners.map(listener => `${listener}://${advertised(listener, id)}`)}`,
-      'listener.security.protocol.map=CLIENT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT,OAUTH:SASL_PLAINTEXT',
-      'inter.broker.listener.name=INTERNAL',
-      'controller.listener.names=CONTROLLER',
-      `min.insync.replicas=${Math.min(2, this.#ids.length)}`,
-      `offsets.topic.num.partitions=${this.#ids.length}`,
-      'auto.create.topics.enable=false',
-    ]
+  #configure(node: TestNode, { mode, overrides }: Subject, { options = [] }: ClusterPlan): void {
+    node.configure({
+      ...node.placeIn(this.nodes),
+      'listener.security.protocol.map': Object.entries(LISTENERS)
+        .map(pair => pair.join(':'))
+        .join(),
+      'inter.broker.listener.name': 'INTERNAL',
+      'min.insync.replicas': Math.min(2, this.nodes.length),
+      'offsets.topic.num.partitions': this.nodes.length,
+      'auto.create.topics.enable': 'false',
+      'log.dir.io.mode': mode ?? undefined,
+      ...propertiesOf([...options, ...overrides]),
+    })
   }
 }

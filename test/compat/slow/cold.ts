@@ -6,13 +6,13 @@ import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-
 import { Fetch } from '#protocol/messages/fetch.js'
 import { baseOffset, batchPositions, lastOffset } from '#protocol/records/batch.js'
 import { median } from '../../bench/works.js'
+import type { Kind, TestNode } from '../../harness/node.js'
 import { connectTo } from '../../support/cluster-client.js'
-import { CLOUD_VOLUME } from '../../support/slow/disk.js'
+import { CLOUD_VOLUME, type SlowDisk } from '../../support/slow/disk.js'
 import { eventually } from '../../support/wait.js'
 import { installPrograms } from '../mixed/programs.js'
 import { observe, prepareBystanders } from './bystanders.js'
 import { SETTLE_MS, SlowCluster } from './cluster.js'
-import type { SlowNode } from './node.js'
 import type { Case } from './report.js'
 import { batchOf, createTopic, produce, range } from './topics.js'
 
@@ -34,7 +34,7 @@ const KAFKA_FLAGS = [
   '-Dorg.slf4j.simpleLogger.log.org.apache.kafka.raft=warn',
 ]
 
-async function fill(cluster: SlowCluster, node: SlowNode): Promise<void> {
+async function fill(cluster: SlowCluster, node: TestNode): Promise<void> {
   const configs = { 'min.insync.replicas': '1' }
   await createTopic(cluster, { name: TOPIC, replicas: PARTITIONS.map(() => [node.id]), configs })
   const peer = await cluster.client.peer(node.address)
@@ -43,7 +43,7 @@ async function fill(cluster: SlowCluster, node: SlowNode): Promise<void> {
 }
 
 /** Runs the body while the topic is cold and the disk is a cloud volume. Fails unless it reads from the device. */
-async function onColdVolume({ disk }: SlowNode, body: () => Promise<void>): Promise<void> {
+async function onColdVolume(disk: SlowDisk, body: () => Promise<void>): Promise<void> {
   await disk.evict(TOPIC)
   await disk.throttle(CLOUD_VOLUME)
   const before = await disk.counts()
@@ -55,7 +55,7 @@ async function onColdVolume({ disk }: SlowNode, body: () => Promise<void>): Prom
 }
 
 /** Reads to the end like the Java consumer, which asks last for the partitions that it has just got. Returns the ms. */
-async function consume(node: SlowNode): Promise<number> {
+async function consume(node: TestNode): Promise<number> {
   const peer = await connectTo(node.address)
   const offsets = new Map(PARTITIONS.map(partition => [partition, START_OFFSET]))
   const begun = performance.now()
@@ -83,11 +83,12 @@ async function consume(node: SlowNode): Promise<number> {
   }
 }
 
-async function restart(cluster: SlowCluster, node: SlowNode, command?: readonly string[]): Promise<void> {
-  await node.end('SIGTERM')
+async function restart(cluster: SlowCluster, node: TestNode, kind: Kind = node.kind): Promise<void> {
+  await node.end()
+  assert.notEqual(node.program.child.signalCode, 'SIGKILL', `the node did not end in time: see ${node.logFile}`)
   // Pages that Kafka has mapped cannot be evicted later.
-  await node.disk.evict(TOPIC)
-  await node.start(command)
+  await cluster.diskOf(node).evict(TOPIC)
+  await node.startAs(kind)
   await cluster.settle()
 }
 
@@ -116,7 +117,7 @@ export const coldConsumer: Case = {
       for (const _ of range(runs)) {
         await restart(cluster, victim)
         await report.measure(run =>
-          onColdVolume(victim, () =>
+          onColdVolume(cluster.diskOf(victim), () =>
             observe(cluster, run, { victim }, async () => run.figure('consumer ms', await consume(victim))),
           ),
         )
@@ -137,7 +138,7 @@ export const emptyReplica: Case = {
         if (index > 0) await reassign(cluster, [victim.id])
         await cluster.settle()
         await report.measure(run =>
-          onColdVolume(victim, () =>
+          onColdVolume(cluster.diskOf(victim), () =>
             observe(cluster, run, { victim }, async () => {
               const begun = performance.now()
               await reassign(cluster, cluster.replicasFrom(victim, 2))
@@ -154,18 +155,18 @@ export const coldSpeed: Case = {
   about: 'the cold consumer is as fast as with Apache Kafka, which takes turns with Ottla on the same files',
   runs: 3,
   run: async (subject, runs, report) => {
-    const { kafkaServer } = await installPrograms()
+    const programs = await installPrograms()
     await SlowCluster.run(subject, { name: 'cold-speed', size: 1, directories: ['slow'] }, async cluster => {
       const node = cluster.nodes[0]!
-      const commands = { Ottla: undefined, Kafka: kafkaServer(node.properties, KAFKA_FLAGS) }
+      node.launchWith({ programs, javaFlags: KAFKA_FLAGS })
       const times = { Ottla: [] as number[], Kafka: [] as number[] }
       await fill(cluster, node)
       for (const index of range(runs)) {
         await report.measure(async run => {
           run.figure('run', index + 1)
           for (const kind of ['Ottla', 'Kafka'] as const) {
-            await restart(cluster, node, commands[kind])
-            await onColdVolume(node, async () => void times[kind].push(await consume(node)))
+            await restart(cluster, node, kind === 'Kafka' ? 'kafka' : 'ottla')
+            await onColdVolume(cluster.diskOf(node), async () => void times[kind].push(await consume(node)))
             run.figure(`${kind} ms`, times[kind].at(-1)!)
           }
         })

@@ -41,7 +41,7 @@ async function killLeader(cluster: SlowCluster, calls: SlowCalls, lookupMs: numb
   const victim = await cluster.quorumLeader()
   const survivors = cluster.nodes.filter(node => node !== victim).map(node => node.address)
   calls.failLookups(hostNameOf(victim.id), lookupMs)
-  await victim.end('SIGKILL')
+  await victim.kill()
   const durationMs = lookupMs === 0 ? 0 : RUN_MS_MIN
   const pauses = await Promise.all(range(3).map(partition => longestPause(survivors, partition, durationMs)))
   calls.failLookups(hostNameOf(victim.id), null)

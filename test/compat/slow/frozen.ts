@@ -6,11 +6,11 @@ import { ErrorCode } from '#protocol/errors.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { ClusterClient } from '../../chaos/cluster-client.js'
+import type { TestNode } from '../../harness/node.js'
 import { produceBatch } from '../../support/clients/partition-requests.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { eventually } from '../../support/wait.js'
 import { type ClusterPlan, SETTLE_MS, SlowCluster } from './cluster.js'
-import type { SlowNode } from './node.js'
 import type { Case, Run } from './report.js'
 import { batchOf, createTopic, produce, range, readKeys } from './topics.js'
 
@@ -23,8 +23,8 @@ interface Freezer {
   readonly plan: ClusterPlan
   /** Whether it can stop the node between its check and its `write` to the socket, which no program can prevent. */
   readonly stopsAnywhere: boolean
-  freeze(node: SlowNode): unknown
-  thaw(node: SlowNode): unknown
+  freeze(node: TestNode, cluster: SlowCluster): unknown
+  thaw(node: TestNode, cluster: SlowCluster): unknown
 }
 
 interface Outcome {
@@ -36,7 +36,7 @@ interface Outcome {
 }
 
 /** Sends one record after the other to the node's partition, without waiting for responses and without retries. */
-async function write({ id, address }: SlowNode, outcomes: Outcome[], signal: AbortSignal): Promise<void> {
+async function write({ id, address }: TestNode, outcomes: Outcome[], signal: AbortSignal): Promise<void> {
   const client = new ClusterClient({ name: 'frozen', addresses: [address], requestTimeoutMs: SETTLE_MS })
   const peer = await client.peer(address)
   const send = async (): Promise<void> => {
@@ -53,7 +53,7 @@ async function write({ id, address }: SlowNode, outcomes: Outcome[], signal: Abo
   if (failure !== undefined) throw failure
 }
 
-async function freezeOnce(cluster: SlowCluster, freezer: Freezer, victim: SlowNode, run: Run): Promise<void> {
+async function freezeOnce(cluster: SlowCluster, freezer: Freezer, victim: TestNode, run: Run): Promise<void> {
   const partition = victim.id - 1
   const outcomes: Outcome[] = []
   const stop = new AbortController()
@@ -67,7 +67,7 @@ async function freezeOnce(cluster: SlowCluster, freezer: Freezer, victim: SlowNo
   let thawedAt: number
   try {
     await untilAcknowledged(200)
-    await freezer.freeze(victim)
+    await freezer.freeze(victim, cluster)
     frozenAt = performance.now()
     await pause(FREEZE_MS)
     await eventually(async () => {
@@ -78,7 +78,7 @@ async function freezeOnce(cluster: SlowCluster, freezer: Freezer, victim: SlowNo
       )
     }, SETTLE_MS)
     thawedAt = performance.now()
-    await freezer.thaw(victim)
+    await freezer.thaw(victim, cluster)
     await cluster.settle()
     await untilAcknowledged(1)
   } finally {
@@ -118,8 +118,8 @@ export const frozenFileSystem: Case = {
   run: freezes({
     plan: { name: 'fsfreeze', directories: ['slow'] },
     stopsAnywhere: false,
-    freeze: ({ disk }) => disk.freeze(),
-    thaw: ({ disk }) => disk.thaw(),
+    freeze: (node, cluster) => cluster.diskOf(node).freeze(),
+    thaw: (node, cluster) => cluster.diskOf(node).thaw(),
   }),
 }
 
@@ -130,7 +130,7 @@ export const stoppedProcess: Case = {
   run: freezes({
     plan: { name: 'sigstop', directories: ['fast'] },
     stopsAnywhere: true,
-    freeze: ({ pid }) => process.kill(pid, 'SIGSTOP'),
-    thaw: ({ pid }) => process.kill(pid, 'SIGCONT'),
+    freeze: node => node.freeze(),
+    thaw: node => node.thaw(),
   }),
 }

@@ -38,7 +38,7 @@ export const rollingPartitions: Case = {
     const options = provider.brokerOptions('OAUTH')
     const body = async (cluster: SlowCluster) => {
       const victim = await cluster.quorumLeader()
-      const oauth = { address: cluster.address('OAUTH', victim.id), token: provider.token('user', 'valid') }
+      const oauth = { address: victim.addressOf('OAUTH'), token: provider.token('user', 'valid') }
       const configs = { 'segment.ms': String(SEGMENT_MS), 'min.insync.replicas': '1' }
       // A segment rolls when a batch is more than segment.ms younger than its first one.
       const write = async (index: number) => {

@@ -32,7 +32,7 @@ async function stallOnce(
   what: Observation,
   gapMsMax: number,
 ): Promise<void> {
-  const { disk, directories } = what.victim
+  const [disk, { directories }] = [cluster.diskOf(what.victim), what.victim]
   let begun = 0
   await observe(cluster, run, what, async () => {
     begun = Date.now()
@@ -72,7 +72,7 @@ async function stallEachNode(cluster: SlowCluster, plan: ClusterPlan, runs: numb
   await prepareBystanders(cluster, isOnlyDisk ? 2 : 3)
   const replicas = plan.directories.flatMap(() => cluster.nodes.map(node => cluster.replicasFrom(node)))
   await createTopic(cluster, { name: TOPIC, replicas, directoryOf })
-  for (const { disk } of cluster.nodes) await disk.throttle(CLOUD_VOLUME)
+  for (const node of cluster.nodes) await cluster.diskOf(node).throttle(CLOUD_VOLUME)
   await Writers.run(cluster, TOPIC, replicas.length, async writers => {
     for (const index of range(runs)) {
       await pause((Math.random() * JOURNAL_MS) / 2)

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import type { TestNode } from '../../harness/node.js'
 import { outputOf } from '../../harness/process.js'
-import type { MixedNode } from '../mixed/node.js'
 import type { ToolServer } from '../tool-server.js'
 import { METADATA_TOPIC } from './script/options.js'
 
@@ -14,7 +14,7 @@ const toolOutput = async (tools: ToolServer, tool: string, args: readonly string
   outputOf(tool, await tools.run(tool, args, {}))
 
 /** The records in the files of a node, as `dump-log` prints them. */
-export async function dumpedRecords(tools: ToolServer, node: MixedNode): Promise<string[]> {
+export async function dumpedRecords(tools: ToolServer, node: TestNode): Promise<string[]> {
   const files = readdirSync(node.data, { recursive: true, encoding: 'utf8' })
     .filter(path => path.startsWith(METADATA_TOPIC) && path.endsWith('.log'))
     .map(path => join(node.data, path))
@@ -25,7 +25,7 @@ export async function dumpedRecords(tools: ToolServer, node: MixedNode): Promise
 }
 
 /** The first records of the topic, as the console consumer prints them with Kafka's formatter. */
-export async function formattedRecords(tools: ToolServer, node: MixedNode, count: number): Promise<string[]> {
+export async function formattedRecords(tools: ToolServer, node: TestNode, count: number): Promise<string[]> {
   const source = ['--bootstrap-server', node.address, '--topic', METADATA_TOPIC, '--from-beginning']
   const args = [...source, '--formatter', FORMATTER, '--max-messages', String(count)]
   const output = await toolOutput(tools, 'console-consumer', args)

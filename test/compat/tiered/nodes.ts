@@ -1,7 +1,8 @@
 import { join } from 'node:path'
+import type { Kind, Programs } from '../../harness/node.js'
 import { MixedCluster } from '../mixed/mixed-cluster.js'
-import { combinedNodes, type Kind } from '../mixed/node.js'
-import { mavenJar, type Programs } from '../mixed/programs.js'
+import { combinedNodes } from '../mixed/node.js'
+import { mavenJar } from '../mixed/programs.js'
 
 const FIXTURES = 'org.apache.kafka:kafka-storage:4.4.0:jar:test-fixtures'
 
@@ -39,7 +40,7 @@ export async function useStore(cluster: MixedCluster, kind: Kind): Promise<void>
     'remote.log.storage.manager.class.name': 'org.apache.kafka.server.log.remote.storage.LocalTieredStorage',
     'remote.log.storage.manager.class.path': join(await localTieredStorage(), '*'),
     'rsm.config.dir': cluster.folder,
-    'remote.log.storage.url': null,
+    'remote.log.storage.url': undefined,
   }
   cluster.node(1).configure(kind === 'kafka' ? ofKafka : { 'remote.log.storage.url': storeOf(cluster, kind) })
 }

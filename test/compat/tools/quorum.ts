@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { check } from '../../harness/checks.js'
+import type { TestNode } from '../../harness/node.js'
 import { eventually } from '../../support/wait.js'
 import { SETTLE_MS } from '../mixed/mixed-cluster.js'
-import type { MixedNode } from '../mixed/node.js'
 import { rows } from '../suites/tools/tools.js'
 import type { ToolCluster } from './checks.js'
 
@@ -33,12 +31,6 @@ async function voters({ controllerTools, tools }: ToolCluster): Promise<readonly
   return atController.toSorted((a, b) => a.id - b.id)
 }
 
-/** Reads the directory id of a node from meta.properties. */
-function directoryOf(node: MixedNode): string {
-  const file = readFileSync(join(node.data, 'meta.properties'), 'utf8')
-  return /^directory\.id=(.*)$/m.exec(file)?.[1] ?? ''
-}
-
 async function describe(checks: ToolCluster): Promise<void> {
   const { cluster, tools, controllerTools } = checks
   const leader = await cluster.quorumLeader()
@@ -55,7 +47,7 @@ async function describe(checks: ToolCluster): Promise<void> {
   const three = [1, 2, 3].map(id => cluster.node(id))
   const expected = three.map(node => ({
     id: node.id,
-    directoryId: directoryOf(node),
+    directoryId: node.readMeta('directory.id'),
     endpoints: [`CONTROLLER://${node.controllerAddress}`],
   }))
   assert.deepEqual(await voters(checks), expected)
@@ -73,25 +65,25 @@ async function add(checks: ToolCluster): Promise<void> {
   const found = (await voters(checks)).find(({ id }) => id === 4)
   assert.deepEqual(found, {
     id: 4,
-    directoryId: directoryOf(node),
+    directoryId: node.readMeta('directory.id'),
     endpoints: [`CONTROLLER://${node.controllerAddress}`],
   })
-  const again = ['--command-config', node.properties, 'add-controller']
+  const again = ['--command-config', node.file, 'add-controller']
   await tools().fail('metadata-quorum', again, /DuplicateVoter|already/)
 }
 
 /** Adds a controller to the voters. The leader refuses until the new one has caught up. */
-async function addController({ controllerTools }: ToolCluster, node: MixedNode): Promise<void> {
+async function addController({ controllerTools }: ToolCluster, node: TestNode): Promise<void> {
   await eventually(async () => {
-    await controllerTools().succeed('metadata-quorum', ['--command-config', node.properties, 'add-controller'])
+    await controllerTools().succeed('metadata-quorum', ['--command-config', node.file, 'add-controller'])
   }, SETTLE_MS)
 }
 
-async function remove(checks: ToolCluster, node: MixedNode): Promise<void> {
+async function remove(checks: ToolCluster, node: TestNode): Promise<void> {
   const { tools } = checks
   const flags = ['--controller-id', String(node.id), '--controller-directory-id']
   await tools().fail('metadata-quorum', ['remove-controller', ...flags, 'AAAAAAAAAAAAAAAAAAAAZQ'], /VoterNotFound|not/)
-  await tools().succeed('metadata-quorum', ['remove-controller', ...flags, directoryOf(node)])
+  await tools().succeed('metadata-quorum', ['remove-controller', ...flags, node.readMeta('directory.id')])
   await eventually(async () => {
     const left = (await voters(checks)).map(({ id }) => id)
     assert.ok(!left.includes(node.id), `voters ${left}`)

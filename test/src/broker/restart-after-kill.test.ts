@@ -29,14 +29,14 @@ test('after kill -9, a node serves its unsynced records without reading them aga
       const [, endOffset] = /"endOffset":(\d+)/.exec(readFileSync(join(options.data, 'resume-checkpoint'), 'utf8'))!
       assert.ok(Number(endOffset) >= BATCHES - 2)
     })
-    await broker.stop('SIGKILL')
+    await broker.kill()
 
     broker = await spawnBroker(options)
     const second = await connectTo(broker.port)
     assert.equal(await eventually(() => produce(second, 'events', [0], batch)), BATCHES)
-    const readBytes = Number(/^rchar: (\d+)/.exec(readFileSync(`/proc/${broker.process.pid}/io`, 'utf8'))![1])
+    const readBytes = Number(/^rchar: (\d+)/.exec(readFileSync(`/proc/${broker.program.pid}/io`, 'utf8'))![1])
     assert.ok(readBytes < (BATCHES * BATCH_BYTES) / 3, `the node has read ${readBytes} bytes`)
   } finally {
-    await broker.stop('SIGKILL')
+    await broker.kill()
   }
 })

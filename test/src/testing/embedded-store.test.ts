@@ -104,13 +104,13 @@ test('a node ends after SIGTERM although a read of its folder hangs', async cont
   }
   const overrides = { ...storeOptionsOf(store), 'rlmm.config.remote.log.metadata.topic.num.partitions': '4' }
   const node = await spawnBroker({ port: await freePort(), data, overrides })
-  context.after(() => node.stop('SIGKILL'))
+  context.after(() => node.kill())
   const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }]
   const fetch = { maxWaitMs: 0, minBytes: 0, topics: [{ topic: 'events', partitions }] }
   await waitFor('a remote read has begun', async () => {
     const { responses } = await askAddress(`127.0.0.1:${node.port}`, Fetch, fetch, 11)
     return responses[0]!.partitions[0]!.errorCode === 0
   })
-  assert.equal(await node.stop(), null)
-  await waitFor('the node says why', () => /the folder of the object store does not answer/.test(node.output()))
+  assert.equal(await node.end(), null)
+  await waitFor('the node says why', () => /the folder of the object store does not answer/.test(node.output))
 })

@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { findSection } from '../../../support/markdown.js'
 import { projectDirectory } from '../../broker.js'
-import { SiteNode } from '../site.js'
 import { type Operator, Refusal } from './operator.js'
 
 /** Runs the shell blocks of a page of the manual. A block is named by the anchor of its section and its index there. */
@@ -34,9 +33,8 @@ export class Guide {
   /** Starts a command that keeps running. The site ends it, and shows its output after a failure. */
   launch(anchor: string, index = 0): void {
     const { site } = this.operator
-    const service = new SiteNode(100 + site.nodes.length, site.folder, 0, site.script)
+    const service = site.add(100 + site.nodes.length)
     service.command = [process.execPath, site.script, ...this.#parseBlock(anchor, index)[0]!]
-    site.nodes.push(service)
     service.launch()
   }
 

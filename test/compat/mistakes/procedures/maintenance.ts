@@ -1,11 +1,12 @@
 /** The procedures that change the nodes and disks of a working cluster on machines. */
+
 import assert from 'node:assert/strict'
-import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs'
-import { join } from 'node:path'
+import { copyFileSync, existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs'
 import { freePort } from '../../../harness/ports.js'
 import { eventually } from '../../../support/wait.js'
 import { installCommit } from '../../lifecycle/earlier-version.js'
 import type { Site } from '../site.js'
+import { exited } from '../site.js'
 import { LATEST_RELEASE } from '../upgrades.js'
 import type { Operator } from './operator.js'
 import { type Procedure, procedure } from './procedure.js'
@@ -37,11 +38,7 @@ function moveDisk(operator: Operator, id: number): void {
 
 async function changeAddresses({ site }: Operator): Promise<void> {
   for (const node of site.nodes) node.port = await freePort(2)
-  for (const { properties, address, controllerAddress, data } of site.nodes) {
-    properties.listeners = `PLAINTEXT://${address},CONTROLLER://${controllerAddress}`
-    properties['controller.quorum.voters'] = site.nodes.map(one => `${one.id}@${one.controllerAddress}`).join()
-    properties['log.dirs'] = `${data}-moved`
-  }
+  for (const node of site.nodes) node.configure({ ...node.placeIn(site.nodes), 'log.dirs': `${node.data}-moved` })
 }
 
 export const maintenanceProcedures: readonly Procedure[] = [
@@ -164,7 +161,7 @@ export const maintenanceProcedures: readonly Procedure[] = [
     steps: {
       format: operator => {
         const { site } = operator
-        const [, id] = /^cluster\.id=(.*)$/m.exec(readFileSync(join(site.node(1).data, 'meta.properties'), 'utf8'))!
+        const id = site.node(1).readMeta('cluster.id')
         return operator.ottla(`format --cluster-id=${id} --no-initial-controllers`, site.node(4).file)
       },
       start: operator => operator.start(4),
@@ -206,27 +203,26 @@ export const maintenanceProcedures: readonly Procedure[] = [
     sections: ['operations.md: A full disk'],
     // A limit on the size of files cuts a write short and fails the next, as a full disk does. It needs no mount.
     async prepare(operator: Operator) {
-      await startCluster(operator, site => {
-        const node = site.node(3)
-        node.command = ['prlimit', `--fsize=${FULL_DISK_BYTES}`, process.execPath, node.script, 'start', node.file]
-      })
+      await startCluster(operator, site =>
+        site.node(3).launchWith({ wrapper: ['prlimit', `--fsize=${FULL_DISK_BYTES}`] }),
+      )
       await operator.ledger.create('clicks', 1, 3)
       await operator.runClient('produce clicks', ['a', 'b'].map(one => one.repeat(0.6 * FULL_DISK_BYTES)).join('\n'))
-      await operator.site.node(3).exited()
+      await exited(operator.site.node(3))
       return operator
     },
     steps: {
       'limit the retention': operator => operator.confirm('configs set --topic clicks retention.bytes=10GiB'),
       'delete old records': operator => operator.confirm('topics truncate clicks --before 2d'),
       'enlarge the volume': ({ site }) => {
-        site.node(3).command = null
+        site.node(3).launchWith({ wrapper: [] })
       },
       restart: operator => operator.start(3),
     },
     mistakes: [{ leftOut: 'enlarge the volume' }, { swapped: ['delete old records', 'restart'] }],
     async resume(operator) {
       await operator.site.kill(3)
-      operator.site.node(3).command = null
+      operator.site.node(3).launchWith({ wrapper: [] })
       await operator.start(3)
       await operator.waitUntilInSync()
       await operator.ottla('cluster elect-leaders')

@@ -1,6 +1,6 @@
 /** The procedures that replace Apache Kafka. */
 
-import { run, runOrThrow } from '../../../harness/process.js'
+import { run } from '../../../harness/process.js'
 import { installPrograms } from '../../mixed/programs.js'
 import { backupFolder, restore, restoreAgain } from './disasters.js'
 import { type Operator, Refusal } from './operator.js'
@@ -25,12 +25,12 @@ export const migrationProcedures: readonly Procedure[] = [
     name: 'move the last node from Kafka',
     sections: ['operations.md: Migrate from Kafka in place'],
     async prepare(operator: Operator) {
-      const { kafkaServer, kafkaTool } = await installPrograms()
+      const programs = await installPrograms()
       await startCluster(operator, async site => {
-        const { file } = site.node(3)
-        await runOrThrow(...kafkaTool('kafka.tools.StorageTool', ['format', '-t', CLUSTER_ID, '-c', file]))
+        site.node(3).kind = 'kafka'
+        site.node(3).launchWith({ programs })
+        await site.node(3).format(CLUSTER_ID)
         for (const id of [1, 2]) await operator.ottla(`format --cluster-id ${CLUSTER_ID}`, site.node(id).file)
-        site.node(3).command = kafkaServer(file)
       })
       await operator.createSolo(3)
       return operator
@@ -40,7 +40,7 @@ export const migrationProcedures: readonly Procedure[] = [
       'stop Kafka': ({ site }) => site.stop(3),
       'start Ottla': async operator => {
         const node = operator.site.node(3)
-        node.command = null
+        node.kind = 'ottla'
         if (!node.isRunning) return operator.start(3)
         const second = await run(process.execPath, [node.script, 'start', node.file], {
           timeoutMs: operator.patienceMs,
@@ -51,7 +51,7 @@ export const migrationProcedures: readonly Procedure[] = [
     mistakes: [{ leftOut: 'stop Kafka' }, { swapped: ['check', 'stop Kafka'] }],
     async resume(operator) {
       await operator.site.stop(3)
-      operator.site.node(3).command = null
+      operator.site.node(3).kind = 'ottla'
       await operator.start(3)
     },
   }),

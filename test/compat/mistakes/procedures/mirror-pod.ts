@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { startBroker } from '#src/index.js'
 import { commandsFor } from '../../../src/cli/admin/run.js'
 import type { Scenario } from '../site.js'
+import { exited, logged } from '../site.js'
 import { Operator } from './operator.js'
 import { StatefulSet } from './stateful-set.js'
 
@@ -15,18 +16,18 @@ export const mirrorPodScenario: Scenario = {
     const operator = new Operator(site)
     const set = await StatefulSet.install(operator)
     const launch = (sourceConfig = '') => set.launchMirror(source.bootstrapServers, sourceConfig)
-    assert.notEqual(await launch('security.protocol=SSL').exited(), 0)
+    assert.notEqual(await exited(launch('security.protocol=SSL')), 0)
 
     const running = launch()
     await operator.waitFor('the first copy', async () => /following/.test(await operator.ottla('mirror status')))
     await operator.confirm('mirror promote')
     assert.equal(await operator.ottla('consume letters'), 'one\n')
     const expectIdle = async (pod: typeof running) => {
-      await pod.logged(/A promotion has ended the mirror default/)
+      await logged(pod, /A promotion has ended the mirror default/)
       assert.equal((await operator.runClient('produce letters', 'more\n')).code, 0)
       assert(pod.isRunning)
       pod.signal('SIGTERM')
-      assert.equal(await pod.exited(), 0)
+      assert.equal(await exited(pod), 0)
     }
     await expectIdle(running)
     await source.close()

@@ -4,7 +4,7 @@ import { describeEnd, type Finished } from '../../../harness/process.js'
 import { responds } from '../../../harness/wire.js'
 import { commandsFor } from '../../../src/cli/admin/run.js'
 import { eventually } from '../../../support/wait.js'
-import { PATIENCE_MS, type Site } from '../site.js'
+import { exited, PATIENCE_MS, type Site } from '../site.js'
 import { type IsStated, Ledger, type RunClient } from './ledger.js'
 
 const USAGE = 2
@@ -77,7 +77,7 @@ export class Operator {
     const node = this.site.node(id)
     await this.waitFor(`node ${id} to be ready`, async () => !node.isRunning || (await isReady()), timeoutMs)
     if (node.isRunning) return
-    await node.exited()
+    await exited(node)
     throw new Refusal(`node ${id} has ended: ${node.output.trimEnd().split('\n').at(-1)}`)
   }
 

@@ -1,6 +1,8 @@
 /** What several procedures on machines begin or end with. */
+
+import type { Properties, TestNode } from '../../../harness/node.js'
 import { freePort } from '../../../harness/ports.js'
-import { type Properties, type Site, SiteNode } from '../site.js'
+import type { Site } from '../site.js'
 import type { Operator } from './operator.js'
 
 export const VOTERS = [1, 2, 3]
@@ -17,10 +19,10 @@ export async function startCluster(operator: Operator, change?: (site: Site) => 
 }
 
 /** Installs node 4, with the file of node 1 as its model. */
-export async function installFourth(site: Site, roles: string, properties: Properties = {}): Promise<SiteNode> {
-  const node = new SiteNode(4, site.folder, await freePort(2), site.script)
+export async function installFourth(site: Site, roles: string, properties: Properties = {}): Promise<TestNode> {
+  const node = site.add(4, await freePort(2))
   const controller = roles.includes('controller') ? `,CONTROLLER://${node.controllerAddress}` : ''
-  Object.assign(node.properties, {
+  node.configure({
     ...site.node(1).properties,
     'node.id': '4',
     'broker.rack': 'zone-4',
@@ -29,8 +31,6 @@ export async function installFourth(site: Site, roles: string, properties: Prope
     'log.dirs': node.data,
     ...properties,
   })
-  node.writeFile()
-  site.nodes.push(node)
   return node
 }
 

@@ -4,10 +4,11 @@ import { fileURLToPath } from 'node:url'
 import { fetchReadiness } from '#src/cli/container/pod/peers.js'
 import { idsBelow, PORTS, Pod, type PodSettings } from '#src/cli/container/pod/settings.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
+import type { TestNode } from '../../../harness/node.js'
 import { freePort } from '../../../harness/ports.js'
 import { describeEnd, type Finished, run } from '../../../harness/process.js'
 import { mount, NOWHERE, POD_SETTINGS } from '../../../support/pod-files.js'
-import { PATIENCE_MS, SiteNode } from '../site.js'
+import { PATIENCE_MS } from '../site.js'
 import { type Operator, Refusal } from './operator.js'
 
 const POD_PROCESS = fileURLToPath(new URL('pod-process.js', import.meta.url))
@@ -51,7 +52,7 @@ export class StatefulSet {
     const unique = await freePort()
     const set = new StatefulSet(operator, `127.${unique >> 8}.${unique & 255}`)
     set.setValues(values)
-    for (const id of set.ids) operator.site.nodes.push(new SiteNode(id, operator.site.folder, 0, POD_PROCESS))
+    for (const id of set.ids) operator.site.add(id)
     operator.runCommand = words => set.#exec(0, words)
     operator.runClient = (line, input) => set.#exec(0, line.split(' '), input)
     await set.reconcile()
@@ -85,7 +86,7 @@ export class StatefulSet {
 
   /** Starts the missing pods, and deletes those beyond `replicas`. */
   async reconcile(): Promise<void> {
-    const created: SiteNode[] = []
+    const created: TestNode[] = []
     for (const node of this.operator.site.nodes) {
       if (!this.ids.includes(node.id)) await this.#terminate(node.id)
       else if (!node.isRunning) created.push(node)
@@ -135,20 +136,19 @@ export class StatefulSet {
   }
 
   /** Starts the container of the mirror's Deployment. `sourceConfig` is the content of its Secret. */
-  launchMirror(source: string, sourceConfig: string): SiteNode {
+  launchMirror(source: string, sourceConfig: string): TestNode {
     const { site } = this.operator
     this.#create('job', this.#values.replicas)
     mount(this.#pod('job'), {
       'settings/mirror.json': JSON.stringify({ source, name: 'default', hasSourceConfig: true, arguments: [] }),
       'source/client.properties': sourceConfig,
     })
-    const container = new SiteNode(site.nodes.length, site.folder, 0, POD_PROCESS)
-    site.nodes.push(container)
+    const container = site.add(site.nodes.length)
     this.#launch(container, 'job', 'mirror')
     return container
   }
 
-  #launch(container: SiteNode, id: number | 'job', step: string): void {
+  #launch(container: TestNode, id: number | 'job', step: string): void {
     const variables = Object.entries(this.#environment(id)).map(pair => pair.join('='))
     container.command = ['env', ...variables, process.execPath, POD_PROCESS, 'pod', step]
     container.launch()

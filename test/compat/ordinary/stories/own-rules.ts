@@ -57,7 +57,7 @@ async function startWithOutsideListener({ nodes }: Day, id: number): Promise<voi
     `advertised.listeners=OUTSIDE://localhost:${port + 1},${inside}`,
     'listener.security.protocol.map=OUTSIDE:PLAINTEXT,CLIENTS:PLAINTEXT,CONTROLLER:PLAINTEXT',
   ]
-  await nodes.start([id], { args: overrides.flatMap(override => ['--override', override]) })
+  await nodes.start([id], { flags: overrides.flatMap(override => ['--override', override]) })
 }
 
 export const OWN_RULE_STORIES: readonly Story[] = [

@@ -60,7 +60,7 @@ export const RESTART_STORIES: readonly Story[] = [
         const folder = day.nodes.dataFolder(1)
         await day.nodes.stop()
         renameSync(folder, `${folder}-moved`)
-        await day.nodes.start([1], { args: ['--override', `log.dirs=${folder}-moved`] })
+        await day.nodes.start([1], { flags: ['--override', `log.dirs=${folder}-moved`] })
       }),
   },
   {

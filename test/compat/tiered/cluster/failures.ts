@@ -126,7 +126,7 @@ async function replaceNode({ cluster, topic }: Scene): Promise<void> {
   await node.kill()
   const starts = await Promise.all(topic.partitions.map(partition => topic.offset(partition, Time.EARLIEST_LOCAL)))
   node.wipe()
-  await node.format()
+  await cluster.format(node)
   await node.start()
   await cluster.untilInSync([topic.name], 3)
   let [copied, total] = [0, 0]

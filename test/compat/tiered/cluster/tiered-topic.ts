@@ -10,11 +10,11 @@ import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-co
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
+import type { TestNode } from '../../../harness/node.js'
 import { askAddress, connectTo } from '../../../support/cluster-client.js'
 import { eventually } from '../../../support/wait.js'
 import { succeeded } from '../../groups/requests.js'
 import { type MixedCluster, SETTLE_MS } from '../../mixed/mixed-cluster.js'
-import type { MixedNode } from '../../mixed/node.js'
 import { Time, TOPIC } from '../script/topic.js'
 
 export const MIB = 1024 * 1024
@@ -62,7 +62,7 @@ export class TieredTopic {
     succeeded(await askAddress(anyOf(this.#cluster), DeleteTopics, request, 5))
   }
 
-  leaderOf(partition: number): Promise<MixedNode> {
+  leaderOf(partition: number): Promise<TestNode> {
     return eventually(async () => {
       const node = this.#cluster.node((await this.#cluster.partitions(this.name))[partition]!.leader)
       assert.ok(node.isRunning, `${node.name} is down, but leads ${this.name}-${partition}`)
@@ -81,7 +81,7 @@ export class TieredTopic {
   }
 
   /** The base offset and the size of each segment on the disk of a node. */
-  localSegments(node: MixedNode, partition: number): { readonly base: number; readonly bytes: number }[] {
+  localSegments(node: TestNode, partition: number): { readonly base: number; readonly bytes: number }[] {
     const folder = join(node.data, `${this.name}-${partition}`)
     const names = readdirSync(folder).filter(name => name.endsWith('.log'))
     return names.sort().map(name => ({
@@ -90,7 +90,7 @@ export class TieredTopic {
     }))
   }
 
-  localBytes(node: MixedNode, partition: number): number {
+  localBytes(node: TestNode, partition: number): number {
     return this.localSegments(node, partition).reduce((sum, { bytes }) => sum + bytes, 0)
   }
 

@@ -80,9 +80,9 @@ test('a started node tells clients the canonical name', async t => {
   )
   const port = await freePort()
   const overrides = { 'advertised.listeners': `PLAINTEXT://:${port}` }
-  const started = spawnBroker({ port, data: join(folder, 'data'), overrides, nodeOptions: ['--require', preload] })
+  const started = spawnBroker({ port, data: join(folder, 'data'), overrides, nodeFlags: ['--require', preload] })
   t.after(async () => {
-    await started.then(broker => broker.stop()).finally(() => rmSync(folder, { recursive: true, force: true }))
+    await started.then(broker => broker.end()).finally(() => rmSync(folder, { recursive: true, force: true }))
   })
   await started
   const ask = () => askAddress(`127.0.0.1:${port}`, Metadata, { topics: [] })

@@ -107,7 +107,7 @@ test('controllers log in at each other with the SCRAM users of their logs', asyn
 test('a new cluster starts with the user of format --add-scram, who stays deleted after a restart', async t => {
   const directory = mkdtempSync(join(tmpdir(), 'ottla-add-scram-'))
   const running: Awaited<ReturnType<typeof spawnBroker>>[] = []
-  const killAll = () => Promise.all(running.splice(0).map(node => node.stop('SIGKILL')))
+  const killAll = () => Promise.all(running.splice(0).map(node => node.kill()))
   t.after(() => killAll().then(() => rmSync(directory, { recursive: true, force: true })))
   const ports = await Promise.all([freePort(), freePort()])
   const nodes = ports.map((port, nodeId) => {
@@ -144,7 +144,7 @@ test('a new cluster starts with the user of format --add-scram, who stays delete
   for (let turn = 0; ; turn++) {
     const { results } = await peers[turn % 2]!.send(AlterUserScramCredentials, 0, deletion)
     if (results[0]!.errorCode !== ErrorCode.NOT_CONTROLLER) break
-    assert.ok(performance.now() < deadline, running[0]!.output())
+    assert.ok(performance.now() < deadline, running[0]!.output)
   }
   await killAll()
   // Alone, this node has no leader and cannot catch up.
