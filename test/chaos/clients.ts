@@ -1,8 +1,7 @@
 import { copyFileSync, renameSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { pythonPackages } from '../compat/cache.js'
+import { confluentPython } from '../compat/suites/confluent.js'
 import { kafkajsPackages } from '../compat/suites/kafkajs.js'
-import { versions } from '../compat/versions.js'
 import { Program } from '../harness/program.js'
 import type { ChaosEvent } from './history.js'
 
@@ -37,7 +36,7 @@ async function commandOf(name: ClientName): Promise<Command> {
     renameSync(copy, join(cwd, 'chaos.mjs'))
     return { command: process.execPath, args: ['chaos.mjs'], cwd }
   }
-  const command = await pythonPackages('confluent', { 'confluent-kafka': versions.confluentKafka })
+  const command = await confluentPython()
   return { command, args: ['-B', '-u', 'librdkafka.py'], cwd: clients }
 }
 

@@ -1,15 +1,13 @@
-import { setTimeout as pause, setImmediate } from 'node:timers/promises'
+import { setImmediate } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
-import { PeerError } from '#src/peers/peer.js'
 import { READ_COMMITTED, type ReadRecord, recordsIn } from '../sim/client/reader.js'
 import { fetchPartition } from '../support/clients/partition-requests.js'
-import { ClusterClient, RefusedError } from './cluster-client.js'
+import { type ClusterClient, RefusedError } from './cluster-client.js'
 import type { ChaosEvent } from './history.js'
+import { type Reader, readerOf } from './readers.js'
 
 const BYTES_MAX = 1 << 20
 const WAIT_MS = 200
-const REQUEST_TIMEOUT_MS = 2000
-const BACKOFF_MS = 20
 const WHOLE_MS_MAX = 60_000
 
 interface Fetched {
@@ -39,55 +37,24 @@ async function afterReportsOfPrograms(): Promise<void> {
   await setImmediate()
 }
 
-/** Reads an output partition from its start with read_committed. */
-export class CommittedReader {
-  readonly #group: string
-  readonly #topic: string
-  readonly #partition: number
-  readonly #client: ClusterClient
-  readonly #say: (event: ChaosEvent) => void
-  #isOver = false
-
-  /** `group`: the group that writes the topic. */
-  constructor(
-    group: string,
-    topic: string,
-    partition: number,
-    addresses: readonly string[],
-    say: (event: ChaosEvent) => void,
-  ) {
-    this.#group = group
-    this.#topic = topic
-    this.#partition = partition
-    const name = `chaos-committed-${topic}-${partition}`
-    this.#client = new ClusterClient({ name, addresses, requestTimeoutMs: REQUEST_TIMEOUT_MS })
-    this.#say = say
-  }
-
-  stop(): void {
-    this.#isOver = true
-  }
-
-  async run(): Promise<void> {
-    const [topic, group] = [this.#topic, this.#group]
-    const partition = `${topic}-${this.#partition}`
-    let from = 0
-    while (!this.#isOver) {
-      try {
-        const { records, next: to } = await fetchCommitted(this.#client, topic, this.#partition, from)
-        if (to === from) continue
-        await afterReportsOfPrograms()
-        const read = records.map(({ offset, value }) => [offset, value] as const)
-        this.#say({ e: 'processing', group, event: { e: 'stable', partition, from, to, records: read } })
-        from = to
-      } catch (error) {
-        if (!(error instanceof PeerError || error instanceof RefusedError)) throw error
-        await pause(BACKOFF_MS)
-        await this.#client.refresh([topic]).catch(() => this.#client.forget())
-      }
-    }
-    this.#client.close()
-  }
+/** Reads an output partition from its start with read_committed. `group` is the group that writes the topic. */
+export function committedReader(
+  group: string,
+  topic: string,
+  index: number,
+  addresses: readonly string[],
+  say: (event: ChaosEvent) => void,
+): Reader {
+  const partition = `${topic}-${index}`
+  let from = 0
+  return readerOf(`committed-${partition}`, topic, addresses, async client => {
+    const { records, next: to } = await fetchCommitted(client, topic, index, from)
+    if (to === from) return
+    await afterReportsOfPrograms()
+    const read = records.map(({ offset, value }) => [offset, value] as const)
+    say({ e: 'processing', group, event: { e: 'stable', partition, from, to, records: read } })
+    from = to
+  })
 }
 
 /**

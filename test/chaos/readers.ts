@@ -14,14 +14,8 @@ const BACKOFF_MS = 20
 const WHOLE_MS_MAX = 20_000
 
 /** Fetches consecutive records from an offset. Throws RefusedError or PeerError. */
-async function fetchValues(
-  peer: Peer,
-  topic: string,
-  partition: number,
-  offset: number,
-  maxWaitMs: number,
-): Promise<string[]> {
-  const data = await fetchPartition(peer, [topic, partition], offset, { maxWaitMs, maxBytes: BYTES_MAX })
+async function fetchValues(peer: Peer, topic: string, partition: number, offset: number): Promise<string[]> {
+  const data = await fetchPartition(peer, [topic, partition], offset, { maxWaitMs: WAIT_MS, maxBytes: BYTES_MAX })
   if (data.errorCode !== 0) throw new RefusedError('Fetch', data.errorCode)
   const values: string[] = []
   for (const record of recordsFrom(data.records, offset)) {
@@ -37,56 +31,54 @@ async function fetchValues(
 /** Logs without compaction and transactions must not have gaps. */
 class GapError extends Error {}
 
-/** Reads a partition from its start, like a consumer without a group. */
-export class TailReader {
-  readonly #name: string
-  readonly #topic: string
-  readonly #partition: number
-  readonly #client: ClusterClient
-  readonly #say: (event: ChaosEvent) => void
-  #next = 0
-  #isOver = false
+export interface Reader {
+  run(): Promise<void>
+  stop(): void
+}
 
-  constructor(topic: string, partition: number, addresses: readonly string[], say: (event: ChaosEvent) => void) {
-    this.#name = `tail-${topic}-${partition}`
-    this.#topic = topic
-    this.#partition = partition
-    const requestTimeoutMs = REQUEST_TIMEOUT_MS
-    this.#client = new ClusterClient({ name: `chaos-${this.#name}`, addresses, requestTimeoutMs })
-    this.#say = say
-  }
-
-  stop(): void {
-    this.#isOver = true
-  }
-
-  async run(): Promise<void> {
-    let outOfRange = 0
-    while (!this.#isOver) {
-      try {
-        const peer = await this.#client.leader(this.#topic, this.#partition)
-        const values = await fetchValues(peer, this.#topic, this.#partition, this.#next, WAIT_MS)
-        outOfRange = 0
-        if (values.length > 0) {
-          const [topic, p] = [this.#topic, this.#partition]
-          this.#say({ e: 'read', r: this.#name, topic, p, offset: this.#next, values })
-          this.#next += values.length
-        }
-      } catch (error) {
-        if (error instanceof GapError) return this.#say({ e: 'wrong', what: error.message })
+/** Repeats `read` until the reader is stopped. After a refusal or a lost connection, it looks for the leader again. */
+export function readerOf(
+  name: string,
+  topic: string,
+  addresses: readonly string[],
+  read: (client: ClusterClient) => Promise<void>,
+): Reader {
+  const client = new ClusterClient({ name: `chaos-${name}`, addresses, requestTimeoutMs: REQUEST_TIMEOUT_MS })
+  let isOver = false
+  const run = async () => {
+    while (!isOver) {
+      await read(client).catch(async error => {
         if (!(error instanceof PeerError || error instanceof RefusedError)) throw error
-        const isOutOfRange = error instanceof RefusedError && error.code === ErrorCode.OFFSET_OUT_OF_RANGE
-        // The leader does not have records that were visible before: it is behind, or they are lost.
-        if (isOutOfRange && ++outOfRange === 1) {
-          const what = `${this.#name} got OFFSET_OUT_OF_RANGE for its position ${this.#next}`
-          this.#say({ e: 'wrong', what })
-        }
         await pause(BACKOFF_MS)
-        await this.#client.refresh([this.#topic]).catch(() => this.#client.forget())
-      }
+        await client.refresh([topic]).catch(() => client.forget())
+      })
     }
-    this.#client.close()
+    client.close()
   }
+  return { run, stop: () => (isOver = true) }
+}
+
+/** Reads a partition from its start, like a consumer without a group. */
+export function tailReader(topic: string, p: number, addresses: readonly string[], say: (event: ChaosEvent) => void) {
+  const name = `tail-${topic}-${p}`
+  let [offset, outOfRange] = [0, 0]
+  const reader = readerOf(name, topic, addresses, async client => {
+    try {
+      const values = await fetchValues(await client.leader(topic, p), topic, p, offset)
+      outOfRange = 0
+      if (values.length > 0) say({ e: 'read', r: name, topic, p, offset, values })
+      offset += values.length
+    } catch (error) {
+      // The leader does not have records that were visible before: it is behind, or they are lost.
+      if (error instanceof RefusedError && error.code === ErrorCode.OFFSET_OUT_OF_RANGE && ++outOfRange === 1) {
+        say({ e: 'wrong', what: `${name} got OFFSET_OUT_OF_RANGE for its position ${offset}` })
+      }
+      if (!(error instanceof GapError)) throw error
+      say({ e: 'wrong', what: error.message })
+      reader.stop()
+    }
+  })
+  return reader
 }
 
 /** The end offset of a partition according to its leader. */
@@ -118,7 +110,7 @@ export async function readWhole(
   try {
     while (offset < end && performance.now() < deadline) {
       const values = await client.until(`${reader} of ${topic}-${partition} at ${offset}`, WHOLE_MS_MAX, async () =>
-        fetchValues(await client.peer(address), topic, partition, offset, WAIT_MS),
+        fetchValues(await client.peer(address), topic, partition, offset),
       )
       if (values.length > 0) say({ e: 'read', r: reader, topic, p: partition, offset, values })
       offset += values.length

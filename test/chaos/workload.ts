@@ -4,13 +4,13 @@ import { INPUT_TOPIC, OUTPUT_TOPIC } from '../sim/plan.js'
 import type { SeededRandom } from '../support/random.js'
 import { type ClientName, type ClientProgram, startClient } from './clients.js'
 import type { ClusterClient } from './cluster-client.js'
-import { CommittedReader } from './committed-reader.js'
+import { committedReader } from './committed-reader.js'
 import { Committer } from './committer.js'
 import { ExactWriter } from './exact-writer.js'
 import type { GapMeter } from './gaps.js'
 import type { ChaosEvent } from './history.js'
 import { INPUT_PARTITIONS, OUTPUT_PARTITIONS, Pipeline } from './pipeline.js'
-import { TailReader } from './readers.js'
+import { type Reader, tailReader } from './readers.js'
 import { createTopic, EXACT_PARTITIONS, EXACT_TOPIC, reassign } from './scene.js'
 
 const MOVING_TOPIC = 'moving'
@@ -58,7 +58,7 @@ export class Workload {
   readonly writers: readonly ExactWriter[]
   readonly #options: WorkloadOptions
   readonly #say: (event: ChaosEvent) => void
-  readonly #readers: readonly (TailReader | CommittedReader)[]
+  readonly #readers: readonly Reader[]
   readonly #pipeline: Pipeline
   readonly #committer: Committer
   readonly #random: SeededRandom
@@ -81,10 +81,10 @@ export class Workload {
     })
     this.writers = [...exact, writer('moving', MOVING_TOPIC, 0), ...input]
     const tails = TOPICS.flatMap(([topic, partitions]) => {
-      return Array.from({ length: partitions }, (_, p) => new TailReader(topic, p, addresses, say))
+      return Array.from({ length: partitions }, (_, p) => tailReader(topic, p, addresses, say))
     })
     const committed = PROCESSING.flatMap(([group, topic, partitions]) => {
-      return Array.from({ length: partitions }, (_, p) => new CommittedReader(group, topic, p, addresses, say))
+      return Array.from({ length: partitions }, (_, p) => committedReader(group, topic, p, addresses, say))
     })
     this.#readers = [...tails, ...committed]
     this.#pipeline = new Pipeline(addresses, random, say, options.isKafka)

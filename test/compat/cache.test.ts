@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { readdirSync } from 'node:fs'
 import { test } from 'node:test'
 import { runOrThrow } from '../harness/process.js'
+import { scratchFolder } from '../support/system/scratch-folder.js'
 
 /** A stand-in for `bind` grants the install lock at once, so that the test does not wait for running suites. */
 const PROGRAM = `
@@ -18,8 +17,7 @@ const PROGRAM = `
   })`
 
 test('two checks of one process that need the same program install it once', async context => {
-  const cache = mkdtempSync(join(tmpdir(), 'ottla-cache-'))
-  context.after(() => rmSync(cache, { recursive: true }))
+  const cache = scratchFolder(context)
   const args = ['-e', PROGRAM, new URL('./cache.js', import.meta.url).href]
   const { stdout } = await runOrThrow(process.execPath, args, { env: { ...process.env, OTTLA_COMPAT: cache } })
   assert.equal(stdout, 'install tool\nfills\n')

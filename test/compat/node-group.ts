@@ -136,6 +136,8 @@ export class NodeGroup {
     rmSync(this.folder, { recursive: true, force: true })
   }
 
+  [Symbol.asyncDispose] = () => this.remove()
+
   get #usesTls(): boolean {
     return Object.values(this.plan.listeners).some(protocol => protocol.endsWith('SSL'))
   }

@@ -10,7 +10,7 @@ export interface Suite {
   readonly name: string
   readonly about: string
   /** Installs everything the suite needs. */
-  readonly install: () => Promise<void>
+  readonly install: () => Promise<unknown>
   readonly run: (context: SuiteContext) => Promise<void>
 }
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { canRunInTurn } from '../support/shared-processes.js'
+import { scratchFolder } from '../support/system/scratch-folder.js'
 
 for (const [title, body, message] of [
   ['an early exit fails a shared process', 'process.exit(0)', /^(.*has not ended yet.*\n)*$/],
@@ -20,8 +20,7 @@ for (const [title, body, message] of [
   ],
 ] as const) {
   test(title, { skip: !canRunInTurn('') }, t => {
-    const cwd = mkdtempSync(join(tmpdir(), 'ottla-turns-'))
-    t.after(() => rmSync(cwd, { recursive: true }))
+    const cwd = scratchFolder(t)
     for (const [name, code] of Object.entries({ 'a.mjs': body, 'b.mjs': '' })) {
       writeFileSync(join(cwd, name), `import { test } from 'node:test'\ntest('t', async () => { ${code} })`)
     }

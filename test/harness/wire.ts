@@ -55,52 +55,6 @@ export async function responds(bootstrap: string, ca?: Buffer): Promise<boolean>
   }
 }
 
-/**
- * Creates a topic with CreateTopics version 2 and waits until its partitions have leaders. Throws if the broker
- * refuses.
- */
-export async function createTopic(bootstrap: string, topic: string, partitions: number): Promise<void> {
-  const name = Buffer.from(topic)
-  const body = Buffer.alloc(4 + 2 + name.length + 4 + 2 + 4 + 4 + 4 + 1)
-  let at = body.writeInt32BE(1, 0)
-  at = body.writeInt16BE(name.length, at)
-  at += name.copy(body, at)
-  at = body.writeInt32BE(partitions, at)
-  at = body.writeInt16BE(1, at) // one replica; no assignments and no configs follow
-  body.writeInt32BE(10_000, at + 8)
-  const response = await ask(bootstrap, 19, 2, body)
-  const errorCode = response.readInt16BE(4 + 4 + 2 + name.length)
-  if (errorCode !== 0) throw new Error(`CreateTopics of ${topic} returned error ${errorCode}`)
-  while (!(await hasLeaders(bootstrap, name))) await new Promise(resolve => setTimeout(resolve, 20))
-}
-
-/** Whether the topic exists and all its partitions have leaders, according to Metadata version 1. */
-async function hasLeaders(bootstrap: string, name: Buffer): Promise<boolean> {
-  const body = Buffer.alloc(4 + 2 + name.length)
-  body.writeInt32BE(1, 0)
-  body.writeInt16BE(name.length, 4)
-  name.copy(body, 6)
-  const response = await ask(bootstrap, 3, 1, body)
-  let at = 4
-  for (let broker = response.readInt32BE(0); broker > 0; broker--) {
-    at += 4
-    at += 2 + response.readInt16BE(at) + 4 // host and port
-    at += 2 + Math.max(0, response.readInt16BE(at)) // rack
-  }
-  at += 4 + 4 // controller; one topic
-  if (response.readInt16BE(at) !== 0) return false
-  at += 2 + 2 + name.length + 1
-  const partitions = response.readInt32BE(at)
-  at += 4
-  for (let partition = 0; partition < partitions; partition++) {
-    if (response.readInt16BE(at) !== 0 || response.readInt32BE(at + 6) < 0) return false
-    at += 2 + 4 + 4
-    at += 4 + 4 * response.readInt32BE(at)
-    at += 4 + 4 * response.readInt32BE(at)
-  }
-  return partitions > 0
-}
-
 const codecs = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 export type Codec = (typeof codecs)[number]
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, mkdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { scratchFolder } from '../support/system/scratch-folder.js'
 import { compileMutant, compileProbes, findMutants } from './mutants.js'
 import { parseDiff, parseEquivalents, shuffle } from './selection.js'
 
@@ -17,8 +17,7 @@ const load = (code: string) => import(`data:text/javascript,${encodeURIComponent
 const listChanges = (text: string) => findMutants('src/a.ts', text).map(({ line, change }) => `${line} ${change}`)
 
 function makeFolder(t: TestContext, files: Record<string, string>): string {
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-mutate-'))
-  t.after(() => rmSync(folder, { recursive: true }))
+  const folder = scratchFolder(t)
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(join(folder, path)), { recursive: true })
     writeFileSync(join(folder, path), text)

@@ -2,10 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
+import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import { JoinGroup } from '#protocol/messages/join-group.js'
-import { Metadata } from '#protocol/messages/metadata.js'
+import { Metadata, type MetadataResponse } from '#protocol/messages/metadata.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { SyncGroup } from '#protocol/messages/sync-group.js'
@@ -13,6 +14,7 @@ import { buildBatch } from '#protocol/records/build.js'
 import type { TestControls } from '#src/index.js'
 import { askAddress } from './cluster-client.js'
 import type { NewTopic } from './fixtures/new-topics.js'
+import { newTopic } from './fixtures/new-topics.js'
 import { until } from './wait.js'
 
 const succeeded = ({ errorCode }: { readonly errorCode: number }): boolean => errorCode === 0
@@ -57,4 +59,21 @@ export async function joinAndCommit(address: string, groupId: string, topic: str
 export async function createTopicAt(address: string, topic: NewTopic): Promise<void> {
   const [created] = (await askAddress(address, CreateTopics, { topics: [topic], timeoutMs: 60_000 })).topics
   assert.equal(created!.errorCode, 0, `CreateTopics of ${topic.name}: ${created!.errorMessage}`)
+}
+
+/** Creates a topic with one replica, and waits until its partitions have leaders. */
+export async function createLedTopic(bootstrap: string, name: string, count: number): Promise<void> {
+  const address = bootstrap.split(',')[0]!
+  await createTopicAt(address, newTopic(name, count))
+  const isLed = ({ topics: [topic] }: MetadataResponse) =>
+    topic!.partitions.length > 0 && topic!.partitions.every(one => succeeded(one) && one.leaderId >= 0)
+  await until(() => askAddress(address, Metadata, { topics: [{ name }], allowAutoTopicCreation: false }), isLed, {
+    pause: 20,
+  })
+}
+
+/** Returns the state of the metadata quorum, as one node knows it. */
+export async function describeQuorum(address: string) {
+  const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
+  return (await askAddress(address, DescribeQuorum, { topics })).topics[0]?.partitions[0]
 }

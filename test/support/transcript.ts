@@ -19,6 +19,13 @@ export function sourceFolder(compiledUrl: string, name: string): URL {
   return new URL(`${name}/`, compiledUrl.replace('/dist/test/', '/test/'))
 }
 
+/** Splits a command into its verb, its plain words and its words of the form `name=value`. */
+export function parseCommand(line: string): [verb: string, plain: string[], words: Map<string, string>] {
+  const [verb = '', ...rest] = line.split(' ')
+  const pairs = rest.filter(word => word.includes('=')).map(word => word.split(/=(.*)/, 2) as [string, string])
+  return [verb, rest.filter(word => word !== '' && !word.includes('=')), new Map(pairs)]
+}
+
 /** Runs one command of a transcript and returns its output in lines. */
 export type Run = (command: string) => readonly string[]
 

@@ -1,11 +1,8 @@
 import assert from 'node:assert/strict'
-import { type ChildProcessByStdio, spawn } from 'node:child_process'
 import { resolve } from 'node:path'
-import { createInterface } from 'node:readline'
-import type { Readable, Writable } from 'node:stream'
-import { pythonPackages } from '../../compat/cache.js'
+import { confluentPython } from '../../compat/suites/confluent.js'
 import { kafkajsPackages } from '../../compat/suites/kafkajs.js'
-import { versions } from '../../compat/versions.js'
+import { startDialog } from '../dialog.js'
 
 export type Library = 'librdkafka' | 'kafkajs'
 
@@ -14,7 +11,7 @@ export async function installLibrary(library: Library): Promise<string[]> {
   const folder = resolve('test/bench/everyday')
   if (library === 'kafkajs')
     return [process.execPath, '--no-warnings', `${folder}/kafkajs.mjs`, await kafkajsPackages()]
-  const python = await pythonPackages('confluent', { 'confluent-kafka': versions.confluentKafka })
+  const python = await confluentPython()
   return [python, '-B', `${folder}/librdkafka.py`]
 }
 
@@ -23,27 +20,21 @@ export async function installLibrary(library: Library): Promise<string[]> {
  * groups have them, and prints a line of JSON. It exits when its input ends.
  */
 export class Application {
-  readonly #child: ChildProcessByStdio<Writable, Readable, null>
-  readonly #answers: AsyncIterator<string>
+  readonly #dialog: ReturnType<typeof startDialog>
 
   constructor([file, ...args]: readonly string[], port: number, topic: string) {
-    this.#child = spawn(file!, [...args, `localhost:${port}`, topic], { stdio: ['pipe', 'pipe', 'inherit'] })
-    // Writing fails if the program has ended, which `run` reports.
-    this.#child.stdin.on('error', () => {})
-    this.#answers = createInterface({ input: this.#child.stdout })[Symbol.asyncIterator]()
+    this.#dialog = startDialog(file!, [...args, `localhost:${port}`, topic])
   }
 
   /** Returns the times from the producer to the consumers in ascending order. */
   async run(rate: number, seconds: number): Promise<number[]> {
-    this.#child.stdin.write(`${rate} ${seconds}\n`)
-    const answer = await this.#answers.next()
-    assert.ok(!answer.done, 'the clients have failed')
-    const { expected, latenciesMs } = JSON.parse(answer.value) as { expected: number; latenciesMs: number[] }
+    const answer = await this.#dialog.ask(`${rate} ${seconds}`)
+    const { expected, latenciesMs } = JSON.parse(answer) as { expected: number; latenciesMs: number[] }
     assert.equal(latenciesMs.length, expected, 'the groups did not get as many records as were produced')
     return latenciesMs.sort((left, right) => left - right)
   }
 
   close(): void {
-    this.#child.kill()
+    this.#dialog.close()
   }
 }

@@ -7,12 +7,12 @@
  * "TOPIC PARTITION VALUE" if a record was acknowledged. A line of input is a time: the transactional producers close,
  * and new ones start at that time. The program exits when its input ends.
  */
+
 import { join, resolve } from 'node:path'
-import { pythonPackages } from '../../compat/cache.js'
 import { compileJava } from '../../compat/java.js'
 import { loggerJar } from '../../compat/mixed/programs.js'
+import { confluentPython } from '../../compat/suites/confluent.js'
 import { kafkajsPackages } from '../../compat/suites/kafkajs.js'
-import { versions } from '../../compat/versions.js'
 import { kafkaClasspath } from '../brokers.js'
 import { JAVA } from './cluster.js'
 import type { ClientCommand } from './plan.js'
@@ -31,7 +31,7 @@ export async function installClient(name: (typeof LIBRARIES)[number]): Promise<C
     return { name, command: [process.execPath, join(folder, 'kafkajs.mjs'), await kafkajsPackages()] }
   }
   if (name === 'librdkafka') {
-    const python = await pythonPackages('confluent', { 'confluent-kafka': versions.confluentKafka })
+    const python = await confluentPython()
     return { name, command: [python, '-B', join(folder, 'librdkafka.py')] }
   }
   const classpath = await compileJava('sick', [join(folder, 'Application.java')], await classpathWithLogger())

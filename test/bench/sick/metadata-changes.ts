@@ -1,9 +1,9 @@
 /** Counts failovers in the files of the metadata log. Polling Metadata would miss a change that is soon undone. */
-import { readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+
 import { batchPositions, isControl, maxTimestamp, partitionLeaderEpoch } from '#protocol/records/batch.js'
 import { decodeMetadataRecords } from '#src/metadata/snapshot-file.js'
 import { NO_LEADER_CHANGE } from '#src/metadata/state/partition-state.js'
+import { readMetadataBytes } from '../../support/system/segment-files.js'
 
 /** The cluster-wide config in which Ottla's controller stores a demotion. */
 const DEMOTION_CONFIG = 'sick.broker.state'
@@ -19,19 +19,13 @@ export interface MetadataChanges {
   readonly timeline: readonly { readonly at: number; readonly what: string }[]
 }
 
-function readLog(directory: string): Buffer {
-  const folder = join(directory, '__cluster_metadata-0')
-  const segments = readdirSync(folder).filter(name => name.endsWith('.log'))
-  return Buffer.concat(segments.sort().map(name => readFileSync(join(folder, name))))
-}
-
 function lastEpoch(log: Buffer): number {
   return partitionLeaderEpoch(log, [...batchPositions(log)].at(-1)!)
 }
 
 /** Counts the changes since a time, in the most recent log of these metadata directories. */
 export function countChanges(directories: readonly string[], since: number): MetadataChanges {
-  const log = directories.map(readLog).sort((a, b) => lastEpoch(b) - lastEpoch(a) || b.length - a.length)[0]!
+  const log = directories.map(readMetadataBytes).sort((a, b) => lastEpoch(b) - lastEpoch(a) || b.length - a.length)[0]!
   const changes = {
     leaders: 0,
     isrs: 0,

@@ -19,23 +19,19 @@ export async function checkElectionOnKafka(context: SuiteContext): Promise<void>
       'auto.leader.rebalance.enable=false',
     ]
     const plan = { name: 'unclean', listeners: { PLAINTEXT: 'PLAINTEXT' }, nodes, options } as const
-    const group = await NodeGroup.start(plan, [1])
-    try {
-      const bootstrapServers = group.address('PLAINTEXT', 1)
-      const { ok } = commandsFor({ bootstrapServers })
-      // The topic of the groups is created while only node 1 runs.
-      await ok('topics create first')
-      await ok('groups reset-offsets first --topic first --to 0 --yes')
-      const ids = [2, 3, 4] as const
-      await Promise.all(ids.map(id => group.node(id).start()))
-      await checkUncleanElection({
-        bootstrapServers,
-        ids,
-        stop: id => group.node(id).kill(),
-        start: id => group.node(id).start(),
-      })
-    } finally {
-      await group.remove()
-    }
+    await using group = await NodeGroup.start(plan, [1])
+    const bootstrapServers = group.address('PLAINTEXT', 1)
+    const { ok } = commandsFor({ bootstrapServers })
+    // The topic of the groups is created while only node 1 runs.
+    await ok('topics create first')
+    await ok('groups reset-offsets first --topic first --to 0 --yes')
+    const ids = [2, 3, 4] as const
+    await Promise.all(ids.map(id => group.node(id).start()))
+    await checkUncleanElection({
+      bootstrapServers,
+      ids,
+      stop: id => group.node(id).kill(),
+      start: id => group.node(id).start(),
+    })
   })
 }

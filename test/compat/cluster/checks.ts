@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { check, type SuiteContext } from '../../harness/checks.js'
 import { eventually } from '../../support/wait.js'
-import { brokersKnownTo, kcat, partitionsKnownTo, readSorted } from '../mixed/mixed-cluster.js'
+import { kcat, partitionsKnownTo, readSorted, untilAcquainted } from '../mixed/mixed-cluster.js'
 import { kafkaToolsSuite } from '../suites/kafka-tools.js'
 import { copyClient, kafkajsPackages, kafkajsSuite } from '../suites/kafkajs.js'
 import { kcatSuite } from '../suites/kcat.js'
-import { makeTools, rows, type Tools } from '../suites/tools/tools.js'
+import { makeTools, rows, type Tools, votersIn } from '../suites/tools/tools.js'
 import { createTopicsAt } from '../three-nodes.js'
 import { endLoads, goOn, kafkajsLoad, kcatLoad, type Load } from './load.js'
 import { NODES, type StartedCluster } from './started.js'
@@ -32,7 +32,7 @@ export function contextOf(parent: SuiteContext, { name, addresses }: StartedClus
 export async function clusterChecks(context: SuiteContext, cluster: StartedCluster): Promise<void> {
   const { addresses } = cluster
   const tools = makeTools(context)
-  await check(context, EACH_ADDRESS, () => eachAddress(addresses))
+  await check(context, EACH_ADDRESS, () => untilAcquainted(addresses))
   await check(context, 'topics: three replicas of every partition, leaders on every node', () => copies(tools, context))
   await check(context, 'console-producer with acks=all, console-consumer through another address', () =>
     consoles(context, addresses),
@@ -47,17 +47,9 @@ export async function clusterChecks(context: SuiteContext, cluster: StartedClust
 
 /** Runs the short set of cluster checks, which needs no Java and kills only one node. */
 export async function shortClusterChecks(context: SuiteContext, cluster: StartedCluster): Promise<void> {
-  await check(context, EACH_ADDRESS, () => eachAddress(cluster.addresses))
+  await check(context, EACH_ADDRESS, () => untilAcquainted(cluster.addresses))
   await check(context, THROUGH_EACH, () => throughEach(context, cluster.addresses))
   await losses(context, cluster, [0])
-}
-
-async function eachAddress(addresses: readonly string[]): Promise<void> {
-  for (const address of addresses) {
-    await eventually(async () =>
-      assert.deepEqual(await brokersKnownTo(address), addresses.toSorted(), `through ${address}`),
-    )
-  }
 }
 
 async function copies(tools: Tools, context: SuiteContext): Promise<void> {
@@ -103,11 +95,13 @@ async function consoles(context: SuiteContext, addresses: readonly string[]): Pr
 async function quorum(tools: Tools): Promise<void> {
   const status = await tools.succeed('metadata-quorum', ['describe', '--status'])
   assert.match(status, /LeaderId:\s+[123]\n/)
-  const voters = /CurrentVoters:\s+\[(.*)\]/.exec(status)?.[1] ?? ''
-  const ids = voters.startsWith('{')
-    ? [...voters.matchAll(/"id": (\d+)/g)].map(match => match[1])
-    : voters.split(/,\s*/)
-  assert.deepEqual([...ids].sort(), ['1', '2', '3'], status)
+  assert.deepEqual(
+    votersIn(status)
+      .map(({ id }) => id)
+      .sort(),
+    [1, 2, 3],
+    status,
+  )
   await eventually(async () => {
     const replication = await tools.succeed('metadata-quorum', ['describe', '--replication'])
     const [, ...members] = rows(replication)
@@ -169,7 +163,7 @@ async function lose(
     if (isErased) await cluster.erase(node)
     await cluster.start(node)
     await eventually(() => inSync(cluster.addresses.join(','), topics, 3), GO_ON_MS)
-    await eachAddress(cluster.addresses)
+    await untilAcquainted(cluster.addresses)
     await goOn(loads)
   })
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import { freePort } from '../../harness/ports.js'
 import type { Program } from '../../harness/program.js'
-import { createTopic } from '../../harness/wire.js'
+import { createLedTopic } from '../../support/plain-requests.js'
 import { eventually } from '../../support/wait.js'
 import { startKafka } from '../broker.js'
 import { checkSequences, kcatLoad, type Load } from '../cluster/load.js'
@@ -26,7 +26,7 @@ export async function mirrorChecks(context: SuiteContext, cluster: MixedCluster)
   let maker: Program | undefined
   context.defer(() => maker?.stop('SIGKILL'))
   const loads: Load[] = []
-  await createTopic(there.source, there.topic, PARTITIONS)
+  await createLedTopic(there.source, there.topic, PARTITIONS)
   await createTopics(cluster, [back.topic], PARTITIONS)
   const file = join(folder, 'mm2.properties')
   writeFileSync(file, await propertiesOf(kafka.bootstrap, context.bootstrap))

@@ -1,9 +1,9 @@
-import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { sum } from '#src/base/lists.js'
 import type { SuiteContext } from '../../harness/checks.js'
 import { freePort } from '../../harness/ports.js'
+import { placedTopic } from '../../support/fixtures/new-topics.js'
+import { createTopicAt } from '../../support/plain-requests.js'
 import { eventually } from '../../support/wait.js'
 import { batchOf, produce } from '../slow/topics.js'
 import { type CountedBroker, type Counts, startCountedBroker } from './counted-broker.js'
@@ -24,10 +24,7 @@ export async function startCountedCluster(context: SuiteContext, folder: string)
   })
   const nodes = await Promise.all(starting)
   const leader = nodes[0]!
-  const assignments = [{ partitionIndex: 0, brokerIds: IDS }]
-  const topics = [{ name: 'single', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }]
-  const created = await leader.producer.send(CreateTopics, 5, { topics, timeoutMs: 60_000 })
-  assert.equal(created.topics[0]!.errorMessage, null)
+  await createTopicAt(`127.0.0.1:${firstPort}`, placedTopic('single', [IDS]))
   await eventually(() => produce(leader.producer, 'single', [0], batchOf(1, 1)))
   return { ...leader, count: requests => countAll(nodes, requests) }
 }

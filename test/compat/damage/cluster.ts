@@ -14,6 +14,7 @@ import { logPath } from '../../harness/folders.js'
 import type { Programs, Properties, TestNode } from '../../harness/node.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { placedTopic } from '../../support/fixtures/new-topics.js'
+import { describeQuorum } from '../../support/plain-requests.js'
 import { eventually } from '../../support/wait.js'
 import { Site } from '../mistakes/site.js'
 

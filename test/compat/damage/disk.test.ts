@@ -1,12 +1,13 @@
 /** Gives the suite's check of the `.txnindex` right and wrong indexes. */
+
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { stamp } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
+import { scratchFolder } from '../../support/system/scratch-folder.js'
 import { checkIndexes, readSegments } from './disk.js'
 
 const PRODUCER = { producerId: 7, producerEpoch: 0 }
@@ -21,8 +22,7 @@ function int64s(...values: number[]): Buffer {
 
 /** Checks a segment with a record, its abort marker and a repeated marker, whose `.txnindex` has these entries. */
 function checkWith(context: TestContext, entries: (typeof ABORTED)[]): void {
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-disk-check-'))
-  context.after(() => rmSync(folder, { recursive: true }))
+  const folder = scratchFolder(context)
   const write = (suffix: string, parts: Uint8Array[]) =>
     writeFileSync(join(folder, '0'.repeat(20) + suffix), Buffer.concat(parts))
 

@@ -1,9 +1,8 @@
 /** Damages the local segments of tiered topics. */
+
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { check, type SuiteContext } from '../../harness/checks.js'
+import { rmSync } from 'node:fs'
+import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import { storeOptions } from '../../support/tiered-topic.js'
 import { markerOf } from './batches.js'
 import { Cluster, HEALTHY, IDS, OTHERS, type Target, VICTIM } from './cluster.js'
@@ -28,8 +27,7 @@ export async function damageTiered(context: SuiteContext, target: Target): Promi
   // Kafka has no object store without a plugin.
   const scenarios = SCENARIOS.filter(({ name }) => name.includes(context.match))
   if (target.kafka !== null || scenarios.length === 0) return
-  const store = mkdtempSync(join(tmpdir(), 'ottla-damage-store-'))
-  context.defer(async () => rmSync(store, { recursive: true, force: true }))
+  const store = temporaryFolder(context, 'damage-store')
   const options = { ...storeOptions(store, 200), [LOCAL_BYTES]: '1' }
   const cluster = await Cluster.start(context, 'tiered', target, { options })
   for (const { name, run } of scenarios) await check(context, name, () => run(cluster))

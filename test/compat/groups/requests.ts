@@ -10,8 +10,10 @@ import { ListGroups } from '#protocol/messages/list-groups.js'
 import { ShareGroupDescribe } from '#protocol/messages/share-group-describe.js'
 import { StreamsGroupDescribe } from '#protocol/messages/streams-group-describe.js'
 import { askAddress } from '../../support/cluster-client.js'
+import { newTopic } from '../../support/fixtures/new-topics.js'
 import { eventually } from '../../support/wait.js'
 import type { MixedCluster } from '../mixed/mixed-cluster.js'
+import { SETTLE_MS } from '../mixed/mixed-cluster.js'
 
 /** How long a check waits. Longer than a session timeout or the timeout of a client's call. */
 export const WAIT_MS = 120_000
@@ -29,17 +31,17 @@ export function succeeded<Response>(response: Response): Response {
   return response
 }
 
-function anyBroker(cluster: MixedCluster): string {
+export function anyBroker(cluster: MixedCluster): string {
   return cluster.bootstrap.split(',')[0]!
 }
 
 /** Creates a topic with a replica on every broker. Returns its id. */
-export async function createTopic(cluster: MixedCluster, name: string, numPartitions: number) {
+export async function createTopic(cluster: MixedCluster, name: string, partitions: number, configs = {}) {
   const replicationFactor = cluster.brokers.length
-  const topics = [{ name, numPartitions, replicationFactor, assignments: [], configs: [] }]
-  const created = await eventually(async () =>
-    succeeded(await askAddress(anyBroker(cluster), CreateTopics, { topics })),
-  )
+  const topics = [newTopic(name, partitions, replicationFactor, configs)]
+  // The controller refuses the replicas until all brokers are registered.
+  const create = async () => succeeded(await askAddress(anyBroker(cluster), CreateTopics, { topics }))
+  const created = await eventually(create, SETTLE_MS)
   await cluster.untilInSync([name], replicationFactor)
   return created.topics[0]!.topicId
 }

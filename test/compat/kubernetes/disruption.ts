@@ -1,12 +1,12 @@
 /** Measures how much a change disturbs the cluster. Both measures come from complete histories, not from samples. */
 
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { batchPositions, isControl } from '#protocol/records/batch.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { decodeFrame } from '#src/metadata/record-frame.js'
 import { Program } from '../../harness/program.js'
+import { listSegments, readMetadataBytes } from '../../support/system/segment-files.js'
 import { eventually } from '../../support/wait.js'
 import { isUp, NAMESPACE, NODE_SELECTOR, nodePods, type Pod } from './release.js'
 
@@ -37,10 +37,12 @@ export async function mostPodsDown(change: () => Promise<void>): Promise<string[
 
 /** The size of the smallest ISR that the partitions of each topic have ever had, by the metadata log in a directory. */
 export function smallestIsrs(logDir: string): Map<string, number> {
-  const folder = join(logDir, '__cluster_metadata-0')
-  const segments = readdirSync(folder).filter(name => name.endsWith('.log'))
-  assert.match(segments.sort()[0]!, /^0+\.log$/, 'the metadata log must be complete')
-  const log = Buffer.concat(segments.map(name => readFileSync(join(folder, name))))
+  assert.match(
+    listSegments(join(logDir, '__cluster_metadata-0'))[0]!,
+    /\/0+\.log$/,
+    'the metadata log must be complete',
+  )
+  const log = readMetadataBytes(logDir)
   const names = new Map<string, string>()
   const smallest = new Map<string, number>()
   for (const position of batchPositions(log)) {

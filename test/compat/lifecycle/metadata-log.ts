@@ -2,14 +2,14 @@
  * The suite judges commands by the metadata log on the disk of the active controller. Unlike polling, the log shows
  * every state that the cluster had, however short, and it does not depend on the code with which commands read a cluster.
  */
-import { readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+
 import { batchPositions, isControl, maxTimestamp } from '#protocol/records/batch.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { type MetadataImage, type PartitionImage, ResourceType } from '#src/metadata/image.js'
 import { decodeFrame } from '#src/metadata/record-frame.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
 import type { TestNode } from '../../harness/node.js'
+import { readMetadataBytes } from '../../support/system/segment-files.js'
 
 /** A partition after a change, which for a new partition is its creation. */
 export interface PartitionChange {
@@ -30,23 +30,20 @@ export interface MetadataLog {
 
 /** Replays the whole log of a node. Its beginning must not have been deleted. */
 export function readMetadataLog(node: TestNode): MetadataLog {
-  const folder = join(node.data, '__cluster_metadata-0')
-  const segments = readdirSync(folder).filter(file => file.endsWith('.log'))
+  const bytes = readMetadataBytes(node.data)
   const image = new MetadataState()
   const changes: PartitionChange[] = []
   let end = 0
-  for (const bytes of segments.sort().map(file => readFileSync(join(folder, file)))) {
-    for (const position of batchPositions(bytes)) {
-      if (isControl(bytes, position)) continue
-      const timestamp = maxTimestamp(bytes, position)
-      for (const { offset, value } of readRecords(bytes, position)) {
-        image.replay(decodeFrame(Buffer.from(value!)))
-        end = offset + 1
-        for (const { name: topic, partitions, before, after } of image.takeDelta().topics.values()) {
-          for (const partition of partitions) {
-            const states = { before: before?.partitions[partition], after: after!.partitions[partition]! }
-            changes.push({ offset, timestamp, topic, partition, ...states })
-          }
+  for (const position of batchPositions(bytes)) {
+    if (isControl(bytes, position)) continue
+    const timestamp = maxTimestamp(bytes, position)
+    for (const { offset, value } of readRecords(bytes, position)) {
+      image.replay(decodeFrame(Buffer.from(value!)))
+      end = offset + 1
+      for (const { name: topic, partitions, before, after } of image.takeDelta().topics.values()) {
+        for (const partition of partitions) {
+          const states = { before: before?.partitions[partition], after: after!.partitions[partition]! }
+          changes.push({ offset, timestamp, topic, partition, ...states })
         }
       }
     }

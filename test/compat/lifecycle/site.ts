@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { appendFileSync } from 'node:fs'
-import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import type { TestNode } from '../../harness/node.js'
 import { describeEnd, type Finished, outputOf, type RunOptions, run } from '../../harness/process.js'
 import { askAddress } from '../../support/cluster-client.js'
+import { describeQuorum } from '../../support/plain-requests.js'
 import { eventually } from '../../support/wait.js'
 import type { MixedCluster } from '../mixed/mixed-cluster.js'
 import { type Load, SETTLE_MS } from './load.js'
@@ -72,9 +72,7 @@ export class Site {
   /** The voters, with the ids of their directories. */
   async voters(): Promise<{ readonly id: number; readonly directoryId: string }[]> {
     const { controllerAddress } = await this.cluster.quorumLeader()
-    const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
-    const { currentVoters } = (await askAddress(controllerAddress, DescribeQuorum, { topics })).topics[0]!
-      .partitions[0]!
+    const { currentVoters } = (await describeQuorum(controllerAddress))!
     const voters = currentVoters.map(({ replicaId: id, replicaDirectoryId: directoryId }) => ({ id, directoryId }))
     return voters.sort((a, b) => a.id - b.id)
   }

@@ -6,7 +6,7 @@ import type { TestNode } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
 import { runOrThrow } from '../../harness/process.js'
 import { defineSuite } from '../../harness/suite.js'
-import { createTopic } from '../../harness/wire.js'
+import { createLedTopic } from '../../support/plain-requests.js'
 import { type SpawnOptions, spawnBroker } from '../../support/spawned-broker.js'
 import { nodeOfVersion } from '../cache.js'
 import { copyClient, kafkajsPackages } from '../suites/kafkajs.js'
@@ -71,7 +71,7 @@ Then fills the heap of another node with offsets. Needs root.`,
           data: temporaryFolder(context, 'heap'),
         }
         const full = await start(options)
-        await createTopic(`localhost:${full.port}`, 'read', PARTITIONS_OF_GROUP)
+        await createLedTopic(`localhost:${full.port}`, 'read', PARTITIONS_OF_GROUP)
         const isFull = () => full.output.includes('have reached their memory limit')
         const groups = await fillWithOffsets(full.port, 'read', PARTITIONS_OF_GROUP, isFull)
         await full.end()
@@ -92,14 +92,14 @@ async function expectLimit({ launcher: [program, ...args] }: MemoryGroup, bytes:
 
 async function underLoad(measure: Measure, port: number, client: string): Promise<void> {
   const bootstrap = `localhost:${port}`
-  await createTopic(bootstrap, 'large', 40)
-  await createTopic(bootstrap, 'steady', 1)
+  await createLedTopic(bootstrap, 'large', 40)
+  await createLedTopic(bootstrap, 'steady', 1)
   const steady = await startSteadyClient(port, 'steady')
   await measure('requests of 40 MB, three at a time', async () => {
     const env = { COMPAT_BOOTSTRAP: bootstrap, COMPAT_TOPIC: 'large', KAFKAJS_NO_PARTITIONER_WARNING: '1' }
     await runOrThrow(process.execPath, ['large.mjs'], { cwd: client, env, timeoutMs: 120_000 })
   })
-  await createTopic(bootstrap, 'read', PARTITIONS_OF_GROUP)
+  await createLedTopic(bootstrap, 'read', PARTITIONS_OF_GROUP)
   await measure(`offsets of ${GROUPS} groups with ${PARTITIONS_OF_GROUP} partitions each`, () =>
     commitOffsets(port, 'read', GROUPS, PARTITIONS_OF_GROUP),
   )

@@ -1,6 +1,7 @@
 /** Ottla 0.10.0 can lose records in mirrors and backups while reporting success. This version must detect each loss. */
+
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { ErrorCode } from '#protocol/errors.js'
@@ -13,6 +14,7 @@ import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.
 import { outputOf, run } from '../../harness/process.js'
 import { commandsFor } from '../../src/cli/admin/run.js'
 import { legacyMessage } from '../../storage/log/support.js'
+import { listSegments } from '../../support/system/segment-files.js'
 import { until } from '../../support/wait.js'
 import { installCommit } from '../lifecycle/earlier-version.js'
 
@@ -51,9 +53,7 @@ class Scene {
   /** Changes the segment files of the source while it is stopped. */
   async editSegments(edit: (paths: string[]) => void): Promise<void> {
     await this.source.stop()
-    const folder = join(this.#folder, 'source', 't-0')
-    const names = readdirSync(folder).filter(name => name.endsWith('.log'))
-    edit(names.sort().map(name => join(folder, name)))
+    edit(listSegments(join(this.#folder, 'source', 't-0')))
     await this.source.start()
   }
 

@@ -2,8 +2,7 @@ import assert from 'node:assert/strict'
 import { cpSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestNode } from '../../harness/node.js'
-import { eventually } from '../../support/wait.js'
-import { logged, PATIENCE_MS, type Scenario, type Site } from './site.js'
+import { logged, type Scenario, type Site } from './site.js'
 
 const SHORT_SESSIONS = { 'broker.session.timeout.ms': '4000', 'broker.heartbeat.interval.ms': '500' }
 
@@ -13,27 +12,17 @@ async function startThree(site: Site): Promise<string[]> {
   await site.start()
   await site.ottla('topics create orders --partitions 3')
   const values = await site.produce('orders', 1000)
-  await waitForIsr(site, 3)
+  await site.waitForIsr(3)
   return values
-}
-
-function waitForIsr(site: Site, size: number): Promise<void> {
-  const check = async () => {
-    const [{ partitions }] = JSON.parse(await site.ottla('topics describe orders --json'))
-    for (const { isr } of partitions) assert.equal(isr.length, size)
-  }
-  return eventually(check, PATIENCE_MS, 500)
 }
 
 /** Node 1 is the only controller. Node 3 is the last in-sync replica of `orders`, and node 2 has all records too. */
 async function harmLastReplica(site: Site, harm: (node: TestNode, oldCopy: string) => void): Promise<string[]> {
-  await site.install(3, { ...SHORT_SESSIONS, 'default.replication.factor': '2', 'min.insync.replicas': '1' })
-  for (const { id, properties, address, controllerAddress } of site.nodes) {
-    properties['controller.quorum.voters'] = `1@${site.node(1).controllerAddress}`
-    properties['process.roles'] = id === 1 ? 'controller' : 'broker'
-    properties.listeners = id === 1 ? `CONTROLLER://${controllerAddress}` : `PLAINTEXT://${address}`
-  }
-  site.node(1).configure()
+  await site.install(
+    3,
+    { ...SHORT_SESSIONS, 'default.replication.factor': '2', 'min.insync.replicas': '1' },
+    'controller',
+  )
   await site.ottla(['format', site.node(1).file, '--cluster-id', 'MkU3OEVBNTcwNTJENDM2Qg'])
   site.node(1).launch()
   await site.start(2, 3)
@@ -43,7 +32,7 @@ async function harmLastReplica(site: Site, harm: (node: TestNode, oldCopy: strin
   const oldCopy = join(site.folder, 'old-copy')
   cpSync(site.node(3).data, oldCopy, { recursive: true })
   await site.start(3)
-  await waitForIsr(site, 2)
+  await site.waitForIsr(2)
   values.push(...(await site.produce('orders', 100, 'late')))
   await site.stop(2)
   await site.stop(3)
@@ -64,7 +53,7 @@ export const electionScenarios: readonly Scenario[] = [
       await site.start(3)
       await site.stop(1)
       await site.start(1)
-      await waitForIsr(site, 3)
+      await site.waitForIsr(3)
       await site.expectRecords('orders', values)
     },
   },
@@ -135,7 +124,7 @@ export const electionScenarios: readonly Scenario[] = [
         await site.stop(node.id)
         change()
         await site.start(node.id)
-        await waitForIsr(site, 3)
+        await site.waitForIsr(3)
       }
       await restart(() => renameSync(node.data, volume))
       await restart(() => {})

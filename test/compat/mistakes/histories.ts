@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync, renameSync } from 'node:fs'
+import { readFileSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestNode } from '../../harness/node.js'
 import { responds } from '../../harness/wire.js'
+import { listSegments } from '../../support/system/segment-files.js'
 import { eventually } from '../../support/wait.js'
 import { exited, PATIENCE_MS, type Scenario, type Site } from './site.js'
 
@@ -27,10 +28,8 @@ function unmount(site: Site, ...ids: number[]): () => void {
 }
 
 function logsOf({ data }: TestNode): Buffer[] {
-  return ['__cluster_metadata-0', 'orders-0'].flatMap(folder => {
-    const names = readdirSync(join(data, folder)).filter(name => name.endsWith('.log'))
-    return names.map(name => readFileSync(join(data, folder, name)))
-  })
+  const paths = ['__cluster_metadata-0', 'orders-0'].flatMap(folder => listSegments(join(data, folder)))
+  return paths.map(path => readFileSync(path))
 }
 
 /** Starts a node, which must exit for this reason and leave its logs as they are. */

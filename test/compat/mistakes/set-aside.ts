@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { ErrorCode } from '#protocol/errors.js'
-import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { freePort } from '../../harness/ports.js'
-import { askAddress } from '../../support/cluster-client.js'
+import { placedTopic } from '../../support/fixtures/new-topics.js'
+import { createTopicAt } from '../../support/plain-requests.js'
 import { eventually } from '../../support/wait.js'
 import { PATIENCE_MS, type Scenario, type Site } from './site.js'
 
@@ -48,17 +47,11 @@ export const setAsideScenarios: readonly Scenario[] = [
 
 /** Node 1 is the only controller, and the topic is on the two others. They never save a high watermark. */
 async function startWithTopic(site: Site): Promise<void> {
-  await site.install(3, { 'min.insync.replicas': '1', 'replica.high.watermark.checkpoint.interval.ms': '3600000' })
-  for (const { id, address, properties } of site.nodes) {
-    properties['controller.quorum.voters'] = `1@${site.node(1).controllerAddress}`
-    if (id > 1) Object.assign(properties, { 'process.roles': 'broker', listeners: `PLAINTEXT://${address}` })
-  }
+  const properties = { 'min.insync.replicas': '1', 'replica.high.watermark.checkpoint.interval.ms': '3600000' }
+  await site.install(3, properties, 'broker,controller')
   site.node(2).properties['http.listener'] = `127.0.0.1:${await freePort()}`
   await start(site, 1, 2, 3)
-  const assignments = [{ partitionIndex: 0, brokerIds: [2, 3] }]
-  const topics = [{ name: 'orders', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }]
-  const created = await askAddress(site.node(1).address, CreateTopics, { topics, timeoutMs: PATIENCE_MS })
-  assert.equal(created.topics[0]!.errorCode, ErrorCode.NONE)
+  await createTopicAt(site.node(1).address, placedTopic('orders', [[2, 3]]))
 }
 
 async function start(site: Site, ...ids: number[]): Promise<void> {

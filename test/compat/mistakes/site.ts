@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Properties, TestNode } from '../../harness/node.js'
+import { type Properties, type Roles, TestNode } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
 import { type Finished, outputOf, type RunOptions, run } from '../../harness/process.js'
 import { eventually } from '../../support/wait.js'
@@ -41,12 +41,12 @@ export class Site {
     this.script = script
   }
 
-  /** Writes the files of the nodes 1 to `count`, which are all voters. */
-  async install(count = 3, properties: Properties = {}): Promise<void> {
-    for (let id = 1; id <= count; id++) this.add(id, await freePort(2))
+  /** Writes the files of the nodes 1 to `count`. All are voters, or only node 1 if `first` gives its roles. */
+  async install(count = 3, properties: Properties = {}, first?: Roles): Promise<void> {
+    for (let id = 1; id <= count; id++) this.add(id, await freePort(2), first && (id === 1 ? first : 'broker'))
     for (const node of this.nodes) {
       node.configure({
-        ...node.placeIn(this.nodes),
+        ...node.placeIn(this.nodes.filter(({ roles }) => roles !== 'broker')),
         'broker.rack': `zone-${node.id}`,
         'default.replication.factor': String(Math.min(3, count)),
         'min.insync.replicas': String(Math.min(2, count)),
@@ -57,10 +57,10 @@ export class Site {
   }
 
   /** Adds a node, or another process that the site ends and whose output it shows after a failure. */
-  add(id: number, port = 0): TestNode {
+  add(id: number, port = 0, roles: Roles = 'broker,controller'): TestNode {
     const { folder, script } = this
     this.nodes.push(
-      new TestNode({ id, port, folder, script, logFile: join(folder, `output-${randomUUID()}`), niceness: 0 }),
+      new TestNode({ id, port, roles, folder, script, logFile: join(folder, `output-${randomUUID()}`), niceness: 0 }),
     )
     return this.nodes.at(-1)!
   }
@@ -89,7 +89,9 @@ export class Site {
   attempt(command: string | readonly string[], options: RunOptions = {}): Promise<Finished> {
     const running = this.nodes.filter(node => node.isRunning)
     const env = {
-      OTTLA_BOOTSTRAP_SERVER: (running.length > 0 ? running : this.nodes).map(node => node.address).join(),
+      OTTLA_BOOTSTRAP_SERVER: (running.length > 0 ? running : this.nodes)
+        .map(node => node.addressOf('PLAINTEXT'))
+        .join(),
       OTTLA_CONFIG_DIR: join(this.folder, 'no-profiles'),
       ...options.env,
     }
@@ -117,6 +119,15 @@ export class Site {
       assert.deepEqual(read.sort(), values.toSorted())
     }
     return eventually(compare, PATIENCE_MS, 1000)
+  }
+
+  /** Waits until each partition of `orders` has this many in-sync replicas. */
+  waitForIsr(size: number): Promise<void> {
+    const check = async () => {
+      const [{ partitions }] = JSON.parse(await this.ottla('topics describe orders --json'))
+      for (const { isr } of partitions) assert.equal(isr.length, size)
+    }
+    return eventually(check, PATIENCE_MS, 500)
   }
 
   async remove(): Promise<void> {

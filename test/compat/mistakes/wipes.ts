@@ -2,14 +2,13 @@
 
 import assert from 'node:assert/strict'
 import { renameSync } from 'node:fs'
-import { eventually } from '../../support/wait.js'
-import { logged, PATIENCE_MS, type Scenario, type Site } from './site.js'
+import { logged, type Scenario, type Site } from './site.js'
 
 const WIPED = /the brokers were wiped/
 
 /** Starts node 1 as the only controller, and these nodes as brokers. A group has read the values that are returned. */
 async function startWithGroup(site: Site, brokers: readonly number[]): Promise<string[]> {
-  await site.install(1 + brokers.length, {
+  const properties = {
     'broker.session.timeout.ms': '4000',
     'broker.heartbeat.interval.ms': '500',
     'default.replication.factor': String(brokers.length),
@@ -18,14 +17,9 @@ async function startWithGroup(site: Site, brokers: readonly number[]): Promise<s
     'group.initial.rebalance.delay.ms': '0',
     'min.insync.replicas': '1',
     'log.set.aside.retention.ms': '1',
-  })
-  for (const node of site.nodes) {
-    const { id, properties, address, controllerAddress } = node
-    properties['controller.quorum.voters'] = `1@${site.node(1).controllerAddress}`
-    properties['process.roles'] = id === 1 ? 'controller' : 'broker'
-    properties.listeners = id === 1 ? `CONTROLLER://${controllerAddress}` : `PLAINTEXT://${address}`
-    node.flags = ['--cluster-id', 'MkU3OEVBNTcwNTJENDM2Qg']
   }
+  await site.install(1 + brokers.length, properties, 'controller')
+  for (const node of site.nodes) node.flags = ['--cluster-id', 'MkU3OEVBNTcwNTJENDM2Qg']
   site.node(1).launch()
   await site.start(...brokers)
   await site.ottla('topics create orders --partitions 3')
@@ -50,18 +44,10 @@ function mount(site: Site, brokers: readonly number[]): void {
   }
 }
 
-function waitForIsr(site: Site, size: number): Promise<void> {
-  const check = async () => {
-    const [{ partitions }] = JSON.parse(await site.ottla('topics describe orders --json'))
-    for (const { isr } of partitions) assert.equal(isr.length, size)
-  }
-  return eventually(check, PATIENCE_MS, 500)
-}
-
 /** Expects that the cluster has gone on with an empty topic. Returns the values that are then written to it. */
 async function expectNewBeginning(site: Site, brokers: readonly number[]): Promise<string[]> {
   await logged(site.node(1), WIPED)
-  await waitForIsr(site, brokers.length)
+  await site.waitForIsr(brokers.length)
   const values = await site.produce('orders', 200, 'new')
   await expectGroupReads(site, 'orders', values)
   return values
@@ -107,7 +93,7 @@ export const wipeScenarios: readonly Scenario[] = [
       await site.stop(2)
       mount(site, [2])
       await site.start(2)
-      await waitForIsr(site, 3)
+      await site.waitForIsr(3)
       await expectStrays(site, 2, old)
       await site.stop(3, 4)
       await site.expectRecords('orders', values)
@@ -128,7 +114,7 @@ export const wipeScenarios: readonly Scenario[] = [
       mount(site, [2])
       await site.start(2)
       await site.start(3)
-      await waitForIsr(site, 2)
+      await site.waitForIsr(2)
       await expectStrays(site, 2, old)
       await site.expectRecords('orders', values)
     },
@@ -148,7 +134,7 @@ export const wipeScenarios: readonly Scenario[] = [
       for (const { properties, data } of [site.node(2), site.node(3)]) properties['log.dirs'] = `${data},${data}-more`
       await site.start(2)
       await site.start(3)
-      await waitForIsr(site, 2)
+      await site.waitForIsr(2)
       await site.expectRecords('orders', old)
       assert.doesNotMatch(site.node(2).output + site.node(3).output, /stray|set aside/)
     },

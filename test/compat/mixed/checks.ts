@@ -4,13 +4,13 @@ import type { Kind, TestNode } from '../../harness/node.js'
 import { eventually } from '../../support/wait.js'
 import { goOn, kafkajsLoad, kcatLoad, type Load } from '../cluster/load.js'
 import { copyClient, kafkajsPackages } from '../suites/kafkajs.js'
-import { makeTools, rows, type Tools } from '../suites/tools/tools.js'
+import { makeTools, rows, type Tools, votersIn } from '../suites/tools/tools.js'
 import { adminChecks } from './admin-checks.js'
 import { complaintsOf } from './complaints.js'
 import { divergenceChecks } from './divergence.js'
 import { beganWithSnapshot, compareFiles, snapshotsOf } from './files.js'
 import { compareSnapshots } from './images.js'
-import { brokersKnownTo, kcat, type MixedCluster, readSorted, SETTLE_MS } from './mixed-cluster.js'
+import { kcat, type MixedCluster, readSorted, SETTLE_MS, untilAcquainted } from './mixed-cluster.js'
 import { changeMetadata, moveQuorumLeader, replaceVoter } from './quorum.js'
 import type { Scenario } from './scenarios.js'
 import { STATE, TRANSACTIONS, Transactions } from './transactions.js'
@@ -66,17 +66,13 @@ export async function mixedChecks(context: SuiteContext, cluster: MixedCluster, 
   })
 }
 
-async function everyBroker(cluster: MixedCluster): Promise<void> {
-  const all = cluster.brokers.map(({ address }) => address).sort()
-  for (const address of all) {
-    await eventually(async () => assert.deepEqual(await brokersKnownTo(address), all, `through ${address}`), SETTLE_MS)
-  }
+function everyBroker(cluster: MixedCluster): Promise<void> {
+  return untilAcquainted(cluster.allAddresses.split(','), SETTLE_MS)
 }
 
 async function quorum({ cluster, tools }: Checks, { plan }: Scenario): Promise<void> {
   const status = await tools().succeed('metadata-quorum', ['describe', '--status'])
-  const voters = /CurrentVoters:\s+(\[.*\])/.exec(status)?.[1] ?? '[]'
-  const ids = (JSON.parse(voters) as { id: number }[]).map(({ id }) => id)
+  const ids = votersIn(status).map(({ id }) => id)
   assert.deepEqual(ids.toSorted(), [...plan.quorum.voters], status)
   await eventually(async () => {
     const replication = await tools().succeed('metadata-quorum', ['describe', '--replication'])
@@ -290,7 +286,7 @@ async function raiseKRaftVersion({ cluster, tools }: Checks): Promise<void> {
   // The leader refuses until every voter has sent UpdateRaftVoter, which takes some seconds.
   await eventually(() => tools().succeed('features', ['upgrade', '--feature', 'kraft.version=1']), SETTLE_MS)
   const status = await tools().succeed('metadata-quorum', ['describe', '--status'])
-  const voters = JSON.parse(/CurrentVoters:\s+(\[.*\])/.exec(status)?.[1] ?? '[]') as Voter[]
+  const voters = votersIn(status)
   assert.deepEqual(
     voters.map(({ id, endpoints }) => [id, endpoints]).sort(),
     cluster.controllers.map(({ id, controllerAddress }) => [id, [`CONTROLLER://${controllerAddress}`]]),
@@ -299,12 +295,6 @@ async function raiseKRaftVersion({ cluster, tools }: Checks): Promise<void> {
   const before = await cluster.quorumLeader()
   await moveQuorumLeader(cluster, leader => leader.id !== before.id)
   await everyBroker(cluster)
-}
-
-interface Voter {
-  readonly id: number
-  readonly directoryId: string
-  readonly endpoints: readonly string[]
 }
 
 async function restart(cluster: MixedCluster, transactions: Transactions): Promise<void> {

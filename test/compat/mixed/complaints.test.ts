@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { scratchFolder } from '../../support/system/scratch-folder.js'
 import { complaintsOf } from './complaints.js'
 
 const STARTED = '13:13:24.909 [main] INFO kafka.server.KafkaRaftServer - Kafka Server started'
 
 function complaintsIn(context: TestContext, ...lines: string[]): string[] {
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-complaints-'))
-  context.after(() => rmSync(folder, { recursive: true }))
+  const folder = scratchFolder(context)
   const logFile = join(folder, 'log')
   writeFileSync(logFile, lines.join('\n'))
   return complaintsOf({ name: 'Kafka 1', kind: 'kafka', logFile })

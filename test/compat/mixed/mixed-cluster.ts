@@ -3,12 +3,11 @@ import { randomBytes } from 'node:crypto'
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { logDirectory } from '../../harness/folders.js'
 import type { Kind, Programs, TestNode } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
 import { outputOf, run } from '../../harness/process.js'
-import { askAddress } from '../../support/cluster-client.js'
+import { describeQuorum } from '../../support/plain-requests.js'
 import { eventually } from '../../support/wait.js'
 import { createNodes, directoryIdOf, type MixedPlan } from './node.js'
 
@@ -42,7 +41,7 @@ export class MixedCluster {
   static async make(
     plan: MixedPlan,
     programs: Programs,
-    options: { port?: number; folder?: string } = {},
+    options: { port?: number | undefined; folder?: string | undefined } = {},
   ): Promise<MixedCluster> {
     const folder = options.folder ?? mkdtempSync(join(tmpdir(), 'ottla-mixed-'))
     const port = options.port ?? (await freePort(2 * IDS_MAX))
@@ -159,20 +158,12 @@ export class MixedCluster {
   async quorumLeader(): Promise<TestNode> {
     return eventually(async () => {
       for (const controller of this.controllers.filter(node => node.isRunning)) {
-        const leader = await leaderSaidBy(controller.controllerAddress).catch(() => -1)
-        if (leader === controller.id) return controller
+        const quorum = await describeQuorum(controller.controllerAddress).catch(() => undefined)
+        if (quorum?.errorCode === 0 && quorum.leaderId === controller.id) return controller
       }
       throw new Error('no controller says that it leads')
     }, SETTLE_MS)
   }
-}
-
-/** Returns the id of this node if it leads the metadata quorum; otherwise -1. */
-async function leaderSaidBy(address: string): Promise<number> {
-  const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
-  const response = await askAddress(address, DescribeQuorum, { topics })
-  const partition = response.topics[0]?.partitions[0]
-  return partition?.errorCode === 0 ? partition.leaderId : -1
 }
 
 interface Listing {
@@ -204,10 +195,14 @@ export async function partitionsKnownTo(bootstrap: string, topic: string): Promi
   return partitionsIn(JSON.parse(await kcat(['-b', bootstrap, '-L', '-J', '-t', topic])) as Listing, topic)
 }
 
-/** Returns the addresses of the brokers in the metadata of one broker. */
-export async function brokersKnownTo(address: string): Promise<string[]> {
-  const { brokers } = JSON.parse(await kcat(['-b', address, '-L', '-J'])) as Listing
-  return brokers.map(({ name }) => name).sort()
+/** Waits until each of these brokers lists exactly these brokers. */
+export async function untilAcquainted(addresses: readonly string[], timeoutMs?: number): Promise<void> {
+  for (const address of addresses) {
+    await eventually(async () => {
+      const { brokers } = JSON.parse(await kcat(['-b', address, '-L', '-J'])) as Listing
+      assert.deepEqual(brokers.map(({ name }) => name).sort(), addresses.toSorted(), `through ${address}`)
+    }, timeoutMs)
+  }
 }
 
 export async function kcat(args: readonly string[], input?: string): Promise<string> {

@@ -1,4 +1,3 @@
-import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { type FlagValues, number, text, toggle } from '../../harness/flags.js'
 
@@ -11,11 +10,6 @@ export const CLUSTER_FLAGS = {
 }
 
 /** Returns the folder and port from the flags. `name` is the subfolder if there are several clusters. */
-export function placeOf(
-  { port, keep }: Partial<FlagValues<typeof CLUSTER_FLAGS>>,
-  name = '',
-): { readonly folder?: string; readonly port?: number } {
-  const where = keep === undefined ? {} : { folder: join(keep, name) }
-  if (where.folder !== undefined) mkdirSync(where.folder, { recursive: true })
-  return { ...where, ...(port === undefined ? {} : { port }) }
+export function placeOf({ port, keep }: Partial<FlagValues<typeof CLUSTER_FLAGS>>, name = '') {
+  return { port, folder: keep === undefined ? undefined : join(keep, name) }
 }

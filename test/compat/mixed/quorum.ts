@@ -4,6 +4,7 @@ import type { TestNode } from '../../harness/node.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { eventually } from '../../support/wait.js'
 import type { Tools } from '../suites/tools/tools.js'
+import { votersIn } from '../suites/tools/tools.js'
 import { type MixedCluster, SETTLE_MS } from './mixed-cluster.js'
 import { directoryIdOf } from './node.js'
 
@@ -80,12 +81,6 @@ export async function replaceVoter(tools: Tools, cluster: MixedCluster, node: Te
     await tools.succeed('metadata-quorum', ['--command-config', node.file, 'add-controller'])
   }, SETTLE_MS)
   const status = await tools.succeed('metadata-quorum', ['describe', '--status'])
-  const voters = JSON.parse(/CurrentVoters:\s+(\[.*\])/.exec(status)?.[1] ?? '[]') as Voter[]
-  const now = voters.find(({ id }) => id === node.id)
+  const now = votersIn(status).find(({ id }) => id === node.id)
   assert.ok(now !== undefined && now.directoryId !== directoryIdOf(node.id), status)
-}
-
-interface Voter {
-  readonly id: number
-  readonly directoryId: string
 }

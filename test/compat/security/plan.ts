@@ -52,10 +52,6 @@ export async function withNodes(
   body: (nodes: NodeGroup) => Promise<void>,
   ids?: number[],
 ): Promise<void> {
-  const nodes = await NodeGroup.start(plan, ids)
-  try {
-    await body(nodes)
-  } finally {
-    await nodes.remove()
-  }
+  await using nodes = await NodeGroup.start(plan, ids)
+  await body(nodes)
 }

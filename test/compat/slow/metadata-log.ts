@@ -1,9 +1,8 @@
-import { readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { batchPositions, isControl, lastOffset, partitionLeaderEpoch } from '#protocol/records/batch.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { decodeFrame } from '#src/metadata/record-frame.js'
 import type { TestNode } from '../../harness/node.js'
+import { readMetadataBytes } from '../../support/system/segment-files.js'
 
 const FENCE = 1
 
@@ -15,18 +14,12 @@ export interface Unrest {
   readonly elections: number
 }
 
-function readLog(node: TestNode): Buffer {
-  const folder = join(node.directories[0]!, '__cluster_metadata-0')
-  const segments = readdirSync(folder).filter(name => name.endsWith('.log'))
-  return Buffer.concat(segments.sort().map(name => readFileSync(join(folder, name))))
-}
-
 /** Begins a period in the metadata log of a node whose disk is healthy. The result tells what has happened since. */
 export function watchMetadataLog(node: TestNode): () => Unrest {
-  const before = readLog(node)
+  const before = readMetadataBytes(node.directories[0]!)
   const last = [...batchPositions(before)].at(-1)!
   return () => {
-    const log = readLog(node)
+    const log = readMetadataBytes(node.directories[0]!)
     const epochs = new Set([partitionLeaderEpoch(before, last)])
     const fenced = new Set<number>()
     for (const position of batchPositions(log)) {

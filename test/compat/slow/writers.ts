@@ -4,9 +4,8 @@ import { GapMeter } from '../../chaos/gaps.js'
 import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
 import { compatDirectory } from '../broker.js'
-import { pythonPackages } from '../cache.js'
 import { compileJava, kafkaClasspath, startJava } from '../java.js'
-import { versions } from '../versions.js'
+import { confluentPython } from '../suites/confluent.js'
 import { SETTLE_MS, type SlowCluster } from './cluster.js'
 import { range, readKeys } from './topics.js'
 
@@ -39,7 +38,7 @@ export class Writers {
   static async run(cluster: SlowCluster, topic: string, partitions: number, body: (writers: Writers) => Promise<void>) {
     const folder = join(compatDirectory, 'slow')
     const classpath = await compileJava('slow', [join(folder, 'Writer.java')], await kafkaClasspath())
-    const python = await pythonPackages('confluent', { 'confluent-kafka': versions.confluentKafka })
+    const python = await confluentPython()
     const writers = new Writers(cluster, topic, partitions)
     const args = [cluster.client.addresses, topic, partitions, VALUE_BYTES, PAUSE_MS].map(String)
     const script = [python, '-B', join(folder, 'writer.py'), ...args]

@@ -10,9 +10,7 @@ export const confluentPython = () => pythonPackages('confluent', { 'confluent-ka
 export const confluentSuite: Suite = {
   name: 'confluent',
   about: `confluent-kafka ${versions.confluentKafka} for Python: the newest librdkafka`,
-  install: async () => {
-    await confluentPython()
-  },
+  install: confluentPython,
   run: async context => {
     await runClientProgram('confluent', context, {
       command: await confluentPython(),

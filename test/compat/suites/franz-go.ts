@@ -23,9 +23,7 @@ export async function franzGoProgram(): Promise<string> {
 export const franzGoSuite: Suite = {
   name: 'franz-go',
   about: 'franz-go and its admin client kadm: the newest version of every message',
-  install: async () => {
-    await franzGoProgram()
-  },
+  install: franzGoProgram,
   run: async context => {
     await runClientProgram('franz-go', context, { command: await franzGoProgram(), args: [], timeoutMs: 300_000 })
   },

@@ -21,9 +21,7 @@ export const kafkajsPackages = () =>
 export const kafkajsSuite: Suite = {
   name: 'kafkajs',
   about: `kafkajs ${versions.kafkajs}: old, non-flexible versions of every message`,
-  install: async () => {
-    await kafkajsPackages()
-  },
+  install: kafkajsPackages,
   run: async context => {
     const cwd = await kafkajsPackages()
     copyClient('kafkajs', cwd)

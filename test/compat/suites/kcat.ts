@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
 import { check, type SuiteContext } from '../../harness/checks.js'
 import { type Finished, outputOf, run } from '../../harness/process.js'
-import { codecOfFirstBatch, createTopic } from '../../harness/wire.js'
+import { codecOfFirstBatch } from '../../harness/wire.js'
+import { createLedTopic } from '../../support/plain-requests.js'
 import { eventually } from '../../support/wait.js'
 import { succeeds, systemPackages } from '../cache.js'
 import type { Suite } from '../suite.js'
@@ -273,7 +274,7 @@ async function groups(context: SuiteContext): Promise<void> {
 
 async function shared(context: SuiteContext, strategy: string): Promise<void> {
   const topic = `${context.prefix}shared-${strategy.slice(0, 5)}`
-  await createTopic(context.bootstrap, topic, 6)
+  await createLedTopic(context.bootstrap, topic, 6)
   const start = () => startMember(context, `${topic}-group`, topic, '-X', `partition.assignment.strategy=${strategy}`)
   await joinAndLeave(start, async members => {
     const values = Array.from({ length: 6 }, (_, i) => `in ${i}`)
@@ -290,7 +291,7 @@ async function shared(context: SuiteContext, strategy: string): Promise<void> {
 
 async function staticMember(context: SuiteContext): Promise<void> {
   const topic = `${context.prefix}static`
-  await createTopic(context.bootstrap, topic, 2)
+  await createLedTopic(context.bootstrap, topic, 2)
   const start = (instance: string) =>
     startMember(context, `${topic}-group`, topic, '-X', `group.instance.id=${instance}`)
   await killAndReturn(start, async returned => {

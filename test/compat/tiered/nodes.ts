@@ -46,7 +46,11 @@ export async function useStore(cluster: MixedCluster, kind: Kind): Promise<void>
 }
 
 /** Formats a cluster of one node with tiered storage in a folder. */
-export async function tieredNode(kind: Kind, programs: Programs, place: { folder?: string }): Promise<MixedCluster> {
+export async function tieredNode(
+  kind: Kind,
+  programs: Programs,
+  place: { folder?: string | undefined },
+): Promise<MixedCluster> {
   const cluster = await MixedCluster.make({ ...combinedNodes(kind, 1), options: OPTIONS }, programs, place)
   await useStore(cluster, kind)
   return cluster

@@ -3,7 +3,7 @@ import { check } from '../../harness/checks.js'
 import type { TestNode } from '../../harness/node.js'
 import { eventually } from '../../support/wait.js'
 import { SETTLE_MS } from '../mixed/mixed-cluster.js'
-import { rows } from '../suites/tools/tools.js'
+import { rows, votersIn } from '../suites/tools/tools.js'
 import type { ToolCluster } from './checks.js'
 
 /** Checks metadata-quorum: describe, add-controller and remove-controller. */
@@ -18,16 +18,9 @@ export async function quorumChecks(checks: ToolCluster): Promise<void> {
   )
 }
 
-interface Voter {
-  readonly id: number
-  readonly directoryId: string | null
-  readonly endpoints?: readonly string[]
-}
-
-async function voters({ controllerTools, tools }: ToolCluster): Promise<readonly Voter[]> {
-  const told = (status: string) => JSON.parse(/CurrentVoters:\s+(\[.*\])/.exec(status)?.[1] ?? '[]') as Voter[]
-  const atController = told(await controllerTools().succeed('metadata-quorum', ['describe', '--status']))
-  assert.deepEqual(told(await tools().succeed('metadata-quorum', ['describe', '--status'])), atController)
+async function voters({ controllerTools, tools }: ToolCluster) {
+  const atController = votersIn(await controllerTools().succeed('metadata-quorum', ['describe', '--status']))
+  assert.deepEqual(votersIn(await tools().succeed('metadata-quorum', ['describe', '--status'])), atController)
   return atController.toSorted((a, b) => a.id - b.id)
 }
 

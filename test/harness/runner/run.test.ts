@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { scratchFolder } from '../../support/system/scratch-folder.js'
 import { until } from '../../support/wait.js'
 import { Journal } from './journal.js'
 import { Run } from './run.js'
@@ -13,8 +13,7 @@ function stepOf(name: string, script: string, more: Partial<Step> = {}): Step {
 }
 
 function setUp(t: TestContext) {
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-runner-'))
-  t.after(() => rmSync(folder, { recursive: true }))
+  const folder = scratchFolder(t)
   const start = (steps: readonly Step[], { resumes = false, timeoutMs = 60_000 } = {}) => {
     const lines: string[] = []
     const journal = new Journal(join(folder, 'passed.json'), 1, resumes)

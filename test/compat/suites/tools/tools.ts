@@ -75,3 +75,8 @@ export function rows(output: string): string[][] {
 export function rowsOf(output: string, first: string): string[][] {
   return rows(output).filter(row => row[0] === first)
 }
+
+/** Returns the voters in the output of `metadata-quorum describe --status`. */
+export function votersIn(status: string): { id: number; directoryId: string | null; endpoints?: string[] }[] {
+  return JSON.parse(/CurrentVoters:\s+(\[.*\])/.exec(status)?.[1] ?? '[]')
+}

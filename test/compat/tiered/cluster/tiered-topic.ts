@@ -3,7 +3,6 @@ import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
-import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
@@ -13,7 +12,7 @@ import { buildBatch } from '#protocol/records/build.js'
 import type { TestNode } from '../../../harness/node.js'
 import { askAddress, connectTo } from '../../../support/cluster-client.js'
 import { eventually } from '../../../support/wait.js'
-import { succeeded } from '../../groups/requests.js'
+import { anyBroker, createTopic, succeeded } from '../../groups/requests.js'
 import { type MixedCluster, SETTLE_MS } from '../../mixed/mixed-cluster.js'
 import { Time, TOPIC } from '../script/topic.js'
 
@@ -38,28 +37,24 @@ export class TieredTopic {
   }
 
   static async create(cluster: MixedCluster, name: string, numPartitions: number): Promise<TieredTopic> {
-    const configs = [
-      { name: 'remote.storage.enable', value: 'true' },
-      { name: 'segment.bytes', value: String(SEGMENT_BYTES) },
-      { name: 'local.retention.bytes', value: String(LOCAL_RETENTION_BYTES) },
-    ]
-    const topics = [{ name, numPartitions, replicationFactor: 3, assignments: [], configs }]
-    // The controller refuses three replicas until all brokers are registered.
-    await eventually(async () => succeeded(await askAddress(anyOf(cluster), CreateTopics, { topics })), SETTLE_MS)
-    await cluster.untilInSync([name], 3)
+    const sizes = { 'segment.bytes': SEGMENT_BYTES, 'local.retention.bytes': LOCAL_RETENTION_BYTES }
+    await createTopic(cluster, name, numPartitions, { 'remote.storage.enable': true, ...sizes })
     return new TieredTopic(cluster, name, numPartitions)
   }
 
   async set(name: string, value: string): Promise<void> {
     const resource = { resourceType: TOPIC, resourceName: this.name, configs: [{ name, value, configOperation: 0 }] }
     succeeded(
-      await askAddress(anyOf(this.#cluster), IncrementalAlterConfigs, { resources: [resource], validateOnly: false }),
+      await askAddress(anyBroker(this.#cluster), IncrementalAlterConfigs, {
+        resources: [resource],
+        validateOnly: false,
+      }),
     )
   }
 
   async delete(): Promise<void> {
     const request = { topicNames: [this.name], timeoutMs: SETTLE_MS }
-    succeeded(await askAddress(anyOf(this.#cluster), DeleteTopics, request, 5))
+    succeeded(await askAddress(anyBroker(this.#cluster), DeleteTopics, request, 5))
   }
 
   leaderOf(partition: number): Promise<TestNode> {
@@ -142,8 +137,4 @@ export class TieredTopic {
     for (const times of Object.values(latencies)) times.sort((a, b) => a - b)
     return latencies
   }
-}
-
-function anyOf(cluster: MixedCluster): string {
-  return cluster.nodes.find(node => node.isRunning)!.address
 }

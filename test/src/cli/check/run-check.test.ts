@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { run } from '../../../harness/process.js'
+import { scratchFolder } from '../../../support/system/scratch-folder.js'
 
 const check = (flags: string) =>
   run(process.execPath, ['dist/bundle/main.cjs', ...`check --topic t --group g ${flags}`.split(' ')])
@@ -29,8 +29,7 @@ test('the flags of the command are its own', async () => {
 })
 
 test('a key that cannot be reported is named by its place in the input', async t => {
-  const folder = mkdtempSync(join(tmpdir(), 'input-'))
-  t.after(() => rmSync(folder, { recursive: true }))
+  const folder = scratchFolder(t)
   writeFileSync(join(folder, 'orders.csv'), 'id,count\nink,1\n pen ,2\n')
   const { stderr } = await check(`--done d --input ${join(folder, 'orders.csv')} --key-column id -- app`)
   assert.match(stderr, /^ottla: --input: the key of record 2: expected .* without spaces at its ends/)

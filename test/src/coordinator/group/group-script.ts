@@ -1,4 +1,5 @@
 /** A group machine driven by the lines of a transcript; see `help` for the commands. */
+
 import assert from 'node:assert/strict'
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { type Fields, type Message, ZERO_UUID } from '#protocol/schema.js'
@@ -14,6 +15,7 @@ import { streamsRecords } from '#src/coordinator/group/streams/records.js'
 import { prefixedBytes } from '#src/coordinator/record-codec.js'
 import { StateBudget } from '#src/coordinator/state-budget.js'
 import type { Run } from '../../../support/transcript.js'
+import { parseCommand } from '../../../support/transcript.js'
 import { emptyCluster } from './test-cluster.js'
 import { GROUP_CONFIG } from './test-config.js'
 
@@ -103,15 +105,7 @@ class GroupScript {
 
   run(line: string): readonly string[] {
     this.#lines = []
-    const [verb = '', ...rest] = line.split(' ')
-    const words = new Map<string, string>()
-    const plain: string[] = []
-    for (const word of rest.filter(each => each !== '')) {
-      const at = word.indexOf('=')
-      if (at === -1) plain.push(word)
-      else words.set(word.slice(0, at), word.slice(at + 1))
-    }
-    this.#dispatch(verb, plain, words)
+    this.#dispatch(...parseCommand(line))
     this.#checkLog()
     return this.#lines
   }

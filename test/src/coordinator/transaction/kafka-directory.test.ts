@@ -2,9 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { resolve } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
@@ -18,6 +16,7 @@ import { readRecords } from '#protocol/records/reader.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { startBroker } from '#src/index.js'
 import { askAddress } from '../../../support/cluster-client.js'
+import { scratchFolder } from '../../../support/system/scratch-folder.js'
 import { until } from '../../../support/wait.js'
 
 const archive = resolve('test/src/coordinator/transaction/testdata/kafka-directory.tar.gz')
@@ -25,8 +24,7 @@ const options = { 'transaction.abort.timed.out.transaction.cleanup.interval.ms':
 const READ_COMMITTED = 1
 
 function unpacked(context: TestContext): string {
-  const directory = mkdtempSync(join(tmpdir(), 'ottla-test-'))
-  context.after(() => rmSync(directory, { recursive: true, force: true }))
+  const directory = scratchFolder(context)
   execFileSync('tar', ['-xzf', archive, '-C', directory])
   return directory
 }

@@ -1,4 +1,5 @@
 /** A transaction machine driven by the lines of a transcript; see `commandOf` for the requests. */
+
 import assert from 'node:assert/strict'
 import { errorName } from '#protocol/errors.js'
 import { StateBudget } from '#src/coordinator/state-budget.js'
@@ -30,6 +31,7 @@ import {
 } from '#src/coordinator/transaction/transaction-turn.js'
 import type { TransactionState } from '#src/coordinator/transaction/transitions.js'
 import type { Run } from '../../../support/transcript.js'
+import { parseCommand } from '../../../support/transcript.js'
 
 const WALL_START = 1_700_000_000_000
 /** The producer ids that the machine gets when it needs one. */
@@ -71,15 +73,7 @@ class TransactionScript {
 
   run(line: string): readonly string[] {
     this.#lines = []
-    const [verb = '', ...rest] = line.split(' ')
-    const words = new Map<string, string>()
-    const plain: string[] = []
-    for (const word of rest.filter(each => each !== '')) {
-      const at = word.indexOf('=')
-      if (at === -1) plain.push(word)
-      else words.set(word.slice(0, at), word.slice(at + 1))
-    }
-    this.#dispatch(verb, plain, words)
+    this.#dispatch(...parseCommand(line))
     return this.#lines
   }
 

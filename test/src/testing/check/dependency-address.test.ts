@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { Place } from '#src/base/place.js'
 import { parseDependency } from '#src/testing/check/dependency-address.js'
+import { scratchFolder } from '../../../support/system/scratch-folder.js'
 
 const RELAY = { host: 'relay', port: 1 }
 const parse = (name: string, variables: Record<string, string>) =>
@@ -96,8 +96,7 @@ test("libpq's Unix sockets and lists of hosts are understood", () => {
 })
 
 test('what a string of libpq leaves out comes from its service, and then from the environment', t => {
-  const folder = mkdtempSync(join(tmpdir(), 'service-'))
-  t.after(() => rmSync(folder, { recursive: true }))
+  const folder = scratchFolder(t)
   writeFileSync(
     join(folder, '.pg_service.conf'),
     '[other]\nport=2\n\n[shop]\r\n# port=3\r\nhost=db\r\n[last]\nport=4\n',

@@ -1,18 +1,17 @@
 import assert from 'node:assert/strict'
-import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import type { CheckOptions } from '#src/index.js'
 import { planOf } from '#src/testing/check/check-plan.js'
 import { finishedKeysOf } from '#src/testing/check/finished-keys.js'
+import { scratchFolder } from '../../../support/system/scratch-folder.js'
 
 const sourceOf = (options: Partial<CheckOptions>) =>
   finishedKeysOf(planOf({ command: ['app'], topic: 't', group: 'g', ...options }), undefined as never)
 
 test('a file yields each whole line once, however it is written', async t => {
-  const folder = mkdtempSync(join(tmpdir(), 'done-'))
-  t.after(() => rmSync(folder, { recursive: true }))
+  const folder = scratchFolder(t)
   const done = join(folder, 'done.txt')
   const source = sourceOf({ done: 'done.txt', cwd: folder })
   const { next } = source
