@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { createNodeRandom } from '#src/runtime/node/random.js'
 import type { SuiteContext } from '../harness/checks.js'
+import { describeError } from '../harness/checks.js'
 import { SeededRandom } from '../support/random.js'
 import { CLOUD_VOLUME, SlowDisk } from '../support/slow/disk.js'
 import { HistoryChecker, type Violation } from './checker.js'
@@ -199,7 +200,7 @@ export async function run(context: SuiteContext, options: RunOptions): Promise<O
     await startCluster(cluster)
     await workload.start(folder, options.clients)
     workload.broken.catch((error: unknown) =>
-      log.add({ e: 'wrong', what: `a client of ours broke: ${stackOf(error)}` }),
+      log.add({ e: 'wrong', what: `a client of ours broke: ${describeError(error)}` }),
     )
     await calm(cluster)
     const deadline = performance.now() + options.minutes * 60_000
@@ -217,7 +218,7 @@ export async function run(context: SuiteContext, options: RunOptions): Promise<O
     options.print('stopping the nodes')
     await Promise.all(nodes.map(node => node.stop()))
   } catch (error) {
-    log.add({ e: 'wrong', what: stackOf(error) })
+    log.add({ e: 'wrong', what: describeError(error) })
   } finally {
     workload.kill()
     cluster.client.close()
@@ -243,8 +244,4 @@ function keepData({ nodes, disks, slowDisks, folder }: Cluster): void {
   for (const [index, { path }] of slowDisks.entries()) {
     cpSync(path, join(folder, `kept-${nodes[index]!.id}`), { recursive: true })
   }
-}
-
-function stackOf(error: unknown): string {
-  return error instanceof Error ? (error.stack ?? error.message) : String(error)
 }

@@ -1,9 +1,11 @@
-import { setTimeout as pause } from 'node:timers/promises'
+import assert from 'node:assert/strict'
 import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
+import { assertInSync } from '../support/plain-requests.js'
 import type { SeededRandom } from '../support/random.js'
 import type { SlowDisk } from '../support/slow/disk.js'
+import { until } from '../support/wait.js'
 import { ClusterClient, RefusedError } from './cluster-client.js'
 import type { Node } from './nodes.js'
 import type { ProxyNetwork } from './proxy.js'
@@ -123,24 +125,14 @@ export async function lead(scene: Scene, ids: readonly number[]): Promise<void> 
   await calm(scene)
 }
 
-/** Why the cluster has not recovered, according to one node; null if it has. */
-async function unrest(scene: Scene, node: Node): Promise<string | null> {
-  const client = new ClusterClient({ name: 'chaos-calm', addresses: [node.address], requestTimeoutMs: 5000 })
+/** Throws unless the cluster has recovered according to one node. */
+async function assertCalm({ nodes }: Scene, { id, address }: Node): Promise<void> {
+  const client = new ClusterClient({ name: 'chaos-calm', addresses: [address], requestTimeoutMs: 5000 })
   try {
-    const metadata = await client.refresh()
-    if (metadata.brokers.length < scene.nodes.length) return `node ${node.id} knows ${metadata.brokers.length} brokers`
-    for (const topic of metadata.topics) {
-      for (const { partitionIndex, leaderId, replicaNodes, isrNodes } of topic.partitions) {
-        if (leaderId >= 0 && isrNodes.length >= replicaNodes.length) continue
-        const isr = `in-sync ${isrNodes.join(',')} of ${replicaNodes.join(',')}`
-        return `node ${node.id} reports leader ${leaderId} of ${topic.name}-${partitionIndex}, ${isr}`
-      }
-    }
+    assertInSync(id, await client.refresh(), nodes.length)
     const { leaderId, voters } = await client.quorum()
-    if (leaderId < 0 || voters.length !== scene.nodes.length) {
-      return `node ${node.id} reports quorum leader ${leaderId}, voters ${voters.map(({ id }) => id).join(',')}`
-    }
-    return null
+    const report = `quorum leader ${leaderId}, voters ${voters.map(voter => voter.id)}`
+    assert(leaderId >= 0 && voters.length === nodes.length, report)
   } finally {
     client.close()
   }
@@ -152,18 +144,10 @@ async function unrest(scene: Scene, node: Node): Promise<string | null> {
  */
 export async function calm(scene: Scene): Promise<void> {
   const since = performance.now()
-  const deadline = since + CALM_MS_MAX
-  let reasons: readonly string[] = []
-  for (;;) {
-    const found = await Promise.all(
-      scene.nodes.map(node => unrest(scene, node).catch((error: unknown) => `node ${node.id}: ${String(error)}`)),
-    )
-    const unheard = scene.unheard(since)
-    reasons = [...found.filter(reason => reason !== null), ...unheard]
-    if (reasons.length === 0) return
-    if (performance.now() > deadline) {
-      throw new Error(`the cluster has not recovered ${CALM_MS_MAX} ms after the last fault: ${reasons.join('; ')}`)
-    }
-    await pause(100)
+  const findReasons = async () => {
+    const ask = (node: Node) => assertCalm(scene, node).catch(error => `node ${node.id}: ${error}`)
+    return [...(await Promise.all(scene.nodes.map(ask))).filter(Boolean), ...scene.unheard(since)]
   }
+  const wait = { what: 'the cluster to recover after the last fault', timeoutMs: CALM_MS_MAX, pause: 100 }
+  await until(findReasons, reasons => reasons.length === 0, wait)
 }

@@ -1,8 +1,9 @@
-import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { Peer } from '#src/peers/peer.js'
 import { fetchPartition, produceBatch, recordsFrom } from '../support/clients/partition-requests.js'
 import { connectTo } from '../support/cluster-client.js'
+import { newTopic } from '../support/fixtures/new-topics.js'
+import { createTopicAt } from '../support/plain-requests.js'
 
 export const TOPIC = 'client'
 const PAUSE_MS = 2
@@ -26,13 +27,8 @@ export class SteadyClient {
   }
 
   static async start(port: number): Promise<SteadyClient> {
-    const peer = await connectClient(port)
-    const created = await peer.send(CreateTopics, 5, {
-      topics: [{ name: TOPIC, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }],
-      timeoutMs: 10_000,
-    })
-    if (created.topics[0]?.errorCode !== 0) throw new Error(`cannot create ${TOPIC}: ${created.topics[0]?.errorCode}`)
-    const client = new SteadyClient(peer)
+    await createTopicAt(`127.0.0.1:${port}`, newTopic(TOPIC))
+    const client = new SteadyClient(await connectClient(port))
     client.#running = client.#run()
     return client
   }

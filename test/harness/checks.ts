@@ -130,6 +130,6 @@ export function temporaryFolder(context: SuiteContext, name: string): string {
   return folder
 }
 
-function describeError(error: unknown): string {
+export function describeError(error: unknown): string {
   return error instanceof Error ? (error.stack ?? error.message) : String(error)
 }

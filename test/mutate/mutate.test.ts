@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
-import { type TestContext, test } from 'node:test'
-import { scratchFolder } from '../support/system/scratch-folder.js'
+import { existsSync, readFileSync, utimesSync, writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { test } from 'node:test'
+import { folderWith } from '../support/system/scratch-folder.js'
 import { compileMutant, compileProbes, findMutants } from './mutants.js'
 import { parseDiff, parseEquivalents, shuffle } from './selection.js'
 
@@ -15,15 +15,6 @@ const SOURCE = `export async function take(list: number[], max: number, save: ()
 
 const load = (code: string) => import(`data:text/javascript,${encodeURIComponent(code)}`)
 const listChanges = (text: string) => findMutants('src/a.ts', text).map(({ line, change }) => `${line} ${change}`)
-
-function makeFolder(t: TestContext, files: Record<string, string>): string {
-  const folder = scratchFolder(t)
-  for (const [path, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(folder, path)), { recursive: true })
-    writeFileSync(join(folder, path), text)
-  }
-  return folder
-}
 
 test('conditions, operands, bounds, calls and awaits are mutated', () => {
   assert.deepEqual(listChanges(SOURCE), [
@@ -53,7 +44,7 @@ test('logging, assertions and messages are not mutated, but other checks are', (
 
 test('probes keep the result, and report each mutant that would change it', async t => {
   const mutants = findMutants('src/a.ts', SOURCE)
-  const reportPath = join(makeFolder(t, {}), 'infected')
+  const reportPath = join(folderWith(t, {}), 'infected')
   const probed = await load(compileProbes('src/a.ts', SOURCE, mutants, reportPath))
   assert.equal(await probed.take([], 0, async () => {}), 0)
   const report = readFileSync(reportPath, 'utf8')
@@ -94,7 +85,7 @@ test('an equivalent mutant needs a reason', () => {
 test('a run tells kills from survivors, and does not count a test that always fails', t => {
   const source = 'export const sign = n => (n < 0 ? -1 : 1)'
   const start = "import { sign } from '../../src/a.js'\n"
-  const cwd = makeFolder(t, {
+  const cwd = folderWith(t, {
     'package.json': '{ "type": "module" }',
     'src/a.ts': source,
     'test/src/a.test.ts': '',

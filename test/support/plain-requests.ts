@@ -77,3 +77,12 @@ export async function describeQuorum(address: string) {
   const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }]
   return (await askAddress(address, DescribeQuorum, { topics })).topics[0]?.partitions[0]
 }
+
+/** Throws unless a node lists this many brokers, and a leader and a full ISR for each partition. */
+export function assertInSync(nodeId: number, { brokers, topics }: MetadataResponse, count: number): void {
+  assert.equal(brokers.length, count, `node ${nodeId} knows ${brokers.length} brokers`)
+  for (const { name, partitions } of topics) {
+    const behind = partitions.filter(one => one.leaderId < 0 || one.isrNodes.length !== one.replicaNodes.length)
+    assert(behind.length === 0, `node ${nodeId} reports for ${name}: ${JSON.stringify(behind)}`)
+  }
+}

@@ -1,11 +1,10 @@
-import { mkdirSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { writeNodeOptions } from '#src/cli/container/pod/node-options.js'
 import type { PodPlacement } from '#src/cli/container/pod/placement.js'
 import { Pod, type PodSettings } from '#src/cli/container/pod/settings.js'
 import { loadConfig } from '#src/cli/node/load-config.js'
-import { scratchFolder } from './system/scratch-folder.js'
+import { scratchFolder, writeInto } from './system/scratch-folder.js'
 
 export const NOWHERE: PodPlacement = { rack: null, external: null }
 
@@ -33,10 +32,7 @@ export const POD_SETTINGS: PodSettings = {
 
 /** Writes files as Kubernetes mounts them. The keys are paths such as auth/admin-password. */
 export function mount(pod: Pod, files: Readonly<Record<string, string>>): void {
-  for (const [name, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(pod.mounts, name)), { recursive: true })
-    writeFileSync(join(pod.mounts, name), text)
-  }
+  for (const [name, text] of Object.entries(files)) writeInto(pod.mounts, name, text)
 }
 
 /** A pod in a temporary folder, with passwords and two volumes. */

@@ -1,4 +1,5 @@
 /** A transactional producer without a client library, and a consumer of committed records. */
+
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { AddOffsetsToTxn } from '#protocol/messages/add-offsets-to-txn.js'
 import { AddPartitionsToTxn } from '#protocol/messages/add-partitions-to-txn.js'
@@ -10,11 +11,9 @@ import { Metadata } from '#protocol/messages/metadata.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { TxnOffsetCommit } from '#protocol/messages/txn-offset-commit.js'
-import { batchPositions, isControl, isTransactional, producerId } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { readControlMarker } from '#protocol/records/control.js'
-import { readRecords } from '#protocol/records/reader.js'
 import { PeerError } from '#src/peers/peer.js'
+import { recordsIn } from '../sim/client/reader.js'
 import { askAddress } from './cluster-client.js'
 
 /** Errors after which clients repeat a request. */
@@ -244,36 +243,18 @@ export async function readCommitted(
       const data = answer.responses[0]!.partitions[0]!
       return [data.errorCode, data]
     })
-    const bytes = Buffer.from(fetched.records ?? [])
-    const next = committedIn(bytes, fetchOffset, fetched.abortedTransactions ?? [], values)
+    const where = `${topic}-${partition}`
+    const { records, next } = recordsIn(
+      fetched.records ?? Buffer.alloc(0),
+      fetchOffset,
+      where,
+      fetched.abortedTransactions,
+      String,
+    )
+    for (const { value } of records) values.push(value)
     if (next === fetchOffset) return values
     fetchOffset = next
   }
-}
-
-/** Adds the committed values from an offset on, and returns the next offset. */
-function committedIn(
-  bytes: Buffer,
-  fetchOffset: number,
-  abortedTransactions: readonly { readonly producerId: number; readonly firstOffset: number }[],
-  values: string[],
-): number {
-  const waiting = [...abortedTransactions].sort((a, b) => a.firstOffset - b.firstOffset)
-  const aborted = new Set<number>()
-  let next = fetchOffset
-  for (const position of batchPositions(bytes)) {
-    const id = producerId(bytes, position)
-    for (const record of readRecords(bytes, position)) {
-      while (waiting.length > 0 && waiting[0]!.firstOffset <= record.offset) aborted.add(waiting.shift()!.producerId)
-      if (record.offset < next) continue
-      next = record.offset + 1
-      if (isControl(bytes, position)) continue
-      if (isTransactional(bytes, position) && aborted.has(id)) continue
-      values.push(Buffer.from(record.value ?? []).toString())
-    }
-    if (readControlMarker(bytes, position)?.type === 'ABORT') aborted.delete(id)
-  }
-  return next
 }
 
 /** The committed offset of a group, once no transaction that changes it is open; -1 if there is none. */

@@ -1,4 +1,5 @@
 /** The admin requests that prepare a trial. */
+
 import assert from 'node:assert/strict'
 import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
@@ -6,6 +7,7 @@ import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { placedTopic } from '../../support/fixtures/new-topics.js'
+import { assertInSync } from '../../support/plain-requests.js'
 import { eventually } from '../../support/wait.js'
 import type { Cluster } from './cluster.js'
 
@@ -56,12 +58,7 @@ export function createTopic(
 export function untilHealthy(cluster: Cluster, timeoutMs = SETUP_MS_MAX): Promise<void> {
   return eventually(async () => {
     for (const id of cluster.ids) {
-      const { brokers, topics } = await cluster.ask(id, Metadata, 9, { topics: null })
-      assert.equal(brokers.length, cluster.ids.length, `node ${id} knows ${brokers.length} brokers`)
-      for (const { name, partitions } of topics) {
-        const isInSync = partitions.every(({ isrNodes, replicaNodes }) => isrNodes.length === replicaNodes.length)
-        assert.ok(isInSync, `${name} is under-replicated before the fault`)
-      }
+      assertInSync(id, await cluster.ask(id, Metadata, 9, { topics: null }), cluster.ids.length)
     }
   }, timeoutMs)
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { check, type SuiteContext } from '../../harness/checks.js'
 import { eventually } from '../../support/wait.js'
-import { kcat, partitionsKnownTo, readSorted, untilAcquainted } from '../mixed/mixed-cluster.js'
+import { assertIsrs, kcat, readSorted, untilAcquainted } from '../mixed/mixed-cluster.js'
 import { kafkaToolsSuite } from '../suites/kafka-tools.js'
 import { copyClient, kafkajsPackages, kafkajsSuite } from '../suites/kafkajs.js'
 import { kcatSuite } from '../suites/kcat.js'
@@ -135,7 +135,7 @@ async function losses(context: SuiteContext, cluster: StartedCluster, nodes: rea
   const topics = ['loads-kafkajs', 'loads-kcat'].map(name => context.prefix + name)
   await check(context, 'clients start to write', async () => {
     await createTopicsAt(cluster.addresses[0]!, topics, 6, [{ name: 'min.insync.replicas', value: '2' }])
-    await eventually(() => inSync(context.bootstrap, topics, 3), GO_ON_MS)
+    await eventually(() => assertIsrs(context.bootstrap, topics, () => 3), GO_ON_MS)
     loads.push(kafkajsLoad(context.bootstrap, topics[0]!, packages), kcatLoad(context.bootstrap, topics[1]!))
     await goOn(loads)
   })
@@ -156,27 +156,16 @@ async function lose(
   await check(context, `node ${node + 1} is killed, and clients continue`, async () => {
     await cluster.kill(node)
     await goOn(loads)
-    await eventually(() => inSync(others, topics, 2), GO_ON_MS)
+    await eventually(() => assertIsrs(others, topics, () => 2), GO_ON_MS)
   })
   const isErased = node === ERASED
   await check(context, `node ${node + 1} restarts ${isErased ? 'without data ' : ''}and catches up`, async () => {
     if (isErased) await cluster.erase(node)
     await cluster.start(node)
-    await eventually(() => inSync(cluster.addresses.join(','), topics, 3), GO_ON_MS)
+    await eventually(() => assertIsrs(cluster.addresses.join(','), topics, () => 3), GO_ON_MS)
     await untilAcquainted(cluster.addresses)
     await goOn(loads)
   })
-}
-
-async function inSync(bootstrap: string, topics: readonly string[], count: number): Promise<void> {
-  for (const topic of topics) {
-    const partitions = await partitionsKnownTo(bootstrap, topic)
-    assert.ok(partitions.length > 0, `${topic} is not there`)
-    for (const { partition, leader, isr } of partitions) {
-      assert.ok(leader > 0, `${topic}-${partition} has no leader`)
-      assert.equal(isr.length, count, `in-sync replicas of ${topic}-${partition}: ${isr}`)
-    }
-  }
 }
 
 async function restart(context: SuiteContext, cluster: StartedCluster): Promise<void> {
@@ -186,7 +175,7 @@ async function restart(context: SuiteContext, cluster: StartedCluster): Promise<
   assert.equal(before.length, 600)
   await cluster.stop()
   await cluster.startAll()
-  await eventually(() => inSync(context.bootstrap, [topic], 3), GO_ON_MS)
+  await eventually(() => assertIsrs(context.bootstrap, [topic], () => 3), GO_ON_MS)
   assert.deepEqual(await readAll(), before)
   await cluster.stop()
 }

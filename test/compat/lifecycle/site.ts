@@ -4,7 +4,7 @@ import { Metadata } from '#protocol/messages/metadata.js'
 import type { TestNode } from '../../harness/node.js'
 import { describeEnd, type Finished, outputOf, type RunOptions, run } from '../../harness/process.js'
 import { askAddress } from '../../support/cluster-client.js'
-import { describeQuorum } from '../../support/plain-requests.js'
+import { assertInSync, describeQuorum } from '../../support/plain-requests.js'
 import { eventually } from '../../support/wait.js'
 import type { MixedCluster } from '../mixed/mixed-cluster.js'
 import { type Load, SETTLE_MS } from './load.js'
@@ -81,12 +81,7 @@ export class Site {
   async untilInSync(): Promise<void> {
     await eventually(async () => {
       for (const { id, address } of this.running) {
-        const { brokers, topics } = await askAddress(address, Metadata, { topics: null }, 12)
-        assert.equal(brokers.length, this.running.length, `the brokers that node ${id} knows`)
-        for (const { name, partitions } of topics) {
-          const behind = partitions.filter(one => one.leaderId < 0 || one.isrNodes.length < one.replicaNodes.length)
-          assert.deepEqual(behind, [], `node ${id} reports for ${name}: ${JSON.stringify(behind)}`)
-        }
+        assertInSync(id, await askAddress(address, Metadata, { topics: null }, 12), this.running.length)
       }
     }, SETTLE_MS)
   }

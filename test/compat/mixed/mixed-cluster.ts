@@ -132,25 +132,14 @@ export class MixedCluster {
   }
 
   /** Returns the partitions of a topic from the metadata of one broker. */
-  partitions(topic: string, through = this.bootstrap): Promise<ListedPartition[]> {
-    return partitionsKnownTo(through, topic)
+  async partitions(topic: string, through = this.bootstrap): Promise<ListedPartition[]> {
+    return partitionsIn(JSON.parse(await kcat(['-b', through, '-L', '-J', '-t', topic])), topic)
   }
 
   /** Waits until every running broker reports this many in-sync replicas and a leader for each partition. */
   async untilInSync(topics: readonly string[], count: number): Promise<void> {
     for (const { address } of this.brokers.filter(node => node.isRunning)) {
-      await eventually(async () => {
-        const listing = JSON.parse(await kcat(['-b', address, '-L', '-J'])) as Listing
-        for (const topic of topics) {
-          const partitions = partitionsIn(listing, topic)
-          assert.ok(partitions.length > 0, `${topic} is not there, says ${address}`)
-          for (const one of partitions) {
-            const what = `${topic} through ${address}: ${JSON.stringify(partitions)}`
-            assert.ok(one.leader > 0, what)
-            assert.equal(one.isr.length, Math.min(count, one.replicas.length), what)
-          }
-        }
-      }, SETTLE_MS)
+      await eventually(() => assertIsrs(address, topics, replicas => Math.min(count, replicas)), SETTLE_MS)
     }
   }
 
@@ -191,8 +180,14 @@ function partitionsIn({ topics }: Listing, name: string): ListedPartition[] {
     .sort((a, b) => a.partition - b.partition)
 }
 
-export async function partitionsKnownTo(bootstrap: string, topic: string): Promise<ListedPartition[]> {
-  return partitionsIn(JSON.parse(await kcat(['-b', bootstrap, '-L', '-J', '-t', topic])) as Listing, topic)
+/** Throws unless each partition has a leader, and as many in-sync replicas as `countOf` returns for its replicas. */
+export async function assertIsrs(bootstrap: string, topics: readonly string[], countOf: (replicas: number) => number) {
+  const listing = JSON.parse(await kcat(['-b', bootstrap, '-L', '-J'])) as Listing
+  for (const topic of topics) {
+    const partitions = partitionsIn(listing, topic)
+    const isInSync = partitions.every(one => one.leader > 0 && one.isr.length === countOf(one.replicas.length))
+    assert.ok(partitions.length > 0 && isInSync, `${topic} through ${bootstrap}: ${JSON.stringify(partitions)}`)
+  }
 }
 
 /** Waits until each of these brokers lists exactly these brokers. */

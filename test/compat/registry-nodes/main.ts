@@ -5,6 +5,7 @@ import { MATCH, number, toggle } from '../../harness/flags.js'
 import { runOrThrow } from '../../harness/process.js'
 import { defineSuite } from '../../harness/suite.js'
 import { askAddress } from '../../support/cluster-client.js'
+import { placedTopic } from '../../support/fixtures/new-topics.js'
 import { askRegistry, registryJson } from '../../support/registry/registry-request.js'
 import { clusterPart } from '../mixed/cluster-part.js'
 import { MixedCluster } from '../mixed/mixed-cluster.js'
@@ -57,9 +58,7 @@ export const suite = defineSuite({
 })
 
 async function createOnKafka(cluster: MixedCluster): Promise<void> {
-  const assignments = [{ partitionIndex: 0, brokerIds: [KAFKA.id, 1, 2] }]
-  const configs = [{ name: 'cleanup.policy', value: 'compact' }]
-  const topics = [{ name: TOPIC, numPartitions: -1, replicationFactor: -1, assignments, configs }]
+  const topics = [placedTopic(TOPIC, [[KAFKA.id, 1, 2]], { 'cleanup.policy': 'compact' })]
   await askAddress(cluster.node(KAFKA.id).address, CreateTopics, { topics })
   await cluster.untilInSync([TOPIC], 3)
   assert.equal((await cluster.partitions(TOPIC))[0]!.leader, KAFKA.id)

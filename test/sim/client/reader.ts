@@ -46,6 +46,7 @@ export function recordsIn(
   from: number,
   where: string,
   aborted: readonly AbortedTransaction[] | null = null,
+  textOf = (value: Buffer) => value.toString().trimEnd(),
 ): { records: ReadRecord[]; next: number } {
   const buffer = Buffer.from(bytes)
   const records: ReadRecord[] = []
@@ -65,7 +66,7 @@ export function recordsIn(
     } else if (!skipped.has(transactionOf)) {
       for (const { offset, value } of readRecords(buffer, position)) {
         if (offset < next) continue
-        const text = value === null ? '' : Buffer.from(value).toString().trimEnd()
+        const text = value === null ? '' : textOf(Buffer.from(value))
         records.push({ offset, value: text, transactionOf })
       }
     }

@@ -1,9 +1,8 @@
 /** A directory that Apache Kafka 4.4 wrote, with transactions in every state: see make-kafka-directory.ts. */
 
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import { resolve } from 'node:path'
-import { type TestContext, test } from 'node:test'
+import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
 import { DescribeTransactions } from '#protocol/messages/describe-transactions.js'
@@ -16,18 +15,12 @@ import { readRecords } from '#protocol/records/reader.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { startBroker } from '#src/index.js'
 import { askAddress } from '../../../support/cluster-client.js'
-import { scratchFolder } from '../../../support/system/scratch-folder.js'
+import { unpackedFolder } from '../../../support/system/scratch-folder.js'
 import { until } from '../../../support/wait.js'
 
 const archive = resolve('test/src/coordinator/transaction/testdata/kafka-directory.tar.gz')
 const options = { 'transaction.abort.timed.out.transaction.cleanup.interval.ms': '100' }
 const READ_COMMITTED = 1
-
-function unpacked(context: TestContext): string {
-  const directory = scratchFolder(context)
-  execFileSync('tar', ['-xzf', archive, '-C', directory])
-  return directory
-}
 
 async function stateOf(address: string, transactionalId: string) {
   const { transactionStates } = await askAddress(address, DescribeTransactions, { transactionalIds: [transactionalId] })
@@ -77,7 +70,7 @@ async function deleteBlocked(address: string): Promise<void> {
 for (const committed of [true, false]) {
   const how = committed ? 'commits' : 'aborts'
   test(`transactions in a directory of Kafka go on: the producer ${how}`, async context => {
-    await using broker = await startBroker({ dataDirectory: unpacked(context), options })
+    await using broker = await startBroker({ dataDirectory: unpackedFolder(context, archive), options })
     const address = broker.bootstrapServers
     await until(
       () => askAddress(address, FindCoordinator, { keyType: 1, coordinatorKeys: ['open'] }, 4),
