@@ -537,6 +537,16 @@ test('no test sleeps', () => {
   expectNone(problems, 'Wait for the event itself, or use virtual time (test/support).')
 })
 
+test('suites start their nodes with the one rig', () => {
+  // These test a command that the manual gives, or a container's own configuration.
+  const allowed = /^test\/compat\/(cluster\/ottla|docker\/|readme\/)/
+  const problems = tests
+    .filter(({ path }) => /^test\/(compat|chaos|soak)\//.test(path) && !allowed.test(path))
+    .filter(({ text }) => /controller\.listener\.names['=]|\.untilServing\(|new Program\(.*'start'/.test(text))
+    .map(({ path }) => path)
+  expectNone(problems, 'Use TestNode (test/harness/node.ts).')
+})
+
 test('no test exports a generated key as a JWK', () => {
   const problems = tests
     .filter(({ text }) => /\.export\(\{ format: 'jwk'/.test(text))
