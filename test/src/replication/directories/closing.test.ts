@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { logCloseProgress } from '#src/replication/directories/closing.js'
-import { keepingLogger } from '../../../support/quiet-logger.js'
 import { configOf, rig, startMs, topicId } from '../../../storage/support.js'
+import { keepingLogger } from '../../../support/quiet-logger.js'
 
 /** Closes a directory with five logs, and returns the logged messages. */
 async function stop({ msPerLog }: { readonly msPerLog: number }): Promise<string[]> {
