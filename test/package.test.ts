@@ -59,6 +59,7 @@ test('the package has the program, the types of the library, options, deployment
     'docker-compose.secure.yml',
     'docker-compose.yml',
     'package.json',
+    'protocol/ottla/README.md',
     'test/bench/RESULTS.md',
   ])
 })

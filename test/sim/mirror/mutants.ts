@@ -11,7 +11,11 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     episode: 'failover',
     seed: 1,
     edits: [
-      { file: 'src/replication/produce/produce-handler.js', find: 'partition.config.copyWriter == null', put: 'true' },
+      {
+        file: 'src/replication/produce/produce-operation.js',
+        find: 'partition.config.copyWriter == null',
+        put: 'true',
+      },
     ],
   },
   {

@@ -37,7 +37,15 @@ export function amongPeers({ log, directory }: Rig, answer: Answering = () => nu
   const place = { name: 'events-0', topic: { id: log.topicId, name: 'events' }, index: 0 }
   const state = { replicas, isr: replicas, leaderId: 2, leaderEpoch: 0, highWatermark: log.logEndOffset }
   const config = { ...log.config, minInsyncReplicas: 1 }
-  const partition = { log, directory, config, ...place, ...state, wakeLater: () => {} } as unknown as Partition
+  const partition = {
+    log,
+    directory,
+    config,
+    ...place,
+    ...state,
+    wakeLater() {},
+    noteDamage() {},
+  } as unknown as Partition
   return { parts, partition, asked, time, logger, change: (fields: object) => void Object.assign(partition, fields) }
 }
 
