@@ -33,8 +33,12 @@ class Model {
   /** The log may begin here at the latest. */
   start = 0
 
+  mayHave(offset: number, values: readonly string[]): void {
+    for (const [index, value] of values.entries()) (this.history[offset + index] ??= new Set()).add(value)
+  }
+
   note(offset: number, value: string): void {
-    ;(this.history[offset] ??= new Set()).add(value)
+    this.mayHave(offset, [value])
     this.current[offset] = value
   }
 
@@ -64,9 +68,7 @@ class Driver {
   #note(count: number, write: (values: string[]) => number): void {
     const values = Array.from({ length: count }, () => `value ${this.#values++} ${'x'.repeat(20)}`)
     // Whether or not it is acknowledged, it may be there.
-    values.forEach((value, index) => {
-      ;(this.model.history[this.log.logEndOffset + index] ??= new Set()).add(value)
-    })
+    this.model.mayHave(this.log.logEndOffset, values)
     const base = write(values)
     for (const [index, value] of values.entries()) this.model.note(base + index, value)
   }
@@ -93,9 +95,7 @@ class Driver {
     const all: string[] = []
     for (const count of counts) {
       const values = Array.from({ length: count }, () => `value ${this.#values++} ${'g'.repeat(30)}`)
-      values.forEach((value, index) => {
-        ;(this.model.history[at + index] ??= new Set()).add(value)
-      })
+      this.model.mayHave(at, values)
       at += count
       all.push(...values)
       const buffer = batchOf({ values })
@@ -357,13 +357,5 @@ test('a read-only directory says so when it is opened', () => {
   append(first.log, batchOf())
   const next = disk.killed()
   next.isReadOnly = true
-  assert.throws(
-    () => rig(config, next),
-    (error: unknown) => {
-      assert.ok(error instanceof LogError)
-      assert.match(error.message, /\/data/)
-      assert.match(error.message, /EROFS/)
-      return true
-    },
-  )
+  assert.throws(() => rig(config, next), { name: 'LogError', message: /\/data.*EROFS/ })
 })

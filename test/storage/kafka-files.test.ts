@@ -1,7 +1,9 @@
 /** Directories that Apache Kafka wrote, opened here. */
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { loadCompression } from '#protocol/records/compression/compression.js'
+import { runToEnd } from '#storage/control-flow.js'
 import { type LoadReport, type LogDirectory, openLogDirectory } from '#storage/directory/log-directory.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { SimDisk } from '../support/disks/sim-disk.js'
@@ -16,11 +18,7 @@ const ends = { codecs: 50, compacted: 120, empty: 0, plain: 5, segments: 100, st
 
 function open(disk: SimDisk): { directory: LogDirectory; report: LoadReport } {
   const directory = openLogDirectory({ disk, path: '/data' })
-  const steps = directory.load(kafkaConfig, startMs)
-  for (;;) {
-    const step = steps.next()
-    if (step.done === true) return { directory, report: step.value }
-  }
+  return { directory, report: runToEnd(directory.load(kafkaConfig, startMs)) }
 }
 
 function log(directory: LogDirectory, topic: string): PartitionLog {

@@ -164,8 +164,7 @@ class Pair {
 
   /** A producer goes on where the log knows it to be. */
   #afterCut(): void {
-    const [producer] = this.now.log.activeProducers()
-    this.#sequence = producer === undefined ? 0 : producer.lastSequence + 1
+    this.#sequenceFromLog()
     this.epoch++
   }
 

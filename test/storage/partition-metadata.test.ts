@@ -5,9 +5,8 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { openLogDirectory } from '#storage/directory/log-directory.js'
 import type { SimDisk } from '../support/disks/sim-disk.js'
-import { configOf, load, put, type Rig, rig, startMs, topicId, values } from './support.js'
+import { loaded, put, type Rig, rig, startMs, topicId, values } from './support.js'
 
 const SEEDS = 60
 
@@ -70,8 +69,7 @@ const lives: Readonly<Record<string, Life>> = {
 
 /** What the next start finds. */
 function found(disk: SimDisk): { readonly topicId: string | null; readonly values: readonly unknown[] } | null {
-  const directory = openLogDirectory({ disk, path: '/data' })
-  load(directory, configOf())
+  const directory = loaded(disk)
   const log = directory.get('events', 0)
   return log === undefined ? null : { topicId: log.topicId, values: values(log) }
 }
@@ -119,8 +117,7 @@ for (const [name, life] of Object.entries(lives)) {
 
 /** What the next start finds once the log is said to belong to the topic. */
 function adopted(disk: SimDisk): Rig | null {
-  const directory = openLogDirectory({ disk, path: '/data' })
-  load(directory, configOf())
+  const directory = loaded(disk)
   if (directory.get('events', 0) === undefined) return null
   directory.abandon()
   return rig({}, disk.killed())

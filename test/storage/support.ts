@@ -2,6 +2,7 @@ import * as batch from '#protocol/records/batch.js'
 import { type BatchHeaderOptions, buildBatch } from '#protocol/records/build.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
+import { runToEnd } from '#storage/control-flow.js'
 import { type LoadReport, type LogDirectory, openLogDirectory } from '#storage/directory/log-directory.js'
 import type { IoMode } from '#storage/directory-io.js'
 import type { PartitionLog } from '#storage/log/log.js'
@@ -57,11 +58,14 @@ export function rig(
 }
 
 export function load(directory: LogDirectory, config: LogConfig, nowMs = startMs): LoadReport {
-  const steps = directory.load(() => config, nowMs)
-  for (;;) {
-    const step = steps.next()
-    if (step.done === true) return step.value
-  }
+  return runToEnd(directory.load(() => config, nowMs))
+}
+
+/** Opens and loads the log directory of a rig, without creating a log. */
+export function loaded(disk: SimDisk): LogDirectory {
+  const directory = openLogDirectory({ disk, path: '/data' })
+  load(directory, configOf())
+  return directory
 }
 
 /** The clean stop of a rig, and its next start. */

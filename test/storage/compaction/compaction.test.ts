@@ -14,6 +14,7 @@ import { type Fault, SimDisk } from '../../support/disks/sim-disk.js'
 import { SeededRandom } from '../../support/random.js'
 import { checkLog } from '../check.js'
 import { compactionDirectory } from '../fixtures.js'
+import { inTransaction } from '../log/support.js'
 import { append, batchOf, configOf, faultStep, marker, names, type Rig, records, rig, startMs } from '../support.js'
 
 await loadCompression('zstd')
@@ -31,6 +32,11 @@ const compacted: Partial<LogConfig> = {
 async function round(log: PartitionLog, nowMs = startMs, checkpoint?: number, dedupeBytes = 1 << 20): Promise<number> {
   const plan = planCompaction(log, checkpoint, log.lastStableOffset(log.logEndOffset), nowMs)
   return (await compact(log, plan, { nowMs, map: new OffsetMap(dedupeBytes, 0.9) })).endOffset
+}
+
+function cleanerOf(directory: Rig['directory'], options: { pace?: () => Promise<void> } = {}): LogCleaner {
+  const lastStableOffsetOf = (log: PartitionLog) => log.lastStableOffset(log.logEndOffset)
+  return new LogCleaner({ directory, lastStableOffsetOf, createMap: () => new OffsetMap(1 << 20, 0.9), ...options })
 }
 
 /** The records that are left, as key=value (nothing for a tombstone). */
@@ -130,8 +136,7 @@ test('a tombstone stays for delete.retention.ms after the round that saw it firs
 
 test('of two clocks, the later sets the delete horizon, and the earlier must reach it', async () => {
   const { log, directory } = rig({ ...compacted, minCleanableDirtyRatio: 0 })
-  const createMap = () => new OffsetMap(1 << 20, 0.9)
-  const cleaner = new LogCleaner({ directory, lastStableOffsetOf: one => one.logEndOffset, createMap })
+  const cleaner = cleanerOf(directory)
   const leftAt = async (nowMs: number): Promise<string[]> => {
     put(log, ['end=1'])
     log.roll(startMs)
@@ -165,20 +170,14 @@ test('the batch with the last sequence of a producer stays, without records', as
 
 test('aborted records go, and their marker after them', async () => {
   const { log } = rig(compacted)
-  const of = (producerId: number, baseSequence = 0) => ({
-    producerId,
-    producerEpoch: 0,
-    baseSequence,
-    isTransactional: true,
-  })
   put(log, ['a=1', 'b=1'])
-  put(log, ['a=2'], of(1))
-  put(log, ['b=2'], of(2))
+  put(log, ['a=2'], inTransaction(1))
+  put(log, ['b=2'], inTransaction(2))
   marker(log, 'ABORT', 1)
   marker(log, 'COMMIT', 2)
   put(log, ['end=1'])
   log.roll(startMs)
-  put(log, ['open=1'], of(3))
+  put(log, ['open=1'], inTransaction(3))
   log.roll(startMs)
   assert.equal(log.abortedTransactions(0, 100).length, 1)
   assert.equal(await round(log), 7)
@@ -293,11 +292,7 @@ test('the cleaner takes the dirtiest log first and remembers how far it came', a
     put(one, ['a=1', 'a=2', 'a=3'])
     one.roll(startMs)
   }
-  const cleaner = new LogCleaner({
-    directory,
-    lastStableOffsetOf: one => one.lastStableOffset(one.logEndOffset),
-    createMap: () => new OffsetMap(1 << 20, 0.9),
-  })
+  const cleaner = cleanerOf(directory)
   assert.equal((await cleaner.clean(startMs))?.log, log)
   assert.equal((await cleaner.clean(startMs))?.log, other)
   assert.equal(await cleaner.clean(startMs), null)
@@ -322,12 +317,11 @@ test('the cleaner takes the dirtiest log first and remembers how far it came', a
 async function withUnsyncedCommit() {
   const { directory, disk, log } = rig(compacted)
   put(log, ['a=1'])
-  put(log, ['a=2'], { producerId: 1, producerEpoch: 0, baseSequence: 0, isTransactional: true })
+  put(log, ['a=2'], inTransaction(1))
   log.roll(startMs)
   await log.sync()
   marker(log, 'COMMIT', 1)
-  const createMap = () => new OffsetMap(1 << 20, 0.9)
-  const cleaner = new LogCleaner({ directory, lastStableOffsetOf: one => one.logEndOffset, createMap })
+  const cleaner = cleanerOf(directory)
   return { disk, log, cleaner }
 }
 
@@ -390,10 +384,7 @@ test('a round does not go on with what it knows of records that were cut off mea
     if (index % 3 === 2) log.roll(startMs)
   }
   let calls = 0
-  const cleaner = new LogCleaner({
-    directory,
-    lastStableOffsetOf: one => one.lastStableOffset(one.logEndOffset),
-    createMap: () => new OffsetMap(1 << 20, 0.9),
+  const cleaner = cleanerOf(directory, {
     pace: async () => {
       // The map is made, and the first segment is gone through.
       if (++calls !== 5) return
@@ -424,11 +415,7 @@ test('what comes in the place of records that recovery cut off is compacted, too
 test('what comes in the place of records that were cut off is compacted, too', async () => {
   for (const cut of [(log: PartitionLog) => log.truncateTo(0), (log: PartitionLog) => log.truncateFullyAndStartAt(0)]) {
     const { directory, log } = rig(compacted)
-    const cleaner = new LogCleaner({
-      directory,
-      lastStableOffsetOf: one => one.lastStableOffset(one.logEndOffset),
-      createMap: () => new OffsetMap(1 << 20, 0.9),
-    })
+    const cleaner = cleanerOf(directory)
     for (let index = 0; index < 8; index++) put(log, [`key ${index}=1`])
     log.roll(startMs)
     await cleaner.clean(startMs)
@@ -474,7 +461,7 @@ test('after a crash, a compacted log does not end in an empty segment behind its
 test('a marker of a commit goes when all records of its transaction have been replaced', async () => {
   const { log } = rig(compacted)
   const markers = () => [...positionsOf(log)].filter(([bytes]) => batch.isControl(bytes, 0)).length
-  put(log, ['a=1'], { producerId: 1, producerEpoch: 0, baseSequence: 0, isTransactional: true })
+  put(log, ['a=1'], inTransaction(1))
   marker(log, 'COMMIT', 1)
   put(log, ['a=2'])
   put(log, ['end=1'])
@@ -533,7 +520,7 @@ async function transactions(now: Rig, written: Map<string, string>): Promise<voi
     }
     marker(log, isCommitted ? 'COMMIT' : 'ABORT', producerId)
   }
-  put(log, ['key 0=open'], { producerId: 9, producerEpoch: 0, baseSequence: 0, isTransactional: true })
+  put(log, ['key 0=open'], inTransaction(9))
   log.roll(startMs)
   await log.sync()
   now.directory.checkpoint()

@@ -4,7 +4,20 @@ import { openLogDirectory } from '#storage/directory/log-directory.js'
 import { LogError } from '#storage/log-error.js'
 import { expectOwner } from '#storage/meta-properties.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
-import { append, batchOf, configOf, load, names, put, restarted, rig, startMs, topicId, values } from '../support.js'
+import {
+  append,
+  batchOf,
+  configOf,
+  load,
+  loaded,
+  names,
+  put,
+  restarted,
+  rig,
+  startMs,
+  topicId,
+  values,
+} from '../support.js'
 
 const otherId = 'AAAAAAAAAAAAAAAAAAAABA'
 
@@ -206,8 +219,7 @@ test('a deleted log frees its name at once, and its checkpoints do not count for
   const options = { topic: 'events', partition: 0, topicId: otherId, config: configOf(), nowMs: startMs }
   const fresh = directory.create(options)
   assert.equal(put(fresh, ['x']), 0)
-  const next = openLogDirectory({ disk: disk.killed(), path: '/data' })
-  load(next, configOf())
+  const next = loaded(disk.killed())
   assert.equal(next.get('events', 0)?.topicId, otherId)
   assert.deepEqual(next.checkpointedHighWatermarks.get('events-0'), undefined)
   assert.deepEqual(values(next.get('events', 0)!), ['x'])
@@ -222,8 +234,7 @@ test('what the checkpoints say of a log that is gone does not count for the next
   await directory.checkpointHighWatermarks(() => 3)
   directory.deleteLog(log, startMs)
   const killed = disk.killed()
-  const next = openLogDirectory({ disk: killed, path: '/data' })
-  load(next, configOf())
+  const next = loaded(killed)
   next.create({ topic: 'events', partition: 0, topicId: otherId, config: configOf(), nowMs: startMs })
   for (const name of ['recovery-point', 'log-start', 'replication', 'cleaner']) {
     assert.doesNotMatch(killed.readFile(`/data/${name}-offset-checkpoint`).toString(), /events/)
@@ -269,8 +280,7 @@ test('a log without partition.metadata has no topic id until it is given one', (
   put(first.log, ['a'])
   const disk = first.disk.killed()
   disk.remove('/data/events-0/partition.metadata')
-  const directory = openLogDirectory({ disk, path: '/data' })
-  load(directory, configOf())
+  const directory = loaded(disk)
   const log = directory.get('events', 0)!
   assert.equal(log.topicId, null)
   const options = { topic: 'events', partition: 0, topicId, config: configOf(), nowMs: startMs }

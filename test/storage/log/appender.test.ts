@@ -122,10 +122,8 @@ test('sequences wrap around', () => {
 test('a batch that repeats one that is gathered is a duplicate of it', () => {
   const { log } = rig()
   const buffer = batchOf({ producerId: 4, producerEpoch: 0, baseSequence: 0 })
-  const options = { leaderEpoch: 0, nowMs: startMs, origin: 'client' } as const
-  assert.equal(log.appendGathered(buffer, 0, buffer.length, options).isDuplicate, false)
-  const copy = Buffer.from(buffer)
-  assert.equal(log.appendGathered(copy, 0, copy.length, options).isDuplicate, true)
+  assert.equal(gather(log, buffer).isDuplicate, false)
+  assert.equal(gather(log, Buffer.from(buffer)).isDuplicate, true)
   log.writeGathered()
   assert.equal(log.logEndOffset, 1)
 })
@@ -171,13 +169,7 @@ test('a marker of transaction version 2 has an epoch of its own', () => {
 
 test('a marker that cannot be read is refused before anything is done', () => {
   const { log } = rig()
-  const buffer = buildEndTransactionMarker({
-    type: 'ABORT',
-    coordinatorEpoch: 0,
-    producerId: 1,
-    producerEpoch: 0,
-    timestamp: startMs,
-  })
+  const buffer = markerOf('ABORT', 1)
   buffer[61 + 4] = 1 // the key of the record is shorter than a key can be
   batch.stampCrc(buffer, 0)
   refuses('INVALID_RECORD', () => append(log, buffer, { origin: 'coordinator' }))
@@ -257,10 +249,7 @@ test('a segment is rolled when an index is full', () => {
   const { log } = rig({ indexIntervalBytes: 0, segmentIndexBytes: 36 })
   // MixedCluster for four offsets, and for three times of which one is kept free.
   for (let index = 0; index < 5; index++) put(log, ['x'], { timestamp: startMs + index })
-  assert.deepEqual(
-    log.state.segments.map(segment => segment.baseOffset),
-    [0, 3],
-  )
+  assert.deepEqual(basesOf(log), [0, 3])
 })
 
 test('a segment is rolled when offsets would be too far from its base', () => {
@@ -269,10 +258,7 @@ test('a segment is rolled when offsets would be too far from its base', () => {
   append(log, batchOf({ baseOffset: 10 }), { origin })
   append(log, batchOf({ baseOffset: 2 ** 31 - 1 }), { origin })
   append(log, batchOf({ baseOffset: 2 ** 31 }), { origin })
-  assert.deepEqual(
-    log.state.segments.map(segment => segment.baseOffset),
-    [0, 2 ** 31],
-  )
+  assert.deepEqual(basesOf(log), [0, 2 ** 31])
   assert.equal(log.read(11, 1000, Infinity, true)?.firstBatchOffset, 2 ** 31 - 1)
   assert.equal(log.read(2 ** 31, 1000, Infinity, true)?.firstBatchOffset, 2 ** 31)
 })
@@ -316,10 +302,8 @@ test('a failed write takes back all that was gathered', () => {
   const { disk, directory, log, failures } = rig()
   put(log, ['a'], { producerId: 1, producerEpoch: 0, baseSequence: 0 })
   log.assignEpoch(1)
-  const options = { leaderEpoch: 2, nowMs: startMs, origin: 'client' } as const
   for (const baseSequence of [1, 2]) {
-    const buffer = batchOf({ producerId: 1, producerEpoch: 0, baseSequence })
-    log.appendGathered(buffer, 0, buffer.length, options)
+    gather(log, batchOf({ producerId: 1, producerEpoch: 0, baseSequence }), { leaderEpoch: 2 })
   }
   disk.failAt(1, 'ENOSPC')
   refuses('KAFKA_STORAGE_ERROR', () => log.writeGathered())

@@ -3,31 +3,24 @@ import { test } from 'node:test'
 import type { EpochEntry } from '#storage/log/epoch-history.js'
 import { EpochHistory } from '#storage/log/epoch-history.js'
 
+const parse = (text: string) =>
+  text.split(' ').map((entry): EpochEntry => [Number.parseInt(entry, 10), Number(entry.split('@')[1])])
+
 test('an epoch begins once; what contradicts a new one goes', () => {
   const history = new EpochHistory()
   assert.equal(history.assign(3, 40), true)
   assert.equal(history.assign(3, 50), false)
   assert.equal(history.assign(5, 80), true)
   assert.equal(history.assign(4, 70), true)
-  assert.deepEqual(history.entries(), [
-    [3, 40],
-    [4, 70],
-  ])
+  assert.deepEqual(history.entries(), parse('3@40 4@70'))
   assert.equal(history.assign(4, 60), true)
-  assert.deepEqual(history.entries(), [
-    [3, 40],
-    [4, 60],
-  ])
+  assert.deepEqual(history.entries(), parse('3@40 4@60'))
   history.assign(9, 40)
   assert.deepEqual(history.entries(), [[9, 40]])
 })
 
 test('the end of an epoch is the beginning of the next one', () => {
-  const history = new EpochHistory([
-    [2, 10],
-    [4, 30],
-    [7, 50],
-  ])
+  const history = new EpochHistory(parse('2@10 4@30 7@50'))
   for (const [epoch, found, endOffset] of [
     [-1, -1, -1],
     [0, 0, 10],
@@ -45,10 +38,7 @@ test('the end of an epoch is the beginning of the next one', () => {
 })
 
 test('the epoch of a record', () => {
-  const history = new EpochHistory([
-    [2, 10],
-    [4, 30],
-  ])
+  const history = new EpochHistory(parse('2@10 4@30'))
   assert.deepEqual(
     [9, 10, 29, 30, 99].map(offset => history.epochOf(offset)),
     [-1, 2, 2, 4, 4],
@@ -56,11 +46,7 @@ test('the epoch of a record', () => {
 })
 
 test('histories are cut at both ends', () => {
-  const history = new EpochHistory([
-    [2, 10],
-    [4, 30],
-    [7, 50],
-  ])
+  const history = new EpochHistory(parse('2@10 4@30 7@50'))
   assert.equal(history.isDirty, false)
   assert.equal(history.truncateEnd(51), false)
   assert.equal(history.truncateEnd(50), true)
@@ -74,9 +60,6 @@ test('histories are cut at both ends', () => {
   history.clear()
   assert.deepEqual([history.latestEpoch, history.count, history.isDirty], [-1, 0, true])
 })
-
-const parse = (text: string) =>
-  text.split(' ').map((entry): EpochEntry => [Number.parseInt(entry, 10), Number(entry.split('@')[1])])
 
 test('a history is dirty if an epoch or a start offset differs from the file', () => {
   for (const [stored, isDirty] of [

@@ -51,12 +51,8 @@ test('a leader gives offsets and its epoch, in place and in the file', () => {
 test('what is gathered is read only when it is written, and then as one', () => {
   const { disk, log } = rig()
   put(log, ['a'])
-  const options = { leaderEpoch: 0, nowMs: 0, origin: 'client' } as const
   const before = disk.ioCount
-  for (const value of ['b', 'c', 'd']) {
-    const buffer = batchOf({ values: [value] })
-    log.appendGathered(buffer, 0, buffer.length, options)
-  }
+  for (const value of ['b', 'c', 'd']) gather(log, batchOf({ values: [value] }))
   assert.equal(disk.ioCount, before)
   assert.equal(log.logEndOffset, 1)
   assert.deepEqual(values(log), ['a'])

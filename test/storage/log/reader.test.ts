@@ -5,7 +5,6 @@ import { ColdRead } from '#storage/directory-io.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { ReadLocation } from '#storage/log/log-types.js'
 import { readLocation } from '#storage/log/reader.js'
-import { LogError } from '#storage/log-error.js'
 import { append, batchOf, put, records, restarted, rig, startMs } from '../support.js'
 import type { Watched } from './support.js'
 import { batchOfSize, diskError, follow, offline, reopened, segmentsOf, takeOffline, watched } from './support.js'
@@ -149,9 +148,7 @@ test('a lowered base offset at the log start is found although a read-ahead has 
 })
 
 test('records stop being recent when enough was appended after them', () => {
-  const disk = rig().disk
-  const { directory } = rig({}, disk.killed())
-  const log = directory.get('events', 0)!
+  const { log } = rig({}, rig().disk.killed())
   const location = readLocation()
   put(log, ['a'])
   log.state.environment.bytesAppended += log.state.environment.recentBytesMax
@@ -204,22 +201,14 @@ test('an error of the disk takes the directory offline', () => {
   const { directory, log, disk } = rig()
   put(log, ['a'])
   disk.killed()
-  assert.throws(
-    () => log.read(0, 100, 1, true),
-    (error: unknown) => {
-      assert.ok(error instanceof LogError)
-      assert.equal(error.code, 'KAFKA_STORAGE_ERROR')
-      return true
-    },
-  )
+  assert.throws(() => log.read(0, 100, 1, true), offline)
   assert.ok(directory.offline !== null)
 })
 
 test('a failed read of the index for the offset behind a slice is a storage error', t => {
   const { log } = rig()
   put(log, ['a'])
-  const location = readLocation()
-  log.locate(0, 100, 1, true, location)
+  const location = locate(log, 0, 100)
   t.mock.method(location.segment!.indexes, 'offsetBehind', () => assert.fail(diskError('EIO')))
   assert.throws(() => log.offsetBehind(location), offline)
 })

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as batch from '#protocol/records/batch.js'
 import { buildControlBatch, buildEndTransactionMarker } from '#protocol/records/control.js'
-import type { PartitionLog } from '#storage/log/log.js'
 import type { LogConfig } from '#storage/log/log-config.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { checkLog } from '../check.js'
@@ -14,16 +13,18 @@ import {
   epochsOf,
   fileOf,
   filesIn,
+  folder,
   inTransaction,
   legacyMessage,
   loadFolder,
+  replicate,
   segmentFiles,
   watched,
   withFiles,
 } from './support.js'
 
 const config: Partial<LogConfig> = { segmentBytes: 500, indexIntervalBytes: 100 }
-const folder = '/data/events-0'
+const compacted = { cleanupPolicy: { delete: false, compact: true } }
 
 /** Twelve batches in four segments, of which the first four were synced. */
 async function filled(changes: Partial<LogConfig> = {}): Promise<Rig> {
@@ -33,10 +34,6 @@ async function filled(changes: Partial<LogConfig> = {}): Promise<Rig> {
   made.directory.checkpoint()
   for (let index = 4; index < 12; index++) put(made.log, [`value ${index} ${'.'.repeat(50)}`], {}, 2)
   return made
-}
-
-function nameOf(offset: number, kind: string): string {
-  return `${folder}/${String(offset).padStart(20, '0')}${kind}`
 }
 
 function spoil(disk: SimDisk, path: string, position: number): void {
@@ -60,12 +57,12 @@ test('the log ends at the first batch whose checksum is wrong; the report says w
   const [, second, third] = log.state.segments
   const size = second!.size
   const disk2 = disk.killed()
-  spoil(disk2, nameOf(second!.baseOffset, '.log'), size - 20)
+  spoil(disk2, fileOf(second!.baseOffset, '.log'), size - 20)
   const next = rig(config, disk2)
   checkLog(next.log)
   assert.equal(next.log.logEndOffset, third!.baseOffset - 1)
   const { truncated } = next.report.recoveries[0]!
-  assert.equal(truncated?.segment, nameOf(second!.baseOffset, '.log'))
+  assert.equal(truncated?.segment, fileOf(second!.baseOffset, '.log'))
   assert.equal(truncated?.segments, log.segmentCount - 2)
   assert.match(truncated?.reason ?? '', /at byte \d+: the checksum of the batch at offset 5 does not match/)
   assert.deepEqual(
@@ -79,24 +76,17 @@ test('the log ends at the first batch whose checksum is wrong; the report says w
 test('segments that recovery removed do not come back behind what is appended in their place', async () => {
   const folded = { segmentBytes: 300 }
   const { disk, log } = rig(folded)
-  const follow = (to: PartitionLog, baseOffset: number, leaderEpoch: number, value: string) => {
-    const buffer = batchOf({ values: [value], baseOffset, partitionLeaderEpoch: leaderEpoch })
-    append(to, buffer, { leaderEpoch, origin: 'replication' })
-  }
-  for (let offset = 0; offset < 12; offset++) follow(log, offset, 1, `old ${offset}`)
-  assert.deepEqual(
-    log.state.segments.map(segment => segment.baseOffset),
-    [0, 4, 8],
-  )
+  for (let offset = 0; offset < 12; offset++) replicate(log, offset, 1, `old ${offset}`)
+  assert.deepEqual(basesOf(log), [0, 4, 8])
   await log.sync()
   const killed = disk.killed()
-  spoil(killed, nameOf(4, '.log'), log.state.segments[1]!.size / 2 - 20)
-  await killed.open(nameOf(4, '.log')).sync()
+  spoil(killed, fileOf(4, '.log'), log.state.segments[1]!.size / 2 - 20)
+  await killed.open(fileOf(4, '.log')).sync()
   const { log: cut } = rig(folded, killed)
   assert.equal(cut.logEndOffset, 5)
-  for (let offset = 5; offset < 8; offset++) follow(cut, offset, 3, `new ${offset}`)
+  for (let offset = 5; offset < 8; offset++) replicate(cut, offset, 3, `new ${offset}`)
   // The system has written the records in its own time, but not the folder.
-  await killed.open(nameOf(4, '.log')).sync()
+  await killed.open(fileOf(4, '.log')).sync()
   for (let seed = 1; seed <= 100; seed++) {
     const { log: left } = rig(folded, killed.crashed(seed))
     assert.ok(left.logEndOffset <= 8, `seed ${seed}: ${values(left)}`)
@@ -112,7 +102,7 @@ test('a torn end and a tail of zeros are cut off', async () => {
   ] as const) {
     const { disk, log } = await filled()
     const killed = disk.killed()
-    killed.open(nameOf(log.activeBaseOffset, '.log')).append([tail])
+    killed.open(fileOf(log.activeBaseOffset, '.log')).append([tail])
     const next = rig(config, killed)
     checkLog(next.log)
     assert.equal(next.log.logEndOffset, 12)
@@ -122,15 +112,14 @@ test('a torn end and a tail of zeros are cut off', async () => {
 })
 
 test('a segment that does not begin where the one before it ends goes, unless the topic is compacted', async () => {
-  const compact = { cleanupPolicy: { delete: false, compact: true } }
-  for (const changes of [{}, compact]) {
+  for (const changes of [{}, compacted]) {
     const { disk, log } = await filled(changes)
     const [, second, third] = log.state.segments
     const killed = disk.killed()
-    killed.open(nameOf(second!.baseOffset, '.log')).truncate((second!.size / 3) * 2)
+    killed.open(fileOf(second!.baseOffset, '.log')).truncate((second!.size / 3) * 2)
     const next = rig({ ...config, ...changes }, killed)
-    checkLog(next.log, { isContiguous: changes !== compact })
-    if (changes === compact) assert.equal(next.log.logEndOffset, 12)
+    checkLog(next.log, { isContiguous: changes !== compacted })
+    if (changes === compacted) assert.equal(next.log.logEndOffset, 12)
     else {
       assert.ok(next.log.logEndOffset < third!.baseOffset)
       const reason = next.report.recoveries[0]?.truncated?.reason
@@ -147,7 +136,7 @@ test('what lies below the recovery point is not read again', async () => {
   await first.log.sync()
   first.directory.checkpoint()
   const killed = first.disk.killed()
-  spoil(killed, nameOf(0, '.log'), 70)
+  spoil(killed, fileOf(0, '.log'), 70)
   const next = rig(config, killed)
   assert.equal(next.log.logEndOffset, 12)
   assert.equal(next.report.recoveries[0]?.truncated, null)
@@ -198,16 +187,13 @@ test('a compaction that was whole takes the place of what it was made of', async
   const made = await filled()
   await made.directory.close(1, log => log.logEndOffset)
   const disk = made.disk.killed()
-  const bases = made.log.state.segments.map(segment => segment.baseOffset)
+  const bases = basesOf(made.log)
   // The first two segments as one; the second is still there.
-  const content = Buffer.concat([disk.readFile(nameOf(0, '.log')), disk.readFile(nameOf(bases[1]!, '.log'))])
-  disk.open(nameOf(0, '.log.swap'), { create: true }).append([content])
-  for (const kind of ['.index.swap', '.timeindex.swap']) disk.open(nameOf(0, kind), { create: true })
+  const content = Buffer.concat([disk.readFile(fileOf(0, '.log')), disk.readFile(fileOf(bases[1]!, '.log'))])
+  disk.open(fileOf(0, '.log.swap'), { create: true }).append([content])
+  for (const kind of ['.index.swap', '.timeindex.swap']) disk.open(fileOf(0, kind), { create: true })
   const next = rig({ ...config, segmentBytes: 5000 }, disk)
-  assert.deepEqual(
-    next.log.state.segments.map(segment => segment.baseOffset),
-    [0, ...bases.slice(2)],
-  )
+  assert.deepEqual(basesOf(next.log), [0, ...bases.slice(2)])
   assert.equal(records(next.log).length, 12)
   assert.match(next.report.recoveries[0]?.notes[0] ?? '', /Completed an interrupted compaction/)
 })
@@ -253,7 +239,7 @@ test('a damaged snapshot is passed over', async () => {
   now.log.roll(startMs)
   put(now.log, ['b'], { producerId: 1, producerEpoch: 0, baseSequence: 1 })
   await now.directory.close(1, log => log.logEndOffset)
-  spoil(now.disk, nameOf(2, '.snapshot'), 20)
+  spoil(now.disk, fileOf(2, '.snapshot'), 20)
   now = rig(config, now.disk)
   assert.equal(now.log.activeProducers()[0]?.lastSequence, 1)
   assert.ok(!names(now.disk, folder).includes('00000000000000000002.snapshot'))
@@ -264,10 +250,7 @@ test('a malformed epoch checkpoint is told anew from the batches, and that is sa
   await made.directory.close(1, log => log.logEndOffset)
   made.disk.replaceFile(`${folder}/leader-epoch-checkpoint`, Buffer.from('0\n2\n1 0\n2 '))
   const next = rig(config, made.disk)
-  assert.deepEqual(next.log.state.epochs.entries(), [
-    [1, 0],
-    [2, 4],
-  ])
+  assert.equal(epochsOf(next.log), '1@0 2@4')
   assert.deepEqual(next.restored, [`${folder}/leader-epoch-checkpoint`])
 })
 
@@ -290,7 +273,6 @@ test('an epoch whose first batches were compacted away still begins where it beg
   }
 })
 
-const compacted = { cleanupPolicy: { delete: false, compact: true } }
 const MIB = 2 ** 20
 const FAR = 2 ** 32
 

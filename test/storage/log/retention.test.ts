@@ -8,6 +8,7 @@ import { batchOf, configOf, marker, names, put, type Rig, rig, startMs, topicId,
 import { tiered } from '../tiered-support.js'
 import {
   basesOf,
+  epochsOf,
   fileOf,
   follow,
   inTransaction,
@@ -129,10 +130,7 @@ test('epochs begin where the log begins', () => {
   log.deleteOldSegments(startMs, 2)
   assert.deepEqual(log.endOffsetOf(0), { epoch: 0, endOffset: 2 })
   assert.equal(log.epochOf(1), -1)
-  assert.deepEqual(log.state.epochs.entries(), [
-    [2, 2],
-    [3, 3],
-  ])
+  assert.equal(epochsOf(log), '2@2 3@3')
 })
 
 const allLocal = tiered({ localRetentionBytes: 0 })
@@ -140,23 +138,17 @@ const allLocal = tiered({ localRetentionBytes: 0 })
 test('a plan lists the runs of segments with their reasons, and rolls only if all segments go', () => {
   const { log } = five({ retentionBytes: 3 * size, retentionMs: 0 })
   log.advanceStart(1)
+  const plain = { needsSync: false, doubted: [] }
   const sweeps = [
     { reason: 'log start offset', count: 1 },
     { reason: 'retention.bytes', count: 1 },
   ]
-  assert.deepEqual(planRetention(log.state, startMs, 5), {
-    sweeps,
-    count: 2,
-    rolls: false,
-    needsSync: false,
-    doubted: [],
-  })
+  assert.deepEqual(planRetention(log.state, startMs, 5), { ...plain, sweeps, count: 2, rolls: false })
   assert.deepEqual(planRetention(log.state, startMs + 4001, 5), {
+    ...plain,
     sweeps: [...sweeps, { reason: 'retention.ms', count: 3 }],
     count: 5,
     rolls: true,
-    needsSync: false,
-    doubted: [],
   })
 })
 

@@ -129,10 +129,8 @@ export function watched(
   changes: Partial<LogConfig> = {},
   mode: IoMode = 'inline',
   disk = new SimDisk('posix'),
-  prepare: (device: Device) => void = () => {},
 ): Watched {
   const device = new Device(disk)
-  prepare(device)
   return { ...rig(changes, disk, startMs, mode), device }
 }
 
@@ -199,6 +197,12 @@ export function gather(log: PartitionLog, buffer = batchOf(), options: Partial<A
 export function follow(log: PartitionLog, ...batches: (Buffer | BatchSpec)[]): AppendInfo {
   const buffers = batches.map(one => (Buffer.isBuffer(one) ? one : batchOf({ partitionLeaderEpoch: 0, ...one })))
   return append(log, Buffer.concat(buffers), { origin: 'replication', leaderEpoch: 99 })
+}
+
+/** Appends one record of this leader epoch as a follower does. */
+export function replicate(log: PartitionLog, baseOffset: number, leaderEpoch: number, value: string): void {
+  const buffer = batchOf({ values: [value], baseOffset, partitionLeaderEpoch: leaderEpoch })
+  append(log, buffer, { leaderEpoch, origin: 'replication' })
 }
 
 export function inTransaction(producerId: number, baseSequence = 0): BatchSpec {

@@ -6,7 +6,7 @@ import { checkLog } from '../check.js'
 import { append, batchOf, marker, names, put, records, restarted, rig, startMs, values } from '../support.js'
 import { tiered } from '../tiered-support.js'
 import type { Watched } from './support.js'
-import { epochsOf, reopened, segmentsOf, watched } from './support.js'
+import { epochsOf, reopened, replicate, segmentsOf, watched } from './support.js'
 
 /** Where the batches begin and end. */
 function shape(log: PartitionLog): number[][] {
@@ -134,14 +134,10 @@ test('what the leader does not have stays cut off when the power fails, whatever
 
 test('the end of an epoch that the leader does not have stays cut off, too, beneath segments that came after it', async () => {
   const { disk, log } = rig({ segmentBytes: 300 })
-  const follow = (baseOffset: number, leaderEpoch: number, value: string) => {
-    const buffer = batchOf({ values: [value], baseOffset, partitionLeaderEpoch: leaderEpoch })
-    append(log, buffer, { leaderEpoch, origin: 'replication' })
-  }
-  for (let offset = 0; offset < 4; offset++) follow(offset, 1, `old ${offset}`)
+  for (let offset = 0; offset < 4; offset++) replicate(log, offset, 1, `old ${offset}`)
   await log.sync()
   log.truncateTo(2)
-  for (let offset = 2; offset < 12; offset++) follow(offset, 2, `new ${offset}`)
+  for (let offset = 2; offset < 12; offset++) replicate(log, offset, 2, `new ${offset}`)
   assert.equal(log.state.segments[1]?.baseOffset, 4)
   for (let seed = 1; seed <= 200; seed++) {
     const { log: left } = rig({ segmentBytes: 300 }, disk.crashed(seed))
@@ -151,18 +147,14 @@ test('the end of an epoch that the leader does not have stays cut off, too, bene
 })
 
 test('nor does it come back when the process is killed first, and the next one goes on', async () => {
-  const follow = (to: PartitionLog, baseOffset: number, leaderEpoch: number, value: string) => {
-    const buffer = batchOf({ values: [value], baseOffset, partitionLeaderEpoch: leaderEpoch })
-    append(to, buffer, { leaderEpoch, origin: 'replication' })
-  }
   for (const cut of [2, 0]) {
     const { disk, log } = rig({ segmentBytes: 300 })
-    for (let offset = 0; offset < 4; offset++) follow(log, offset, 1, `old ${offset}`)
+    for (let offset = 0; offset < 4; offset++) replicate(log, offset, 1, `old ${offset}`)
     await log.sync()
     log.truncateTo(cut)
     const killed = disk.killed()
     const { log: next } = rig({ segmentBytes: 300 }, killed)
-    for (let offset = cut; offset < 12; offset++) follow(next, offset, 2, `new ${offset}`)
+    for (let offset = cut; offset < 12; offset++) replicate(next, offset, 2, `new ${offset}`)
     for (let seed = 1; seed <= 200; seed++) {
       const found = values(rig({ segmentBytes: 300 }, killed.crashed(seed)).log)
       const isGone = found[cut] === undefined || found[cut] === `new ${cut}`

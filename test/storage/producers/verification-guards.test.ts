@@ -7,29 +7,15 @@ import { append, batchOf, marker, rig, startMs } from '../support.js'
 
 const verification = { transactionVerification: true }
 
-interface Batch {
-  readonly producerId?: number
-  readonly producerEpoch?: number
-  readonly baseSequence?: number
-}
+const FIRST = { producerId: 1, producerEpoch: 0, baseSequence: 0 }
+type Batch = Partial<typeof FIRST>
 
 function begin(log: PartitionLog, batch: Batch = {}, changes: { addsPartition?: boolean; leaderEpoch?: number } = {}) {
-  const { producerId = 1, producerEpoch = 0, baseSequence = 0 } = batch
-  const { addsPartition = false, leaderEpoch = 0 } = changes
-  return log.beginVerification({
-    producerId,
-    producerEpoch,
-    baseSequence,
-    addsPartition,
-    leaderEpoch,
-    nowMs: startMs,
-  })
+  return log.beginVerification({ ...FIRST, ...batch, addsPartition: false, leaderEpoch: 0, ...changes, nowMs: startMs })
 }
 
 function write(log: PartitionLog, guard: VerificationGuard | null, batch: Batch = {}) {
-  const { producerId = 1, producerEpoch = 0, baseSequence = 0 } = batch
-  const buffer = batchOf({ producerId, producerEpoch, baseSequence, isTransactional: true })
-  return append(log, buffer, { guard, verification })
+  return append(log, batchOf({ ...FIRST, ...batch, isTransactional: true }), { guard, verification })
 }
 
 function refuses(code: LogErrorCode, run: () => unknown): void {

@@ -165,32 +165,25 @@ test('a file that another program has deleted or cut counts as missing when it i
   }
 })
 
-test('an append to a segment that another program has cut leaves a hole', async () => {
+/** Appends 'two' to a file in which another program has replaced 'one' with `content`. */
+async function appendAfterChange(suffix: string, content: string) {
   const system = new SimDisk('posix')
   const { io, failures } = queueOn(system)
-  const path = '/data/a/00000000000000000000.log'
+  const path = `/data/a/00000000000000000000${suffix}`
   io.disk.makeDirectory('/data/a')
   io.disk.writeFile(path, Buffer.from('one'))
   await io.whenWritten('/data/a')
-  system.corrupt(path, Buffer.from('o'))
+  system.corrupt(path, Buffer.from(content))
   io.disk.open(path).append([Buffer.from('two')])
-  await io.whenWritten('/data/a')
-  assert.deepEqual([system.readFile(path).toString(), failures], ['o\0\0two', []])
+  await io.whenWritten('/data/a').catch(() => assert.notDeepEqual(failures, []))
+  return `${system.readFile(path)} ${failures.length}`
+}
+
+test('an append to a segment that another program has cut leaves a hole', async () => {
+  assert.equal(await appendAfterChange('.log', 'o'), 'o\0\0two 0')
 })
 
 test('an index or a segment that another program has lengthened is cut, but no other file is', async () => {
-  const resultOf = async (suffix: string) => {
-    const system = new SimDisk('posix')
-    const { io, failures } = queueOn(system)
-    const path = `/data/a/00000000000000000000${suffix}`
-    io.disk.makeDirectory('/data/a')
-    io.disk.writeFile(path, Buffer.from('one'))
-    await io.whenWritten('/data/a')
-    system.corrupt(path, Buffer.from('longer'))
-    io.disk.open(path).append([Buffer.from('two')])
-    await io.whenWritten('/data/a').catch(() => {})
-    return `${system.readFile(path)} ${failures.length}`
-  }
-  for (const suffix of ['.timeindex', '.log']) assert.equal(await resultOf(suffix), 'lontwo 0')
-  assert.equal(await resultOf('.checkpoint'), 'longer 1')
+  for (const suffix of ['.timeindex', '.log']) assert.equal(await appendAfterChange(suffix, 'longer'), 'lontwo 0')
+  assert.equal(await appendAfterChange('.checkpoint', 'longer'), 'longer 1')
 })

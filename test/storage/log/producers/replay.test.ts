@@ -16,12 +16,18 @@ const LOCAL_START = 1
 const PRODUCER = 7
 const ABORTED = [{ producerId: PRODUCER, firstOffset: 0 }]
 
+/** Returns a log whose closed first segment has one record of an open transaction. */
+function withOpenTransaction(producerId: number, opening: Parameters<typeof open>[1] = {}): Rig {
+  const made = open(undefined, opening)
+  append(made.log, batchOf(inTransaction(producerId)))
+  made.log.roll(startMs)
+  return made
+}
+
 /** Returns a log whose only record is in an open transaction, and only in the object store. */
 async function withRemoteRecord() {
-  const made = open(undefined, { config: tiered({ localRetentionBytes: 0 }) })
+  const made = withOpenTransaction(PRODUCER, { config: tiered({ localRetentionBytes: 0 }) })
   const { log, disk } = made
-  append(log, batchOf(inTransaction(PRODUCER)))
-  log.roll(startMs)
   await log.sync()
   log.noteUploaded(0)
   log.deleteOldSegments(startMs, log.logEndOffset)
@@ -138,9 +144,7 @@ test('deleting the remote records ends the wait for the object store', async () 
 })
 
 test('a restart between a rewrite and the rebuild of its transaction index hides no abort', async () => {
-  const made = open()
-  append(made.log, batchOf(inTransaction(PRODUCER)))
-  made.log.roll(startMs)
+  const made = withOpenTransaction(PRODUCER)
   await abortAndRoll(made.log)
   await rewriteMarker(made)
   const { log } = await recover(made)
@@ -167,9 +171,7 @@ test('a truncation of a whole damaged first segment keeps the open remote transa
 })
 
 test('a transaction index still counts when a batch of its segment goes bad', async () => {
-  const { log, disk } = open()
-  append(log, batchOf(inTransaction(PRODUCER)))
-  log.roll(startMs)
+  const { log, disk } = withOpenTransaction(PRODUCER)
   await abortAndRoll(log)
   flip(disk, fileOf(1, '.log'), 70)
   assert.deepEqual(await examineAll(log), ['batches 1-2'])
@@ -178,9 +180,7 @@ test('a transaction index still counts when a batch of its segment goes bad', as
 
 test("another log's snapshot does not pass for the first one, which no local batch can contradict", async () => {
   const { made, uploaded } = await withRemoteRecord()
-  const other = open()
-  append(other.log, batchOf(inTransaction(8)))
-  other.log.roll(startMs)
+  const other = withOpenTransaction(8)
   const path = fileOf(LOCAL_START, '.snapshot')
   const { log } = await reopen(made, disk => disk.writeFile(path, other.disk.readFile(path)))
   assert.equal(log.state.producers.get(8), undefined)
@@ -190,9 +190,7 @@ test("another log's snapshot does not pass for the first one, which no local bat
 
 test('a log that begins anew at the same offset accepts its new snapshot after a kill', async () => {
   const { made } = await withRemoteRecord()
-  const other = open()
-  append(other.log, batchOf(inTransaction(8)))
-  other.log.roll(startMs)
+  const other = withOpenTransaction(8)
   made.log.state.snapshots.remove(() => true)
   made.log.state.snapshots.storeFirst(LOCAL_START, other.disk.readFile(fileOf(LOCAL_START, '.snapshot')))
   const { log } = await recover(made, () => {}, { wasKilled: true })
@@ -200,9 +198,7 @@ test('a log that begins anew at the same offset accepts its new snapshot after a
 })
 
 test('producers that were replayed over a damaged segment are corrected when that segment is dropped', async () => {
-  const made = open(undefined, { config: tiered({}) })
-  append(made.log, batchOf(inTransaction(PRODUCER)))
-  made.log.roll(startMs)
+  const made = withOpenTransaction(PRODUCER, { config: tiered({}) })
   const uploaded = made.disk.readFile(fileOf(1, '.snapshot'))
   const { log } = await reopen(made, lose(/0\.log|snapshot/))
   assert.equal(log.state.producers.get(PRODUCER), undefined)
@@ -232,9 +228,7 @@ test('a lost first segment stays while the store does not answer', async () => {
 
 test('a transaction index that outlived a bad batch still counts after a restart, unlike an incomplete one', async () => {
   for (const isComplete of [true, false]) {
-    const made = open()
-    append(made.log, batchOf(inTransaction(PRODUCER)))
-    made.log.roll(startMs)
+    const made = withOpenTransaction(PRODUCER)
     await abortAndRoll(made.log)
     if (!isComplete) await rewriteMarker(made)
     flip(made.disk, fileOf(1, '.log'), 70)
