@@ -55,7 +55,6 @@ export interface ReplicaBrokerOptions {
   readonly memoryBytesMax?: number
   /** Asks transaction coordinators. */
   readonly verifier?: PartitionVerifier
-  readonly unstableVersions?: boolean
   /** More handlers for the test. */
   readonly handlers?: readonly AnyHandler<unknown>[]
 }
@@ -179,9 +178,8 @@ export class ReplicaBroker {
       metadataHandler,
       ...((options.handlers ?? []) as readonly AnyHandler<never>[]),
     ]
-    const unstableVersions = options.unstableVersions ?? false
     const advertised: AdvertisedVersions = {
-      apis: () => advertisedApis<never>(table, { unstableVersions }),
+      apis: () => advertisedApis<never>(table, { unstableVersions: false }),
       supportedFeatures: () => [
         { name: 'metadata.version', minVersion: 7, maxVersion: 29 },
         { name: 'group.version', minVersion: 0, maxVersion: 1 },
@@ -196,7 +194,7 @@ export class ReplicaBroker {
       services: { replicas: this.replicas, clock, advertised, broker: this, metadata, additions: { repairs } },
       clock,
       logger,
-      unstableVersions,
+      unstableVersions: false,
       turn: this.turn,
       writeGathered: () => this.replicas.appends.write(),
     })

@@ -28,7 +28,6 @@ export interface ReplicaClusterOptions {
   readonly logDirs?: readonly string[]
   readonly ioMode?: IoMode
   readonly rackOf?: (brokerId: number) => string | null
-  readonly metadataVersion?: number
   /** More handlers for the test. */
   readonly handlers?: readonly AnyHandler<unknown>[]
 }
@@ -72,9 +71,7 @@ export class ReplicaCluster {
     this.#options = options
     this.random = new SeededRandom(options.seed ?? 7)
     this.network = new LoopNetwork(this.clock)
-    const name = 'metadata.version'
-    const featureLevel = options.metadataVersion ?? 27
-    this.write({ type: 'FeatureLevelRecord', version: 0, value: { name, featureLevel } })
+    this.write({ type: 'FeatureLevelRecord', version: 0, value: { name: 'metadata.version', featureLevel: 27 } })
     for (let id = 1; id <= (options.brokers ?? 3); id++) this.#start(id, new SimDisk())
   }
 

@@ -6,18 +6,20 @@ import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
 import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
-import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { LogError } from '#storage/log-error.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
-import type { ReplicaBroker } from '../../support/replica-broker.js'
+import type { TopicOptions } from '../../support/replica-broker.js'
 import type { WireClient } from '../../support/wire-client.js'
 import {
+  type BrokerSettingOptions,
   batchOf,
+  breakDirectory,
   logDirsOf,
   produceRequest,
   produceTo,
-  type ReplicaSetting,
   replicaSetting,
+  restartBroker,
+  settingWithTopic,
 } from './replica-support.js'
 
 function move(client: WireClient, path: string, topic: string, partitions: number[], version = 2): [number, string][] {
@@ -38,23 +40,25 @@ function places(client: WireClient): string[] {
     .sort()
 }
 
-async function filled(): Promise<ReplicaSetting & { readonly from: string; readonly to: string }> {
-  const setting = await replicaSetting({ logDirs: ['/one', '/two'] })
-  setting.broker.createTopic('t', 1)
+/** The topic `t` on a broker with several log directories. t-0 is in `from`, and `to` is another directory. */
+async function twoDirectories(topic: TopicOptions = {}, options: BrokerSettingOptions = {}) {
+  const setting = await settingWithTopic(1, topic, { logDirs: ['/one', '/two'], ...options })
+  const from = setting.partition.directory
+  return { ...setting, from, to: setting.broker.directories.find(directory => directory !== from)! }
+}
+
+async function filled() {
+  const setting = await twoDirectories()
   for (let i = 0; i < 50; i++) produceTo(setting.client, batchOf([`value ${i}`, 'x'.repeat(100_000)]))
-  const from = setting.broker.replicas.partitionOf('t', 0).directory.path
-  return { ...setting, from, to: from === '/one' ? '/two' : '/one' }
+  return { ...setting, from: setting.from.path, to: setting.to.path }
 }
 
 /** A partition with these records, which is being moved to the other directory. */
 async function moving(values: readonly string[], config: Partial<PartitionConfig> = {}) {
-  const setting = await replicaSetting({ logDirs: ['/one', '/two'] })
-  setting.broker.createTopic('t', 1, { config })
+  const setting = await twoDirectories({ config })
   if (values.length > 0) produceTo(setting.client, batchOf(values))
-  const partition = setting.broker.replicas.partitionOf('t', 0)
-  const to = partition.directory.path === '/one' ? '/two' : '/one'
-  move(setting.client, to, 't', [0])
-  return { ...setting, partition, to, copy: partition.future!.log }
+  move(setting.client, setting.to.path, 't', [0])
+  return { ...setting, to: setting.to.path, copy: setting.partition.future!.log }
 }
 
 test('a replica moves to another directory during writes, and loses nothing', async () => {
@@ -86,17 +90,13 @@ test('a replica moves to another directory during writes, and loses nothing', as
 })
 
 /** Sets up a throttled move between two log directories, which has copied 20 of 30 records. */
-async function throttledMove(options: Parameters<ReplicaBroker['createTopic']>[2] = {}) {
-  const setting = await replicaSetting({ logDirs: ['/one', '/two'], config: { moveBytesPerSecondMax: 1_500_000 } })
-  const { broker, client, clock } = setting
-  broker.createTopic('t', 1, options)
+async function throttledMove(topic: TopicOptions = {}, logDirs = ['/one', '/two']) {
+  const setting = await twoDirectories(topic, { logDirs, config: { moveBytesPerSecondMax: 1_500_000 } })
+  const { client, clock, to } = setting
   for (let i = 0; i < 30; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
-  const partition = broker.replicas.partitionOf('t', 0)
-  const from = partition.directory
-  const to = broker.directories.find(directory => directory !== from)!
   move(client, to.path, 't', [0])
   await clock.settle()
-  return { ...setting, partition, from, to }
+  return setting
 }
 
 test('a replica moves although each sync of the future replica overlaps with a write', async () => {
@@ -195,8 +195,7 @@ test('errors are those of Kafka, and a move to the current directory changes not
 test('directories with relative paths in log.dirs are named by absolute paths', async () => {
   const disk = new SimDisk()
   disk.makeDirectory('.')
-  const { broker, client, clock } = await replicaSetting({ logDirs: ['one', './two'], disk })
-  broker.createTopic('t', 1)
+  const { client, clock } = await settingWithTopic(1, {}, { logDirs: ['one', './two'], disk })
   const [at] = logDirsOf(client)
     .filter(({ topics }) => topics.length > 0)
     .map(({ logDir }) => logDir)
@@ -217,15 +216,13 @@ test('directories with relative paths in log.dirs are named by absolute paths', 
 })
 
 test('if the move completes during a sync, producers that wait for the sync still receive their response', async () => {
-  const { broker, client, dial, clock, disk } = await replicaSetting({ logDirs: ['/one', '/two'] })
-  broker.createTopic('t', 1, { config: { flushMessages: 1 } })
+  const { client, dial, clock, disk, partition, to } = await twoDirectories({ config: { flushMessages: 1 } })
   client.send(Produce, 9, produceRequest(batchOf(['a'])))
   await clock.settle()
   client.receive(Produce, 9)
-  const partition = broker.replicas.partitionOf('t', 0)
   const old = partition.log
   const releaseCopy = disk.holdSyncs()
-  move(dial(), partition.directory.path === '/one' ? '/two' : '/one', 't', [0])
+  move(dial(), to.path, 't', [0])
   await clock.settle()
   const releaseOld = disk.holdSyncs()
   client.send(Produce, 9, produceRequest(batchOf(['b'])))
@@ -243,8 +240,7 @@ test('if the move completes during a sync, producers that wait for the sync stil
 test('a future replica is dropped when its directory fails, and the log no longer waits for it', async () => {
   const { client, disk, logger, partition, from, to } = await throttledMove()
   assert.equal(partition.future?.directory, to)
-  disk.failAt(1, 'EIO')
-  assert.throws(() => to.writeMetaProperties(to.metaProperties!), { code: 'KAFKA_STORAGE_ERROR' })
+  breakDirectory(disk, to)
   assert.deepEqual([partition.future, partition.isOffline], [null, false])
   const told = logger.lines.find(({ message }) => /cancelling the move of a replica/.test(message))
   assert.deepEqual(told?.fields, { partition: 't-0', from: from.path, to: to.path, failed: to.path })
@@ -280,8 +276,7 @@ test('records can be deleted during a move, whether or not they are copied', asy
 
 test('a move stops with a log line when the directory of the log fails', async () => {
   const { clock, disk, logger, partition, from, to } = await throttledMove()
-  disk.failAt(1, 'EIO')
-  assert.throws(() => from.writeMetaProperties(from.metaProperties!), { code: 'KAFKA_STORAGE_ERROR' })
+  breakDirectory(disk, from)
   await clock.advance(5000)
   assert.deepEqual([partition.future?.directory.path, partition.isOffline], [to.path, true])
   const told = logger.lines.find(({ message }) => /stopping the move of a replica/.test(message))
@@ -289,29 +284,25 @@ test('a move stops with a log line when the directory of the log fails', async (
 })
 
 test('a copy that fails for another reason is retried with growing pauses, and each failure is logged', async () => {
-  const setting = await replicaSetting({ logDirs: ['/one', '/two'] })
-  const { broker, client, clock, logger } = setting
-  broker.createTopic('t', 1)
+  const { client, clock, logger, partition, from, to } = await twoDirectories()
   produceTo(client, batchOf(['a', 'b']))
-  const partition = broker.replicas.partitionOf('t', 0)
-  const { log, directory: from } = partition
+  const { log } = partition
   const read = log.read.bind(log)
   log.read = () => {
     throw new LogError('CORRUPT_MESSAGE', 'nothing to be read')
   }
-  const to = from.path === '/one' ? '/two' : '/one'
-  move(client, to, 't', [0])
+  move(client, to.path, 't', [0])
   const failures = () => logger.lines.filter(({ level, message }) => level === 'error' && /retrying/.test(message))
   const pauses = () => failures().map(({ fields }) => (fields as { readonly retryMs: number }).retryMs)
   await clock.advance(6999)
   assert.deepEqual(pauses(), [1000, 2000, 4000])
   const [{ err, ...names }] = failures().map(({ fields }) => fields as { readonly err: Error }) as [{ err: Error }]
   assert.equal(err.message, 'nothing to be read')
-  assert.deepEqual(names, { partition: 't-0', from: from.path, to, retryMs: 1000 })
-  assert.equal(partition.future?.directory.path, to)
+  assert.deepEqual(names, { partition: 't-0', from: from.path, to: to.path, retryMs: 1000 })
+  assert.equal(partition.future?.directory, to)
   log.read = read
   await clock.advance(1)
-  assert.deepEqual([partition.directory.path, partition.log.logEndOffset, partition.future], [to, 2, null])
+  assert.deepEqual([partition.directory.path, partition.log.logEndOffset, partition.future], [to.path, 2, null])
 })
 
 test('a complete copy that cannot be synced is logged and retried', async () => {
@@ -326,34 +317,26 @@ test('a complete copy that cannot be synced is logged and retried', async () => 
 })
 
 test('a move has a rate limit, and can be reversed', async () => {
-  const setting = await replicaSetting({ logDirs: ['/one', '/two'], config: { moveBytesPerSecondMax: 1_000_000 } })
-  const { broker, client, clock } = setting
-  broker.createTopic('t', 1)
+  const { client, clock, partition, from, to } = await twoDirectories(
+    {},
+    { config: { moveBytesPerSecondMax: 1_000_000 } },
+  )
   for (let i = 0; i < 50; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
-  const partition = broker.replicas.partitionOf('t', 0)
-  const from = partition.directory.path
-  const to = from === '/one' ? '/two' : '/one'
-  move(client, to, 't', [0])
+  move(client, to.path, 't', [0])
   await clock.advance(1500)
-  assert.equal(partition.directory.path, from, 'five megabytes take five seconds')
-  move(client, from, 't', [0])
-  await clock.advance(10_000)
-  assert.deepEqual(places(client), [`t-0 in ${from}`])
-  move(client, to, 't', [0])
-  await clock.advance(10_000)
-  assert.deepEqual(places(client), [`t-0 in ${to}`])
+  assert.equal(partition.directory, from, 'five megabytes take five seconds')
+  for (const { path } of [from, to]) {
+    move(client, path, 't', [0])
+    await clock.advance(10_000)
+    assert.deepEqual(places(client), [`t-0 in ${path}`])
+  }
 })
 
 test('a move continues after a restart', async () => {
-  const { broker, client, clock, disk, to } = await filled()
+  const setting = await filled()
+  const { client, clock, to } = setting
   move(client, to, 't', [0])
-  const id = broker.topicIds.get('t')!
-  const again = await replicaSetting({
-    logDirs: ['/one', '/two'],
-    disk: disk.killed(),
-    clock,
-    prepare: renewed => renewed.createTopic('t', 1, { id }),
-  })
+  const again = await restartBroker(setting)
   await clock.settle()
   const partition = again.broker.replicas.partitionOf('t', 0)
   assert.equal(partition.directory.path, to)
@@ -361,15 +344,10 @@ test('a move continues after a restart', async () => {
 })
 
 test('a move does not continue if the partition was reassigned while the broker was down', async () => {
-  const { broker, client, clock, disk, to } = await filled()
+  const setting = await filled()
+  const { client, clock, to } = setting
   move(client, to, 't', [0])
-  const id = broker.topicIds.get('t')!
-  const again = await replicaSetting({
-    logDirs: ['/one', '/two'],
-    disk: disk.killed(),
-    clock,
-    prepare: renewed => renewed.createTopic('t', 1, { id, replicas: [2] }),
-  })
+  const again = await restartBroker(setting, { replicas: [2] })
   await clock.settle()
   const folders = (path: string) => again.disk.list(path).filter(({ name }) => name.startsWith('t-'))
   for (const path of ['/one', '/two']) assert.match(folders(path)[0]!.name, /^t-0\.[0-9a-f]{32}-stray$/)
@@ -380,8 +358,7 @@ test('a move does not continue if the partition was reassigned while the broker 
 })
 
 test('a future replica does not restore records that the log lost in a crash and has replaced since', async () => {
-  const { broker, client, clock, disk } = await replicaSetting({ logDirs: ['/one', '/two'] })
-  broker.createTopic('t', 2)
+  const { broker, client, clock, disk } = await settingWithTopic(2, {}, { logDirs: ['/one', '/two'] })
   for (let i = 0; i < 30; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
   for (const value of ['a', 'b', 'lost', 'lost']) produceTo(client, batchOf([value]), { partition: 1 })
   const { directory, log } = broker.replicas.partitionOf('t', 1)
@@ -417,22 +394,16 @@ for (const [earlier, later] of [
 ]) {
   test(`of two future replicas, a restart resumes the later one in ${later}, and removes the other`, async () => {
     const logDirs = ['/one', '/two', '/three']
-    const { broker, client, clock, disk } = await replicaSetting({
-      logDirs,
-      config: { moveBytesPerSecondMax: 1_500_000 },
-    })
-    broker.createTopic('t', 1)
+    const setting = await twoDirectories({}, { logDirs, config: { moveBytesPerSecondMax: 1_500_000 } })
+    const { broker, client, clock, disk } = setting
     for (let i = 0; i < 30; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
     const [failing, other] = [earlier, later].map(path => broker.directories.find(each => each.path === path))
     move(client, failing!.path, 't', [0])
     await clock.settle()
-    disk.failAt(1, 'EIO')
-    assert.throws(() => failing!.writeMetaProperties(failing!.metaProperties!), { code: 'KAFKA_STORAGE_ERROR' })
+    breakDirectory(disk, failing!)
     move(client, other!.path, 't', [0])
     await clock.settle()
-    const id = broker.topicIds.get('t')!
-    const prepare = (renewed: typeof broker) => renewed.createTopic('t', 1, { id })
-    const again = await replicaSetting({ logDirs, disk: disk.killed(), clock, prepare })
+    const again = await restartBroker(setting)
     assert.equal(places(again.client).length, 2)
     await clock.settle()
     const moved = again.broker.replicas.partitionOf('t', 0)
@@ -443,28 +414,20 @@ for (const [earlier, later] of [
 
 /** Fails the target of a move, replaces records that were already copied, and restarts the broker with both disks. */
 async function restartWithStaleCopy(isCancellationRecorded: boolean) {
-  const logDirs = ['/one', '/two']
-  const { broker, client, clock, disk } = await replicaSetting({
-    logDirs,
-    config: { moveBytesPerSecondMax: 1_500_000 },
-  })
-  broker.createTopic('t', 1, { replicas: [1, 2], isr: [1] })
+  const config = { moveBytesPerSecondMax: 1_500_000 }
+  const setting = await twoDirectories({ replicas: [1, 2], isr: [1] }, { config })
+  const { broker, client, clock, disk, partition, to } = setting
   for (let i = 0; i < 30; i++) produceTo(client, batchOf([`old ${i} ${'x'.repeat(100_000)}`]))
-  const partition = broker.replicas.partitionOf('t', 0)
-  const to = broker.directories.find(directory => directory !== partition.directory)!
   move(client, to.path, 't', [0])
   await clock.settle()
   assert.equal(partition.future!.log.logEndOffset, 20)
-  disk.failAt(1, 'EIO')
-  assert.throws(() => to.writeMetaProperties(to.metaProperties!), { code: 'KAFKA_STORAGE_ERROR' })
+  breakDirectory(disk, to)
   broker.changePartition('t', 0, { leader: 2 })
   partition.truncateTo(7)
   broker.changePartition('t', 0, { leader: 1 })
   for (let i = 0; i < 30; i++) produceTo(client, batchOf([`new ${i}`]))
-  const id = broker.topicIds.get('t')!
-  const prepare = (renewed: typeof broker) => renewed.createTopic('t', 1, { id, leaderEpoch: 3 })
   if (!isCancellationRecorded) disk.remove(`${partition.log.directoryPath}/move-to.nowhere`)
-  const again = await replicaSetting({ logDirs, disk: disk.killed(), clock, prepare })
+  const again = await restartBroker(setting, { leaderEpoch: 3 })
   await clock.settle()
   return { again, from: partition.directory, to }
 }
@@ -496,19 +459,13 @@ test('if a replica is named twice, the last directory wins, and topics without p
 })
 
 test('a rate below the size of a chunk holds', async () => {
-  const { broker, client, clock } = await replicaSetting({
-    logDirs: ['/one', '/two'],
-    config: { moveBytesPerSecondMax: 100_000 },
-  })
-  broker.createTopic('t', 1)
+  const { client, clock, partition, to } = await twoDirectories({}, { config: { moveBytesPerSecondMax: 100_000 } })
   for (let i = 0; i < 50; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
-  const partition = broker.replicas.partitionOf('t', 0)
-  const to = partition.directory.path === '/one' ? '/two' : '/one'
-  move(client, to, 't', [0])
+  move(client, to.path, 't', [0])
   await clock.advance(15_000)
   assert.equal(partition.future?.log.logEndOffset, 20)
   await clock.advance(40_000)
-  assert.equal(partition.directory.path, to)
+  assert.equal(partition.directory, to)
 })
 
 test('a replica that arrives later is created in the directory that was named for it', async () => {
@@ -521,14 +478,8 @@ test('a replica that arrives later is created in the directory that was named fo
 /** A move that has copied a part of its log. `restart` starts the broker again on the given disk. */
 async function halfMoved() {
   const logDirs = ['/one', '/two', '/three']
-  const setting = await replicaSetting({ logDirs, config: { moveBytesPerSecondMax: 1_500_000 } })
-  const { broker, client, clock } = setting
-  broker.createTopic('t', 1)
-  for (let i = 0; i < 30; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
-  const from = broker.replicas.partitionOf('t', 0).directory
-  const [to, other] = broker.directories.filter(each => each !== from)
-  move(client, to!.path, 't', [0])
-  await clock.settle()
+  const setting = await throttledMove({}, logDirs)
+  const { broker, clock, from, to } = setting
   const restart = async (disk: SimDisk, before = (_renewed: typeof broker) => {}) => {
     const prepare = (renewed: typeof broker) => {
       before(renewed)
@@ -539,12 +490,7 @@ async function halfMoved() {
     assert.equal(again.broker.replicas.partitionOf('t', 0).log.logEndOffset, 30)
     return again
   }
-  return { ...setting, from, to: to!, other: other!, restart }
-}
-
-function breakDirectory(disk: SimDisk, directory: LogDirectory): void {
-  disk.failAt(1, 'EIO')
-  assert.throws(() => directory.writeMetaProperties(directory.metaProperties!), { code: 'KAFKA_STORAGE_ERROR' })
+  return { ...setting, other: broker.directories.find(each => each !== from && each !== to)!, restart }
 }
 
 test('a move whose target failed stays cancelled when that disk is back', async () => {

@@ -2,12 +2,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { errorName } from '#protocol/errors.js'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
-import { batchOf, produceTo, replicaSetting } from './replica-support.js'
+import { batchOf, breakDirectory, produceTo, settingWithTopic } from './replica-support.js'
 
 async function filled() {
-  const setting = await replicaSetting()
+  const setting = await settingWithTopic(2)
   const { broker, client, clock } = setting
-  broker.createTopic('t', 2)
   broker.createTopic('compacted', 1, { config: { cleanupPolicy: { delete: false, compact: true } } })
   broker.createTopic('__consumer_offsets', 1)
   for (const values of [['a', 'b', 'c'], ['d'], ['e', 'f']]) produceTo(client, batchOf(values))
@@ -99,8 +98,7 @@ test('waiting requests fail when the log directory fails', async () => {
   client.send(DeleteRecords, 2, { timeoutMs: 60_000, topics })
   await clock.settle()
   const { directory } = broker.replicas.partitionOf('u', 0)
-  disk.failAt(1, 'EIO')
-  assert.throws(() => directory.writeMetaProperties(directory.metaProperties!), { code: 'KAFKA_STORAGE_ERROR' })
+  breakDirectory(disk, directory)
   await clock.settle()
   assert.equal(errorName(client.receive(DeleteRecords, 2).topics[0]!.partitions[0]!.errorCode), 'KAFKA_STORAGE_ERROR')
 })

@@ -45,24 +45,18 @@ test('an option has its source, and on request synonyms and documentation', asyn
 })
 
 test('every resource type has options', async () => {
-  const results = await begin()([
+  const resources = [
     [2, 't'],
     [4, '1'],
     [4, ''],
     [8, '1'],
     [16, 'm'],
     [32, 'g'],
-  ])
+  ] as const
+  const results = await begin()(resources)
   assert.deepEqual(
     results.map(result => [result.resourceType, result.errorCode, result.errorMessage]),
-    [
-      [2, 0, ''],
-      [4, 0, ''],
-      [4, 0, ''],
-      [8, 0, ''],
-      [16, 0, ''],
-      [32, 0, ''],
-    ],
+    resources.map(([type]) => [type, 0, '']),
   )
   const names = results.map(({ configs }) => configs.map(({ name }) => name).sort())
   const [topic, broker, clusterDefault, logger, clientMetrics, group] = names

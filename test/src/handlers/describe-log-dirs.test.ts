@@ -2,11 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { errorName } from '#protocol/errors.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
-import { batchOf, produceTo, replicaSetting } from './replica-support.js'
+import { batchOf, produceTo, replicaSetting, settingWithTopic } from './replica-support.js'
 
 test('log directories have all replicas or the requested ones, in every version', async () => {
-  const { broker, client } = await replicaSetting({ logDirs: ['/one', '/two'] })
-  broker.createTopic('t', 4)
+  const { client } = await settingWithTopic(4, {}, { logDirs: ['/one', '/two'] })
   const batch = batchOf(['a'])
   for (const partition of [0, 2]) produceTo(client, batch, { partition })
   for (let version = 1; version <= 5; version++) {
@@ -40,8 +39,7 @@ test('log directories have all replicas or the requested ones, in every version'
 })
 
 test('an offline directory has an error', async () => {
-  const { broker, client, disk } = await replicaSetting({ logDirs: ['/one', '/two'] })
-  broker.createTopic('t', 1)
+  const { client, disk } = await settingWithTopic(1, {}, { logDirs: ['/one', '/two'] })
   produceTo(client, batchOf(['a']))
   disk.failAt(1, 'EIO')
   produceTo(client, batchOf(['b']))

@@ -2,11 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { DescribeProducers } from '#protocol/messages/describe-producers.js'
-import { batchOf, produceTo, replicaSetting } from './replica-support.js'
+import { batchOf, produceTo, replicaSetting, settingWithTopic } from './replica-support.js'
 
 test('the producers of a partition are described', async () => {
-  const { broker, client } = await replicaSetting()
-  broker.createTopic('t', 2)
+  const { broker, client } = await settingWithTopic(2)
   broker.createTopic('elsewhere', 1, { replicas: [2] })
   produceTo(client, batchOf(['a', 'b'], { producerId: 7, producerEpoch: 3, baseSequence: 0 }))
   const ask = (name: string, index: number) => {
@@ -43,19 +42,8 @@ test('the producers of a partition are described', async () => {
   }
 })
 
-test('a follower describes the producers that it knows', async () => {
-  const { broker, client } = await replicaSetting()
-  broker.createTopic('t', 1, { replicas: [1, 2], isr: [1] })
-  produceTo(client, batchOf(['a'], { producerId: 7, producerEpoch: 3, baseSequence: 0 }))
-  broker.changePartition('t', 0, { leader: 2 })
-  const request = { topics: [{ name: 't', partitionIndexes: [0] }] }
-  const partition = client.ask(DescribeProducers, 0, request).topics[0]!.partitions[0]!
-  assert.deepEqual([partition.errorCode, ...partition.activeProducers.map(({ producerId }) => producerId)], [0, 7])
-})
-
 test('a partition that is named twice is described twice', async () => {
-  const { broker, client } = await replicaSetting()
-  broker.createTopic('t', 2)
+  const { client } = await settingWithTopic(2)
   produceTo(client, batchOf(['a'], { producerId: 7, producerEpoch: 3, baseSequence: 0 }))
   const ask = (...mentions: number[][]) =>
     client

@@ -7,7 +7,7 @@ import { batchPositions, lastOffset } from '#protocol/records/batch.js'
 import type { Partition } from '#src/replication/partition/partition.js'
 import type { Connection } from '#src/runtime/ports.js'
 import type { WireClient } from '../../support/wire-client.js'
-import { batchOf, produceRequest, produceTo, type ReplicaSetting, replicaSetting } from './replica-support.js'
+import { batchOf, produceRequest, produceTo, replicaSetting, settingWithTopic } from './replica-support.js'
 
 interface Wanted {
   readonly topic?: string
@@ -50,17 +50,9 @@ function fetchRequest(wanted: readonly Wanted[], options: FetchOptions = {}) {
   }
 }
 
-const answersOf = (response: { responses: readonly { topic: string; partitions: readonly unknown[] }[] }) =>
-  response.responses.flatMap(({ partitions }) => partitions) as {
-    partitionIndex: number
-    errorCode: number
-    highWatermark: number
-    lastStableOffset: number
-    logStartOffset: number
-    abortedTransactions: unknown[] | null
-    divergingEpoch: { epoch: number; endOffset: number }
-    records: Uint8Array
-  }[]
+function answersOf<T>(response: { responses: readonly { partitions: readonly T[] }[] }) {
+  return response.responses.flatMap(({ partitions }) => partitions) as (T & { records: Uint8Array })[]
+}
 
 function fetchFrom(client: WireClient, wanted: readonly Wanted[], options: FetchOptions = {}) {
   const version = options.version ?? 12
@@ -73,12 +65,11 @@ function batchesOf(records: Uint8Array): number[] {
 }
 
 /** A topic with batches of 3, 1 and 2 records in partition 0, one record in 1, none in 2. */
-async function filled(options: Parameters<typeof replicaSetting>[0] = {}): Promise<ReplicaSetting & { id: string }> {
-  const setting = await replicaSetting(options)
-  const id = setting.broker.createTopic('t', 3)
+async function filled() {
+  const setting = await settingWithTopic(3)
   for (const values of [['a', 'b', 'c'], ['d'], ['e', 'f']]) produceTo(setting.client, batchOf(values))
   produceTo(setting.client, batchOf(['q']), { partition: 1 })
-  return { ...setting, id }
+  return setting
 }
 
 test('records start with the batch that contains the offset, in every version', async () => {
@@ -192,8 +183,7 @@ test('if a partition is named twice, the last mention wins', async () => {
 })
 
 test('a response of many megabytes arrives whole', async () => {
-  const { broker, client } = await replicaSetting()
-  broker.createTopic('t', 4, { config: { maxMessageBytes: 5_000_000 } })
+  const { client } = await settingWithTopic(4, { config: { maxMessageBytes: 5_000_000 } })
   const sent: Buffer[] = []
   for (let i = 0; i < 12; i++) {
     const batch = batchOf(['x'.repeat(700_000 + i * 1000)])
@@ -263,8 +253,7 @@ const MANY_BYTES = { maxWaitMs: 500, minBytes: 50_000 }
 
 /** Creates a topic whose segments hold two batches of one record each, and writes `count` batches to partition 0. */
 async function withSmallSegments(count: number, replicas = [1]) {
-  const setting = await replicaSetting()
-  setting.broker.createTopic('t', 2, { replicas, isr: [1], config: { segmentBytes: 2 * LARGE_BATCH.length } })
+  const setting = await settingWithTopic(2, { replicas, isr: [1], config: { segmentBytes: 2 * LARGE_BATCH.length } })
   for (let i = 0; i < count; i++) produceTo(setting.client, LARGE_BATCH)
   return setting
 }
@@ -427,8 +416,7 @@ test('waiting fetches end when the topic is deleted or another broker becomes th
 })
 
 test('consumers read up to the high watermark, followers to the log end, and follower fetches raise the high watermark', async () => {
-  const { broker, dial, clock } = await replicaSetting()
-  broker.createTopic('t', 1, { replicas: [1, 2], isr: [1, 2] })
+  const { broker, dial, clock } = await settingWithTopic(1, { replicas: [1, 2], isr: [1, 2] })
   const [client, follower, consumer] = [dial(), dial(), dial()]
   produceTo(client, batchOf(['a', 'b']), { acks: 1 })
   assert.equal(fetchFrom(client, [{}])[0]!.records.length, 0)
@@ -521,8 +509,7 @@ test('when memory is short, responses are smaller', async () => {
 })
 
 test('a client that does not read its responses uses a limited part of the memory, and others continue', async () => {
-  const { broker, dial } = await replicaSetting({ limits: { unsentBytesMax: 200_000 } })
-  broker.createTopic('t', 1)
+  const { broker, dial } = await settingWithTopic(1, {}, { limits: { unsentBytesMax: 200_000 } })
   for (let i = 0; i < 5; i++) produceTo(dial(), batchOf(['x'.repeat(60_000)]))
   const slow = dial()
   slow.transport.isStuck = true
@@ -556,8 +543,7 @@ test('a negative size is an error only for the first partition with records', as
 })
 
 test('a consumer that fetches again at once gets records that were read ahead', async () => {
-  const { broker, client, clock, dial } = await replicaSetting()
-  broker.createTopic('t', 1)
+  const { broker, client, clock, dial } = await settingWithTopic()
   for (let i = 0; i < 60; i++) produceTo(client, batchOf([`${i} `.padEnd(5000, 'x')]))
   const quick = dial()
   quick.transport.isQuick = true
@@ -592,8 +578,7 @@ function takeFiles({ transport }: WireClient): number[] {
 }
 
 test("large slices of a consumer's response are sent from their files, with the same bytes", async () => {
-  const { broker, client, dial, clock } = await replicaSetting()
-  broker.createTopic('t', 3)
+  const { broker, client, dial, clock } = await settingWithTopic(3)
   const batches = [140_000, 10, 50_000].map(bytes => batchOf(['x'.repeat(bytes)]))
   const wanted = batches.map((_, partition) => ({ partition }))
   const [direct, waiting] = [dial(), dial()]
@@ -614,8 +599,7 @@ test("large slices of a consumer's response are sent from their files, with the 
 })
 
 test('records are copied behind a response that has not been sent', async () => {
-  const { broker, client, clock } = await replicaSetting()
-  broker.createTopic('t', 1, { replicas: [1, 2], isr: [1] })
+  const { client, clock } = await settingWithTopic(1, { replicas: [1, 2], isr: [1] })
   const sizes = takeFiles(client)
   produceTo(client, batchOf(['x'.repeat(140_000)]), { acks: 1 })
   const frames = [client.frame(Produce, 9, produceRequest(batchOf(['y']))), client.frame(Fetch, 12, fetchRequest([{}]))]
@@ -627,8 +611,7 @@ test('records are copied behind a response that has not been sent', async () => 
 })
 
 test('a follower gets committed records from their file, and a copy of any that a truncation could change', async () => {
-  const { broker, client, clock } = await replicaSetting()
-  broker.createTopic('t', 1, { replicas: [1, 2, 3], isr: [1, 3] })
+  const { broker, client, clock } = await settingWithTopic(1, { replicas: [1, 2, 3], isr: [1, 3] })
   const sizes = takeFiles(client)
   const batch = batchOf(['x'.repeat(140_000)])
   for (let count = 0; count < 4; count++) produceTo(client, batch, { acks: 1 })

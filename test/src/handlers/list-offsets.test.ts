@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { errorName } from '#protocol/errors.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { produceTo, replicaSetting } from './replica-support.js'
+import { produceTo, settingWithTopic } from './replica-support.js'
 
 const T = 1_700_000_000_000
 
@@ -24,27 +24,13 @@ function batchAt(...times: number[]): Buffer {
 
 /** Partition 0 has records with these times, partition 1 is empty. */
 async function filled() {
-  const setting = await replicaSetting()
-  const { broker, client, clock } = setting
-  broker.createTopic('t', 2)
+  const setting = await settingWithTopic(2)
+  const { client, clock } = setting
   for (const times of [[0, 5, 3], [10], [2, 20]]) produceTo(client, batchAt(...times))
   const ask = async (wanted: Wanted, version = 7) => {
-    client.send(ListOffsets, version, {
-      replicaId: wanted.replicaId ?? -1,
-      isolationLevel: wanted.isolationLevel ?? 0,
-      topics: [
-        {
-          name: wanted.topic ?? 't',
-          partitions: [
-            {
-              partitionIndex: wanted.partition ?? 0,
-              timestamp: wanted.timestamp,
-              currentLeaderEpoch: wanted.epoch ?? -1,
-            },
-          ],
-        },
-      ],
-    })
+    const { topic = 't', partition = 0, epoch = -1, replicaId = -1, isolationLevel = 0 } = wanted
+    const partitions = [{ partitionIndex: partition, timestamp: wanted.timestamp, currentLeaderEpoch: epoch }]
+    client.send(ListOffsets, version, { replicaId, isolationLevel, topics: [{ name: topic, partitions }] })
     await clock.settle()
     const { errorCode, timestamp, offset, leaderEpoch } = client.receive(ListOffsets, version).topics[0]!.partitions[0]!
     return [errorName(errorCode), timestamp, offset, leaderEpoch]

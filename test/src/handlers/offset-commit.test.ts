@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { errorName } from '#protocol/errors.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
+import type { Encodable } from '#protocol/schema.js'
 import { offsetCommit } from '#src/handlers/offset-commit.js'
 import { offsetFetch } from '#src/handlers/offset-fetch.js'
 import { GroupWorld, OTHER_ID, TOPIC_ID } from './group-support.js'
@@ -11,36 +12,28 @@ function partitions(...indexes: number[]) {
   return indexes.map(partitionIndex => ({ partitionIndex, committedOffset: 5, committedMetadata: 'm' }))
 }
 
-interface Answer {
-  readonly topics: readonly {
-    readonly name: string
-    readonly topicId: string
-    readonly partitions: readonly { readonly partitionIndex: number; readonly errorCode: number }[]
-  }[]
-}
+type Topics = NonNullable<Encodable<typeof OffsetCommit.request.fields>['topics']>
 
-function summary({ topics }: Answer, key: 'name' | 'topicId' = 'name'): string[] {
-  return topics.map(
-    topic =>
-      `${topic[key]}: ${topic.partitions.map(each => `${each.partitionIndex} ${errorName(each.errorCode)}`).join(', ')}`,
-  )
+/** Commits offsets of group g, and returns the results of each topic as text. */
+async function commit(world: GroupWorld, version: number, topics: Topics, member = {}) {
+  const answer = await world.ask(OffsetCommit, offsetCommit, version, { groupId: 'g', memberId: '', topics, ...member })
+  return answer.topics.map(({ name, topicId, partitions }) => {
+    const results = partitions.map(each => `${each.partitionIndex} ${errorName(each.errorCode)}`)
+    return `${version >= 10 ? topicId : name}: ${results.join(', ')}`
+  })
 }
 
 test('unknown partitions fail alone, and come first', async () => {
   for (const version of [2, 5, 8, 9]) {
     const world = new GroupWorld()
-    const answer = await world.ask(OffsetCommit, offsetCommit, version, {
-      groupId: 'g',
-      memberId: '',
-      topics: [
-        { name: 't', partitions: partitions(0, 7, 1) },
-        { name: 'nope', partitions: partitions(0) },
-        { name: 'u', partitions: partitions(1) },
-        { name: 'nothing', partitions: [] },
-        { name: 't', partitions: [] },
-      ],
-    })
-    assert.deepEqual(summary(answer), [
+    const answer = await commit(world, version, [
+      { name: 't', partitions: partitions(0, 7, 1) },
+      { name: 'nope', partitions: partitions(0) },
+      { name: 'u', partitions: partitions(1) },
+      { name: 'nothing', partitions: [] },
+      { name: 't', partitions: [] },
+    ])
+    assert.deepEqual(answer, [
       't: 7 UNKNOWN_TOPIC_OR_PARTITION, 0 NONE, 1 NONE',
       'nope: 0 UNKNOWN_TOPIC_OR_PARTITION',
       'nothing: ',
@@ -52,16 +45,12 @@ test('unknown partitions fail alone, and come first', async () => {
 test('since version 10 topics have ids', async () => {
   const world = new GroupWorld()
   const unknown = 'cccccccccccccccccccccA'
-  const answer = await world.ask(OffsetCommit, offsetCommit, 10, {
-    groupId: 'g',
-    memberId: '',
-    topics: [
-      { topicId: OTHER_ID, partitions: partitions(0, 5) },
-      { topicId: unknown, partitions: partitions(0) },
-      { topicId: TOPIC_ID, partitions: partitions(1) },
-    ],
-  })
-  assert.deepEqual(summary(answer, 'topicId'), [
+  const answer = await commit(world, 10, [
+    { topicId: OTHER_ID, partitions: partitions(0, 5) },
+    { topicId: unknown, partitions: partitions(0) },
+    { topicId: TOPIC_ID, partitions: partitions(1) },
+  ])
+  assert.deepEqual(answer, [
     `${OTHER_ID}: 5 UNKNOWN_TOPIC_OR_PARTITION, 0 NONE`,
     `${unknown}: 0 UNKNOWN_TOPIC_ID`,
     `${TOPIC_ID}: 1 NONE`,
@@ -77,30 +66,25 @@ test('the error for an unknown group with a generation depends on the version', 
     [8, 'ILLEGAL_GENERATION'],
     [9, 'GROUP_ID_NOT_FOUND'],
   ] as const) {
-    const request = { groupId: 'g', generationIdOrMemberEpoch: 3, memberId: 'm' }
+    const member = { generationIdOrMemberEpoch: 3, memberId: 'm' }
     const topics = [{ name: 't', partitions: partitions(0) }]
-    assert.deepEqual(summary(await world.ask(OffsetCommit, offsetCommit, version, { ...request, topics })), [
-      `t: 0 ${error}`,
-    ])
+    assert.deepEqual(await commit(world, version, topics, member), [`t: 0 ${error}`])
   }
 })
 
 test('a request without valid partitions does not reach the coordinator', async () => {
   const world = new GroupWorld({}, false)
-  assert.deepEqual(
-    (await world.ask(OffsetCommit, offsetCommit, 8, { groupId: 'g', memberId: '', topics: [] })).topics,
-    [],
-  )
+  assert.deepEqual(await commit(world, 8, []), [])
   const topics = [{ name: 'nope', partitions: partitions(0) }]
-  const answer = await world.ask(OffsetCommit, offsetCommit, 8, { groupId: 'g', memberId: '', topics })
-  assert.deepEqual(summary(answer), ['nope: 0 UNKNOWN_TOPIC_OR_PARTITION'])
+  const answer = await commit(world, 8, topics)
+  assert.deepEqual(answer, ['nope: 0 UNKNOWN_TOPIC_OR_PARTITION'])
 })
 
 test('an error of the coordinator is set for each partition', async () => {
   const world = new GroupWorld({}, false)
   const topics = [{ name: 't', partitions: partitions(0, 1, 9) }]
-  const answer = await world.ask(OffsetCommit, offsetCommit, 8, { groupId: 'g', memberId: '', topics })
-  assert.deepEqual(summary(answer), ['t: 9 UNKNOWN_TOPIC_OR_PARTITION, 0 NOT_COORDINATOR, 1 NOT_COORDINATOR'])
+  const answer = await commit(world, 8, topics)
+  assert.deepEqual(answer, ['t: 9 UNKNOWN_TOPIC_OR_PARTITION, 0 NOT_COORDINATOR, 1 NOT_COORDINATOR'])
 })
 
 test('metadata may be null, and has a maximum length', async () => {
@@ -110,12 +94,8 @@ test('metadata may be null, and has a maximum length', async () => {
     committedOffset: partitionIndex,
     committedMetadata,
   }))
-  const answer = await world.ask(OffsetCommit, offsetCommit, 8, {
-    groupId: 'g',
-    memberId: '',
-    topics: [{ name: 't', partitions: given }],
-  })
-  assert.deepEqual(summary(answer), ['t: 0 NONE, 1 NONE, 0 OFFSET_METADATA_TOO_LARGE'])
+  const answer = await commit(world, 8, [{ name: 't', partitions: given }])
+  assert.deepEqual(answer, ['t: 0 NONE, 1 NONE, 0 OFFSET_METADATA_TOO_LARGE'])
   const { topics } = await world.ask(OffsetFetch, offsetFetch, 5, {
     groupId: 'g',
     topics: [{ name: 't', partitionIndexes: [0, 1] }],

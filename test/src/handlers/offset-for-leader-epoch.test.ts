@@ -2,11 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { errorName } from '#protocol/errors.js'
 import { OffsetForLeaderEpoch } from '#protocol/messages/offset-for-leader-epoch.js'
-import { batchOf, produceTo, replicaSetting } from './replica-support.js'
+import { batchOf, produceTo, settingWithTopic } from './replica-support.js'
 
 test('the response has the end of the largest epoch up to the requested one, in every version', async () => {
-  const { broker, client } = await replicaSetting()
-  broker.createTopic('t', 2, { leaderEpoch: 1 })
+  const { broker, client } = await settingWithTopic(2, { leaderEpoch: 1 })
   broker.createTopic('elsewhere', 1, { replicas: [2] })
   produceTo(client, batchOf(['a', 'b']))
   // Another election with the same winner.

@@ -5,21 +5,19 @@ import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { stampCrc } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { batchOf, type ProduceOptions, produceRequest, produceTo, replicaSetting } from './replica-support.js'
+import { batchOf, type ProduceOptions, produceRequest, produceTo, settingWithTopic } from './replica-support.js'
 
 const NONE = { errorCode: 0, logAppendTimeMs: -1, logStartOffset: 0, recordErrors: [], errorMessage: null }
 
-/** A valid batch with a change and a correct checksum. */
-function changed(change: (batch: Buffer) => void, values = ['a', 'b']): Buffer {
-  const batch = batchOf(values)
-  change(batch)
+/** A valid batch with other bytes at some positions, and a correct checksum. */
+function changed(bytes: Record<number, number>): Buffer {
+  const batch = Object.assign(batchOf(['a', 'b']), bytes)
   stampCrc(batch, 0)
   return batch
 }
 
 test('records are appended in every version, and the response has their offset', async () => {
-  const { broker, client } = await replicaSetting()
-  const id = broker.createTopic('t', 1)
+  const { broker, client, id } = await settingWithTopic()
   let offset = 0
   for (let version = 3; version <= 13; version++) {
     const { topicData, ...rest } = produceRequest(batchOf(['a', 'b']))
@@ -35,8 +33,7 @@ test('records are appended in every version, and the response has their offset',
 })
 
 test('many requests in one read cause one write for each partition, and one write of responses', async () => {
-  const { broker, client, disk } = await replicaSetting()
-  broker.createTopic('t', 2)
+  const { client, disk } = await settingWithTopic(2)
   produceTo(client, batchOf(['first']))
   produceTo(client, batchOf(['first']), { partition: 1 })
   const before = disk.ioCount
@@ -54,8 +51,7 @@ test('many requests in one read cause one write for each partition, and one writ
 })
 
 test('responses are those of Kafka', async t => {
-  const { broker, dial, clock } = await replicaSetting()
-  const id = broker.createTopic('t', 2)
+  const { broker, dial, clock, id } = await settingWithTopic(2)
   broker.createTopic('compacted', 1, { config: { cleanupPolicy: { delete: false, compact: true } } })
   broker.createTopic('tiny', 1, { config: { maxMessageBytes: 1000 } })
   broker.createTopic('small', 1, { config: { segmentBytes: 1000, maxMessageBytes: 5000 } })
@@ -79,66 +75,17 @@ test('responses are those of Kafka', async t => {
     ['null records', null, {}, 'INVALID_RECORD', -1],
     ['a batch that is cut', ok.subarray(0, ok.length - 3), {}, 'INVALID_RECORD', -1],
     ['two batches', Buffer.concat([ok, ok]), {}, 'INVALID_RECORD', -1],
-    [
-      'an old format',
-      changed(batch => {
-        batch[16] = 1
-      }),
-      {},
-      'INVALID_RECORD',
-      -1,
-    ],
+    ['an old format', changed({ 16: 1 }), {}, 'INVALID_RECORD', -1],
     ['a wrong checksum', Buffer.from(ok).fill(1, 70, 71), {}, 'CORRUPT_MESSAGE', -1],
     ['offsets of its own', batchOf(['a'], { baseOffset: 5 }), {}, 'INVALID_RECORD', 0],
     ['a batch larger than the topic takes', large, { topic: 'tiny' }, 'MESSAGE_TOO_LARGE', -1],
     ['a batch larger than a segment', large, { topic: 'small' }, 'RECORD_LIST_TOO_LARGE', -1],
     ['a control batch', batchOf(['a'], { isControl: true }), {}, 'INVALID_RECORD', 0],
-    [
-      'zstd before its time',
-      changed(batch => {
-        batch[22] = 4
-      }),
-      { version: 5 },
-      'UNSUPPORTED_COMPRESSION_TYPE',
-      -1,
-    ],
-    [
-      'a codec that nobody knows',
-      changed(batch => {
-        batch[22] = 6
-      }),
-      {},
-      'UNKNOWN_SERVER_ERROR',
-      0,
-    ],
-    [
-      'bytes that do not inflate',
-      changed(batch => {
-        batch[22] = 1
-      }),
-      {},
-      'UNKNOWN_SERVER_ERROR',
-      0,
-    ],
-    [
-      'a count that lies',
-      changed(batch => {
-        batch[60] = 3
-      }),
-      {},
-      'INVALID_RECORD',
-      0,
-    ],
-    [
-      'a count that lies twice',
-      changed(batch => {
-        batch[60] = 3
-        batch[26] = 2
-      }),
-      {},
-      'INVALID_RECORD',
-      0,
-    ],
+    ['zstd before its time', changed({ 22: 4 }), { version: 5 }, 'UNSUPPORTED_COMPRESSION_TYPE', -1],
+    ['a codec that nobody knows', changed({ 22: 6 }), {}, 'UNKNOWN_SERVER_ERROR', 0],
+    ['bytes that do not inflate', changed({ 22: 1 }), {}, 'UNKNOWN_SERVER_ERROR', 0],
+    ['a count that lies', changed({ 60: 3 }), {}, 'INVALID_RECORD', 0],
+    ['a count that lies twice', changed({ 60: 3, 26: 2 }), {}, 'INVALID_RECORD', 0],
     ["one of Kafka's own topics", ok, { topic: '__consumer_offsets' }, 'INVALID_TOPIC_EXCEPTION', -1],
     ['a partition of another broker', ok, { topic: 'elsewhere' }, 'NOT_LEADER_OR_FOLLOWER', -1],
     ['too few in sync', ok, { topic: 'min2of3' }, 'NOT_ENOUGH_REPLICAS', 0],
@@ -190,12 +137,7 @@ test('responses are those of Kafka', async t => {
     assert.equal(answer.recordErrors.length, 1)
   })
   await t.test('an unknown format fails the whole request, with a message', () => {
-    const answer = produceTo(
-      dial(),
-      changed(batch => {
-        batch[16] = 7
-      }),
-    )
+    const answer = produceTo(dial(), changed({ 16: 7 }))
     assert.equal(errorName(answer.errorCode), 'CORRUPT_MESSAGE')
     assert.equal(answer.errorMessage, 'Invalid magic found in record: 7')
   })
@@ -219,8 +161,7 @@ test('responses are those of Kafka', async t => {
 })
 
 test('an error of one partition does not affect the others, and the results are in the order of the request', async () => {
-  const { broker, client } = await replicaSetting()
-  broker.createTopic('t', 2)
+  const { broker, client } = await settingWithTopic(2)
   broker.createTopic('u', 1)
   const ok = batchOf(['a'])
   const request = {
@@ -261,8 +202,7 @@ test('an error of one partition does not affect the others, and the results are 
 })
 
 test('a batch that is shorter than its header affects only its partition, if that exists', async () => {
-  const { broker, client } = await replicaSetting()
-  broker.createTopic('t', 2)
+  const { client } = await settingWithTopic(2)
   const short = batchOf(['a'])
   short.writeInt32BE(48, 8)
   const request = produceRequest(short)
@@ -279,8 +219,7 @@ test('a batch that is shorter than its header affects only its partition, if tha
 })
 
 test('topics with LogAppendTime return the time of the append', async () => {
-  const { broker, client, clock } = await replicaSetting()
-  broker.createTopic('t', 1, { config: { messageTimestampType: 'LogAppendTime' } })
+  const { client, clock } = await settingWithTopic(1, { config: { messageTimestampType: 'LogAppendTime' } })
   await clock.advance(123)
   assert.deepEqual(produceTo(client, batchOf(['a'])), {
     index: 0,
@@ -292,8 +231,7 @@ test('topics with LogAppendTime return the time of the append', async () => {
 })
 
 test('the response to a duplicate has its first offset, and gaps and old epochs are refused', async () => {
-  const { broker, client } = await replicaSetting()
-  broker.createTopic('t', 1)
+  const { broker, client } = await settingWithTopic()
   const send = (baseSequence: number, producerEpoch = 0, producerId = 1000) => {
     const { errorCode, baseOffset } = produceTo(
       client,
@@ -315,8 +253,7 @@ test('the response to a duplicate has its first offset, and gaps and old epochs 
 })
 
 test('a duplicate in the same read as the original is detected', async () => {
-  const { broker, client } = await replicaSetting()
-  broker.createTopic('t', 1)
+  const { broker, client } = await settingWithTopic()
   const batch = batchOf(['a'], { producerId: 5, producerEpoch: 0, baseSequence: 0 })
   const frames = [1, 2].map(() => client.frame(Produce, 9, produceRequest(batch)))
   client.transport.feed(Buffer.concat(frames))
@@ -326,8 +263,7 @@ test('a duplicate in the same read as the original is detected', async () => {
 })
 
 test('acks=0 has no response, the next request has one, and an error closes the connection', async () => {
-  const { broker, client, clock } = await replicaSetting()
-  broker.createTopic('t', 1)
+  const { broker, client, clock } = await settingWithTopic()
   client.send(Produce, 9, produceRequest(batchOf(['a']), { acks: 0 }))
   assert.equal(client.receiveFrame(), null)
   assert.equal(produceTo(client, batchOf(['b'])).baseOffset, 1)
@@ -338,8 +274,7 @@ test('acks=0 has no response, the next request has one, and an error closes the 
 })
 
 test('an incomplete request appends nothing and closes the connection', async () => {
-  const { broker, dial } = await replicaSetting()
-  broker.createTopic('t', 1)
+  const { broker, dial } = await settingWithTopic()
   const client = dial()
   const frame = client.frame(Produce, 3, produceRequest(batchOf(['a'])))
   const shorter = Buffer.from(frame.subarray(0, -1))
@@ -350,8 +285,7 @@ test('an incomplete request appends nothing and closes the connection', async ()
 })
 
 test('extra bytes after a request are ignored, as in other APIs', async () => {
-  const { broker, dial } = await replicaSetting()
-  broker.createTopic('t', 1)
+  const { broker, dial } = await settingWithTopic()
   const client = dial()
   const longer = Buffer.concat([client.frame(Produce, 3, produceRequest(batchOf(['a']))), Buffer.from([1])])
   longer.writeInt32BE(longer.length - 4, 0)
@@ -361,8 +295,7 @@ test('extra bytes after a request are ignored, as in other APIs', async () => {
 })
 
 test('the next request on the connection sees the records', async () => {
-  const { broker, client, clock } = await replicaSetting()
-  broker.createTopic('t', 1)
+  const { client, clock } = await settingWithTopic()
   const listOffsets = {
     replicaId: -1,
     isolationLevel: 0,
@@ -380,13 +313,11 @@ test('the next request on the connection sees the records', async () => {
 })
 
 test('acks=all waits for followers up to the timeout, acks=1 does not', async () => {
-  const { broker, dial, clock } = await replicaSetting()
-  broker.createTopic('t', 1, { replicas: [1, 2], isr: [1, 2] })
+  const { dial, clock, partition } = await settingWithTopic(1, { replicas: [1, 2], isr: [1, 2] })
   const all = dial()
   all.send(Produce, 9, produceRequest(batchOf(['a'])))
   assert.equal(all.receiveFrame(), null)
   assert.equal(produceTo(dial(), batchOf(['b']), { acks: 1 }).baseOffset, 1)
-  const partition = broker.replicas.partitionOf('t', 0)
   assert.equal(partition.highWatermark, 0)
   partition.leader!.onFollowerFetch(2, { fetchOffset: 1, logStartOffset: 0, brokerEpoch: 1 }, 2, clock.now())
   partition.advanceHighWatermark()
@@ -403,8 +334,7 @@ test('acks=all waits for followers up to the timeout, acks=1 does not', async ()
 })
 
 test('waiting producers get an error when the leader changes or the ISR becomes too small', async () => {
-  const { broker, dial, clock } = await replicaSetting()
-  broker.createTopic('t', 1, { replicas: [1, 2], isr: [1, 2] })
+  const { broker, dial, clock } = await settingWithTopic(1, { replicas: [1, 2], isr: [1, 2] })
   broker.createTopic('u', 1, { replicas: [1, 2], isr: [1, 2], config: { minInsyncReplicas: 2 } })
   const [first, second] = [dial(), dial()]
   first.send(Produce, 9, produceRequest(batchOf(['a'])))
@@ -423,8 +353,7 @@ test('waiting producers get an error when the leader changes or the ISR becomes 
 })
 
 test('with flush.messages=1 responses and consumers wait for a sync, which many requests share', async () => {
-  const { broker, dial, clock, disk } = await replicaSetting()
-  broker.createTopic('t', 1, { config: { flushMessages: 1 } })
+  const { dial, clock, disk, partition } = await settingWithTopic(1, { config: { flushMessages: 1 } })
   const release = disk.holdSyncs()
   const clients = [1, 1, -1].map(acks => {
     const client = dial()
@@ -433,7 +362,6 @@ test('with flush.messages=1 responses and consumers wait for a sync, which many 
   })
   await clock.settle()
   for (const client of clients) assert.equal(client.receiveFrame(), null)
-  const partition = broker.replicas.partitionOf('t', 0)
   assert.deepEqual([partition.log.logEndOffset, partition.highWatermark], [3, 0])
   release()
   await clock.settle()
@@ -443,8 +371,7 @@ test('with flush.messages=1 responses and consumers wait for a sync, which many 
 })
 
 test('if a write fails, producers get an error, the directory goes offline, and other directories continue', async () => {
-  const { broker, dial, disk, clock, logger } = await replicaSetting({ logDirs: ['/one', '/two'] })
-  broker.createTopic('t', 2)
+  const { broker, dial, disk, clock, logger } = await settingWithTopic(2, {}, { logDirs: ['/one', '/two'] })
   for (const partition of [0, 1]) produceTo(dial(), batchOf(['a']), { partition })
   const failing = broker.replicas.partitionOf('t', 0)
   const other = broker.replicas.partitionOf('t', 1)
@@ -469,8 +396,7 @@ test('if a write fails, producers get an error, the directory goes offline, and 
 })
 
 test('with acks=0 a failed write closes the connection', async () => {
-  const { broker, client, disk } = await replicaSetting()
-  broker.createTopic('t', 1)
+  const { client, disk } = await settingWithTopic()
   produceTo(client, batchOf(['a']))
   disk.failAt(1, 'EIO')
   client.send(Produce, 9, produceRequest(batchOf(['b']), { acks: 0 }))
@@ -478,8 +404,7 @@ test('with acks=0 a failed write closes the connection', async () => {
 })
 
 test('if a sync fails, waiting producers get an error, and further writes are refused', async () => {
-  const { broker, client, disk, clock } = await replicaSetting()
-  broker.createTopic('t', 1, { config: { flushMessages: 1 } })
+  const { client, disk, clock } = await settingWithTopic(1, { config: { flushMessages: 1 } })
   client.send(Produce, 9, produceRequest(batchOf(['a'])))
   await clock.settle()
   client.receive(Produce, 9)

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { type BatchOptions, buildBatch } from '#protocol/records/build.js'
@@ -7,12 +8,13 @@ import type { PartitionConfig } from '#src/replication/partition/partition-confi
 import type { ReplicationConfig } from '#src/replication/replication-config.js'
 import type { AnyHandler } from '#src/request/api-table.js'
 import type { ServerLimits } from '#src/server/server.js'
+import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { IoMode } from '#storage/directory-io.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { FakeNetwork } from '../../support/network/fake-network.js'
 import { keepingLogger } from '../../support/quiet-logger.js'
 import { SeededRandom } from '../../support/random.js'
-import { ReplicaBroker } from '../../support/replica-broker.js'
+import { ReplicaBroker, type TopicOptions } from '../../support/replica-broker.js'
 import { VirtualClock } from '../../support/virtual-clock.js'
 import { WireClient } from '../../support/wire-client.js'
 
@@ -55,6 +57,31 @@ export async function replicaSetting(options: BrokerSettingOptions = {}) {
 }
 
 export type ReplicaSetting = Awaited<ReturnType<typeof replicaSetting>>
+
+/** A `replicaSetting` with the topic `t`. `partition` is the broker's replica of t-0. */
+export async function settingWithTopic(partitions = 1, topic: TopicOptions = {}, options: BrokerSettingOptions = {}) {
+  const setting = await replicaSetting(options)
+  const id = setting.broker.createTopic('t', partitions, topic)
+  return { ...setting, id, partition: setting.broker.replicas.partitionOf('t', 0) }
+}
+
+/** Starts a broker again, with t-0 in its first metadata. Unless `options` has a disk, the old one is killed first. */
+export function restartBroker(old: ReplicaSetting, topic: TopicOptions = {}, options: BrokerSettingOptions = {}) {
+  const id = old.broker.topicIds.get('t')!
+  return replicaSetting({
+    logDirs: old.broker.directories.map(({ path }) => path),
+    disk: options.disk ?? old.disk.killed(),
+    clock: old.clock,
+    prepare: broker => broker.createTopic('t', 1, { id, ...topic }),
+    ...options,
+  })
+}
+
+/** Takes a log directory offline with an I/O error. */
+export function breakDirectory(disk: SimDisk, directory: LogDirectory): void {
+  disk.failAt(1, 'EIO')
+  assert.throws(() => directory.writeMetaProperties(directory.metaProperties!), { code: 'KAFKA_STORAGE_ERROR' })
+}
 
 /** A batch with these values, all with the same time. */
 export function batchOf(

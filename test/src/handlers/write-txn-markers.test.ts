@@ -14,17 +14,17 @@ import type { Clock } from '#src/runtime/ports.js'
 import { ReplicaCluster } from '../../support/replica-cluster.js'
 import type { VirtualClock } from '../../support/virtual-clock.js'
 import type { WireClient } from '../../support/wire-client.js'
-import { batchOf, replicaSetting } from './replica-support.js'
+import { batchOf, settingWithTopic } from './replica-support.js'
 
 const TIMEOUT_MS = 2000
 
 type WriteMarker = (partition: number, marker: TransactionMarker) => Promise<ErrorCode>
 
 /** The handler with its other services. */
-function served(clock: () => Clock, writeMarker: WriteMarker): AnyHandler<unknown> {
+function served(writeMarker: WriteMarker): AnyHandler<unknown> {
   const config = () => ({ get: () => TIMEOUT_MS }) as unknown as BrokerConfig
-  return handler(WriteTxnMarkers, ({ replicas }: { readonly replicas: ReplicaManager }, request, context) =>
-    writeTxnMarkers.handle({ replicas, groups: { writeMarker }, config, clock: clock() }, request, context),
+  return handler(WriteTxnMarkers, (services: { replicas: ReplicaManager; clock: Clock }, request, context) =>
+    writeTxnMarkers.handle({ ...services, groups: { writeMarker }, config }, request, context),
   ) as AnyHandler<unknown>
 }
 
@@ -73,12 +73,9 @@ async function begin() {
     groupMarkers.push({ partition, marker: written })
     return group.code
   }
-  let clock: VirtualClock | null = null
-  const setting = await replicaSetting({ handlers: [served(() => clock!, write)] })
-  clock = setting.clock
-  setting.broker.createTopic('t', 2)
+  const setting = await settingWithTopic(2, {}, { handlers: [served(write)] })
   setting.broker.createTopic('__consumer_offsets', 1)
-  return { ...setting, groupMarkers, group, partition: setting.broker.replicas.partitionOf('t', 0) }
+  return { ...setting, groupMarkers, group }
 }
 
 /** Appends a record within a transaction. */
@@ -187,15 +184,9 @@ test('the group coordinator writes the markers of __consumer_offsets', async () 
 
 /** Three brokers. Broker 1 leads `t-0`, and the client speaks to it. */
 async function beginCluster(minInsyncReplicas = 1) {
-  let clock: VirtualClock | null = null
-  const handlers = [
-    served(
-      () => clock!,
-      async () => ErrorCode.NONE,
-    ),
-  ]
+  const handlers = [served(async () => ErrorCode.NONE)]
   const cluster = await ReplicaCluster.start({ handlers, config: { replicaLagMsMax: 600_000 } })
-  clock = cluster.clock
+  const { clock } = cluster
   cluster.createTopic('t', [1, 2, 3], { minInsyncReplicas })
   await clock.advance(100)
   return { cluster, clock, client: cluster.client(1) }

@@ -67,6 +67,12 @@ async function watched() {
   return { clock, logger, device, directory, io, verdict, watch, changes, run, repeat, recover, use }
 }
 
+async function inUse() {
+  const setting = await watched()
+  await setting.use()
+  return setting
+}
+
 test('an idle directory is probed once a second, and queues appends until a fresh probe is answered', async () => {
   const { clock, device, verdict, run } = await watched()
   await clock.advance(5000)
@@ -81,8 +87,7 @@ test('an idle directory is probed once a second, and queues appends until a fres
 })
 
 test('a device that stands still makes appends queue within 75 ms, is stalled at the limit, and recovers', async () => {
-  const { clock, logger, device, verdict, watch, changes, recover, use } = await watched()
-  await use()
+  const { clock, logger, device, verdict, watch, changes, recover } = await inUse()
   assert.deepEqual([verdict(), watch.state], ['fast', 'healthy'])
   device.probeMs = Infinity
   await clock.advance(75)
@@ -105,8 +110,7 @@ test('a device that stands still makes appends queue within 75 ms, is stalled at
 })
 
 test('a device that answers one probe in three seconds stays stalled', async () => {
-  const { clock, device, changes, use } = await watched()
-  await use()
+  const { clock, device, changes } = await inUse()
   device.probeMs = 3000
   await clock.advance(30_000)
   assert.deepEqual(changes, ['stalled'])
@@ -117,8 +121,7 @@ test('writes to the page cache and syncs of clean files do not hide a stall', as
     [true, 2100],
     [false, 4100],
   ] as const) {
-    const { clock, device, watch, run, repeat, use } = await watched()
-    await use()
+    const { clock, device, watch, run, repeat } = await inUse()
     device.probeMs = Infinity
     repeat('write', 10)
     repeat('sync', 10)
@@ -131,8 +134,7 @@ test('writes to the page cache and syncs of clean files do not hide a stall', as
 })
 
 test('a frozen file system that answers probes is stalled at twice the limit', async () => {
-  const { clock, watch, run, use } = await watched()
-  await use()
+  const { clock, watch, run } = await inUse()
   run('write', Infinity)
   await clock.advance(3900)
   assert.equal(watch.state, 'slow')
@@ -145,8 +147,7 @@ test('a saturated device is only slow, also if writes and syncs take seconds', a
     [300, 20_000],
     [5, 3000],
   ] as const) {
-    const { clock, logger, device, watch, changes, repeat, use } = await watched()
-    await use()
+    const { clock, logger, device, watch, changes, repeat } = await inUse()
     device.probeMs = probeMs
     repeat('write', 8000)
     repeat('sync', syncMs)
@@ -156,8 +157,7 @@ test('a saturated device is only slow, also if writes and syncs take seconds', a
 })
 
 test('a busy or frozen event loop does not look like a slow disk, and does not hide a stalled one', async () => {
-  const { clock, device, watch, logger, verdict, use } = await watched()
-  await use()
+  const { clock, device, watch, logger, verdict } = await inUse()
   for (const turnMs of [300, 10_000]) {
     // A probe needs a turn of the loop for each of its three steps.
     device.timersLateMs = turnMs
@@ -172,8 +172,7 @@ test('a busy or frozen event loop does not look like a slow disk, and does not h
 })
 
 test('one short block of an append is tolerated, and further ones queue appends for 20 times as long', async () => {
-  const { clock, io, verdict, watch, use } = await watched()
-  await use()
+  const { clock, io, verdict, watch } = await inUse()
   io.onBlocked!(200)
   assert.equal(verdict(), 'doubtful')
   await clock.advance(100)
@@ -207,8 +206,7 @@ for (const [traffic, appendedBytes, probeMs, expected] of [
 }
 
 test('appends are queued while a write hangs, although probes are answered', async () => {
-  const { clock, verdict, run, use } = await watched()
-  await use()
+  const { clock, verdict, run } = await inUse()
   run('write', 1000)
   await clock.advance(110)
   assert.equal(verdict(), 'doubtful')

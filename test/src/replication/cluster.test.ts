@@ -7,12 +7,13 @@ import { registrationChange } from '#src/controller/nodes/broker-changes.js'
 import { CommitWaits } from '#src/health/commit-waits.js'
 import { checkInSync } from '#src/replication/housekeeping/replica-chores.js'
 import type { Partition } from '#src/replication/partition/partition.js'
+import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
 import { ThrottledReplicas } from '#src/replication/replication-quota.js'
 import { recordsFrom } from '../../support/clients/partition-requests.js'
 import type { DiskMachine } from '../../support/disks/sim-disk.js'
-import { ReplicaCluster } from '../../support/replica-cluster.js'
+import { ReplicaCluster, type ReplicaClusterOptions } from '../../support/replica-cluster.js'
 import type { WireClient } from '../../support/wire-client.js'
-import { batchOf, type ProduceOptions, produceRequest } from '../handlers/replica-support.js'
+import { batchOf, breakDirectory, type ProduceOptions, produceRequest } from '../handlers/replica-support.js'
 
 const VERSION = 9
 
@@ -40,17 +41,27 @@ function ends(cluster: ReplicaCluster, topic = 't'): [number, number][] {
   })
 }
 
+interface Setup extends ReplicaClusterOptions {
+  readonly topic?: Partial<PartitionConfig>
+  readonly partitions?: number
+}
+
+/** Starts three brokers with the topic `t`, and lets `settleMs` pass. */
+async function start(replicas: number[], settleMs: number, { topic, partitions, ...options }: Setup = {}) {
+  const cluster = await ReplicaCluster.start(options)
+  cluster.createTopic('t', replicas, topic, partitions)
+  await cluster.clock.advance(settleMs)
+  return cluster
+}
+
 async function followerWithTwoDirectories() {
-  const cluster = await ReplicaCluster.start({ logDirs: ['/one', '/two'] })
-  cluster.createTopic('t', [1, 2])
-  await cluster.clock.advance(100)
-  return { cluster, replica: cluster.replica(2, 't') }
+  const cluster = await start([1, 2], 100, { logDirs: ['/one', '/two'] })
+  const [from, to] = cluster.node(2).broker.directories
+  return { cluster, replica: cluster.replica(2, 't'), from: from!, to: to! }
 }
 
 test('a record is acknowledged when all in-sync replicas have it, with the same bytes', async () => {
-  const cluster = await ReplicaCluster.start()
-  cluster.createTopic('t', [1, 2, 3])
-  await cluster.clock.advance(50)
+  const cluster = await start([1, 2, 3], 50)
   const client = cluster.client(1)
   send(client, ['a', 'b'])
   await cluster.clock.settle()
@@ -68,9 +79,7 @@ test('a record is acknowledged when all in-sync replicas have it, with the same 
 })
 
 test('below min.insync.replicas records are rejected, or fail with NOT_ENOUGH_REPLICAS_AFTER_APPEND', async () => {
-  const cluster = await ReplicaCluster.start({ config: { replicaLagMsMax: 2000 } })
-  cluster.createTopic('t', [1, 2, 3], { minInsyncReplicas: 2 })
-  await cluster.clock.advance(100)
+  const cluster = await start([1, 2, 3], 100, { config: { replicaLagMsMax: 2000 }, topic: { minInsyncReplicas: 2 } })
   const client = cluster.client(1)
   cluster.stopSilently(2)
   cluster.stopSilently(3)
@@ -100,9 +109,7 @@ test('below min.insync.replicas records are rejected, or fail with NOT_ENOUGH_RE
 })
 
 test('a lagging follower leaves the ISR and joins it again after catching up', async () => {
-  const cluster = await ReplicaCluster.start({ config: { replicaLagMsMax: 2000 } })
-  cluster.createTopic('t', [1, 2, 3])
-  await cluster.clock.advance(100)
+  const cluster = await start([1, 2, 3], 100, { config: { replicaLagMsMax: 2000 } })
   cluster.network.cut('node-1', 'node-3')
   const client = cluster.client(1)
   send(client, ['a'], { timeoutMs: 60_000 })
@@ -117,9 +124,7 @@ test('a lagging follower leaves the ISR and joins it again after catching up', a
 })
 
 test('a failed ISR change is retried, and records need its replicas meanwhile', async () => {
-  const cluster = await ReplicaCluster.start({ config: { replicaLagMsMax: 2000 } })
-  cluster.createTopic('t', [1, 2, 3])
-  await cluster.clock.advance(100)
+  const cluster = await start([1, 2, 3], 100, { config: { replicaLagMsMax: 2000 } })
   cluster.kill(3)
   cluster.refusal = ErrorCode.INELIGIBLE_REPLICA
   cluster.restart(3)
@@ -133,9 +138,7 @@ test('a failed ISR change is retried, and records need its replicas meanwhile', 
 })
 
 test('waiting producers get an error as soon as the leader changes', async () => {
-  const cluster = await ReplicaCluster.start()
-  cluster.createTopic('t', [1, 2, 3])
-  await cluster.clock.advance(100)
+  const cluster = await start([1, 2, 3], 100)
   cluster.network.cut('node-1', 'node-2')
   cluster.network.cut('node-1', 'node-3')
   const client = cluster.client(1)
@@ -156,9 +159,7 @@ test('waiting producers get an error as soon as the leader changes', async () =>
 })
 
 test("a leader that missed another leader's epoch acknowledges only records that its followers have now", async () => {
-  const cluster = await ReplicaCluster.start()
-  cluster.createTopic('t', [1, 2, 3], { minInsyncReplicas: 2 })
-  await cluster.clock.advance(100)
+  const cluster = await start([1, 2, 3], 100, { topic: { minInsyncReplicas: 2 } })
   cluster.network.cut('node-1', 'node-2')
   const client = cluster.client(1)
   send(client, ['a'], { timeoutMs: 60_000 })
@@ -182,9 +183,7 @@ test("a leader that missed another leader's epoch acknowledges only records that
 })
 
 test("a new replica starts at the leader's log start offset and joins the ISR after catching up", async () => {
-  const cluster = await ReplicaCluster.start()
-  cluster.createTopic('t', [1])
-  await cluster.clock.advance(50)
+  const cluster = await start([1], 50)
   const client = cluster.client(1)
   for (const value of ['a', 'b', 'c', 'd']) send(client, [value])
   await cluster.clock.settle()
@@ -201,9 +200,7 @@ test("a new replica starts at the leader's log start offset and joins the ISR af
 })
 
 test('a follower copies the whole first batch of a log that starts within it', async () => {
-  const cluster = await ReplicaCluster.start()
-  cluster.createTopic('t', [1])
-  await cluster.clock.advance(50)
+  const cluster = await start([1], 50)
   send(cluster.client(1), ['a', 'b', 'c', 'd'])
   await cluster.clock.settle()
   cluster.replica(1, 't').deleteRecords(2)
@@ -215,9 +212,7 @@ test('a follower copies the whole first batch of a log that starts within it', a
 })
 
 test('DeleteRecords completes when all replicas have deleted the records', async () => {
-  const cluster = await ReplicaCluster.start()
-  cluster.createTopic('t', [1, 2, 3])
-  await cluster.clock.advance(50)
+  const cluster = await start([1, 2, 3], 50)
   const client = cluster.client(1)
   for (const value of ['a', 'b', 'c']) send(client, [value])
   await cluster.clock.advance(600)
@@ -234,9 +229,7 @@ test('DeleteRecords completes when all replicas have deleted the records', async
 })
 
 test('after an unclean election longer followers truncate their logs', async () => {
-  const cluster = await ReplicaCluster.start({ config: { replicaLagMsMax: 1000 } })
-  cluster.createTopic('t', [1, 2])
-  await cluster.clock.advance(50)
+  const cluster = await start([1, 2], 50, { config: { replicaLagMsMax: 1000 } })
   send(cluster.client(1), ['a'])
   await cluster.clock.advance(600)
   cluster.kill(2)
@@ -256,9 +249,7 @@ test('after an unclean election longer followers truncate their logs', async () 
 })
 
 test('followers distinguish a topic from a deleted one of the same name', async () => {
-  const cluster = await ReplicaCluster.start()
-  cluster.createTopic('t', [1, 2, 3])
-  await cluster.clock.advance(50)
+  const cluster = await start([1, 2, 3], 50)
   send(cluster.client(1), ['old'])
   await cluster.clock.advance(100)
   cluster.deleteTopic('t')
@@ -269,11 +260,13 @@ test('followers distinguish a topic from a deleted one of the same name', async 
   for (const id of [1, 2, 3]) assert.deepEqual(valuesOf(cluster.replica(id, 't')), ['new'])
 })
 
+const RACK_AWARE: Setup = {
+  config: { replicaSelectorClass: 'org.apache.kafka.common.replica.RackAwareReplicaSelector' },
+  rackOf: id => `rack-${id}`,
+}
+
 test('a consumer reads committed records from the replica in its rack', async () => {
-  const replicaSelectorClass = 'org.apache.kafka.common.replica.RackAwareReplicaSelector'
-  const cluster = await ReplicaCluster.start({ config: { replicaSelectorClass }, rackOf: id => `rack-${id}` })
-  cluster.createTopic('t', [1, 2, 3])
-  await cluster.clock.advance(50)
+  const cluster = await start([1, 2, 3], 50, RACK_AWARE)
   send(cluster.client(1), ['a'])
   await cluster.clock.advance(700)
   const fetchFrom = (id: number, rackId: string) => {
@@ -292,10 +285,7 @@ test('a consumer reads committed records from the replica in its rack', async ()
 })
 
 test('a fetch session names the replica in its rack when that rejoins the ISR of an idle partition', async () => {
-  const replicaSelectorClass = 'org.apache.kafka.common.replica.RackAwareReplicaSelector'
-  const cluster = await ReplicaCluster.start({ config: { replicaSelectorClass }, rackOf: id => `rack-${id}` })
-  cluster.createTopic('t', [1, 2])
-  await cluster.clock.advance(50)
+  const cluster = await start([1, 2], 50, RACK_AWARE)
   send(cluster.client(1), ['a'])
   await cluster.clock.advance(700)
   const client = cluster.client(1)
@@ -315,10 +305,9 @@ test('a fetch session names the replica in its rack when that rejoins the ISR of
 })
 
 test('only throttled replicas are limited by the replication quota', async () => {
-  const cluster = await ReplicaCluster.start({ config: { leaderBytesPerSecondMax: 1000, replicaFetchBytesMax: 5000 } })
-  const leaderThrottledReplicas = ThrottledReplicas.of(['0:1'])
-  cluster.createTopic('t', [1], { leaderThrottledReplicas })
-  await cluster.clock.advance(50)
+  const config = { leaderBytesPerSecondMax: 1000, replicaFetchBytesMax: 5000 }
+  const topic = { leaderThrottledReplicas: ThrottledReplicas.of(['0:1']) }
+  const cluster = await start([1], 50, { config, topic })
   const client = cluster.client(1)
   for (let i = 0; i < 40; i++) send(client, ['x'.repeat(1000)])
   await cluster.clock.settle()
@@ -330,9 +319,7 @@ test('only throttled replicas are limited by the replication quota', async () =>
 })
 
 test('a failed log directory stops only its own followers', async () => {
-  const cluster = await ReplicaCluster.start({ logDirs: ['/one', '/two'] })
-  cluster.createTopic('t', [1, 2], {}, 2)
-  await cluster.clock.advance(50)
+  const cluster = await start([1, 2], 50, { logDirs: ['/one', '/two'], partitions: 2 })
   const [first, second] = [0, 1].map(index => cluster.replica(2, 't', index))
   assert.notEqual(first!.directory, second!.directory)
   cluster.node(2).disk.failAt(1, 'EIO')
@@ -345,9 +332,7 @@ test('a failed log directory stops only its own followers', async () => {
 })
 
 test('a log directory that fails when a replica starts to follow takes only its own replicas offline', async () => {
-  const cluster = await ReplicaCluster.start({ logDirs: ['/one', '/two'] })
-  cluster.createTopic('t', [1, 2], {}, 2)
-  await cluster.clock.advance(50)
+  const cluster = await start([1, 2], 50, { logDirs: ['/one', '/two'], partitions: 2 })
   const { directory, log } = cluster.replica(2, 't')
   for (const partition of [0, 1]) send(cluster.client(1), ['a'], { partition })
   await cluster.clock.advance(700)
@@ -388,13 +373,12 @@ function failingReads(file: string): DiskMachine {
 }
 
 test('the controller learns the log directory of a replica, and the new one before a move completes', async () => {
-  const { cluster, replica } = await followerWithTwoDirectories()
-  const [from, to] = cluster.node(2).broker.directories
+  const { cluster, replica, from, to } = await followerWithTwoDirectories()
   const told = () => cluster.assignments.filter(each => each.brokerId === 2).map(({ directoryId }) => directoryId)
-  assert.deepEqual(told(), [from!.metaProperties!.directoryId])
+  assert.deepEqual(told(), [from.metaProperties!.directoryId])
   send(cluster.client(1), ['a'])
   await cluster.clock.advance(700)
-  cluster.node(2).broker.replicas.futures.move(replica, to!)
+  cluster.node(2).broker.replicas.futures.move(replica, to)
   cluster.metadataDelayMs = () => 200
   await cluster.clock.advance(150)
   assert.equal(replica.directory, from, 'the move waits for the controller')
@@ -402,7 +386,7 @@ test('the controller learns the log directory of a replica, and the new one befo
   assert.equal(replica.directory, to)
   assert.deepEqual(
     told(),
-    [from, to].map(directory => directory!.metaProperties!.directoryId),
+    [from, to].map(directory => directory.metaProperties!.directoryId),
   )
   send(cluster.client(1), ['b'])
   await cluster.clock.advance(700)
@@ -410,29 +394,26 @@ test('the controller learns the log directory of a replica, and the new one befo
 })
 
 test('a move completes although the controller has refused its directory for a while', async () => {
-  const { cluster, replica } = await followerWithTwoDirectories()
-  const [from, to] = cluster.node(2).broker.directories
+  const { cluster, replica, from, to } = await followerWithTwoDirectories()
   cluster.assignmentCode = ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE
-  cluster.node(2).broker.replicas.futures.move(replica, to!)
+  cluster.node(2).broker.replicas.futures.move(replica, to)
   await cluster.clock.advance(2500)
-  assert.equal(replica.directory.path, from!.path)
+  assert.equal(replica.directory.path, from.path)
   cluster.assignmentCode = ErrorCode.NONE
   await cluster.clock.advance(1500)
-  assert.equal(replica.directory.path, to!.path)
+  assert.equal(replica.directory.path, to.path)
 })
 
 test('after a failed move the controller learns the old log directory again', async () => {
-  const { cluster, replica } = await followerWithTwoDirectories()
-  const [from, to] = cluster.node(2).broker.directories
-  cluster.node(2).broker.replicas.futures.move(replica, to!)
+  const { cluster, replica, from, to } = await followerWithTwoDirectories()
+  cluster.node(2).broker.replicas.futures.move(replica, to)
   cluster.metadataDelayMs = () => 200
   await cluster.clock.advance(50)
   assert.equal(replica.directory, from, 'the move waits for the controller')
-  cluster.node(2).disk.failAt(1, 'EIO')
-  assert.throws(() => from!.writeMetaProperties(from!.metaProperties!), { code: 'KAFKA_STORAGE_ERROR' })
+  breakDirectory(cluster.node(2).disk, from)
   await cluster.clock.advance(2000)
   assert.deepEqual([replica.directory, replica.isOffline], [from, true])
-  assert.equal(cluster.partition('t').directories[1], from!.metaProperties!.directoryId)
+  assert.equal(cluster.partition('t').directories[1], from.metaProperties!.directoryId)
 })
 
 test('the controller learns the directory of a replica that was removed and added in one metadata change', async () => {
@@ -450,9 +431,7 @@ test('the controller learns the directory of a replica that was removed and adde
 })
 
 test("with flush.messages a follower's records count only after its sync", async () => {
-  const cluster = await ReplicaCluster.start()
-  cluster.createTopic('t', [1, 2], { flushMessages: 1 })
-  await cluster.clock.advance(50)
+  const cluster = await start([1, 2], 50, { topic: { flushMessages: 1 } })
   const release = cluster.node(2).disk.holdSyncs()
   const client = cluster.client(1)
   send(client, ['a'], { timeoutMs: 10_000 })
@@ -465,9 +444,7 @@ test("with flush.messages a follower's records count only after its sync", async
 })
 
 test('a fetch with an old broker epoch is rejected', async () => {
-  const cluster = await ReplicaCluster.start()
-  cluster.createTopic('t', [1, 2])
-  await cluster.clock.advance(50)
+  const cluster = await start([1, 2], 50)
   const partitions = [{ partition: 0, currentLeaderEpoch: 0, fetchOffset: 0, logStartOffset: 0, partitionMaxBytes: 1 }]
   const ask = (replicaEpoch: number) => {
     const topics = [{ topicId: cluster.topicIds.get('t')!, partitions }]
@@ -482,9 +459,7 @@ test('a fetch with an old broker epoch is rejected', async () => {
 })
 
 test("a follower's fetch reads only changed partitions, and misses none", async () => {
-  const cluster = await ReplicaCluster.start({ config: { replicaLagMsMax: 2000 } })
-  cluster.createTopic('t', [1, 2, 3], {}, 50)
-  await cluster.clock.advance(2000)
+  const cluster = await start([1, 2, 3], 2000, { config: { replicaLagMsMax: 2000 }, partitions: 50 })
   const { replicas } = cluster.node(1).broker
   const unsettled = () => [...replicas.sessions.all()].map(({ followerSession }) => followerSession!.unsettled.size)
   assert.deepEqual(unsettled(), [0, 0])
@@ -516,9 +491,7 @@ test("a follower's fetch reads only changed partitions, and misses none", async 
 })
 
 test('a record does not wait for a follower that has not fetched since it left the ISR', async () => {
-  const cluster = await ReplicaCluster.start()
-  cluster.createTopic('t', [1, 2, 3])
-  await cluster.clock.advance(100)
+  const cluster = await start([1, 2, 3], 100)
   cluster.stopSilently(3)
   cluster.change('t', 0, { isr: [1, 2] })
   const client = cluster.client(1)
@@ -529,9 +502,7 @@ test('a record does not wait for a follower that has not fetched since it left t
 
 /** Follower 3 has left the ISR, and has fetched since. It was caught up and may join, so a record waits for it. */
 async function waitForFormerMember(): Promise<{ cluster: ReplicaCluster; client: WireClient }> {
-  const cluster = await ReplicaCluster.start({ config: { replicaLagMsMax: 10_000 } })
-  cluster.createTopic('t', [1, 2, 3])
-  await cluster.clock.advance(100)
+  const cluster = await start([1, 2, 3], 100, { config: { replicaLagMsMax: 10_000 } })
   cluster.refusal = ErrorCode.INELIGIBLE_REPLICA
   cluster.change('t', 0, { isr: [1, 2] })
   await cluster.clock.advance(600)

@@ -6,7 +6,7 @@ import { DescribeProducers } from '#protocol/messages/describe-producers.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { OffsetForLeaderEpoch } from '#protocol/messages/offset-for-leader-epoch.js'
-import { batchOf, logDirsOf, produceTo, replicaSetting } from '../handlers/replica-support.js'
+import { batchOf, logDirsOf, produceTo, settingWithTopic } from '../handlers/replica-support.js'
 
 const CONSUMER = -1
 const DEBUGGING_CONSUMER = -2
@@ -14,9 +14,8 @@ const OTHER_BROKER = 3
 
 /** A follower of `t-0` with two records of producer 7, of which one is committed. */
 async function follower() {
-  const setting = await replicaSetting()
+  const setting = await settingWithTopic(1, { replicas: [1, 2, 3], isr: [1, 2, 3] })
   const { broker, client, clock } = setting
-  broker.createTopic('t', 1, { replicas: [1, 2, 3], isr: [1, 2, 3] })
   produceTo(client, batchOf(['a', 'b'], { producerId: 7, producerEpoch: 3, baseSequence: 0 }), { acks: 1 })
   broker.changePartition('t', 0, { leader: 2 })
   broker.replicas.partitionOf('t', 0).followLeader(1, 0)

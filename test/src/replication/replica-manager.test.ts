@@ -1,44 +1,38 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode, errorName } from '#protocol/errors.js'
-import { openLogDirectory } from '#storage/directory/log-directory.js'
 import type { Disk } from '#storage/disk.js'
 import { LogError } from '#storage/log-error.js'
-import { configOf, load } from '../../storage/support.js'
-import { batchOf, produceTo, replicaSetting } from '../handlers/replica-support.js'
+import { loaded } from '../../storage/support.js'
+import type { TopicOptions } from '../../support/replica-broker.js'
+import { batchOf, produceTo, replicaSetting, restartBroker, settingWithTopic } from '../handlers/replica-support.js'
 
-const names = (disk: Disk, path: string): string[] => disk.list(path).map(({ name }) => name)
+const QUICK_RETENTION = { config: { initialTaskDelayMs: 1000, retentionCheckMs: 1000 } }
+
+function folders(disk: Disk, pattern: RegExp): string[] {
+  return disk.list('/data').flatMap(({ name }) => (pattern.test(name) ? name : []))
+}
 
 test('replicas are created and removed with the metadata', async () => {
-  const { broker, client, disk, clock } = await replicaSetting()
-  broker.createTopic('t', 2)
+  const { broker, client, disk, clock } = await settingWithTopic(2)
   broker.createTopic('elsewhere', 1, { replicas: [2] })
   produceTo(client, batchOf(['a']))
-  assert.deepEqual(
-    names(disk, '/data').filter(name => /^(t|elsewhere)-/.test(name)),
-    ['t-0', 't-1'],
-  )
+  assert.deepEqual(folders(disk, /^(t|elsewhere)-/), ['t-0', 't-1'])
   const partition = broker.replicas.partitionOf('t', 0)
   broker.deleteTopic('t')
   assert.equal(partition.isRemoved, true)
-  assert.deepEqual(
-    names(disk, '/data').filter(name => /^t-\d$/.test(name)),
-    [],
-  )
-  assert.equal(names(disk, '/data').filter(name => /^t-\d\.[0-9a-f]{32}-delete$/.test(name)).length, 2)
+  assert.deepEqual(folders(disk, /^t-\d$/), [])
+  assert.equal(folders(disk, /^t-\d\.[0-9a-f]{32}-delete$/).length, 2)
   assert.equal(errorName(produceTo(client, batchOf(['b'])).errorCode), 'UNKNOWN_TOPIC_OR_PARTITION')
   broker.replicas.startHousekeeping()
   await clock.advance(62_000)
-  assert.deepEqual(
-    names(disk, '/data').filter(name => /delete$/.test(name)),
-    [],
-  )
+  assert.deepEqual(folders(disk, /delete$/), [])
 })
 
 test('deleted files are removed soon after file.delete.delay.ms', async () => {
   const { broker, client, disk, clock } = await replicaSetting()
   broker.replicas.startHousekeeping()
-  const left = (): number => names(disk, '/data').filter(name => /delete$/.test(name)).length
+  const left = (): number => folders(disk, /delete$/).length
   broker.createTopic('brief', 1, { config: { fileDeleteDelayMs: 100 } })
   broker.createTopic('long', 1, { config: { fileDeleteDelayMs: 3000 } })
   produceTo(client, batchOf(['a']), { topic: 'brief' })
@@ -71,8 +65,7 @@ test('an error while removing deleted files is logged, unless the directory fail
 })
 
 test('requests are handled while many replicas are created, and halt() stops the creation', async () => {
-  const { broker, client, clock } = await replicaSetting()
-  broker.createTopic('t', 1)
+  const { broker, client, clock } = await settingWithTopic()
   const passing = clock.now.bind(clock)
   let spent = 0
   // Time passes whenever the clock is read, as if creating a replica took a while.
@@ -95,8 +88,7 @@ test('requests are handled while many replicas are created, and halt() stops the
 })
 
 test('a topic that is deleted and created again is empty', async () => {
-  const { broker, client } = await replicaSetting()
-  broker.createTopic('t', 1)
+  const { broker, client } = await settingWithTopic()
   produceTo(client, batchOf(['a', 'b']))
   broker.deleteTopic('t')
   broker.createTopic('t', 1)
@@ -104,22 +96,17 @@ test('a topic that is deleted and created again is empty', async () => {
 })
 
 test('a replica is removed when it is reassigned to another broker, and created when it comes back', async () => {
-  const { broker, disk } = await replicaSetting()
-  broker.createTopic('t', 1)
+  const { broker, disk } = await settingWithTopic()
   broker.changePartition('t', 0, { replicas: [2], isr: [2], leader: 2 })
-  assert.deepEqual(
-    names(disk, '/data').filter(name => /^t-\d$/.test(name)),
-    [],
-  )
+  assert.deepEqual(folders(disk, /^t-\d$/), [])
   assert.throws(() => broker.replicas.partitionOf('t', 0), /NOT_LEADER_OR_FOLLOWER/)
   broker.changePartition('t', 0, { replicas: [1], isr: [1], leader: 1 })
   assert.equal(broker.replicas.partitionOf('t', 0).isLeader, true)
 })
 
 test('a new log goes to the directory with the fewest replicas, or to the one in the metadata', async () => {
-  const { broker } = await replicaSetting({ logDirs: ['/one', '/two', '/three'] })
-  broker.createTopic('t', 9)
-  const counts = broker.replicas.directories.map(directory => broker.replicas.replicaCount(directory))
+  const { broker } = await settingWithTopic(9, {}, { logDirs: ['/one', '/two', '/three'] })
+  const counts = broker.directories.map(directory => [...directory.logs()].length)
   assert.deepEqual(counts, [3, 3, 3])
   const { directoryId } = broker.directories[1]!.metaProperties!
   broker.createTopic('u', 1, { directories: [directoryId!] })
@@ -127,44 +114,33 @@ test('a new log goes to the directory with the fewest replicas, or to the one in
 })
 
 test('a restart keeps log start offset, high watermark and log end offset, and a kill keeps the written records', async () => {
-  const first = await replicaSetting()
-  first.broker.createTopic('t', 1)
+  const first = await settingWithTopic()
   first.broker.replicas.startHousekeeping()
   produceTo(first.client, batchOf(['a', 'b', 'c']))
   produceTo(first.client, batchOf(['d']))
   first.broker.replicas.partitionOf('t', 0).deleteRecords(2)
   await first.clock.advance(6000)
-  const id = first.broker.topicIds.get('t')!
   const { clock, disk } = first
-  const prepare = (broker: typeof first.broker): void => {
-    broker.createTopic('t', 1, { id })
-  }
   const closing = first.broker.close()
   await clock.settle()
   await closing
-  const second = await replicaSetting({ disk, clock, prepare })
+  const second = await restartBroker(first, {}, { disk })
   const partition = second.broker.replicas.partitionOf('t', 0)
   assert.deepEqual([partition.log.logStartOffset, partition.highWatermark, partition.log.logEndOffset], [2, 4, 4])
   assert.equal(produceTo(second.client, batchOf(['e'])).baseOffset, 4)
-  const third = await replicaSetting({ disk: disk.killed(), clock, prepare })
+  const third = await restartBroker(second)
   assert.equal(third.broker.replicas.partitionOf('t', 0).log.logEndOffset, 5)
 })
 
 test('after a restart a follower starts with the high watermark from the checkpoint', async () => {
-  const first = await replicaSetting()
-  first.broker.createTopic('t', 1, { replicas: [1, 2], isr: [1, 2] })
+  const first = await settingWithTopic(1, { replicas: [1, 2], isr: [1, 2] })
   first.broker.replicas.startHousekeeping()
   produceTo(first.client, batchOf(['a', 'b', 'c']), { acks: 1 })
   const leading = first.broker.replicas.partitionOf('t', 0)
   leading.leader!.onFollowerFetch(2, { fetchOffset: 2, logStartOffset: 0, brokerEpoch: 1 }, 3, first.clock.now())
   leading.advanceHighWatermark()
   await first.clock.advance(6000)
-  const id = first.broker.topicIds.get('t')!
-  const { broker } = await replicaSetting({
-    disk: first.disk.killed(),
-    clock: first.clock,
-    prepare: again => again.createTopic('t', 1, { id, replicas: [1, 2], isr: [2], leader: 2, leaderEpoch: 1 }),
-  })
+  const { broker } = await restartBroker(first, { replicas: [1, 2], isr: [2], leader: 2, leaderEpoch: 1 })
   const partition = broker.replicas.partitionOf('t', 0)
   assert.deepEqual([partition.isLeader, partition.highWatermark, partition.log.logEndOffset], [false, 2, 3])
 })
@@ -186,34 +162,21 @@ test('logs that the first metadata does not assign to this broker are stray, and
       broker.createTopic('other-id', 1)
     },
   })
-  const folders = names(disk, '/data').filter(name => /-\d+(\.|$)/.test(name))
-  assert.equal(folders.filter(name => /^gone-0\.[0-9a-f]{32}-stray$/.test(name)).length, 1)
-  assert.equal(folders.filter(name => /^other-id-0\.[0-9a-f]{32}-stray$/.test(name)).length, 1)
-  assert.ok(folders.includes('kept-0') && folders.includes('other-id-0'))
+  assert.equal(folders(disk, /^gone-0\.[0-9a-f]{32}-stray$/).length, 1)
+  assert.equal(folders(disk, /^other-id-0\.[0-9a-f]{32}-stray$/).length, 1)
+  assert.ok(disk.exists('/data/kept-0') && disk.exists('/data/other-id-0'))
   assert.equal(logger.lines.filter(({ message }) => /found a stray/.test(message)).length, 2)
 })
 
 /** Restarts a broker whose log `t-0` has two records and lost its topic id. */
-async function afterLostId(
-  options: {
-    readonly replicas?: number[]
-    readonly isr?: number[]
-    readonly leader?: number
-  },
-  forge?: (id: string) => string,
-) {
-  const first = await replicaSetting()
-  first.broker.createTopic('t', 1)
+async function afterLostId(options: TopicOptions, forge?: (id: string) => string) {
+  const first = await settingWithTopic()
   produceTo(first.client, batchOf(['a', 'b']))
   const id = first.broker.topicIds.get('t')!
   const left = first.disk.killed()
   left.replaceFile('/data/t-0/partition.metadata', Buffer.from(forge ? `version: 0\ntopic_id: ${forge(id)}` : ''))
-  const next = await replicaSetting({
-    disk: left,
-    clock: first.clock,
-    prepare: again => again.createTopic('t', 1, { id, ...options }),
-  })
-  const strays = names(next.disk, '/data').filter(name => /^t-0\.[0-9a-f]{32}-stray$/.test(name))
+  const next = await restartBroker(first, options, { disk: left })
+  const strays = folders(next.disk, /^t-0\.[0-9a-f]{32}-stray$/)
   const { log } = next.broker.replicas.partitionOf('t', 0)
   return { ...next, id, strays, log }
 }
@@ -242,21 +205,15 @@ test('a log without a topic id is stray if the replica is not in the ISR, and th
 test('after a power failure a single broker keeps all records on the disk, with or without a topic id', async () => {
   const ids = new Set<string | null>()
   for (let seed = 1; seed <= 40; seed++) {
-    const first = await replicaSetting()
-    first.broker.createTopic('t', 1)
+    const first = await settingWithTopic()
     produceTo(first.client, batchOf(['a']))
     produceTo(first.client, batchOf(['b']))
     const id = first.broker.topicIds.get('t')!
-    const directory = openLogDirectory({ disk: first.disk.crashed(seed), path: '/data' })
-    load(directory, configOf())
+    const directory = loaded(first.disk.crashed(seed))
     const left = directory.get('t', 0)
     if (left === undefined) continue
     if (left.logEndOffset > 0) ids.add(left.topicId)
-    const { broker } = await replicaSetting({
-      disk: first.disk.crashed(seed),
-      clock: first.clock,
-      prepare: again => again.createTopic('t', 1, { id }),
-    })
+    const { broker } = await restartBroker(first, {}, { disk: first.disk.crashed(seed) })
     const { log } = broker.replicas.partitionOf('t', 0)
     assert.deepEqual([log.topicId, log.logEndOffset], [id, left.logEndOffset], `seed ${seed}`)
   }
@@ -265,8 +222,7 @@ test('after a power failure a single broker keeps all records on the disk, with 
 
 test('a replica in the ISR is not created again while an offline directory may have its log', async () => {
   const logDirs = ['/one', '/two']
-  const first = await replicaSetting({ logDirs })
-  first.broker.createTopic('t', 1)
+  const first = await settingWithTopic(1, {}, { logDirs })
   produceTo(first.client, batchOf(['a']))
   const { path } = first.broker.replicas.partitionOf('t', 0).directory
   const id = first.broker.topicIds.get('t')!
@@ -298,10 +254,7 @@ test('a replica in the ISR is not created again while an offline directory may h
 })
 
 test('changed topic options take effect at once', async () => {
-  const { broker, client, clock } = await replicaSetting({
-    config: { initialTaskDelayMs: 1000, retentionCheckMs: 1000 },
-  })
-  broker.createTopic('t', 1)
+  const { broker, client, clock } = await settingWithTopic(1, {}, QUICK_RETENTION)
   broker.replicas.startHousekeeping()
   assert.equal(produceTo(client, batchOf(['x'.repeat(2000)])).errorCode, 0)
   broker.setConfig('t', { maxMessageBytes: 1000, retentionMs: 5000 })
@@ -313,8 +266,7 @@ test('changed topic options take effect at once', async () => {
 })
 
 test('a failed log directory takes its partitions offline, and the others stay online', async () => {
-  const { broker, client, dial, disk, clock } = await replicaSetting({ logDirs: ['/one', '/two'] })
-  broker.createTopic('t', 2)
+  const { broker, client, dial, disk, clock } = await settingWithTopic(2, {}, { logDirs: ['/one', '/two'] })
   for (const partition of [0, 1]) produceTo(client, batchOf(['a']), { partition })
   const [first, second] = [0, 1].map(index => broker.replicas.partitionOf('t', index))
   disk.failAt(1, 'EIO')
@@ -332,9 +284,7 @@ test('a failed log directory takes its partitions offline, and the others stay o
 })
 
 test('onLeadership reports when leadership is won, renewed and lost', async () => {
-  const { broker, client } = await replicaSetting()
-  broker.createTopic('t', 1, { replicas: [1, 2], isr: [1] })
-  const partition = broker.replicas.partitionOf('t', 0)
+  const { broker, client, partition } = await settingWithTopic(1, { replicas: [1, 2], isr: [1] })
   produceTo(client, batchOf(['a']), { acks: 1 })
   assert.equal(partition.leaderEpochStartOffset, 0)
   broker.changePartition('t', 0, { leader: 2 })
@@ -345,9 +295,7 @@ test('onLeadership reports when leadership is won, renewed and lost', async () =
 })
 
 test('ten thousand partitions are created, and their chores run in slices', async () => {
-  const { broker, clock, client } = await replicaSetting({
-    config: { initialTaskDelayMs: 1000, retentionCheckMs: 1000 },
-  })
+  const { broker, clock, client } = await replicaSetting(QUICK_RETENTION)
   broker.createTopic('many', 10_000)
   broker.replicas.startHousekeeping()
   await clock.advance(2000)

@@ -49,31 +49,18 @@ test('three nodes lose no acknowledged record when the leader is killed, and tak
     if (errorCode === ErrorCode.NONE) acknowledged.set(offset, value)
     return errorCode === ErrorCode.NONE
   }
-  const first = await until(
-    () => partitionOf(kafka),
-    ({ isrNodes, leaderId }) => isrNodes.length === 3 && leaderId > 0,
-  )
-  await until(
-    () => write(first.leaderId, 'first'),
-    done => done,
-  )
+  const whenPartition = (isDone: (state: Awaited<ReturnType<typeof partitionOf>>) => boolean) =>
+    until(() => partitionOf(kafka), isDone)
+  const first = await whenPartition(({ isrNodes, leaderId }) => isrNodes.length === 3 && leaderId > 0)
+  await until(() => write(first.leaderId, 'first'))
   for (let i = 0; i < 20; i++) assert.ok(await write(first.leaderId, `value-${i}`))
   const killed = kafka.nodes.find(({ nodeId }) => nodeId === first.leaderId)!
   killed.kill()
-  const second = await until(
-    () => partitionOf(kafka),
-    ({ leaderId }) => leaderId > 0 && leaderId !== first.leaderId,
-  )
-  await until(
-    () => write(second.leaderId, 'after'),
-    done => done,
-  )
+  const second = await whenPartition(({ leaderId }) => leaderId > 0 && leaderId !== first.leaderId)
+  await until(() => write(second.leaderId, 'after'))
   for (let i = 20; i < 40; i++) assert.ok(await write(second.leaderId, `value-${i}`))
   await killed.start()
-  await until(
-    () => partitionOf(kafka),
-    ({ isrNodes }) => isrNodes.length === 3,
-  )
+  await whenPartition(({ isrNodes }) => isrNodes.length === 3)
   const leader = kafka.nodes.find(({ nodeId }) => nodeId === second.leaderId)!
   const content = await contentOf(leader.bootstrapServers)
   for (const [offset, value] of acknowledged) assert.equal(content.get(offset), value)

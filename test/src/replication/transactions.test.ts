@@ -15,7 +15,7 @@ import {
   batchOf,
   produceRequest,
   produceTo,
-  replicaSetting,
+  settingWithTopic,
 } from '../handlers/replica-support.js'
 
 const T = 1_700_000_000_000
@@ -69,8 +69,7 @@ function read(client: WireClient, fetchOffset: number, isolationLevel: number) {
 }
 
 async function setting(options: BrokerSettingOptions = {}) {
-  const rest = await replicaSetting({ config, ...options })
-  rest.broker.createTopic('t', 1, { replicas: [1] })
+  const rest = await settingWithTopic(1, { replicas: [1] }, { config, ...options })
   return { ...rest, partition: rest.broker.replicas.partitionOf('t', 0) }
 }
 
@@ -90,9 +89,7 @@ test('read_committed consumers read up to the first open transaction, and learn 
 })
 
 test('a waiting read_committed consumer wakes when the marker is committed', async () => {
-  const { broker, client, clock, dial } = await replicaSetting({ config })
-  broker.createTopic('t', 1, { replicas: [1, 2], isr: [1, 2] })
-  const partition = broker.replicas.partitionOf('t', 0)
+  const { client, clock, dial, partition } = await settingWithTopic(1, { replicas: [1, 2], isr: [1, 2] }, { config })
   const replicate = (fetchOffset: number) => {
     const { logEndOffset } = partition.log
     partition.leader!.onFollowerFetch(2, { fetchOffset, logStartOffset: 0, brokerEpoch: 1 }, logEndOffset, clock.now())

@@ -43,25 +43,21 @@ function begin() {
   return { clock, log, quorum, role, isFenced }
 }
 
+/** Registers broker 2, and returns a function that sends its heartbeat. */
+async function register({ driver }: ControllerRole) {
+  const { brokerEpoch } = await driver.run(registerBroker(registration(2), false))
+  const state = { wantFence: false, wantShutDown: false, offlineLogDirs: [], cordonedLogDirs: [] }
+  const at = { brokerId: 2, brokerEpoch: brokerEpoch!, currentMetadataOffset: 1000 }
+  return () => driver.run(processHeartbeat({ ...at, ...state }))
+}
+
 test("contacts from before this node's previous leadership do not make a broker silent", async () => {
   const { clock, log, quorum, role, isFenced } = begin()
   quorum.lastHeardLeader = { nodeId: 2, at: 0 }
   await clock.advance(1000)
   log.lead(1)
   await settled()
-  const { brokerEpoch } = await role.driver.run(registerBroker(registration(2), false))
-  const heartbeat = () =>
-    role.driver.run(
-      processHeartbeat({
-        brokerId: 2,
-        brokerEpoch: brokerEpoch!,
-        currentMetadataOffset: 1000,
-        wantFence: false,
-        wantShutDown: false,
-        offlineLogDirs: [],
-        cordonedLogDirs: [],
-      }),
-    )
+  const heartbeat = await register(role)
   for (let i = 0; i < 10; i++) {
     await heartbeat()
     await clock.advance(2000)
@@ -77,10 +73,8 @@ test('the broker of the previous controller node is fenced one session after its
   const { clock, log, quorum, role, isFenced } = begin()
   log.lead(1)
   await settled()
-  const { brokerEpoch } = await role.driver.run(registerBroker(registration(2), false))
-  const state = { wantFence: false, wantShutDown: false, offlineLogDirs: [], cordonedLogDirs: [] }
-  const at = { brokerId: 2, brokerEpoch: brokerEpoch!, currentMetadataOffset: 1000 }
-  await role.driver.run(processHeartbeat({ ...at, ...state }))
+  const heartbeat = await register(role)
+  await heartbeat()
   log.lead(2)
   quorum.lastHeardLeader = { nodeId: 2, at: clock.now() }
   await clock.advance(2500)

@@ -2,15 +2,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NO_PARTITION_CHANGE } from '#src/metadata/state/partition-state.js'
 import { restartCause, truncationCause } from '#src/repair/set-aside/causes.js'
-import { batchOf, produceTo, replicaSetting } from '../../handlers/replica-support.js'
+import { batchOf, produceTo, settingWithTopic } from '../../handlers/replica-support.js'
 import { pretendHighWatermark } from '../../replication/partition/support.js'
 
 /** Broker 1 has four records, and knows that two are committed. */
 async function withRecords() {
-  const { broker, client } = await replicaSetting()
-  broker.createTopic('t', 1, { replicas: [1, 2], isr: [1] })
+  const { broker, client, partition } = await settingWithTopic(1, { replicas: [1, 2], isr: [1] })
   for (const value of 'abcd') produceTo(client, batchOf([value]))
-  const partition = broker.replicas.partitionOf('t', 0)
   pretendHighWatermark(partition, 2)
   /** The broker sees the election and the recovery of the leader in one step, with the next change. */
   const missUncleanElection = (): void => {

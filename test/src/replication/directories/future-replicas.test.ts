@@ -11,7 +11,14 @@ import { tiered } from '../../../storage/tiered-support.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 import { StallingDisk } from '../../../support/disks/stalling-disk.js'
 import { SeededRandom } from '../../../support/random.js'
-import { batchOf, produceRequest, replicaSetting } from '../../handlers/replica-support.js'
+import { VirtualClock } from '../../../support/virtual-clock.js'
+import {
+  batchOf,
+  produceRequest,
+  replicaSetting,
+  restartBroker,
+  settingWithTopic,
+} from '../../handlers/replica-support.js'
 
 const logDirs = ['/one', '/two', '/three']
 
@@ -19,9 +26,8 @@ const logDirs = ['/one', '/two', '/three']
 async function queuedBroker(count: number, config: Partial<PartitionConfig> = {}) {
   const disk = new SimDisk('posix')
   const stalling = new StallingDisk(disk)
-  const setting = await replicaSetting({ logDirs, disk, ioMode: 'queued' })
+  const setting = await settingWithTopic(2, { config }, { logDirs, disk, ioMode: 'queued' })
   const { broker, clock } = setting
-  broker.createTopic('t', 2, { config })
   const partitions = [0, 1].map(index => broker.replicas.partitionOf('t', index))
   for (const partition of partitions) {
     for (let at = 0; at < count; at++)
@@ -106,16 +112,12 @@ const CHANGES_AFTER_MOVE: Record<string, (log: PartitionLog) => unknown> = {
 
 for (const [how, change] of Object.entries(CHANGES_AFTER_MOVE)) {
   test(`if the metadata names neither of two logs, the newer one stays, which ${how}`, async () => {
-    const { broker, clock, disk, partition } = await movedFromStalled()
+    const setting = await movedFromStalled()
+    const { broker, clock, partition } = setting
     change(partition.log)
     await clock.settle()
-    const id = broker.topicIds.get('t')!
     for (const assigned of [broker.directories[2]!.metaProperties!.directoryId!, DirectoryId.LOST]) {
-      const next = await replicaSetting({
-        logDirs,
-        disk: disk.killed(),
-        prepare: it => it.createTopic('t', 1, { id, directories: [assigned] }),
-      })
+      const next = await restartBroker(setting, { directories: [assigned] }, { clock: new VirtualClock() })
       const { directory, log } = next.broker.replicas.partitionOf('t', 0)
       assert.deepEqual([directory.path, log.logEndOffset], ['/two', partition.log.logEndOffset])
     }

@@ -9,6 +9,7 @@ import { BufferPool } from '#src/runtime/buffer-pool.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 
 const OFFSETS = [0, 1, 4294967295, 4294967296, 9007199254740991, -1]
+const HEAD = { version: 12, correlationId: 4711, errorCode: 0, sessionId: 0, throttleMs: 0 }
 
 function randomPartition(random: SeededRandom, version: number, bytesMax: number): FetchPartition {
   const names = ['a', 'b', 'naïve ☃', 'x'.repeat(249)]
@@ -66,13 +67,7 @@ test('the generic codec reads every version, with records in any number of buffe
     const version = 4 + random.below(15)
     const bytesMax = round % 40 === 0 ? 3_000_000 : 5000
     const partitions = Array.from({ length: random.below(8) }, () => randomPartition(random, version, bytesMax))
-    const head = {
-      version,
-      correlationId: 4711,
-      errorCode: random.pick([0, 70]),
-      sessionId: random.below(1e9),
-      throttleMs: 0,
-    }
+    const head = { ...HEAD, version, errorCode: random.pick([0, 70]), sessionId: random.below(1e9) }
     const written = new FetchResponseWriter(pool, head, partitions)
     fill(written)
     const frame = Buffer.concat(written.frames())
@@ -124,11 +119,7 @@ test('the generic codec reads every version, with records in any number of buffe
 
 test('only adjacent partitions of a topic are grouped', () => {
   const partitions = ['a', 'a', 'b', 'a'].map((name, i) => new FetchPartition(name, ZERO_UUID, i, undefined))
-  const written = new FetchResponseWriter(
-    new BufferPool(),
-    { version: 12, correlationId: 1, errorCode: 0, sessionId: 0, throttleMs: 0 },
-    partitions,
-  )
+  const written = new FetchResponseWriter(new BufferPool(), HEAD, partitions)
   const { response } = decodeResponse(Fetch, 12, Buffer.concat(written.frames()).subarray(4))
   assert.deepEqual(
     response.responses.map(({ topic, partitions }) => [topic, partitions.length]),
@@ -143,11 +134,7 @@ test('only adjacent partitions of a topic are grouped', () => {
 test('a response of one megabyte needs one buffer', () => {
   const one = new FetchPartition('x'.repeat(249), ZERO_UUID, 0, undefined)
   one.bytes = 1_048_576
-  const written = new FetchResponseWriter(
-    new BufferPool(),
-    { version: 12, correlationId: 1, errorCode: 0, sessionId: 0, throttleMs: 0 },
-    [one],
-  )
+  const written = new FetchResponseWriter(new BufferPool(), HEAD, [one])
   assert.equal(written.chunks.length, 1)
   assert.equal(written.pieces.length, 1)
 })

@@ -30,11 +30,14 @@ function request(change: Partial<FetchRequestData>): FetchRequestData {
   }
 }
 
+/** The fields that differ from an empty result, by partition. */
+type Results = Record<number, Partial<FetchPartition>>
+
 /** Opens a context, sets the result of each partition and closes the context. */
 function run(
   sessions: FetchSessions,
   change: Partial<FetchRequestData>,
-  options: { now?: number; result?: (partition: FetchPartition) => void; byId?: boolean } = {},
+  options: { now?: number; results?: Results; byId?: boolean } = {},
 ): { sessionId: number; errorCode: number; named: number[]; read: number[]; context: FetchContext } {
   const now = options.now ?? 0
   const context = sessions.open(request(change), options.byId ?? false, now)
@@ -43,23 +46,24 @@ function run(
     partition.clearResult()
     partition.highWatermark = 10
     partition.logStartOffset = 0
-    options.result?.(partition)
+    const { errorCode, ...fields } = options.results?.[partition.index] ?? {}
+    Object.assign(partition, fields)
+    if (errorCode !== undefined) partition.fail(errorCode)
   }
   const read = partitions.map(({ index }) => index)
   const outcome = sessions.close(context, partitions, now)
   return { ...outcome, named: partitions.map(({ index }) => index), read, context }
 }
 
-const create = (
-  sessions: FetchSessions,
-  indexes: number[],
-  options: { now?: number; replicaId?: number } = {},
-): number =>
-  run(
-    sessions,
-    { sessionEpoch: 0, replicaId: options.replicaId ?? -1, partitions: indexes.map(index => asked(index)) },
-    options,
-  ).sessionId
+function create(sessions: FetchSessions, indexes: number[], { now = 0, replicaId = -1 } = {}): number {
+  const partitions = indexes.map(index => asked(index))
+  return run(sessions, { sessionEpoch: 0, replicaId, partitions }, { now }).sessionId
+}
+
+function withSession(indexes: number[]) {
+  const sessions = new FetchSessions(10, new SeededRandom(1))
+  return { sessions, sessionId: create(sessions, indexes) }
+}
 
 test('epoch 0 creates a session, epoch -1 does not, and both return every partition', () => {
   const sessions = new FetchSessions(10, new SeededRandom(1))
@@ -73,83 +77,28 @@ test('epoch 0 creates a session, epoch -1 does not, and both return every partit
 })
 
 test('an incremental response contains only partitions with records, new offsets or errors', () => {
-  const sessions = new FetchSessions(10, new SeededRandom(1))
-  const sessionId = create(sessions, [0, 1, 2])
+  const { sessions, sessionId } = withSession([0, 1, 2])
   let epoch = 0
-  const next = (result?: (partition: FetchPartition) => void): number[] =>
-    run(sessions, { sessionId, sessionEpoch: ++epoch }, result === undefined ? {} : { result }).named
-  assert.deepEqual(next(), [])
-  assert.deepEqual(
-    next(each => {
-      if (each.index === 1) each.bytes = 5
-    }),
-    [1],
-  )
-  assert.deepEqual(
-    next(each => {
-      if (each.index === 2) each.highWatermark = 11
-    }),
-    [2],
-  )
-  assert.deepEqual(
-    next(each => {
-      if (each.index === 2) each.highWatermark = 11
-    }),
-    [],
-  )
-  assert.deepEqual(
-    next(each => {
-      if (each.index === 2) each.highWatermark = 11
-      if (each.index === 0) each.logStartOffset = 3
-    }),
-    [0],
-  )
-  const failing = (each: FetchPartition): void => {
-    if (each.index === 2) each.highWatermark = 11
-    if (each.index === 0) each.logStartOffset = 3
-    if (each.index === 1) each.fail(6)
-  }
-  assert.deepEqual(next(failing), [1])
-  assert.deepEqual(next(failing), [1])
-  assert.deepEqual(
-    next(each => {
-      if (each.index === 2) each.highWatermark = 11
-      if (each.index === 0) each.logStartOffset = 3
-    }),
-    [1],
-  )
-  assert.deepEqual(
-    next(each => {
-      failing(each)
-      if (each.index === 1) each.clearResult()
-      if (each.index === 1) {
-        each.highWatermark = 10
-        each.logStartOffset = 0
-        each.divergingEpoch = 4
-      }
-    }),
-    [1],
-  )
+  const next = (results: Results) => run(sessions, { sessionId, sessionEpoch: ++epoch }, { results }).named
+  const moved = { 0: { logStartOffset: 3 }, 2: { highWatermark: 11 } }
+  assert.deepEqual(next({}), [])
+  assert.deepEqual(next({ 1: { bytes: 5 } }), [1])
+  assert.deepEqual(next({ 2: moved[2] }), [2])
+  assert.deepEqual(next({ 2: moved[2] }), [])
+  assert.deepEqual(next(moved), [0])
+  for (const _ of [1, 2]) assert.deepEqual(next({ ...moved, 1: { errorCode: 6 } }), [1])
+  assert.deepEqual(next(moved), [1])
+  assert.deepEqual(next({ ...moved, 1: { divergingEpoch: 4 } }), [1])
 })
 
 test('partitions that returned records move to the end of the session', () => {
-  const sessions = new FetchSessions(10, new SeededRandom(1))
-  const sessionId = create(sessions, [0, 1, 2])
-  run(
-    sessions,
-    { sessionId, sessionEpoch: 1 },
-    {
-      result: each => {
-        if (each.index === 0) each.bytes = 5
-      },
-    },
-  )
+  const { sessions, sessionId } = withSession([0, 1, 2])
+  run(sessions, { sessionId, sessionEpoch: 1 }, { results: { 0: { bytes: 5 } } })
   assert.deepEqual(run(sessions, { sessionId, sessionEpoch: 2 }).read, [1, 2, 0])
 })
 
 test('a request adds, changes and removes partitions of the session', () => {
-  const sessions = new FetchSessions(10, new SeededRandom(1))
-  const sessionId = create(sessions, [0, 1])
+  const { sessions, sessionId } = withSession([0, 1])
   const changed = run(sessions, {
     sessionId,
     sessionEpoch: 1,
@@ -172,19 +121,14 @@ test('a request adds, changes and removes partitions of the session', () => {
 })
 
 test('an unknown session, a wrong epoch and a change between names and ids fail the whole request', () => {
-  const sessions = new FetchSessions(10, new SeededRandom(1))
-  const sessionId = create(sessions, [0])
-  assert.equal(
-    run(sessions, { sessionId: sessionId + 1, sessionEpoch: 1 }).errorCode,
-    ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
-  )
-  assert.equal(run(sessions, { sessionId, sessionEpoch: 2 }).errorCode, ErrorCode.INVALID_FETCH_SESSION_EPOCH)
-  assert.equal(
-    run(sessions, { sessionId, sessionEpoch: 1 }, { byId: true }).errorCode,
-    ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR,
-  )
-  assert.equal(run(sessions, { sessionId, sessionEpoch: 1 }).errorCode, 0)
-  assert.equal(run(sessions, { sessionId, sessionEpoch: 1 }).errorCode, ErrorCode.INVALID_FETCH_SESSION_EPOCH)
+  const { sessions, sessionId } = withSession([0])
+  const errorOf = (id: number, sessionEpoch: number, byId = false) =>
+    run(sessions, { sessionId: id, sessionEpoch }, { byId }).errorCode
+  assert.equal(errorOf(sessionId + 1, 1), ErrorCode.FETCH_SESSION_ID_NOT_FOUND)
+  assert.equal(errorOf(sessionId, 2), ErrorCode.INVALID_FETCH_SESSION_EPOCH)
+  assert.equal(errorOf(sessionId, 1, true), ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR)
+  assert.equal(errorOf(sessionId, 1), 0)
+  assert.equal(errorOf(sessionId, 1), ErrorCode.INVALID_FETCH_SESSION_EPOCH)
 })
 
 test('the final epoch or a new full request ends a session', () => {
@@ -198,8 +142,7 @@ test('the final epoch or a new full request ends a session', () => {
 })
 
 test('the epoch after the highest one is 1', () => {
-  const sessions = new FetchSessions(10, new SeededRandom(1))
-  const sessionId = create(sessions, [0])
+  const { sessions, sessionId } = withSession([0])
   const context = sessions.open(request({ sessionId, sessionEpoch: 1 }), false, 0)
   assert.ok(context.kind === 'incremental')
   context.session.epoch = 0x7fffffff

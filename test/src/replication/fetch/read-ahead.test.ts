@@ -64,35 +64,29 @@ class Consumer {
   }
 }
 
-const fill = (consumer: Consumer, count: number): void => {
+function filled(count: number, config: Partial<LogConfig> = {}): Consumer {
+  const consumer = new Consumer(config)
   for (let i = 0; i < count; i++) put(consumer.rig.log, [`value ${i}`])
+  return consumer
 }
 
 test('the next batches are read after the response, and copied when the consumer fetches them', async () => {
-  const consumer = new Consumer()
-  fill(consumer, 100)
+  const consumer = filled(100)
   assert.deepEqual(await consumer.run(0, 500, 6), [false, true, true, true, true, true])
   assert.equal(consumer.reads.length, 7)
   assert.deepEqual(new Set(consumer.reads).size, 7, 'no position is read twice')
 })
 
 test('a fetch from another offset, or of more bytes, reads from the log', async () => {
-  const consumer = new Consumer()
-  fill(consumer, 100)
+  const consumer = filled(100)
   const { next } = consumer.fetch(0, 500)
   await consumer.clock.settle()
-  assert.equal(consumer.fetch(0, 500).wasAhead, false)
-  await consumer.clock.settle()
-  assert.equal(consumer.fetch(50, 500).wasAhead, false)
-  await consumer.clock.settle()
-  consumer.fetch(0, 500)
-  await consumer.clock.settle()
+  for (const offset of [0, 50, 0]) assert.deepEqual(await consumer.run(offset, 500, 1), [false])
   assert.equal(consumer.fetch(next, 600).wasAhead, false)
 })
 
 test('nothing is read ahead before the response, beyond 128 KiB, or after the log end offset', async () => {
-  const consumer = new Consumer()
-  fill(consumer, 3000)
+  const consumer = filled(3000)
   const { next } = consumer.fetch(0, 500)
   assert.equal(consumer.fetch(next, 500).wasAhead, false)
   assert.equal(consumer.reads.length, 2)
@@ -116,8 +110,7 @@ test('records that were truncated and written again are not served from memory',
 })
 
 test('reading ahead pauses when several consumers take turns', async () => {
-  const consumer = new Consumer()
-  fill(consumer, 2000)
+  const consumer = filled(2000)
   let left = 0
   let right = 1000
   for (let round = 0; round < 3; round++) {
@@ -133,8 +126,7 @@ test('reading ahead pauses when several consumers take turns', async () => {
 })
 
 test('a disk error while reading ahead is reported to the next fetch', async () => {
-  const consumer = new Consumer()
-  fill(consumer, 100)
+  const consumer = filled(100)
   const { next } = consumer.fetch(0, 500)
   consumer.failure = new LogError('KAFKA_STORAGE_ERROR', 'The log directory is offline')
   await consumer.clock.settle()
@@ -144,8 +136,7 @@ test('a disk error while reading ahead is reported to the next fetch', async () 
 })
 
 test('an unexpected error while reading ahead is reported and has no other effect', async () => {
-  const consumer = new Consumer()
-  fill(consumer, 100)
+  const consumer = filled(100)
   const { next } = consumer.fetch(0, 500)
   consumer.failure = new RangeError('a bug')
   await consumer.clock.settle()
@@ -155,14 +146,12 @@ test('an unexpected error while reading ahead is reported and has no other effec
 })
 
 test('reading ahead does not reopen the files of closed logs and deleted segments', async () => {
-  const closed = new Consumer()
-  fill(closed, 100)
+  const closed = filled(100)
   closed.fetch(0, 500)
   closed.rig.log.release()
   await closed.clock.settle()
   assert.equal(closed.reads.length, 1)
-  const removed = new Consumer({ segmentBytes: 2000 })
-  fill(removed, 100)
+  const removed = filled(100, { segmentBytes: 2000 })
   removed.fetch(0, 500)
   removed.rig.log.truncateFullyAndStartAt(0)
   await removed.clock.settle()

@@ -109,7 +109,12 @@ async function restarted({ partitions = 1, valueBytes = 10_000, replicas = [1], 
   })
   await setting.clock.settle()
   cold.isGuarded = true
-  return { ...setting, cold }
+  const fetch = async (wanted: readonly Wanted[], options: Record<string, number> = {}) => {
+    send(setting.client, wanted, options)
+    await setting.clock.settle()
+    return receive(setting.client)
+  }
+  return { ...setting, cold, fetch }
 }
 
 function send(
@@ -150,10 +155,8 @@ const allOf = (count: number, offset = 0) =>
   Array.from({ length: count }, (_, index): Wanted => ['slow', index, offset])
 
 test('cold partitions are served in one response, also without maxWaitMs, and nothing blocks', async () => {
-  const { client, clock, broker, logger } = await restarted({ partitions: 40 })
-  send(client, allOf(40, 1), { maxWaitMs: 0, isolationLevel: 1 })
-  await clock.settle()
-  const { lines, parts } = receive(client)
+  const { broker, logger, fetch } = await restarted({ partitions: 40 })
+  const { lines, parts } = await fetch(allOf(40, 1), { maxWaitMs: 0, isolationLevel: 1 })
   assert.deepEqual(
     lines,
     allOf(40).map(([, index]) => `slow-${index} [1,2]`),
@@ -167,18 +170,19 @@ test('cold partitions are served in one response, also without maxWaitMs, and no
 })
 
 test('only what fits in the response is loaded, and the first batch always is', async () => {
-  const { client, clock, cold } = await restarted({ partitions: 20, valueBytes: 30_000 })
-  send(client, allOf(20), { maxBytes: 200_000 })
-  await clock.settle()
-  assert.deepEqual(receive(client).lines.slice(0, 4), ['slow-0 [0,1,2]', 'slow-1 [0,1,2]', 'slow-2 []', 'slow-3 []'])
+  const { cold, fetch } = await restarted({ partitions: 20, valueBytes: 30_000 })
+  assert.deepEqual((await fetch(allOf(20), { maxBytes: 200_000 })).lines.slice(0, 4), [
+    'slow-0 [0,1,2]',
+    'slow-1 [0,1,2]',
+    'slow-2 []',
+    'slow-3 []',
+  ])
   assert.ok(cold.bulkReadBytes < 300_000, `${cold.bulkReadBytes} bytes`)
-  send(client, allOf(20, 1), { maxBytes: 1 })
-  await clock.settle()
-  assert.deepEqual(receive(client).lines.slice(0, 2), ['slow-0 [1]', 'slow-1 []'])
+  assert.deepEqual((await fetch(allOf(20, 1), { maxBytes: 1 })).lines.slice(0, 2), ['slow-0 [1]', 'slow-1 []'])
 })
 
 test('a stalled directory delays the records of another once, and its own come later in the session', async () => {
-  const { client, clock, cold } = await restarted()
+  const { client, clock, cold, fetch } = await restarted()
   cold.stall()
   send(client, slowAndFast, { sessionEpoch: 0, maxBytes: 15_000 })
   await clock.advance(49)
@@ -187,9 +191,7 @@ test('a stalled directory delays the records of another once, and its own come l
   const { sessionId, lines } = receive(client)
   assert.deepEqual(lines, ['slow-0 []', 'fast-0 [0]'])
   const { waiting } = cold
-  send(client, [['fast', 0, 1]], { sessionId, sessionEpoch: 1 })
-  await clock.settle()
-  assert.deepEqual(receive(client).lines, ['fast-0 [1,2]'])
+  assert.deepEqual((await fetch([['fast', 0, 1]], { sessionId, sessionEpoch: 1 })).lines, ['fast-0 [1,2]'])
   for (let sessionEpoch = 2; sessionEpoch < 50; sessionEpoch++) {
     send(client, [['fast', 0, 3]], { sessionId, sessionEpoch })
     await clock.advance(500)
@@ -224,21 +226,13 @@ test('a consumer collects the records of a busy directory for a moment, however 
 })
 
 test('a follower does not wait for a stalled directory, and counts only where its log was compared', async () => {
-  const { client, clock, cold, broker } = await restarted({ replicas: [1, 2] })
+  const { client, clock, cold, broker, fetch } = await restarted({ replicas: [1, 2] })
   const endOf = (topic: Topic) => broker.replicas.partitionOf(topic, 0).leader!.follower(2)!.logEndOffset
   const unknown = endOf('slow')
   cold.stall()
   for (let round = 0; round < 2; round++) {
-    send(
-      client,
-      [
-        ['slow', 0, 2, 0],
-        ['fast', 0, 2, 0],
-      ],
-      { replicaId: 2 },
-    )
-    await clock.settle()
-    const { lines, parts } = receive(client)
+    const wanted = slowAndFast.map(([topic]): Wanted => [topic, 0, 2, 0])
+    const { lines, parts } = await fetch(wanted, { replicaId: 2 })
     assert.deepEqual([lines, parts[0]!.highWatermark], [['slow-0 []', 'fast-0 [2]'], -1])
   }
   assert.deepEqual([endOf('slow'), endOf('fast')], [unknown, 2])
@@ -266,7 +260,7 @@ test('a fetch whose reads hang notices a change of leadership and a closed conne
 })
 
 test('records that were loaded before a truncation are not sent', async () => {
-  const { client, clock, cold, broker } = await restarted()
+  const { client, clock, cold, broker, fetch } = await restarted()
   const partition = broker.replicas.partitionOf('slow', 0)
   const { log } = partition
   cold.stall()
@@ -282,9 +276,7 @@ test('records that were loaded before a truncation are not sent', async () => {
   partition.appender.appendFromCoordinator(batchOf(['new']), 0)
   pretendHighWatermark(partition, 3)
   await clock.settle()
-  send(client, [['slow', 0, 1]])
-  await clock.settle()
-  assert.ok(Buffer.from(receive(client).parts[0]!.records!).includes('new'))
+  assert.ok(Buffer.from((await fetch([['slow', 0, 1]])).parts[0]!.records!).includes('new'))
 })
 
 test('consumers of one offset share a load, whose buffer stays theirs until each has been sent', async () => {
@@ -346,11 +338,9 @@ test("a stalled directory does not prolong a follower's short wait", async () =>
 
 for (const prefetching of ['cached', 'evicted'] as const) {
   test(`prefetched records that are then ${prefetching} are served, and copied only if they are evicted`, async () => {
-    const { client, clock, cold, broker } = await restarted({ partitions: 2, valueBytes: 40_000 })
+    const { cold, broker, fetch } = await restarted({ partitions: 2, valueBytes: 40_000 })
     cold.prefetching = prefetching
-    send(client, allOf(2, 1), { isolationLevel: 1 })
-    await clock.settle()
-    assert.deepEqual(receive(client).lines, ['slow-0 [1,2]', 'slow-1 [1,2]'])
+    assert.deepEqual((await fetch(allOf(2, 1), { isolationLevel: 1 })).lines, ['slow-0 [1,2]', 'slow-1 [1,2]'])
     assert.equal(cold.bulkReadBytes > 0, prefetching === 'evicted')
     assert.equal(broker.budget.used, 0)
   })

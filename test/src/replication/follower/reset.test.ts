@@ -7,7 +7,6 @@ import { test } from 'node:test'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { askAddress } from '../../../support/cluster-client.js'
 import { TieredCluster } from '../../../support/tiered-cluster.js'
-import { until } from '../../../support/wait.js'
 
 const [EARLIEST, LOCAL, TIERED] = [-2, -4, -5]
 const RESTARTED = /the log continues behind the records in tiered storage/
@@ -129,10 +128,7 @@ test('the virtual clock expires records that are only remote', async t => {
   await cluster.kafka.clock.advance('40m')
   await cluster.produceAll('t', 'c')
   await cluster.kafka.clock.advance('1m')
-  await until(
-    () => cluster.offsetOf('t', LOCAL),
-    offset => offset === 3,
-  )
+  await cluster.whenOffset('t', LOCAL, 3)
   await cluster.kafka.clock.advance('40m')
   assert.equal((await cluster.read('t')).values, 'c')
 })

@@ -2,34 +2,28 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { DIRECTORY_HEALTH_TAG } from '#protocol/ottla/log-dir-tags.js'
-import { batchPositions, lastOffset, recordsCount } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
 import type { ReplicationConfig } from '#src/replication/replication-config.js'
 import { diskFindings } from '#src/tools/doctor/disks.js'
+import { deferred } from '#storage/control-flow.js'
+import { batchOf, records as storedRecords } from '../../../storage/support.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 import { StallingDisk } from '../../../support/disks/stalling-disk.js'
-import { logDirsOf, produceTo, type ReplicaSetting, replicaSetting } from '../../handlers/replica-support.js'
+import {
+  logDirsOf,
+  produceTo,
+  type ReplicaSetting,
+  replicaSetting,
+  restartBroker,
+  settingWithTopic,
+} from '../../handlers/replica-support.js'
 
-function keyed(key: string, value: string): Buffer {
-  return Buffer.from(
-    buildBatch({ records: [{ timestamp: 1_700_000_000_000, key: Buffer.from(key), value: Buffer.from(value) }] }),
-  )
-}
+const keyed = (key: string, value: string) => batchOf({ keys: [key], values: [value] })
 
 /** Number of records in the whole log. */
 function recordsOf({ broker }: ReplicaSetting, topic: string): number {
-  const { log } = broker.replicas.partitionOf(topic, 0)
-  let count = 0
-  for (let offset = log.logStartOffset; offset < log.logEndOffset; ) {
-    const read = log.read(offset, 10_000_000, log.logEndOffset, true)
-    if (read === null) break
-    for (const position of batchPositions(read.buffer)) {
-      count += recordsCount(read.buffer, position)
-      offset = lastOffset(read.buffer, position) + 1
-    }
-  }
-  return count
+  return storedRecords(broker.replicas.partitionOf(topic, 0).log).length
 }
 
 const COMPACTED = { cleanupPolicy: { delete: false, compact: true }, segmentBytes: 1000, minCleanableDirtyRatio: 0.1 }
@@ -52,8 +46,7 @@ test('the background cleaner compacts logs that are dirty enough', async () => {
 })
 
 test('log.cleaner.enable=false disables compaction, and it never passes the high watermark', async () => {
-  const off = await replicaSetting({ config: { cleanerEnabled: false } })
-  off.broker.createTopic('t', 1, { config: COMPACTED })
+  const off = await settingWithTopic(1, { config: COMPACTED }, { config: { cleanerEnabled: false } })
   const led = await replicaSetting()
   led.broker.createTopic('t', 1, { config: COMPACTED, replicas: [1, 2], isr: [1, 2] })
   for (const setting of [off, led]) {
@@ -73,17 +66,14 @@ test('a round waits for its writes, and a stalled directory does not stop the cl
     for (let i = 0; i < 60; i++) produceTo(client, keyed('key', `value ${i}`), { topic })
   }
   const { log, directory } = broker.replicas.partitionOf('stalled', 0)
-  let recover = (): void => {}
-  const written = new Promise<void>(resolve => {
-    recover = resolve
-  })
-  log.io.whenWritten = () => written
+  const written = deferred()
+  log.io.whenWritten = () => written.promise
   broker.replicas.startHousekeeping()
   await clock.advance(60_000)
   assert.equal(recordsOf(setting, 'stalled'), 60)
   assert.equal(directory.cleanerOffsets.size, 0)
   assert.ok(recordsOf(setting, 'healthy') < 25)
-  recover()
+  written.resolve()
   await clock.settle()
   assert.ok(recordsOf(setting, 'stalled') < 25)
   await broker.close()
@@ -91,17 +81,12 @@ test('a round waits for its writes, and a stalled directory does not stop the cl
 
 test('after a restart, a queued directory is compacted without a read on the event loop', async () => {
   const config = { ...COMPACTED, segmentBytes: 100_000, retentionMs: -1 }
-  const first = await replicaSetting({ disk: new SimDisk('posix') })
-  const id = first.broker.createTopic('t', 1, { config })
+  const first = await settingWithTopic(1, { config }, { disk: new SimDisk('posix') })
   for (let i = 0; i < 50; i++) produceTo(first.client, keyed(`key ${i % 3}`, 'x'.repeat(9000)))
   await first.broker.replicas.close(1)
   const disk = first.disk.killed()
   const stalling = new StallingDisk(disk)
-  const setting = await replicaSetting({
-    disk,
-    ioMode: 'queued',
-    prepare: broker => broker.createTopic('t', 1, { id, config }),
-  })
+  const setting = await restartBroker(first, { config }, { disk, ioMode: 'queued' })
   await setting.clock.settle()
   stalling.isCold = true
   setting.broker.replicas.cleaner.start()
@@ -114,9 +99,8 @@ const MINUTE_MS = 60_000
 
 /** Produces 60 records with three keys to the compacted topic 't', and damages the first batch. */
 async function damaged(config: Partial<PartitionConfig> = {}) {
-  const setting = await replicaSetting()
+  const setting = await settingWithTopic(1, { config: { ...COMPACTED, ...config } })
   const { broker, client, clock, disk } = setting
-  broker.createTopic('t', 1, { config: { ...COMPACTED, ...config } })
   for (let i = 0; i < 60; i++) produceTo(client, keyed(`key ${i % 3}`, `value ${i}`))
   const { log } = broker.replicas.partitionOf('t', 0)
   const file = disk.open(`${log.directoryPath}/00000000000000000000.log`)
@@ -129,9 +113,8 @@ async function damaged(config: Partial<PartitionConfig> = {}) {
 }
 
 test('compaction resumes when the option that made a log uncleanable is raised', async () => {
-  const setting = await replicaSetting()
+  const setting = await settingWithTopic(1, { config: COMPACTED })
   const { broker, client, clock } = setting
-  broker.createTopic('t', 1, { config: COMPACTED })
   const records = [{ timestamp: 1_700_000_000_000, key: Buffer.from('key'), value: Buffer.alloc(500) }]
   for (let i = 0; i < 60; i++) produceTo(client, buildBatch({ records, compression: 'gzip' }))
   broker.setConfig('t', { ...COMPACTED, maxDecompressedMessageBytes: 100 })
@@ -211,9 +194,12 @@ test('the size and the load factor of the key map change without a restart', asy
 })
 
 test('a shorter log.cleaner.backoff.ms ends the current pause', async () => {
-  const setting = await replicaSetting({ config: { cleanerBackoffMs: 24 * 60 * MINUTE_MS } })
+  const setting = await settingWithTopic(
+    1,
+    { config: COMPACTED },
+    { config: { cleanerBackoffMs: 24 * 60 * MINUTE_MS } },
+  )
   const { broker, client, clock } = setting
-  broker.createTopic('t', 1, { config: COMPACTED })
   broker.replicas.startHousekeeping()
   for (let i = 0; i < 60; i++) produceTo(client, keyed('key', `value ${i}`))
   await clock.advance(5000)

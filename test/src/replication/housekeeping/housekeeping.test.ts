@@ -1,14 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Housekeeping } from '#src/replication/housekeeping/housekeeping.js'
+import { deferred } from '#storage/control-flow.js'
 import { LogError } from '#storage/log-error.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
-
-interface PromiseWithRejection {
-  resolve(): void
-  reject(error: unknown): void
-}
 
 function setting() {
   const clock = new VirtualClock()
@@ -72,8 +68,11 @@ test('hurry runs a chore sooner, never later, and not while it is running', asyn
 
 test('an asynchronous chore is scheduled again only after it finished, and its errors are logged', async () => {
   const { clock, logger, housekeeping } = setting()
-  const waiting: PromiseWithRejection[] = []
-  const run = () => new Promise<void>((resolve, reject) => void waiting.push({ resolve, reject }))
+  const waiting: ReturnType<typeof deferred<void>>[] = []
+  const run = () => {
+    waiting.push(deferred())
+    return waiting.at(-1)!.promise
+  }
   housekeeping.add({ name: 'a chore', initialDelayMs: 100, intervalMs: () => 100, run })
   await clock.advance(1000)
   assert.equal(waiting.length, 1)
@@ -126,25 +125,16 @@ test('a chore that throws runs again, and only unexpected errors are logged as e
   const { clock, housekeeping, logger } = setting()
   let runs = 0
   for (const error of [new LogError('KAFKA_STORAGE_ERROR', 'the disk'), new Error('a bug')]) {
-    housekeeping.add({
-      name: error.message,
-      initialDelayMs: 100,
-      intervalMs: () => 100,
-      run: () => {
-        runs++
-        throw error
-      },
-    })
-    housekeeping.add({
-      name: error.message,
-      initialDelayMs: 100,
-      intervalMs: () => 100,
-      // biome-ignore lint/correctness/useYield: it fails before
-      *run() {
-        runs++
-        throw error
-      },
-    })
+    const fail = () => {
+      runs++
+      throw error
+    }
+    const failInSlice = function* () {
+      yield fail()
+    }
+    for (const run of [fail, failInSlice]) {
+      housekeeping.add({ name: error.message, initialDelayMs: 100, intervalMs: () => 100, run })
+    }
   }
   await clock.advance(250)
   assert.equal(runs, 8)

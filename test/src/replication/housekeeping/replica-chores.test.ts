@@ -6,7 +6,14 @@ import { addChores } from '#src/replication/housekeeping/replica-chores.js'
 import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { RECORDED_PROPERTIES, started } from '../../config/recorded.js'
-import { batchOf, produceTo, type ReplicaSetting, replicaSetting } from '../../handlers/replica-support.js'
+import {
+  batchOf,
+  produceTo,
+  type ReplicaSetting,
+  replicaSetting,
+  restartBroker,
+  settingWithTopic,
+} from '../../handlers/replica-support.js'
 
 const DAY_MS = 86_400_000
 
@@ -68,18 +75,11 @@ async function expiryAfterRestart(
   cleanupPolicy: PartitionConfig['cleanupPolicy'],
   options: Parameters<typeof replicaSetting>[0] = {},
 ): Promise<number> {
-  const first = await replicaSetting()
-  first.broker.createTopic('t', 1)
+  const first = await settingWithTopic()
   produceTo(first.client, batchOf(['old'], { timestamp: first.clock.wallTime() }))
-  const id = first.broker.topicIds.get('t')!
   const { clock } = first
   await clock.advance(DAY_MS)
-  const { broker } = await replicaSetting({
-    ...options,
-    disk: first.disk.killed(),
-    clock,
-    prepare: again => again.createTopic('t', 1, { id, config: { cleanupPolicy, retentionMs: 3_600_000 } }),
-  })
+  const { broker } = await restartBroker(first, { config: { cleanupPolicy, retentionMs: 3_600_000 } }, options)
   broker.replicas.startHousekeeping()
   const { log } = broker.replicas.partitionOf('t', 0)
   for (let elapsedMs = 0; elapsedMs < 1_000_000; elapsedMs += 1000) {
@@ -108,9 +108,8 @@ function isFlushed({ broker }: ReplicaSetting): boolean {
 }
 
 test('flush.ms counts from the first unflushed record, without an initial delay', async () => {
-  const setting = await replicaSetting()
+  const setting = await settingWithTopic(1, { config: { flushMs: 1000 } })
   const { broker, client, clock } = setting
-  broker.createTopic('t', 1, { config: { flushMs: 1000 } })
   // The first record arrives before housekeeping starts.
   for (const isFirst of [true, false, false]) {
     produceTo(client, batchOf(['a']))
@@ -125,9 +124,8 @@ test('flush.ms counts from the first unflushed record, without an initial delay'
 })
 
 test('a new flush.ms applies to the records that are waiting', async () => {
-  const setting = await replicaSetting()
+  const setting = await settingWithTopic()
   const { broker, client, clock } = setting
-  broker.createTopic('t', 1)
   broker.replicas.startHousekeeping()
   produceTo(client, batchOf(['a']))
   const { log, config } = broker.replicas.partitionOf('t', 0)
@@ -139,9 +137,8 @@ test('a new flush.ms applies to the records that are waiting', async () => {
 })
 
 test('a record that arrives during a flush waits for its own flush.ms', async () => {
-  const setting = await replicaSetting()
+  const setting = await settingWithTopic(1, { config: { flushMs: 1000 } })
   const { broker, client, clock } = setting
-  broker.createTopic('t', 1, { config: { flushMs: 1000 } })
   broker.replicas.startHousekeeping()
   produceTo(client, batchOf(['a']))
   await clock.advance(900)

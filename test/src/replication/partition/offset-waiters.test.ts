@@ -25,28 +25,27 @@ class TestWaiter implements OffsetWaiter {
   }
 }
 
-test('a waiter for records that were sent again does not wait for later records', () => {
+function waitingFor(endOffsets: readonly number[]) {
   const line = new OffsetWaiters()
-  const waiters = [10, 20, 30, 10, 20].map(end => new TestWaiter(end))
+  const waiters = endOffsets.map(end => new TestWaiter(end))
   for (const waiter of waiters) line.add(waiter)
+  return { line, waiters, outcomes: () => waiters.map(({ outcome }) => outcome) }
+}
+
+test('a waiter for records that were sent again does not wait for later records', () => {
+  const { line, outcomes } = waitingFor([10, 20, 30, 10, 20])
   line.advance(10)
-  const outcomes = () => waiters.map(({ outcome }) => outcome)
   assert.deepEqual(outcomes(), ['reached', '', '', 'reached', ''])
   line.advance(20)
   assert.deepEqual(outcomes(), ['reached', 'reached', '', 'reached', 'reached'])
 })
 
 test('waiters are called in the order of their offsets, and once', () => {
-  const line = new OffsetWaiters()
-  const waiters = [1, 3, 3, 7].map(end => new TestWaiter(end))
-  for (const waiter of waiters) line.add(waiter)
+  const { line, outcomes } = waitingFor([1, 3, 3, 7])
   line.advance(3)
   line.advance(3)
   line.lose(ErrorCode.NOT_LEADER_OR_FOLLOWER)
-  assert.deepEqual(
-    waiters.map(({ outcome }) => outcome),
-    ['reached', 'reached', 'reached', 'lost 6'],
-  )
+  assert.deepEqual(outcomes(), ['reached', 'reached', 'reached', 'lost 6'])
   assert.equal(line.size, 0)
 })
 
@@ -67,9 +66,7 @@ test('waiters that gave up are removed while the offset does not advance', () =>
 })
 
 test('active waiters are kept, whatever their number', () => {
-  const line = new OffsetWaiters()
-  const waiters = Array.from({ length: 5000 }, (_, i) => new TestWaiter(i + 1))
-  for (const waiter of waiters) line.add(waiter)
+  const { line, waiters } = waitingFor(Array.from({ length: 5000 }, (_, i) => i + 1))
   assert.equal(line.size, 5000)
   for (let end = 700; end <= 5000; end += 700) {
     line.advance(end)
@@ -104,14 +101,12 @@ test('waiters for the same offset are called in the order of their arrival', () 
 })
 
 test('a waiter for an offset below those of completed waiters is called, and they are not called again', () => {
-  const line = new OffsetWaiters()
-  const waiters = [5, 9, 3].map(end => new TestWaiter(end))
-  line.add(waiters[0]!)
-  line.add(waiters[1]!)
+  const { line, outcomes } = waitingFor([5, 9])
+  const late = new TestWaiter(3)
   line.advance(5)
-  line.add(waiters[2]!)
+  line.add(late)
   line.advance(9)
-  assert.ok(waiters.every(({ outcome }) => outcome === 'reached'))
+  assert.deepEqual([...outcomes(), late.outcome], ['reached', 'reached', 'reached'])
 })
 
 test('purging the queue does not bring completed waiters back', () => {

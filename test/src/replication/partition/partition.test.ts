@@ -6,15 +6,21 @@ import { appendFetched } from '#src/replication/follower/follower-log.js'
 import { NO_HOOKS } from '#src/replication/hooks.js'
 import { startMs } from '../../../storage/support.js'
 import { tiered } from '../../../storage/tiered-support.js'
-import { batchOf, produceRequest, produceTo, replicaSetting } from '../../handlers/replica-support.js'
+import {
+  batchOf,
+  produceRequest,
+  produceTo,
+  replicaSetting,
+  restartBroker,
+  settingWithTopic,
+} from '../../handlers/replica-support.js'
 import { alone, pretendHighWatermark, refusalOf, settle, TestReplica } from './support.js'
 
 async function leading() {
-  const { broker, client } = await replicaSetting()
-  broker.createTopic('t', 1, { replicas: [1, 2], isr: [1], leaderEpoch: 4 })
+  const { broker, client, partition } = await settingWithTopic(1, { replicas: [1, 2], isr: [1], leaderEpoch: 4 })
   produceTo(client, batchOf(['a', 'b']))
   const image = broker.metadata.topics.partition('t', 0)!
-  return { partition: broker.replicas.partitionOf('t', 0), image }
+  return { partition, image }
 }
 
 test('a decreasing leader epoch violates an invariant', async () => {
@@ -35,10 +41,8 @@ test('a high watermark outside of the log violates an invariant', async () => {
 })
 
 test('wrong offsets from a leader are refused and leave the offsets of the follower in order', async () => {
-  const { broker } = await replicaSetting()
-  broker.createTopic('t', 1, { replicas: [1, 2], isr: [1, 2] })
+  const { broker, partition } = await settingWithTopic(1, { replicas: [1, 2], isr: [1, 2] })
   broker.changePartition('t', 0, { leader: 2 })
-  const partition = broker.replicas.partitionOf('t', 0)
   const batchAt = (baseOffset: bigint) => {
     const batch = Buffer.from(batchOf([...'abcdefghij']))
     batch.writeBigInt64BE(baseOffset)
@@ -78,8 +82,7 @@ test('a leader that truncates its log violates an invariant', async () => {
 
 test('flush.messages=1: records from a killed process count only after a sync', async () => {
   const config = { flushMessages: 1 }
-  const first = await replicaSetting()
-  first.broker.createTopic('t', 1, { config })
+  const first = await settingWithTopic(1, { config })
   const releaseFirst = first.disk.holdSyncs()
   const batch = batchOf(['a'], { producerId: 7, producerEpoch: 0, baseSequence: 0 })
   first.client.send(Produce, 9, produceRequest(batch))
@@ -88,12 +91,7 @@ test('flush.messages=1: records from a killed process count only after a sync', 
   const disk = first.disk.killed()
   releaseFirst()
   const release = disk.holdSyncs()
-  const id = first.broker.topicIds.get('t')!
-  const { broker, client, clock } = await replicaSetting({
-    disk,
-    clock: first.clock,
-    prepare: again => again.createTopic('t', 1, { id, config, leaderEpoch: 1 }),
-  })
+  const { broker, client, clock } = await restartBroker(first, { config, leaderEpoch: 1 }, { disk })
   const partition = broker.replicas.partitionOf('t', 0)
   assert.deepEqual([partition.log.logEndOffset, partition.highWatermark], [1, 0])
   client.send(Produce, 9, produceRequest(batch))
@@ -125,23 +123,12 @@ test('a follower prunes share state only when the newer snapshots are on its dev
 test('a batch of a coordinator above max.message.bytes is replicated and recovered', async () => {
   const { partition } = await leading()
   partition.appender.appendFromCoordinator(batchOf(['x'.repeat(3_000_000)]), 0, 0, null, true)
-  const follower = await replicaSetting()
-  const id = follower.broker.createTopic('t', 1, { replicas: [2, 1] })
+  const follower = await settingWithTopic(1, { replicas: [2, 1] })
   for (const offset of [0, 2]) {
     const records = Buffer.from(partition.log.read(offset, 1, 3, true)!.buffer)
-    appendFetched(
-      follower.broker.replicas.partitionOf('t', 0),
-      4,
-      { records, highWatermark: 0, logStartOffset: 0 },
-      0,
-      NO_HOOKS.repair,
-    )
+    appendFetched(follower.partition, 4, { records, highWatermark: 0, logStartOffset: 0 }, 0, NO_HOOKS.repair)
   }
-  const { broker } = await replicaSetting({
-    disk: follower.disk.killed(),
-    clock: follower.clock,
-    prepare: again => again.createTopic('t', 1, { id, leaderEpoch: 5 }),
-  })
+  const { broker } = await restartBroker(follower, { leaderEpoch: 5 })
   assert.ok(broker.replicas.partitionOf('t', 0).log.read(2, 1, 3, true)!.buffer.length > 3_000_000)
 })
 
@@ -154,11 +141,9 @@ test('a coordinator cannot append a batch that recovery and followers would refu
 })
 
 test("a follower that ends inside the leader's first batch starts anew only if its records are deleted", async () => {
-  const { broker, client } = await replicaSetting()
-  broker.createTopic('t', 1, { replicas: [1, 2], isr: [1, 2] })
+  const { broker, client, partition } = await settingWithTopic(1, { replicas: [1, 2], isr: [1, 2] })
   for (const value of 'abc') produceTo(client, batchOf([value]), { acks: 1 })
   broker.changePartition('t', 0, { leader: 2 })
-  const partition = broker.replicas.partitionOf('t', 0)
   const records = Buffer.from(batchOf([...'xyz']))
   records.writeBigInt64BE(2n)
   const append = (logStartOffset: number) =>

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { Produce } from '#protocol/messages/produce.js'
 import type { Partition } from '#src/replication/partition/partition.js'
+import { deferred } from '#storage/control-flow.js'
 import { LogError } from '#storage/log-error.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 import { StallingDisk } from '../../../support/disks/stalling-disk.js'
@@ -27,27 +28,22 @@ async function setting(options: BrokerSettingOptions = {}) {
 
 /** Makes the queue of a directory full. The returned function makes room. */
 function fill({ log: { io } }: Partition): () => void {
-  let open = (): void => {}
-  const room = new Promise<void>(resolve => {
-    open = resolve
-  })
-  Object.assign(io, { isFull: true, whenRoom: () => room, load: { ...io.load, writingSince: 0 } })
+  const room = deferred()
+  Object.assign(io, { isFull: true, whenRoom: () => room.promise, load: { ...io.load, writingSince: 0 } })
   return () => {
     Object.assign(io, { isFull: false })
-    open()
+    room.resolve()
   }
 }
 
 /** Makes the state of a log cold. The returned function ends its loading. */
 function chill({ log }: Partition): (error?: Error) => void {
-  let end = (_?: Error): void => {}
-  const loading = new Promise<void>((resolve, reject) => {
-    end = error => (error === undefined ? resolve() : reject(error))
-  })
-  log.prepare = () => loading
+  const loading = deferred()
+  log.prepare = () => loading.promise
   return error => {
-    if (error === undefined) log.prepare = () => null
-    end(error)
+    if (error !== undefined) return loading.reject(error)
+    log.prepare = () => null
+    loading.resolve()
   }
 }
 

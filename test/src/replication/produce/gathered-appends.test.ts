@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Produce } from '#protocol/messages/produce.js'
-import { batchOf, produceRequest, replicaSetting } from '../../handlers/replica-support.js'
+import { batchOf, produceRequest, settingWithTopic } from '../../handlers/replica-support.js'
 
 test('pipelined requests for many partitions are read together, and share one write per partition', async t => {
-  const { broker, client } = await replicaSetting()
-  broker.createTopic('t', 100)
+  const { broker, client } = await settingWithTopic(100)
   const partitionData = Array.from({ length: 100 }, (_, index) => ({ index, records: batchOf(['x'.repeat(1000)]) }))
   const frame = () => client.frame(Produce, 9, { ...produceRequest(null), topicData: [{ name: 't', partitionData }] })
   client.transport.feed(frame())

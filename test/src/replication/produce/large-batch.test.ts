@@ -11,7 +11,7 @@ import { embeddedPorts } from '#src/testing/node-ports.js'
 import { startBroker } from '#src/testing/start-broker.js'
 import { askAddress } from '../../../support/cluster-client.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
-import { batchOf, produceRequest, produceTo, replicaSetting } from '../../handlers/replica-support.js'
+import { batchOf, produceRequest, produceTo, replicaSetting, settingWithTopic } from '../../handlers/replica-support.js'
 
 await loadCompression('zstd')
 
@@ -34,8 +34,7 @@ const largeBatch = (compression: CompressionType): Buffer =>
 for (const compression of ['gzip', 'snappy', 'lz4', 'zstd'] as const) {
   test(`a ${compression} batch that inflates to 24 MiB is written while other clients are served`, async () => {
     const clock = workingClock()
-    const { broker, client, dial } = await replicaSetting({ clock })
-    broker.createTopic('t', 2)
+    const { broker, client, dial } = await settingWithTopic(2, {}, { clock })
     broker.setConfig('t', { maxMessageBytes: 10 * MIB })
     const records = largeBatch(compression)
     const requests = [records, batchOf(['next'])].map(each => client.frame(Produce, 9, produceRequest(each)))
@@ -53,8 +52,7 @@ for (const compression of ['gzip', 'snappy', 'lz4', 'zstd'] as const) {
 }
 
 test('the rest of a request follows its large batches, and each partition gets its own result', async () => {
-  const { broker, client, clock } = await replicaSetting()
-  broker.createTopic('t', 5)
+  const { broker, client, clock } = await settingWithTopic(5)
   const damaged = Buffer.from(largeBatch('gzip'))
   damaged[BATCH_HEADER_BYTES + 20_000] = damaged[BATCH_HEADER_BYTES + 20_000]! ^ 0xff
   stampCrc(damaged, 0)
@@ -90,8 +88,7 @@ test('a large batch obeys the options of its topic', async () => {
 })
 
 test('acks=0 gets no response, and the connection goes on', async () => {
-  const { broker, client, clock } = await replicaSetting()
-  broker.createTopic('t', 1)
+  const { client, clock } = await settingWithTopic()
   client.send(Produce, 9, produceRequest(largeBatch('gzip'), { acks: 0 }))
   await clock.settle()
   assert.equal(produceTo(client, batchOf(['next'])).baseOffset, 24)
@@ -103,8 +100,7 @@ for (const [name, config, compression] of [
 ] as const) {
   test(`${name} share one budget per round, in one request, in pipelined ones and of many connections`, async () => {
     const clock = workingClock()
-    const { broker, dial } = await replicaSetting({ clock })
-    broker.createTopic('t', 11, { config })
+    const { broker, dial } = await settingWithTopic(11, { config }, { clock })
     await clock.settle()
     const records = (count: number) => batchOf(Array<string>(count).fill('a'), { compression })
     const clients = Array.from({ length: 11 }, (_, partition) => {
@@ -141,8 +137,7 @@ for (const [name, config, compression] of [
 }
 
 test('a batch is checked again if the options of its topic change during its job', async () => {
-  const { broker, client, clock } = await replicaSetting()
-  broker.createTopic('t', 1, { config: { compressionType: 'gzip' } })
+  const { broker, client, clock } = await settingWithTopic(1, { config: { compressionType: 'gzip' } })
   client.send(Produce, 9, produceRequest(batchOf(['x'.repeat(500_000)])))
   assert.equal(client.receiveFrame(), null)
   broker.setConfig('t', { compressionType: 'producer' })
@@ -181,8 +176,7 @@ test('a started node hands the check of a large batch, and a search in it, to a 
 
 test('a request with hundreds of small batches asks the budget from its first one on', async () => {
   const clock = workingClock()
-  const { broker, client } = await replicaSetting({ clock })
-  broker.createTopic('t', 1)
+  const { broker, client } = await settingWithTopic(1, {}, { clock })
   await clock.settle()
   const { log } = broker.replicas.partitionOf('t', 0)
   const partitionData = Array.from({ length: 300 }, () => ({ index: 0, records: batchOf(['a']) }))

@@ -64,13 +64,14 @@ test('the generic codec reads every version, and the response fits the calculate
     assert.equal(target.readInt32BE(start), end - start - 4)
     const { correlationId, response } = decodeResponse(Produce, version, target.subarray(start + 4, end))
     assert.equal(correlationId, 4711)
-    let i = 0
+    let position = 0
     const expected = topics
       .filter(({ partitionData }) => partitionData.length > 0)
       .map(({ name, topicId, partitionData }) => ({
         name: version >= 13 ? '' : name,
         topicId: version >= 13 ? topicId : 'AAAAAAAAAAAAAAAAAAAAAA',
         partitionResponses: partitionData.map(({ index }) => {
+          const i = position++
           const details = version >= 8 ? results.details[i] : null
           const hint = version >= 10 ? results.hints[i] : null
           return {
@@ -85,12 +86,9 @@ test('the generic codec reads every version, and the response fits the calculate
             })),
             errorMessage: details?.message ?? null,
             currentLeader: { leaderId: hint?.leaderId ?? -1, leaderEpoch: hint?.leaderEpoch ?? -1 },
-            i: i++,
           }
         }),
       }))
-    for (const { partitionResponses } of expected)
-      for (const each of partitionResponses) delete (each as { i?: number }).i
     assert.deepEqual(response.responses, expected, `version ${version}, seed ${seed}`)
     const named = version >= 10 && results.hints.slice(0, results.count).some(hint => hint?.leaderId === 0)
     assert.deepEqual(

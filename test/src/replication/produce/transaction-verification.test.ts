@@ -9,7 +9,7 @@ import {
   batchOf,
   produceRequest,
   produceTo,
-  replicaSetting,
+  settingWithTopic,
 } from '../../handlers/replica-support.js'
 
 const PRODUCER = { producerId: 7, producerEpoch: 0, isTransactional: true }
@@ -35,8 +35,7 @@ async function setting(options: BrokerSettingOptions = {}) {
         calls.push({ transactionalId, producer, partitions, adds, answer })
       }),
   }
-  const rest = await replicaSetting({ verifier, ...options })
-  rest.broker.createTopic('t', 3)
+  const rest = await settingWithTopic(3, {}, { verifier, ...options })
   const { client, clock, broker } = rest
   const receive = async (version = VERSION_1) => {
     await clock.settle()
@@ -243,8 +242,7 @@ test('with transaction.partition.verification.enable=false only version 12 asks 
 })
 
 test('without a transaction coordinator, transactional records are rejected', async () => {
-  const { broker, client, clock } = await replicaSetting()
-  broker.createTopic('t', 1)
+  const { client, clock } = await settingWithTopic()
   client.send(Produce, VERSION_1, requestFor([0]))
   await clock.settle()
   const [result] = client.receive(Produce, VERSION_1).responses[0]!.partitionResponses
