@@ -322,10 +322,6 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     }
   }
 
-  replicaCount(directory: LogDirectory): number {
-    return this.#placement.countOf(directory)
-  }
-
   get placement(): Pick<DirectoryChooser, 'isCordoned' | 'prefer'> {
     return this.#placement
   }

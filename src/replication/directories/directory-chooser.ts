@@ -61,12 +61,12 @@ export class DirectoryChooser {
     if (this.#preferred.size > PREFERENCES_MAX) this.#preferred.delete(this.#preferred.keys().next().value!)
   }
 
-  countOf(directory: LogDirectory): number {
+  #countOf(directory: LogDirectory): number {
     return this.#counts.get(directory) ?? 0
   }
 
   count(directory: LogDirectory, change: number): void {
-    this.#counts.set(directory, this.countOf(directory) + change)
+    this.#counts.set(directory, this.#countOf(directory) + change)
   }
 
   /** Renames a log's folder to mark it as stray if the metadata does not assign it to this broker. Deletes nothing. */
@@ -145,7 +145,7 @@ export class DirectoryChooser {
     if (preferred !== undefined && open.includes(preferred)) return preferred
     let best: LogDirectory | null = null
     for (const directory of [open, working].find(({ length }) => length > 0) ?? online) {
-      if (best === null || this.countOf(directory) < this.countOf(best)) best = directory
+      if (best === null || this.#countOf(directory) < this.#countOf(best)) best = directory
     }
     return best
   }
