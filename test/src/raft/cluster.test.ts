@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Cluster, threeVoters } from './support/driver-cluster.js'
-import { partitionPath, snapshotsOf, staticVoters, topicRecord } from './support/rig.js'
+import { partitionPath, snapshotsOf, staticVoters, takeSnapshot, topicRecord } from './support/rig.js'
+
+const OBSERVER = { voters: staticVoters([1, 2, 3]), config: { isController: false }, format: { isController: false } }
 
 function replicaIds(replicas: readonly { readonly replicaId: number }[]): number[] {
   return replicas.map(replica => replica.replicaId)
@@ -110,8 +112,7 @@ test('a snapshot is dropped if one from the leader is installed while it is writ
     await cluster.clock.advance(10_000)
   }
   // A follower that has the newest snapshot must not fetch it repeatedly.
-  const options = { voters: staticVoters([1, 2, 3]), config: { isController: false }, format: { isController: false } }
-  const observer = cluster.start(4, options)
+  const observer = cluster.start(4, OBSERVER)
   await cluster.clock.advance(5000)
   assert.deepEqual(observer.witness.topics, ['a', 'b', 'c'])
   await cluster.append('d')
@@ -124,16 +125,10 @@ test('an observer fetches the log, or a snapshot in parts if it is far behind', 
   for (const node of cluster.nodes.values()) snapshotsOf(node)
   await cluster.append(...Array.from({ length: 20 }, (_, i) => `topic-${i}`))
   const { leader } = cluster
-  const taken = leader.driver.takeSnapshot()
-  await cluster.clock.settle()
-  await taken
+  await takeSnapshot(leader)
   await cluster.append('later')
   cluster.network.sent.length = 0
-  const observer = cluster.start(4, {
-    voters: staticVoters([1, 2, 3]),
-    config: { isController: false },
-    format: { isController: false },
-  })
+  const observer = cluster.start(4, OBSERVER)
   await cluster.clock.advance(5000)
   assert.deepEqual(observer.witness.topics, leader.witness.topics)
   assert.equal(observer.witness.snapshot?.endOffset, 21)
@@ -148,11 +143,7 @@ test('an observer fetches the log, or a snapshot in parts if it is far behind', 
   // The node stops and restarts with its disk.
   const gone = cluster.kill(4)
   await cluster.append('last')
-  const again = cluster.start(4, {
-    voters: staticVoters([1, 2, 3]),
-    config: { isController: false },
-    disk: gone.disk.killed(),
-  })
+  const again = cluster.start(4, { ...OBSERVER, disk: gone.disk.killed() })
   await cluster.clock.advance(5000)
   assert.equal(again.witness.events[0], 'snapshot 21-1 of 20')
   assert.deepEqual(again.witness.topics, cluster.leader.witness.topics)
@@ -163,9 +154,7 @@ test('a damaged snapshot is fetched again', async () => {
   for (const node of cluster.nodes.values()) snapshotsOf(node)
   await cluster.append('a', 'b', 'c')
   const { leader } = cluster
-  const taken = leader.driver.takeSnapshot()
-  await cluster.clock.settle()
-  await taken
+  await takeSnapshot(leader)
   // Make the leader behave like Kafka, which sends whatever it reads from disk without checking it.
   const ask = leader.driver.ask.bind(leader.driver)
   leader.driver.ask = async (call, onGone) => {
@@ -173,11 +162,7 @@ test('a damaged snapshot is fetched again', async () => {
     if (call.api === 'fetchSnapshot' && call.position === 100) result.bytes[0]! ^= 1
     return result
   }
-  const observer = cluster.start(4, {
-    voters: staticVoters([1, 2, 3]),
-    config: { isController: false },
-    format: { isController: false },
-  })
+  const observer = cluster.start(4, OBSERVER)
   await cluster.clock.advance(500)
   assert.equal(observer.witness.snapshot, null)
   assert(observer.logger.lines.some(line => line.includes('the leader sent a damaged metadata snapshot')))

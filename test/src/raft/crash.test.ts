@@ -10,6 +10,7 @@ import {
   type RaftNode,
   snapshotsOf,
   staticVoters,
+  takeSnapshot,
   topicRecord,
 } from './support/rig.js'
 
@@ -131,9 +132,7 @@ test('after a power failure during the installation of a snapshot, a follower st
     await clock.settle()
     leader.driver.append(1, ['a', 'b', 'c', 'd'].map(topicRecord))
     await clock.settle()
-    const taken = leader.driver.takeSnapshot()
-    await clock.settle()
-    await taken
+    await takeSnapshot(leader)
     const disk = new SimDisk()
     const observer = {
       nodeId: 2,

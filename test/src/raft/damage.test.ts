@@ -1,9 +1,21 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { batchPositions, stampCrc } from '#protocol/records/batch.js'
 import { SnapshotWriter } from '#src/metadata/snapshot-file.js'
 import { MetadataStartError } from '#src/raft/log/quorum-state.js'
+import { names } from '../../storage/support.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
-import { openNode, partitionPath, type RaftNode, snapshotsOf, startNode, stop, topicRecord } from './support/rig.js'
+import {
+  appendTopic,
+  openNode,
+  partitionPath,
+  type RaftNode,
+  snapshotsOf,
+  startNode,
+  stop,
+  takeSnapshot,
+  topicRecord,
+} from './support/rig.js'
 
 function overwrite(disk: SimDisk, path: string, change: (content: Buffer) => Buffer): void {
   disk.replaceFile(path, change(Buffer.from(disk.readFile(path))))
@@ -21,9 +33,7 @@ async function withSnapshots(): Promise<RaftNode> {
   for (const round of [1, 2]) {
     for (const name of ['a', 'b', 'c'].slice(0, round + 1)) node.driver.append(1, [topicRecord(name + round)])
     await node.clock.settle()
-    const taken = node.driver.takeSnapshot()
-    await node.clock.settle()
-    await taken
+    await takeSnapshot(node)
   }
   await stop(node)
   return node
@@ -136,19 +146,15 @@ test('snapshots older than one from the leader are removed, because the oldest m
   writer.finishNow()
   // The power failed before the log was truncated.
   const node = await startNode({ disk: disk.killed() })
-  const names = node.disk.list(partitionPath).map(entry => entry.name)
-  assert.deepEqual(
-    names.filter(name => name.endsWith('.checkpoint')),
-    ['00000000000000000020-0000000003.checkpoint'],
-  )
+  const snapshots = names(node.disk, partitionPath).filter(name => name.endsWith('.checkpoint'))
+  assert.deepEqual(snapshots, ['00000000000000000020-0000000003.checkpoint'])
   assert.equal(node.log.logStartOffset, 20)
   assert.deepEqual(node.witness.topics, ['later'])
 })
 
 test('an unknown record stops the node, and no later record is delivered', async () => {
   const node = await startNode()
-  node.driver.append(1, [topicRecord('known')])
-  await node.clock.settle()
+  await appendTopic(node, 'known')
   const unknown = { type: 'NoOpRecord', version: 0, value: {} } as const
   node.driver.append(1, [unknown])
   await node.clock.settle()
@@ -158,9 +164,7 @@ test('an unknown record stops the node, and no later record is delivered', async
   const content = node.disk.readFile(path)
   const at = content.lastIndexOf(Buffer.from([1, 20, 0, 0]))
   content[at + 1] = 99
-  const { computedCrc, writeInt32, batchPositions } = await import('#protocol/records/batch.js')
-  const last = [...batchPositions(content)].at(-1)!
-  writeInt32(content, last + 17, computedCrc(content, last) | 0)
+  stampCrc(content, [...batchPositions(content)].at(-1)!)
   node.disk.replaceFile(path, content)
   const next = await startNode({ disk: node.disk, clock: node.clock })
   assert.deepEqual(next.witness.topics, ['known'])

@@ -2,7 +2,17 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NotLeaderError, RecordBatchTooLargeError } from '#src/metadata/metadata-log.js'
 import type { MetadataRecord } from '#src/metadata/record.js'
-import { openNode, partitionPath, restart, snapshotsOf, startNode, stop, topicRecord } from './support/rig.js'
+import { names } from '../../storage/support.js'
+import {
+  appendTopic,
+  openNode,
+  partitionPath,
+  restart,
+  snapshotsOf,
+  startNode,
+  stop,
+  topicRecord,
+} from './support/rig.js'
 
 /** Records for a batch of about this many MiB. */
 function megabytes(count: number): MetadataRecord[] {
@@ -51,8 +61,7 @@ test('appends of one turn share a batch and a sync, then they are delivered', as
   assert.equal(node.log.logEndOffset, 4)
   assert.equal(isCommitted, false)
   // Appended during a sync: a separate batch, covered by the next sync.
-  node.driver.append(1, [topicRecord('d')])
-  await node.clock.settle()
+  await appendTopic(node, 'd')
   release()
   await committed
   await node.clock.settle()
@@ -99,10 +108,7 @@ test('resigning drops buffered records and starts a new epoch', async () => {
 
 test('after a restart the log is replayed before the node leads a new epoch', async () => {
   const first = await startNode()
-  for (const name of ['a', 'b', 'c']) {
-    first.driver.append(1, [topicRecord(name)])
-    await first.clock.settle()
-  }
+  for (const name of ['a', 'b', 'c']) await appendTopic(first, name)
   const second = await restart(first)
   assert.deepEqual(second.witness.events, ['batch 1..1/1', 'batch 2..2/1', 'batch 3..3/1', 'leader 1 of 2'])
   assert.equal(second.driver.endOffset, 5)
@@ -111,8 +117,7 @@ test('after a restart the log is replayed before the node leads a new epoch', as
 
 test('a late listener receives the complete log, then the leader', async () => {
   const node = await startNode()
-  node.driver.append(1, [topicRecord('a')])
-  await node.clock.settle()
+  await appendTopic(node, 'a')
   const late = new (node.witness.constructor as new () => typeof node.witness)()
   node.driver.register(late)
   assert.deepEqual(late.events, ['batch 1..1/1', 'leader 1 of 1'])
@@ -129,8 +134,7 @@ test('a listener that fails stops the node', async () => {
   })
   node.driver.start()
   await node.clock.settle()
-  node.driver.append(1, [topicRecord('a')])
-  await node.clock.settle()
+  await appendTopic(node, 'a')
   assert.deepEqual(
     node.faults.map(fault => fault.message),
     ['cannot replay'],
@@ -179,15 +183,14 @@ test('a snapshot is taken after enough committed bytes, and the next start loads
   const limits = { recordBytesBetween: 1000 }
   const node = await startNode({ limits })
   snapshotsOf(node)
-  for (let i = 0; i < 12; i++) {
-    node.driver.append(1, [topicRecord(`topic-${i}`)])
-    await node.clock.settle()
-  }
-  const names = node.disk
-    .list(partitionPath)
-    .map(entry => entry.name)
-    .filter(name => name.includes('checkpoint') && !name.startsWith('leader'))
-  assert.deepEqual(names, ['00000000000000000000-0000000000.checkpoint', '00000000000000000012-0000000001.checkpoint'])
+  for (let i = 0; i < 12; i++) await appendTopic(node, `topic-${i}`)
+  const checkpoints = names(node.disk, partitionPath).filter(
+    name => name.includes('checkpoint') && !name.startsWith('leader'),
+  )
+  assert.deepEqual(checkpoints, [
+    '00000000000000000000-0000000000.checkpoint',
+    '00000000000000000012-0000000001.checkpoint',
+  ])
   const next = await restart(node, { limits })
   assert.deepEqual(next.witness.events, ['snapshot 12-1 of 11', 'batch 12..12/1', 'leader 1 of 2'])
   assert.deepEqual(
@@ -201,8 +204,7 @@ test('a snapshot is taken after some time, but only if there are new records', a
   snapshotsOf(node)
   await node.clock.advance(3_600_000)
   assert.equal(node.witness.events.length, 1)
-  node.driver.append(1, [topicRecord('a')])
-  await node.clock.settle()
+  await appendTopic(node, 'a')
   await node.clock.advance(3_600_000)
   assert(node.disk.exists(`${partitionPath}/00000000000000000002-0000000001.checkpoint`))
   await node.clock.advance(7_200_000)

@@ -16,7 +16,7 @@ import {
   voters,
 } from '../support/damage.js'
 import { type Cluster, threeVoters } from '../support/driver-cluster.js'
-import { partitionPath, type RaftNode, snapshotsOf, topicRecord } from '../support/rig.js'
+import { appendTopic, partitionPath, type RaftNode, snapshotsOf } from '../support/rig.js'
 
 async function scrub(node: RaftNode): Promise<void> {
   const scrubbed = node.driver.scrub()
@@ -147,8 +147,7 @@ test('a leader resigns if a damaged committed batch hides an uncommitted one', a
   const cluster = await filledCluster({ segmentBytes: 100_000 })
   const { leader } = cluster
   for (const other of [1, 2, 3]) cluster.network.cut(leader.nodeId, other)
-  leader.driver.append(leader.driver.leader.epoch, [topicRecord('hidden')])
-  await cluster.clock.settle()
+  await appendTopic(leader, 'hidden')
   change(leader.disk, fileOf(leader.disk, '.log', -1), content => content.fill(0xff, 8, 12))
   void leader.driver.scrub()
   await cluster.clock.advance(50)
@@ -162,8 +161,7 @@ test('a leader with a damaged uncommitted batch resigns, and ends its repair und
   const cluster = await filledCluster()
   const { leader } = cluster
   for (const other of [1, 2, 3]) cluster.network.cut(leader.nodeId, other)
-  leader.driver.append(leader.driver.leader.epoch, [topicRecord('lost')])
-  await cluster.clock.settle()
+  await appendTopic(leader, 'lost')
   segmentDamage['a bit of the last batch'](leader.disk)
   cluster.network.heal()
   await cluster.clock.advance(3000)

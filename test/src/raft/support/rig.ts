@@ -25,6 +25,7 @@ import { type LogDirectory, openLogDirectory } from '#storage/directory/log-dire
 import type { IoMode } from '#storage/directory-io.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
+import { loggerOf } from '../../../support/quiet-logger.js'
 import { SeededRandom } from '../../../support/random.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
 import { raftConfig } from './replica.js'
@@ -41,29 +42,13 @@ const plenty: SnapshotLimits = {
   deleteDelayMs: 60_000,
 }
 
-/** A logger that remembers its lines. */
-class RecordingLogger implements Logger {
-  readonly lines: string[] = []
-  #say(level: string, fields: object, message: string): void {
-    this.lines.push(`${level} ${message} ${JSON.stringify(fields)}`)
-  }
-  trace(): void {}
-  debug(): void {}
-  info(fields: object, message: string): void {
-    this.#say('info', fields, message)
-  }
-  warn(fields: object, message: string): void {
-    this.#say('warn', fields, message)
-  }
-  error(fields: object, message: string): void {
-    this.#say('error', fields, message)
-  }
-  fatal(fields: object, message: string): void {
-    this.#say('fatal', fields, message)
-  }
-  child(): Logger {
-    return this
-  }
+/** Returns a logger that remembers its lines from the level `info` up. */
+function recordingLogger(): Logger & { readonly lines: string[] } {
+  const lines: string[] = []
+  const logger = loggerOf((level, fields, message) => {
+    if (level !== 'trace' && level !== 'debug') lines.push(`${level} ${message} ${JSON.stringify(fields)}`)
+  })
+  return Object.assign(logger, { lines })
 }
 
 /** A listener that remembers its calls. */
@@ -77,13 +62,7 @@ class Witness implements MetadataLogListener {
   offset = -1
   epoch = 0
 
-  onSnapshot({
-    id,
-    batches,
-  }: {
-    readonly id: SnapshotId
-    readonly batches: Iterable<readonly MetadataRecord[]>
-  }): void {
+  onSnapshot({ id, batches }: Parameters<MetadataLogListener['onSnapshot']>[0]): void {
     this.snapshot = id
     this.records = [...batches].flat()
     this.offset = id.endOffset - 1
@@ -158,7 +137,7 @@ export interface RaftNode {
   readonly driver: RaftDriver
   readonly witness: Witness
   readonly faults: Error[]
-  readonly logger: RecordingLogger
+  readonly logger: ReturnType<typeof recordingLogger>
 }
 
 export function endpoint(nodeId: number): { name: string; host: string; port: number } {
@@ -173,7 +152,7 @@ export function staticVoters(ids: readonly number[]): VoterSet {
 export function openNode(options: NodeOptions = {}): RaftNode {
   const { nodeId = 1, disk = new SimDisk(), clock = new VirtualClock(), limits = {} } = options
   const random = new SeededRandom(options.seed ?? nodeId)
-  const logger = new RecordingLogger()
+  const logger = recordingLogger()
   const faults: Error[] = []
   const ports = { disk, wallTime: () => clock.wallTime(), uuid: () => random.uuid() }
   format({ ...formatOptions({ nodeId, ignoreFormatted: true }), ...options.format }, ports)
@@ -230,6 +209,16 @@ export async function startNode(options: NodeOptions = {}): Promise<RaftNode> {
 export function snapshotsOf(node: RaftNode): void {
   const { witness, driver } = node
   driver.setSnapshotSource(() => ({ offset: witness.offset, epoch: witness.epoch, records: [...witness.records] }))
+}
+
+/** Appends a record as the leader of the current epoch, and waits until the node is idle. */
+export async function appendTopic({ driver, clock }: RaftNode, name: string): Promise<void> {
+  driver.append(driver.leader.epoch, [topicRecord(name)])
+  await clock.settle()
+}
+
+export async function takeSnapshot({ driver, clock }: RaftNode): Promise<void> {
+  await Promise.all([driver.takeSnapshot(), clock.settle()])
 }
 
 /** Stops the node and starts it again with the same disk. */
