@@ -9,7 +9,6 @@ import type { Client } from '#src/kafka-client/client.js'
 import { listRanges } from '#src/kafka-client/offsets.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { readTargetOffsets, writeTargetOffsets } from '#src/tools/transfer/group-offsets.js'
-import { TransactionalProducer } from '../../../support/transactional-producer.js'
 import { until } from '../../../support/wait.js'
 import { commandsFor } from '../../cli/admin/run.js'
 import { readRecords, startPair } from './mirroring.js'
@@ -41,14 +40,13 @@ async function compact(kafka: EmbeddedBroker): Promise<void> {
 
 describe('a mirror', { concurrency: 4 }, () => {
   test('follows records, new topics and partitions, options and start offsets', async context => {
-    const { source, target, connect, start } = await startPair(context, {
+    const { source, target, connect, follow } = await startPair(context, {
       records: { a: ['0', '1', '2'], empty: ['0'] },
     })
     const [from, to] = [await connect(source.bootstrapServers), await connect(target.bootstrapServers)]
     await deleteBefore(from, 'a', 1)
     await deleteBefore(from, 'empty', 1)
-    const mirror = await start()
-    await mirror.settled()
+    const mirror = await follow()
     await configResource(to, 'topic', 'a').change([{ name: 'flush.ms', value: '7' }], false)
     await source.createTopics({ a: { partitions: 2, config: { 'retention.ms': '99999999' } } })
     await source.produce('a', { value: 'new', partition: 1 })
@@ -89,9 +87,8 @@ describe('a mirror', { concurrency: 4 }, () => {
   })
 
   test('keeps the copy of a re-created topic, and copies the new one once the user has deleted it', async context => {
-    const { source, target, start } = await startPair(context, { records: { t: ['old'] } })
-    const mirror = await start()
-    await mirror.settled()
+    const { source, target, follow } = await startPair(context, { records: { t: ['old'] } })
+    const mirror = await follow()
     await commandsFor(source).ok('topics delete t --yes')
     for (const value of ['new', 'newer']) await source.produce('t', value)
     await mirror.reaches(({ problems }) => /'t' is stopped: .* created again/.test(String(problems)))
@@ -118,8 +115,7 @@ describe('a mirror', { concurrency: 4 }, () => {
       const stored = { [side]: { dataDirectory } }
       const pair = await startPair(context, { records: { t: ['a'] }, ...stored.source }, stored.target)
       context.after(remove)
-      const first = await pair.start()
-      await first.settled()
+      const first = await pair.follow()
       const files = readdirSync(dataDirectory, { recursive: true, encoding: 'utf8' })
       const segment = join(dataDirectory, files.find(path => /(^|[\\/])t-0.0+\.log$/.test(path))!)
       const { size } = statSync(segment)
@@ -141,18 +137,15 @@ describe('a mirror', { concurrency: 4 }, () => {
   }
 
   test('ends a transaction whose marker the source has deleted', async context => {
-    const { source, target, connect, start } = await startPair(context, { topics: ['t'] })
-    const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
-    await producer.init()
+    const { source, target, connect, transact, copyOnce, follow } = await startPair(context, { topics: ['t'] })
+    const producer = await transact()
     await producer.send('t', 0, ['aborted'])
-    const first = await start()
-    await first.settled()
-    await first.stop()
+    await copyOnce()
     await producer.end(false)
     await producer.init()
     await source.produce('t', 'later')
     await deleteBefore(await connect(source.bootstrapServers), 't', 2)
-    await (await start()).settled()
+    await follow()
     assert.deepEqual(await readRecords(target, 't'), ['2:later'])
   })
 
@@ -165,11 +158,9 @@ describe('a mirror', { concurrency: 4 }, () => {
   ] as const) {
     const subject = value === null ? 'a tombstone' : 'no value'
     test(`reports ${subject} that was compacted in a pause that ends with ${JSON.stringify(config)}`, async context => {
-      const { source, start, promote } = await startPair(context, { topics: { t: TABLE }, clock: 'virtual' })
+      const { source, copyOnce, promote } = await startPair(context, { topics: { t: TABLE }, clock: 'virtual' })
       await source.produce('t', { key: 'k', value: '1' })
-      const first = await start()
-      await first.settled()
-      await first.stop()
+      await copyOnce()
       await source.produce('t', { key: 'k', value })
       await compact(source)
       await source.createTopics({ t: { partitions: 1, config } })
@@ -179,13 +170,13 @@ describe('a mirror', { concurrency: 4 }, () => {
 
   for (const policy of ['compact', 'delete']) {
     test(`does not commit aborted records whose marker was compacted, if the policy is now ${policy}`, async context => {
-      const { source, target, start } = await startPair(context, { topics: ['t'], clock: 'virtual' })
-      const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
-      await producer.init()
+      const { source, target, start, transact, copyOnce } = await startPair(context, {
+        topics: ['t'],
+        clock: 'virtual',
+      })
+      const producer = await transact()
       await producer.send('t', 0, ['aborted'])
-      const first = await start()
-      await first.settled()
-      await first.stop()
+      await copyOnce()
       await producer.end(false)
       await producer.send('t', 0, ['committed'])
       await producer.end(true)
@@ -203,13 +194,11 @@ describe('a mirror', { concurrency: 4 }, () => {
     ['b', 0],
   ] as const) {
     test(`holds a transaction back while the target has no node for the new ${topic}-${partition}`, async context => {
-      const { source, target, connect, start } = await startPair(context, { topics: { a: 1 } })
-      const mirror = await start()
-      await mirror.settled()
+      const { source, target, connect, transact, follow } = await startPair(context, { topics: { a: 1 } })
+      const mirror = await follow()
       const uncordon = await cordon(target, await connect(target.bootstrapServers))
       await source.createTopics({ [topic]: partition + 1 })
-      const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
-      await producer.init()
+      const producer = await transact()
       await producer.send('a', 0, ['old'])
       await producer.send(topic, partition, ['new'])
       await producer.end(true)
@@ -233,12 +222,10 @@ describe('a mirror', { concurrency: 4 }, () => {
   })
 
   test('waits at its staging limit, and goes on when a checkpoint is possible', async context => {
-    const { source, target, blocked, start } = await startPair(context, { topics: ['a', 'b'] })
-    const mirror = await start({ stagedBytesMax: 2000 })
-    await mirror.settled()
+    const { source, target, blocked, transact, follow } = await startPair(context, { topics: ['a', 'b'] })
+    const mirror = await follow({ stagedBytesMax: 2000 })
     blocked.add('b')
-    const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
-    await producer.init()
+    const producer = await transact()
     for (const value of ['small', 'x'.repeat(1000)]) {
       await producer.send('a', 0, [value])
       await producer.end(true)
@@ -251,10 +238,10 @@ describe('a mirror', { concurrency: 4 }, () => {
   })
 
   test('continues its copies after its state topic was deleted', async context => {
-    const { source, target, start, promote } = await startPair(context, { records: { t: ['a'], other: ['a'] } })
-    const first = await start()
-    await first.settled()
-    await first.stop()
+    const { source, target, start, copyOnce, promote } = await startPair(context, {
+      records: { t: ['a'], other: ['a'] },
+    })
+    await copyOnce()
     await commandsFor(target).ok('topics delete __ottla_mirror.default --yes --force')
     await assert.rejects(promote(), /state topic of mirror 'default' was deleted/)
     await commandsFor(source).ok('topics delete other --yes')
@@ -265,12 +252,10 @@ describe('a mirror', { concurrency: 4 }, () => {
   })
 
   test('releases a backlog of transactions that is larger than its buffers', async context => {
-    const { source, target, blocked, start } = await startPair(context, { topics: { a: 2, b: 1 } })
-    const mirror = await start()
-    await mirror.settled()
+    const { source, target, blocked, transact, follow } = await startPair(context, { topics: { a: 2, b: 1 } })
+    const mirror = await follow()
     blocked.add('b')
-    const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
-    await producer.init()
+    const producer = await transact()
     for (let count = 0; count < 50; count++) {
       if (count === 35) blocked.clear()
       for (const at of [0, 1]) await producer.send('a', at, [`${count}.${at}`.repeat(count % 3 === 0 ? 1 : 100_000)])
@@ -283,8 +268,8 @@ describe('a mirror', { concurrency: 4 }, () => {
   })
 
   test('fetches a busy partition without the idle ones, and notices when one of those gets a record', async context => {
-    const { source, target, fetches, start } = await startPair(context, { topics: { busy: 1, idle: 400 } })
-    await (await start()).settled()
+    const { source, target, fetches, follow } = await startPair(context, { topics: { busy: 1, idle: 400 } })
+    await follow()
     fetches.clear()
     const whileBusy = (isDone: () => boolean | Promise<boolean>) =>
       until(() => source.produce('busy', 'a').then(isDone), Boolean, { what: String(isDone), pause: 5 })
@@ -294,9 +279,8 @@ describe('a mirror', { concurrency: 4 }, () => {
   })
 
   test('gives way to a second process', async context => {
-    const { source, target, start } = await startPair(context, { records: { t: ['a'] } })
-    const first = await start()
-    await first.settled()
+    const { source, target, start, follow } = await startPair(context, { records: { t: ['a'] } })
+    const first = await follow()
     const second = await start()
     assert.match(String(await first.ended), /another process has taken over/)
     await source.produce('t', 'b')

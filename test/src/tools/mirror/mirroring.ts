@@ -8,6 +8,7 @@ import { runMirror } from '#src/tools/mirror/mirror.js'
 import { promoteMirror } from '#src/tools/mirror/promote.js'
 import type { MirrorSettings, MirrorStatus, PromotionJob } from '#src/tools/mirror/types.js'
 import { clientOf } from '../../../support/clients/kafka-client.js'
+import { TransactionalProducer } from '../../../support/transactional-producer.js'
 import { until } from '../../../support/wait.js'
 import { Relay } from './relay.js'
 
@@ -98,6 +99,25 @@ export async function startPair(context: TestContext, ofSource: StartBrokerOptio
     return { ended, stop, reaches, settled, says }
   }
 
+  /** Starts a mirror, and returns it when it has caught up. */
+  async function follow(changes: Partial<MirrorSettings> = {}) {
+    const mirror = await start(changes)
+    await mirror.settled()
+    return mirror
+  }
+
+  /** Runs a mirror until it has caught up, and stops it. */
+  async function copyOnce(): Promise<void> {
+    await (await follow()).stop()
+  }
+
+  /** Returns an initialized transactional producer of the source. */
+  async function transact(): Promise<TransactionalProducer> {
+    const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
+    await producer.init()
+    return producer
+  }
+
   async function promote(changes: Partial<PromotionJob> = {}) {
     return promoteMirror({
       name: 'default',
@@ -113,5 +133,5 @@ export async function startPair(context: TestContext, ofSource: StartBrokerOptio
       ...changes,
     })
   }
-  return { source, target, relay, clock, blocked, fetches, connect, start, promote }
+  return { source, target, relay, clock, blocked, fetches, connect, start, follow, copyOnce, transact, promote }
 }

@@ -152,13 +152,8 @@ test('a claim is repeated while a mirror takes over, but not for ever, and gives
     const { target, promote } = await setUp()
     let attempts = 0
     target.on.IncrementalAlterConfigs = send => (++attempts <= times ? Promise.reject(error) : send())
-    assert.match(
-      await promote().then(
-        ({ wasPromoted }) => String(wasPromoted),
-        ({ message }) => message,
-      ),
-      expected,
-    )
+    const outcome = promote().then(({ wasPromoted }) => String(wasPromoted))
+    assert.match(await outcome.catch(({ message }) => message), expected)
   }
   const { models, promote } = await setUp()
   const confirm = async () => void (await promoteMirror(models.promotion()))
@@ -173,13 +168,8 @@ test('a mark that cannot be deleted is a problem, and a bug is not explained as 
   ] as const) {
     const { target, models, promote } = await setUp()
     target.on.DeleteGroups = fails(error)
-    assert.match(
-      await promote().then(
-        () => String(models.said),
-        ({ message }) => message,
-      ),
-      expected,
-    )
+    const outcome = promote().then(() => String(models.said))
+    assert.match(await outcome.catch(({ message }) => message), expected)
   }
 })
 

@@ -10,7 +10,7 @@ import { readRecords, startPair } from './mirroring.js'
 describe('a promotion', { concurrency: 4 }, () => {
   for (const version of [0, 2] as const) {
     test(`aborts a transaction of version ${version} that has arrived in only one partition`, async context => {
-      const { source, target, blocked, connect, start, promote } = await startPair(context, {
+      const { source, target, blocked, connect, follow, promote } = await startPair(context, {
         topics: ['a', 'b'],
         records: { in: ['1', '2'] },
       })
@@ -29,8 +29,7 @@ describe('a promotion', { concurrency: 4 }, () => {
         await producer.init()
       }
       await write(source.brokers, 'whole', 1)
-      const mirror = await start()
-      await mirror.settled()
+      const mirror = await follow()
       blocked.add('b')
       await write(source.brokers, 'half', 2)
       await source.produce('a', 'plain')
@@ -52,14 +51,14 @@ describe('a promotion', { concurrency: 4 }, () => {
   }
 
   test('copies the rest if the mirror is stopped, aborts an open transaction, and holds for good', async context => {
-    const { source, target, connect, start, promote } = await startPair(context, { records: { t: ['a'] } })
-    const mirror = await start()
-    await mirror.settled()
+    const { source, target, connect, start, transact, follow, promote } = await startPair(context, {
+      records: { t: ['a'] },
+    })
+    const mirror = await follow()
     await mirror.stop()
     const client = await connect(target.bootstrapServers)
     assert.equal((await readMirrorStatus(client, 'default', REAL_TIME)).state, 'not running')
-    const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
-    await producer.init()
+    const producer = await transact()
     await producer.send('t', 0, ['open'])
     await source.produce('t', 'b')
     const result = await promote()
@@ -72,9 +71,8 @@ describe('a promotion', { concurrency: 4 }, () => {
   })
 
   test('changes nothing if it is a dry run, is declined, or finds a lag', async context => {
-    const { source, target, blocked, start, promote } = await startPair(context, { records: { t: ['a'] } })
-    const mirror = await start()
-    await mirror.settled()
+    const { source, target, blocked, follow, promote } = await startPair(context, { records: { t: ['a'] } })
+    const mirror = await follow()
     assert.deepEqual((await promote({ isDryRun: true })).topics, ['t'])
     await assert.rejects(promote({ waitMs: null, confirm: () => Promise.reject(new Error('declined')) }), /declined/)
     blocked.add('t')

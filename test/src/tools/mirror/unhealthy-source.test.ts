@@ -14,7 +14,6 @@ import { listRanges } from '#src/kafka-client/offsets.js'
 import type { MirrorStatus } from '#src/tools/mirror/types.js'
 import { readTargetOffsets, writeTargetOffsets } from '#src/tools/transfer/group-offsets.js'
 import type { Problem } from '#src/tools/transfer/report.js'
-import { TransactionalProducer } from '../../../support/transactional-producer.js'
 import { until } from '../../../support/wait.js'
 import { commandsFor } from '../../cli/admin/run.js'
 import { readRecords, startPair } from './mirroring.js'
@@ -64,18 +63,14 @@ function commit(client: Client, offset: number) {
 describe('empty responses', { concurrency: 4 }, () => {
   for (const silentFrom of [0, 2]) {
     test(`from offset ${silentFrom} on are reported, hold up the promotion, and lose nothing`, async context => {
-      const { relay, clock, start, promote, write, copied } = await startWith(context, 'abcd'.slice(0, silentFrom), {
+      const { relay, clock, follow, promote, write, copied } = await startWith(context, 'abcd'.slice(0, silentFrom), {
         topics: { t: TABLE },
       })
-      const mirror = await start()
-      await mirror.settled()
+      const mirror = await follow()
       relay.hasOldCleaner = true
       relay.isSilent = (_, offset) => offset >= silentFrom
       await write('abcd'.slice(silentFrom))
-      await until(
-        () => relay.emptyResponses,
-        count => count > 20,
-      )
+      await until(() => relay.emptyResponses > 20)
       assert.deepEqual((await mirror.reaches(({ lagRecords }) => lagRecords > 0)).problems, [])
       clock.skippedMs += 11_000
       const { problemDetails, waitsFor } = await mirror.reaches(has('partition-unreadable'))
@@ -105,10 +100,7 @@ describe('empty responses', { concurrency: 4 }, () => {
     const { relay, start } = await startWith(context, 'abcd', { topics: { t: TABLE } })
     relay.lacks = (_, offset) => offset >= 2
     const first = await start()
-    await until(
-      () => relay.emptyResponses,
-      count => count > 60,
-    )
+    await until(() => relay.emptyResponses > 60)
     assert.equal((await first.reaches(() => true)).lagRecords, 2)
     await first.stop()
     assert.deepEqual((await (await start({ allowGaps: ['t'] })).settled()).problems, [])
@@ -127,10 +119,8 @@ describe('empty responses', { concurrency: 4 }, () => {
   })
 
   test('that an earlier version has padded are found', async context => {
-    const { start, promote, write, to } = await startWith(context, 'a', { topics: { t: TABLE } })
-    const first = await start()
-    await first.settled()
-    await first.stop()
+    const { start, copyOnce, promote, write, to } = await startWith(context, 'a', { topics: { t: TABLE } })
+    await copyOnce()
     await write('bc')
     const [writer, topicId] = [(await readCopyWriters(to, ['t'])).get('t')!, (await to.topics(['t']))[0]!.id]
     await new CopyAppender(to, writer).append([
@@ -180,7 +170,7 @@ describe('a mirror', { concurrency: 4 }, () => {
   })
 
   test('copies past a missing segment, and reports it until the user accepts it', async context => {
-    const { relay, start, promote, copied } = await startWith(context, 'abcde')
+    const { relay, start, follow, promote, copied } = await startWith(context, 'abcde')
     relay.lacks = (_, offset) => offset === 1 || offset === 2
     const first = await start()
     assert.deepEqual(brief((await first.settled()).problemDetails), ['records-missing t 0 1 3'])
@@ -189,14 +179,13 @@ describe('a mirror', { concurrency: 4 }, () => {
     const second = await start({ allowGaps: ['t*'] })
     assert.deepEqual((await second.settled()).problems, [])
     await second.stop()
-    await (await start()).settled()
+    await follow()
     assert.deepEqual([(await promote({ isStrict: true })).missing, await copied()], [[], 'ade'])
   })
 
   test('takes no gap for a loss if compaction was turned on a moment ago', async context => {
-    const { source, relay, start, write } = await startWith(context, 'a')
-    const mirror = await start()
-    await mirror.settled()
+    const { source, relay, follow, write } = await startWith(context, 'a')
+    const mirror = await follow()
     relay.lacks = (_, offset) => offset === 1
     await source.createTopics({ t: TABLE })
     await write('bb')
@@ -204,10 +193,8 @@ describe('a mirror', { concurrency: 4 }, () => {
   })
 
   test('reports records that the source has deleted before they were copied', async context => {
-    const { start, promote, write, from } = await startWith(context, 'a')
-    const first = await start()
-    await first.settled()
-    await first.stop()
+    const { start, copyOnce, promote, write, from } = await startWith(context, 'a')
+    await copyOnce()
     await write('bcd')
     await from.toAny(DeleteRecords, {
       topics: [{ name: 't', partitions: [{ partitionIndex: 0, offset: 3 }] }],
@@ -223,19 +210,14 @@ describe('a mirror', { concurrency: 4 }, () => {
 
   for (const isRecreated of [false, true]) {
     test(`${isRecreated ? 'stops' : 'continues'} a topic of an old broker that was ${isRecreated ? 'created again' : 'kept'}`, async context => {
-      const { source, relay, start, write, copied, from } = await startWith(context, 'ab')
+      const { source, relay, start, copyOnce, write, copied, from } = await startWith(context, 'ab')
       relay.isOld = true
       await commit(from, 1)
-      const first = await start()
-      await first.settled()
-      await first.stop()
+      await copyOnce()
       if (isRecreated) await commandsFor(source).ok('topics delete t --yes')
       await write('xyz')
       const second = await start()
-      await until(
-        () => relay.configRequests.length,
-        count => count > 4,
-      )
+      await until(() => relay.configRequests.length > 4)
       assert.deepEqual(brief((await second.settled()).problemDetails), isRecreated ? ['partition-stopped t 0'] : [])
       assert.equal(await copied(), isRecreated ? 'ab' : 'abxyz')
       assert.ok(!relay.configRequests.includes(GROUP_RESOURCE))
@@ -245,16 +227,14 @@ describe('a mirror', { concurrency: 4 }, () => {
   for (const kind of ['a stream', 'a table', 'an old table'] as const) {
     test(`takes checkpoints of ${kind} whose offsets seem to have gaps all the time`, async context => {
       const topics = { t: kind === 'a stream' ? 1 : TABLE }
-      const { source, target, relay, start, promote } = await startWith(context, '', { topics })
+      const { source, target, relay, transact, follow, promote } = await startWith(context, '', { topics })
       relay.isOld = kind === 'an old table'
       // The loop below writes a plain record, a transactional record and a marker. Hide each plain record, to imitate
       // the gap of one offset that Redpanda leaves before a transaction.
       relay.lacks = (_, offset) => !relay.isOld && offset % 3 === 0
-      const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
+      const producer = await transact()
       producer.recordKey = Buffer.from('k')
-      await producer.init()
-      const mirror = await start()
-      await mirror.settled()
+      const mirror = await follow()
       let isBusy = true
       const writing = (async () => {
         while (isBusy) {
@@ -358,10 +338,10 @@ describe('a promotion', { concurrency: 4 }, () => {
     [{ 'retention.ms': '200000' }, false],
   ] as const) {
     test(`${isLost ? 'reports' : 'accepts'} that the target has deleted records, with ${JSON.stringify(config)}`, async context => {
-      const { target, start, promote, to } = await startWith(context, 'abc', {
+      const { target, follow, promote, to } = await startWith(context, 'abc', {
         topics: { t: { partitions: 1, config } },
       })
-      await (await start()).settled()
+      await follow()
       const [writer, topicId] = [(await readCopyWriters(to, ['t'])).get('t')!, (await to.topics(['t']))[0]!.id]
       await new CopyAppender(to, writer).append([{ topic: 't', topicId, partition: 0, afterOffset: 3, startOffset: 2 }])
       assert.deepEqual(brief((await promote()).missingDetails), isLost ? ['records-lost-in-target t 0 0 2'] : [])
@@ -370,13 +350,13 @@ describe('a promotion', { concurrency: 4 }, () => {
   }
 
   test('lists an offset that only the target has, and deletes it on request', async context => {
-    const { target, start, promote, from, to } = await startWith(context, 'ab', {
+    const { target, follow, promote, from, to } = await startWith(context, 'ab', {
       topics: ['t'],
       records: { u: ['x'] },
     })
     const other = { topic: 'u', partition: 0, offset: 1, leaderEpoch: -1, metadata: '' }
     await commit(from, 1)
-    await (await start()).settled()
+    await follow()
     await writeTargetOffsets(to, GROUP, [other])
     await writeTargetOffsets(to, { ...GROUP, id: 'trial' }, [other])
     await target.produce('own', 'x')
@@ -410,17 +390,13 @@ describe('a promotion', { concurrency: 4 }, () => {
 
   test('has the DENY of a new topic in the target before the topic', async context => {
     const secured = { superUsers: ['ANONYMOUS'] }
-    const { source, target, connect, start } = await startPair(context, secured, secured)
+    const { source, target, connect, follow } = await startPair(context, secured, secured)
     const [from, to] = [await connect(source.bootstrapServers), await connect(target.bootstrapServers)]
-    await (await start({ copiesAcls: true })).settled()
+    await follow({ copiesAcls: true })
     for (const topic of ['a', 'b', 'c']) {
       await commandsFor(source).ok(`acls create --principal bob --deny --operation read --topic ${topic}`)
       await source.createTopics([topic])
-      await until(
-        () => to.topics([topic]),
-        found => found.length > 0,
-        { pause: 5 },
-      )
+      await until(async () => (await to.topics([topic])).length > 0, Boolean, { pause: 5 })
       assert.deepEqual(await findAcls(to, {}), await findAcls(from, {}))
     }
   })
@@ -453,10 +429,8 @@ describe('a promotion', { concurrency: 4 }, () => {
   })
 
   test('is not verified while it has a copy that the mirror no longer selects', async context => {
-    const { target, start } = await startWith(context, 'a', { topics: ['t', 'other'] })
-    const first = await start()
-    await first.settled()
-    await first.stop()
+    const { target, start, copyOnce } = await startWith(context, 'a', { topics: ['t', 'other'] })
+    await copyOnce()
     await (await start({ selection: { topics: ['t'], exclude: [] } })).reaches(has('partition-stopped'))
     const { ok, fails } = commandsFor(target)
     assert.match((await fails('mirror verify', 1, /incomplete/)).stdout, /'other' has a copy/)
@@ -464,9 +438,8 @@ describe('a promotion', { concurrency: 4 }, () => {
   })
 
   test('does not say that the lag was 0 if a partition is stopped', async context => {
-    const { source, target, start, write } = await startWith(context, 'a')
-    const mirror = await start()
-    await mirror.settled()
+    const { source, target, follow, write } = await startWith(context, 'a')
+    const mirror = await follow()
     await commandsFor(source).ok('topics delete t --yes')
     await write('xyz')
     await mirror.reaches(has('partition-stopped'))
@@ -479,15 +452,10 @@ describe('a promotion', { concurrency: 4 }, () => {
   })
 
   test('names the partition that still gets records', async context => {
-    const { start, promote, write } = await startWith(context, 'a')
-    const mirror = await start()
-    await mirror.settled()
+    const { follow, promote, write } = await startWith(context, 'a')
+    const mirror = await follow()
     let isBusy = true
-    const writing = until(
-      () => write('b').then(() => isBusy),
-      busy => !busy,
-      { pause: 20 },
-    )
+    const writing = until(() => write('b').then(() => !isBusy), Boolean, { pause: 20 })
     await mirror.reaches(({ waitsFor }) => String(brief(waitsFor)) === 'partition-receiving t 0')
     await assert.rejects(promote({ waitMs: 1 }), /t-0 still gets records/)
     isBusy = false

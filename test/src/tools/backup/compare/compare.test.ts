@@ -389,12 +389,8 @@ test('a topic that keeps an error is unchecked, unless the backup leaves it out'
   const manifest = { ...(await backUp()), selection: { topics: [], exclude: ['u'], without: [] } }
   cluster.create('u')
   const failing = new Set(['u'])
-  const { Metadata } = cluster.handlers
-  cluster.handlers.Metadata = request => {
-    const response = Metadata!(request) as { topics: { name: string }[] }
-    const fail = (topic: { name: string }) => failing.has(topic.name) && { errorCode: ErrorCode.LEADER_NOT_AVAILABLE }
-    return { ...response, topics: response.topics.map(topic => ({ ...topic, ...fail(topic) })) }
-  }
+  const error = { errorCode: ErrorCode.LEADER_NOT_AVAILABLE }
+  editMetadata(cluster, topic => failing.has(topic.name) && Object.assign(topic, error))
   const first = await compare(manifest)
   assert.deepEqual([first.isComplete, first.records], [true, 1])
   failing.add('t')
