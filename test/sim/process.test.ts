@@ -3,12 +3,14 @@ import { test } from 'node:test'
 import { SimClock, SimProcess } from './process.js'
 import { Scheduler } from './scheduler.js'
 
-const machine = { rate: 1, zero: 0, wallZero: 0 }
-
-test('a process that waits for its disk does not continue before a time that it has seen', () => {
+function begin() {
   const scheduler = new Scheduler()
   const process = new SimProcess('n1', () => {})
-  const clock = new SimClock(scheduler, process, machine)
+  return { scheduler, process, clock: new SimClock(scheduler, process, { rate: 1, zero: 0, wallZero: 0 }) }
+}
+
+test('a process that waits for its disk does not continue before a time that it has seen', () => {
+  const { process, clock } = begin()
   process.busyUntil = 100
   assert.equal(clock.now(), 100)
   process.busyUntil = 500
@@ -17,9 +19,7 @@ test('a process that waits for its disk does not continue before a time that it 
 })
 
 test('a paused process continues immediately', () => {
-  const scheduler = new Scheduler()
-  const process = new SimProcess('n1', () => {})
-  const clock = new SimClock(scheduler, process, machine)
+  const { process, clock } = begin()
   process.busyUntil = 500
   process.wake(20)
   assert.equal(process.busyUntil, 20)
@@ -27,8 +27,7 @@ test('a paused process continues immediately', () => {
 })
 
 test('events of a paused process happen when it continues, before later events', async () => {
-  const scheduler = new Scheduler()
-  const process = new SimProcess('n1', () => {})
+  const { scheduler, process } = begin()
   const happened: string[] = []
   process.busyUntil = 1000
   scheduler.at(10, process, 'data', () => happened.push(`old at ${scheduler.now}`))

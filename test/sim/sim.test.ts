@@ -6,58 +6,51 @@ import { runSeed } from './run.js'
 
 await loadCompression('zstd')
 
+/** Runs a seed twice, and checks that it passes with the same events both times. */
+async function runTwice(seed: number, options: Parameters<typeof runSeed>[1]) {
+  const first = await runSeed(seed, options)
+  assert.equal(first.failure, null, `seed ${seed} with ${JSON.stringify(options)}: ${first.failure?.message}`)
+  const second = await runSeed(seed, options)
+  assert.deepEqual([second.hash, second.events], [first.hash, first.events])
+  return first
+}
+
 test('one broker keeps all invariants under faults, and the run is deterministic', async () => {
   const options = { nodes: 1, safetyMs: 3000, groups: [] }
-  const first = await runSeed(1, options)
-  assert.equal(first.failure, null, `npm run sim -- --seed 1 --nodes 1 --groups no: ${first.failure?.message}`)
-  assert.ok(first.acknowledged > 0)
-  const second = await runSeed(1, options)
-  assert.equal(second.hash, first.hash)
-  assert.equal(second.events, first.events)
+  const run = await runTwice(1, options)
+  assert.ok(run.acknowledged > 0)
 })
 
 test('three brokers keep all invariants under faults, and the run is deterministic', async () => {
   const options = { nodes: 3, safetyMs: 3000, faults: ['kill', 'power', 'isolate', 'pause'], tiered: false }
-  const first = await runSeed(3, options)
-  assert.equal(first.failure, null, `npm run sim -- --seed 3 --nodes 3: ${first.failure?.message}`)
-  assert.ok(first.acknowledged > 0)
-  const second = await runSeed(3, options)
-  assert.equal(second.hash, first.hash)
-  assert.equal(second.events, first.events)
+  const run = await runTwice(3, options)
+  assert.ok(run.acknowledged > 0)
 })
 
 test('groups of all kinds keep their invariants under faults, and the run is deterministic', async () => {
   const options = { nodes: 1, safetyMs: 3000, faults: ['kill', 'break a connection'], groups: GROUP_KINDS }
-  const first = await runSeed(1, options)
-  assert.equal(first.failure, null)
-  for (const kind of GROUP_KINDS) assert.ok(first.coverage.counts.has(`${kind} group checked`), kind)
-  assert.ok(first.coverage.counts.has('share record accepted'))
-  assert.equal((await runSeed(1, options)).hash, first.hash)
+  const run = await runTwice(1, options)
+  for (const kind of GROUP_KINDS) assert.ok(run.coverage.counts.has(`${kind} group checked`), kind)
+  assert.ok(run.coverage.counts.has('share record accepted'))
 })
 
 test('tiered topics keep their invariants under faults, and the run is deterministic', async () => {
   const options = { nodes: 1, safetyMs: 4000, faults: ['crash during an upload', 'late store'], tiered: true }
-  const first = await runSeed(3, options)
-  assert.equal(first.failure, null)
-  for (const what of ['tiered: remote read', 'tiered storage checked']) assert.ok(first.coverage.counts.has(what), what)
-  assert.equal((await runSeed(3, options)).hash, first.hash)
+  const run = await runTwice(3, options)
+  for (const what of ['tiered: remote read', 'tiered storage checked']) assert.ok(run.coverage.counts.has(what), what)
 })
 
 test('an operator runs real commands, and the run is deterministic', async () => {
   const features = { groups: [], transactions: false, tiered: false, balance: false, drill: false }
   const options = { ...features, nodes: 3, safetyMs: 0, mistake: 'hasty-election' }
-  const first = await runSeed(3, options)
-  assert.equal(first.failure, null)
-  assert.ok(first.coverage.counts.has('dropped records were set aside'))
-  assert.equal((await runSeed(3, options)).hash, first.hash)
+  const run = await runTwice(3, options)
+  assert.ok(run.coverage.counts.has('dropped records were set aside'))
 })
 
 test('a cluster goes on while one node is cut off, and the run is deterministic', async () => {
   const options = { nodes: 3, safetyMs: 5000, sick: 'isolated' }
-  const first = await runSeed(1, options)
-  assert.equal(first.failure, null)
-  assert.ok(first.coverage.counts.has('broker demoted'))
-  assert.equal((await runSeed(1, options)).hash, first.hash)
+  const run = await runTwice(1, options)
+  assert.ok(run.coverage.counts.has('broker demoted'))
 })
 
 test('different seeds give different runs', async () => {

@@ -24,7 +24,7 @@ import { RetentionChecker } from './damage/retention.js'
 import { TABLE_PARTITION } from './damage/table.js'
 import type { SlowName } from './names.js'
 import { SimNetwork } from './network.js'
-import { describe, type SimNode } from './node.js'
+import type { SimNode } from './node.js'
 import { INPUT_TOPIC, OUTPUT_TOPIC, type Plan } from './plan.js'
 import { machineClock, ProcessGone, SimClock, SimProcess } from './process.js'
 import { type Owner, Scheduler } from './scheduler.js'
@@ -314,9 +314,5 @@ export class World {
 
   isReplacedCoordinator(host: string, group: string): boolean {
     return isReplacedCoordinator(this, host, group)
-  }
-
-  describeError(error: unknown): string {
-    return describe(error)
   }
 }

@@ -1,24 +1,21 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { buildBatch } from '#protocol/records/build.js'
+import { batchOf } from '../../storage/support.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { Violation } from './history.js'
 import { LogWatcher } from './logs.js'
 
+type Written = { readonly value?: string; readonly folder?: string }
+
 const disk = new SimDisk()
 
-/** A node writes a batch of one record. */
-function write(
-  watcher: LogWatcher,
-  nodeId: number,
-  baseOffset: number,
-  partitionLeaderEpoch: number,
-  value = 'a',
-): void {
-  const records = [{ timestamp: 0, key: null, value: Buffer.from(value) }]
-  const bytes = buildBatch({ baseOffset, partitionLeaderEpoch, records })
-  const path = `/data/topic-0/${String(baseOffset).padStart(20, '0')}.log`
+/** A node writes a batch of one record. Returns the path of its segment. */
+function write(watcher: LogWatcher, nodeId: number, baseOffset: number, epoch: number, options: Written = {}): string {
+  const { value = 'a', folder = '/data/topic-0' } = options
+  const bytes = batchOf({ baseOffset, partitionLeaderEpoch: epoch, values: [value] })
+  const path = `${folder}/${String(baseOffset).padStart(20, '0')}.log`
   watcher.changed(nodeId, disk, { kind: 'write', path, position: 0, bytes })
+  return path
 }
 
 test('nodes may have equal batches, and different ones in different epochs', () => {
@@ -31,25 +28,23 @@ test('nodes may have equal batches, and different ones in different epochs', () 
 
 test('a different batch at the same offset and epoch is found', () => {
   const watcher = new LogWatcher()
-  write(watcher, 1, 0, 5, 'a')
-  assert.throws(() => write(watcher, 2, 0, 5, 'b'), /log matching: node 2/)
+  write(watcher, 1, 0, 5, { value: 'a' })
+  assert.throws(() => write(watcher, 2, 0, 5, { value: 'b' }), /log matching: node 2/)
 })
 
 test('a batch may have the form that a compaction has given it, even before its segment is renamed', () => {
   const watcher = new LogWatcher()
   const folder = '/data/__consumer_offsets-0'
   const path = `${folder}/${'0'.repeat(20)}.log`
-  const batchOf = (value: string) =>
-    buildBatch({ partitionLeaderEpoch: 0, records: [{ timestamp: 0, key: null, value: Buffer.from(value) }] })
-  const append = (nodeId: number, value: string) =>
-    watcher.changed(nodeId, disk, { kind: 'write', path, position: 0, bytes: batchOf(value) })
+  const batchWith = (value: string) => batchOf({ partitionLeaderEpoch: 0, values: [value] })
+  const append = (nodeId: number, value: string) => write(watcher, nodeId, 0, 0, { value, folder })
   append(1, 'whole')
   disk.makeDirectory(folder)
-  disk.writeFile(`${path}.cleaned`, batchOf('thin'))
-  watcher.changed(1, disk, { kind: 'sync', path: `${path}.cleaned`, size: batchOf('thin').length })
+  disk.writeFile(`${path}.cleaned`, batchWith('thin'))
+  watcher.changed(1, disk, { kind: 'sync', path: `${path}.cleaned`, size: batchWith('thin').length })
   append(2, 'thin')
   assert.throws(() => append(3, 'other'), /log matching: node 3/)
-  assert.throws(() => watcher.served(1, '__consumer_offsets-0', batchOf('other')), /log matching: node 1/)
+  assert.throws(() => watcher.served(1, '__consumer_offsets-0', batchWith('other')), /log matching: node 1/)
 })
 
 test('two leaders in one epoch are found', () => {
@@ -61,14 +56,7 @@ test('two leaders in one epoch are found', () => {
   })
 })
 
-/** A node writes a batch of one record to a folder. */
-function writeTo(watcher: LogWatcher, folder: string, baseOffset: number): string {
-  const records = [{ timestamp: 0, key: null, value: Buffer.from('a') }]
-  const bytes = buildBatch({ baseOffset, partitionLeaderEpoch: 1, records })
-  const path = `${folder}/${String(baseOffset).padStart(20, '0')}.log`
-  watcher.changed(1, disk, { kind: 'write', path, position: 0, bytes })
-  return path
-}
+const writeTo = (watcher: LogWatcher, folder: string, offset: number) => write(watcher, 1, offset, 1, { folder })
 
 test('retention drops a lost segment before the deleted one, but hides no gap behind an intact segment', () => {
   const remainingAfterLossOf = (lostOffset: number) => {
