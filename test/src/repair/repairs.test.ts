@@ -9,6 +9,7 @@ import { suspectOffset } from '#storage/integrity/checked-batches.js'
 import { DamageError } from '#storage/segment/damage.js'
 import { batchOf } from '../../storage/support.js'
 import { produceRequest } from '../handlers/replica-support.js'
+import { pretendHighWatermark } from '../replication/partition/support.js'
 import { ALL, DamagedCluster } from './support.js'
 
 const range = (fromOffset: number, toOffset: number) => ({ fromOffset, toOffset })
@@ -167,7 +168,7 @@ test('a damaged replica stays in the ISR if producers need it, unless it blocks 
   await c.cluster.clock.advance(3000)
   const repairs = c.repairer(1)
   assert.deepEqual([c.cluster.state('t'), repairs.damaged().length], ['1: 1,2,3', 1])
-  const outAt = (highWatermark: number) => repairs.isOut(Object.assign(c.partition(1), { highWatermark }))
+  const outAt = (highWatermark: number) => repairs.isOut(pretendHighWatermark(c.partition(1), highWatermark))
   assert.deepEqual([outAt(5), outAt(6), outAt(12)], [true, false, false])
 })
 

@@ -201,6 +201,6 @@ export function refusalOf(action: () => unknown): string {
 }
 
 /** Makes a partition report a high watermark that none of its methods would set. */
-export function pretendHighWatermark(partition: Partition, value: number): void {
-  Object.defineProperty(partition, 'highWatermark', { value, configurable: true })
+export function pretendHighWatermark(partition: Partition, value: number): Partition {
+  return Object.defineProperty(partition, 'highWatermark', { value, configurable: true })
 }
