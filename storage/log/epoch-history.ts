@@ -102,8 +102,9 @@ export class EpochHistory {
     return [...this.#entries]
   }
 
-  /** Replaces the history with an earlier result of `entries`. */
+  /** Replaces the history. Like `assign`, it lets a later entry win over one that it contradicts. */
   restore(entries: readonly EpochEntry[]): void {
-    this.#entries = [...entries]
+    this.clear()
+    for (const [epoch, start] of entries) this.assign(epoch, start)
   }
 }

@@ -106,8 +106,10 @@ test('earlier epochs are added in front, unless they contradict the known ones',
   }
 })
 
-test('a restored history has exactly the saved entries', () => {
+test('a restored history has the saved entries, without an epoch that has no offsets', () => {
   const history = new EpochHistory(parse('4@10 6@30'))
   history.restore(parse('1@0 5@20'))
   assert.deepEqual(history.entries(), parse('1@0 5@20'))
+  history.restore(parse('0@12 2@12'))
+  assert.deepEqual(history.entries(), parse('2@12'))
 })
