@@ -451,7 +451,6 @@ export class BrokerRole {
       nodeId: config.node.nodeId,
       directories: directories.data,
       pauses: this.#pauses,
-      clusterClock: this.#clusterClock,
       isCordoned: this.#isCordoned,
       turn,
       pool,

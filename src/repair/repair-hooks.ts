@@ -19,6 +19,7 @@ export function createRepairHooks(parts: RepairHookParts): RepairHooks {
   const overruns = new OverrunCheck(clock, logger)
   const wiped = new WipedLogs(replicas, logger)
   return {
+    clock: clusterClock,
     onBrokersChanged(image) {
       clusterClock?.setBrokers(image)
       repairs.retry()

@@ -1,6 +1,6 @@
 /**
- * All that replication knows of what Ottla adds to it. Each folder above implements one interface, and `broker/`
- * attaches them. With the defaults in NO_HOOKS, a broker replicates as Kafka does.
+ * The calls from replication to the folders above it. Each of these implements one interface, and `broker/` attaches
+ * them. With the defaults in NO_HOOKS, nothing is handed over, repaired, set aside or tiered.
  */
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { PartitionLog } from '#storage/log/log.js'
@@ -37,6 +37,8 @@ export interface HealthHooks extends LeaderHooks {
 
 /** `src/repair/`: damaged replicas, and records that may be the last copy. */
 export interface RepairHooks {
+  /** Decides by the clocks of all brokers what has expired. If it is absent, this broker's clock decides. */
+  readonly clock?: ExpiryClock | undefined
   onBrokersChanged(image: MetadataImage): void
   /** A waiting repair may succeed now. */
   retry(): void
@@ -57,6 +59,12 @@ export interface RepairHooks {
   causeToKeep(partition: Partition, drop: Drop): SetAsideCause | null
   /** Whether a replica's log belongs to the history that the metadata describes. A `stray` log must be replaced. */
   judgeLog(partition: Partition, image: PartitionImage, isNew: boolean): 'current' | 'stray' | 'undecided'
+}
+
+interface ExpiryClock {
+  expiryTime(): Millis
+  readonly expiryLagMs: Millis
+  readonly machineAheadMs: Millis
 }
 
 /** The ways in which a replica drops records that retention has not deleted. */

@@ -67,8 +67,6 @@ export interface ReplicaManagerOptions {
   readonly verifier?: PartitionVerifier
   /** Authorizes Produce and Fetch requests. Without an authorizer, all requests are allowed. */
   readonly authorizer?: Authorizer | null
-  /** Decides by the clocks of all brokers what has expired. By default, this broker's clock decides. */
-  readonly clusterClock?: ExpiryClock | undefined
   /** Notices pauses of this process. By default, none is noticed. */
   readonly pauses?: Pick<PauseWatch, 'check' | 'isInDoubt'> | undefined
   /** Whether `cordoned.log.dirs` names a directory. By default, no directory is cordoned. */
@@ -77,12 +75,6 @@ export interface ReplicaManagerOptions {
   readonly cluster?: ClusterLink | null
   /** Called when this broker starts or stops leading a partition, and when it keeps leading in a new epoch. */
   readonly onLeadership?: (partition: Partition, isLeader: boolean) => void
-}
-
-interface ExpiryClock {
-  expiryTime(): Millis
-  readonly expiryLagMs: Millis
-  readonly machineAheadMs: Millis
 }
 
 /** The maximum number of delayed Fetch, Produce and DeleteRecords requests. */
@@ -265,15 +257,15 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
 
   /** Returns the current wall time for decisions about expiry, or -Infinity while nothing may expire. */
   expiryTime(): Millis {
-    return this.#options.clusterClock?.expiryTime() ?? this.wallTime()
+    return this.hooks.repair.clock?.expiryTime() ?? this.wallTime()
   }
 
   get expiryLagMs(): Millis {
-    return this.#options.clusterClock?.expiryLagMs ?? 0
+    return this.hooks.repair.clock?.expiryLagMs ?? 0
   }
 
   get machineAheadMs(): Millis {
-    return this.#options.clusterClock?.machineAheadMs ?? 0
+    return this.hooks.repair.clock?.machineAheadMs ?? 0
   }
 
   /* ---- Finding replicas and leaders ---- */

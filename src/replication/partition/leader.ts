@@ -60,7 +60,7 @@ export interface LeaderOptions {
  * The high watermark never decreases. It does not advance while the ISR is smaller than `min.insync.replicas`, so that
  * the eligible leader replicas (ELR, KIP-966) keep all committed records.
  *
- * There is one exception: if the ELR is empty, the high watermark may advance over the records that the leader already
+ * Unlike in Kafka, if the ELR is empty, the high watermark may advance over the records that the leader already
  * had when it was elected. A new leader starts with an outdated high watermark, so those records may have been
  * acknowledged, and a sole surviving replica could otherwise never serve them. This is safe: with an empty ELR, no
  * replica outside the ISR can be elected cleanly, and no Produce request is waiting for those records.
