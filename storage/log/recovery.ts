@@ -291,14 +291,17 @@ export class LogRecovery {
   #gapBefore(segment: Segment): Damage | null {
     const expected = this.#state.logEndOffset
     if (segment.baseOffset === expected) return null
-    const { segments } = this.#state
+    const { segments, integrity, checkpointedRecoveryPoint } = this.#state
     const previous = segments[segments.indexOf(segment) - 1]!
+    // A power failure may take the unsynced end of a segment. If the gap stays, it must not count as damage later.
+    if (integrity.trustsGaps && segment.baseOffset > expected && expected >= checkpointedRecoveryPoint)
+      integrity.noteGap(segment.baseOffset)
     const mayHaveGap = this.#mayBeCompacted(previous) || previous.recorded?.size === previous.size
     if (segment.baseOffset > expected && (mayHaveGap || previous.isWide(segment.baseOffset))) return null
     const reason = `the next segment begins at offset ${segment.baseOffset}, not at ${expected}`
     const gap = { position: previous.size, reason }
     // Other replicas would supply the later segments again, but the only replica must keep them.
-    const keepsLater = segment.baseOffset > expected && this.#state.integrity.isOnlyReplica
+    const keepsLater = segment.baseOffset > expected && integrity.isOnlyReplica
     return keepsLater && this.#skipSynced(previous, gap) !== null ? null : gap
   }
 

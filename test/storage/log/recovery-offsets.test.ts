@@ -2,7 +2,17 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
-import { BATCH_BYTES, batchAt, filled, open, overwrite, recordPath, recover, reopen } from '../integrity/support.js'
+import {
+  BATCH_BYTES,
+  batchAt,
+  examineAll,
+  filled,
+  open,
+  overwrite,
+  recordPath,
+  recover,
+  reopen,
+} from '../integrity/support.js'
 import { values } from '../support.js'
 import { fileOf, follow } from './support.js'
 
@@ -100,3 +110,15 @@ test('after a kill, the only replica keeps a last batch that follows zeros, if t
   assert.equal(await endAfter(1, true), 1)
   assert.equal(await endAfter(BATCH_BYTES + 2, true), 1)
 })
+
+for (const [isSynced, damage] of [[false, []] as const, [true, ['batches 1-2']] as const])
+  test(`the only compacted replica loses a segment's end, which is ${isSynced ? 'damage if synced' : 'normal if unsynced'}`, async () => {
+    const opening = { config: { cleanupPolicy: { compact: true, delete: false } }, isOnlyReplica: () => true }
+    const made = open(undefined, opening)
+    follow(made.log, batchAt(0), batchAt(1))
+    made.log.roll(0)
+    follow(made.log, batchAt(2))
+    if (isSynced) await made.log.sync()
+    const { log } = await recover(made, disk => disk.open(fileOf(0, '.log')).truncate(BATCH_BYTES), opening)
+    assert.deepEqual([await examineAll(log), log.logEndOffset], [damage, 3])
+  })
