@@ -12,6 +12,7 @@ import ottla
 
 COMMAND = Path(sys.executable).with_name("ottla")
 REPORT = {
+    "untried": ["error responses"],
     "verdict": "fail",
     "seed": 7,
     "text": "1 record was lost",
@@ -119,6 +120,7 @@ def test_check_passes_its_arguments_and_reads_the_report(fake_node, tmp_path):
     )
     assert not report and not report.passed
     assert (report.seed, report.scenarios[0].name, report.findings[0].offset) == (7, "crash", 20)
+    assert report.untried == ["error responses"]
 
 
 @pytest.mark.parametrize(("verdict", "status"), [("pass", 0), ("not shown", 3)])
@@ -138,7 +140,6 @@ def test_check_passes_on_a_done_command_and_dependencies():
     options = {"done_command": "echo", "dependencies": ["DB"], "env": {"DB": "redis://localhost:1/0"}}
     report = ottla.check(command, topic="t", group="g", **options)
     assert report.output.startswith("redis://localhost:") and "localhost:1/" not in report.output
-    assert "error responses" in report.untried[0]
 
 
 def test_check_reports_bad_usage(fake_node):
