@@ -5,6 +5,8 @@ import { runOrThrow } from '../../harness/process.js'
 import { toGitCommit } from '../../releases/commits.js'
 import { commandOf, type Kind, ottla, ottlaOf } from '../brokers.js'
 
+const MAKE_CACHE = 'dist/src/cli/make-code-cache.js'
+
 /** A version of Ottla that can be started. */
 export interface Version {
   readonly name: string
@@ -14,7 +16,13 @@ export interface Version {
 
 /** `source` is a folder in which Ottla is already built, or else a commit. */
 export async function findOrBuild(source: string, folder: string): Promise<Version> {
-  if (!existsSync(join(source, 'package.json'))) return buildCommit(source, folder, { isProgramOnly: true })
+  if (!existsSync(join(source, 'package.json'))) {
+    const version = await buildCommit(source, folder, { isProgramOnly: true })
+    // npm may have run another Node.js than the benchmarks do. Without its code cache, a start takes twice as long.
+    const cwd = join(folder, version.name)
+    if (existsSync(join(cwd, MAKE_CACHE))) await runOrThrow(process.execPath, [MAKE_CACHE, 'dist/bundle'], { cwd })
+    return version
+  }
   const main = commandOf(source)
   if (!existsSync(main)) throw new Error(`${source} is not built: ${main} is missing`)
   return { name: basename(resolve(source)), main }
