@@ -94,7 +94,10 @@ export class Additions {
       onAppended: partition => peerWatch.onAppended(partition),
       isAway: partition => handOver.isAway(partition),
       isPaused: partition => handOver.isPaused(partition),
-      adopt: partition => handOver.adopt(partition),
+      adopt(partition) {
+        handOver.adopt(partition)
+        return true
+      },
       refusesWrite: (mobility, needsFollowers) => peerWatch.refusesWrite(mobility, needsFollowers),
       onFollowerServed: (followerId, bytes) => peerWatch.onFollowerServed(followerId, bytes),
       isStalled: directory => watches.stateOf(directory) === 'stalled',

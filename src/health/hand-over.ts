@@ -147,10 +147,9 @@ export class HandOver {
   }
 
   /** Tracks a replica that was still handed over when the broker restarted, so that the broker takes it back. */
-  adopt(partition: Partition): true {
+  adopt(partition: Partition): void {
     this.#states.set(partition, newState('away'))
     this.checkSoon()
-    return true
   }
 
   /** Call this with each response to a heartbeat. */

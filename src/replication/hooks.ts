@@ -1,6 +1,6 @@
 /**
- * The calls from replication to the folders above it. Each of these implements one interface, and `broker/` attaches
- * them. With the defaults in NO_HOOKS, nothing is handed over, repaired, set aside or tiered.
+ * The calls from replication to health, repair and tiered storage. Each implements one interface, and `broker/`
+ * attaches them. With the defaults in NO_HOOKS, nothing is handed over, repaired, set aside or tiered.
  */
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { PartitionLog } from '#storage/log/log.js'

@@ -570,6 +570,7 @@ export class Partition {
     this.#isLeftDamaged = this.replicas.length === 1 && (isBeyondRepair || isBlocked)
   }
 
+  /** Records whether the metadata of tiered storage is loaded. */
   noteUploads(areKnown: boolean): void {
     this.#areUploadsKnown = areKnown
   }
