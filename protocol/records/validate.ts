@@ -7,6 +7,7 @@ import {
   DEFAULT_INFLATED_BYTES_MAX,
 } from './compression/compression.js'
 import { decompressInPieces } from './compression/pieces.js'
+import { SCRATCH_BYTES_MAX } from './compression/scratch.js'
 import { InvalidRecordError, type InvalidRecordKind, invalid, LargeBatchError } from './error.js'
 import { addLongs, type Long, maxLong } from './long.js'
 import { deflatedOnLoopBytesMax, inflatedOnLoopBytesMax, RECORDS_ON_LOOP_MAX } from './loop-limits.js'
@@ -23,6 +24,9 @@ import { RecordScanner, recordTooLarge } from './scanner.js'
  *   validateHeader        the header only: base offset, size, checksum, compression, count, control flag, sequence
  *   validateRecords       every record, after decompressing them if necessary: structure, count, keys, timestamps
  *   validateBatch         both; then sets timestamp type and greatest timestamp, and recompresses for the topic
+ *
+ * Nearly all the time goes to the checksum and to reading the records, which depend only on the batch's bytes. A thread
+ * can do both in advance (`summarizeBatch`). All other checks then run as usual, so that result cannot become outdated.
  *
  * A valid uncompressed batch causes no allocation. Afterwards, the caller sets the offsets (`stamp`).
  *
@@ -138,6 +142,7 @@ export function validateHeader(
   position: number,
   policy: AppendPolicy,
   context: AppendContext,
+  isCrcChecked = false,
 ): void {
   const { topicPartition, isFromClient } = context
   if (isFromClient && batch.baseOffset(buffer, position) !== 0) {
@@ -153,7 +158,7 @@ export function validateHeader(
       `${found} which exceeds the maximum configured value of ${policy.messageBytesMax}).`,
     )
   }
-  if (!batch.hasValidCrc(buffer, position)) {
+  if (!isCrcChecked && !batch.hasValidCrc(buffer, position)) {
     const stored = batch.storedCrc(buffer, position)
     throw fail('CORRUPT_MESSAGE', `Record is corrupt (stored crc = ${stored}) in topic partition ${topicPartition}.`)
   }
@@ -187,9 +192,18 @@ function validateClientHeader(buffer: Uint8Array, position: number, topicPartiti
   }
 }
 
-/** The result of checking a batch's records. The object is reused, because checks never run concurrently. */
+/** What the checks of a topic need to know about the well-formed records of a batch. */
+export interface RecordSummary {
+  readonly timestampDeltaMin: Long
+  readonly timestampDeltaMax: Long
+  /** The index of the first record with the greatest timestamp. */
+  readonly indexOfMax: number
+  readonly nullKeys: number
+  readonly recordBytesMax: number
+}
+
+/** The result of `walk`. The object is reused, because checks never run concurrently. */
 const walked = {
-  count: 0,
   timestampDeltaMin: 0 as Long,
   timestampDeltaMax: 0 as Long,
   indexOfMax: 0,
@@ -221,7 +235,6 @@ function walk(cursor: RecordCursor, count: number): void {
   }
 
   expectEnd(cursor)
-  walked.count = count
   walked.timestampDeltaMin = least
   walked.timestampDeltaMax = greatest
   walked.indexOfMax = indexOfMax
@@ -231,6 +244,29 @@ function walk(cursor: RecordCursor, count: number): void {
 }
 
 const cursor = recordCursor(noBytes, 0, 0)
+
+/**
+ * Checks the checksum and reads the records of the v2 batch at `position`, for `validateBatch`. Returns null unless the
+ * batch is flawless and fits the scratch memory. `validateBatch` then does the work again, and reports any error.
+ */
+export function summarizeBatch(buffer: Uint8Array, position: number): RecordSummary | null {
+  if (!batch.hasValidCrc(buffer, position)) return null
+  try {
+    openRecords(cursor, buffer, position, SCRATCH_BYTES_MAX, true)
+    walk(cursor, batch.recordsCount(buffer, position))
+    return walked.offsetsCountFromZero ? { ...walked } : null
+  } catch (error) {
+    if (error instanceof InvalidRecordError) return null
+    throw error
+  } finally {
+    cursor.buffer = noBytes
+  }
+}
+
+/** Whether the topic stores the batch at `position` with the compression that it has. Only then is a summary used. */
+export function keepsCompression(buffer: Uint8Array, position: number, { compression }: AppendPolicy): boolean {
+  return compression === 'producer' || compression === compressionTypes[batch.compressionCode(buffer, position)]
+}
 
 /** A damaged batch above this size is diagnosed on a thread, because finding its first error can take long. */
 const DAMAGED_ON_LOOP_BYTES_MAX = 4096
@@ -351,9 +387,14 @@ export function validateRecords(
   policy: AppendPolicy,
   context: AppendContext,
   into: ValidatedBatch,
+  summary: RecordSummary | null = null,
 ): void {
   try {
-    walkRecords(buffer, position, policy, context, into)
+    if (summary === null) {
+      open(buffer, position, policy, context)
+      walk(cursor, batch.recordsCount(buffer, position))
+    } else walked.offsetsCountFromZero = true
+    checkSummary(buffer, position, policy, context, into, summary ?? walked)
   } finally {
     cursor.buffer = noBytes
   }
@@ -365,33 +406,31 @@ function greatestTimestamp(buffer: Uint8Array, position: number, deltaMax: Long)
   return maxLong(batch.NO_TIMESTAMP, addLongs(batch.exactBaseTimestamp(buffer, position), deltaMax))
 }
 
-function walkRecords(
+function checkSummary(
   buffer: Uint8Array,
   position: number,
   policy: AppendPolicy,
   context: AppendContext,
   into: ValidatedBatch,
+  summary: RecordSummary,
 ): void {
   const count = batch.recordsCount(buffer, position)
-  open(buffer, position, policy, context)
-  walk(cursor, count)
-
   const isCompressed = batch.compressionCode(buffer, position) !== 0
-  if (isCompressed && walked.recordBytesMax > policy.recordBytesMax) {
-    throw recordTooLarge(walked.recordBytesMax, policy.recordBytesMax)
+  if (isCompressed && summary.recordBytesMax > policy.recordBytesMax) {
+    throw recordTooLarge(summary.recordBytesMax, policy.recordBytesMax)
   }
 
   // If the summary shows that some record may be invalid, read the records again to find out which.
   const hasLogAppendTime = batch.isLogAppendTime(buffer, position)
   const base = batch.baseTimestamp(buffer, position)
-  const least = hasLogAppendTime ? batch.maxTimestamp(buffer, position) : base + Number(walked.timestampDeltaMin)
-  const greatest = hasLogAppendTime ? least : base + Number(walked.timestampDeltaMax)
+  const least = hasLogAppendTime ? batch.maxTimestamp(buffer, position) : base + Number(summary.timestampDeltaMin)
+  const greatest = hasLogAppendTime ? least : base + Number(summary.timestampDeltaMax)
   const isTimely =
     policy.timestampType === 'LogAppendTime' ||
     (context.nowMs - least <= policy.timestampBeforeMaxMs && greatest - context.nowMs <= policy.timestampAfterMaxMs)
   const mayHaveWrongType =
     hasLogAppendTime && (policy.timestampType === 'LogAppendTime' || least === batch.NO_TIMESTAMP)
-  if (!isTimely || mayHaveWrongType || (policy.isCompacted && walked.nullKeys > 0)) {
+  if (!isTimely || mayHaveWrongType || (policy.isCompacted && summary.nullKeys > 0)) {
     open(buffer, position, policy, context)
     refuseRecords(cursor, buffer, position, policy, context)
   }
@@ -400,15 +439,16 @@ function walkRecords(
   into.maxTimestamp =
     hasLogAppendTime && count > 0
       ? Math.max(batch.NO_TIMESTAMP, greatest)
-      : greatestTimestamp(buffer, position, walked.timestampDeltaMax)
-  into.offsetDeltaOfMaxTimestamp = hasLogAppendTime ? 0 : walked.indexOfMax
+      : greatestTimestamp(buffer, position, summary.timestampDeltaMax)
+  into.offsetDeltaOfMaxTimestamp = hasLogAppendTime ? 0 : summary.indexOfMax
 }
 
 /**
  * Validates the v2 batch at `position` on the leader and applies the topic's configs to it. Fills `into` with the batch
  * to append, usually the same bytes with updated attributes, max timestamp and checksum. The caller sets offsets and
  * leader epoch. Throws like `validateHeader` and `validateRecords`. After a LargeBatchError, check the batch with
- * `checkInPieces` or a job, and call this again with that result and the same policy.
+ * `checkInPieces` or a job, and call this again with that result and the same policy. `summary` is the result of
+ * `summarizeBatch` for the same bytes. It saves time, and changes neither the result nor an error.
  */
 export function validateBatch(
   buffer: Uint8Array,
@@ -417,10 +457,13 @@ export function validateBatch(
   context: AppendContext,
   into: ValidatedBatch,
   checked: CheckedRecords | null = null,
+  summary: RecordSummary | null = null,
 ): void {
   if (checked === null) {
-    validateHeader(buffer, position, policy, context)
-    validateRecords(buffer, position, policy, context, into)
+    // A rewrite needs the records themselves, and the check of whether they are too large for the event loop.
+    if (summary !== null && !keepsCompression(buffer, position, policy)) summary = null
+    validateHeader(buffer, position, policy, context, summary !== null)
+    validateRecords(buffer, position, policy, context, into, summary)
   } else {
     if (checked.rewritten !== null) {
       buffer = Buffer.from(checked.rewritten.buffer, checked.rewritten.byteOffset, checked.rewritten.length)

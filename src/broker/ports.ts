@@ -5,7 +5,7 @@ import type { FormerTopics } from '../controller/command.js'
 import type { RebalanceListener } from '../coordinator/group/group-turn.js'
 import type { BrokerLoggers } from '../handlers/support/broker-loggers.js'
 import type { ObjectStore } from '../object-store/object-store.js'
-import type { BatchThreads, Clock, Logger, Network, Random, Web } from '../runtime/ports.js'
+import type { BatchThreads, Clock, Logger, Network, Random, ValidationPool, Web } from '../runtime/ports.js'
 import type { RequestTap } from '../server/dispatcher.js'
 
 /** The broker's access to the outside world: time, randomness, network, disk and memory limits. */
@@ -28,6 +28,8 @@ export interface BrokerPorts {
   readonly resumeStepBytes?: number
   /** Worker threads that compress and decompress large batches. If omitted, the event loop does the work. */
   readonly batchThreads?: BatchThreads
+  /** Threads that validate batches while the event loop is busy. If omitted, the loop does the work. */
+  readonly validationPool?: ValidationPool
   readonly logger: Logger
   /** A hook that can inspect and modify client requests. Only nodes with test controls have one. */
   readonly tap?: RequestTap

@@ -19,6 +19,10 @@ export class LiveReplicationConfig implements ReplicationConfig {
     return Boolean(this.#config().get('registry.listener'))
   }
 
+  get ioThreads() {
+    return this.#config().get('num.io.threads')
+  }
+
   get fetchMaxBytes() {
     return this.#config().get('fetch.max.bytes')
   }

@@ -12,7 +12,7 @@ import type { PauseWatch } from '../metadata/registration/pause-watch.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
 import { ParkingPlace } from '../runtime/parked.js'
-import type { BatchThreads, Clock, Logger, Millis, Random } from '../runtime/ports.js'
+import type { BatchThreads, Clock, Logger, Millis, Random, ValidationPool } from '../runtime/ports.js'
 import type { Turn } from '../runtime/turn.js'
 import { WorkBudget } from '../runtime/work-budget.js'
 import type { Authorizer } from '../security/acl/authorizer.js'
@@ -56,6 +56,7 @@ export interface ReplicaManagerOptions {
   readonly dataClock?: Clock | undefined
   readonly logger: Logger
   readonly batchThreads?: BatchThreads | undefined
+  readonly validationPool?: ValidationPool | undefined
   readonly random: Random
   readonly turn: Turn
   readonly pool: BufferPool
@@ -199,6 +200,8 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       leaderHint: (topic, partition, listenerName) => this.leaderHint(topic, partition, listenerName),
       work,
       runJob: this.runJob,
+      validationPool: this.#options.validationPool,
+      validationThreadsMax: () => config.ioThreads - 1,
       verifier,
       hooks: this.hooks,
       retry: config,

@@ -6,6 +6,8 @@ export interface ReplicationConfig {
   readonly hasRegistry?: boolean
   /** The cap on a consumer's `maxWaitMs` (`consumer.fetch.max.wait.ms`); negative or omitted for no cap. */
   readonly consumerFetchWaitMsMax?: number
+  /** `num.io.threads`, which includes the event loop. */
+  readonly ioThreads: number
   /** `fetch.max.bytes`. */
   readonly fetchMaxBytes: number
   /** `max.incremental.fetch.session.cache.slots`. */

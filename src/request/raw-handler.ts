@@ -16,6 +16,12 @@ import type { RequestContext } from './request-context.js'
 export type RequestOrder = 'serial' | 'alone' | 'free'
 
 /**
+ * Which requests may start behind a deferred one. A `chained` request is a Produce request that has not taken effect
+ * yet. Only a few more Produce requests may start behind it, and their handler keeps them in order.
+ */
+export type DeferredOrder = RequestOrder | 'chained'
+
+/**
  * A handler of the data path. It reads the request directly from the receive buffer and writes the bytes of the
  * response, so that no object is created per request or partition.
  */
@@ -81,6 +87,8 @@ export interface Channel extends WorkSource {
   hasAcksNone?: boolean
   /** Records the Mobility of a partition that the client uses, for ClientDismissal. */
   noteMobility?(mobility: number): void
+  /** Set by Produce while a request is `chained`. Resolves after the last one, with whether later ones may proceed. */
+  produceChain?: Promise<boolean> | null
   /** Whether requests or responses of any connection have to wait for memory. */
   readonly isMemoryShort?: boolean
 }
@@ -107,7 +115,7 @@ export interface Responses {
   /** Immediately sends a response made of buffers and file ranges. Calls `release` when it has been sent. */
   sendFiles?(place: Response | null, parts: readonly (Uint8Array | FileRange)[], release: () => void): void
   /** Reserves a queue slot for a deferred response. The request holds `keptBytes` of memory until it is answered. */
-  defer(order: RequestOrder, keptBytes: number): Response
+  defer(order: DeferredOrder, keptBytes: number): Response
   /** Keeps all unsent responses back until the returned function is called. Meanwhile their bytes may be changed. */
   hold?(): () => void
 }

@@ -4,6 +4,7 @@
  */
 
 import type { BatchJob, JobOutcome } from '#protocol/records/jobs.js'
+import type { RecordSummary } from '#protocol/records/validate.js'
 
 export type { Logger } from './logger.js'
 
@@ -207,3 +208,17 @@ export interface BatchThreads {
   /** Runs a job in a worker thread, on a copy of the job's bytes. Rejects if the thread cannot start or has failed. */
   attempt(job: BatchJob, isHuge: boolean): Promise<JobOutcome>
 }
+
+/** Threads that take the costly part of validation off a busy event loop. */
+export interface ValidationPool {
+  /** A quick test of whether `summarize` may accept batches of a request of this size. */
+  isWanted(requestBytes: number): boolean
+  /**
+   * Calls `summarizeBatch` for the complete v2 batches at `positions`, on a copy of their bytes and with at most
+   * `threadsMax` threads. Returns null if the event loop is the better place for the work. The promise never rejects.
+   * Its list is in the order of `positions`, and may have null or end early.
+   */
+  summarize(buffer: Buffer, positions: readonly number[], threadsMax: number): Promise<Summaries> | null
+}
+
+export type Summaries = readonly (RecordSummary | null)[]

@@ -84,6 +84,8 @@ export const PEEK_BYTES = 8 * 1024
  * idempotence sends them all again.
  */
 const PIPELINED_MS_MAX: Millis = 1000
+/** The most Produce requests of a connection that wait for their append. Idempotent producers send five at most. */
+const CHAINED_MAX = 8
 /**
  * The size of the read buffer for clients that produce small batches to many partitions. Their main cost is one disk
  * write per partition, and requests that are read together share those writes. That outweighs the extra copying.
@@ -120,6 +122,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   /** The client's quotas, which the Dispatcher updates before each request; null if no quota applies. */
   throttle: Throttle | null = null
   hasWideRequests = false
+  produceChain: Promise<boolean> | null = null
   /** The highest Mobility of the partitions that the client has used. */
   mobility = 0
   isDismissed = false
@@ -443,6 +446,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
       if (responses.pendingAlone === 0 && responses.pipelinedMs > PIPELINED_MS_MAX) return false
       const order = this.#orderOf(buffer, at, size)
       if (order === 'serial' || (order === 'alone' && responses.pendingAlone > 0)) return false
+      if (responses.pendingChained >= (order === 'free' ? CHAINED_MAX : 1)) return false
     }
     // A request in its own large buffer never waits for memory, because handling it frees that buffer.
     if (budget.leftForConsumers > 0 || this.#partial.requestBytes > 0) return true

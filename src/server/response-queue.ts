@@ -1,5 +1,5 @@
 import { emptyList } from '../base/lists.js'
-import type { RequestOrder, Response, Responses } from '../request/raw-handler.js'
+import type { DeferredOrder, Response, Responses } from '../request/raw-handler.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
 import type { Connection, FileRange } from '../runtime/ports.js'
@@ -48,10 +48,11 @@ export class ResponseQueue implements Responses {
   /** The buffer and position at which to write the response. Valid after `reserve`. */
   buffer: Buffer = NO_BYTES
   at = 0
-  /** The number of unanswered deferred requests, in total and per RequestOrder. */
+  /** The number of unanswered deferred requests, in total and per DeferredOrder. */
   pending = 0
   pendingSerial = 0
   pendingAlone = 0
+  pendingChained = 0
   keptBytes = 0
   /** The current request's metrics observer and start time. `defer` saves both until the response is ready. */
   observer: ResponseObserver | null = null
@@ -174,11 +175,12 @@ export class ResponseQueue implements Responses {
   }
 
   /** Reserves a queue slot for a deferred response. The request holds `keptBytes` of memory until it is answered. */
-  defer(order: RequestOrder, keptBytes: number): Response {
+  defer(order: DeferredOrder, keptBytes: number): Response {
     const slot = new Slot(this, order, keptBytes, this.observer, this.startedAt)
     if (this.pending++ > 0 && !this.#closed) this.#queued.count++
     if (order === 'serial') this.pendingSerial++
     else if (order === 'alone') this.pendingAlone++
+    else if (order === 'chained') this.pendingChained++
     this.keptBytes += keptBytes
     this.#budget.take(keptBytes)
     this.#slots.push(slot)
@@ -231,6 +233,7 @@ export class ResponseQueue implements Responses {
     slot.keptBytes = 0
     if (order === 'serial') this.pendingSerial--
     else if (order === 'alone') this.pendingAlone--
+    else if (order === 'chained') this.pendingChained--
     this.keptBytes -= keptBytes
     this.#budget.give(keptBytes)
   }
@@ -344,7 +347,7 @@ function lengthOf(chunks: readonly { readonly length: number }[]): number {
 }
 
 class Slot implements Response {
-  order: RequestOrder
+  order: DeferredOrder
   keptBytes: number
   /** The bytes of the response; null while the request is in progress. */
   chunks: readonly Uint8Array[] | null = null
@@ -356,7 +359,7 @@ class Slot implements Response {
 
   constructor(
     queue: ResponseQueue,
-    order: RequestOrder,
+    order: DeferredOrder,
     keptBytes: number,
     observer: ResponseObserver | null,
     startedAt: number,

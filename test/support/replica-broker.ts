@@ -75,6 +75,7 @@ export const TEST_LIMITS: ServerLimits = {
 }
 
 const TEST_CONFIG: ReplicationConfig = {
+  ioThreads: 8,
   fetchMaxBytes: 57_671_680,
   fetchSessionSlots: 1000,
   replicaFetchers: 1,

@@ -17,6 +17,7 @@ import { pageCacheId } from '../../runtime/node/page-cache-id.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
 import { processProperties } from '../../runtime/node/system-properties.js'
 import { makeTemporaryDirectory, type TemporaryDirectory } from '../../runtime/node/temporary-directory.js'
+import { NodeValidationPool } from '../../runtime/node/validation-pool.js'
 import { createNodeWeb } from '../../runtime/node/web.js'
 import { printable } from '../../runtime/text.js'
 import { complain } from '../output.js'
@@ -225,6 +226,7 @@ function processPorts({ logger, loggers }: Logging, hostname: string): BrokerPor
     disk: nodeDisk(),
     pageCacheId,
     batchThreads: processBatchThreads(),
+    validationPool: new NodeValidationPool(logger),
     web: createNodeWeb(),
     openObjectStore: openConfiguredStore,
     systemProperties: processProperties(),

@@ -12,11 +12,10 @@ export const serverOptions = {
     'Largest single record, in bytes, that decompression may yield.',
     { rule: between(1, 2_147_483_639), importance: 'MEDIUM', mode: 'cluster-wide' },
   ),
-  'num.io.threads': int(8, 'Threads that process requests.', {
+  'num.io.threads': int(8, 'Most threads that validate batches on a busy node, including the event loop.', {
     rule: atLeast(1),
     importance: 'HIGH',
     mode: 'cluster-wide',
-    effective: false,
   }),
   'num.replica.alter.log.dirs.threads': int(null, 'Threads that move replicas between log directories.', {
     importance: 'HIGH',

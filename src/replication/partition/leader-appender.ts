@@ -4,6 +4,7 @@ import {
   type AppendPolicy,
   type CheckedRecords,
   newValidatedBatch,
+  type RecordSummary,
   type ValidatedBatch,
   validateBatch,
 } from '#protocol/records/validate.js'
@@ -108,7 +109,8 @@ export class LeaderAppender {
   /**
    * Validates the batch at `start` and stages it for the write at the end of the event loop turn. `needsAll` means
    * acks=all. If this throws ApiError, InvalidRecordError or LogError, the log is unchanged. After a LargeBatchError,
-   * validate the batch on a worker thread (see jobs.ts), and call this again with the result as `checked`.
+   * validate the batch on a worker thread (see jobs.ts), and call this again with the result as `checked`. See
+   * `validateBatch` for `summary`.
    */
   appendFromClient(
     buffer: Buffer,
@@ -117,6 +119,7 @@ export class LeaderAppender {
     needsAll: boolean,
     checked: CheckedRecords | null = null,
     guard: VerificationGuard | null = null,
+    summary: RecordSummary | null = null,
   ): AppendInfo {
     const leader = this.#partition.leader
     if (leader === null) throw apiError('NOT_LEADER_OR_FOLLOWER')
@@ -128,7 +131,7 @@ export class LeaderAppender {
       throw apiError('NOT_ENOUGH_REPLICAS', text)
     }
 
-    validateBatch(buffer, start, this.policy, this.contextAt(nowMs), validated, checked)
+    validateBatch(buffer, start, this.policy, this.contextAt(nowMs), validated, checked, summary)
     if (isConditional(producerIdAt(buffer, start))) this.#admit(buffer, start)
     const { log, topic, index } = this.#partition
     const { firstSequences } = this.#host

@@ -1,4 +1,4 @@
-import type { AppendPolicy, CheckedRecords } from '#protocol/records/validate.js'
+import type { AppendPolicy, CheckedRecords, RecordSummary } from '#protocol/records/validate.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { LeaderState } from '../partition/leader.js'
 import type { Partition } from '../partition/partition.js'
@@ -13,6 +13,8 @@ export type Need = 'time' | 'schemas' | 'records'
 interface Findings {
   /** The positions of the batches whose schema ids have passed validation. */
   readonly schemas: Set<number>
+  /** The results of the ValidationPool. They depend only on the bytes of a batch, so they stay valid. */
+  readonly summaries: (RecordSummary | null)[]
   /** Validation results from worker threads. A result is valid only while the topic still has the same `policy`. */
   readonly records: Map<number, { readonly policy: AppendPolicy; readonly checked: CheckedRecords }>
   /** The batches that have failed. With `isExplained`, the response includes the error message. */
@@ -66,7 +68,7 @@ export class PendingProduce {
    */
   defer(): void {
     const leaders = this.partitions.slice(0, this.results.count).map(partition => partition?.leader ?? null)
-    this.findings = { schemas: new Set(), records: new Map(), errors: new Map(), leaders }
+    this.findings = { schemas: new Set(), summaries: [], records: new Map(), errors: new Map(), leaders }
   }
 
   /** Sets an error as the result of the batch at position `i`. */

@@ -2,14 +2,14 @@ import { ErrorCode } from '#protocol/errors.js'
 import * as batch from '#protocol/records/batch.js'
 import { InvalidRecordError, LargeBatchError } from '#protocol/records/error.js'
 import type { RunBatchJob } from '#protocol/records/jobs.js'
-import { checkProduceRecords, validateHeader } from '#protocol/records/validate.js'
+import { checkProduceRecords, keepsCompression, validateHeader } from '#protocol/records/validate.js'
 import type { VerificationGuard } from '#storage/producers/verification-guards.js'
 import { explainReadOnly } from '../../config/copy-writer.js'
 import type { PartitionVerifier } from '../../coordinator/transaction/partition-verifier.js'
 import type { ProducerIdentity } from '../../coordinator/transaction/transaction-coordinator.js'
-import type { RawRequest, Response } from '../../request/raw-handler.js'
+import type { DeferredOrder, RawRequest, Response } from '../../request/raw-handler.js'
 import type { ParkingPlace } from '../../runtime/parked.js'
-import type { Clock, Logger, Millis } from '../../runtime/ports.js'
+import type { Clock, Logger, Millis, ValidationPool } from '../../runtime/ports.js'
 import type { Turn } from '../../runtime/turn.js'
 import { HEAVY_BYTES, type WorkBudget } from '../../runtime/work-budget.js'
 import type { Hooks } from '../hooks.js'
@@ -66,6 +66,8 @@ export interface ProduceOptions {
   readonly logger: Logger
   readonly work: WorkBudget
   readonly runJob: RunBatchJob
+  readonly validationPool: ValidationPool | undefined
+  readonly validationThreadsMax: () => number
   /** Returns the partition's current leader, to redirect a producer that has reached the wrong broker. */
   readonly leaderHint: (topic: HostedTopic, partition: number, listenerName: string) => LeaderHint | null
   readonly verifier: PartitionVerifier
@@ -80,9 +82,10 @@ export interface ProduceOptions {
  * A Produce request in progress: reads it in place, gathers its batches and writes the response, which is sent at the
  * end of the turn. Error codes and their order follow Kafka's KafkaApis.handleProduceRequest and ReplicaManager.
  *
- * Most requests are handled in one turn. A request continues in later turns in three cases. If its transaction must be
- * verified, the whole request waits. If a batch needs CPU time or a check (see `Need`), the following batches wait for
- * it. If a log directory is not ready, its batches are skipped and retried after the other batches.
+ * Most requests are handled in one turn. A request continues in later turns in four cases. If a thread reads its
+ * batches, or if its transaction must be verified, the whole request waits. If a batch needs CPU time or a check (see
+ * `Need`), the following batches wait for it. If a log directory is not ready, its batches are skipped and retried
+ * after the other batches.
  */
 export class ProduceOperation {
   readonly #options: ProduceOptions
@@ -110,17 +113,12 @@ export class ProduceOperation {
     raw.channel.hasWideRequests = request.partitionCount >= WIDE_PARTITIONS_MIN
     pending.results.throttleMs = raw.channel.throttle?.onProduce(raw.end - raw.start, acks !== ACKS_NONE) ?? 0
 
-    if (!this.#rejectsWhole(raw)) {
-      const nowMs = this.#wallTime()
-      if (pending.verification !== null && !this.#beginVerification(raw, nowMs)) return this.#continueLater(raw, -1)
-      const allowInternal = isAdminClient(raw)
-      let i = 0
-      for (; i < request.partitionCount; i++) {
-        this.#append(raw, i, nowMs, allowInternal)
-        if (pending.need !== null) break
-      }
-      this.#options.work.end(raw.channel, raw.end - raw.start)
-      if (pending.need !== null || pending.skipped !== null) return this.#continueLater(raw, i)
+    const summarized = this.#summarize(raw)
+    if (summarized !== null || raw.channel.produceChain != null) return this.#chain(raw, summarized)
+    const next = this.#start(raw)
+    if (next !== null) {
+      // Later requests of the connection wait until the last batch is appended, so records keep their order.
+      return void this.#defer(raw, 'serial', (kept, response) => this.#finish(kept, response, next))
     }
 
     if (pending.hasErrors) this.#noteRefusals(raw)
@@ -130,26 +128,103 @@ export class ProduceOperation {
   }
 
   /**
-   * Finishes the request in later turns. `next` is the position of the next batch, or -1 to verify the transaction
-   * first. Later requests of the connection wait until the last batch is appended, so records keep their order.
+   * Appends batches until one has to wait. Returns null if all are done. Otherwise returns the position of the next
+   * batch, or -1 if the transaction must be verified first.
    */
-  #continueLater(raw: RawRequest, next: number): void {
-    const kept = new KeptRequest(raw)
-    const response = raw.channel.responses.defer('serial', kept.copiedBytes)
-    this.#pending.defer()
-    this.#finish(kept, response, next)
-      .catch(error => {
-        this.#options.logger.error({ err: error }, 'a Produce request that took several turns failed')
-        kept.channel.refuse('a Produce request that took several turns failed')
-        response.sendNothing()
-      })
-      .finally(() => kept.release())
+  #start(raw: RawRequest): number | null {
+    const pending = this.#pending
+    if (this.#rejectsWhole(raw)) return null
+    const nowMs = this.#wallTime()
+    if (pending.verification !== null && !this.#beginVerification(raw, nowMs)) return -1
+    const allowInternal = isAdminClient(raw)
+    let i = 0
+    for (; i < this.#request.partitionCount; i++) {
+      this.#append(raw, i, nowMs, allowInternal)
+      if (pending.need !== null) break
+    }
+    this.#options.work.end(raw.channel, raw.end - raw.start)
+    return pending.need !== null || pending.skipped !== null ? i : null
   }
 
-  async #finish(raw: RawRequest, response: Response, next: number): Promise<void> {
+  /** Offers the batches to the ValidationPool. If it takes them, returns a promise that their summaries are stored. */
+  #summarize(raw: RawRequest): Promise<void> | null {
+    const { validationPool: pool, validationThreadsMax } = this.#options
+    // A quota on request time counts the time of the event loop, so its work must stay there.
+    if (pool?.isWanted(raw.end - raw.start) !== true || raw.channel.throttle?.limitsWork === true) return null
+    const { buffer } = raw
+    const { partitionCount, partitionIndex, recordsAt } = this.#request
+    const offered: number[] = []
+    for (let i = 0; i < partitionCount; i++) {
+      const topic = this.#topicOf(raw, i)
+      const partition = topic?.hosted[partitionIndex[i]!]
+      if (partition?.isLeader !== true || this.#checkRequest(raw, i, topic) !== ErrorCode.NONE) continue
+      if (keepsCompression(buffer, recordsAt[i]!, partition.appender.policy)) offered.push(i)
+    }
+    const positions = offered.map(i => recordsAt[i]!)
+    const job = pool.summarize(buffer, positions, validationThreadsMax())
+    if (job === null) return null
+    return job.then(summaries => {
+      for (let at = 0; at < summaries.length; at++) this.#pending.findings!.summaries[offered[at]!] = summaries[at]!
+    })
+  }
+
+  /**
+   * Starts the request when it has its summaries and the earlier requests of its connection have been appended. It then
+   * meets all checks as if it had just arrived. Meanwhile the connection reads on, so that threads can work ahead.
+   */
+  #chain(raw: RawRequest, summarized: Promise<void> | null): void {
+    const { channel } = raw
+    const earlier = channel.produceChain
+    const chain = this.#defer(raw, 'chained', async (kept, response) => {
+      await summarized
+      if ((await earlier) === false) {
+        response.sendNothing()
+        return false
+      }
+      const next = this.#inTurn(() => {
+        const next = this.#start(kept)
+        if (next === null) this.#respondDeferred(kept, response)
+        return next
+      })
+      return next === null ? this.#keepsConnection : this.#finish(kept, response, next)
+    })
+    channel.produceChain = chain
+    void chain.then(mayProceed => {
+      if (mayProceed && channel.produceChain === chain) channel.produceChain = null
+    })
+  }
+
+  /** False if the request closes its connection, which is how a producer with acks=0 learns of an error. */
+  get #keepsConnection(): boolean {
+    return this.#request.acks !== ACKS_NONE || !this.#pending.hasErrors
+  }
+
+  /** Keeps the request for `finish`, which takes several turns. Resolves with whether later requests may proceed. */
+  async #defer(
+    raw: RawRequest,
+    order: DeferredOrder,
+    finish: (kept: RawRequest, response: Response) => Promise<boolean>,
+  ): Promise<boolean> {
+    const kept = new KeptRequest(raw)
+    const response = raw.channel.responses.defer(order, kept.copiedBytes)
+    this.#pending.defer()
+    this.#request.read(kept.buffer, kept.start, kept.end, kept.apiVersion)
+    try {
+      return await finish(kept, response)
+    } catch (error) {
+      this.#options.logger.error({ err: error }, 'a Produce request that took several turns failed')
+      kept.channel.refuse('a Produce request that took several turns failed')
+      response.sendNothing()
+      return false
+    } finally {
+      kept.release()
+    }
+  }
+
+  /** Goes on where `#start` has returned `next`. Resolves with whether later requests may proceed. */
+  async #finish(raw: RawRequest, response: Response, next: number): Promise<boolean> {
     const pending = this.#pending
     const request = this.#request
-    request.read(raw.buffer, raw.start, raw.end, raw.apiVersion)
     if (next < 0) await this.#verify(raw)
     let positions = Array.from({ length: request.partitionCount }, (_, i) => i).slice(Math.max(0, next))
     for (;;) {
@@ -165,13 +240,14 @@ export class ProduceOperation {
     }
     for (const i of pending.skipped?.positions ?? []) pending.fail(i, ErrorCode.REQUEST_TIMED_OUT, -1, null)
     this.#inTurn(() => this.#respondDeferred(raw, response))
+    return this.#keepsConnection
   }
 
-  #inTurn(work: () => void): void {
+  #inTurn<T>(work: () => T): T {
     const { turn } = this.#options
     turn.enter()
     try {
-      work()
+      return work()
     } finally {
       turn.leave()
     }
@@ -490,6 +566,7 @@ export class ProduceOperation {
         acks === ACKS_ALL,
         checked,
         guard,
+        findings?.summaries[i],
       )
 
       const end = info.lastOffset + 1

@@ -1,11 +1,16 @@
-/** The worker script for batch-threads.ts. Any error other than invalid batch data terminates the thread. */
+/**
+ * The worker script for batch-threads.ts and validation-pool.ts. Any error other than invalid batch data terminates the
+ * thread.
+ */
+
 import { readFileSync } from 'node:fs'
-import { parentPort } from 'node:worker_threads'
+import { parentPort, workerData } from 'node:worker_threads'
 import { loadCompressionsWhenNeeded } from '#protocol/records/compression/compression.js'
 import { type JobOutcome, jobSteps } from '#protocol/records/jobs.js'
 import type { SizedJob } from './batch-threads.js'
 import type { JobMessage, OutcomeMessage } from './job-thread.js'
 import { now, soon } from './real-time.js'
+import { ValidationSlots } from './validation-slots.js'
 
 /** The time slice of a job. Jobs take turns, so that a long job does not hold up the others. */
 const SLICE_MS = 10
@@ -38,6 +43,10 @@ function proceed(id: number, steps: Iterator<void, JobOutcome>): void {
 }
 
 loadCompressionsWhenNeeded(path => readFileSync(path), process.versions)
+if (workerData?.memory !== undefined) {
+  parentPort!.postMessage(true)
+  new ValidationSlots(workerData.count, workerData.memory).serve(() => parentPort!.postMessage(false))
+}
 parentPort?.on('message', ({ id, job }: JobMessage<SizedJob>) => {
   proceed(id, jobSteps({ ...job, bytes: Buffer.from(job.bytes.buffer) }, job.isHuge))
 })

@@ -3,9 +3,9 @@ import type { Millis } from '../ports.js'
 import { startTimer } from './real-time.js'
 
 /** A thread without jobs ends after this time, which frees its memory. */
-const IDLE_MS: Millis = 10_000
+export const IDLE_MS: Millis = 10_000
 /** After a thread has failed, jobs are refused for this time, so that they do not keep starting new threads. */
-const RETRY_MS: Millis = 10_000
+export const RETRY_MS: Millis = 10_000
 /** How many jobs are sent to the thread at once. This bounds memory, because sending a job copies its data. */
 const SENT_MAX = 2
 
@@ -30,6 +30,11 @@ interface Pending<Job, Outcome> extends JobMessage<Job> {
 /** Returns the URL of a worker script in the same folder as `moduleUrl`. In the bundle, scripts are CommonJS. */
 export function scriptBeside(moduleUrl: string, name: string): URL {
   return new URL(`${name}.${moduleUrl.endsWith('.cjs') ? 'cjs' : 'js'}`, moduleUrl)
+}
+
+export function startWorker(script: URL, workerData?: unknown): Worker {
+  // Clear `execArgv`, which may preload a test runner or a tracer that the thread does not need.
+  return new Worker(script, { workerData, execArgv: [], resourceLimits: { maxYoungGenerationSizeMb: 4 } })
 }
 
 /** One worker thread and its jobs, in the order of their arrival. The thread starts with the first job. */
@@ -77,8 +82,7 @@ export class JobThread<Job, Outcome> {
   }
 
   #start(): Worker {
-    // Clear `execArgv`, which may preload a test runner or a tracer that the thread does not need.
-    const worker = new Worker(this.#script, { execArgv: [], resourceLimits: { maxYoungGenerationSizeMb: 4 } })
+    const worker = startWorker(this.#script)
     const onEnd = (error: unknown): void => {
       if (this.#worker === worker) this.#fail(error)
     }

@@ -1,6 +1,6 @@
 import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
-import { readCgroupMemoryLimit } from './cgroup-memory.js'
+import { readCgroupMemoryLimit } from './cgroup-limits.js'
 
 const MIB = 1024 * 1024
 /** The share of the machine's memory for in-flight requests and responses, which live outside the heap. */

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
-import { readCgroupMemoryLimit } from '#src/runtime/node/cgroup-memory.js'
+import { readCgroupMemoryLimit } from '#src/runtime/node/cgroup-limits.js'
 
 const v1 = (top: string) => `40 36 0:36 ${top} /sys/fs/cgroup/memory rw,relatime - cgroup cgroup rw,memory`
 const v2 = (top: string, place = '') => `46 36 0:42 ${top} /sys/fs/cgroup${place} rw shared:9 - cgroup2 cgroup2 rw`

@@ -1,0 +1,194 @@
+import { availableParallelism } from 'node:os'
+import type { Worker } from 'node:worker_threads'
+import { compressionCode, sizeInBytes } from '#protocol/records/batch.js'
+import type { Logger, Millis, Summaries, ValidationPool } from '../ports.js'
+import { readCgroupCpuLimit } from './cgroup-limits.js'
+import { IDLE_MS, RETRY_MS, scriptBeside, startWorker } from './job-thread.js'
+import { availableMemory } from './memory.js'
+import { idleTime, now, startTimer } from './real-time.js'
+import { ValidationSlots } from './validation-slots.js'
+
+const E = process.env
+/**
+ * The typical time that validation takes for each byte of a batch, in nanoseconds, by compression code. Checking an
+ * uncompressed batch costs little more than copying it.
+ */
+const NANOS_PER_BYTE = [0, 7, 2, 2, 4]
+/** Less work than this stays on the event loop, because a hand-over takes about a fifth of it. */
+const JOB_NANOS_MIN = Number(E.X_MIN ?? 100_000)
+const REQUEST_BYTES_MIN = JOB_NANOS_MIN / Math.max(...NANOS_PER_BYTE)
+
+/** The process counts as busy if it has used this much of a core in the last window. */
+const BUSY_CORES = 0.7
+const WINDOW_MS: Millis = 250
+
+/** When this many jobs for each thread are unfinished, the event loop does the next one itself. */
+const SLOTS_PER_THREAD = Number(E.X_SLOTS ?? 8)
+/** A thread needs up to 40 MiB. A node gets one for each this much of its memory. */
+const MEMORY_PER_THREAD_BYTES = 256 * 1024 * 1024
+
+/** What the pool asks of its process and machine. Tests replace it. */
+export interface PoolHost {
+  /** The CPU time of all threads so far. */
+  cpuTime(): Millis
+  /** How long the event loop has been idle so far. */
+  idleTime(): Millis
+  /** The most threads for which the machine has cores and memory. */
+  threadsMax(): number
+  startWorker(slots: ValidationSlots): Worker
+}
+
+export const PROCESS_HOST: PoolHost = {
+  cpuTime() {
+    const { user, system } = process.cpuUsage()
+    return (user + system) / 1000
+  },
+  idleTime,
+  threadsMax() {
+    if (E.X_THREADS) return Number(E.X_THREADS)
+    // Bun and Deno do not report the idle time of their event loops.
+    if (process.versions.bun !== undefined || process.versions.deno !== undefined) return 0
+    // One core is the event loop's. A process that exceeds its CPU limit is paused, and the loop with it.
+    const cores = Math.min(availableParallelism(), readCgroupCpuLimit())
+    return Math.floor(Math.min(cores - 1, availableMemory() / MEMORY_PER_THREAD_BYTES))
+  },
+  startWorker: ({ count, memory }) => startWorker(scriptBeside(import.meta.url, 'batch-worker'), { count, memory }),
+}
+
+/**
+ * Validates compressed batches on threads while the event loop is the bottleneck. That is the case if the process uses
+ * most of a core, and a request has had to wait for the loop. Threads start one at a time while those that run are
+ * busy too, and all end together when there is no work. If one fails, the loop takes over all unfinished jobs.
+ */
+export class NodeValidationPool implements ValidationPool {
+  readonly #logger: Logger
+  readonly #host: PoolHost
+  /** The cores that the process has used in the last window. */
+  #cores = 0
+  #windowAt: Millis = now()
+  #windowCpu: Millis
+  /** The idle time of the event loop when the last job was offered. */
+  #idleAtOffer: Millis = -1
+
+  #slots: ValidationSlots | null = null
+  #workers: Worker[] = []
+  /** How many of `#workers` have started. */
+  #ready = 0
+  /** For each slot in use, the function that delivers its result. */
+  readonly #jobs = new Map<number, (summaries: Summaries) => void>()
+  #wasUsed = false
+  #cancelIdle = (): void => {}
+  /** No thread starts before this time. */
+  #retryAt: Millis = 0
+  #hasWarned = false
+
+  constructor(logger: Logger, host = PROCESS_HOST) {
+    this.#logger = logger
+    this.#host = host
+    this.#windowCpu = host.cpuTime()
+  }
+
+  isWanted(requestBytes: number): boolean {
+    if (requestBytes < REQUEST_BYTES_MIN) return false
+    const time = now()
+    if (time - this.#windowAt >= WINDOW_MS) {
+      const cpu = this.#host.cpuTime()
+      this.#cores = (cpu - this.#windowCpu) / (time - this.#windowAt)
+      this.#windowAt = time
+      this.#windowCpu = cpu
+    }
+    return this.#cores >= BUSY_CORES
+  }
+
+  summarize(buffer: Buffer, positions: readonly number[], threadsMax: number): Promise<Summaries> | null {
+    let nanos = 0
+    for (const at of positions) nanos += sizeInBytes(buffer, at) * (NANOS_PER_BYTE[compressionCode(buffer, at)] ?? 0)
+    if (nanos < JOB_NANOS_MIN) return null
+    if (this.#workers.length > threadsMax) this.#stop()
+
+    // A request that finds the loop and the threads idle would only be slowed down by a hand-over.
+    const idle = this.#host.idleTime()
+    const hasWaited = idle === this.#idleAtOffer || this.#jobs.size > 0
+    this.#idleAtOffer = idle
+    if (!hasWaited) return null
+
+    const slotsMax = this.#ready * SLOTS_PER_THREAD
+    if (this.#jobs.size >= slotsMax) this.#collect()
+    if (this.#jobs.size >= slotsMax) {
+      this.#grow(threadsMax)
+      return null
+    }
+    let slot = 0
+    while (this.#jobs.has(slot)) slot++
+    this.#slots!.put(slot, buffer, positions)
+    this.#wasUsed = true
+    return new Promise(resolve => this.#jobs.set(slot, resolve))
+  }
+
+  #collect(): void {
+    for (const [slot, resolve] of this.#jobs) {
+      const summaries = this.#slots!.take(slot)
+      if (summaries === null) continue
+      this.#jobs.delete(slot)
+      resolve(summaries)
+    }
+  }
+
+  /** Starts another thread, unless those that run do not get a core each. */
+  #grow(threadsMax: number): void {
+    const count = this.#workers.length
+    if (count >= threadsMax || count > this.#ready || this.#cores < (count + 1) * BUSY_CORES) return
+    if (now() < this.#retryAt) return
+    try {
+      if (this.#slots === null) {
+        const allowed = Math.min(threadsMax, this.#host.threadsMax())
+        if (allowed < 1) return this.#stop(RETRY_MS)
+        this.#slots = new ValidationSlots(allowed * SLOTS_PER_THREAD)
+        this.#stopWhenIdle()
+      }
+      if (count * SLOTS_PER_THREAD < this.#slots.count) this.#startWorker(this.#slots)
+    } catch (error) {
+      this.#fail(error)
+    }
+  }
+
+  #startWorker(slots: ValidationSlots): void {
+    const worker = this.#host.startWorker(slots)
+    this.#workers.push(worker)
+    const onEnd = (error: unknown): void => {
+      if (this.#slots === slots) this.#fail(error)
+    }
+    worker.on('error', onEnd)
+    worker.on('exit', code => onEnd(new Error(`the thread ended with code ${code}`)))
+    worker.on('message', (hasStarted: boolean) => {
+      if (this.#slots !== slots) return
+      if (hasStarted) this.#ready++
+      slots.listen()
+      this.#collect()
+    })
+    worker.unref()
+  }
+
+  #stopWhenIdle(): void {
+    this.#wasUsed = false
+    this.#cancelIdle = startTimer(IDLE_MS, () => (this.#wasUsed ? this.#stopWhenIdle() : this.#stop()))
+  }
+
+  #fail(error: unknown): void {
+    const message = 'a worker thread failed: batches are validated on the event loop, which uses one core'
+    if (!this.#hasWarned) this.#logger.warn({ err: error }, message)
+    this.#hasWarned = true
+    this.#stop(RETRY_MS)
+  }
+
+  /** Ends all threads, and leaves their jobs to the event loop. Later threads get new slots. */
+  #stop(pauseMs: Millis = 0): void {
+    this.#cancelIdle()
+    this.#retryAt = now() + pauseMs
+    for (const worker of this.#workers.splice(0)) void worker.terminate()
+    this.#slots = null
+    this.#ready = 0
+    for (const resolve of this.#jobs.values()) resolve([])
+    this.#jobs.clear()
+  }
+}
