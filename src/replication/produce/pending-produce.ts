@@ -60,6 +60,8 @@ export class PendingProduce {
     this.need = null
     this.skipped = null
     this.verification = null
+    this.findings = null
+    this.timeoutAt = null
   }
 
   /**

@@ -90,10 +90,12 @@ export interface ProduceOptions {
 export class ProduceOperation {
   readonly #options: ProduceOptions
   readonly #wallTime: () => number
+  readonly #onReusable: (operation: ProduceOperation) => void
   readonly #request = new ProduceRequestReader()
   readonly #pending = new PendingProduce()
 
-  constructor(options: ProduceOptions, wallTime: () => number) {
+  constructor(options: ProduceOptions, wallTime: () => number, onReusable: (operation: ProduceOperation) => void) {
+    this.#onReusable = onReusable
     this.#options = options
     this.#wallTime = wallTime
   }
@@ -218,6 +220,7 @@ export class ProduceOperation {
       return false
     } finally {
       kept.release()
+      this.#onReusable(this)
     }
   }
 

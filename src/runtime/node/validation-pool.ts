@@ -8,14 +8,13 @@ import { availableMemory } from './memory.js'
 import { idleTime, now, startTimer } from './real-time.js'
 import { ValidationSlots } from './validation-slots.js'
 
-const E = process.env
 /**
  * The typical time that validation takes for each byte of a batch, in nanoseconds, by compression code. Checking an
  * uncompressed batch costs little more than copying it.
  */
 const NANOS_PER_BYTE = [0, 7, 2, 2, 4]
 /** Less work than this stays on the event loop, because a hand-over takes about a fifth of it. */
-const JOB_NANOS_MIN = Number(E.X_MIN ?? 100_000)
+const JOB_NANOS_MIN = 100_000
 const REQUEST_BYTES_MIN = JOB_NANOS_MIN / Math.max(...NANOS_PER_BYTE)
 
 /** The process counts as busy if it has used this much of a core in the last window. */
@@ -23,7 +22,9 @@ const BUSY_CORES = 0.7
 const WINDOW_MS: Millis = 250
 
 /** When this many jobs for each thread are unfinished, the event loop does the next one itself. */
-const SLOTS_PER_THREAD = Number(E.X_SLOTS ?? 8)
+const SLOTS_PER_THREAD = 10
+/** Another thread starts when this many jobs for each are unfinished. */
+const BACKLOG_PER_THREAD = 2
 /** A thread needs up to 40 MiB. A node gets one for each this much of its memory. */
 const MEMORY_PER_THREAD_BYTES = 256 * 1024 * 1024
 
@@ -45,7 +46,6 @@ export const PROCESS_HOST: PoolHost = {
   },
   idleTime,
   threadsMax() {
-    if (E.X_THREADS) return Number(E.X_THREADS)
     // Bun and Deno do not report the idle time of their event loops.
     if (process.versions.bun !== undefined || process.versions.deno !== undefined) return 0
     // One core is the event loop's. A process that exceeds its CPU limit is paused, and the loop with it.
@@ -74,8 +74,9 @@ export class NodeValidationPool implements ValidationPool {
   #workers: Worker[] = []
   /** How many of `#workers` have started. */
   #ready = 0
-  /** For each slot in use, the function that delivers its result. */
-  readonly #jobs = new Map<number, (summaries: Summaries) => void>()
+  /** For each slot, the function that delivers its result; null if it is free. */
+  #jobs: (((summaries: Summaries) => void) | null)[] = []
+  #unfinished = 0
   #wasUsed = false
   #cancelIdle = (): void => {}
   /** No thread starts before this time. */
@@ -108,42 +109,44 @@ export class NodeValidationPool implements ValidationPool {
 
     // A request that finds the loop and the threads idle would only be slowed down by a hand-over.
     const idle = this.#host.idleTime()
-    const hasWaited = idle === this.#idleAtOffer || this.#jobs.size > 0
+    const hasWaited = idle === this.#idleAtOffer || this.#unfinished > 0
     this.#idleAtOffer = idle
     if (!hasWaited) return null
 
-    const slotsMax = this.#ready * SLOTS_PER_THREAD
-    if (this.#jobs.size >= slotsMax) this.#collect()
-    if (this.#jobs.size >= slotsMax) {
-      this.#grow(threadsMax)
-      return null
-    }
-    let slot = 0
-    while (this.#jobs.has(slot)) slot++
+    this.#collect()
+    if (this.#unfinished >= this.#ready * BACKLOG_PER_THREAD) this.#grow(threadsMax)
+    if (this.#unfinished >= this.#ready * SLOTS_PER_THREAD) return null
+    const slot = this.#jobs.indexOf(null)
     this.#slots!.put(slot, buffer, positions)
+    this.#unfinished++
     this.#wasUsed = true
-    return new Promise(resolve => this.#jobs.set(slot, resolve))
+    return new Promise(resolve => {
+      this.#jobs[slot] = resolve
+    })
   }
 
   #collect(): void {
-    for (const [slot, resolve] of this.#jobs) {
-      const summaries = this.#slots!.take(slot)
+    const jobs = this.#jobs
+    for (let slot = 0; slot < jobs.length; slot++) {
+      const summaries = jobs[slot] === null ? null : this.#slots!.take(slot)
       if (summaries === null) continue
-      this.#jobs.delete(slot)
-      resolve(summaries)
+      jobs[slot]!(summaries)
+      jobs[slot] = null
+      this.#unfinished--
     }
   }
 
-  /** Starts another thread, unless those that run do not get a core each. */
+  /** Starts another thread, unless the machine has no time for those that run. */
   #grow(threadsMax: number): void {
     const count = this.#workers.length
-    if (count >= threadsMax || count > this.#ready || this.#cores < (count + 1) * BUSY_CORES) return
+    if (count >= threadsMax || count > this.#ready || this.#cores < count * BUSY_CORES + BUSY_CORES / 2) return
     if (now() < this.#retryAt) return
     try {
       if (this.#slots === null) {
         const allowed = Math.min(threadsMax, this.#host.threadsMax())
         if (allowed < 1) return this.#stop(RETRY_MS)
         this.#slots = new ValidationSlots(allowed * SLOTS_PER_THREAD)
+        this.#jobs = new Array(this.#slots.count).fill(null)
         this.#stopWhenIdle()
       }
       if (count * SLOTS_PER_THREAD < this.#slots.count) this.#startWorker(this.#slots)
@@ -188,7 +191,7 @@ export class NodeValidationPool implements ValidationPool {
     for (const worker of this.#workers.splice(0)) void worker.terminate()
     this.#slots = null
     this.#ready = 0
-    for (const resolve of this.#jobs.values()) resolve([])
-    this.#jobs.clear()
+    for (const resolve of this.#jobs.splice(0)) resolve?.([])
+    this.#unfinished = 0
   }
 }

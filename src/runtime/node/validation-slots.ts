@@ -100,9 +100,20 @@ export class ValidationSlots {
       if (slot < 0) Atomics.wait(this.#cells, TICKET, ticket)
       else {
         this.#run(slot)
-        if (Atomics.exchange(this.#cells, IS_TOLD, 1) === 0) tell()
+        if (this.#isWorthTelling() && Atomics.exchange(this.#cells, IS_TOLD, 1) === 0) tell()
       }
     }
+  }
+
+  /** Waking the event loop costs time, so results gather while more jobs wait. The last job of a thread always tells. */
+  #isWorthTelling(): boolean {
+    let surplus = 0
+    for (let slot = 0; slot < this.count; slot++) {
+      const state = Atomics.load(this.#cells, STATES + slot)
+      if (state === DONE) surplus++
+      else if (state > 0) surplus--
+    }
+    return surplus >= 0
   }
 
   /** Claims the slot that has waited longest. Returns -1 if none waits. */
