@@ -39,6 +39,6 @@ test('a warning about a dynamic option is logged once, and again only if the opt
     config.onMetadata(delta as unknown as MetadataDelta, image as unknown as MetadataImage)
     return logger.lines.splice(0).length
   }
-  const useless = { 'num.io.threads': '12', 'super.users': 'User:a' }
+  const useless = { 'background.threads': '12', 'super.users': 'User:a' }
   assert.deepEqual([useless, { ...useless, 'log.cleaner.backoff.ms': '2' }, {}, useless].map(countAfter), [2, 0, 0, 2])
 })

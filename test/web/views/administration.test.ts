@@ -64,8 +64,8 @@ test('the consent to delete records applies only to the value for which it was g
 })
 
 test('the dialog of an option without effect says so', async () => {
-  const warning = { kind: 'no effect', text: 'num.io.threads has no effect on Ottla nodes.' } as const
-  const setting = { name: 'num.io.threads', value: '8', source: 'default', overridden: [] }
+  const warning = { kind: 'no effect', text: 'background.threads has no effect on Ottla nodes.' } as const
+  const setting = { name: 'background.threads', value: '8', source: 'default', overridden: [] }
   const option = { ...setting, sensitive: false, isReadOnly: false, description: null, warning }
   await show(EditDialog, { resource: { type: 'cluster', name: '' }, option, onClose })
   see(warning.text)

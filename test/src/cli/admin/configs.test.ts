@@ -55,7 +55,7 @@ test('an option gets only one warning', async () => {
 
 test('an option without effect is stored, and each form of the commands says so', async () => {
   for (const [resource, name, value] of [
-    ['--cluster', 'num.io.threads', '12'],
+    ['--cluster', 'background.threads', '12'],
     ['--broker 1', 'listener.name.plaintext.num.network.threads', '4'],
     ['--topic orders', 'preallocate', 'true'],
     ['--group jobs', 'streams.num.warmup.replicas', '1'],

@@ -17,7 +17,7 @@ test('only Ottla nodes have options without effect, also in a mixed cluster', as
     }),
   }
   const count = async (type: 'broker' | 'cluster', name: string) => {
-    const settings = [{ name: 'num.io.threads', value: '12', source: type }]
+    const settings = [{ name: 'background.threads', value: '12', source: type }]
     return (await readConfigWarnings(new Survey(client as unknown as Client), type, name, settings)).size
   }
   assert.deepEqual([await count('broker', '1'), await count('broker', '2'), await count('cluster', '')], [0, 1, 1])

@@ -89,10 +89,10 @@ test('times and sizes may have units, also for a new topic', async () => {
 })
 
 test('an option without effect has a warning in the list and after a change', async () => {
-  const text = 'num.io.threads has no effect on Ottla nodes.'
+  const text = 'background.threads has no effect on Ottla nodes.'
   for (const resource of [CLUSTER, BROKER]) {
-    assert.deepEqual((await read(resource, 'num.io.threads')).warning, { kind: 'no effect', text })
-    assert.deepEqual(await set(resource, 'num.io.threads', '12'), { isChanged: true, warning: text })
+    assert.deepEqual((await read(resource, 'background.threads')).warning, { kind: 'no effect', text })
+    assert.deepEqual(await set(resource, 'background.threads', '12'), { isChanged: true, warning: text })
   }
   assert.equal((await read(BROKER, 'super.users')).warning, undefined)
   const created = await admin.ok<{ warning: string }>('topics', { topic: 'reserved', configs: 'preallocate=true' })
