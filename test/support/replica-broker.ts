@@ -23,7 +23,7 @@ import { type AnyHandler, advertisedApis } from '#src/request/api-table.js'
 import { handler } from '#src/request/handler.js'
 import { BufferPool } from '#src/runtime/buffer-pool.js'
 import { MemoryBudget } from '#src/runtime/memory-budget.js'
-import type { Clock, Logger, Network, Random } from '#src/runtime/ports.js'
+import type { Clock, Logger, Network, Random, ValidationPool } from '#src/runtime/ports.js'
 import { Turn } from '#src/runtime/turn.js'
 import { Dispatcher } from '#src/server/dispatcher.js'
 import { Server, type ServerLimits } from '#src/server/server.js'
@@ -55,6 +55,7 @@ export interface ReplicaBrokerOptions {
   readonly memoryBytesMax?: number
   /** Asks transaction coordinators. */
   readonly verifier?: PartitionVerifier
+  readonly validationPool?: ValidationPool
   /** More handlers for the test. */
   readonly handlers?: readonly AnyHandler<unknown>[]
 }
@@ -152,6 +153,7 @@ export class ReplicaBroker {
       cluster: options.cluster ?? null,
       directories: this.directories,
       pauses: options.pauses,
+      validationPool: options.validationPool,
       clock,
       logger,
       random,

@@ -5,6 +5,7 @@ import { createBroker } from '#src/broker/create-broker.js'
 import { embeddedProfile } from '#src/config/profiles.js'
 import { singleNodeOptions } from '#src/config/single-node.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
+import type { ValidationPool } from '#src/runtime/ports.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
 import type { Disk } from '#storage/disk.js'
 import { validConfig } from '../src/config/recorded.js'
@@ -18,7 +19,12 @@ import { WireClient } from './wire-client.js'
 export type VirtualNode = Awaited<ReturnType<typeof startVirtualNode>>
 
 /** A whole node whose clock and connections the test controls. It ends with the test. */
-export async function startVirtualNode(t: TestContext, options: Readonly<Record<string, string>> = {}, disk?: Disk) {
+export async function startVirtualNode(
+  t: TestContext,
+  options: Readonly<Record<string, string>> = {},
+  disk?: Disk,
+  validationPool?: ValidationPool,
+) {
   const clock = new VirtualClock()
   const network = new FakeNetwork()
   const logger = keepingLogger()
@@ -30,7 +36,8 @@ export async function startVirtualNode(t: TestContext, options: Readonly<Record<
     'broker.session.timeout.ms': '3600000',
   }
   const config = validConfig(singleNodeOptions(new Map(Object.entries(options)), profile))
-  const broker = createBroker(config, { ...embeddedPorts(false), clock, network, logger, ...(disk && { disk }) })
+  const ports = { clock, network, logger, ...(disk && { disk }), ...(validationPool && { validationPool }) }
+  const broker = createBroker(config, { ...embeddedPorts(false), ...ports })
   t.after(() => {
     broker.abandon()
     return directory.remove()

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import * as batch from '#protocol/records/batch.js'
 import { type BatchOptions, buildBatch, type NewRecord, writeVarint } from '#protocol/records/build.js'
@@ -11,16 +11,22 @@ import {
 } from '#protocol/records/compression/compression.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import { InvalidRecordError, type InvalidRecordKind, LargeBatchError } from '#protocol/records/error.js'
+import { completeJob, jobSteps } from '#protocol/records/jobs.js'
+import type { Long } from '#protocol/records/long.js'
 import { describeBatch, readRecords } from '#protocol/records/reader.js'
 import {
   type AppendPolicy,
   checkInPieces,
   checkProduceRecords,
   newValidatedBatch,
+  type RecordSummary,
   type ValidatedBatch,
   validateBatch,
 } from '#protocol/records/validate.js'
 import { DEFAULT_POLICY } from '../../support/fixtures/append-policy.js'
+import { readJsonLines } from '../../support/fixtures/json-lines.js'
+import { damaged, SeededRandom, testSeed } from '../../support/random.js'
+import { startValidationThread } from '../../support/system/validation-pools.js'
 
 await loadCompression('zstd')
 
@@ -63,13 +69,13 @@ function changed(bytes: Buffer, change: (copy: Buffer) => void, isCrcRenewed = t
   return copy
 }
 
-function varint(value: number): number[] {
+function varint(value: Long): number[] {
   const bytes = Buffer.alloc(10)
   return [...bytes.subarray(0, writeVarint(bytes, 0, value))]
 }
 
 /** The bytes of a record; its length may be made to lie. */
-function raw(timestampDelta: number, offsetDelta: number, content: number[], lie = 0): number[] {
+function raw(timestampDelta: Long, offsetDelta: number, content: number[], lie = 0): number[] {
   const body = [0, ...varint(timestampDelta), ...varint(offsetDelta), ...content]
   return [...varint(body.length + lie), ...body]
 }
@@ -510,4 +516,136 @@ test('what the broker itself appends may be a marker, and is not compressed', ()
   validateBatch(marker, 0, { ...DEFAULT_POLICY, compression: 'gzip' }, { ...context, isFromClient: false }, into)
   assert.equal(into.buffer, marker)
   assert.equal(into.isRewritten, false)
+})
+
+/** Validates a copy of the batch as a leader does, with a job if it is large. Returns the result or the error. */
+async function answerTo(original: Buffer, policy: AppendPolicy, summary: RecordSummary | null) {
+  const bytes = Buffer.from(original)
+  const into = newValidatedBatch()
+  try {
+    try {
+      validateBatch(bytes, 0, policy, context, into, null, summary)
+    } catch (error) {
+      if (!(error instanceof LargeBatchError)) throw error
+      const job = { kind: 'check', bytes: Buffer.from(bytes), policy, context } as const
+      const checked = await completeJob(job, async (_, isHuge) => {
+        const steps = jobSteps(job, isHuge)
+        for (let step = steps.next(); ; step = steps.next()) if (step.done) return step.value
+      })
+      validateBatch(bytes, 0, policy, context, into, checked, summary)
+    }
+  } catch (error) {
+    if (!(error instanceof InvalidRecordError)) throw error
+    return { kind: error.kind, message: error.message, recordErrors: error.recordErrors }
+  }
+  return { kind: 'accepted', ...into, buffer: into.buffer.subarray(into.position, into.position + into.sizeInBytes) }
+}
+
+const POLICIES: readonly Partial<AppendPolicy>[] = [
+  {},
+  { isCompacted: true },
+  { timestampType: 'LogAppendTime' },
+  { timestampBeforeMaxMs: 50, timestampAfterMaxMs: 50 },
+  { timestampAfterMaxMs: 2 ** 63 },
+  { messageBytesMax: 150 },
+  { recordBytesMax: 30 },
+  { compression: 'gzip' },
+  { compression: 'none' },
+]
+
+/** Compares the answers with and without a thread's summary. Returns the kinds of answers that had a summary. */
+async function compareWithThread(
+  t: TestContext,
+  batches: Iterable<[name: string, bytes: Buffer]>,
+  policies = POLICIES,
+) {
+  const summarize = await startValidationThread(t)
+  const kinds = new Set<string>()
+  for (const [name, bytes] of batches) {
+    const [summary = null] = await summarize([bytes])
+    // Without a summary, both answers come from the same call.
+    if (summary === null) continue
+    for (const changes of policies) {
+      const policy = { ...DEFAULT_POLICY, isOnLoop: true, ...changes }
+      const expected = await answerTo(bytes, policy, null)
+      assert.deepEqual(await answerTo(bytes, policy, summary), expected, `${name} with ${JSON.stringify(changes)}`)
+      kinds.add(expected.kind)
+    }
+  }
+  return [...kinds].sort()
+}
+
+/** Whether a Produce request with these records gets as far as the validation of its batch. */
+function isOneBatch(bytes: Buffer): boolean {
+  try {
+    return checkProduceRecords(bytes, 0, bytes.length, 9) === bytes.length
+  } catch {
+    return false
+  }
+}
+
+const ALL_KINDS = ['INVALID_RECORD', 'INVALID_TIMESTAMP', 'MESSAGE_TOO_LARGE', 'accepted']
+
+test("the golden batches get the same answers with a thread's summary as without", async t => {
+  const vectors = readJsonLines<{ hex: string }>('test/vectors/records.jsonl.gz')
+  const golden = [
+    ...answers.map(([name, bytes]): [string, Buffer] => [name, bytes]),
+    ...vectors.map(({ hex }, index): [string, Buffer] => [`vector ${index}`, Buffer.from(hex, 'hex')]),
+  ]
+  const kinds = await compareWithThread(
+    t,
+    golden.filter(([, bytes]) => isOneBatch(bytes)),
+  )
+  for (const kind of ALL_KINDS) assert.ok(kinds.includes(kind), kind)
+})
+
+/** Returns a batch with a few odd records. Every second batch is also damaged. */
+function fuzzedBatch(random: SeededRandom): Buffer {
+  const rarely = <T>(odd: readonly T[], usual: T) => (random.below(12) === 0 ? random.pick(odd) : usual)
+  const count = 1 + random.below(6)
+  const plain = Array.from({ length: count }, (_, index) => {
+    const timestampDelta = rarely<Long>([-1e9, 1e9, -now - 1, 2n ** 60n + 1n, -(2n ** 60n)], random.below(5) - 2)
+    const value = random.bytes(random.below(30))
+    const fields = [...rarely([[1]], [2, 0x61]), ...varint(value.length), ...value, 0]
+    return raw(timestampDelta, rarely([0, index + 1], index), fields)
+  }).flat()
+  const type = random.pick(batchTypes)
+  const whole = around(plain, count, type)
+  const flip = (from: number, end: number) => (bytes: Buffer) => {
+    bytes[from + random.below(end - from)]! ^= 1 << random.below(8)
+  }
+  const harms = [
+    () => around([...damaged(random, Buffer.from(plain))], count, type),
+    () => around(plain, count, type, bytes => damaged(random, Buffer.from(bytes))),
+    () => changed(whole, flip(21, batch.BATCH_HEADER_BYTES)),
+    () => changed(whole, flip(17, whole.length), false),
+    () => changed(whole, bytes => batch.stampLogAppendTime(bytes, 0, random.pick([-1, now, now + 1e9]))),
+  ]
+  return random.below(2) === 0 ? whole : random.pick(harms)()
+}
+
+const batchTypes = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
+
+test("fuzzed batches get the same answers with a thread's summary as without", async t => {
+  const random = new SeededRandom(testSeed())
+  const batches = Array.from({ length: 600 }, (_, index): [string, Buffer] => [
+    `batch ${index} of seed ${random.seed}`,
+    fuzzedBatch(random),
+  ])
+  const kinds = await compareWithThread(t, batches)
+  for (const kind of ALL_KINDS) assert.ok(kinds.includes(kind), kind)
+})
+
+test('a thread summarizes batches that are too large for the event loop, up to 4 MiB of records', async t => {
+  const summarize = await startValidationThread(t)
+  for (const compression of batchTypes.slice(1)) {
+    const inflatingTo = (bytes: number) => buildBatch({ compression, records: records(1, 'k', bytes) })
+    assert.equal((await summarize([inflatingTo(4_190_000)]))[0]?.nullKeys, 0, compression)
+    assert.deepEqual(await summarize([inflatingTo(4_200_000)]), [null], compression)
+  }
+  const noise = [{ timestamp: now, key: null, value: new SeededRandom(1).bytes(300_000) }]
+  const large = buildBatch({ compression: 'gzip', records: noise })
+  assert.throws(() => append(large, { isOnLoop: true }), LargeBatchError)
+  const kinds = await compareWithThread(t, [['noise', large]])
+  assert.deepEqual(kinds, ['INVALID_RECORD', 'MESSAGE_TOO_LARGE', 'accepted'])
 })

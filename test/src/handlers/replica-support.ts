@@ -7,6 +7,7 @@ import type { PauseWatch } from '#src/metadata/registration/pause-watch.js'
 import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
 import type { ReplicationConfig } from '#src/replication/replication-config.js'
 import type { AnyHandler } from '#src/request/api-table.js'
+import type { ValidationPool } from '#src/runtime/ports.js'
 import type { ServerLimits } from '#src/server/server.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { IoMode } from '#storage/directory-io.js'
@@ -26,6 +27,7 @@ export interface BrokerSettingOptions {
   readonly limits?: Partial<ServerLimits>
   readonly memoryBytesMax?: number
   readonly verifier?: PartitionVerifier
+  readonly validationPool?: ValidationPool
   readonly disk?: SimDisk
   readonly clock?: VirtualClock
   readonly handlers?: readonly AnyHandler<unknown>[]

@@ -3,14 +3,19 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
-import { readCgroupMemoryLimit } from '#src/runtime/node/cgroup-limits.js'
+import { readCgroupCpuLimit, readCgroupMemoryLimit } from '#src/runtime/node/cgroup-limits.js'
 
 const v1 = (top: string) => `40 36 0:36 ${top} /sys/fs/cgroup/memory rw,relatime - cgroup cgroup rw,memory`
 const v2 = (top: string, place = '') => `46 36 0:42 ${top} /sys/fs/cgroup${place} rw shared:9 - cgroup2 cgroup2 rw`
 const STAT = 'cache 0\nhierarchical_memory_limit 500\nhierarchical_memsw_limit 900'
 
 /** `files` are below /sys/fs/cgroup. */
-function readLimit(cgroup: string, mountinfo: string, files: Record<string, string | number>): number {
+function readLimit(
+  cgroup: string,
+  mountinfo: string,
+  files: Record<string, string | number>,
+  read = readCgroupMemoryLimit,
+): number {
   const root = mkdtempSync(join(tmpdir(), 'ottla-cgroups-'))
   const write = (path: string, content: string | number) => {
     mkdirSync(dirname(join(root, path)), { recursive: true })
@@ -20,7 +25,7 @@ function readLimit(cgroup: string, mountinfo: string, files: Record<string, stri
     write('proc/self/cgroup', cgroup)
     write('proc/self/mountinfo', mountinfo)
     for (const [path, content] of Object.entries(files)) write(`sys/fs/cgroup/${path}`, content)
-    return readCgroupMemoryLimit(root)
+    return read(root)
   } finally {
     rmSync(root, { recursive: true })
   }
@@ -57,4 +62,31 @@ test('missing files and the cgroups of others set no limit', () => {
   assert.equal(readLimit('4:memory:/a', v1('/'), {}), Infinity)
   assert.equal(readLimit('0::/docker/12', v2('/docker/1'), { 'memory.max': 500 }), Infinity)
   assert.equal(readLimit('0::/../outside', v2('/'), { 'memory.max': 500 }), Infinity)
+})
+
+test('the lowest cpu.max of a service and its slices counts, in cores', () => {
+  const readCores = (slice: string, service: string) =>
+    readLimit('0::/a/b', v2('/'), { 'a/cpu.max': slice, 'a/b/cpu.max': service }, readCgroupCpuLimit)
+  assert.equal(readCores('150000 100000', '100000 50000'), 1.5)
+  assert.equal(readCores('max 100000', '100000 50000'), 2)
+  assert.equal(readCores('max 100000', 'max 100000'), Infinity)
+})
+
+test('version 1 has the CPU limit in the cpu controller, which is neither cpuset nor cpuacct', () => {
+  const mount = (names: string) => `40 36 0:36 / /sys/fs/cgroup/${names} rw - cgroup cgroup rw,${names}`
+  const limit = (folder: string, quota: number) => ({
+    [`${folder}/cpu.cfs_quota_us`]: quota,
+    [`${folder}/cpu.cfs_period_us`]: 100_000,
+  })
+  for (const names of ['cpu', 'cpu,cpuacct', 'cpuacct,cpu']) {
+    const cgroups = `6:cpuset:/other\n5:cpuacct:/other\n4:${names}:/a/b\n0::/`
+    const mounts = ['cpuset', 'cpuacct', names].map(mount).join('\n')
+    const others = { ...limit('cpuset/a', 1), ...limit('cpuacct/a', 1), ...limit(`${names}/other`, 1) }
+    const readCores = (quota: number) => {
+      const files = { ...others, ...limit(`${names}/a`, quota), ...limit(`${names}/a/b`, -1) }
+      return readLimit(cgroups, mounts, files, readCgroupCpuLimit)
+    }
+    assert.equal(readCores(250_000), 2.5, names)
+    assert.equal(readCores(-1), Infinity, names)
+  }
 })
