@@ -21,6 +21,7 @@ interface ChosenRun extends Omit<Wanted, 'isSmall'> {
   readonly seed: number
   readonly mistake: string | null
   readonly sick: string | null
+  readonly threads: boolean | null
 }
 
 /** Wraps a flag so that its value is null if the flag is omitted. The seed then decides the value. */
@@ -47,6 +48,7 @@ const FLAGS = {
     word => word === 'yes' || (word !== 'no' && word),
   ),
   demotion: yesOrNo('whether sick brokers are demoted; with --sick, they always are'),
+  threads: yesOrNo('whether nodes validate batches on threads; with --sick, they never do'),
   mistake: drawn(text('NAME', "the operator's mistake, or no"), String),
   sick: drawn(choice(['yes', ...CONDITION_NAMES], 'keep one node or link sick, and demand progress'), String),
   debug: toggle('add debug lines to the trace'),
@@ -68,8 +70,8 @@ await runSimulator<typeof FLAGS, ChosenRun>({
   mutants: CLUSTER_MUTANTS,
   sharedEdits: WITHOUT_ASSERTIONS,
   runOf: (seed, { nodes, faults, dirs, io, ...flags }) => {
-    const { transactions, groups, drill, balance, tiered, damage, mistake, sick, demotion } = flags
-    const features = { transactions, groups, drill, balance, tiered, damage, mistake, sick, demotion }
+    const { transactions, groups, drill, balance, tiered, damage, mistake, sick, demotion, threads } = flags
+    const features = { transactions, groups, drill, balance, tiered, damage, mistake, sick, demotion, threads }
     return { seed, nodes, faults, directories: dirs, io: io ?? 'mixed', ...features }
   },
   flagsOf: ({ seed: _seed, directories, groups, io, ...same }, flags) => ({

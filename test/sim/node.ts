@@ -21,6 +21,7 @@ import { SimStore } from './object-store.js'
 import { SimPageCache } from './page-cache.js'
 import { type MachineClock, machineClock, ProcessGone, SimClock, SimProcess, simRandom } from './process.js'
 import { PREFIX } from './tiered-plan.js'
+import { SimValidationPool } from './validation-pool.js'
 import type { World } from './world.js'
 
 /** The current condition of a disk. */
@@ -466,6 +467,7 @@ export class SimNode {
       disk: this.#diskOf(process),
       pageCacheId: () => this.#pageCacheId(),
       resumeStepBytes: 100,
+      ...(world.plan.hasValidationPool && { validationPool: new SimValidationPool(world, process, this.incarnation) }),
       openObjectStore: async () =>
         new SimStore({ bucket: world.bucket!, process, mood: this.storeMood, closing: new AbortController() }, PREFIX),
       logger: simLogger(world, this, process),

@@ -70,6 +70,8 @@ export interface Plan {
   readonly tiered: TieredPlan | null
   /** Null in seeds in which no file is damaged and no clock is off by years. */
   readonly damage: DamagePlan | null
+  /** Whether the nodes validate batches on simulated threads. */
+  readonly hasValidationPool?: boolean
   /** An administrator changes topics, configurations and replicas. */
   readonly hasAdmin: boolean
   /** How long faults are injected, ms. */

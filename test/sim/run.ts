@@ -61,6 +61,8 @@ export interface RunOptions {
   readonly damage?: boolean | Faulty | null
   /** Whether sick brokers are demoted after two seconds, or never. By default, three quarters of the seeds do that. */
   readonly demotion?: boolean | null
+  /** Whether the nodes validate batches on simulated threads. By default, four of five seeds do. */
+  readonly threads?: boolean | null
   /** The name of the operator's mistake, or 'no'. By default, most seeds draw one. */
   readonly mistake?: string | null
   /** Makes this a run with one lasting fault or with hiccups: the name of one, or 'yes' to let the seed choose. */
@@ -100,7 +102,11 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
   const mistake = drawMistake(seed, drawn, options.mistake ?? null)
   // A shorter time of faults makes up for a mistake that follows them.
   const safetyMs = mistake === null || mistake.isDuringFaults ? drawn.safetyMs : Math.floor(drawn.safetyMs * 0.6)
-  const plan = { ...drawn, safetyMs: options.safetyMs ?? safetyMs }
+  const plan = {
+    ...drawn,
+    safetyMs: options.safetyMs ?? safetyMs,
+    hasValidationPool: options.threads ?? seed % 5 !== 0,
+  }
   // Nodes load it at first use, which would take real time.
   if (plan.assignedGroups !== null) await import('re2js')
   if (plan.balance !== null) await loadBalancer()

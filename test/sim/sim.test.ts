@@ -18,6 +18,7 @@ async function runTwice(seed: number, options: Parameters<typeof runSeed>[1]) {
 test('one broker keeps all invariants under faults, and the run is deterministic', async () => {
   const options = { nodes: 1, safetyMs: 3000, groups: [] }
   const run = await runTwice(1, options)
+  assert.ok(run.coverage.counts.has('validation: result overtook an earlier one of its producer'))
   assert.ok(run.acknowledged > 0)
 })
 

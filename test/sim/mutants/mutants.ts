@@ -30,6 +30,8 @@ export interface Mutant extends Edit {
   readonly tiered?: boolean
   /** Whether the runs damage files and move clocks by years. Default: false. */
   readonly damage?: boolean
+  /** Whether the nodes validate batches on threads. Default: false. */
+  readonly threads?: boolean
   /** The operator's mistake; none by default. */
   readonly mistake?: string
   /** Simulator options that make the bug visible sooner. */
@@ -313,6 +315,14 @@ export const MUTANTS: readonly Mutant[] = [
     nodes: 1,
     focus: TRANSACTIONS,
   },
+  {
+    name: 'lets a chained Produce request overtake an earlier one',
+    file: 'src/replication/produce/produce-operation.js',
+    find: '(await earlier) === false',
+    put: 'false',
+    nodes: 1,
+    threads: true,
+  },
   ...GROUP_MUTANTS,
   ...IO_MUTANTS,
   ...BALANCE_MUTANTS,
@@ -335,6 +345,7 @@ export const CLUSTER_MUTANTS = MUTANTS.map((mutant): SimMutant => {
   const many = nodes === null ? [] : ['--nodes', String(nodes)]
   const features = ['--balance', mutant.balance ? 'yes' : 'no', '--tiered', mutant.tiered ? 'yes' : 'no']
   features.push('--damage', mutant.damage ? 'several' : 'no', '--demotion', 'no')
+  features.push('--threads', mutant.threads ? 'yes' : 'no')
   const cluster = [...many, '--groups', groups, '--io', io, ...features, '--mistake', mutant.mistake ?? 'no', ...focus]
   return {
     name,
