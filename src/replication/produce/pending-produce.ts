@@ -51,7 +51,7 @@ export class PendingProduce {
   /** The deadline of a deferred request; null until the request first waits for a log directory. */
   timeoutAt: Millis | null = null
 
-  /** Clears this instance for the next request. Do not call this after `defer`: a deferred request keeps it. */
+  /** Clears this instance for the next request. A deferred request keeps it until that request has finished. */
   reset(): void {
     this.results.count = 0
     this.denied = null

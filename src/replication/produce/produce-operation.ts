@@ -47,6 +47,9 @@ const ACKS_ALL = -1
  */
 const METERED_PARTITIONS = 256
 
+/** The arrays of an operation never shrink. If they have grown beyond this length, it is not kept as a spare. */
+const REUSED_PARTITIONS_MAX = 1024
+
 /** A request with at least this many partitions makes its connection use a large read buffer. */
 const WIDE_PARTITIONS_MIN = 16
 
@@ -220,8 +223,17 @@ export class ProduceOperation {
       return false
     } finally {
       kept.release()
-      this.#onReusable(this)
+      this.#recycle()
     }
+  }
+
+  /** Offers this object for another request. It may stay unused for long, so it must not keep much memory alive. */
+  #recycle(): void {
+    const request = this.#request
+    if (Math.max(request.partitionIndex.length, request.topicAt.length) > REUSED_PARTITIONS_MAX) return
+    request.forget()
+    this.#pending.reset()
+    this.#onReusable(this)
   }
 
   /** Goes on where `#start` has returned `next`. Resolves with whether later requests may proceed. */

@@ -4,6 +4,7 @@ const PARTITIONS_MAX = 500_000
 
 const FLEXIBLE_FROM = 9
 const TOPIC_IDS_FROM = 13
+const NO_BYTES = Buffer.alloc(0)
 
 /**
  * Reads Produce requests in place. One reader serves all requests and reuses its parallel arrays, so reading a request
@@ -34,7 +35,7 @@ export class ProduceRequestReader {
   /** The total size of the topic names, used to size the response buffer. */
   namesBytes = 0
 
-  #buffer: Buffer = Buffer.alloc(0)
+  #buffer: Buffer = NO_BYTES
   #at = 0
   #end = 0
 
@@ -53,6 +54,11 @@ export class ProduceRequestReader {
     const topics = this.#count(flexible)
     for (let i = 0; i < topics; i++) this.#readTopic(version, flexible)
     if (flexible) this.#skipTaggedFields()
+  }
+
+  /** Drops the reference to the last request's buffer. */
+  forget(): void {
+    this.#buffer = NO_BYTES
   }
 
   #readTransactionalId(flexible: boolean): void {

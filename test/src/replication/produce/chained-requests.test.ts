@@ -17,6 +17,7 @@ import type { ValidationPool } from '#src/runtime/ports.js'
 import { allow, filterOf } from '../../../support/acls.js'
 import { recordsFrom } from '../../../support/clients/partition-requests.js'
 import { newTopic } from '../../../support/fixtures/new-topics.js'
+import { heapTest, liveMemory } from '../../../support/heap.js'
 import { SeededRandom } from '../../../support/random.js'
 import type { ReplicaBroker } from '../../../support/replica-broker.js'
 import { ManualPool, poolOnTestHost } from '../../../support/system/validation-pools.js'
@@ -174,6 +175,33 @@ for (const acks of [0, 1, -1]) {
     assert.deepEqual(values(stored()), batches.flatMap(values))
   })
 }
+
+heapTest('finished requests keep no memory alive', async () => {
+  const { dial, release, stored } = await setting()
+  const sendAll = async (request: ReturnType<typeof produceRequest>) => {
+    const clients = [dial(), dial(), dial(), dial()]
+    for (const client of clients) client.send(Produce, 9, request)
+    await release()
+    for (const client of clients) client.transport.close(null)
+  }
+  const measure = () => {
+    // The dispatcher refers to the latest request, so that must be a small one.
+    stored()
+    const { heapUsed, arrayBuffers } = liveMemory()
+    return heapUsed + arrayBuffers
+  }
+  const wide = produceRequest(zipped('a'))
+  for (let index = 3; index < 30_000; index++) wide.topicData[0]!.partitionData.push({ index, records: null })
+  // The buffer pool does not keep buffers of this size.
+  const large = produceRequest(batchOf(['x'.repeat(17_000_000)]))
+  await sendAll(produceRequest(zipped('a')))
+  const before = measure()
+  for (const [name, request] of Object.entries({ large, wide })) {
+    await sendAll(request)
+    const kept = measure() - before
+    assert.ok(kept < 5_000_000, `${name} requests keep ${kept} bytes`)
+  }
+})
 
 test('an error with acks=0 closes the connection, and drops the requests behind it', async () => {
   const { broker, client, release, values } = await setting()
