@@ -1,12 +1,19 @@
 import { sizeInBytes } from '#protocol/records/batch.js'
 import { type RecordSummary, summarizeBatch } from '#protocol/records/validate.js'
+import type { Millis } from '../ports.js'
+import { now } from './real-time.js'
 
 /** A slot has room for a request of the clients' default maximum size. The event loop validates what does not fit. */
 const SLOT_BYTES = 1024 * 1024 + 4096
 const SLOT_BATCHES_MAX = 512
+/**
+ * A thread begins no further batch of a slot after this time. A request may inflate to gigabytes, and the jobs of other
+ * clients would wait for it. The event loop validates the rest, and shares its time fairly between connections.
+ */
+const RUN_MS_MAX: Millis = 20
 /** The numbers of a summary. The first is NaN if the batch has none. */
 const SUMMARY_NUMBERS = 5
-/** The numbers of a slot: how many batches it has, how many bytes, and then the summaries. */
+/** The numbers of a slot: how many summaries it has, how many bytes, and then the summaries. */
 const SLOT_NUMBERS = 2 + SLOT_BATCHES_MAX * SUMMARY_NUMBERS
 
 /** The states of a slot. A waiting slot has its *ticket* instead, which is positive and grows with each job. */
@@ -60,7 +67,6 @@ export class ValidationSlots {
       bytes += size
       count++
     }
-    this.#numbers[slot * SLOT_NUMBERS] = count
     this.#numbers[slot * SLOT_NUMBERS + 1] = bytes
     // Tickets only choose the next job, so their wrap-around does no harm.
     const ticket = (this.#cells[TICKET]! % TICKET_MAX) + 1
@@ -105,7 +111,7 @@ export class ValidationSlots {
     }
   }
 
-  /** Waking the event loop costs time, so results gather while more jobs wait. The last job of a thread always tells. */
+  /** Waking the event loop costs time, so results gather while more jobs wait. A thread's last job always tells. */
   #isWorthTelling(): boolean {
     let surplus = 0
     for (let slot = 0; slot < this.count; slot++) {
@@ -134,13 +140,18 @@ export class ValidationSlots {
     let at = slot * SLOT_NUMBERS + 1
     const bytes = numbers[at++]!
     if (bytes > 0) own.fill(this.#bytes.subarray(slot * SLOT_BYTES, slot * SLOT_BYTES + bytes), 0, bytes)
+    const until = now() + RUN_MS_MAX
+    let count = 0
     for (let position = 0; position < bytes; position += sizeInBytes(own, position), at += SUMMARY_NUMBERS) {
+      if (count > 0 && now() > until) break
+      count++
       const summary = summarizeBatch(own, position)
       const [least, greatest] = [summary?.timestampDeltaMin, summary?.timestampDeltaMax]
       // A delta beyond 2^53 is a bigint. Such a batch is left to the event loop.
       if (summary === null || typeof least !== 'number' || typeof greatest !== 'number') numbers[at] = Number.NaN
       else numbers.set([least, greatest, summary.indexOfMax, summary.nullKeys, summary.recordBytesMax], at)
     }
+    numbers[slot * SLOT_NUMBERS] = count
     Atomics.store(this.#cells, STATES + slot, DONE)
   }
 }

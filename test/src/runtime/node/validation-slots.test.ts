@@ -33,3 +33,12 @@ test('a flawed batch has no summary, and its neighbors have theirs', async t => 
   )
   assert.deepEqual(summaries, [summaryOf(batches[0]!), null, summaryOf(batches[2]!)])
 })
+
+test('a thread gives up a job that takes long, so that the jobs of other clients do not wait for it', async t => {
+  const summarize = await startValidationThread(t)
+  const records = [{ timestamp: 1, key: null, value: Buffer.alloc(4_000_000) }]
+  const inflating = buildBatch({ compression: 'gzip', records })
+  const summaries = await summarize(Array(200).fill(inflating))
+  assert.ok(summaries.length < 200, 'the thread has inflated 800 MB')
+  assert.deepEqual(summaries.at(-1), summaryOf(inflating))
+})
