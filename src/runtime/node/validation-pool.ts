@@ -71,6 +71,8 @@ export class NodeValidationPool implements ValidationPool {
   #idleAtOffer: Millis = -1
 
   #slots: ValidationSlots | null = null
+  /** The caller's limit when `#slots` were made. Their number is fixed, so another limit needs new slots. */
+  #slotsThreadsMax = 0
   #workers: Worker[] = []
   /** How many of `#workers` have started. */
   #ready = 0
@@ -105,7 +107,7 @@ export class NodeValidationPool implements ValidationPool {
     let nanos = 0
     for (const at of positions) nanos += sizeInBytes(buffer, at) * (NANOS_PER_BYTE[compressionCode(buffer, at)] ?? 0)
     if (nanos < JOB_NANOS_MIN) return null
-    if (this.#workers.length > threadsMax) this.#stop()
+    if (this.#slots !== null && threadsMax !== this.#slotsThreadsMax) this.#stop()
 
     // A request that finds the loop and the threads idle would only be slowed down by a hand-over.
     const idle = this.#host.idleTime()
@@ -146,6 +148,7 @@ export class NodeValidationPool implements ValidationPool {
         const allowed = Math.min(threadsMax, this.#host.threadsMax())
         if (allowed < 1) return this.#stop(RETRY_MS)
         this.#slots = new ValidationSlots(allowed * SLOTS_PER_THREAD)
+        this.#slotsThreadsMax = threadsMax
         this.#jobs = new Array(this.#slots.count).fill(null)
         this.#stopWhenIdle()
       }

@@ -146,6 +146,15 @@ test('a lower limit ends the threads, and gives their jobs back', async t => {
   assert.deepEqual(logger.lines, [])
 })
 
+test('a higher limit takes effect while the pool is in use', async t => {
+  const { host, limits, saturate } = setting(t, 8)
+  host.nextThread = 'stuck'
+  limits.threadsMax = 1
+  await saturate()
+  limits.threadsMax = 2
+  assert.equal((await saturate()).length, 20)
+})
+
 test('threads end after a period without jobs, and start again on demand', async t => {
   const { host, logger, offer, startThread } = setting(t)
   await startThread()
