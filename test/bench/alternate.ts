@@ -17,6 +17,11 @@ export function turns<T>(items: readonly T[], rounds: number): T[] {
   return Array.from({ length: rounds }, (_, round) => (round % 2 === 0 ? [...items] : [...items].reverse())).flat()
 }
 
+/** Each round begins with the next item, so that three brokers go first once each in three rounds. */
+export function rotate<T>(items: readonly T[], rounds: number): T[] {
+  return Array.from({ length: rounds }, (_, round) => items.map((_, at) => items[(round + at) % items.length]!)).flat()
+}
+
 export function describeTiming({ rounds, seconds, warmSeconds }: Timing): string {
   return `${describeRounds(rounds)} of ${seconds} s, after ${warmSeconds} s of warm-up for Kafka`
 }
@@ -44,7 +49,7 @@ export async function alternate(
 ): Promise<Row[]> {
   for (const work of works) {
     let previous: Measurable | undefined
-    for (const [name, broker] of turns([...brokers], rounds)) {
+    for (const [name, broker] of rotate([...brokers], rounds)) {
       measured.add(work, name, await measure(load, broker, work, seconds, broker === previous ? 0 : runInSeconds))
       previous = broker
     }

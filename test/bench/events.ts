@@ -12,14 +12,14 @@ export const WIDE_PARTITIONS = 100
 /** The fetches go round this much data, 2 MiB per partition. It is larger than the caches of the processor. */
 const FETCHED_MIB = 200
 
-const recordsPerCpuSecond: Figure = {
+export const recordsPerCpuSecond: Figure = {
   name: 'per CPU second',
   unit: '1,000 records',
   of: measured => (measured.rec_s * measured.seconds) / measured.cpuSeconds / 1000,
 }
 
 /** Writes the batches of `name`, such as `lz4-1000`, next to the load generator, unless they are there. */
-function writeBatches(load: string, name: string): void {
+export function writeBatches(load: string, name: string): void {
   const folder = dirname(load)
   if (existsSync(join(folder, name))) return
   execFileSync('java', ['-cp', kafkaClasspath(), 'test/bench/EventBatches.java', folder, name], { stdio: 'pipe' })

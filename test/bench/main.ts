@@ -1,5 +1,7 @@
 /**
  * npm run bench -- [options]             compares one broker with Apache Kafka
+ * npm run bench -- busy [options]        compares eight producers of large batches: plaintext, TLS and three replicas
+ * npm run bench -- rolling [options]     compares one broker with Apache Kafka while 1,000 logs roll and expire
  * npm run bench -- cluster [options]     compares three nodes with Apache Kafka
  * npm run bench -- production [options]  compares three nodes with Apache Kafka: TLS, real clients and catch-ups
  * npm run bench -- everyday [options]    compares three nodes with Apache Kafka: small records and default clients
@@ -32,10 +34,12 @@ import { versions } from '../compat/versions.js'
 import { compareWithCommit } from './against/main.js'
 import { autoBalanceBench } from './auto-balance/main.js'
 import { backupBench } from './backup.js'
+import { busyBench } from './busy.js'
 import { clusterBench } from './cluster/main.js'
 import { everydayBench } from './everyday/main.js'
 import { filterBench } from './filter/main.js'
 import { groupsBench } from './groups/main.js'
+import { rollingBench } from './many-producers.js'
 import { mirrorBench } from './mirror/main.js'
 import { brokerBench } from './one-broker.js'
 import { plannerBench } from './planner.js'
@@ -71,6 +75,8 @@ if (process.versions.node.split('.')[0] !== versions.node.split('.')[0]) {
 // `publish` reads --write.
 const args = process.argv.slice(2).filter(arg => arg !== '--write')
 if (args.some(arg => /^--against(=|$)/.test(arg))) await compareWithCommit(args)
+else if (args[0] === 'busy') await busyBench(args.slice(1))
+else if (args[0] === 'rolling') await rollingBench(args.slice(1))
 else if (args[0] === 'cluster') await clusterBench(args.slice(1))
 else if (args[0] === 'production') await productionBench(args.slice(1))
 else if (args[0] === 'everyday') await everydayBench(args.slice(1))

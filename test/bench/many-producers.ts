@@ -1,35 +1,100 @@
-import { createTopics } from './partitions.js'
-import { p50, p99, perCpu, rate, runLoad, type Work } from './works.js'
-
 /*
  * 1,000 producers have one connection and one partition each, and wait for each response. At full speed, a request
- * queues behind those of all other producers, so its latency only reflects the throughput. At a fixed rate, the latency
- * shows the broker's pauses.
+ * queues behind those of all other producers, so its latency mostly reflects the throughput. At a fixed rate, the
+ * latency shows the broker's pauses.
  */
-const PRODUCERS = 1000
-const ARGS = `produce --conns ${PRODUCERS} --depth 1 --batch 65536 --record 1024`.split(' ')
-const PACED_MIB = 50
-const MIB = 2 ** 20
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { number } from '../harness/flags.js'
+import { kindsBeside } from './against/build.js'
+import { rotate, warmUp } from './alternate.js'
+import { discard, kafka, ottla, type Running, start } from './brokers.js'
+import { BESIDE, positive, readFlags, roundsFlag, SKIP_KAFKA } from './flags.js'
+import { describeRounds } from './page.js'
+import { createTopics } from './partitions.js'
+import { MIB, requireFreeSpace } from './production/rounds.js'
+import { compileLoad, Measurements, publishRows, temporaryFolder } from './table.js'
+import { measure, p50, p99, perCpu, rate, runLoad, type Work } from './works.js'
 
-function workOf(name: string, args: readonly string[], figures: Work['figures'], segmentMib = 16): Work {
-  const topic = `many-${segmentMib}`
-  const configs = { 'segment.bytes': String(segmentMib * MIB), 'retention.bytes': String(MIB) }
+const PRODUCERS = 1000
+const TOPIC = 'many'
+const ARGS = 'produce --depth 1 --batch 65536 --record 1024'.split(' ')
+const PACED_MIB = 50
+const SEGMENT_MIB = 16
+/** A log keeps this share of a segment, so retention deletes a segment soon after the roll. */
+const RETAINED_SHARE = 1 / 16
+
+const ABOUT = `1,000 producers write at full speed until all their logs have rolled and lost their first segment.
+One broker runs at a time: each turn starts it on an empty folder, warms it up, measures it and removes its files.`
+
+const FLAGS = {
+  rounds: roundsFlag(3),
+  gib: positive('the volume of a measurement; it must be well above that of 1,000 segments', 24),
+  'segment-mib': positive('the size of a segment', SEGMENT_MIB),
+  seconds: positive('the time limit of a measurement', 240),
+  warm: number("seconds of load before each turn, for Kafka's compiler; Ottla gets less", 30),
+  beside: BESIDE,
+  'skip-kafka': SKIP_KAFKA,
+}
+
+function workOf(name: string, args: readonly string[], figures: Work['figures'], segmentMib = SEGMENT_MIB): Work {
+  const bytes = segmentMib * MIB
+  const configs = { 'segment.bytes': String(bytes), 'retention.bytes': String(bytes * RETAINED_SHARE) }
   return {
     name: `1,000 producers of 64 KiB, ${name}`,
-    topic,
-    args: [...ARGS, ...args],
+    topic: TOPIC,
+    args: [...ARGS, '--conns', String(PRODUCERS), ...args],
     figures,
     startsClean: true,
     async prepare(load, broker) {
-      await createTopics(broker.kind.port, [topic], PRODUCERS, 1, undefined, configs)
-      await runLoad(load, broker, topic, ['ready'], 60)
+      await createTopics(broker.kind.port, [TOPIC], PRODUCERS, 1, undefined, configs)
+      await runLoad(load, broker, TOPIC, ['ready'], 60)
     },
   }
 }
 
 export const MANY_PRODUCER_WORKS: readonly Work[] = [
-  workOf('full speed', [], [perCpu, rate, p99]),
   workOf(`${PACED_MIB} MiB/s`, ['--mib-rate', String(PACED_MIB)], [p50, p99]),
-  // The logs of the first row roll only after 16 GiB, which a short run never reaches.
-  workOf('segments of 1 MiB', [], [perCpu, rate, p99], 1),
 ]
+
+/** The warm-up has its own topic, so that the measured logs start empty. */
+const WARM_UP: Work = { name: 'warm-up', topic: 'bench', args: [...ARGS, '--conns', '100'], figures: [] }
+
+export async function rollingBench(args: readonly string[]): Promise<void> {
+  const { values } = readFlags('rolling', ABOUT, FLAGS, args)
+  const { rounds, seconds, gib, warm } = values
+  const mib = gib * 1024
+  requireFreeSpace(mib)
+  const folder = temporaryFolder()
+  const load = compileLoad(folder)
+  const kinds = [ottla, ...(values['skip-kafka'] ? [] : [kafka]), ...(await kindsBeside(values.beside, folder))]
+  const work = workOf('full speed', ['--mib', String(mib)], [rate, perCpu, p99], values['segment-mib'])
+
+  const measured = new Measurements({ listsRounds: true })
+  // A turn takes a minute, so the other turns are still measured and printed after one was invalid.
+  const problems: string[] = []
+  for (const kind of rotate(kinds, rounds)) {
+    const broker = await start(kind, join(folder, kind.name))
+    try {
+      await warmUp({ load, rounds, seconds, warmSeconds: warm, runInSeconds: 0 }, broker, [WARM_UP])
+      await work.prepare!(load, broker)
+      const result = await measure(load, broker, work, seconds, 0)
+      const left = countFirstSegments(broker)
+      measured.add(work, kind.name, result)
+      if (left > 0) problems.push(`${kind.name} still had the first segment of ${left} logs; raise --gib`)
+      if (result.seconds >= seconds) problems.push(`${kind.name} did not write ${gib} GiB in time; raise --seconds`)
+    } finally {
+      await discard(broker)
+    }
+  }
+
+  const method = `${describeRounds(rounds)} of ${gib} GiB, each after ${warm} s of warm-up for Kafka`
+  publishRows('rolling', measured.rows(), method, problems.length === 0 && values['segment-mib'] === SEGMENT_MIB)
+  if (problems.length > 0) throw new Error(`the measurement is invalid:\n${problems.join('\n')}`)
+}
+
+/** Counts the logs whose first segment is still on disk, even if it has been renamed for deletion. */
+function countFirstSegments({ directory }: Running): number {
+  const logs = Array.from({ length: PRODUCERS }, (_, partition) => join(directory, 'data', `${TOPIC}-${partition}`))
+  return logs.filter(log => readdirSync(log).some(name => /^0+\.log/.test(name))).length
+}

@@ -29,7 +29,7 @@ const USER = 'bench'
 const ACL_RULES = 10_000
 const FILL_MIB = 160
 /** The ports of a broker, counted from its plaintext port. */
-const PORT_OFFSET = { controller: 1, tls: 2, sasl: 3 }
+export const PORT_OFFSET = { controller: 1, tls: 2, sasl: 3 }
 
 const produceArgs = (batchBytes: number) => ['produce', '--depth', '4', '--batch', String(batchBytes)]
 const TLS = ['--tls', '1']
@@ -111,7 +111,7 @@ async function kafkaRows(setting: Setting, kinds: readonly Kind[], works: readon
   }
 }
 
-function secureOptions(port: number, folder: string): Record<string, string> {
+export function secureOptions(port: number, folder: string): Record<string, string> {
   const at = (offset: number) => `localhost:${port + offset}`
   const listeners = `PLAINTEXT://${at(0)},SSL://${at(PORT_OFFSET.tls)},SASL://${at(PORT_OFFSET.sasl)}`
   return {

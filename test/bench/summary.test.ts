@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { judge, listLosses, PAGE, RESULTS, replaceBetween, summarize } from './summary.js'
-import { formatTable } from './table.js'
+import { formatTable, row } from './table.js'
 
 const results = readFileSync(RESULTS, 'utf8')
 
@@ -26,6 +26,18 @@ test('a large difference of a p99 is no tie, even if it is within the noise', ()
   assert.equal(judge('p99', '0.36'), 'maybe Kafka')
   assert.equal(judge('p99', '2.96'), 'maybe Ottla')
   assert.equal(judge('p99', '0.93'), 'tie')
+})
+
+test('a table with rounds has the median of their ratios, and no ratio for a neutral figure', () => {
+  const rounds = new Map(Object.entries({ Ottla: [1, 4, 9], Kafka: [2, 1, 3], Earlier: [1, 2, 6] }))
+  const rows = [
+    { name: 'throughput', unit: 'MiB/s' },
+    { name: 'in use', unit: 'cores', isNeutral: true },
+  ].map(figure => ({ ...row('produce', figure, rounds), rounds }))
+  assert.deepEqual(formatTable(rows).split('\n').slice(2), [
+    '| produce | throughput, MiB/s | 4.00 | 2.00 | 3.00 | Ottla | 0.50, 4.00, 3.00 | 2.00 | 1.50 | 1.00, 2.00, 1.50 |',
+    '| produce | in use, cores | 4.00 | 2.00 |  |  |  | 2.00 |  |  |',
+  ])
 })
 
 test('a table replaces only the text between its markers, and is refused without them', () => {

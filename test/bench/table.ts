@@ -11,8 +11,10 @@ import { type Figure, type Measured, median, type Work } from './works.js'
 /** A row of the table: one figure of one work, for each kind of broker. */
 export interface Row {
   readonly work: string
-  readonly figure: Pick<Figure, 'name' | 'unit'>
+  readonly figure: Pick<Figure, 'name' | 'unit' | 'isNeutral'>
   readonly values: ReadonlyMap<string, number>
+  /** The value of each round. If it is set, the table lists the ratio of each round, and "Ratio" is their median. */
+  readonly rounds?: ReadonlyMap<string, readonly number[]>
 }
 
 /** Prints rows that have just been measured, and returns them. */
@@ -29,9 +31,14 @@ export function publishRows(marker: string, rows: readonly Row[], method: string
 
 /** A ratio above 1 means that `ourName` is better. */
 export function formatTable(rows: readonly Row[], ourName = 'Ottla', theirName = 'Kafka'): string {
-  const hasEarlier = rows.some(({ values }) => values.has('Earlier'))
-  const more = [...(theirName === 'Kafka' ? ['Better'] : []), ...(hasEarlier ? ['Earlier', 'Ratio to it'] : [])]
-  const earlier = (one: Row) => (hasEarlier ? compare(one, ourName, 'Earlier').slice(-2) : [])
+  const hasEarlier = theirName !== 'Earlier' && rows.some(({ values }) => values.has('Earlier'))
+  const byRound = rows.some(({ rounds }) => rounds !== undefined) ? ['By round'] : []
+  const more = [
+    ...(theirName === 'Kafka' ? ['Better'] : []),
+    ...byRound,
+    ...(hasEarlier ? ['Earlier', 'Ratio to it', ...byRound] : []),
+  ]
+  const earlier = (one: Row) => (hasEarlier ? compare(one, ourName, 'Earlier').slice(3) : [])
   return formatCells(
     ['Work', 'Figure', ourName, theirName, 'Ratio', ...more],
     rows.map(one => [...compare(one, ourName, theirName), ...earlier(one)]),
@@ -43,12 +50,18 @@ export function isCost({ name, unit }: Row['figure']): boolean {
   return ['ms', 's', '%'].includes(unit) || name.includes('memory')
 }
 
-function compare({ work, figure, values }: Row, ourName: string, theirName: string): Cells {
+function compare({ work, figure, values, rounds }: Row, ourName: string, theirName: string): Cells {
   const ours = values.get(ourName) ?? Number.NaN
   const theirs = values.get(theirName) ?? Number.NaN
-  const ratio = round(isCost(figure) ? theirs / ours : ours / theirs)
+  const ratios = (rounds?.get(ourName) ?? [ours]).map((our, at) => {
+    const their = rounds?.get(theirName)?.[at] ?? theirs
+    return figure.isNeutral ? Number.NaN : isCost(figure) ? their / our : our / their
+  })
+  const ratio = round(median(ratios))
   const cells = [work, `${figure.name}, ${figure.unit}`, round(ours), round(theirs), ratio]
-  return theirName === 'Kafka' ? [...cells, judge(figure.name, ratio)] : cells
+  if (theirName === 'Kafka') cells.push(judge(figure.name, ratio))
+  if (rounds !== undefined) cells.push(ratio === '' ? '' : ratios.map(round).join(', '))
+  return cells
 }
 
 function round(value: number): string {
@@ -87,6 +100,11 @@ export class Figures {
 /** The results of all rounds, by work and kind of broker. */
 export class Measurements {
   readonly #all = new Map<Work, Map<string, Measured[]>>()
+  readonly #listsRounds: boolean
+
+  constructor({ listsRounds = false } = {}) {
+    this.#listsRounds = listsRounds
+  }
 
   /** Also prints the figures of this round. */
   add(work: Work, name: string, result: Measured): void {
@@ -99,9 +117,10 @@ export class Measurements {
 
   rows(): Row[] {
     return [...this.#all].flatMap(([work, byName]) =>
-      work.figures.map(figure =>
-        row(work.name, figure, new Map([...byName].map(([name, results]) => [name, results.map(figure.of)]))),
-      ),
+      work.figures.map(figure => {
+        const rounds = new Map([...byName].map(([name, results]) => [name, results.map(figure.of)]))
+        return { ...row(work.name, figure, rounds), ...(this.#listsRounds ? { rounds } : {}) }
+      }),
     )
   }
 }

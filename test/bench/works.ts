@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { promisify } from 'node:util'
 import type { Running } from './brokers.js'
@@ -26,6 +27,8 @@ export type Measurable = Pick<Running, 'kind' | 'cpuSeconds'> & Partial<Pick<Run
 
 export interface Measured extends LoadResult {
   readonly cpuSeconds: number
+  /** The part of the CPU time that the event loop used, if the work has `measuresLoop`. */
+  readonly loopSeconds?: number
 }
 
 /** A figure in which the brokers are compared. */
@@ -33,6 +36,8 @@ export interface Figure {
   readonly name: string
   readonly unit: string
   readonly of: (measured: Measured) => number
+  /** True if neither a higher nor a lower value is better, so that the figure gets no ratio. */
+  readonly isNeutral?: boolean
 }
 
 export interface Work {
@@ -43,6 +48,7 @@ export interface Work {
   readonly figures: readonly Figure[]
   /** Whether the system first writes back all dirty pages, so that no broker pays for those of the one before it. */
   readonly startsClean?: boolean
+  readonly measuresLoop?: boolean
   /** Creates the files and topics of the work. It is called once per broker, before the warm-up. */
   prepare?(load: string, broker: Measurable): Promise<void>
   /** Replaces the usual measurement, which is a run-in and then one run of the load generator. */
@@ -142,6 +148,7 @@ export async function measure(
   const fillsLog = args[0] === 'produce' || (args[0] === 'transactions' && !args.includes('--txn-rate'))
   if (runInSeconds > 0) await runFor(fillsLog ? runInSeconds : Math.min(runInSeconds, SHORT_RUN_IN_SECONDS))
   const before = broker.cpuSeconds()
+  const loopBefore = work.measuresLoop ? readLoopSeconds(broker) : null
   const results: LoadResult[] = []
   let elapsed = 0
   do {
@@ -150,7 +157,14 @@ export async function measure(
     elapsed += result.seconds
   } while (args[0] === 'fetch' && elapsed < seconds && results.length < REPEATS_MAX)
   const all = combine(results)
-  return { ...all, cpuSeconds: broker.pid === undefined ? Math.max(broker.cpuSeconds() - before, 0.01) : all.cpu_s }
+  const cpuSeconds = broker.pid === undefined ? Math.max(broker.cpuSeconds() - before, 0.01) : all.cpu_s
+  return { ...all, cpuSeconds, ...(loopBefore === null ? {} : { loopSeconds: readLoopSeconds(broker) - loopBefore }) }
+}
+
+/** Returns the CPU time of the main thread, which runs the event loop. Kafka has no such loop, so it gets NaN. */
+function readLoopSeconds({ kind, pid }: Measurable): number {
+  if (kind.name === 'Kafka') return Number.NaN
+  return Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'utf8'), 10) / 1e9
 }
 
 /** Combines several runs: averages rates by time, and takes the median of latencies. */

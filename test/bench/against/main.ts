@@ -1,5 +1,6 @@
 import { number, text, toggle } from '../../harness/flags.js'
 import { ioModeOf } from '../../support/disks/io-modes.js'
+import { GENERATED_BUSY_WORK } from '../busy.js'
 import { CATCH_UP_WORKS } from '../catch-up.js'
 import { EVENT_WORKS, GENERATED_WORKS } from '../events.js'
 import { EXCEPT, ONLY, readFlags } from '../flags.js'
@@ -40,10 +41,13 @@ const FULL = {
 const QUICK = {
   rounds: 3,
   seconds: 0.6,
-  minutes: 3.25,
+  minutes: 3.5,
   warmSeconds: 1,
   runInSeconds: 0.4,
-  works: [[...WORKS.filter(({ name }) => /^produce .* batches$|^tail/.test(name)), ...GENERATED_WORKS], CATCH_UP_WORKS],
+  works: [
+    [...WORKS.filter(({ name }) => /^produce .* batches$|^tail/.test(name)), ...GENERATED_WORKS, GENERATED_BUSY_WORK],
+    CATCH_UP_WORKS,
+  ],
 }
 
 /** A round may take a little longer than the one before. */

@@ -174,7 +174,7 @@ async function untilInSync(name: Name, topic: string): Promise<void> {
 }
 
 /** Creates the topics of the works, and waits until they accept records with acks=all. */
-export async function prepareTopics(name: Name, works: readonly Work[]): Promise<void> {
+export async function prepareTopics(name: Name, works: readonly Pick<Work, 'topic'>[]): Promise<void> {
   for (const topic of new Set(works.map(work => work.topic))) {
     await createTopic(portsOf(name), topic)
     await untilInSync(name, topic)

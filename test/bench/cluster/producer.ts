@@ -27,14 +27,16 @@ export function connect(port: number, requestTimeoutMs = REQUEST_MS_MAX): Promis
 
 /**
  * Creates a topic with three replicas. Tries again until the cluster is ready. `layout` is the number of partitions, or
- * the replicas of a single partition.
+ * the replicas that each of `placedPartitions` partitions gets.
  */
 export async function createTopic(
   ports: readonly number[],
   name: string,
   layout: number | readonly number[] = 1,
+  placedPartitions = 1,
 ): Promise<void> {
-  const topic = typeof layout === 'number' ? newTopic(name, layout, 3) : placedTopic(name, [layout])
+  const topic =
+    typeof layout === 'number' ? newTopic(name, layout, 3) : placedTopic(name, Array(placedPartitions).fill(layout))
   const request = { topics: [topic], timeoutMs: 30_000, validateOnly: false }
   let attempts = 0
   const create = async () => {
