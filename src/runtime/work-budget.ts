@@ -7,6 +7,9 @@ const NOTED_MS: Millis = 1
 /** A request of at least this size makes its connection heavy, however little time it takes. */
 export const HEAVY_BYTES = 32 * 1024
 
+/** Reading a request and writing its records are not timed. A busy event loop moves about this much. */
+const MOVED_BYTES_PER_MS = 512 * 1024
+
 /** A connection, or another source of work. */
 export interface WorkSource {
   /**
@@ -84,7 +87,7 @@ export class WorkBudget {
     const resume = (): void => {
       // Reserve budget for this connection's next request now. Reserve twice the time of its last request, so that the
       // next request fits the budget even if it is slower.
-      this.#spentMs += 2 * elapsedMs
+      this.#spentMs += Math.max(2 * elapsedMs, bytes / MOVED_BYTES_PER_MS)
       readOn()
     }
     this.#heavy.push({ servedAt: now, resume })

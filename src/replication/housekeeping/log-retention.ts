@@ -10,6 +10,18 @@ import type { Partition } from '../partition/partition.js'
 import type { HostedReplicas } from './hosted-replicas.js'
 
 /**
+ * How many logs of a directory are handled in the background at once. Each takes a dozen disk operations, one after the
+ * other, and on a busy node each of them lasts a round of the event loop. One at a time would fall behind producers.
+ */
+const LOGS_AT_ONCE_MAX = 16
+
+/** The postponed logs of a directory, in the order of their turns, and those that are being handled. */
+interface Backlog {
+  readonly waiting: Set<Partition>
+  readonly running: Set<Partition>
+}
+
+/**
  * Deletes segments that exceed `retention.ms` or `retention.bytes`, or lie below the log start offset. As in Kafka, two
  * tasks call this, so that a log is never compacted and shortened at the same time:
  *
@@ -19,12 +31,12 @@ import type { HostedReplicas } from './hosted-replicas.js'
  * A tiered log follows `local.retention.*`, and is also checked whenever one of its segments has been copied.
  *
  * Neither task waits for a disk. If a log's timestamps are not in memory, or its write queue is full, the log is
- * handled later by a background loop for its directory.
+ * handled in the background.
  */
 export class LogRetention {
   readonly #replicas: HostedReplicas
   readonly #logger: Logger
-  readonly #waiting = new Map<LogDirectory, Set<Partition>>()
+  readonly #backlogs = new Map<LogDirectory, Backlog>()
   #isClosed = false
 
   constructor(replicas: HostedReplicas, logger: Logger) {
@@ -76,24 +88,31 @@ export class LogRetention {
   }
 
   #postpone(partition: Partition, directory: LogDirectory): void {
-    const waiting = this.#waiting.get(directory)
-    if (waiting !== undefined) waiting.add(partition)
-    else void this.#enforcePostponed(directory, new Set([partition]))
+    const backlog = this.#backlogs.get(directory) ?? { waiting: new Set(), running: new Set() }
+    this.#backlogs.set(directory, backlog)
+    backlog.waiting.add(partition)
+    this.#startPostponed(directory, backlog)
   }
 
-  async #enforcePostponed(directory: LogDirectory, waiting: Set<Partition>): Promise<void> {
-    this.#waiting.set(directory, waiting)
+  #startPostponed(directory: LogDirectory, backlog: Backlog): void {
+    const { waiting, running } = backlog
     for (const partition of waiting) {
-      // Remove the partition first, so that the loop visits it again if it is postponed meanwhile.
+      if (running.size === LOGS_AT_ONCE_MAX) return
+      // A log that was postponed again while it is being handled gets another turn afterwards.
+      if (running.has(partition)) continue
       waiting.delete(partition)
-      try {
-        await this.#enforceCold(partition)
-      } catch (error) {
-        // A failed log directory was already logged when it went offline.
-        if (!(error instanceof LogError)) this.#logger.error({ err: error }, 'log retention failed')
-      }
+      running.add(partition)
+      void this.#enforceCold(partition)
+        .catch(error => {
+          // A failed log directory was already logged when it went offline.
+          if (!(error instanceof LogError)) this.#logger.error({ err: error }, 'log retention failed')
+        })
+        .then(() => {
+          running.delete(partition)
+          this.#startPostponed(directory, backlog)
+        })
     }
-    this.#waiting.delete(directory)
+    if (running.size === 0) this.#backlogs.delete(directory)
   }
 
   async #enforceCold(partition: Partition): Promise<void> {

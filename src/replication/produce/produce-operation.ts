@@ -151,20 +151,22 @@ export class ProduceOperation {
     return pending.need !== null || pending.skipped !== null ? i : null
   }
 
-  /** Offers the batches to the ValidationPool. If it takes them, returns a promise that their summaries are stored. */
+  /** Offers the compressed batches to the ValidationPool. If it takes them, returns a promise that their summaries are stored. */
   #summarize(raw: RawRequest): Promise<void> | null {
     const { validationPool: pool, validationThreadsMax } = this.#options
     // A quota on request time counts the time of the event loop, so its work must stay there.
     if (pool?.isWanted(raw.end - raw.start) !== true || raw.channel.throttle?.limitsWork === true) return null
     const { buffer } = raw
-    const { partitionCount, partitionIndex, recordsAt } = this.#request
+    const { partitionCount, partitionIndex, recordsAt, recordsBytes } = this.#request
     const offered: number[] = []
     for (let i = 0; i < partitionCount; i++) {
+      if (recordsBytes[i]! < batch.BATCH_HEADER_BYTES || batch.compressionCode(buffer, recordsAt[i]!) === 0) continue
       const topic = this.#topicOf(raw, i)
       const partition = topic?.hosted[partitionIndex[i]!]
       if (partition?.isLeader !== true || this.#checkRequest(raw, i, topic) !== ErrorCode.NONE) continue
       if (keepsCompression(buffer, recordsAt[i]!, partition.appender.policy)) offered.push(i)
     }
+    if (offered.length === 0) return null
     const positions = offered.map(i => recordsAt[i]!)
     const job = pool.summarize(buffer, positions, validationThreadsMax())
     if (job === null) return null
