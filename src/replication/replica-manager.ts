@@ -41,6 +41,7 @@ import { createFetchChecks, createProduceChecks } from './permission-checks.js'
 import { Acknowledgements } from './produce/acknowledgements.js'
 import { GatheredAppends } from './produce/gathered-appends.js'
 import { ProduceHandler } from './produce/produce-handler.js'
+import { RoomLine } from './produce/room-line.js'
 import { type SchemaCheck, withoutRegistry } from './produce/schema-check.js'
 import { NO_TRANSACTIONS } from './produce/transaction-verification.js'
 import { ReplicaUpdater } from './replica-updater.js'
@@ -199,6 +200,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       logger,
       leaderHint: (topic, partition, listenerName) => this.leaderHint(topic, partition, listenerName),
       work,
+      roomLine: new RoomLine(clock),
       runJob: this.runJob,
       validationPool: this.#options.validationPool,
       validationThreadsMax: () => config.ioThreads - 1,

@@ -21,12 +21,13 @@ import type { ProduceChecks } from '../permission-checks.js'
 import { apiError, isExpectedError, produceErrorCodeOf } from '../replication-error.js'
 import type { Acknowledgements } from './acknowledgements.js'
 import { DelayedProduce, lostLeadershipCode } from './delayed-produce.js'
-import { DirectoryWait, prepareAppend } from './directory-wait.js'
+import { DirectoryWait } from './directory-wait.js'
 import type { GatheredAppends } from './gathered-appends.js'
 import { KeptRequest } from './kept-request.js'
 import { type Need, PendingProduce } from './pending-produce.js'
 import { ProduceRequestReader } from './produce-request.js'
 import { responseBytesMax, writeResponse } from './produce-response.js'
+import type { RoomLine } from './room-line.js'
 import type { Later, SchemaCheck, SchemaCheckedBatch } from './schema-check.js'
 import { type TransactionalBatch, TransactionVerification, type VerificationRetry } from './transaction-verification.js'
 
@@ -68,6 +69,7 @@ export interface ProduceOptions {
   readonly turn: Turn
   readonly logger: Logger
   readonly work: WorkBudget
+  readonly roomLine: RoomLine
   readonly runJob: RunBatchJob
   readonly validationPool: ValidationPool | undefined
   readonly validationThreadsMax: () => number
@@ -606,7 +608,7 @@ export class ProduceOperation {
   #skips(raw: RawRequest, i: number, partition: Partition): boolean {
     const pending = this.#pending
     if (pending.skipped?.has(partition) !== true) {
-      const preparing = partition.leader!.succession.hold ?? prepareAppend(partition.log)
+      const preparing = partition.leader!.succession.hold ?? this.#prepareAppend(i, partition)
       if (preparing === null) return false
       pending.skipped ??= new DirectoryWait(this.#options, raw.channel)
       pending.skipped.add(partition, preparing)
@@ -615,6 +617,13 @@ export class ProduceOperation {
     pending.results.set(i, ErrorCode.REQUEST_TIMED_OUT, -1, -1, -1)
     pending.partitions[i] = null
     return true
+  }
+
+  /** Returns a promise if an append must wait for the log's state or for room in the write queue, otherwise null. */
+  #prepareAppend(i: number, { log }: Partition): Promise<void> | null {
+    if (log.failure !== null) return null
+    const hasWaited = this.#pending.timeoutAt !== null
+    return log.prepare() ?? this.#options.roomLine.join(log.io, this.#request.recordsBytes[i]!, hasWaited)
   }
 
   /** Returns what the batch must wait for before its records are validated, or null. Throws InvalidRecordError. */

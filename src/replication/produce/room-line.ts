@@ -1,0 +1,51 @@
+import { type Deferred, deferred } from '#storage/control-flow.js'
+import type { DirectoryIo } from '#storage/directory-io.js'
+import type { Clock } from '../../runtime/ports.js'
+
+/** The bytes that are let in with each round of the event loop. The write queue has room for several such groups. */
+const GROUP_BYTES = 4 * 1024 * 1024
+
+interface Group {
+  readonly turn: Deferred
+  bytes: number
+}
+
+/**
+ * The batches that wait for room in the write queues of log directories, first come, first served. They are woken in
+ * groups. If all were woken at once, most of them would find the queue full again, each time that it has room.
+ */
+export class RoomLine {
+  readonly #clock: Clock
+  /** Has only the directories for which batches wait. */
+  readonly #groups = new Map<DirectoryIo, Group[]>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Returns a promise if a batch must wait, otherwise null. One that `hasWaited` goes before those that have not. */
+  join(io: DirectoryIo, bytes: number, hasWaited: boolean): Promise<void> | null {
+    if (!io.isFull && (hasWaited || this.#groups.size === 0 || !this.#groups.has(io))) return null
+    const known = this.#groups.get(io)
+    const groups = known ?? []
+    if (groups.length === 0 || (!hasWaited && groups.at(-1)!.bytes >= GROUP_BYTES)) {
+      groups.push({ turn: deferred(), bytes: 0 })
+    }
+    const group = groups.at(hasWaited ? 0 : -1)!
+    group.bytes += bytes
+    if (known === undefined) void this.#wakeInTurn(io, groups)
+    return group.turn.promise
+  }
+
+  async #wakeInTurn(io: DirectoryIo, groups: Group[]): Promise<void> {
+    this.#groups.set(io, groups)
+    for (;;) {
+      await io.whenRoom()
+      groups.shift()!.turn.resolve()
+      if (groups.length === 0) break
+      // Let the group append its batches, so that the queue knows whether it has room for the next one.
+      await new Promise<void>(resolve => this.#clock.soon(resolve))
+    }
+    this.#groups.delete(io)
+  }
+}
