@@ -17,28 +17,34 @@ interface Waiting {
 /** Fewer appends than this are written one by one. The upper limit keeps the completion of a group short. */
 const GROUP_APPENDS_MIN = 4
 const GROUP_APPENDS_MAX = 1024
+/** The second writer helps when this many appends wait for the first, which may be blocked by a single file. */
+const BACKLOG_APPENDS_MIN = 128
 
 /**
  * Hands the small appends of many folders to a thread in one step, because a hand-over costs several times as much as
- * such an append. One group is under way at a time, and the appends that arrive meanwhile form the next one.
+ * such an append. Each writer has one group under way at a time, and the appends that arrive meanwhile form the next.
  */
 export class AppendGroups {
   readonly #share: ThreadShare
-  readonly #writer: GroupWriter
+  readonly #first: GroupWriter
+  readonly #second: GroupWriter
   readonly #waiting: Waiting[] = []
-  #isDraining = false
+  readonly #draining = new Set<GroupWriter>()
 
-  constructor(share: ThreadShare, writer: GroupWriter) {
+  constructor(share: ThreadShare, first: GroupWriter, second: GroupWriter) {
     this.#share = share
-    this.#writer = writer
+    this.#first = first
+    this.#second = second
   }
 
   /** Runs an append. `backlog` is the number of folders that have queued operations. */
   run(append: ReadyAppend, backlog: number): Promise<unknown> {
-    if (backlog < GROUP_APPENDS_MIN || !append.fitsGroup() || !this.#writer.offer()) return this.#runAlone(append)
+    if (backlog < GROUP_APPENDS_MIN || !append.fitsGroup() || !this.#first.offer()) return this.#runAlone(append)
     return new Promise(resolve => {
       this.#waiting.push({ append, resolve })
-      if (!this.#isDraining) void this.#drain()
+      const isBacklog = this.#waiting.length >= BACKLOG_APPENDS_MIN
+      if (!this.#draining.has(this.#first)) void this.#drain(this.#first)
+      else if (isBacklog && !this.#draining.has(this.#second) && this.#second.offer()) void this.#drain(this.#second)
     })
   }
 
@@ -46,18 +52,20 @@ export class AppendGroups {
     return this.#share.run(() => append.start(null), true)
   }
 
-  async #drain(): Promise<void> {
-    this.#isDraining = true
+  async #drain(writer: GroupWriter): Promise<void> {
+    this.#draining.add(writer)
     // Yield once, so that the other folders of the same request can join the group.
     await Promise.resolve()
-    while (this.#waiting.length > 0) await this.#share.run(() => this.#writeGroup(), true)
-    this.#isDraining = false
+    while (this.#waiting.length >= (writer === this.#first ? 1 : BACKLOG_APPENDS_MIN)) {
+      await this.#share.run(() => this.#writeGroup(writer), true)
+    }
+    this.#draining.delete(writer)
   }
 
-  #writeGroup(): Promise<void> {
+  #writeGroup(writer: GroupWriter): Promise<void> {
     for (const { append, resolve } of this.#waiting.splice(0, GROUP_APPENDS_MAX)) {
-      resolve(append.fitsGroup() ? append.start(this.#writer) : this.#runAlone(append))
+      resolve(append.fitsGroup() ? append.start(writer) : this.#runAlone(append))
     }
-    return this.#writer.flush()
+    return writer.flush()
   }
 }

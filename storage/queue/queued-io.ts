@@ -92,8 +92,8 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     this.#metadataPath = `${options.path}/${options.metadataFolder}`
     this.queue = new WriteQueue(options.onFailure)
     const data = this.#newShares(dataThreads)
-    const writer = this.threads.groupWriter?.() ?? null
-    this.#data = writer === null ? data : { ...data, groups: new AppendGroups(data.write, writer) }
+    const [first, second] = [this.threads.groupWriter?.(), this.threads.groupWriter?.()]
+    this.#data = first && second ? { ...data, groups: new AppendGroups(data.write, first, second) } : data
     this.#metadata = this.#newShares(metadataThreads)
     this.#root = { ...this.#data, sync: this.#newShare('sync', 1) }
     this.#probedPath = `${options.path}/${metaPropertiesName}`

@@ -2,8 +2,8 @@ import { type Deferred, deferred } from '#storage/control-flow.js'
 import type { DirectoryIo } from '#storage/directory-io.js'
 import type { Clock } from '../../runtime/ports.js'
 
-/** The bytes that are let in with each round of the event loop. The write queue has room for several such groups. */
-const GROUP_BYTES = 4 * 1024 * 1024
+/** The bytes that are let in with each round of the event loop: more than a round reads, but less than the room. */
+const GROUP_BYTES = 8 * 1024 * 1024
 
 interface Group {
   readonly turn: Deferred
