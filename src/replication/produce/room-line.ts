@@ -2,7 +2,7 @@ import { type Deferred, deferred } from '#storage/control-flow.js'
 import type { DirectoryIo } from '#storage/directory-io.js'
 import type { Clock } from '../../runtime/ports.js'
 
-/** The bytes that are let in with each round of the event loop: more than a round reads, but less than the room. */
+/** The bytes that are woken in one round of the event loop: half of what fits into a queue that has room again. */
 const GROUP_BYTES = 8 * 1024 * 1024
 
 interface Group {
@@ -11,8 +11,8 @@ interface Group {
 }
 
 /**
- * The batches that wait for room in the write queues of log directories, first come, first served. They are woken in
- * groups. If all were woken at once, most of them would find the queue full again, each time that it has room.
+ * The batches that wait for room in the write queues of log directories. They are woken in groups, in the order of
+ * their arrival. If all were woken at once, most of them would find the queue full again, and again.
  */
 export class RoomLine {
   readonly #clock: Clock
@@ -25,7 +25,8 @@ export class RoomLine {
 
   /** Returns a promise if a batch must wait, otherwise null. One that `hasWaited` goes before those that have not. */
   join(io: DirectoryIo, bytes: number, hasWaited: boolean): Promise<void> | null {
-    if (!io.isFull && (hasWaited || this.#groups.size === 0 || !this.#groups.has(io))) return null
+    // A batch that finds room passes those that wait. Otherwise the line would never end under steady load.
+    if (!io.isFull) return null
     const known = this.#groups.get(io)
     const groups = known ?? []
     if (groups.length === 0 || (!hasWaited && groups.at(-1)!.bytes >= GROUP_BYTES)) {
