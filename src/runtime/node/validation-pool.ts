@@ -25,7 +25,7 @@ const WINDOW_MS: Millis = 250
 const SLOTS_PER_THREAD = 10
 /** Another thread starts when this many jobs for each are unfinished. */
 const BACKLOG_PER_THREAD = 2
-/** A thread needs up to 40 MiB. A node gets one for each this much of its memory. */
+/** A thread needs up to 40 MiB. A node gets at most one for this much of its memory. */
 const MEMORY_PER_THREAD_BYTES = 256 * 1024 * 1024
 
 /** What the pool asks of its process and machine. Tests replace it. */

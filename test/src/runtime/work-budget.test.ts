@@ -108,6 +108,18 @@ test('under overload, heavy connections take turns, and their requests wait in t
   assert.ok(deferrals <= 100, `${deferrals} requests were read and had to wait`)
 })
 
+test('a round resumes only 4 MiB of requests, even if their timed steps are quick', () => {
+  const { budget, step, round } = setting()
+  let resumed = 0
+  step('slow', 8)
+  for (let index = 0; index < 100; index++) {
+    budget.begin()
+    budget.end({ yieldReading: () => () => resumed++ }, 128 * 1024)
+  }
+  round()
+  assert.equal(resumed, 32)
+})
+
 test('a heavy connection reads on while the budget lasts, and a light one always does', () => {
   const { budget, step } = setting()
   const source = { yieldReading: () => assert.fail('the connection has to stop reading') }

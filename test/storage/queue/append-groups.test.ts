@@ -66,3 +66,28 @@ test('wherever a group fails, only written appends are confirmed, and the direct
     assert.equal(failures.length, 1)
   }
 })
+
+test('while one writer is blocked, a second one takes the appends as soon as 128 wait', async () => {
+  const disk = new SimDisk('posix')
+  const threads = disk.threads()!
+  disk.threads = () => ({ ...threads, groupWriter: () => simGroupWriter(threads) })
+  const { io } = queueOn(disk)
+  const paths = Array.from({ length: 132 }, (_, index) => `/data/t-${index}/log`)
+  const files = paths.map(path => {
+    io.disk.makeDirectory(path.slice(0, -'/log'.length))
+    return io.disk.open(path, { create: true })
+  })
+  await io.whenAllWritten()
+  const held = new HeldThreads(disk)
+  held.holds = path => path === paths[0]
+  const appendTo = async (from: number, to: number) => {
+    for (const file of files.slice(from, to)) file.append([Buffer.from('x')])
+    await new Promise(resolve => setImmediate(resolve))
+    return paths.filter(path => disk.readFile(path).length > 0).length
+  }
+
+  assert.deepEqual([await appendTo(0, 4), await appendTo(4, 131), await appendTo(131, 132)], [0, 0, 128])
+  await held.release()
+  await io.whenAllWritten()
+  assert.equal(await appendTo(0, 0), 132)
+})

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { deferred } from '#storage/control-flow.js'
+import { batchOf, produceTo, replicaSetting } from '../../handlers/replica-support.js'
 import { ALL, DamagedCluster } from '../../repair/support.js'
 
 test('segments that retention has announced to delete, but then keeps, are still there after a restart', async t => {
@@ -40,4 +42,33 @@ test('segments that expire while retention writes the integrity record make no a
   partition.updateConfig({ ...partition.config, retentionBytes: log.size - log.segments[0]!.size })
   assert.deepEqual([await enforce(), await enforce()], [secondOffset, log.activeBaseOffset])
   assert.equal(storing.mock.callCount(), 0)
+})
+
+test('16 logs wait for their disk at once, and none of them twice', async () => {
+  const { broker, client, clock } = await replicaSetting()
+  broker.createTopic('t', 20)
+  const partitions = Array.from({ length: 20 }, (_, index) => broker.replicas.partitionOf('t', index)!)
+  for (const partition of partitions) {
+    produceTo(client, batchOf(['a']), { partition: partition.index })
+    partition.updateConfig({ ...partition.config, retentionBytes: 0 })
+  }
+  const { io } = partitions[0]!.log
+  const room = deferred()
+  let waits = 0
+  const whenRoom = (): Promise<void> => {
+    waits++
+    return room.promise
+  }
+  Object.assign(io, { isFull: true, whenRoom })
+  const enforce = async (some: typeof partitions): Promise<number> => {
+    for (const partition of some) broker.replicas.retention.enforce(partition)
+    await clock.advance(1)
+    return waits
+  }
+  assert.deepEqual([await enforce([partitions[0]!, partitions[0]!]), await enforce(partitions)], [1, 16])
+
+  Object.assign(io, { isFull: false })
+  room.resolve()
+  await clock.advance(1)
+  assert.deepEqual(new Set(partitions.map(({ log }) => log.logStartOffset)), new Set([1]))
 })
