@@ -213,7 +213,7 @@ serviceAccount:
   # For example eks.amazonaws.com/role-arn, which gives the nodes, the backups and the mirror a web identity.
   annotations: {}
 
-# A node uses about one core, and more under heavy compressed traffic. It sizes its buffers by the memory limit. The page
+# A node uses about one core, and more under heavy zstd or gzip traffic. It sizes its buffers by the memory limit. The page
 # cache counts toward that limit.
 resources:
   requests: {cpu: 250m, memory: 1Gi}

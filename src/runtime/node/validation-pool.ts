@@ -9,10 +9,10 @@ import { idleTime, now, startTimer } from './real-time.js'
 import { ValidationSlots } from './validation-slots.js'
 
 /**
- * The typical time that validation takes for each byte of a batch, in nanoseconds, by compression code. Checking an
- * uncompressed batch costs little more than copying it.
+ * The time that a thread saves for each byte of a batch, in nanoseconds, by compression code. It saves none without
+ * compression or with snappy and lz4: their check costs only a few times as much as moving the bytes to another core.
  */
-const NANOS_PER_BYTE = [0, 7, 2, 2, 4]
+const NANOS_PER_BYTE = [0, 7, 0, 0, 4]
 /** Less work than this stays on the event loop, because a hand-over takes about a fifth of it. */
 const JOB_NANOS_MIN = 100_000
 const REQUEST_BYTES_MIN = JOB_NANOS_MIN / Math.max(...NANOS_PER_BYTE)
@@ -22,7 +22,7 @@ const BUSY_CORES = 0.7
 const WINDOW_MS: Millis = 250
 
 /** When this many jobs for each thread are unfinished, the event loop does the next one itself. */
-const SLOTS_PER_THREAD = 10
+const SLOTS_PER_THREAD = 6
 /** Another thread starts when this many jobs for each are unfinished. */
 const BACKLOG_PER_THREAD = 2
 /** A thread needs up to 40 MiB. A node gets at most one for this much of its memory. */
@@ -56,7 +56,7 @@ export const PROCESS_HOST: PoolHost = {
 }
 
 /**
- * Validates compressed batches on threads while the event loop is the bottleneck. That is the case if the process uses
+ * Validates gzip and zstd batches on threads while the event loop is the bottleneck. That is the case if the process uses
  * most of a core, and a request has had to wait for the loop. Threads start one at a time while those that run are
  * busy too, and all end together when there is no work. If one fails, the loop takes over all unfinished jobs.
  */

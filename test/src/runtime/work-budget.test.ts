@@ -112,6 +112,7 @@ test('a round resumes only 4 MiB of requests, even if their timed steps are quic
   const { budget, step, round } = setting()
   let resumed = 0
   step('slow', 8)
+  budget.end({}, 100)
   for (let index = 0; index < 100; index++) {
     budget.begin()
     budget.end({ yieldReading: () => () => resumed++ }, 128 * 1024)

@@ -192,8 +192,8 @@ heapTest('finished requests keep no memory alive', async () => {
   }
   const wide = produceRequest(zipped('a'))
   for (let index = 3; index < 30_000; index++) wide.topicData[0]!.partitionData.push({ index, records: null })
-  // The buffer pool does not keep buffers of this size.
-  const large = produceRequest(batchOf(['x'.repeat(17_000_000)]))
+  // The buffer pool does not keep buffers of this size. The batch claims to be compressed, so that it is offered.
+  const large = produceRequest(batchOf(['x'.repeat(17_000_000)]).fill(1, 22, 23))
   await sendAll(produceRequest(zipped('a')))
   const before = measure()
   for (const [name, request] of Object.entries({ large, wide })) {
