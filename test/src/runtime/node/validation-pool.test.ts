@@ -43,7 +43,8 @@ type Setting = ReturnType<typeof setting>
 
 const reasons: [name: string, prepare: (setting: Setting) => unknown, bytes?: Buffer][] = [
   ['on a quiet process', ({ host }) => host.run(60_000, 0.5)],
-  ['for a cheap batch', () => {}, noise(20_000, 'lz4')],
+  ['for a small batch', () => {}, noise(14_000, 'gzip')],
+  ['for lz4', () => {}, noise(500_000, 'lz4')],
   ['for an uncompressed batch', () => {}, noise(500_000, 'none')],
   ['for requests that did not wait', ({ host }) => (host.isLoopIdle = true)],
   ['if the config allows none', ({ limits }) => (limits.threadsMax = 0)],
@@ -63,7 +64,7 @@ test('each job gets the summaries of its own bytes, which may change after the o
   const { offer, startThread } = setting(t)
   await startThread()
   for (let round = 0; round < 3; round++) {
-    const batches = Array.from({ length: 10 }, (_, index) => noise(20_000 + 10 * round + index, 'gzip'))
+    const batches = Array.from({ length: 6 }, (_, index) => noise(20_000 + 10 * round + index, 'gzip'))
     const expected = batches.map(bytes => [summaryOf(bytes)])
     const jobs = batches.map(bytes => offer(bytes))
     for (const bytes of batches) bytes.fill(0)
@@ -82,7 +83,7 @@ for (const [limit, { cores = 8, room = 8, threadsMax = 7 }] of [
     host.room = room
     limits.threadsMax = threadsMax
     const jobs = await saturate()
-    assert.deepEqual({ threads: host.workers.length, jobs: jobs.length }, { threads: 2, jobs: 20 })
+    assert.deepEqual({ threads: host.workers.length, jobs: jobs.length }, { threads: 2, jobs: 12 })
   })
 }
 
@@ -141,8 +142,8 @@ test('a lower limit ends the threads, and gives their jobs back', async t => {
   limits.threadsMax = 1
   await startThread()
   await Promise.all(ended)
-  assert.deepEqual(await Promise.all(jobs), Array(20).fill([]))
-  assert.equal((await saturate()).length, 10)
+  assert.deepEqual(await Promise.all(jobs), Array(12).fill([]))
+  assert.equal((await saturate()).length, 6)
   assert.deepEqual(logger.lines, [])
 })
 
@@ -152,7 +153,7 @@ test('a higher limit takes effect while the pool is in use', async t => {
   limits.threadsMax = 1
   await saturate()
   limits.threadsMax = 2
-  assert.equal((await saturate()).length, 20)
+  assert.equal((await saturate()).length, 12)
 })
 
 test('threads end after a period without jobs, and start again on demand', async t => {
