@@ -211,8 +211,8 @@ export interface BatchThreads {
 
 /** Threads that take the costly part of validation off a busy event loop. */
 export interface ValidationPool {
-  /** A quick test of whether `summarize` may accept batches of a request of this size. */
-  isWanted(requestBytes: number): boolean
+  /** A quick test of whether `summarize` may accept a batch with this compression, of a request of this size. */
+  isWanted(requestBytes: number, compressionCode: number): boolean
   /**
    * Calls `summarizeBatch` for the complete v2 batches at `positions`, on a copy of their bytes and with at most
    * `threadsMax` threads. Returns null if the event loop is the better place for the work. The promise never rejects.

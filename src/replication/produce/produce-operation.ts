@@ -153,22 +153,23 @@ export class ProduceOperation {
     return pending.need !== null || pending.skipped !== null ? i : null
   }
 
-  /** Offers the compressed batches to the ValidationPool. If it takes them, returns a promise that their summaries are stored. */
+  /** Offers batches to the ValidationPool. If it takes them, returns a promise that their summaries are stored. */
   #summarize(raw: RawRequest): Promise<void> | null {
     const { validationPool: pool, validationThreadsMax } = this.#options
     // A quota on request time counts the time of the event loop, so its work must stay there.
-    if (pool?.isWanted(raw.end - raw.start) !== true || raw.channel.throttle?.limitsWork === true) return null
+    if (pool === undefined || raw.channel.throttle?.limitsWork === true) return null
     const { buffer } = raw
     const { partitionCount, partitionIndex, recordsAt, recordsBytes } = this.#request
-    const offered: number[] = []
+    let offered: number[] | undefined
     for (let i = 0; i < partitionCount; i++) {
-      if (recordsBytes[i]! < batch.BATCH_HEADER_BYTES || batch.compressionCode(buffer, recordsAt[i]!) === 0) continue
+      const code = recordsBytes[i]! < batch.BATCH_HEADER_BYTES ? 0 : batch.compressionCode(buffer, recordsAt[i]!)
+      if (code === 0 || !pool.isWanted(raw.end - raw.start, code)) continue
       const topic = this.#topicOf(raw, i)
       const partition = topic?.hosted[partitionIndex[i]!]
       if (partition?.isLeader !== true || this.#checkRequest(raw, i, topic) !== ErrorCode.NONE) continue
-      if (keepsCompression(buffer, recordsAt[i]!, partition.appender.policy)) offered.push(i)
+      if (keepsCompression(buffer, recordsAt[i]!, partition.appender.policy)) (offered ??= []).push(i)
     }
-    if (offered.length === 0) return null
+    if (offered === undefined) return null
     const positions = offered.map(i => recordsAt[i]!)
     const job = pool.summarize(buffer, positions, validationThreadsMax())
     if (job === null) return null
@@ -179,12 +180,12 @@ export class ProduceOperation {
 
   /**
    * Starts the request when it has its summaries and the earlier requests of its connection have been appended. It then
-   * meets all checks as if it had just arrived. Meanwhile the connection reads on, so that threads can work ahead.
+   * meets all checks as if it had just arrived. While a thread has it, the connection reads on for the threads.
    */
   #chain(raw: RawRequest, summarized: Promise<void> | null): void {
     const { channel } = raw
     const earlier = channel.produceChain
-    const chain = this.#defer(raw, 'chained', async (kept, response) => {
+    const chain = this.#defer(raw, summarized === null ? 'serial' : 'chained', async (kept, response) => {
       await summarized
       if ((await earlier) === false) {
         response.sendNothing()

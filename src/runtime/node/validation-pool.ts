@@ -15,7 +15,6 @@ import { ValidationSlots } from './validation-slots.js'
 const NANOS_PER_BYTE = [0, 7, 0, 0, 4]
 /** Less work than this stays on the event loop, because a hand-over takes about a fifth of it. */
 const JOB_NANOS_MIN = 100_000
-const REQUEST_BYTES_MIN = JOB_NANOS_MIN / Math.max(...NANOS_PER_BYTE)
 
 /** The process counts as busy if it has used this much of a core in the last window. */
 const BUSY_CORES = 0.7
@@ -56,8 +55,8 @@ export const PROCESS_HOST: PoolHost = {
 }
 
 /**
- * Validates gzip and zstd batches on threads while the event loop is the bottleneck. That is the case if the process uses
- * most of a core, and a request has had to wait for the loop. Threads start one at a time while those that run are
+ * Validates gzip and zstd batches on threads while the event loop is the bottleneck. That is the case if the process
+ * uses most of a core, and a request has had to wait for the loop. Threads start one at a time while those that run are
  * busy too, and all end together when there is no work. If one fails, the loop takes over all unfinished jobs.
  */
 export class NodeValidationPool implements ValidationPool {
@@ -91,8 +90,8 @@ export class NodeValidationPool implements ValidationPool {
     this.#windowCpu = host.cpuTime()
   }
 
-  isWanted(requestBytes: number): boolean {
-    if (requestBytes < REQUEST_BYTES_MIN) return false
+  isWanted(requestBytes: number, code: number): boolean {
+    if (requestBytes * (NANOS_PER_BYTE[code] ?? 0) < JOB_NANOS_MIN) return false
     const time = now()
     if (time - this.#windowAt >= WINDOW_MS) {
       const cpu = this.#host.cpuTime()

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type TestContext, test } from 'node:test'
+import { compressionCode } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { CompressionType } from '#protocol/records/compression/compression.js'
 import { RETRY_MS } from '#src/runtime/node/job-thread.js'
@@ -17,7 +18,8 @@ const SUMMARIES = [summaryOf(COSTLY)]
 function setting(t: TestContext, cores = 1) {
   const { pool, host, logger } = poolOnTestHost(t, cores)
   const limits = { threadsMax: 7 }
-  const offer = (bytes = COSTLY) => (pool.isWanted(bytes.length) ? pool.summarize(bytes, [0], limits.threadsMax) : null)
+  const offer = (bytes = COSTLY) =>
+    pool.isWanted(bytes.length, compressionCode(bytes, 0)) ? pool.summarize(bytes, [0], limits.threadsMax) : null
   /** Offers a batch 40 times in one turn, and returns the jobs that the pool has taken. */
   const flood = (bytes = COSTLY) => Array.from({ length: 40 }, () => offer(bytes)).filter(job => job !== null)
   const startThread = async () => {
