@@ -133,6 +133,7 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
       const isTooOld = (segment: Segment): boolean => {
         if (segment.damage[0]?.kind === 'unexamined' && segment.recorded?.maxTimestamp == null) return false
         const dated = datedBy(state, segment)
+        if (dated === null) return false
         // If a tiered segment's timestamp is in the future, use its modification time so that it still expires locally.
         return nowMs - (kind !== '' && dated.largestTimestamp > nowMs ? dated.modifiedMs : dated.largestTimestamp) > ms
       }
@@ -158,12 +159,14 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
 /**
  * Returns the segment whose age counts for `segment`. If all of its records were given up or are damaged, its file has
  * the date of that event, which would hold back retention. So it is as old as the next segment with records.
+ * Without one, it has no age while other replicas can restore it, because the file's date may come from a wrong clock.
  */
-function datedBy(state: LogState, segment: Segment): Segment {
+function datedBy(state: LogState, segment: Segment): Segment | null {
   const isBlank = ({ size, needsRewrite, recorded, damage }: Segment): boolean =>
     needsRewrite ? recorded?.maxTimestamp == null && (damage[0]!.intactTimestamp ?? -1) < 0 : size === 0
   if (!isBlank(segment) || state.config.cleanupPolicy.compact) return segment
-  return state.segments.find(one => one.baseOffset > segment.baseOffset && !isBlank(one)) ?? segment
+  const next = state.segments.find(one => one.baseOffset > segment.baseOffset && !isBlank(one))
+  return next ?? (segment.needsRewrite && !state.integrity.isOnlyReplica ? null : segment)
 }
 
 /**

@@ -42,6 +42,15 @@ test('a segment without an intact batch expires with the next one', async () => 
   assert.deepEqual([1000, 1001].map((await withZeros([12, 13, 14, 15])).startAt), [12, 17])
 })
 
+test('if no record follows it, only a log without other replicas goes by the date of its file', async t => {
+  const { log, disk, startAt } = await withZeros([12, 13, 14, 15])
+  log.truncateTo(16)
+  disk.modifiedTime = () => 0
+  assert.equal(startAt(1000), 12)
+  t.mock.getter(log.state.integrity, 'isOnlyReplica', () => true)
+  assert.equal(startAt(1000), 16)
+})
+
 test('after a restart, a damaged segment expires once it is examined', async () => {
   const { log } = await reopen(await withZeros([13]))
   log.deleteOldSegments(Number.MAX_SAFE_INTEGER, 17)
