@@ -1,9 +1,11 @@
+import type { DirectoryIo } from './directory-io.js'
 import { type Disk, hasCode } from './disk.js'
 import { folderOf } from './file-names.js'
 
 /** The part of a log directory that `Removals` uses. */
 export interface RemovalHost {
   readonly disk: Disk
+  readonly io: Pick<DirectoryIo, 'mode'>
   /** The error that took the directory offline; null while it is online. */
   readonly failure: Error | null
   /** The number of bytes that this process appended to files that have since been removed. */
@@ -27,6 +29,11 @@ const RETRY_MS = 60_000
 const RETRIES_MAX = 60
 /** How many files are removed at once. Each may wait for a busy device, so one at a time falls behind the producers. */
 export const REMOVALS_MAX = 4
+/**
+ * With a write queue, a removal first waits for the queued writes of its folder, which can take long on a busy node. So
+ * many are begun at once, and the queue applies REMOVALS_MAX.
+ */
+const BEGUN_MAX = 4096
 
 /**
  * Removes files and folders of a log directory after a delay. Each path has at most one pending removal. If a path is
@@ -41,6 +48,8 @@ export class Removals {
   readonly #byFolder = new Map<string, Map<string, Removal>>()
   /** Resolves when the removals in progress have finished; null if there are none. */
   #running: Promise<void> | null = null
+  /** The removals that follow those in progress. They run together, because each run waits for its slowest file. */
+  #next: { readonly due: Removal[]; readonly removed: Promise<void> } | null = null
 
   constructor(host: RemovalHost) {
     this.#host = host
@@ -104,7 +113,16 @@ export class Removals {
     const due = [...this.#waiting].filter(removal => removal.dueMs <= nowMs)
     if (due.length === 0 || this.#host.failure !== null) return
     for (const removal of due) this.#waiting.delete(removal)
-    const removed = this.#running?.then(() => this.#removeAll(due, nowMs)) ?? this.#removeAll(due, nowMs)
+    if (this.#next !== null) {
+      for (const removal of due) this.#next.due.push(removal)
+      return this.#next.removed
+    }
+    const start = (): Promise<void> => {
+      this.#next = null
+      return this.#removeAll(due, nowMs)
+    }
+    const removed = this.#running?.then(start) ?? start()
+    if (this.#running !== null) this.#next = { due, removed }
     const running = removed.catch(() => {})
     this.#running = running
     try {
@@ -119,7 +137,8 @@ export class Removals {
     const removeFiles = async (): Promise<void> => {
       for (const file of files) await this.#remove(file, nowMs)
     }
-    await Promise.all(Array.from({ length: REMOVALS_MAX }, removeFiles))
+    const length = Math.min(due.length, this.#host.io.mode === 'inline' ? REMOVALS_MAX : BEGUN_MAX)
+    await Promise.all(Array.from({ length }, removeFiles))
     // Remove folders last, because they may contain some of the files.
     for (const removal of due) if (removal.isFolder) await this.#remove(removal, nowMs)
   }
