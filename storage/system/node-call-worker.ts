@@ -76,7 +76,7 @@ export class NodeCallWorker implements CallWorker<NamedCall> {
     this.#events = events
     // `trackUnmanagedFds: false` keeps the files that the worker opened from being closed when it exits. The empty
     // `execArgv` and `env` keep it from loading the process's preload modules.
-    const resourceLimits = { maxYoungGenerationSizeMb: 1 }
+    const resourceLimits = { maxYoungGenerationSizeMb: 1, codeRangeSizeMb: 4 }
     this.#worker = new Worker(script, { eval: true, trackUnmanagedFds: false, execArgv: [], env: {}, resourceLimits })
     this.#worker.on('message', (answer: Answer) => this.#onAnswer(answer))
     this.#worker.on('error', error => this.#end(error))

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import type { Worker } from 'node:worker_threads'
 import { compressionCode, sizeInBytes } from '#protocol/records/batch.js'
@@ -19,6 +20,12 @@ const JOB_NANOS_MIN = 100_000
 /** The process counts as busy if it has used this much of a core in the last window. */
 const BUSY_CORES = 0.7
 const WINDOW_MS: Millis = 250
+/**
+ * If the process gets no more than this with its threads, the event loop alone is faster: the other cores are taken, or
+ * the clients send too little at once. The threads then rest, twice as long after each such window.
+ */
+const USEFUL_CORES = 1.1
+const REST_MS_MAX: Millis = 4000
 
 /** When this many jobs for each thread are unfinished, the event loop does the next one itself. */
 const SLOTS_PER_THREAD = 6
@@ -47,11 +54,21 @@ export const PROCESS_HOST: PoolHost = {
   threadsMax() {
     // Bun and Deno do not report the idle time of their event loops.
     if (process.versions.bun !== undefined || process.versions.deno !== undefined) return 0
+    // V8 ends the whole process if it cannot reserve the addresses for a thread, as under `ulimit -v`.
+    if (process.platform === 'linux' && hasAddressLimit()) return 0
     // One core is the event loop's. A process that exceeds its CPU limit is paused, and the loop with it.
     const cores = Math.min(availableParallelism(), readCgroupCpuLimit())
     return Math.floor(Math.min(cores - 1, availableMemory() / MEMORY_PER_THREAD_BYTES))
   },
   startWorker: ({ count, memory }) => startWorker(scriptBeside(import.meta.url, 'batch-worker'), { count, memory }),
+}
+
+function hasAddressLimit(): boolean {
+  try {
+    return /^Max address space +\d/m.test(readFileSync('/proc/self/limits', 'utf8'))
+  } catch {
+    return false
+  }
 }
 
 /**
@@ -66,6 +83,11 @@ export class NodeValidationPool implements ValidationPool {
   #cores = 0
   #windowAt: Millis = now()
   #windowCpu: Millis
+  /** Whether a thread was ready when the window began, and how many jobs the threads have got since. */
+  #wasReady = false
+  #windowJobs = 0
+  #restMs: Millis = 0
+  #restUntil: Millis = 0
   /** The idle time of the event loop when the last job was offered. */
   #idleAtOffer: Millis = -1
 
@@ -93,13 +115,22 @@ export class NodeValidationPool implements ValidationPool {
   isWanted(requestBytes: number, code: number): boolean {
     if (requestBytes * (NANOS_PER_BYTE[code] ?? 0) < JOB_NANOS_MIN) return false
     const time = now()
-    if (time - this.#windowAt >= WINDOW_MS) {
-      const cpu = this.#host.cpuTime()
-      this.#cores = (cpu - this.#windowCpu) / (time - this.#windowAt)
-      this.#windowAt = time
-      this.#windowCpu = cpu
+    if (time - this.#windowAt >= WINDOW_MS) this.#endWindow(time)
+    return this.#cores >= BUSY_CORES && time >= this.#restUntil
+  }
+
+  #endWindow(time: Millis): void {
+    const cpu = this.#host.cpuTime()
+    this.#cores = (cpu - this.#windowCpu) / (time - this.#windowAt)
+    if (this.#wasReady && this.#windowJobs > 0) {
+      // A single poor window may be a stall of the disk, so it is followed by no rest.
+      if (this.#cores < USEFUL_CORES) this.#restUntil = time + this.#restMs
+      this.#restMs = this.#cores < USEFUL_CORES ? Math.min(2 * this.#restMs || WINDOW_MS, REST_MS_MAX) : 0
     }
-    return this.#cores >= BUSY_CORES
+    this.#windowAt = time
+    this.#windowCpu = cpu
+    this.#wasReady = this.#ready > 0
+    this.#windowJobs = 0
   }
 
   summarize(buffer: Buffer, positions: readonly number[], threadsMax: number): Promise<Summaries> | null {
@@ -120,6 +151,7 @@ export class NodeValidationPool implements ValidationPool {
     const slot = this.#jobs.indexOf(null)
     this.#slots!.put(slot, buffer, positions)
     this.#unfinished++
+    this.#windowJobs++
     this.#wasUsed = true
     return new Promise(resolve => {
       this.#jobs[slot] = resolve

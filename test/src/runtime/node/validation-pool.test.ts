@@ -15,7 +15,7 @@ function noise(bytes: number, compression: CompressionType): Buffer {
 const COSTLY = noise(20_000, 'gzip')
 const SUMMARIES = [summaryOf(COSTLY)]
 
-function setting(t: TestContext, cores = 1) {
+function setting(t: TestContext, cores = 1.2) {
   const { pool, host, logger } = poolOnTestHost(t, cores)
   const limits = { threadsMax: 7 }
   const offer = (bytes = COSTLY) =>
@@ -94,6 +94,23 @@ test('the pool does not grow while its thread keeps up', async t => {
   await startThread()
   for (let round = 0; round < 5; round++) assert.deepEqual(await offer(), SUMMARIES)
   assert.equal(host.workers.length, 1)
+})
+
+test('threads rest for longer and longer while the process gets no second core', async t => {
+  const { host, offer, startThread } = setting(t)
+  await startThread()
+  /** Returns for each of some windows whether a job was taken. */
+  const watch = async (windows: number, cores: number): Promise<string> => {
+    let taken = ''
+    while (taken.length < windows) {
+      host.run(250, cores)
+      taken += (await offer()) === null ? '.' : 'x'
+    }
+    return taken
+  }
+  assert.equal(await watch(14, 1), 'xx.x..x....x..')
+  assert.equal(await watch(10, 1.5), '......xxxx')
+  assert.equal(await watch(3, 1), 'x.x')
 })
 
 test('killed threads give their jobs back, the pool warns once, and it recovers after a pause', async t => {
