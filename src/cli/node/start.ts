@@ -15,6 +15,7 @@ import { memoryShares } from '../../runtime/node/memory.js'
 import { createNodeNetwork } from '../../runtime/node/network.js'
 import { pageCacheId } from '../../runtime/node/page-cache-id.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
+import { keepProcessAlive } from '../../runtime/node/real-time.js'
 import { processProperties } from '../../runtime/node/system-properties.js'
 import { makeTemporaryDirectory, type TemporaryDirectory } from '../../runtime/node/temporary-directory.js'
 import { NodeValidationPool } from '../../runtime/node/validation-pool.js'
@@ -142,7 +143,8 @@ export async function runBroker(
     const end = await serve({ config, node, started, logging, ...choices }, stopRequests.first, otherCluster)
     membership.close()
     if (typeof end === 'string' || end instanceof Error || 'problem' in end) {
-      return await endNode(node, end, logging, stopRequests)
+      // A stopping node may have closed its last socket while it waits for a timer, which keeps no process alive.
+      return await endNode(node, end, logging, stopRequests).finally(keepProcessAlive())
     }
     joinId = end.joinId
     logging.logger.info({}, `the log directories are empty: joining the existing cluster ${printable(joinId)}`)
