@@ -14,6 +14,8 @@ import type { HostedReplicas } from './hosted-replicas.js'
  * other, and on a busy node each of them lasts a round of the event loop. One at a time would fall behind producers.
  */
 const LOGS_AT_ONCE_MAX = 16
+/** A short backlog is handled one by one, because removing several large files together slows down appends. */
+const WAITING_PER_RUNNING = 16
 
 /** The postponed logs of a directory, in the order of their turns, and those that are being handled. */
 interface Backlog {
@@ -97,7 +99,7 @@ export class LogRetention {
   #startPostponed(directory: LogDirectory, backlog: Backlog): void {
     const { waiting, running } = backlog
     for (const partition of waiting) {
-      if (running.size === LOGS_AT_ONCE_MAX) return
+      if (running.size >= Math.min(LOGS_AT_ONCE_MAX, waiting.size / WAITING_PER_RUNNING)) return
       // A log that was postponed again while it is being handled gets another turn afterwards.
       if (running.has(partition)) continue
       waiting.delete(partition)

@@ -44,10 +44,10 @@ test('segments that expire while retention writes the integrity record make no a
   assert.equal(storing.mock.callCount(), 0)
 })
 
-test('16 logs wait for their disk at once, and none of them twice', async () => {
+test('the more logs wait for their disk, the more are handled at once, but none twice', async () => {
   const { broker, client, clock } = await replicaSetting()
-  broker.createTopic('t', 20)
-  const partitions = Array.from({ length: 20 }, (_, index) => broker.replicas.partitionOf('t', index)!)
+  broker.createTopic('t', 300)
+  const partitions = Array.from({ length: 300 }, (_, index) => broker.replicas.partitionOf('t', index)!)
   for (const partition of partitions) {
     produceTo(client, batchOf(['a']), { partition: partition.index })
     partition.updateConfig({ ...partition.config, retentionBytes: 0 })
@@ -65,7 +65,9 @@ test('16 logs wait for their disk at once, and none of them twice', async () => 
     await clock.advance(1)
     return waits
   }
-  assert.deepEqual([await enforce([partitions[0]!, partitions[0]!]), await enforce(partitions)], [1, 16])
+  assert.equal(await enforce([partitions[0]!, ...partitions.slice(0, 16)]), 1)
+  assert.equal(await enforce(partitions.slice(0, 17)), 2)
+  assert.equal(await enforce(partitions), 16)
 
   Object.assign(io, { isFull: false })
   room.resolve()
