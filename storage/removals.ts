@@ -31,8 +31,9 @@ const RETRIES_MAX = 60
 export const REMOVALS_MAX = 4
 /**
  * With a write queue, a removal first waits for the queued writes of its folder, which can take long on a busy node. So
- * many are begun at once, and the queue applies REMOVALS_MAX.
+ * if a backlog has formed, many are begun at once, and the queue applies REMOVALS_MAX.
  */
+const BACKLOG_MIN = 64
 const BEGUN_MAX = 4096
 
 /**
@@ -137,7 +138,8 @@ export class Removals {
     const removeFiles = async (): Promise<void> => {
       for (const file of files) await this.#remove(file, nowMs)
     }
-    const length = Math.min(due.length, this.#host.io.mode === 'inline' ? REMOVALS_MAX : BEGUN_MAX)
+    const isQueuedBacklog = due.length >= BACKLOG_MIN && this.#host.io.mode !== 'inline'
+    const length = isQueuedBacklog ? Math.min(due.length, BEGUN_MAX) : REMOVALS_MAX
     await Promise.all(Array.from({ length }, removeFiles))
     // Remove folders last, because they may contain some of the files.
     for (const removal of due) if (removal.isFolder) await this.#remove(removal, nowMs)

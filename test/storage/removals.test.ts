@@ -82,12 +82,12 @@ test('the files that fall due during a slow removal are then removed together', 
   await Promise.all(calls)
 })
 
-test('folders with a long write queue hold up no removal in another folder', async () => {
+test('in a backlog, folders with a long write queue hold up no removal in another folder', async () => {
   const disk = new SimDisk('posix')
   const { io } = queueOn(disk)
   const removals = new Removals({ disk: io.disk, io, failure: null, bytesRemoved: 0 } as unknown as RemovalHost)
   for (const folder of ['/data/busy', '/data/calm']) io.disk.makeDirectory(folder)
-  const paths = [...Array.from({ length: 8 }, (_, index) => `/data/busy/${index}`), '/data/calm/0']
+  const paths = [...Array.from({ length: 63 }, (_, index) => `/data/busy/${index}`), '/data/calm/0']
   for (const path of paths) io.disk.open(path, { create: true }).close()
   await io.whenAllWritten()
   const threads = new HeldThreads(disk)
@@ -98,7 +98,7 @@ test('folders with a long write queue hold up no removal in another folder', asy
   const removed = removals.removeDue(0)
   await new Promise(resolve => setImmediate(resolve))
   const left = () => paths.filter(path => disk.exists(path))
-  assert.deepEqual(left(), paths.slice(0, 8))
+  assert.deepEqual(left(), paths.slice(0, 63))
   await threads.release()
   await removed
   assert.deepEqual(left(), [])
