@@ -29,7 +29,7 @@ One broker runs at a time: each turn starts it on an empty folder, warms it up, 
 
 const FLAGS = {
   rounds: roundsFlag(3),
-  gib: positive('the volume of a measurement; it must be well above that of 1,000 segments', 28),
+  gib: positive('the volume of a measurement; it must be well above that of 1,000 segments', 36),
   'segment-mib': positive('the size of a segment', SEGMENT_MIB),
   seconds: positive('the time limit of a measurement', 240),
   warm: number("seconds of load before each turn, for Kafka's compiler; Ottla gets less", 30),
