@@ -51,10 +51,13 @@ test('a single node starts although its logs take longer to load than the regist
     () => (outcome = 'started'),
     error => (outcome = error),
   )
-  /** Moves the clock by `ms` in small steps. Then waits for the disk, which takes real time. */
+  /**
+   * Moves the clock by `ms` in small steps. The disk takes real time, so it may still be busy then. The clock therefore
+   * creeps on, or a request that has timed out meanwhile would never be repeated.
+   */
   const runUntil = async (isDone: () => boolean, ms: number) => {
     const end = time.now() + ms
-    await until(isDone, Boolean, { pause: () => time.advance(time.now() < end ? SLICE_MS : 0) })
+    await until(isDone, Boolean, { pause: () => time.advance(time.now() < end ? SLICE_MS : Math.min(ms, 2)) })
   }
   await runUntil(() => resume !== null, 0)
   await runUntil(() => ports.logger.lines.some(({ message }) => message === 'broker registered'), 30_000)
