@@ -8,9 +8,9 @@ import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 
 export const page = readFileSync('docs/use/cli.md', 'utf8')
 
-/** Later pages use the topics, groups and users of earlier ones. */
-const LATER_PAGES = ['docs/use/records.md', 'docs/use/groups.md', 'docs/reference/commands.md']
-const allPages = page + LATER_PAGES.map(path => readFileSync(path, 'utf8')).join('')
+/** Later files use the topics, groups and users of earlier ones. The last covers commands that no page shows. */
+const LATER_FILES = ['docs/use/records.md', 'docs/use/groups.md', 'test/src/cli/admin/more-examples.txt']
+const allPages = page + LATER_FILES.map(path => readFileSync(path, 'utf8')).join('')
 
 export const examples = [...allPages.matchAll(/^\$ (.*)\n((?:(?!\$ |```).*\n)*)/gm)].map(match => ({
   command: match[1]!,
