@@ -409,7 +409,12 @@ export class Node {
       clock,
       logger,
       clientId: `${purpose}-${this.#config.node.nodeId}`,
-      connectTimeoutMs: this.#config.get('socket.connection.setup.timeout.ms'),
+      // TCP repeats a lost SYN at growing intervals, so a long attempt can outlast both a short fault and the session.
+      // The quorum's own connections, without which no controller is known, have the same limit.
+      connectTimeoutMs: Math.min(
+        this.#config.get('socket.connection.setup.timeout.ms'),
+        this.#config.get('controller.quorum.request.timeout.ms'),
+      ),
       requestTimeoutMs: this.#config.get('request.timeout.ms'),
       callsMax: CONTROLLER_CALLS_MAX,
     })

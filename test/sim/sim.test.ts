@@ -54,6 +54,12 @@ test('a cluster goes on while one node is cut off, and the run is deterministic'
   assert.ok(run.coverage.counts.has('broker demoted'))
 })
 
+test('a former controller that lost its SYN packets for five seconds reconnects before its session ends', async () => {
+  const run = await runSeed(864, { sick: 'yes' })
+  assert.equal(run.failure, null, run.failure?.message)
+  assert.ok(run.coverage.counts.has('broker demoted'))
+})
+
 test('different seeds give different runs', async () => {
   const options = { nodes: 1, safetyMs: 500, tiered: false }
   const one = await runSeed(11, options)
