@@ -31,6 +31,15 @@ export class ReadCache {
     if (this.#blocks.size > 0) for (const block of [...blocks]) this.#remove(block)
   }
 
+  /** Removes a file's bytes from `size` on. The others stay, because a truncation reads them next. */
+  truncate(siblings: Block[], size: number): void {
+    for (const block of siblings.filter(({ position, bytes }) => position + bytes.length > size)) {
+      const { position, bytes } = block
+      this.#remove(block)
+      if (position < size) this.add({ siblings, position, bytes: Buffer.from(bytes.subarray(0, size - position)) })
+    }
+  }
+
   #remove(block: Block): void {
     this.#blocks.delete(block)
     block.siblings.splice(block.siblings.indexOf(block), 1)

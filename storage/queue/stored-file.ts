@@ -152,7 +152,7 @@ export class StoredFile {
     this.size = Math.min(this.size, size)
     this.#truncations++
     this.#periodFrom = Math.min(this.#periodFrom, size)
-    if (this.#blocks !== null) this.#context.cache.clear(this.#blocks)
+    if (this.#blocks !== null) this.#context.cache.truncate(this.#blocks, size)
   }
 
   /** Reads the size of the file from the disk. May throw ColdRead. */

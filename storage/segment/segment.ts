@@ -257,11 +257,14 @@ export class Segment implements IndexOwner {
 
   /** Preloads the cache with the data needed for a truncation to `offset`. */
   loadForTruncation(offset: number): void {
-    if (!this.find(offset, { position: 0, size: 0, baseOffset: 0 })) return
+    const found = { position: 0, size: 0, baseOffset: 0 }
+    if (!this.find(offset, found)) return
     this.indexes.offsets.slotOf(offset - 1)
     this.checkAborted()
     const kept = this.indexes.countRightTimes(this.indexes.times.countBelow(offset))
-    const cursor = this.cursorAt(kept === 0 ? 0 : this.positionBefore(this.indexes.times.offsetAt(kept - 1)))
+    // Lookups ignore the offset index of a small file, and the truncation may make this one small.
+    const isFromStart = kept === 0 || found.position <= this.#environment.scratch.length
+    const cursor = this.cursorAt(isFromStart ? 0 : this.positionBefore(this.indexes.times.offsetAt(kept - 1)))
     while (cursor.next() && lastOffsetAt(cursor.buffer, cursor.at) < offset);
   }
 

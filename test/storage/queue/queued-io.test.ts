@@ -205,6 +205,24 @@ test('a cold read of the metadata log does not wait behind those of partitions',
   assert.equal((await io.read(() => io.disk.readFile('/data/metadata/old'))).toString(), 'metadata')
 })
 
+test('a truncation keeps the loaded bytes before it, and none after it', async () => {
+  const disk = new SimDisk('posix')
+  disk.makeDirectory('/data/a')
+  disk.writeFile('/data/a/log', bytes('abcdef'))
+  const { io } = queueOn(disk)
+  const file = await io.read(() => io.disk.open('/data/a/log'))
+  const read = () => {
+    const target = Buffer.alloc(6)
+    return target.toString('utf8', 0, file.readInto(target, 0, 6, 0))
+  }
+  assert.equal(await io.read(read), 'abcdef')
+  file.truncate(3)
+  assert.equal(io.withoutWaiting(read), 'abc')
+  file.append([bytes('xyz')])
+  await io.whenAllWritten()
+  assert.equal(await io.read(read), 'abcxyz')
+})
+
 test('a folder that another program has created is not written into', async () => {
   const { io, disk, threads, failures } = await stalled()
   disk.makeDirectory('/data/copied')
