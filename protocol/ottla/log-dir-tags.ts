@@ -93,6 +93,16 @@ export interface UncleanableSummary {
   readonly reason: string
 }
 
+/** Why a log directory is offline. */
+export interface DirectoryFailure {
+  readonly reason: string
+  readonly isFull: boolean
+}
+
+export const DIRECTORY_FAILURE_TAG = privateJsonTag<DirectoryFailure>(30_003, failure =>
+  typeof failure.reason === 'string' && typeof failure.isFull === 'boolean' ? failure : null,
+)
+
 export const UNCLEANABLE_TAG = privateJsonTag<UncleanableSummary>(30_002, summary =>
   Array.isArray(summary.partitions) && typeof summary.reason === 'string' ? summary : null,
 )

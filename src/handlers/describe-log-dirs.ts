@@ -23,7 +23,7 @@ import { pauseUntil } from '../runtime/pause.js'
 import type { Clock, Millis } from '../runtime/ports.js'
 import type { Permissions } from '../security/acl/authorizer.js'
 import type { Tier } from '../tiered/tier.js'
-import { summarizeSetAside, summarizeUncleanable } from './support/log-dir-summaries.js'
+import { summarizeFailure, summarizeSetAside, summarizeUncleanable } from './support/log-dir-summaries.js'
 
 export interface DescribeLogDirsServices extends AuditServices {
   readonly replicas: ReplicaManager
@@ -49,10 +49,10 @@ interface DescribedPartition {
  * DescribeLogDirs 1-5.
  * Behaviour: returns the log directories of this broker by absolute path, with all replicas or the requested ones. A
  *            future replica (see AlterReplicaLogDirs) is marked. KAFKA_STORAGE_ERROR for an offline directory.
- *            On request, tagged fields (not in Kafka) report slow or stalled directories, uncleanable logs, records
- *            that were set aside for export, and the remote size and upload lag of each tiered partition that this
- *            broker leads. A request with the tagged field of a scrub (scrub-tag.ts) or of another broker's question
- *            (peer-tag.ts, probe-tag.ts) gets only the answer to that field.
+ *            On request, tagged fields (not in Kafka) report slow, stalled or failed directories, uncleanable logs,
+ *            records that were set aside for export, and the remote size and upload lag of each tiered partition
+ *            that this broker leads. A request with the tagged field of a scrub (scrub-tag.ts) or of another broker's
+ *            question (peer-tag.ts, probe-tag.ts) gets only the answer to that field.
  * Needs:     DESCRIBE on the cluster; ALTER to start a scrub or give up records; CLUSTER_ACTION for a broker's
  *            question.
  * Versions:  2 flexible, 3 top-level error code, 4 total and usable bytes, 5 cordoned directories.
@@ -125,7 +125,8 @@ function buildResponse(
     // A damaged replica says nothing about the speed of its disk, and the scrub status reports it.
     const handedOver = additions.handOver?.countIn(directory, false) ?? 0
     const health = watches ? DIRECTORY_HEALTH_TAG.write({ state: watches.stateOf(directory), handedOver }) : {}
-    return { ...result, ...joinTags(health, summarizeUncleanable(replicas.cleaner.uncleanableIn(directory))) }
+    const uncleanable = summarizeUncleanable(replicas.cleaner.uncleanableIn(directory))
+    return { ...result, ...joinTags(health, uncleanable, summarizeFailure(directory)) }
   })
   return { results, ...(DIRECTORY_HEALTH_TAG.isIn(request) && summarizeSetAside(allDirectories)) }
 }

@@ -113,11 +113,11 @@ export function isFastFailover(config: BrokerConfig): boolean {
 }
 
 /** Describes the evidence of a demotion, with one clause for each delay. */
-export function describeEvidence({ brokerId, evidence, diskMs }: Demotion): string[] {
+export function describeEvidence({ brokerId, evidence, diskMs }: Demotion, noun = 'broker'): string[] {
   const seconds = (ms: Millis): string => `${(ms / 1000).toFixed(1)} s`
   const clauses = evidence.map(({ from, to, kind, ms }) => {
-    if (kind === 'silence') return `broker ${from} got no answer from broker ${to} for ${seconds(ms)}`
-    return `records on broker ${from} waited ${seconds(ms)} for ${from === to ? 'its own disk' : `broker ${to}`}`
+    if (kind === 'silence') return `${noun} ${from} got no answer from ${noun} ${to} for ${seconds(ms)}`
+    return `records on ${noun} ${from} waited ${seconds(ms)} for ${from === to ? 'its own disk' : `${noun} ${to}`}`
   })
-  return diskMs === 0 ? clauses : [...clauses, `a disk operation of broker ${brokerId} took ${seconds(diskMs)}`]
+  return diskMs === 0 ? clauses : [...clauses, `a disk operation of ${noun} ${brokerId} took ${seconds(diskMs)}`]
 }

@@ -379,6 +379,13 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       load: 'waits',
       hasFixedPorts: true,
     },
+    incidents: {
+      question: 'Do the doctor and the Health page name the cause of an incident, and does their advice work?',
+      short: ['--only dead-node,two-dead-nodes,wiped-node,stuck-consumer'],
+      long: ['--browser'],
+      budget: 120,
+      load: 'waits',
+    },
     monitoring: { question: 'Do the dashboard and the alerts work with Prometheus?', load: 'waits' },
     telemetry: { question: 'Do the metrics of real clients arrive?', load: 'waits' },
   },

@@ -5,6 +5,7 @@ import { parseDuration } from '../../runtime/duration.js'
 import { type Address, addressText } from '../../runtime/host-addresses.js'
 import { lookUpAllAddresses } from '../../runtime/node/name-lookups.js'
 import { printable } from '../../runtime/text.js'
+import { causeWithFlags, withFlags } from '../../tools/doctor/causes.js'
 import type { ExaminedClient } from '../../tools/doctor/client.js'
 import { examine } from '../../tools/doctor/examine.js'
 import type { DoctorReport } from '../../tools/doctor/finding.js'
@@ -50,11 +51,8 @@ function withCluster(
 ): DoctorReport {
   const flags = Object.entries({ '-b': address, '--command-config': commandConfig, '--profile': profile })
   const words = flags.flatMap(([flag, value]) => (value === undefined ? [] : [flag, shellWord(value)]))
-  const findings = report.findings.map(finding => ({
-    ...finding,
-    commands: (finding.commands ?? []).map(command => [command, ...words].join(' ')),
-  }))
-  return { ...report, findings }
+  const causes = report.causes.map(cause => causeWithFlags(cause, words))
+  return { ...report, causes, findings: report.findings.map(finding => withFlags(finding, words)) }
 }
 
 /** Chooses the cluster to examine. An explicit address overrides environment variables and the active profile. */

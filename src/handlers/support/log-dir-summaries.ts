@@ -1,4 +1,10 @@
-import { SET_ASIDE_KINDS, SET_ASIDE_TAG, type SetAsideSummary, UNCLEANABLE_TAG } from '#protocol/ottla/log-dir-tags.js'
+import {
+  DIRECTORY_FAILURE_TAG,
+  SET_ASIDE_KINDS,
+  SET_ASIDE_TAG,
+  type SetAsideSummary,
+  UNCLEANABLE_TAG,
+} from '#protocol/ottla/log-dir-tags.js'
 import type { Tagged } from '#protocol/ottla/private-tag.js'
 import type { UncleanableLog } from '#storage/directory/cleaner.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
@@ -17,6 +23,13 @@ function summarize({ setAside, absolutePath }: LogDirectory, kind: SetAsideSumma
   const names = [...new Set(entries.map(({ topic, partition }) => `${topic}-${partition}`))]
   const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0)
   return { directory: absolutePath, kind, bytes, partitionCount: names.length, partitions: names.slice(0, NAMES_MAX) }
+}
+
+export function summarizeFailure({ offline }: LogDirectory): Tagged {
+  if (offline === null) return {}
+  const cause = offline.cause instanceof Error ? (offline.cause as NodeJS.ErrnoException) : null
+  const reason = (cause ?? offline).message.slice(0, REASON_LENGTH_MAX)
+  return DIRECTORY_FAILURE_TAG.write({ reason, isFull: cause?.code === 'ENOSPC' || cause?.code === 'EDQUOT' })
 }
 
 export function summarizeUncleanable(logs: readonly UncleanableLog[]): Tagged {

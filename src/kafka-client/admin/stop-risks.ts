@@ -5,7 +5,7 @@ import { ascending, groupBy, unique } from '../../base/lists.js'
 import { brokenLinks, describeLink, hasConnectedGroup } from '../../metadata/voter-links.js'
 import { abridged, counted, nodesText } from '../../runtime/text.js'
 import { nameOf, type PartitionInfo } from '../partitions.js'
-import { majorityOf, votersOf, type WatchedQuorum } from './quorum.js'
+import { majorityOf, votersOf, type WatchedMember, type WatchedQuorum } from './quorum.js'
 
 export interface Risk {
   readonly reason:
@@ -64,7 +64,12 @@ export function partitionRisks(
   })
 }
 
-function findRisk(partition: StopPartition, serving: ReadonlySet<number>, { stopping, acceptsDowntime }: StopQuestion) {
+/** Returns the risk for one partition, or null if it has none. */
+export function findRisk(
+  partition: Omit<StopPartition, 'topic' | 'partition'>,
+  serving: ReadonlySet<number>,
+  { stopping, acceptsDowntime }: StopQuestion,
+) {
   const { replicas, isr, catchingUp } = partition
   const stays = (id: number) => !stopping.includes(id)
   // The stop changes nothing if the partition is already offline, or if all of its in-sync replicas stay.
@@ -80,8 +85,10 @@ function findRisk(partition: StopPartition, serving: ReadonlySet<number>, { stop
   return catchingUp.some(stays) ? 'catching-up' : null
 }
 
-export function quorumRisks(quorum: WatchedQuorum, { stopping, acceptsDowntime }: StopQuestion): Risk[] {
-  const voters = votersOf(quorum)
+export function quorumRisks(
+  voters: readonly Pick<WatchedMember, 'node' | 'isCaughtUp'>[],
+  { stopping, acceptsDowntime }: StopQuestion,
+): Risk[] {
   const others = voters.filter(({ node }) => !stopping.includes(node))
   if (others.length === voters.length) return []
   const majority = majorityOf(voters.length)

@@ -10,7 +10,7 @@ import type { Client, ClusterMetadata } from '../client.js'
 import { Failure, hasCode, isTemporary, refusal, Status } from '../failure.js'
 import { nameOf } from '../partitions.js'
 import { hiddenTopics } from './brokers.js'
-import { LINKS_REQUEST, QUORUM_REQUEST, readLinks, type WatchedQuorum, watchQuorum } from './quorum.js'
+import { LINKS_REQUEST, QUORUM_REQUEST, readLinks, votersOf, type WatchedQuorum, watchQuorum } from './quorum.js'
 import { moving } from './reassignments.js'
 import { registeredBrokers } from './registrations.js'
 import {
@@ -63,7 +63,7 @@ export async function risksOfStopping(client: Client, question: StopQuestion): P
   const own = question.stopping.filter(id => answering.includes(id))
   const hidden = [...minIsrs.denied, ...(await hiddenTopics(survey, own, visible))]
   return [
-    ...(quorum === null ? [] : quorumRisks(quorum, question)),
+    ...(quorum === null ? [] : quorumRisks(votersOf(quorum), question)),
     ...(quorum?.electionRisks ?? []),
     ...partitionRisks(partitions, serving, question),
     ...(hidden.length === 0 ? [] : [hiddenRisk(hidden)]),

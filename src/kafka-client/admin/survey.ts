@@ -73,15 +73,15 @@ export class Survey {
 
       if (isForCoordinator && (await this.#responds(broker))) {
         this.#stuckCoordinators.add(broker)
-        this.addGap(`The groups on broker ${broker} are unavailable: it may be waiting for other replicas.`)
+        this.addGap(`The groups on node ${broker} are unavailable: it may be waiting for other replicas.`)
       } else {
         this.#silent.add(broker)
-        this.addGap(`Broker ${broker} does not respond.`)
+        this.addGap(`Node ${broker} does not respond.`)
       }
       return null
     } catch (error) {
       if (!hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) throw error
-      this.addGap(`Broker ${broker} does not support ${apiName} requests.`)
+      this.addGap(`Node ${broker} does not support ${apiName} requests.`)
       return null
     }
   }
@@ -123,7 +123,7 @@ export class Survey {
       for (const topic of found ?? []) this.halfRestored.add(topic)
     }
     for (const { topic, leader } of refused) {
-      if (!this.halfRestored.has(topic)) this.addGap(`Broker ${leader} does not serve some of its partitions.`)
+      if (!this.halfRestored.has(topic)) this.addGap(`Node ${leader} does not serve some of its partitions.`)
     }
   }
 }

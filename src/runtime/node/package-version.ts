@@ -1,11 +1,15 @@
 import { readFileSync } from 'node:fs'
 
+/** Returns the folder of the installed package. */
+export function packageRoot(): URL {
+  // This code runs either from a bundled script in dist/bundle or as an unbundled module in dist/src.
+  return new URL(import.meta.url.endsWith('.cjs') ? '../../' : '../../../../', import.meta.url)
+}
+
 /** Reads Ottla's version from package.json. Returns null if a deployment has left that file out. */
 export function readPackageVersion(): string | null {
-  // This code runs either from a bundled script in dist/bundle or as an unbundled module in dist/src.
-  const root = import.meta.url.endsWith('.cjs') ? '../../' : '../../../../'
   try {
-    return JSON.parse(readFileSync(new URL(`${root}package.json`, import.meta.url), 'utf8')).version ?? null
+    return JSON.parse(readFileSync(new URL('package.json', packageRoot()), 'utf8')).version ?? null
   } catch {
     return null
   }

@@ -21,6 +21,8 @@ export interface VisitedBroker {
   /** The broker's options, or null if they could not be read. */
   readonly options: ConfigMap | null
   readonly findings: readonly Finding[]
+  /** True if nothing answers at the broker's address, so that the broker may be down. */
+  readonly isSilent?: boolean
 }
 
 /** Maps a connection finding to its advertised-address counterpart. Other findings are reported unchanged. */
@@ -52,12 +54,12 @@ export async function visitBroker(broker: Advertised, bootstrap: BrokerLink, vis
   const read = await brokerOptions(link, nodeId)
   const twin = brokers.find(other => other.nodeId !== nodeId && addressText(other) === addressText(broker))
   if (read === 'other broker' || (read === 'hidden' && twin !== undefined)) {
-    const why = twin === undefined ? 'That address leads to another broker.' : `So does broker ${twin.nodeId}.`
+    const why = twin === undefined ? 'That address leads to another broker.' : `So does node ${twin.nodeId}.`
     return misdirected(broker, bootstrap, 'advertised-elsewhere', why)
   }
   const options = read === 'hidden' ? null : read
   const certificate = visit.security.tls === null ? null : await fetchCertificate(link, visit)
-  const dates = certificate && datesFinding(broker, certificate, visit.wallTime())
+  const dates = certificate && datesFinding(broker, certificate, visit.wallTime(), nodeId)
   const findings = dates === null ? [] : [dates]
   if (isLoopbackOnly(broker, bootstrap)) {
     findings.push(
@@ -71,7 +73,7 @@ export async function visitBroker(broker: Advertised, bootstrap: BrokerLink, vis
 }
 
 function says(broker: Advertised): string {
-  return `Broker ${broker.nodeId} sends clients to ${addressText(broker)}.`
+  return `Node ${broker.nodeId} sends clients to ${addressText(broker)}.`
 }
 
 function isLoopbackOnly(broker: Advertised, bootstrap: BrokerLink): boolean {
@@ -95,18 +97,21 @@ async function misdirected(
   const options = typeof read === 'string' ? null : read
   const isBootstrap = options !== null || (read === 'hidden' && bootstrap.metadata.brokers.length === 1)
   const working = addressText({ host: withoutWildcard(bootstrap.host), port: bootstrap.port })
-  const address = isBootstrap ? working : `<host and port at which clients reach broker ${nodeId}>`
+  const address = isBootstrap ? working : `<host and port at which clients reach node ${nodeId}>`
   const { fix, settings } = remedy(broker, options, address)
   const isLoopback = isLoopbackOnly(broker, bootstrap)
   const mayBeDown = id === 'advertised-unreachable' && !isBootstrap && !isLoopback
+  // The name of a stopped container or pod does not resolve.
+  const isSilent = (id === 'advertised-unreachable' || id === 'advertised-unknown-host') && !isBootstrap
   const finding: Finding = {
     id: isLoopback ? 'advertised-loopback' : id,
     severity: 'error',
     problem: `${says(broker)} ${isLoopback ? "That is the client's own machine or container. " : ''}${why}`,
     fix: mayBeDown ? `Check that the broker runs and that its port is open. If so, the address is wrong. ${fix}` : fix,
     settings,
+    ...(isSilent && { dependsOn: [`address of ${nodeId}`], asConsequence: why }),
   }
-  return { nodeId, link: isBootstrap ? bootstrap : null, options, findings: [finding] }
+  return { nodeId, link: isBootstrap ? bootstrap : null, options, findings: [finding], isSilent }
 }
 
 /** Suggests a new advertised.listeners value, in which the client's listener has `address`. */
@@ -127,7 +132,7 @@ function remedy(broker: Advertised, options: ConfigMap | null, address: string) 
       ? ' Brokers use this listener too: if they cannot reach the new address, add a second listener for it instead.'
       : ''
   return {
-    fix: `Set this on broker ${broker.nodeId} (in a container: KAFKA_ADVERTISED_LISTENERS), and restart it.${caution}`,
+    fix: `Set this on node ${broker.nodeId} (in a container: KAFKA_ADVERTISED_LISTENERS), and restart it.${caution}`,
     settings: { 'advertised.listeners': own === undefined ? `<listener>://${address},<other listeners>` : changed },
   }
 }

@@ -50,7 +50,7 @@ function* lopsided(now: Layout, balanced: Layout): Generator<Finding> {
   })
   if (texts.length === 0) return
   yield newWarning('unbalanced', {
-    problem: `The load is uneven: ${abridged(texts.map(text => `broker ${text}`))}.`,
+    problem: `The load is uneven: ${abridged(texts.map(text => `node ${text}`))}.`,
     fix: 'Move replicas. The command shows its plan first:',
     commands: ['ottla cluster balance'],
   })
@@ -64,7 +64,7 @@ function* unfinishedDrains({ nodes, partitions }: Layout): Generator<Finding> {
     .filter(id => partitions.some(({ replicas }) => replicas.includes(id)))
   if (ids.length === 0) return
   yield newWarning('unfinished-drain', {
-    problem: `Cordoned, but not empty: ${abridged(ids.map(id => `broker ${id}`))}. New topics get no replicas there.`,
+    problem: `Cordoned, but not empty: ${abridged(ids.map(id => `node ${id}`))}. New topics get no replicas there.`,
     fix: 'Finish the work with `ottla cluster drain`, or take the cordon back:',
     commands: [`ottla cluster uncordon ${ids.join(' ')}`],
   })

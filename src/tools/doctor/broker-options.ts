@@ -47,7 +47,7 @@ export function* brokerOptionFindings(
     const brokerByValue = new Map([...brokers].map(([id, options]) => [options.get(name) ?? 'not set', id]))
     if (brokerByValue.size < 2) continue
     yield newWarning('broker-options', {
-      problem: `${name} differs: ${abridged([...brokerByValue].map(([value, id]) => `${value} on broker ${id}`))}.`,
+      problem: `${name} differs: ${abridged([...brokerByValue].map(([value, id]) => `${value} on node ${id}`))}.`,
       fix: 'Set on all brokers:',
       settings: { [name]: '<the same value>' },
     })
@@ -57,8 +57,8 @@ export function* brokerOptionFindings(
     const request = Number(options.get('socket.request.max.bytes'))
     if (!(batch > request)) continue
     yield newWarning('broker-options', {
-      problem: `Broker ${id} has message.max.bytes=${batch}, but closes connections at requests above ${request} bytes.`,
-      fix: `Lower message.max.bytes, or set on broker ${id}:`,
+      problem: `Node ${id} has message.max.bytes=${batch}, but closes connections at requests above ${request} bytes.`,
+      fix: `Lower message.max.bytes, or set on node ${id}:`,
       settings: { 'socket.request.max.bytes': String(Math.min(2 * batch, 2 ** 31 - 1)) },
     })
   }
@@ -111,18 +111,19 @@ function* factorFindings(
   }
 }
 
-function* minIsrFindings({ partitions }: ReplicaOverview): Generator<Finding> {
+function* minIsrFindings({ brokers, partitions }: ReplicaOverview): Generator<Finding> {
   const tight = partitions.filter(({ minIsr, replicas }) => minIsr > 1 && minIsr >= replicas.length)
   if (tight.length === 0) return
   const factors = new Map(tight.map(({ topic, minIsr }) => [topic, minIsr + 1]))
   const topics = abridged([...factors.keys()])
   const fewest = tight.reduce((least, { replicas }) => Math.min(least, replicas.length), Infinity)
+  const commands = firstFew([...factors].filter(([, factor]) => factor <= brokers.length)).map(
+    ([topic, factor]) => `ottla topics alter ${topic} --replication-factor ${factor}`,
+  )
   yield newWarning('min-isr', {
-    problem: `min.insync.replicas is not below the replication factor of ${topics}. One stopped broker blocks writes with acks=all.`,
-    fix: 'Add replicas with the commands below, or set on these topics:',
-    commands: firstFew([...factors]).map(
-      ([topic, factor]) => `ottla topics alter ${topic} --replication-factor ${factor}`,
-    ),
+    problem: `min.insync.replicas is not below the replication factor of ${topics}. One stopped node blocks writes with acks=all.`,
+    fix: `${commands.length > 0 ? 'Add replicas with the commands below' : 'Add nodes and replicas'}, or set on these topics:`,
+    commands,
     settings: { 'min.insync.replicas': String(Math.max(1, fewest - 1)) },
   })
 }

@@ -48,28 +48,36 @@ function lossFinding(replicas: readonly Damage[]): Finding {
   const offsets = offsetsText(mergeRanges(replicas.flatMap(({ missing }) => missing)), 5)
   const unreachable = unique(replicas.flatMap(one => one.unreachable))
   const problem =
-    `No replica${unreachable.length > 0 ? ' that responds' : ''} has ${offsets} of ${nameOf(first)} intact, so ` +
-    `consumers stop there. Broker ${first.node} says: ${sentence(first.reason)}`
+    `Records of ${nameOf(first)} are damaged, and no replica${unreachable.length > 0 ? ' that responds' : ''} has ` +
+    `${offsets} intact. Consumers stop there. Node ${first.node} says: ${sentence(first.reason)}`
+  const stopsReadsOf = [nameOf(first)]
   if (unreachable.length > 0) {
     const fix = `Bring ${nodesText(unreachable)} back, where the records may be intact. The repair then goes on by itself.`
-    return newError('records-damaged', { problem, fix })
+    return newError('records-damaged', { problem, fix, stopsReadsOf })
   }
-  const fix = 'To go on without these records, give them up. The damaged files are set aside:'
-  return newError('records-damaged', { problem, fix, commands: [giveUpCommand(first)] })
+  return newError('records-damaged', {
+    problem,
+    fix: `If you have a copy of the damaged file, stop node ${first.node}, put the file back, and start the node.`,
+    alternative: {
+      text: 'Otherwise give these records up, so that consumers go on. The damaged files are set aside:',
+      commands: [giveUpCommand(first)],
+    },
+    stopsReadsOf,
+  })
 }
 
 function* brokerFindings(node: number, status: ScrubStatus, nowMs: number): Generator<Finding> {
   const waiting = status.damaged.filter(({ obstacle }) => obstacle !== '')
   if (waiting.length > 0) {
     yield newWarning('replica-damaged', {
-      problem: `Broker ${node} has damage in ${causeText(waiting)} ${obstacleText(waiting[0]!)}`,
+      problem: `Node ${node} has damage in ${causeText(waiting)} ${obstacleText(waiting[0]!)}`,
       fix: 'Remove that cause, and the repair goes on by itself. Keep the other replicas running meanwhile.',
     })
   }
   const repairing = status.damaged.filter(one => !isLost(one) && one.obstacle === '')
   if (repairing.length > 0) {
     yield newWarning('replica-damaged', {
-      problem: `Broker ${node} is repairing ${causeText(repairing)}`,
+      problem: `Node ${node} is repairing ${causeText(repairing)}`,
       fix: 'It copies the damaged records from other replicas, so keep those running. To wait for the result, run:',
       commands: ['ottla cluster scrub'],
     })
@@ -77,7 +85,7 @@ function* brokerFindings(node: number, status: ScrubStatus, nowMs: number): Gene
   const recent = status.repairs.filter(({ timeMs }) => nowMs - timeMs < RECENT_MS).reverse()
   if (recent.length > 0) {
     yield newWarning('replica-repaired', {
-      problem: `In the last 24 hours, broker ${node} has repaired ${causeText(recent)}`,
+      problem: `In the last 24 hours, node ${node} has repaired ${causeText(recent)}`,
       fix:
         'Its disk or memory may be failing, or another program may change its files. Check the kernel log and the ' +
         'clean-up jobs of that machine, and replace the disk if this recurs. To look for more damage, run:',
@@ -90,7 +98,7 @@ function* brokerFindings(node: number, status: ScrubStatus, nowMs: number): Gene
     const skew = `${ageText(Math.abs(clockSkewMs))} ${clockSkewMs > 0 ? 'ahead of' : 'behind'} the other brokers`
     const effect = isExpirySuspended ? ' The broker deletes and expires nothing by time, so its logs grow.' : ''
     yield newWarning('clock-skew', {
-      problem: `The clock of broker ${node} is ${isSkewed ? skew : 'not confirmed by other brokers'}.${effect}`,
+      problem: `The clock of node ${node} is ${isSkewed ? skew : 'not confirmed by other brokers'}.${effect}`,
       fix: 'Synchronize the clocks of all nodes with NTP, and start the brokers that are down.',
     })
   }

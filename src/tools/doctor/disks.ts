@@ -1,15 +1,21 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeLogDirsResponse } from '#protocol/messages/describe-log-dirs.js'
 import {
+  DIRECTORY_FAILURE_TAG,
   DIRECTORY_HEALTH_TAG,
   type ReportedHealth,
   SET_ASIDE_TAG,
   UNCLEANABLE_TAG,
   type UncleanableSummary,
 } from '#protocol/ottla/log-dir-tags.js'
+import { sortedBy, sum } from '../../base/lists.js'
 import { shellWord } from '../../kafka-client/failure.js'
-import { counted } from '../../runtime/text.js'
+import { abridged, counted } from '../../runtime/text.js'
+import { sentence } from './damage.js'
 import { CheckSkipped, type Finding, newError, newWarning } from './finding.js'
+import { runbookOf } from './runbooks.js'
+
+type Directory = DescribeLogDirsResponse['results'][number]
 
 const MIB = 1024 * 1024
 /** A disk is nearly full if its free space is below both of these limits. */
@@ -20,47 +26,86 @@ export function* diskFindings(nodeId: number, response: DescribeLogDirsResponse)
   const { results } = response
   if (results.length === 0) throw new CheckSkipped('needs the permission Describe on the cluster')
   for (const result of results) {
-    const { errorCode, logDir, totalBytes = -1, usableBytes = -1 } = result
-    const subject = `The log directory ${logDir} of broker ${nodeId}`
-    const drain = `ottla cluster drain ${nodeId} --dir ${shellWord(logDir)}`
-    if (errorCode !== ErrorCode.NONE) {
-      yield newError('disk-offline', {
-        problem: `${subject} is offline.`,
-        fix:
-          "The broker's log has the cause. Free, repair or replace that disk of log.dirs, and restart the broker. If " +
-          'that takes long, re-create its replicas elsewhere:',
-        commands: [drain],
-      })
-    } else if (usableBytes >= 0 && usableBytes < Math.min(FREE_BYTES_MIN, totalBytes * FREE_SHARE_MIN)) {
-      yield newWarning('disk-full', {
-        problem: `${subject} has ${Math.floor(usableBytes / MIB)} MiB left. It goes offline when it is full.`,
-        fix:
-          'Enlarge the disk, or move replicas to disks with room by the command below. To delete old records instead, ' +
-          'set on the largest topics (on tiered ones, local.retention.bytes frees space and loses no records):',
-        commands: ['ottla cluster balance'],
-        settings: { 'retention.bytes': '<bytes to keep in each partition>' },
-      })
-    }
+    if (result.errorCode !== ErrorCode.NONE) yield offlineFinding(nodeId, result)
+    else if (isNearlyFull(result)) yield fullFinding(nodeId, result)
     const health = DIRECTORY_HEALTH_TAG.read(result)
-    if (health !== null) yield* healthFindings(subject, health, drain)
+    if (health !== null) yield* healthFindings(nodeId, result, health)
     const uncleanable = UNCLEANABLE_TAG.read(result)
     if (uncleanable !== null) yield uncleanableFinding(nodeId, uncleanable)
   }
   yield* setAsideFindings(nodeId, response)
 }
 
-function* healthFindings(subject: string, { state, handedOver }: ReportedHealth, drain: string): Generator<Finding> {
-  const away = handedOver === 0 ? '' : ` It has handed over ${counted(handedOver, 'replica')}.`
+export function isNearlyFull({ totalBytes = -1, usableBytes = -1 }: Directory): boolean {
+  return usableBytes >= 0 && usableBytes < Math.min(FREE_BYTES_MIN, totalBytes * FREE_SHARE_MIN)
+}
+
+function diskText(nodeId: number, { logDir }: Directory): string {
+  return `The disk of node ${nodeId} with the log directory ${logDir}`
+}
+
+function sizeText(bytes: number): string {
+  return bytes < 10_240 * MIB ? `${Math.floor(bytes / MIB)} MiB` : `${Math.floor(bytes / 1024 / MIB)} GiB`
+}
+
+function draining(text: string, node: number, { logDir }: Directory): Required<Finding>['alternative'] {
+  const commands = [`ottla cluster drain ${node} --dir ${shellWord(logDir)}`]
+  return { text, commands, needs: { drain: [{ node, directory: logDir }] } }
+}
+
+function offlineFinding(nodeId: number, directory: Directory): Finding {
+  const failure = DIRECTORY_FAILURE_TAG.read(directory)
+  const state = failure?.isFull ? 'is full' : failure === null ? 'has failed or is full' : 'has failed'
+  const why = failure === null ? "The node's log has the cause." : `The node says: ${sentence(failure.reason)}`
+  const remedy = failure?.isFull
+    ? 'Enlarge the disk, or remove files that are not in the log directory'
+    : 'Repair, mount or replace that disk'
+  return newError('disk-offline', {
+    problem: `${diskText(nodeId, directory)} ${state}, so the directory is offline. ${why}`,
+    fix: `${remedy}. Then restart node ${nodeId}.`,
+    alternative: draining('If that takes long, re-create its replicas on other disks:', nodeId, directory),
+    explains: [`replicas on ${nodeId}`],
+    runbook: runbookOf(failure?.isFull ? 'disk-full' : 'disk-offline'),
+  })
+}
+
+function fullFinding(nodeId: number, directory: Directory): Finding {
+  const { logDir, totalBytes = 0, usableBytes = 0, topics } = directory
+  const sizes = topics.map(({ name, partitions }) => ({ name, bytes: sum(partitions.map(one => one.partitionSize)) }))
+  const largest = sortedBy(sizes, ({ bytes }) => -bytes).filter(({ bytes }) => bytes >= MIB)
+  const named = abridged(largest.map(({ name, bytes }) => `${name} has ${sizeText(bytes)}`))
+  return newWarning('disk-full', {
+    problem:
+      `${diskText(nodeId, directory)} is nearly full: ${sizeText(usableBytes)} of ${sizeText(totalBytes)} are left. ` +
+      `When it is full, the directory goes offline. Partitions take ${sizeText(sum(sizes.map(({ bytes }) => bytes)))} ` +
+      `of it${named === '' ? '' : `: ${named}`}.`,
+    fix:
+      'Enlarge the disk, or remove files that are not in the log directory. To delete old records instead, set on ' +
+      'the largest topics (on tiered ones, local.retention.bytes frees space and loses no records):',
+    settings: { 'retention.bytes': '<bytes to keep in each partition>' },
+    alternative: {
+      text: 'Other disks have room. To move replicas there:',
+      commands: ['ottla cluster balance'],
+      needs: { relieve: { node: nodeId, directory: logDir } },
+    },
+  })
+}
+
+function* healthFindings(nodeId: number, directory: Directory, health: ReportedHealth): Generator<Finding> {
+  const { state, handedOver } = health
+  const subject = diskText(nodeId, directory)
+  const away = handedOver === 0 ? '' : ` The node has handed over ${counted(handedOver, 'replica')}.`
   if (state === 'stalled') {
     yield newError('disk-stalled', {
-      problem: `${subject} is stalled: its disk does not respond.${away}`,
+      problem: `${subject} is stalled: it does not respond.${away}`,
       fix: 'Check the volume and the kernel log of that machine. The replicas return by themselves when the disk does.',
+      explains: [`replicas on ${nodeId}`],
     })
   } else if (state === 'slow' || handedOver > 0) {
     yield newWarning('disk-slow', {
       problem: `${subject} ${state === 'slow' ? 'is slow' : 'has recovered from a stall'}.${away}`,
-      fix: 'If this lasts, give the volume more throughput and IOPS, or move its replicas to other disks:',
-      commands: [drain],
+      fix: 'If this lasts, give the volume more throughput and IOPS.',
+      alternative: draining('To move its replicas to other disks instead:', nodeId, directory),
     })
   }
 }
@@ -68,11 +113,11 @@ function* healthFindings(subject: string, { state, handedOver }: ReportedHealth,
 function uncleanableFinding(nodeId: number, { partitionCount, partitions, reason }: UncleanableSummary): Finding {
   return newWarning('uncleanable', {
     problem:
-      `Broker ${nodeId} cannot compact ${listPartitions(partitions, partitionCount)} and keeps superseded records. ` +
+      `Node ${nodeId} cannot compact ${listPartitions(partitions, partitionCount)} and keeps superseded records. ` +
       `It says of ${partitions[0]}: ${reason.replace(/\.$/, '')}.`,
     fix:
       'If a record is too large, raise max.decompressed.message.bytes of its topic. If a batch is damaged, check the ' +
-      'disk; the broker repairs the batch if another replica has it (docs/operate/disks.md#uncleanable-partitions). ' +
+      'disk; the node repairs the batch if another replica has it. ' +
       'Compaction resumes by itself.',
   })
 }
@@ -86,15 +131,15 @@ export function* setAsideFindings(nodeId: number, response: DescribeLogDirsRespo
   for (const { directory, kind, bytes, partitionCount, partitions } of SET_ASIDE_TAG.read(response) ?? []) {
     const what = `${listPartitions(partitions, partitionCount)} (${bytes} bytes)`
     // This command must run on the broker's machine, so it goes into the text and not into `commands`.
-    const look = `On the machine of that broker, run \`ottla set-aside list ${shellWord(directory)}\`.`
-    const fix = `${look} Export what you need, and then delete it there (docs/operate/set-aside.md).`
+    const look = `On the machine of that node, run \`ottla set-aside list ${shellWord(directory)}\`.`
+    const fix = `${look} Export what you need, and then delete it there.`
     yield kind === 'loss'
       ? newWarning('records-set-aside', {
-          problem: `Broker ${nodeId} has set records of ${what} aside. This may be their last copy, and it expires.`,
+          problem: `Node ${nodeId} has set records of ${what} aside. This may be their last copy, and it expires.`,
           fix,
         })
       : newWarning('stray-logs', {
-          problem: `Broker ${nodeId} has logs of ${what} that the cluster does not use. They stay until you delete them.`,
+          problem: `Node ${nodeId} has logs of ${what} that the cluster does not use. They stay until you delete them.`,
           fix,
         })
   }

@@ -3,7 +3,7 @@ import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { DIRECTORY_HEALTH_TAG } from '#protocol/ottla/log-dir-tags.js'
 import { SCRUB_REQUEST_TAG, SCRUB_STATUS_TAG } from '#protocol/ottla/scrub-tag.js'
-import { batches, sortedBy } from '../../base/lists.js'
+import { batches, unique } from '../../base/lists.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { Client } from '../../kafka-client/client.js'
 import { identityOf, isOtherCluster } from '../../kafka-client/cluster-identity.js'
@@ -14,39 +14,48 @@ import { createNodeNetwork } from '../../runtime/node/network.js'
 import { keepProcessAlive, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis, Network } from '../../runtime/ports.js'
 import { abridged, counted, nodesText } from '../../runtime/text.js'
+import { type AbsentNode, absenceFindings, findAbsentNodes } from './absent-nodes.js'
 import type { VisitedBroker } from './advertised.js'
+import { findPlannable, withPossibleAlternatives } from './alternatives.js'
 import { examineBackups } from './backups.js'
 import { balanceFindings } from './balance.js'
 import { brokerOptionFindings, ignoredSettingFindings, overriddenSettingFindings } from './broker-options.js'
+import { groupByCause } from './causes.js'
 import { CLIENT_ID, type ExaminedClient, type Visit } from './client.js'
 import { clientOptionFindings } from './client-options.js'
 import { configLayers } from './configs.js'
 import { type BrokerLink, connect } from './connect.js'
 import { examineCopies } from './copies.js'
 import { examineIntegrity } from './damage.js'
-import { diskFindings } from './disks.js'
+import { diskFindings, isNearlyFull } from './disks.js'
 import {
   type CheckResult,
   CheckSkipped,
   type DoctorReport,
   type Examined,
   type Finding,
+  isError,
   newError,
   titleOfCheck,
 } from './finding.js'
 import { protocolOf } from './handshake.js'
 import {
   isAdministrator,
+  isBlocked,
+  type PartitionState,
   partitionFindings,
   type ReplicaOverview,
   readReplicaOverview,
   transactionFindings,
+  withoutDead,
 } from './partitions.js'
 import {
+  classifyVoters,
   clockFindings,
   type ExaminedQuorum,
   examineLinks,
   historyFindings,
+  mayBeVoter,
   readQuorum,
   voterFindings,
 } from './quorum.js'
@@ -59,11 +68,18 @@ import {
   demotionKnownTo,
   visitAll,
 } from './sick-brokers.js'
+import { examineGroups } from './stuck-groups.js'
+import { type ClusterState, summarize } from './summary.js'
 import { examineTiering } from './tiering.js'
 
 /** The fraction of the total timeout that one step may take. The rest leaves time to diagnose a failure. */
 const STEP_SHARE = 1 / 6
+/** How long to watch suspect consumers, in steps. By default that is 6 s, and consumers commit every 5 s. */
+const WATCH_STEPS = 1.2
+const WATCH_MS_MAX: Millis = 60_000
 const BROKERS_AT_ONCE = 64
+/** The findings that the address of a dead node causes. */
+const SILENCES: readonly Finding['id'][] = ['unknown-host', 'connection-refused', 'unreachable', 'no-response']
 /** Above this many partitions, the checks of balance and transactions are skipped. */
 const PARTITIONS_MAX = 10_000
 
@@ -99,6 +115,7 @@ export async function examine(
     tiering: () => examination.tiering(),
     backups: () => examination.backups(),
     copies: () => examination.copies(),
+    groups: () => examination.groups(),
   }
   const checks: CheckResult[] = []
   const findings: Finding[] = []
@@ -118,28 +135,23 @@ export async function examine(
     findings.push(...found)
     if (!examination.isConnected || end.signal.aborted) break
   }
+  // If the time is over or the cluster does not answer, the report has no advice that needs a plan.
+  const plannable = await Promise.race([expired, examination.plannable(findings)]).catch(() => [])
   cancel()
   release()
   client.signal?.removeEventListener('abort', abort)
   end.abort()
-  return { ok: !findings.some(isError), checks, findings: sortedBy(findings, rankOf) }
-}
 
-/** A lost quorum comes first, because it causes other errors and blocks their fixes. Warnings come last. */
-function rankOf(finding: Finding): number {
-  if (finding.id === 'no-controller') return 0
-  const isCause = finding.id === 'broker-sick' || finding.id === 'leader-unreachable'
-  return (isError(finding) ? 1 : 3) + (isCause ? 0 : 1)
-}
-
-function isError({ severity }: Finding): boolean {
-  return severity === 'error'
+  const grouped = groupByCause(withPossibleAlternatives(findings, examination.hasController, plannable))
+  const summary = summarize(examination.state(), grouped.causes, findings)
+  return { ok: !findings.some(isError), summary, causes: grouped.causes, checks, findings: grouped.findings }
 }
 
 function incomplete(name: string, reason: string): Finding {
   return newError('incomplete', {
     problem: `The check of the ${titleOfCheck(name)} did not finish: ${reason}.`,
-    fix: "Read the broker's log. For a large or slow cluster, raise --timeout.",
+    fix: "Read the node's log. For a large or slow cluster, run `ottla doctor` with a longer --timeout.",
+    dependsOn: ['quorum'],
   })
 }
 
@@ -151,7 +163,12 @@ class Examination {
   readonly #options = new Map<number, ConfigMap>()
   #bootstrap: BrokerLink | null = null
   #overview: ReplicaOverview | null = null
+  /** The partitions of the overview, corrected for dead nodes. */
+  #partitions: readonly PartitionState[] = []
+  #absent: readonly AbsentNode[] = []
   #quorum: ExaminedQuorum | null = null
+  /** Why there is no `#quorum`: no controller responds, or the request was refused. */
+  #quorumProblem: Finding | Error | null = null
   /** The id of the broker that the controller has demoted as sick. */
   #demoted: number | undefined
   /** Whether the cluster has enough brokers for a demotion, and all of them run Ottla. */
@@ -168,13 +185,57 @@ class Examination {
     return this.#bootstrap !== null
   }
 
+  get hasController(): boolean {
+    return this.#quorumProblem === null || this.#quorumProblem instanceof Error
+  }
+
+  /** The demoted node, unless it has died. */
+  get #sick(): number | undefined {
+    return this.#absent.some(({ id, state }) => id === this.#demoted && state === 'down') ? undefined : this.#demoted
+  }
+
+  /** The nodes that do not follow the active controller. */
+  get #silent(): number[] {
+    return this.#absent.filter(({ state }) => state !== 'starting').map(({ id }) => id)
+  }
+
+  /** Returns the facts for the report's summary, or null if the partitions could not be read. */
+  state(): ClusterState | null {
+    if (this.#overview === null) return null
+    const absent = this.#absent.map(({ id }) => id)
+    const working = this.#quorum === null ? [] : classifyVoters(this.#quorum, this.#silent).working
+    const brokers = this.#overview.brokers.map(({ nodeId }) => nodeId).filter(id => !absent.includes(id))
+    const isUnreached = ({ link, findings }: VisitedBroker) => link === null || findings.some(isError)
+    const voters = this.#quorum?.voters.map(({ replicaId: node }) => ({ node, isCaughtUp: working.includes(node) }))
+    return {
+      partitions: this.#partitions,
+      running: unique([...brokers, ...working]).sort((left, right) => left - right),
+      unreached: this.#brokers.filter(isUnreached).map(({ nodeId }) => nodeId),
+      hasAbsentNode: absent.length > 0 || voters?.some(({ isCaughtUp }) => !isCaughtUp) === true,
+      demoted: this.#sick,
+      voters: this.hasController ? (voters ?? null) : 'lost',
+      isRestricted: this.#scope !== '',
+    }
+  }
+
+  /** Lists the findings for whose alternatives the cluster has a plan. */
+  async plannable(findings: readonly Finding[]): Promise<Finding[]> {
+    const needsPlan = findings.some(({ alternative }) => typeof alternative?.needs === 'object')
+    if (!needsPlan || this.#quorum === null || this.#partitions.length > PARTITIONS_MAX) return []
+    return await this.#withClient(client => findPlannable(client, findings, this.#visit.signal))
+  }
+
   async connection(addresses: readonly Address[]): Promise<string> {
     const results = await connectToAll(addresses, this.#visit)
     const links = results.filter(result => 'peer' in result)
     const [first] = links
     // A failed address is only a warning if another one works, because a client needs just one.
     const severity = first === undefined ? 'error' : 'warning'
-    for (const result of results) if ('problem' in result) this.findings.push({ ...result, severity })
+    for (const result of results) {
+      if (!('problem' in result)) continue
+      const dependsOn = SILENCES.includes(result.id) ? (['a bootstrap address'] as const) : result.dependsOn
+      this.findings.push({ ...result, severity, ...(dependsOn && { dependsOn }) })
+    }
     if (first === undefined) return abridged(addresses.map(addressText))
     this.#bootstrap = first
     const { clusterId } = first.metadata
@@ -239,7 +300,13 @@ class Examination {
 
   async disks(): Promise<string> {
     const request = { topics: [], ...DIRECTORY_HEALTH_TAG.request }
-    const responses = await this.#askBrokers(({ peer }) => peer.send(DescribeLogDirs, 1, request))
+    const responses = await this.#askBrokers(async ({ peer }) => {
+      const response = await peer.send(DescribeLogDirs, 1, request)
+      // The sizes of all replicas make a large response, so ask for them only to explain a full disk.
+      return response.results.some(isNearlyFull)
+        ? peer.send(DescribeLogDirs, 1, { ...request, topics: null })
+        : response
+    })
     if (responses.length === 0) throw new CheckSkipped('no broker was reached')
     for (const [nodeId, response] of responses) this.findings.push(...diskFindings(nodeId, response))
     this.#hasDisks = true
@@ -249,9 +316,20 @@ class Examination {
 
   async partitions(): Promise<string> {
     if (await isAdministrator(await this.#link())) this.#scope = ''
-    this.#overview = await readReplicaOverview(await this.#link())
-    this.findings.push(...partitionFindings(this.#overview, this.#demoted))
-    const { partitions } = this.#overview
+    await this.#readQuorum()
+    const link = await this.#link()
+    const overview = await readReplicaOverview(link, this.hasController)
+    const quorum = this.hasController ? this.#quorum : 'lost'
+    this.#absent = await findAbsentNodes({ link, overview, brokers: this.#brokers, quorum }, this.#visit)
+    const dead = this.#absent.filter(({ state }) => state === 'down').map(({ id }) => id)
+    const partitions = withoutDead(overview.partitions, dead, this.hasController)
+    this.#overview = overview
+    this.#partitions = partitions
+
+    const unexplained = this.#absent.filter(({ id }) => id !== this.#sick)
+    this.findings.push(...absenceFindings(unexplained, id => mayBeVoter(id, this.#anyOptions())))
+    const down = this.#absent.map(({ id }) => id)
+    this.findings.push(...partitionFindings({ ...overview, down, partitions }, this.#sick))
     const topics = new Set(partitions.map(({ topic }) => topic))
     return `${counted(partitions.length, 'partition')} in ${counted(topics.size, 'topic')}${this.#scope}`
   }
@@ -289,15 +367,22 @@ class Examination {
     return `checked the configs of the client and ${counted(this.#options.size, 'broker')}`
   }
 
+  /** Reads the quorum once. The check of the partitions needs it to tell whether the metadata is current. */
+  async #readQuorum(): Promise<void> {
+    if (this.#quorum !== null || this.#quorumProblem !== null) return
+    const quorum = await readQuorum(await this.#link(), this.#visit).catch((error: Error) => error)
+    if (quorum instanceof Error || 'problem' in quorum) this.#quorumProblem = quorum
+    else this.#quorum = quorum
+  }
+
   async quorum(): Promise<string> {
-    const quorum = await readQuorum(await this.#link(), this.#visit)
-    if ('problem' in quorum) {
-      this.findings.push(quorum)
-      return 'no active controller'
-    }
-    this.#quorum = quorum
+    await this.#readQuorum()
+    if (this.#quorumProblem instanceof Error) throw this.#quorumProblem
+    if (this.#quorumProblem !== null) this.findings.push(this.#quorumProblem)
+    const quorum = this.#quorum
+    if (quorum === null) return 'no active controller'
     this.findings.push(...historyFindings(quorum.foreignNodes ?? []))
-    this.findings.push(...voterFindings(quorum, this.#demoted))
+    this.findings.push(...voterFindings(quorum, this.#silent))
     // The test of the links would wait seconds for a demoted broker.
     const testsLinks = quorum.voters.length > 1 && this.#demoted === undefined
     if (testsLinks) this.findings.push(...(await examineLinks(await this.#link())))
@@ -314,7 +399,7 @@ class Examination {
     if (!this.#hasDisks || this.#quorum === null) throw new CheckSkipped('needs the checks of the disks and the quorum')
     const { down, partitions } = this.#overviewFor('ottla cluster balance --dry-run')
     if (partitions.some(({ replicas }) => replicas.some(id => down.includes(id))))
-      throw new CheckSkipped('a broker is down')
+      throw new CheckSkipped('a node is down')
     this.findings.push(...(await this.#withClient(client => balanceFindings(client, this.#visit.signal))))
     return `load and throttles of ${counted(this.#brokers.length, 'broker')}`
   }
@@ -338,6 +423,15 @@ class Examination {
     return this.#examineWith(client => examineCopies(client, this.#visit.wallTime(), this.#scope))
   }
 
+  async groups(): Promise<string> {
+    if (this.#overview === null) throw new CheckSkipped('needs the check of the partitions')
+    // A consumer that waits for the cluster, or cannot commit, is not to blame.
+    if (this.#partitions.some(one => one.leader === null || isBlocked(one)))
+      throw new CheckSkipped('needs all partitions')
+    const watchMs = Math.min(this.#visit.stepMs * WATCH_STEPS, WATCH_MS_MAX)
+    return await this.#examineWith(client => examineGroups(client, this.#visit.wallTime(), watchMs, this.#scope))
+  }
+
   async #examineWith(check: (client: Client) => Promise<Examined>): Promise<string> {
     this.#expectAllBrokers()
     const { detail, findings } = await this.#withClient(check)
@@ -346,7 +440,7 @@ class Examination {
   }
 
   #expectAllBrokers(): void {
-    if (this.#demoted !== undefined) throw new CheckSkipped(`broker ${this.#demoted} is demoted`)
+    if (this.#sick !== undefined) throw new CheckSkipped(`node ${this.#sick} is sick`)
     const isUnreachable = ({ link, findings }: VisitedBroker) => link === null || findings.some(isError)
     if (this.#brokers.some(isUnreachable)) throw new CheckSkipped('needs all brokers')
   }

@@ -1,3 +1,4 @@
+import type { Location } from '../../planner/goal.js'
 import { counted } from '../../runtime/text.js'
 
 /** The ids of all findings. Users' scripts rely on them, and docs/operate/doctor.md explains each. */
@@ -33,6 +34,7 @@ export const FINDING_IDS = [
   'unfinished-drain',
   'leftover-throttle',
   'hanging-transaction',
+  'stuck-consumer',
   'replication-factor',
   'min-isr',
   'broker-options',
@@ -73,17 +75,85 @@ export const FINDING_IDS = [
   'incomplete',
 ] as const
 
-export interface Finding {
+/** What a finding says is broken. Findings are grouped by these subjects: see causes.ts. */
+export type Subject =
+  | `${'replicas on' | 'vote of' | 'address of' | 'link to'} ${number}`
+  | 'a bootstrap address'
+  | 'quorum'
+  | 'certificates'
+
+/** All that is broken when a node does not take part in the cluster. */
+export function subjectsOfNode(id: number): Subject[] {
+  return [`replicas on ${id}`, `vote of ${id}`, `address of ${id}`, 'a bootstrap address']
+}
+
+/** One thing that the user can do. */
+export interface Step {
+  readonly text: string
+  /** The suggested options, if any. Words in <angle brackets> are placeholders. */
+  readonly settings?: Readonly<Record<string, string>>
+  readonly commands?: readonly string[]
+}
+
+/** What a command needs: an active controller, a plan that empties places, or a balance that moves something. */
+export type Need = 'controller' | { readonly drain: readonly Location[] } | { readonly relieve: Location | null }
+
+interface Observation {
   readonly id: (typeof FINDING_IDS)[number]
   /** An error makes clients fail now. A warning affects only some uses, or makes a later failure worse. */
   readonly severity: 'error' | 'warning'
+  /** What is wrong. The first sentence must make sense alone, because it may begin the report. */
   readonly problem: string
   /** Advice for the user. It also says where to apply `settings`. */
   readonly fix: string
-  /** The suggested options, if any. Words in <angle brackets> are placeholders. */
   readonly settings?: Readonly<Record<string, string>>
   /** Commands that fix the problem, without their connection flags. */
   readonly commands?: readonly string[]
+}
+
+/** A finding as a check returns it. */
+export interface Finding extends Observation {
+  /** A way out if the fix is not possible. The report leaves it out unless the cluster has what it `needs`. */
+  readonly alternative?: Step & { readonly needs?: Need }
+  readonly explains?: readonly Subject[]
+  readonly dependsOn?: readonly Subject[]
+  /** Replaces `problem` if the finding is listed beneath its cause. It is empty if the cause says it all. */
+  readonly asConsequence?: string
+  /** The partitions in which consumers cannot get past some offset. */
+  readonly stopsReadsOf?: readonly string[]
+  /** The place in the manual, if it is not that of the id. */
+  readonly runbook?: string | null
+}
+
+/** A finding as the report has it. Its fix and commands include those of its alternative. */
+export interface ReportedFinding extends Required<Observation> {
+  /** The id of the cause, which is the finding's own id unless it is a consequence of another finding. */
+  readonly cause: Finding['id']
+}
+
+/** A finding together with those that follow from it. */
+export interface Cause extends Pick<Observation, 'id' | 'severity' | 'problem'> {
+  readonly consequences: readonly string[]
+  /** The fix, and then its alternatives. */
+  readonly steps: readonly Step[]
+  /** The page and the section of the manual. */
+  readonly runbook: string | null
+}
+
+export interface Summary {
+  /** The first line of the report. */
+  readonly text: string
+  /** True if all partitions accept writes with acks=all from this client. */
+  readonly canWrite: boolean
+  readonly canRead: boolean
+  /** Null if the doctor cannot tell. */
+  readonly isDataAtRisk: boolean | null
+  /** The nodes of which any one may be stopped, or null if the doctor cannot tell. */
+  readonly safeToStop: readonly number[] | null
+}
+
+export function isError({ severity }: Pick<Finding, 'severity'>): boolean {
+  return severity === 'error'
 }
 
 type Explanation = Omit<Finding, 'id' | 'severity'>
@@ -103,7 +173,11 @@ export interface CheckResult {
   readonly detail: string
 }
 
-const TITLES: Readonly<Record<string, string>> = { options: 'configs', copies: 'mirrors and restores' }
+const TITLES: Readonly<Record<string, string>> = {
+  options: 'configs',
+  copies: 'mirrors and restores',
+  groups: 'consumer groups',
+}
 
 /** What a check is called in text for people. Scripts rely on its `name`. */
 export function titleOfCheck(name: string): string {
@@ -119,9 +193,12 @@ export interface Examined {
 export interface DoctorReport {
   /** True if no finding is an error. */
   readonly ok: boolean
+  readonly summary: Summary
+  /** The causes, with those of errors first. */
+  readonly causes: readonly Cause[]
   readonly checks: readonly CheckResult[]
   /** The findings of all checks, with errors before warnings, and a lost quorum first. */
-  readonly findings: readonly Finding[]
+  readonly findings: readonly ReportedFinding[]
 }
 
 /** Thrown to skip a check, because the cluster lacks the needed API or the user lacks a permission. */
@@ -136,8 +213,14 @@ export function firstFew<T>(items: readonly T[]): T[] {
   return items.slice(0, NAMES_SHOWN_MAX)
 }
 
+export function sentenceStart(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1)
+}
+
 export function ageText(ageMs: number): string {
   const minutes = Math.floor(ageMs / 60_000)
   if (minutes === 0) return counted(Math.floor(ageMs / 1000), 'second')
-  return minutes < 120 ? counted(minutes, 'minute') : counted(Math.floor(minutes / 60), 'hour')
+  if (minutes < 120) return counted(minutes, 'minute')
+  const hours = Math.floor(minutes / 60)
+  return hours < 72 ? counted(hours, 'hour') : counted(Math.floor(hours / 24), 'day')
 }

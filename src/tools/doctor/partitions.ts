@@ -1,7 +1,7 @@
 import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { ListPartitionReassignments } from '#protocol/messages/list-partition-reassignments.js'
 import { Metadata, type MetadataResponse } from '#protocol/messages/metadata.js'
-import { ascending, groupBy, unique } from '../../base/lists.js'
+import { ascending, groupBy, sortedBy, unique } from '../../base/lists.js'
 import { REMOTE_METADATA_TOPIC } from '../../config/tiering/tiering-settings.js'
 import { OFFSETS_TOPIC, SHARE_TOPIC, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
 import { abortCommandOf, findHanging } from '../../kafka-client/admin/hanging-transactions.js'
@@ -10,10 +10,11 @@ import type { Client } from '../../kafka-client/client.js'
 import { choosePartitions, nameOf } from '../../kafka-client/partitions.js'
 import { AclOperation } from '../../metadata/acl/acl-codes.js'
 import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
-import { abridged, counted } from '../../runtime/text.js'
+import type { Address } from '../../runtime/host-addresses.js'
+import { abridged, counted, nodesText } from '../../runtime/text.js'
 import { minIsrOfTopics } from './configs.js'
 import { type BrokerLink, METADATA_VERSION_MIN } from './connect.js'
-import { type Finding, firstFew, newError, newWarning } from './finding.js'
+import { type Finding, firstFew, newError, newWarning, type Subject, sentenceStart } from './finding.js'
 
 export interface PartitionState {
   readonly topic: string
@@ -27,25 +28,30 @@ export interface PartitionState {
   readonly away?: readonly number[]
   /** The topic's min.insync.replicas, or 1 if the user may not read it. */
   readonly minIsr: number
+  /** True if the ISR has a dead member that no controller can remove, so that writes with acks=all time out. */
+  readonly waitsForDead?: boolean
 }
 
 export interface ReplicaOverview {
   readonly brokers: MetadataResponse['brokers']
   /** Brokers that belong to the cluster, but do not serve clients. */
   readonly down: readonly number[]
+  /** The addresses with which the brokers have registered, if the cluster tells them. */
+  readonly addresses?: ReadonlyMap<number, Address>
   readonly partitions: readonly PartitionState[]
 }
 
-export async function readReplicaOverview(link: BrokerLink): Promise<ReplicaOverview> {
+export async function readReplicaOverview(link: BrokerLink, hasController: boolean): Promise<ReplicaOverview> {
   const request = { topics: null, allowAutoTopicCreation: false }
   const { brokers, topics } = await link.peer.send(Metadata, METADATA_VERSION_MIN, request)
   const minIsr = await minIsrOfTopics(
     link,
     topics.map(({ name }) => name ?? ''),
   )
-  const known = new Set(await registeredBrokers(link))
+  const addresses = await registeredBrokers(link)
+  const known = new Set(addresses.keys())
   const isAnyBehind = topics.some(topic => topic.partitions.some(one => one.isrNodes.length < one.replicaNodes.length))
-  const adding = isAnyBehind ? await addedReplicas(link) : null
+  const adding = isAnyBehind && hasController ? await addedReplicas(link) : null
   const partitions = topics.flatMap(({ name: topicName, partitions: ofTopic }) =>
     ofTopic.map(({ partitionIndex, leaderId, replicaNodes, isrNodes: isr, offlineReplicas: away }) => {
       const topic = topicName ?? ''
@@ -57,7 +63,21 @@ export async function readReplicaOverview(link: BrokerLink): Promise<ReplicaOver
     }),
   )
   for (const { nodeId } of brokers) known.delete(nodeId)
-  return { brokers, down: ascending(known), partitions }
+  return { brokers, down: ascending(known), addresses, partitions }
+}
+
+/**
+ * Corrects the partitions for `dead` nodes that the metadata still lists as leaders or in ISRs. Without a controller,
+ * the metadata stays as it was when the quorum was lost.
+ */
+export function withoutDead(partitions: readonly PartitionState[], dead: readonly number[], hasController: boolean) {
+  const isDead = (id: number | null) => id !== null && dead.includes(id)
+  return partitions.map((one): PartitionState => {
+    const away = unique([...(one.away ?? []), ...one.replicas.filter(isDead)])
+    const isr = one.isr.filter(id => !away.includes(id))
+    const waitsForDead = !hasController && isr.length < one.isr.length
+    return { ...one, leader: isDead(one.leader) ? null : one.leader, isr, away, waitsForDead }
+  })
 }
 
 /** Whether the user may alter the cluster, and so its ACLs. We assume that nothing is hidden from such a user. */
@@ -72,12 +92,13 @@ export async function isAdministrator({ peer }: BrokerLink): Promise<boolean> {
 }
 
 /** Lists all registered brokers, including fenced ones. The list is empty before Kafka 4.0. */
-async function registeredBrokers({ peer }: BrokerLink): Promise<number[]> {
+async function registeredBrokers({ peer }: BrokerLink): Promise<Map<number, Address>> {
   try {
     const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: true }
-    return (await peer.send(DescribeCluster, 2, request)).brokers.map(({ brokerId }) => brokerId)
+    const { brokers } = await peer.send(DescribeCluster, 2, request)
+    return new Map(brokers.map(({ brokerId, host, port }) => [brokerId, { host, port }]))
   } catch (error) {
-    if (error instanceof UnsupportedVersionError) return []
+    if (error instanceof UnsupportedVersionError) return new Map()
     throw error
   }
 }
@@ -92,69 +113,87 @@ async function addedReplicas({ peer }: BrokerLink): Promise<Map<string, readonly
   )
 }
 
-/** Checks the replicas. The absence of a `demoted` broker is reported only where it affects clients. */
+/** Checks the replicas. `down` lists all absent nodes, and `demoted` is the sick one, if it runs. */
 export function* partitionFindings(overview: ReplicaOverview, demoted?: number): Generator<Finding> {
-  const { partitions } = overview
-  const down = overview.down.filter(id => id !== demoted)
-  if (down.length > 0) {
-    yield newWarning('broker-down', {
-      problem: `Stopped, fenced, or without this listener: ${brokersText(down)}.`,
-      fix:
-        'Start each one. If it runs, it probably cannot reach the controllers: check firewalls, its log, ' +
-        'controller.quorum.voters and listeners. If it is gone for good, ' +
-        're-create its replicas on the other brokers and remove it:',
-      commands: firstFew(down).map(id => `ottla cluster remove ${id}`),
-    })
-  }
+  const { partitions, down } = overview
   const offline = partitions.filter(({ leader }) => leader === null)
-  if (offline.length > 0) {
-    yield newError('partitions-offline', {
-      problem: `Reads and writes fail in ${partitionsText(offline, 'without a leader')}.`,
-      fix:
-        `Bring back ${brokersText(offline.flatMap(({ away, replicas }) => (away?.length ? away : replicas)))}, each with its previous disk. ` +
-        'As a last resort, elect replicas that are out of sync, which loses records. To see what would be lost:',
-      commands: ['ottla cluster elect-leaders --unclean --dry-run'],
-    })
-  }
+  if (offline.length > 0) yield offlinePartitions(offline)
+
   const behind = partitions.filter(one => one.leader !== null && missingOf(one).length > 0)
   const unreachable = findUnreachableLeaders(behind, id => id !== demoted && !down.includes(id))
   for (const [leader, led] of unreachable) yield unreachableLeader(leader, led)
   const explained = new Set([...unreachable.values()].flat())
   const blocked = behind.filter(isBlocked)
-  if (blocked.length > 0) {
-    const lost = blocked.filter(one => !explained.has(one)).flatMap(missingOf)
-    const remedy = lost.length > 0 ? `Bring back or replace ${brokersText(lost)}` : 'Make the leader reachable'
-    yield newError('under-min-isr', {
-      problem: `Writes with acks=all fail in ${partitionsText(blocked, 'below min.insync.replicas')}.${stoppedUsesText(blocked)}`,
-      fix:
-        `${remedy}. Until then, a new leader may also hide its last ` +
-        'records. To go on with fewer copies, set this on the topics, and set it back afterwards:',
+  if (blocked.length > 0) yield blockedPartitions(blocked, explained)
+  const weakened = behind.filter(one => !isBlocked(one) && !explained.has(one))
+  if (weakened.length > 0) yield underReplicated(weakened, down)
+
+  if (demoted !== undefined) yield* dependentPartitions(partitions, demoted)
+  yield* rackFindings(overview)
+}
+
+function replicasOn(ids: readonly number[]): Subject[] {
+  return distinct(ids).map(id => `replicas on ${id}` as const)
+}
+
+function offlinePartitions(offline: readonly PartitionState[]): Finding {
+  const missing = offline.flatMap(({ away, replicas }) => (away?.length ? away : replicas))
+  const hasCandidate = offline.some(({ away, replicas }) => replicas.some(id => !away?.includes(id)))
+  return newError('partitions-offline', {
+    problem: `Reads and writes fail in ${partitionsText(offline, 'without a leader')}.`,
+    fix: `Bring back ${nodesText(distinct(missing))}, each with its previous disk.`,
+    ...(hasCandidate && {
+      alternative: {
+        text: 'As a last resort, elect leaders that are out of sync, which loses records. To see what would be lost:',
+        commands: ['ottla cluster elect-leaders --unclean --dry-run'],
+        needs: 'controller',
+      },
+    }),
+    dependsOn: replicasOn(missing),
+  })
+}
+
+/** Reports the partitions that refuse writes. The followers of the `cutOff` ones run, but do not reach their leader. */
+function blockedPartitions(blocked: readonly PartitionState[], cutOff: ReadonlySet<PartitionState>): Finding {
+  const lost = blocked.filter(one => !cutOff.has(one)).flatMap(missingOf)
+  const leaders = distinct(blocked.filter(one => cutOff.has(one)).map(({ leader }) => leader!))
+  const remedy = lost.length > 0 ? `Bring back or replace ${nodesText(distinct(lost))}` : 'Make the leader reachable'
+  return newError('under-min-isr', {
+    problem: `Writes with acks=all fail in ${partitionsText(blocked, 'with too few replicas in sync')}.${stoppedUsesText(blocked)}`,
+    fix: `${remedy}. Until then, a new leader may also hide its last records.`,
+    alternative: {
+      text: 'To write with fewer copies until then, lower min.insync.replicas, and set it back afterwards:',
       commands: loweringCommands(blocked),
       settings: { 'min.insync.replicas': String(fewestInSync(blocked)) },
-    })
-  }
-  const weakened = behind.filter(
-    one => !isBlocked(one) && !explained.has(one) && missingOf(one).some(id => id !== demoted),
-  )
-  if (weakened.length > 0) yield underReplicated(weakened, down, demoted)
-  const dependent = partitions.filter(({ leader, isr }) => leader !== null && isr.some(id => id === demoted))
+      needs: 'controller',
+    },
+    dependsOn: [...leaders.map(id => `link to ${id}` as const), ...replicasOn(lost)],
+  })
+}
+
+/** Reports the partitions that a sick node still leads, or whose ISR it is still in. */
+function* dependentPartitions(partitions: readonly PartitionState[], demoted: number): Generator<Finding> {
+  const dependent = partitions.filter(({ leader, isr }) => leader !== null && isr.includes(demoted))
   const led = dependent.filter(({ leader }) => leader === demoted)
   const followed = dependent.filter(({ leader }) => leader !== demoted)
+  const dependsOn = replicasOn([demoted])
   if (led.length > 0) {
+    const problem = `Clients may stall in ${partitionsText(led, `that node ${demoted} still leads`)}.`
+    const caution = `Do not restart node ${demoted}: that would lose the records with acks=0 or acks=1 that only it has.`
     yield newWarning('broker-sick', {
-      problem: `Clients may stall in ${partitionsText(led, `that broker ${demoted} still leads`)}.`,
-      fix:
-        'Repair that broker without a restart, which would lose the records with acks=0 or acks=1 that only it has. ' +
-        'A sick leader keeps a partition with such records, with a producer that uses acks=0, or with too few replicas.',
+      problem,
+      fix: `${caution} A sick leader keeps a partition with such records, with a producer that uses acks=0, or with too few replicas.`,
+      dependsOn,
+      asConsequence: `${problem} ${caution}`,
     })
   }
   if (followed.length > 0) {
     yield newWarning('broker-sick', {
-      problem: `Clients may stall in ${partitionsText(followed, `whose ISR cannot spare broker ${demoted}`)}.`,
-      fix: 'Repair that broker. An ISR can spare it only if at least two replicas, and min.insync.replicas, remain.',
+      problem: `Clients may stall in ${partitionsText(followed, `whose ISR cannot spare node ${demoted}`)}.`,
+      fix: 'Repair that node. An ISR can spare it only if at least two replicas, and min.insync.replicas, remain.',
+      dependsOn,
     })
   }
-  yield* rackFindings(overview)
 }
 
 /**
@@ -174,28 +213,37 @@ function findUnreachableLeaders(behind: readonly PartitionState[], isRunning: (i
 function unreachableLeader(leader: number, led: readonly PartitionState[]): Finding {
   return (led.some(isBlocked) ? newError : newWarning)('leader-unreachable', {
     problem:
-      `Followers may be unable to reach broker ${leader}. They run and lag behind no other leader, but broker ` +
+      `Followers may be unable to reach node ${leader}. They run and lag behind no other leader, but node ` +
       `${leader} is alone in the ISR of ${partitionsText(led, 'that it leads')}.`,
     fix:
       'If the followers have just restarted or are throttled, let them catch up. Otherwise check the inter-broker ' +
-      `listener of broker ${leader}: its port in the firewalls, its advertised address and its certificate. Keep ` +
+      `listener of node ${leader}: its port in the firewalls, its advertised address and its certificate. Keep ` +
       'its disks, which may have the only copy of the latest records.',
+    explains: [`link to ${leader}`],
   })
 }
 
-function underReplicated(partitions: readonly PartitionState[], down: readonly number[], demoted?: number): Finding {
-  const missing = ascending(unique(partitions.flatMap(missingOf))).filter(id => id !== demoted)
+function underReplicated(partitions: readonly PartitionState[], down: readonly number[]): Finding {
+  const missing = distinct(partitions.flatMap(missingOf))
   const running = missing.filter(id => !down.includes(id))
-  // Do not call these partitions usable: the ISR may be stale, and min.insync.replicas may be hidden from the user.
-  const names = abridged(partitions.map(({ name }) => name))
-  const problem = `Replicas on ${brokersText(missing)} are out of sync in ${counted(partitions.length, 'partition')}: ${names}.`
-  const finding = { id: 'under-replicated', severity: 'warning', problem } as const
-  if (running.length === 0) return { ...finding, fix: `Start ${brokersText(missing)}.` }
+  const fragile = partitions.filter(one => isBlocked({ ...one, isr: one.isr.slice(1) })).length
+  const next = fragile === 0 ? '' : ` If another node fails, up to ${fragile} will refuse writes with acks=all.`
+  const count = counted(partitions.length, 'partition')
+  const names = abridged(ownFirst(partitions).map(({ name }) => name))
+  const finding = newWarning('under-replicated', {
+    problem: `${sentenceStart(nodesText(missing))} ${missing.length === 1 ? 'is' : 'are'} out of sync in ${count}. They are ${names}.${next}`,
+    fix: `Start ${nodesText(missing)}.`,
+    dependsOn: replicasOn(missing),
+    asConsequence: `${count} ${partitions.length === 1 ? 'is' : 'are'} under-replicated: ${names}.${next}`,
+  })
+  if (running.length === 0) return finding
+  const involved = distinct([...running, ...partitions.map(({ leader }) => leader!)])
+  const who = involved.length === 2 ? nodesText(involved) : 'nodes'
   return {
     ...finding,
     fix:
-      'After a restart, wait for the replicas to catch up. Otherwise check that brokers reach each other at their ' +
-      `advertised.listeners, remove follower.replication.throttled.rate, or set on ${brokersText(running)}:`,
+      `After a restart, wait for the replicas to catch up. Otherwise check that ${who} reach each other at their ` +
+      `advertised.listeners, remove follower.replication.throttled.rate, or set on ${nodesText(running)}:`,
     settings: { 'num.replica.fetchers': '<more than now>' },
   }
 }
@@ -210,27 +258,31 @@ function* rackFindings({ brokers, partitions }: ReplicaOverview): Generator<Find
   if (together.length === 0) return
   yield newWarning('single-rack', {
     problem: `The failure of one rack stops ${partitionsText(together, 'with all replicas in it')}.`,
-    fix: 'Move replicas to brokers with another broker.rack:',
-    commands: ['ottla cluster balance'],
+    fix: 'Move replicas to nodes with another broker.rack.',
+    alternative: { text: 'This command does that:', commands: ['ottla cluster balance'], needs: { relieve: null } },
   })
 }
 
 /** Whether writes with acks=all fail. Leaders cap min.insync.replicas at the replication factor. */
-function isBlocked({ isr, minIsr, replicas }: PartitionState): boolean {
-  return isr.length < Math.min(minIsr, replicas.length)
+export function isBlocked({ isr, minIsr, replicas, waitsForDead = false }: PartitionState): boolean {
+  return waitsForDead || isr.length < Math.min(minIsr, replicas.length)
 }
 
-function missingOf({ replicas, isr }: PartitionState): number[] {
+export function missingOf({ replicas, isr }: PartitionState): number[] {
   return replicas.filter(id => !isr.includes(id))
 }
 
 function partitionsText(partitions: readonly PartitionState[], state: string): string {
-  return `${counted(partitions.length, 'partition')} ${state}: ${abridged(partitions.map(({ name }) => name))}`
+  return `${counted(partitions.length, 'partition')} ${state}: ${abridged(ownFirst(partitions).map(({ name }) => name))}`
 }
 
-function brokersText(ids: readonly number[]): string {
-  const distinct = ascending(unique(ids))
-  return `${distinct.length === 1 ? 'broker' : 'brokers'} ${abridged(distinct)}`
+/** Puts internal topics last, so that the few names in a message are those that the user knows. */
+function ownFirst(partitions: readonly PartitionState[]): PartitionState[] {
+  return sortedBy(partitions, ({ topic }) => Number(USES.has(topic)))
+}
+
+function distinct(ids: readonly number[]): number[] {
+  return ascending(unique(ids))
 }
 
 /** Reports hanging transactions in the partitions that have a leader. */
@@ -241,8 +293,11 @@ export async function transactionFindings(client: Client): Promise<Finding[]> {
   const places = abridged(hanging.map(one => `${nameOf(one)} at offset ${one.startOffset}`))
   return [
     newError('hanging-transaction', {
-      problem: `Consumers with read_committed stop at transactions that no coordinator will end: ${places}.`,
-      fix: 'Abort them. Each command shows what it will do:',
+      problem:
+        `${hanging.length === 1 ? 'A transaction hangs' : `${hanging.length} transactions hang`} in ${places}. No ` +
+        'coordinator will end such a transaction, and consumers with read_committed stop there.',
+      fix: 'Abort each one. The command shows what it will do, and asks first:',
+      stopsReadsOf: hanging.map(nameOf),
       commands: firstFew(hanging).map(abortCommandOf),
     }),
   ]

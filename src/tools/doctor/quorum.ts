@@ -5,15 +5,15 @@ import { DescribeQuorum, type DescribeQuorumResponse } from '#protocol/messages/
 import { FOREIGN_NODES_TAG } from '#protocol/ottla/history-tag.js'
 import type { LinkReport } from '#protocol/ottla/voter-links-tag.js'
 import type { ConfigMap } from '../../config/layers.js'
-import { LINKS_REQUEST, QUORUM_REQUEST, votersOf, watchQuorum } from '../../kafka-client/admin/quorum.js'
+import { LINKS_REQUEST, majorityOf, QUORUM_REQUEST, votersOf, watchQuorum } from '../../kafka-client/admin/quorum.js'
 import { isTemporary } from '../../kafka-client/failure.js'
 import { brokenLinks, describeLink, readLinkReport } from '../../metadata/voter-links.js'
 import { PeerError } from '../../peers/peer.js'
 import type { Millis } from '../../runtime/ports.js'
-import { abridged } from '../../runtime/text.js'
+import { abridged, nodesText } from '../../runtime/text.js'
 import type { ExaminedClient } from './client.js'
 import type { BrokerLink } from './connect.js'
-import { CheckSkipped, type Finding, firstFew, newError, newWarning } from './finding.js'
+import { CheckSkipped, type Finding, firstFew, newError, newWarning, sentenceStart, subjectsOfNode } from './finding.js'
 
 type Replicas = DescribeQuorumResponse['topics'][number]['partitions'][number]['currentVoters']
 
@@ -39,7 +39,7 @@ export async function readQuorum({ peer }: BrokerLink, client: ExaminedClient): 
     response = await peer.send(DescribeQuorum, 1, { ...QUORUM_REQUEST, ...FOREIGN_NODES_TAG.write({ nodeIds: [] }) })
   } catch (error) {
     // Do not blame the broker: it has answered the earlier checks, and only forwards this request to the controller.
-    if (error instanceof PeerError) return noController(`asked through the broker at ${peer.address}`)
+    if (error instanceof PeerError) return noController(`asked through ${peer.address}`)
     throw error
   }
   const receivedAt = client.wallTime()
@@ -81,20 +81,30 @@ export async function examineLinks({ peer }: BrokerLink): Promise<Finding[]> {
 }
 
 function noController(reason: string): Finding {
+  const effect = 'Failed leaders are not replaced, and topics and configs cannot change.'
   return newError('no-controller', {
-    problem: `No active controller responds (${reason}). Topics cannot be created, and failed leaders are not replaced. The metadata may be stale, so more brokers and partitions may be down than it shows.`,
+    problem: `No active controller responds (${reason}). ${effect} The metadata may be stale, so more nodes and partitions may be down than it shows.`,
     fix:
       'More than half of the voters must run. If they do, check the network and firewalls: ' +
-      'all nodes must reach them at the addresses in controller.quorum.voters ' +
-      'or controller.quorum.bootstrap.servers. If their disks are gone, see "A lost quorum" in docs/operate/operations.md.',
+      'all nodes must reach them at the addresses in controller.quorum.voters or controller.quorum.bootstrap.servers.',
+    alternative: {
+      text: 'Only if the disks of most voters are gone for good, recover the quorum as the runbook says.',
+    },
+    explains: ['quorum'],
+    dependsOn: ['quorum'],
+    asConsequence: `The controllers have no quorum. ${effect}`,
   })
 }
 
-/** Reports voters that cannot vote or lag. A `demoted` broker that lags has its own finding. */
-export function* voterFindings(
-  { voters, observers, leaderTime }: ExaminedQuorum,
-  demoted?: number,
-): Generator<Finding> {
+/** Guesses from a broker's configs whether a node is a voter, for the case that no controller can tell. */
+export function mayBeVoter(id: number, broker: ConfigMap): boolean {
+  const voters = broker.get('controller.quorum.voters') ?? ''
+  if (voters !== '') return voters.split(',').some(entry => Number.parseInt(entry, 10) === id)
+  return broker.get('process.roles')?.includes('controller') === true
+}
+
+/** Sorts out the voters that cannot vote. The `absent` nodes are known not to follow the active controller. */
+export function classifyVoters({ voters, observers, leaderTime }: ExaminedQuorum, absent: readonly number[] = []) {
   // A voter with a replaced disk appears as an observer with the same node id and another directory id.
   const replaced = voters.filter(voter =>
     observers.some(
@@ -104,28 +114,49 @@ export function* voterFindings(
         fetched > Math.max(voter.lastFetchTimestamp ?? -1, leaderTime - VOTER_LAG_MS_MAX),
     ),
   )
-  if (replaced.length > 0) {
-    const ids = replaced.map(({ replicaId }) => replicaId)
-    yield newWarning('voter-replaced', {
-      problem: `Of ${voters.length} voters, these run with a new disk, which has no vote: ${abridged(ids)}.`,
-      fix: 'Give the vote of the old disk to the new one:',
-      commands: firstFew(ids).map(id => `ottla cluster add-voter ${id}`),
-    })
-  }
   // Fall back to the last fetch time if a voter has no caught-up time yet, as after a leader change.
   const behind = voters
-    .filter(voter => !replaced.includes(voter) && voter.replicaId !== demoted)
+    .filter(voter => !replaced.includes(voter))
     .filter(
-      ({ lastCaughtUpTimestamp: caughtUp = -1, lastFetchTimestamp: fetched = -1 }) =>
-        leaderTime - (caughtUp < 0 ? fetched : caughtUp) > VOTER_LAG_MS_MAX,
+      ({ replicaId, lastCaughtUpTimestamp: caughtUp = -1, lastFetchTimestamp: fetched = -1 }) =>
+        absent.includes(replicaId) || leaderTime - (caughtUp < 0 ? fetched : caughtUp) > VOTER_LAG_MS_MAX,
     )
+  const idsOf = (some: Replicas) => some.map(({ replicaId }) => replicaId)
+  const working = voters.filter(voter => !replaced.includes(voter) && !behind.includes(voter))
+  return { replaced: idsOf(replaced), behind: idsOf(behind), working: idsOf(working) }
+}
+
+/** Reports voters that cannot vote or lag. */
+export function* voterFindings(quorum: ExaminedQuorum, absent: readonly number[] = []): Generator<Finding> {
+  const { replaced, behind, working } = classifyVoters(quorum, absent)
+  const spare = working.length > majorityOf(quorum.voters.length) ? '' : ', but cannot spare another one'
+  const rest = `${working.length} of the ${quorum.voters.length} controllers still have a quorum${spare}.`
+  if (replaced.length > 0) {
+    const [names, isOne] = [nodesText(replaced), replaced.length === 1]
+    yield newWarning('voter-replaced', {
+      problem:
+        `${sentenceStart(names)} ${isOne ? 'has lost its disk, and runs' : 'have lost their disks, and run'} with a ` +
+        `new one. A new disk has no vote. ${rest}`,
+      fix: 'If the old volume is only not mounted, mount it and restart the node. Otherwise give its vote to the new disk:',
+      commands: firstFew(replaced).map(id => `ottla cluster add-voter ${id}`),
+      explains: replaced.map(id => `replicas on ${id}` as const),
+    })
+  }
   if (behind.length === 0) return
+  const names = nodesText(behind)
   yield newWarning('voter-behind', {
-    problem: `Of ${voters.length} voters, these do not follow the active controller: ${abridged(behind.map(one => one.replicaId))}.`,
-    fix:
-      'Start them. If they run, check their controller.quorum.voters or controller.quorum.bootstrap.servers. If one ' +
-      'is gone for good:',
-    commands: firstFew(behind).map(({ replicaId }) => `ottla cluster remove ${replicaId}`),
+    problem: `${sentenceStart(names)} ${behind.length === 1 ? 'is down or does' : 'are down or do'} not follow the active controller. ${rest}`,
+    fix: `Start ${names}. If a node runs, check its controller.quorum.voters or controller.quorum.bootstrap.servers.`,
+    // The finding about an absent broker has its own advice.
+    ...(!behind.some(id => absent.includes(id)) && {
+      alternative: {
+        text: `To go on without ${names} for good:`,
+        commands: [`ottla cluster remove ${behind.join(' ')}`],
+        needs: { drain: behind.map(node => ({ node })) },
+      },
+    }),
+    dependsOn: behind.map(id => `vote of ${id}` as const),
+    asConsequence: rest,
   })
 }
 
@@ -180,6 +211,7 @@ export function* historyFindings(foreignNodes: readonly number[]): Generator<Fin
       'They may have topics and records that the running cluster lacks.',
     fix:
       'Delete no data yet. Check that each voter runs with its own, current volume, and read the logs of these ' +
-      'nodes. See "Another history" in docs/operate/quorum.md.',
+      'nodes.',
+    explains: foreignNodes.flatMap(subjectsOfNode),
   })
 }

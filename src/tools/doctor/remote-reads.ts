@@ -42,7 +42,7 @@ export async function remoteReadFindings(client: Client, partitions: readonly Ti
   const results = await allFinished(
     [...alike.values()].map(async ([probe]) => ({ ...probe!, outcome: await read(client, probe!) })),
   )
-  const textOf = ({ broker, partition }: Probe) => `${nameOf(partition)} on broker ${broker}`
+  const textOf = ({ broker, partition }: Probe) => `${nameOf(partition)} on node ${broker}`
   const failed = results.flatMap(one =>
     typeof one.outcome === 'number' ? `${textOf(one)} (${errorName(one.outcome)})` : [],
   )

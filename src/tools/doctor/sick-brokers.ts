@@ -20,7 +20,7 @@ import { nodesText } from '../../runtime/text.js'
 import { type VisitedBroker, visitBroker } from './advertised.js'
 import type { Visit } from './client.js'
 import { type BrokerLink, connect } from './connect.js'
-import { ageText, type Finding, firstFew, newWarning } from './finding.js'
+import { ageText, type Finding, firstFew, newWarning, sentenceStart, subjectsOfNode } from './finding.js'
 
 /** How long to wait for a broker that is known to be sick. A few full timeouts would use up the examination's time. */
 const SICK_WAIT_MS: Millis = 1000
@@ -52,14 +52,20 @@ export function connectToAll(addresses: readonly Address[], visit: Visit): Promi
     fallback: index =>
       newWarning('no-response', {
         problem: `${addressText(addresses[index]!)} does not respond within ${SICK_WAIT_MS} ms.`,
-        fix: 'This may be the address of the sick broker. Repair that broker first.',
+        fix: 'This may be the address of the sick node. Repair that node first.',
       }),
   })
 }
 
 /** Visits brokers, and gives up early on one that another reports as demoted. A failed visit has an `error`. */
 export function visitAll(brokers: BrokerLink['metadata']['brokers'], bootstrap: BrokerLink, visit: Visit) {
-  const unreached = (index: number) => ({ nodeId: brokers[index]!.nodeId, link: null, options: null, findings: [] })
+  const unreached = (index: number) => ({
+    nodeId: brokers[index]!.nodeId,
+    link: null,
+    options: null,
+    findings: [],
+    isSilent: true,
+  })
   const attempts = brokers.map((broker, index) =>
     visitBroker(broker, bootstrap, visit).catch((error: Error) => ({ ...unreached(index), error })),
   )
@@ -68,7 +74,7 @@ export function visitAll(brokers: BrokerLink['metadata']['brokers'], bootstrap: 
       const demoted = demotionKnownTo([visited])?.brokerId
       return brokers.flatMap(({ nodeId }, index) => (nodeId === demoted ? index : []))
     },
-    fallback: index => ({ ...unreached(index), error: new Error(`broker ${brokers[index]!.nodeId} does not respond`) }),
+    fallback: index => ({ ...unreached(index), error: new Error(`node ${brokers[index]!.nodeId} does not respond`) }),
   })
 }
 
@@ -113,27 +119,28 @@ export function demotionFinding(demotion: Demotion, state: 'responding' | 'silen
   const peers = peersIn(demotion)
   const isOwnDisk = evidence.some(({ from, to }) => from === to)
   const mayBeLink = peers.length === 1 && !isOwnDisk && state !== 'silent'
-  const subject = `Broker ${brokerId}${mayBeLink ? `, or its link to broker ${peers[0]},` : ''}`
+  const subject = `Node ${brokerId}${mayBeLink ? `, or its link to node ${peers[0]},` : ''}`
   const now = { responding: '', silent: ' It does not answer the doctor either.', fenced: ' It is also fenced.' }[state]
 
-  const disks = 'its disks and CPU load'
-  const network = `the network and firewalls between it and ${mayBeLink ? `broker ${peers[0]}` : 'the other brokers'}`
+  const disks = `the disks and the CPU load of node ${brokerId}`
+  const network = `the network and firewalls between node ${brokerId} and ${mayBeLink ? `node ${peers[0]}` : 'the other nodes'}`
   const suspectsDisk = isOwnDisk || (diskMs > 0 && evidence.every(({ kind }) => kind === 'lag'))
   const places = suspectsDisk ? [disks, network] : [network, disks]
   const effect = keepsLeaders
     ? 'it has left the ISRs that can spare it. If the fault lasts, it hands over each leadership that can move without loss'
     : 'it has lost its leaderships and left the ISRs, wherever other replicas can take over'
   const healthy = holdMs === 0 ? 'is healthy' : `has been healthy for ${ageText(holdMs)}`
+  const evidenceText = sentenceStart(firstFew(describeEvidence(demotion, 'node')).join('; '))
   return newWarning('broker-sick', {
-    problem:
-      `${subject} is sick: ${firstFew(describeEvidence(demotion)).join('; ')}. The controller has demoted broker ` +
-      `${brokerId}: ${effect}.${now}`,
+    problem: `${subject} is sick. ${evidenceText}. The controller has demoted node ${brokerId}: ${effect}.${now}`,
     fix:
-      `${state === 'responding' ? 'Read the log of' : 'Check the machine and the process of'} broker ${brokerId}. ` +
-      `Check ${places.join(', then ')}. Keep the other brokers running. Broker ${brokerId} is readmitted when it ` +
-      `${healthy}, or has restarted. See docs/operate/sick-brokers.md.` +
-      (state === 'fenced' ? ' If it is gone for good:' : ''),
-    commands: state === 'fenced' ? [`ottla cluster remove ${brokerId}`] : [],
+      `Check ${places.join(', then ')}. ${state === 'responding' ? 'Read the log' : 'Check the machine and the process'} ` +
+      `of node ${brokerId}, and keep the other nodes running. Node ${brokerId} is readmitted when it ${healthy}, ` +
+      'or has restarted.',
+    explains: subjectsOfNode(brokerId),
+    // The node may have died, or its disk may have stalled.
+    dependsOn: [`replicas on ${brokerId}`],
+    asConsequence: '',
   })
 }
 

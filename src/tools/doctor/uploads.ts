@@ -30,7 +30,7 @@ export function* uploadFindings(partitions: readonly TieredPartition[]): Generat
     yield newWarning('store-failing', {
       problem:
         `Uploads or deletions fail in ${abridged(failing.map(nameOf))}, so local disks fill. ` +
-        `Broker ${leader} says: ${log!.tier!.failure!.replace(/\.$/, '')}.`,
+        `Node ${leader} says: ${log!.tier!.failure!.replace(/\.$/, '')}.`,
       fix:
         "Check that the store is reachable and has room, and that the broker's credentials may write and delete. " +
         'The broker keeps the segments and tries again by itself.',
@@ -55,7 +55,7 @@ function* backlogFindings(partitions: readonly TieredPartition[]): Generator<Fin
   const free = usableBytes < 0 ? '' : ` ${path} has ${Math.floor(usableBytes / MIB)} MiB left.`
   yield newWarning('upload-behind', {
     problem:
-      `Broker ${leader} is behind with the uploads of ${abridged(late.map(nameOf))}: ` +
+      `Node ${leader} is behind with the uploads of ${abridged(late.map(nameOf))}: ` +
       `${Math.ceil(bytes / MIB)} MiB wait${time}.${free}`,
     fix:
       "Local segments stay until they are uploaded. Look for errors in the broker's log, and for open transactions, " +

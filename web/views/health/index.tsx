@@ -39,12 +39,7 @@ export function View() {
 }
 
 function Activity(overview: Overview) {
-  const { unhealthyPartitions } = overview
-  const unhealthy = unhealthyPartitions > 0 && (
-    <a class="warning" href="/topics?unhealthy=true">
-      {formatNumber(unhealthyPartitions)} unhealthy
-    </a>
-  )
+  const internal = overview.internalPartitions > 0 && `and ${formatNumber(overview.internalPartitions)} internal`
   const scope = overview.isRestricted && 'that you may see'
   /** With gaps, a total is only a lower bound, and 0 says nothing. */
   const total = (value: number | null, format: (value: number | null) => string) => {
@@ -61,7 +56,7 @@ function Activity(overview: Overview) {
           hint={overview.hasSilentBroker && `${overview.brokers} in the metadata`}
         />
         <Stat label="Topics" value={formatNumber(overview.topics)} hint={scope} />
-        <Stat label="Partitions" value={formatNumber(overview.partitions)} hint={unhealthy || scope} />
+        <Stat label="Partitions" value={formatNumber(overview.partitions)} hint={scope || internal} />
         <Stat label="Groups" value={total(overview.groups, formatNumber)} hint={scope} />
         <Stat label={overview.tiers ? 'Local size' : 'Size'} value={total(overview.bytes, formatBytes)} />
       </Stats>

@@ -1,5 +1,5 @@
-import type { Check, Finding, Report } from '#src/services/console/api/health/types.js'
-import { Badge, Card, type Column, formatCount, Notice, Table, type Tone } from '../../ui/index.js'
+import type { Cause, Check, Report, Runbook } from '#src/services/console/api/health/types.js'
+import { Badge, Card, type Column, CopyButton, Dialog, formatCount, Notice, Table, type Tone, urlWith, useParam } from '../../ui/index.js'
 
 const STATUSES: Record<Check['status'], { readonly label: string; readonly tone: Tone }> = {
   ok: { label: 'Passed', tone: 'good' },
@@ -9,7 +9,7 @@ const STATUSES: Record<Check['status'], { readonly label: string; readonly tone:
 }
 
 /** For each kind of finding, the link to the page where the user can investigate it. */
-const NEXT_PAGES: readonly { readonly label: string; readonly href: string; readonly ids: Finding['id'][] }[] = [
+const NEXT_PAGES: readonly { readonly label: string; readonly href: string; readonly ids: Cause['id'][] }[] = [
   {
     label: 'Show unhealthy topics',
     href: '/topics?unhealthy=true&internal=true',
@@ -18,6 +18,7 @@ const NEXT_PAGES: readonly { readonly label: string; readonly href: string; read
   { label: 'Show largest topics', href: '/topics?sort=-size&internal=true', ids: ['disk-full'] },
   { label: 'Show topics', href: '/topics', ids: ['min-isr', 'store-failing', 'upload-behind', 'local-retention'] },
   { label: 'Show transactions', href: '/transactions', ids: ['hanging-transaction'] },
+  { label: 'Show groups', href: '/groups', ids: ['stuck-consumer'] },
   { label: 'Show configs', href: '/configs', ids: ['broker-options', 'replication-factor'] },
   {
     label: 'Show nodes',
@@ -43,7 +44,7 @@ const NEXT_PAGES: readonly { readonly label: string; readonly href: string; read
   },
 ]
 
-const TITLES: Readonly<Record<string, string>> = { options: 'Configs', copies: 'Mirrors and restores' }
+const TITLES: Readonly<Record<string, string>> = { options: 'Configs', copies: 'Mirrors and restores', groups: 'Consumer groups' }
 
 const COLUMNS: readonly Column<Check>[] = [
   { title: 'Check', cell: ({ name }) => TITLES[name] ?? name[0]!.toUpperCase() + name.slice(1) },
@@ -55,52 +56,110 @@ function Status({ status }: { status: Check['status'] }) {
   return <Badge tone={STATUSES[status].tone}>{STATUSES[status].label}</Badge>
 }
 
-export function Findings({ ok, checks, findings }: Report) {
+export function Findings({ ok, summary, causes, checks, findings, runbooks }: Report) {
+  const [opened, open] = useParam('runbook')
   const passed = checks.filter(({ status }) => status === 'ok').length
   const skipped = checks.filter(({ status }) => status === 'skipped').length
-  const summary = `${passed} of ${formatCount(checks.length, 'check')} passed${skipped > 0 ? `, ${skipped} skipped` : ''}.`
-  if (findings.length === 0)
-    return (
-      <Notice tone="good" title="No problems found">
-        {summary}
-      </Notice>
-    )
+  const runbook = Object.entries(runbooks).find(([path]) => anchorOf(path) === opened)?.[1]
+  const tone = !ok || summary.isDataAtRisk ? 'bad' : causes.length > 0 ? 'warning' : 'good'
   return (
     <>
-      <Notice
-        tone={ok ? 'warning' : 'bad'}
-        title={ok ? 'The cluster works, but needs attention' : 'The cluster has problems that affect clients'}
-      >
-        {summary}
+      <Notice tone={tone} title={summary.text}>
+        {passed} of {formatCount(checks.length, 'check')} passed{skipped > 0 && `, ${skipped} skipped`}.
       </Notice>
-      <Card title="Recommended actions">
-        <ul class="findings">
-          {findings.map(finding => (
-            <Action key={finding.problem} {...finding} />
-          ))}
-        </ul>
-      </Card>
+      {causes.length > 0 && (
+        <Card title="What to do">
+          <ul class="findings">
+            {causes.map((cause, at) => (
+              <CauseItem
+                key={`${cause.id} ${at}`}
+                cause={cause}
+                ids={findings.filter(one => one.cause === cause.id).map(({ id }) => id)}
+                hasRunbook={cause.runbook !== null && cause.runbook in runbooks}
+              />
+            ))}
+          </ul>
+        </Card>
+      )}
+      {runbook && <RunbookDialog {...runbook} onClose={() => open('')} />}
     </>
   )
 }
 
-function Action({ id, severity, problem, fix, settings, commands = [] }: Finding) {
-  const next = NEXT_PAGES.find(({ ids }) => ids.includes(id))
-  const lines = [...Object.entries(settings ?? {}).map(([name, value]) => `${name}=${value}`), ...commands]
+function anchorOf(path: string): string {
+  return path.slice(path.indexOf('#') + 1)
+}
+
+/** Shows a cause. `ids` are those of its findings, including its consequences. */
+function CauseItem({ cause, ids, hasRunbook }: { cause: Cause; ids: readonly Cause['id'][]; hasRunbook: boolean }) {
+  const { severity, problem, consequences, steps, runbook } = cause
+  const pages = NEXT_PAGES.filter(page => page.ids.some(id => ids.includes(id)))
   return (
     <li>
       <Status status={severity} />
       <div class="finding">
         <strong>{problem}</strong>
-        <p class="muted">{fix}</p>
-        {lines.length > 0 && <pre>{lines.join('\n')}</pre>}
+        {consequences.length > 0 && (
+          <ul class="muted">
+            {consequences.map(text => (
+              <li key={text}>{text}</li>
+            ))}
+          </ul>
+        )}
+        {steps.map(step => (
+          <Advice key={step.text} {...step} />
+        ))}
+        <div class="row">
+          {hasRunbook && (
+            <a class="button small" href={urlWith({ runbook: anchorOf(runbook!) })}>
+              Open the runbook
+            </a>
+          )}
+          {pages.map(({ label, href }) => (
+            <a key={href} class="button small" href={href}>
+              {label}
+            </a>
+          ))}
+        </div>
       </div>
-      {next && (
-        <a class="button small" href={next.href}>
-          {next.label}
-        </a>
-      )}
     </li>
+  )
+}
+
+function Advice({ text, settings = {}, commands = [] }: Cause['steps'][number]) {
+  const lines = [...Object.entries(settings).map(([name, value]) => `${name}=${value}`), ...commands].join('\n')
+  return (
+    <>
+      <p>
+        <WithCode text={text} />
+      </p>
+      {lines !== '' && (
+        <div class="advised">
+          <pre>{lines}</pre>
+          <CopyButton text={lines} />
+        </div>
+      )}
+    </>
+  )
+}
+
+/** Shows the parts in backticks as code. */
+function WithCode({ text }: { text: string }) {
+  return <>{text.split(/`([^`]+)`/).map((part, at) => (at % 2 === 0 ? part : <code key={at}>{part}</code>))}</>
+}
+
+function RunbookDialog({ title, steps, details, onClose }: Runbook & { onClose(): void }) {
+  return (
+    <Dialog title={title} isWide onClose={onClose}>
+      <ol class="runbook">
+        {steps.map(step => (
+          <li key={step}>
+            <WithCode text={step} />
+          </li>
+        ))}
+      </ol>
+      <p class="muted">The manual has the details under “{details[0]}”.</p>
+    </Dialog>
   )
 }
 

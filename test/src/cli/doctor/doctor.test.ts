@@ -73,12 +73,14 @@ test('wrong arguments end with status 2', async () => {
 
 test('text from a server cannot control the terminal', () => {
   const text = 'a\u001b[2J\u009b\u202e\nok'
+  const advice = { settings: { name: text }, commands: [text] }
+  const problem = { id: 'clock', severity: 'error', problem: text } as const
   const report: DoctorReport = {
     ok: false,
+    summary: { text, canWrite: true, canRead: true, isDataAtRisk: false, safeToStop: [] },
+    causes: [{ ...problem, consequences: [text], steps: [{ text, ...advice }], runbook: null }],
     checks: [{ name: 'brokers', status: 'error', detail: text }],
-    findings: [
-      { id: 'clock', severity: 'error', problem: text, fix: text, settings: { name: text }, commands: [text] },
-    ],
+    findings: [{ ...problem, fix: text, ...advice, cause: 'clock' }],
   }
   for (const output of [reportText(report), reportJson(report)]) assert.doesNotMatch(output, /[^ -~\n]|^\s*ok/m)
   assert.deepEqual(JSON.parse(reportJson(report)), report)

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { votersOf } from '#src/kafka-client/admin/quorum.js'
 import { partitionRisks, quorumRisks, type Risk, type StopPartition } from '#src/kafka-client/admin/stop-risks.js'
 
 interface Scenario {
@@ -113,6 +114,6 @@ for (const [name, scenario] of Object.entries(QUORUMS)) {
       return { node, directoryId: null, endpoints: [], ...state }
     })
     const quorum = { leader: 1, epoch: 1, isStatic: true, members }
-    expectRisks(acceptsDowntime => quorumRisks(quorum, { stopping, acceptsDowntime }), scenario)
+    expectRisks(acceptsDowntime => quorumRisks(votersOf(quorum), { stopping, acceptsDowntime }), scenario)
   })
 }

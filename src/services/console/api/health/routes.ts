@@ -1,8 +1,12 @@
-import { sortedBy } from '../../../../base/lists.js'
+import { sortedBy, sum } from '../../../../base/lists.js'
 import { totalOfTiers } from '../../../../kafka-client/admin/tiers.js'
+import { shellWord } from '../../../../kafka-client/failure.js'
+import { addressText } from '../../../../runtime/host-addresses.js'
 import { wallTime } from '../../../../runtime/node/real-time.js'
 import type { Millis } from '../../../../runtime/ports.js'
+import { causeWithFlags } from '../../../../tools/doctor/causes.js'
 import { examine } from '../../../../tools/doctor/examine.js'
+import { listRunbooks } from '../../../../tools/doctor/runbooks.js'
 import { type ConsoleContext, type ConsoleRoute, route } from '../../route.js'
 import { expectOnCluster } from '../permissions.js'
 import { sharedByPages } from '../shared-reading.js'
@@ -13,8 +17,6 @@ import type { Overview, Report } from './types.js'
 
 const EXAMINATION_MS: Millis = 30_000
 const RANKED_MAX = 5
-const FIX_OF_INCOMPLETE =
-  "Read the broker's log. For a large or slow cluster, run ottla doctor with a longer --timeout."
 
 export function healthRoutes(): ConsoleRoute[] {
   return [
@@ -34,8 +36,10 @@ async function runDoctor({ settings, signal }: ConsoleContext): Promise<Report> 
     wallTime,
   }
   const report = await examine(settings.bootstrap, client, EXAMINATION_MS)
-  const findings = report.findings.map(one => (one.id === 'incomplete' ? { ...one, fix: FIX_OF_INCOMPLETE } : one))
-  return { ...report, findings }
+  const flags = ['-b', shellWord(settings.bootstrap.map(addressText).join(','))]
+  const causes = report.causes.map(cause => causeWithFlags(cause, flags))
+  const runbooks = Object.entries(listRunbooks()).filter(([path]) => causes.some(({ runbook }) => runbook === path))
+  return { ...report, causes, runbooks: Object.fromEntries(runbooks) }
 }
 
 async function readOverview(context: ConsoleContext): Promise<Overview> {
@@ -66,6 +70,7 @@ async function readOverview(context: ConsoleContext): Promise<Overview> {
     isRestricted: await isRestricted,
     topics: own.length,
     partitions: partitions.length,
+    internalPartitions: sum(topics.map(topic => (topic.isInternal ? topic.partitions.length : 0))),
     unhealthyPartitions: partitions.filter(({ health }) => health !== 'ok').length,
     groups: groups.length,
     bytes: knownTotal(partitions.map(({ bytes }) => bytes)),

@@ -1,10 +1,17 @@
 import type { RecordedBackup } from '../../../../kafka-client/admin/recorded-backups.js'
 import type { RecordedMirror } from '../../../../kafka-client/admin/recorded-mirrors.js'
+import type { DoctorReport } from '../../../../tools/doctor/finding.js'
+import type { Runbook } from '../../../../tools/doctor/runbooks.js'
 import type { HistoryPoint, TierTotals, TopicGroup, TopicRow } from '../topics/types.js'
 
-export type { CheckResult as Check, DoctorReport as Report, Finding } from '../../../../tools/doctor/finding.js'
+export type { Cause, CheckResult as Check } from '../../../../tools/doctor/finding.js'
 
-export type { RecordedBackup, RecordedMirror }
+export type { RecordedBackup, RecordedMirror, Runbook }
+
+export interface Report extends DoctorReport {
+  /** The runbooks of the causes, by their path in the manual. */
+  readonly runbooks: Readonly<Record<string, Runbook>>
+}
 
 /** Totals for the health page. They cover only what the user may see, and exclude internal topics. */
 export interface Overview {
@@ -16,6 +23,8 @@ export interface Overview {
   readonly isRestricted: boolean
   readonly topics: number
   readonly partitions: number
+  /** The partitions of internal topics, which the doctor counts too. */
+  readonly internalPartitions: number
   readonly unhealthyPartitions: number
   readonly groups: number
   readonly bytes: number | null

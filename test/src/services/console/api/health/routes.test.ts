@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type StartBrokerOptions, startBroker, startCluster } from '#src/index.js'
-import type { Finding } from '#src/services/console/api/health/types.js'
+import type { Report } from '#src/services/console/api/health/types.js'
 import { until } from '../../../../../support/wait.js'
 import { webCall } from '../../../../../support/web-call.js'
 
@@ -20,7 +20,7 @@ for (const [name, options] of Object.entries(SETUPS)) {
     const { findings } = (await webCall(`${kafka.consoleUrl}/api/health`, { ca: kafka.ca })).body
     // The disk is that of the machine.
     assert.deepEqual(
-      (findings as Finding[]).filter(({ id }) => id !== 'disk-full'),
+      (findings as Report['findings']).filter(({ id }) => id !== 'disk-full'),
       [],
     )
   })

@@ -1,0 +1,136 @@
+/** The first line of a report: can clients write and read, is data at risk, and may another node be stopped? */
+
+import { unique } from '../../base/lists.js'
+import { findRisk, quorumRisks } from '../../kafka-client/admin/stop-risks.js'
+import { counted, nodesText } from '../../runtime/text.js'
+import { type Cause, type Finding, isError, type Summary } from './finding.js'
+import { isBlocked, missingOf, type PartitionState } from './partitions.js'
+
+export interface ClusterState {
+  /** The partitions as clients experience them, without dead leaders and dead members of the ISR. */
+  readonly partitions: readonly PartitionState[]
+  /** The nodes that run, including those that are only controllers. */
+  readonly running: readonly number[]
+  /** The brokers that run, but that this client does not reach. */
+  readonly unreached: readonly number[]
+  readonly hasAbsentNode: boolean
+  readonly demoted: number | undefined
+  /** The voters, 'lost' if no controller responds, or null if the user may not describe the quorum. */
+  readonly voters: readonly { readonly node: number; readonly isCaughtUp: boolean }[] | 'lost' | null
+  /** True if brokers may hide topics or their configs from the user. */
+  readonly isRestricted: boolean
+}
+
+/** The findings that put data at risk although the ISRs are complete. */
+const DATA_RISKS: Partial<Record<Finding['id'], string>> = {
+  'records-damaged': 'some records are damaged on every replica that responds',
+  'records-set-aside': 'some records may exist only as a set-aside copy',
+  'other-history': 'some nodes may have records that the running cluster lacks',
+}
+/** With these findings, an ISR or a voter that looks complete may not be able to take over. */
+const STOP_BLOCKERS: readonly Finding['id'][] = [
+  'replica-damaged',
+  'records-damaged',
+  'voter-unreachable',
+  'other-history',
+  'disk-stalled',
+]
+const FIRST_SENTENCE = /^.*?\.(?= |$)/s
+const NODES_NAMED_MAX = 8
+
+/** Summarizes a report. `state` is null if the partitions could not be read. */
+export function summarize(state: ClusterState | null, causes: readonly Cause[], findings: readonly Finding[]): Summary {
+  const problem = causes[0]?.problem
+  const headline = problem === undefined ? 'No problems found.' : (FIRST_SENTENCE.exec(problem)?.[0] ?? problem)
+  if (state === null) {
+    const rest =
+      'Clients cannot use the cluster from here. The doctor cannot tell whether data is at risk, so stop no node.'
+    return { text: `${headline} ${rest}`, canWrite: false, canRead: false, isDataAtRisk: null, safeToStop: null }
+  }
+  const [clients, data, stop] = [clientsOf(state, findings), dataOf(state, findings), stopOf(state, findings)]
+  return { ...clients, ...data, ...stop, text: [headline, clients.text, data.text, stop.text].join(' ') }
+}
+
+function clientsOf({ partitions, unreached, demoted, isRestricted }: ClusterState, findings: readonly Finding[]) {
+  const offline = partitions.filter(({ leader }) => leader === null || unreached.includes(leader)).length
+  const blocked = partitions.filter(one => one.leader !== null && !unreached.includes(one.leader) && isBlocked(one))
+  const stuck = unique(findings.flatMap(({ stopsReadsOf = [] }) => stopsReadsOf)).length
+  const stalling = partitions.filter(({ isr }) => isr.some(id => id === demoted)).length
+  const share = (count: number) =>
+    count === partitions.length && count > 1 ? `any of the ${count} partitions` : counted(count, 'partition')
+
+  const unwritable = offline + blocked.length
+  const answers = { canWrite: unwritable === 0, canRead: offline + stuck === 0 }
+  const say = (text: string) => ({ ...answers, text })
+  if (unwritable > 0) {
+    const write = `write${blocked.length > 0 ? ' with acks=all' : ''} to ${share(unwritable)}`
+    if (blocked.length === 0) return say(`Clients cannot write to or read from ${share(offline)}.`)
+    return say(`Clients cannot ${write}, ${offline === 0 ? 'but can read' : `and cannot read from ${offline}`}.`)
+  }
+  if (stuck > 0)
+    return say(`Clients can write, but consumers cannot get past a point in ${counted(stuck, 'partition')}.`)
+  if (stalling > 0) return say(`Writes may stall in ${counted(stalling, 'partition')}.`)
+  if (findings.some(({ id }) => id === 'incomplete')) return say('Clients may be affected.')
+  // An offline disk affects clients only through its partitions, which are counted above.
+  if (findings.some(one => isError(one) && one.id !== 'disk-offline')) return say('Some requests of clients fail.')
+  return say(`Clients can write and read${isRestricted ? ' the topics that you may see' : ''}.`)
+}
+
+function dataOf({ partitions, isRestricted }: ClusterState, findings: readonly Finding[]) {
+  const none = partitions.filter(({ leader, isr }) => leader === null && isr.length === 0).length
+  const one = partitions.filter(({ replicas, isr }) => replicas.length > 1 && isr.length === 1).length
+  const have = (count: number) => `${counted(count, 'partition')} ${count === 1 ? 'has' : 'have'}`
+  const risks = [
+    ...(none > 0 ? [`${have(none)} no replica in sync`] : []),
+    ...(one > 0 ? [`${have(one)} only one replica in sync`] : []),
+    ...unique(findings.flatMap(({ id }) => DATA_RISKS[id] ?? [])),
+  ]
+  if (risks.length > 0) return { isDataAtRisk: true, text: `Data is at risk: ${risks.join(', and ')}.` }
+
+  const single = partitions.filter(({ replicas }) => replicas.length === 1).length
+  const isUnsure = isRestricted || findings.some(({ id }) => id === 'incomplete')
+  const but = single === 0 ? '' : `, but ${have(single)} only one replica`
+  return { isDataAtRisk: false, text: `No data is ${isUnsure ? 'known to be ' : ''}at risk${but}.` }
+}
+
+/** Applies the rules of `ottla cluster safe-to-stop` to each running node. */
+function stopOf(state: ClusterState, findings: readonly Finding[]) {
+  const { running, voters, hasAbsentNode } = state
+  const any = hasAbsentNode ? 'another node' : 'any node'
+  if (voters === 'lost' || findings.some(({ id }) => STOP_BLOCKERS.includes(id))) {
+    return { safeToStop: [], text: `Do not stop ${any}.` }
+  }
+  const risks = risksByNode(state)
+  const unsafe = running.filter(id => risks.has(id))
+  const safeToStop = running.filter(id => !risks.has(id))
+  const isUnsure = voters === null || state.isRestricted || findings.some(({ id }) => id === 'incomplete')
+  if (safeToStop.length > 0 && isUnsure) {
+    return { safeToStop: null, text: 'The doctor cannot tell whether a node may be stopped.' }
+  }
+  if (unsafe.length === 0) return { safeToStop, text: `${hasAbsentNode ? 'One more' : 'Any one'} node may be stopped.` }
+
+  const some =
+    unsafe.length > NODES_NAMED_MAX ? `${unsafe.length} of the nodes` : nodesText(unsafe).replace(/s(.*)and/, '$1or')
+  const who = safeToStop.length === 0 && running.length > 1 ? any : some
+  const isByDesign = !hasAbsentNode && unsafe.every(id => risks.get(id) === 'no-spare')
+  return { safeToStop, text: isByDesign ? `Stopping ${who} causes downtime.` : `Do not stop ${who}.` }
+}
+
+/** Maps each node whose stop has a risk to 'no-spare' if that risk exists in a healthy cluster too. */
+function risksByNode({ partitions, running, voters }: ClusterState): Map<number, 'no-spare' | 'degraded'> {
+  const risks = new Map<number, 'no-spare' | 'degraded'>()
+  const note = (id: number, reason: string | null | undefined) => {
+    if (reason == null || risks.get(id) === 'degraded') return
+    risks.set(id, reason === 'no-spare-replica' || reason === 'no-spare-voter' ? 'no-spare' : 'degraded')
+  }
+  const question = (id: number) => ({ stopping: [id], acceptsDowntime: false })
+  const serving = new Set(running)
+  for (const one of partitions) {
+    const catchingUp = missingOf(one).filter(id => serving.has(id) && !one.away?.includes(id))
+    for (const id of one.isr) note(id, findRisk({ ...one, catchingUp }, serving, question(id)))
+  }
+  if (typeof voters === 'object' && voters !== null) {
+    for (const { node } of voters) note(node, quorumRisks(voters, question(node))[0]?.reason)
+  }
+  return risks
+}
