@@ -5,7 +5,7 @@ import { procedures } from './compat/mistakes/procedures.js'
 
 /** The headings and bold titles under which nothing is destroyed or replaced. */
 const HARMLESS: Readonly<Record<string, readonly string[]>> = {
-  'operations.md': ['Adding a disk', 'Install the cluster'],
+  'operations.md': ['Adding a disk', 'Install the cluster', 'Production readiness checklist'],
   'move-from-kafka.md': ['Prepare the new cluster', 'Migrate in stages'],
   'standby.md': ['Set it up', 'Watch it'],
   'quorum.md': ['Until the nodes are replaced'],
