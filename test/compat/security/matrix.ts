@@ -83,7 +83,7 @@ async function tryCases(
     else if (outcome.error === '') table.addNote(client.name, mechanism, name, 'writes and reads')
     else table.addMessage(client.name, mechanism, name, outcome.error)
   }
-  if (!client.hasDelegationTokens) table.addNote(client.name, 'delegation token', 'all', 'not supported by the client')
+  if (!client.hasDelegationTokens) table.addUnsupported(client.name, 'delegation token')
 }
 
 async function certificateRows(nodes: NodeGroup): Promise<Row[]> {
