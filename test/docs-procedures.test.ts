@@ -7,7 +7,7 @@ import { procedures } from './compat/mistakes/procedures.js'
 const HARMLESS: Readonly<Record<string, readonly string[]>> = {
   'operations.md': ['Adding a disk', 'Install the cluster', 'Production readiness checklist'],
   'move-from-kafka.md': ['Prepare the new cluster', 'Migrate in stages'],
-  'standby.md': ['Set it up', 'Watch it'],
+  'standby.md': ['Set it up', 'Watch it', 'Active-active geo-replication with MirrorMaker 2', 'When a region fails'],
   'quorum.md': ['Until the nodes are replaced'],
   'kubernetes.md': [
     'Connecting',

@@ -5,18 +5,18 @@ import { test } from 'node:test'
 
 /** Terms from the headings of Apache Kafka's documentation, and the page of our manual that covers each term. */
 const KAFKA_TERMS = {
-  Authentication: 'operate/sasl',
+  Authentication: 'operate/tls',
   Authorization: 'operate/acls',
   'Balancing leadership': 'operate/scaling',
   'Broker Configs': 'reference/options',
   'Consumer Rebalance Protocol': 'use/groups',
   'Delivery Semantics': 'start/concepts',
   'Expanding your cluster': 'operate/scaling',
-  'Geo-Replication': 'operate/active-active',
+  'Geo-Replication': 'operate/standby',
   KRaft: 'operate/quorum',
   'Log Compaction': 'use/cli',
   Monitoring: 'operate/monitoring',
-  'Multi-Tenancy': 'operate/quotas',
+  'Multi-Tenancy': 'operate/acls',
   'Share Groups': 'use/share-groups',
   'Tiered Storage': 'operate/tiered-storage',
   'Topic Configs': 'reference/options',
@@ -25,8 +25,8 @@ const KAFKA_TERMS = {
 /** Terms from the headings of Redpanda's documentation, and the page of our manual that covers each term. */
 const REDPANDA_TERMS = {
   'Access Control Lists': 'operate/acls',
-  'Audit Logging': 'operate/audit-log',
   'Cluster Balancing': 'operate/scaling',
+  'Audit Logging': 'operate/acls',
   'Decommission Brokers': 'operate/quorum',
   'Disaster Recovery': 'operate/standby',
   'Follower Fetching': 'operate/replication',

@@ -1,4 +1,4 @@
-/** Follows docs/operate/active-active.md with its properties file: two clusters both write the topic `orders`. */
+/** Follows the active-active guide with its properties file: two clusters both write the topic `orders`. */
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -16,7 +16,7 @@ import { createTopics, withoutNode } from '../three-nodes.js'
 import { type Flow, GO_ON_MS, goOn, groupChecks, PARTITIONS, sequenceOf } from './flows.js'
 import { commitOffsets, committedOffsets } from './offsets.js'
 
-const GUIDE = join(projectDirectory, 'docs', 'operate', 'active-active.md')
+const GUIDE = join(projectDirectory, 'docs', 'operate', 'standby.md')
 const TOPIC = 'orders'
 const REGIONS = ['east', 'west'] as const
 

@@ -10,7 +10,7 @@ import { projectDirectory } from '../broker.js'
 import { kcatSuite } from '../suites/kcat.js'
 import type { SecurityContext } from './context.js'
 
-/** Follows "Secure one node" of docs/operate/security.md on free ports, then the commands of acls.md and quotas.md. */
+/** Follows "Secure one node" of docs/operate/security.md on free ports, then the commands of acls.md. */
 export function guideChecks(context: SecurityContext): Promise<void> {
   return check(context, 'the files and commands of docs/operate/security.md work', async () => {
     await kcatSuite.install()
@@ -35,8 +35,8 @@ export function guideChecks(context: SecurityContext): Promise<void> {
     await eventually(() => runOrThrow('bash', script(administration)), 90_000, 1000)
     const kcat = `kcat -F kcat.properties -b localhost:${port} -t shop-orders`
     assert.equal((await runOrThrow('bash', script(`echo hello | ${kcat} -P\n${kcat} -C -e`))).stdout, 'hello\n')
-    // The commands of acls.md set the address and the login for those of quotas.md.
-    const further = ['acls.md', 'quotas.md'].flatMap(page => blocks('sh', page)).join('')
+    // The commands for ACLs set the address and the login for those for quotas.
+    const further = blocks('sh', 'acls.md').join('')
     assert.match(
       (await runOrThrow('bash', script(further))).stdout,
       /Created 3 ACLs.*producer_byte_rate +\S+ +52428800/s,

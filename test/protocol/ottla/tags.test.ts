@@ -33,7 +33,7 @@ test('no message has two tags with one number', () => {
 })
 
 test('every tag is either audited and in the manual, or known not to be administrative', () => {
-  const manual = readFileSync('docs/operate/audit-log.md', 'utf8')
+  const manual = readFileSync('docs/operate/acls.md', 'utf8')
   for (const { audit } of rows.filter(({ audit }) => !/^no: (reads|between nodes|only refuses)$/.test(audit!))) {
     for (const action of audit!.split(', ')) assert.ok(/^`\w+`$/.test(action) && manual.includes(action), action)
   }

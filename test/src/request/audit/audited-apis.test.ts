@@ -17,7 +17,7 @@ const OF_NODES = `Envelope Vote BeginQuorumEpoch EndQuorumEpoch FetchSnapshot Up
 
 test('every API is either audited and in the manual, or known not to be administrative', () => {
   const exempt = [CREATING, OF_APPLICATIONS, OF_NODES].join(' ').split(/\s+/)
-  const manual = readFileSync('docs/operate/audit-log.md', 'utf8')
+  const manual = readFileSync('docs/operate/acls.md', 'utf8')
   const audited = auditedApis()
   for (const { api } of [...brokerHandlers, ...controllerHandlers]) {
     const isExempt = READING.test(api.name) || exempt.includes(api.name)
