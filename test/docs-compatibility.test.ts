@@ -17,15 +17,20 @@ const kinds = ['broker', 'controller'] as const
 const advertised = (kind: (typeof kinds)[number]) =>
   advertisedApis<NodeServices>(tables[kind], { unstableVersions: false })
 
-function apiTable(): string {
-  const rows = APIS.flatMap(api => {
-    const on = kinds.filter(kind => advertised(kind).some(({ apiKey }) => apiKey === api.key))
-    if (on.length === 0) return []
-    const { minVersion, maxVersion } = advertised(on[0]!).find(({ apiKey }) => apiKey === api.key)!
-    const note = minVersion < api.versions.from ? ` (served from ${api.versions.from}, as in Kafka)` : ''
-    return [`| ${api.key} | ${api.name} | ${minVersion}-${maxVersion}${note} | ${on.join(', ')} |`]
-  })
-  return ['| key | API | versions | listeners |', '|---|---|---|---|', ...rows].join('\n')
+const API_PLACES = { broker: 'Brokers', 'broker,controller': 'Brokers and controllers', controller: 'Controllers' }
+
+function apiLists(): string {
+  const listOf = ([listeners, place]: [string, string]) => {
+    const entries = APIS.flatMap(api => {
+      const on = kinds.filter(kind => advertised(kind).some(({ apiKey }) => apiKey === api.key))
+      if (on.join() !== listeners) return []
+      const { minVersion, maxVersion } = advertised(on[0]!).find(({ apiKey }) => apiKey === api.key)!
+      const note = minVersion < api.versions.from ? ` (served from ${api.versions.from}, as in Kafka)` : ''
+      return [`${api.name} ${minVersion}-${maxVersion}${note}`]
+    })
+    return `**${place} serve:**\n${entries.join(',\n')}.`
+  }
+  return Object.entries(API_PLACES).map(listOf).join('\n\n')
 }
 
 function featureTable(): string {
@@ -33,7 +38,7 @@ function featureTable(): string {
   return ['| feature | levels | why |', '|---|---|---|', ...rows].join('\n')
 }
 
-test('the table of supported APIs is that of the handlers', () => expectBetween(FILE, 'apis', apiTable()))
+test('the lists of supported APIs are those of the handlers', () => expectBetween(FILE, 'apis', apiLists()))
 
 test('the table of features is that of the code', () => expectBetween(FILE, 'features', featureTable()))
 
@@ -57,8 +62,7 @@ test('every API and version that is advertised has a handler and is documented',
       for (let version = Math.max(minVersion, entry.api.versions.from); version <= maxVersion; version++) {
         assert.ok(version >= entry.versionMin && version <= entry.versionMax, `${entry.api.name} ${version}`)
       }
-      const row = new RegExp(`^\\| ${apiKey} \\| ${entry.api.name} \\| ${minVersion}-${maxVersion}[ (|]`, 'm')
-      assert.match(page, row)
+      assert.match(page, new RegExp(`^${entry.api.name} ${minVersion}-${maxVersion}[ ,.]`, 'm'))
     }
   }
 })
