@@ -91,7 +91,7 @@ for (const type of exportedTypes) {
 }
 
 test('the reference of the HTTP controls lists their routes', () => {
-  const documented = readRows('docs/reference/http-api.md').filter(({ header }) => header === 'Name')
+  const documented = readRows('docs/testing/http-controls.md').filter(({ header }) => header === 'Name')
   assert.deepEqual(
     sorted(documented.flatMap(({ first }) => first.map(name => `/test/${name}`))),
     sorted(controlRoutes({} as HttpControls).map(({ path }) => path)),

@@ -76,7 +76,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       question: "Do the examples for test runners and for Confluent's client work, and 200 test files in parallel?",
       short: [
         'docs/testing/runners.md docs/testing/brokers.md docs/testing/schemas.md docs/testing/faults.md ' +
-          'docs/testing/check.md docs/testing/speed.md docs/reference/errors.md docs/use/transactions.md',
+          'docs/testing/check.md docs/testing/speed.md docs/use/transactions.md',
       ],
       budget: 50,
       load: 'cpu',

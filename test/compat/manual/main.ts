@@ -19,7 +19,6 @@ const PAGES: Readonly<Record<string, (example: Example) => boolean>> = {
   'docs/testing/schemas.md': example => !needsConfluent(example),
   'docs/testing/faults.md': () => true,
   'docs/testing/check.md': () => true,
-  'docs/reference/errors.md': () => true,
   'docs/use/transactions.md': () => true,
 }
 const PARTS = [...Object.keys(PAGES), 'confluent', 'workers']
