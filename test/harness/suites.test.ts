@@ -22,12 +22,15 @@ test('each suite is in the manual and in .ci/run --long, and the nightly workflo
   const { scripts } = JSON.parse(readFileSync('package.json', 'utf8'))
   for (const { script = 'compat' } of SUITES) assert(script in scripts, `there is no script ${script}`)
 
-  const rows = SUITES.map(({ part, name, question, script, budget }) => {
-    const command = commandOf(script ?? 'compat', script === undefined ? name : '')
-    return `| ${part} | \`${name}\` | ${question} | \`${command}\` | ${budget === undefined ? 'no' : 'yes'} |`
+  const lists = Object.keys(PARTS).map(part => {
+    const items = SUITES.filter(suite => suite.part === part).map(({ name, question, script, short }) => {
+      const title = short === undefined ? `*\`${name}\`*` : `\`${name}\``
+      const command = script === undefined ? '' : ` (\`${commandOf(script, '')}\`)`
+      return `  - ${title}${command}: ${question}`
+    })
+    return [`- **${part}**`, ...items].join('\n')
   })
-  const head = ['| Part | Suite | Question | Script | In each run |', '|---|---|---|---|---|']
-  expectBetween('docs/internals/development.md', 'suites', [...head, ...rows].join('\n'))
+  expectBetween('docs/internals/development.md', 'suites', lists.join('\n'))
 
   // Leave out Kubernetes, whose suite needs cgroup v1, which GitHub's runners lack. Also leave the part 'tests' out of
   // `eachChange`, because a separate job runs it on each Node.js version.

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { entryOf } from '#src/base/lists.js'
 
 const PAGE = 'docs/internals/invariants.md'
-const SIMULATOR_ONLY = 'checked by the simulator'
+const SIMULATOR_ONLY = 'none'
 
 /** A comment, a string, or a single character of other code. */
 const TOKEN =
