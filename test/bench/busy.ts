@@ -68,7 +68,8 @@ interface Target extends Measurable {
 }
 
 interface Setup {
-  readonly marker: string
+  /** null if RESULTS.md has no table for the setup. */
+  readonly marker: string | null
   /** Ends the name of each row. */
   readonly suffix: string
   readonly args: readonly string[]
@@ -77,8 +78,8 @@ interface Setup {
 
 const SETUPS: Readonly<Record<(typeof SETUP_NAMES)[number], Setup>> = {
   plain: { marker: 'busy', suffix: '', args: [], start: (kind, setting) => startBroker(kind, setting) },
-  tls: { marker: 'busy-tls', suffix: ', TLS', args: ['--tls', '1'], start: startSecureBroker },
-  replicas: { marker: 'busy-replicas', suffix: ', RF 3', args: ['--acks', '-1'], start: startCluster },
+  tls: { marker: null, suffix: ', TLS', args: ['--tls', '1'], start: startSecureBroker },
+  replicas: { marker: null, suffix: ', RF 3', args: ['--acks', '-1'], start: startCluster },
 }
 
 export async function busyBench(args: readonly string[]): Promise<void> {
@@ -111,13 +112,11 @@ async function measureSetup(setup: Setup, setting: Setting): Promise<void> {
     const rows = await alternate(setting, byName(targets), works, new Measurements({ listsRounds: true }))
     for (const target of targets) await target.verify?.()
 
-    // Only the plaintext table needs Kafka. Without Kafka, the other tables compare with the earlier commit.
     const isComplete = works.length === CODECS.length
     if (kinds.includes(kafka)) return publishRows(setup.marker, rows, describeTiming(setting), isComplete)
+    // Without Kafka, the table compares with the earlier commit, and is only printed.
     const method = `${describeRounds(setting.rounds)} of ${setting.seconds} s`
-    publish(setup.marker, formatTable(rows, 'Ottla', 'Earlier'), method, {
-      isComplete: isComplete && setup !== SETUPS.plain,
-    })
+    publish(null, formatTable(rows, 'Ottla', 'Earlier'), method)
   } finally {
     for (const broker of started) await discard(broker)
   }

@@ -24,7 +24,7 @@
  * npm run bench -- --against REV         compares this version with an older commit
  *
  * All run on the Node.js of the container image, which is installed if necessary.
- * With --write, a benchmark puts its complete tables into test/bench/RESULTS.md.
+ * With --write, a benchmark puts its main tables into test/bench/RESULTS.md.
  */
 
 import { execFileSync, spawn } from 'node:child_process'

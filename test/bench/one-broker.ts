@@ -156,5 +156,5 @@ async function measurePartitions({ rounds, kinds, folder }: Setting): Promise<vo
     row(name, { name: 'restart after kill -9', unit: 'ms' }, figures.of('killed')),
     row(name, { name: 'idle resident memory', unit: 'MiB' }, figures.of('memory')),
   ]
-  publishRows('partitions', rows, describeRounds(rounds))
+  publishRows(null, rows, describeRounds(rounds))
 }

@@ -88,9 +88,7 @@ export async function securityBench(args: readonly string[]): Promise<void> {
   const rows: Row[] = []
   for (const feature of FEATURES.filter(isWanted)) rows.push(...(await featureRows(setting, feature)))
   if (rows.length === 0) return
-  publish('rules', formatTable(rows, 'with', 'without'), describeRounds(setting.rounds), {
-    isComplete: FEATURES.every(isWanted),
-  })
+  publish(null, formatTable(rows, 'with', 'without'), describeRounds(setting.rounds))
 }
 
 async function kafkaRows(setting: Setting, kinds: readonly Kind[], works: readonly Work[]): Promise<Row[]> {

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { omitRepeatedNames } from './cells.js'
 import { judge, listLosses, PAGE, RESULTS, replaceBetween, summarize } from './summary.js'
-import { formatTable, row } from './table.js'
+import { formatPageTable, formatTable, row } from './table.js'
 
 const results = readFileSync(RESULTS, 'utf8')
 
@@ -10,8 +11,12 @@ const results = readFileSync(RESULTS, 'utf8')
 function findLosses(ottla: number, kafka: number): string[] {
   const values = new Map(Object.entries({ Ottla: ottla, Kafka: kafka }))
   const units = Object.entries({ 'per CPU second': 'MiB', p99: 'ms', 'idle memory': 'MiB' })
-  const table = formatTable(units.map(([name, unit]) => ({ work: 'fetch', figure: { name, unit }, values })))
-  return listLosses(`## One broker\n${table}`).match(/(?<=^\| \[One broker\]\(#one-broker\) \| fetch \| )[^,]+/gm) ?? []
+  const table = formatPageTable(units.map(([name, unit]) => ({ work: 'fetch', figure: { name, unit }, values })))
+  return (
+    listLosses(`## One broker\n${omitRepeatedNames(table)}`).match(
+      /(?<=^\| \[One broker\]\(#one-broker\) \| fetch \| )[^,]+/gm,
+    ) ?? []
+  )
 }
 
 test('Kafka wins with more work or lower costs, unless the ratio is within the noise', () => {
@@ -37,6 +42,19 @@ test('a table with rounds has the median of their ratios, and no ratio for a neu
   assert.deepEqual(formatTable(rows).split('\n').slice(2), [
     '| produce | throughput, MiB/s | 4.00 | 2.00 | 3.00 | Ottla | 0.50, 4.00, 3.00 | 2.00 | 1.50 | 1.00, 2.00, 1.50 |',
     '| produce | in use, cores | 4.00 | 2.00 |  |  |  | 2.00 |  |  |',
+  ])
+})
+
+test('the page names a work once, and has no earlier version, single rounds or neutral figures', () => {
+  const rounds = new Map(Object.entries({ Ottla: [1, 4, 9], Kafka: [2, 1, 3], Earlier: [1, 2, 6] }))
+  const rows = [
+    { name: 'throughput', unit: 'MiB/s' },
+    { name: 'in use', unit: 'cores', isNeutral: true },
+    { name: 'p50', unit: 'ms' },
+  ].map(figure => ({ ...row('produce', figure, rounds), rounds }))
+  assert.deepEqual(omitRepeatedNames(formatPageTable(rows)).split('\n').slice(2), [
+    '| produce | throughput, MiB/s | 4.00 | 2.00 | 3.00 |',
+    '|  | p50, ms | 4.00 | 2.00 | 0.33 (**Kafka**) |',
   ])
 })
 

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { headingAnchor } from '../support/markdown.js'
-import { formatCells } from './cells.js'
+import { formatCells, formatLine } from './cells.js'
 import { drawRatios } from './chart.js'
 
 export const RESULTS = 'test/bench/RESULTS.md'
@@ -15,6 +15,9 @@ const CHART = 'docs/images/performance.svg'
 const NOISE = 1.25
 const NOISE_OF_P99 = 3
 const KAFKA_WINS = '**Kafka**'
+
+/** The tables of RESULTS.md that compare Ottla with Kafka have this header. */
+export const COMPARISON_HEADER = ['Work', 'Figure', 'Ottla', 'Kafka', 'Ratio']
 
 /** The rows of the summary: the label of each, and its work and figure in RESULTS.md. */
 const HEADLINES = [
@@ -90,11 +93,17 @@ export function replaceBetween(page: string, marker: string, text: string): stri
 function readComparisons(results: string): Comparison[] {
   const comparisons: Comparison[] = []
   let section = ''
+  let work = ''
+  let isComparison = false
   for (const line of results.split('\n')) {
     section = /^##+ (.*)/.exec(line)?.[1] ?? section
-    const [work = '', figure = '', ottla = '', kafka = '', ratio = '', better = ''] = line.slice(2, -2).split(' | ')
-    if (['Ottla', 'maybe Ottla', 'tie', 'maybe Kafka', KAFKA_WINS].includes(better)) {
-      comparisons.push({ section, work, figure, ottla, kafka, ratio, better })
+    isComparison = line === formatLine(COMPARISON_HEADER) || (isComparison && line.startsWith('|'))
+    const [name = '', figure = '', ottla = '', kafka = '', cell = ''] = line.slice(2, -2).split(' | ')
+    const ratio = /^[\d.]+/.exec(cell)?.[0]
+    // A row without a name continues the work of the row above it.
+    work = name || work
+    if (isComparison && ratio !== undefined) {
+      comparisons.push({ section, work, figure, ottla, kafka, ratio, better: judge(figure, ratio) })
     }
   }
   return comparisons

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { removeDirectory } from './brokers.js'
 import { type Cells, formatCells, formatLine } from './cells.js'
 import { publish } from './page.js'
-import { judge } from './summary.js'
+import { COMPARISON_HEADER, judge } from './summary.js'
 import { type Figure, type Measured, median, type Work } from './works.js'
 
 /** A row of the table: one figure of one work, for each kind of broker. */
@@ -24,9 +24,20 @@ export function printRows(rows: readonly Row[], ourName = 'Ottla', theirName = '
 }
 
 /** Publishes a comparison with Kafka. The table is incomplete if one of the brokers was left out. */
-export function publishRows(marker: string, rows: readonly Row[], method: string, isComplete = true): void {
+export function publishRows(marker: string | null, rows: readonly Row[], method: string, isComplete = true): void {
   const hasBoth = ['Ottla', 'Kafka'].every(name => rows.some(({ values }) => values.has(name)))
-  if (rows.length > 0) publish(marker, formatTable(rows), method, { isComplete: isComplete && hasBoth })
+  const options = { isComplete: isComplete && hasBoth, pageTable: formatPageTable(rows) }
+  if (rows.length > 0) publish(marker, formatTable(rows), method, options)
+}
+
+/** RESULTS.md has only the comparison with Kafka, without earlier versions, single rounds and neutral figures. */
+export function formatPageTable(rows: readonly Row[]): string {
+  const judged = rows.filter(({ figure }) => !figure.isNeutral).map(one => compare(one, 'Ottla', 'Kafka'))
+  const cells = judged.map(([work, figure, ours, theirs, ratio, better]) => {
+    const remark = better === 'Ottla' || better === '' ? '' : ` (${better})`
+    return [work!, figure!, ours!, theirs!, `${ratio}${remark}`]
+  })
+  return formatCells(COMPARISON_HEADER, cells)
 }
 
 /** A ratio above 1 means that `ourName` is better. */

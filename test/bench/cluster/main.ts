@@ -101,7 +101,7 @@ export async function clusterBench(args: readonly string[]): Promise<void> {
       (only.length === 0 || only.some(word => name.includes(word))) && !(values.floor && !name.startsWith('produce')),
   }
   const method = describeRounds(options.rounds)
-  publishRows('cluster-start', await startRows(folder, options), method)
+  publishRows(null, await startRows(folder, options), method)
   const rows = await loadRows(folder, options)
   publishRows(
     'cluster',

@@ -78,7 +78,7 @@ export async function filterBench(args: readonly string[]): Promise<void> {
     const command = (...words: string[]) => [process.execPath, OTTLA, ...words, '-b', brokers, '--registry', registry]
     const busy = { pid: node.program.pid, brokers, consoleUrl: `http://${consoleAddress}`, ottla: command }
     const table = await measureWaits(busy, FILTER, rounds)
-    publish('filter-waits', table, `${describeRounds(rounds)} with ${count.toLocaleString('en')} records`)
+    publish(null, table, `${describeRounds(rounds)} with ${count.toLocaleString('en')} records`)
     return void (await node.end())
   }
   const rows = await compare(count, rounds, matches, {

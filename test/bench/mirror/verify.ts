@@ -20,7 +20,7 @@ export async function measureVerify(load: string, rounds: number): Promise<void>
 
   const header = ['Data', 'Time', 'MiB/s', 'CPU time', 'Peak memory']
   const cells = await medianCells(rounds, () => timeVerify(setup, records))
-  publish('mirror-verify', formatCells(header, [cells]), describeRounds(rounds))
+  publish(null, formatCells(header, [cells]), describeRounds(rounds))
 }
 
 async function timeVerify(setup: Setup, records: number): Promise<Cells> {

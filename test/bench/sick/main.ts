@@ -11,7 +11,7 @@ import { classpathWithLogger, installClient, LIBRARIES } from './clients.js'
 import { FAULTS, VARIANTS } from './faults.js'
 import { HARMLESS } from './harmless.js'
 import { type Outcome, type Plan, VICTIMS } from './plan.js'
-import { cellsOf, formatTimeline, headerOf, LEGEND } from './report.js'
+import { cellsOf, formatTimeline, formatWorstCases, headerOf, LEGEND } from './report.js'
 import { installNetworkTools, runTrial } from './trial-process.js'
 
 const ALL = { ...FAULTS, ...VARIANTS, ...HARMLESS }
@@ -91,6 +91,7 @@ export async function sickBench(args: readonly string[]): Promise<void> {
   const libraries = shared.clients.map(({ name }) => name)
   const rows: Cells[] = []
   const notes: string[] = []
+  const outcomes = new Map<string, Outcome[]>()
   console.error(formatLine(headerOf(libraries)))
 
   for (const fault of flags.faults ?? Object.keys(flags.harmless ? HARMLESS : FAULTS)) {
@@ -101,6 +102,7 @@ export async function sickBench(args: readonly string[]): Promise<void> {
       const outcome = await runTrial<Outcome>(new URL('trial.js', import.meta.url), plan)
       const names = [fault, hasNoVictim ? 'all' : victim]
       rows.push([...names, ...(outcome === null ? ['the trial failed'] : cellsOf(outcome, libraries))])
+      if (outcome !== null) outcomes.set(fault, [...(outcomes.get(fault) ?? []), outcome])
       notes.push(...(outcome?.notes ?? []).map(note => `- ${names.join(', ')}: ${note}`))
       console.error(formatLine(rows.at(-1)!))
       printDetails(plan, outcome)
@@ -111,6 +113,10 @@ export async function sickBench(args: readonly string[]): Promise<void> {
   const table = `${formatCells(headerOf(libraries), rows)}\n\n${notes.join('\n')}`.trimEnd()
   const marker = `sick${flags.harmless ? '-harmless' : ''}${flags.kafka ? '-kafka' : ''}`
   console.log(`\n${LEGEND}.`)
-  const method = `${flags.kafka ? 'Kafka' : 'Ottla'}, ${flags.nodes} nodes, faults of ${flags.seconds} s`
-  publish(marker, table, method, { isComplete: flags.faults === undefined && flags.victim === undefined })
+  const hasAllOutcomes = [...outcomes.values()].flat().length === rows.length
+  publish(marker, table, `${flags.nodes} nodes, faults of ${flags.seconds} s`, {
+    isComplete: hasAllOutcomes && flags.faults === undefined && flags.victim === undefined,
+    pageTable: formatWorstCases(outcomes, libraries),
+    subject: flags.kafka ? 'Kafka' : flags.build && 'Another build of Ottla',
+  })
 }

@@ -1,4 +1,4 @@
-import type { Cells } from '../cells.js'
+import { type Cells, formatCells } from '../cells.js'
 import { ACTIVITIES } from './clients.js'
 import type { Pause } from './pauses.js'
 import type { Outcome } from './plan.js'
@@ -12,7 +12,7 @@ export const LEGEND =
 /** Clients wait between their requests, so a shorter pause at the end of a period does not mean that they are stuck. */
 const STUCK_MS_MIN = 1000
 
-function formatPause({ ms, isOpen }: Pause): string {
+function formatPause({ ms, isOpen }: Pick<Pause, 'ms' | 'isOpen'>): string {
   return `${isOpen && ms >= STUCK_MS_MIN ? '>' : ''}${(ms / 1000).toFixed(1)}`
 }
 
@@ -43,6 +43,42 @@ export function cellsOf({ probe, during, after, changes, records }: Outcome, lib
     `${changes.leaders} / ${changes.isrs} / ${changes.controllers}`,
     ...(records === null ? ['?', '?'] : [`${records.lost} of ${records.acknowledged}`, duplicates.join(', ') || 0]),
   ]
+}
+
+type Measured = Pick<Outcome, 'probe' | 'during' | 'after' | 'changes' | 'records'>
+
+/** The table of RESULTS.md has one row for each fault. Only the column of the led partitions shows each trial. */
+export function formatWorstCases(
+  faults: ReadonlyMap<string, readonly Measured[]>,
+  libraries: readonly string[],
+): string {
+  const rows = [...faults].map(([fault, trials]) => {
+    const pausesOf = (library: string) =>
+      trials.flatMap(({ during }) => ACTIVITIES.map(one => during[`${library} ${one}`]!))
+    const most = (kind: 'leaders' | 'isrs' | 'controllers') => Math.max(...trials.map(({ changes }) => changes[kind]))
+    const duplicates = trials.flatMap(({ records }) => Object.entries(records?.duplicates ?? {}))
+    const lost = trials.map(({ records }) => records?.lost ?? Number.NaN)
+    return [
+      fault,
+      formatLongest(trials.map(({ probe }) => probe.followed)),
+      trials.map(({ probe }) => formatPause(probe.led)).join(', '),
+      ...libraries.map(library => formatLongest(pausesOf(library))),
+      formatLongest(trials.flatMap(({ after }) => Object.values(after))),
+      `${most('leaders')} / ${most('isrs')} / ${most('controllers')}`,
+      lost.some(Number.isNaN) ? '?' : Math.max(...lost),
+      duplicates.sort((a, b) => b[1] - a[1])[0]?.join(' ') ?? 0,
+    ]
+  })
+  return formatCells(
+    headerOf(libraries).filter(title => title !== 'Sick node'),
+    rows,
+  )
+}
+
+/** A shorter pause that had not ended might have become the longest, so it also earns the mark. */
+function formatLongest(pauses: readonly Pause[]): string {
+  const isOpen = pauses.some(pause => pause.isOpen && pause.ms >= STUCK_MS_MIN)
+  return formatPause({ ms: Math.max(...pauses.map(({ ms }) => ms)), isOpen })
 }
 
 /** Lists the fault, the longest pauses and optionally the metadata changes in UTC, to compare them with the logs. */

@@ -39,5 +39,5 @@ export async function folderReads(bench: TieredBench): Promise<void> {
     for (const broker of brokers) await broker.stop('SIGKILL')
     removeDirectory(home)
   }
-  publishRows('tiered-folder', measured.rows(), `${describeRounds(bench.rounds)} with ${bench.mib} MiB`)
+  publishRows(null, measured.rows(), `${describeRounds(bench.rounds)} with ${bench.mib} MiB`)
 }

@@ -64,7 +64,10 @@ Needs an idle machine with Linux and a C compiler. The cases with a slow disk al
     }
     if (!flags.write) return
     const table = formatCells(['Case', 'Times in ms'], rows)
-    publish('slow', table, 'The lowest and the highest value of all runs', { isComplete: passed === parts.length })
+    publish('slow', table, 'The lowest and the highest value of all runs', {
+      isComplete: passed === parts.length,
+      subject: flags.program && 'Another build of Ottla',
+    })
   },
 })
 
