@@ -14,6 +14,15 @@ test('the command, the chart and its guide have the newest version of the change
   assert.ok(find('docs/operate/kubernetes.md', /ottla:(\d+\.\d+\.\d+)/g).includes(current))
 })
 
+test('each version of the changelog has a date, its upgrade notes and then its changes', () => {
+  for (const section of readFileSync('CHANGELOG.md', 'utf8').split(/^## /m).slice(1)) {
+    const title = section.slice(0, section.indexOf('\n'))
+    assert.match(title, /^\d+\.\d+\.\d+ - \d{4}-\d\d-\d\d$/)
+    assert.deepEqual(section.match(/^#.*/gm), ['### Upgrade notes', '### Changes'], title)
+    assert.match(section, /^.*\n\n### Upgrade notes\n\n[^#].*\n\n### Changes\n\n\S/s, `${title} has an empty part`)
+  }
+})
+
 test('each earlier version of the changelog has a commit', () => {
   assert.deepEqual(Object.keys(RELEASE_COMMITS), earlier)
 })
