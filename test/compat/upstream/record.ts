@@ -97,17 +97,19 @@ function renderScores(records: readonly SuiteRecord[]): string {
     'Kafka must pass on Ottla. The JSON files name the cases of each reason. [README.md](../README.md) explains how to run',
     'the suites. `franz-go`, `librdkafka` and `librdkafka-groups` use one broker, the others three.',
     '',
-    '| suite | version | broker | passed | failed | skipped | excluded | missing in Ottla |',
-    '| --- | --- | --- | --- | --- | --- | --- | --- |',
+    `The brokers are ${[...new Set(records.flatMap(({ on }) => [on.kafka.broker, on.ottla.broker]))].join(' and ')}.`,
+    '',
+    '| suite | version | passed on Kafka | passed on Ottla | failed on Kafka | failed on Ottla | skipped | excluded | missing in Ottla |',
+    '|---|---|---|---|---|---|---|---|---|',
   ]
   for (const record of records) {
     const reasons = Object.values(record.leftOut)
     const later = reasons.filter(reason => reason.startsWith(notYet)).length
-    for (const { broker, cases } of [record.on.kafka, record.on.ottla]) {
-      const count = (outcome: Outcome) => Object.values(cases).filter(one => one === outcome).length
-      const counts = [count('pass'), count('fail'), count('skip'), reasons.length - later, later].join(' | ')
-      lines.push(`| [${record.suite}](${record.suite}.json) | ${record.version} | ${broker} | ${counts} |`)
-    }
+    const count = (outcome: Outcome) =>
+      [record.on.kafka, record.on.ottla].map(({ cases }) => Object.values(cases).filter(one => one === outcome).length)
+    const skipped = [...new Set(count('skip'))].join(' on Kafka, ')
+    const counts = [...count('pass'), ...count('fail'), skipped, reasons.length - later, later].join(' | ')
+    lines.push(`| [${record.suite}](${record.suite}.json) | ${record.version} | ${counts} |`)
   }
   for (const record of records) {
     const reasons = [...notPassing(record), ...countReasons('Excluded', Object.values(record.leftOut))]
