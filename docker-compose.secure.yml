@@ -7,6 +7,9 @@
 # Clients on this machine use SASL_SSL at localhost:9192,localhost:9292,localhost:9392, or mTLS (a client certificate)
 # at the ports 9194, 9294 and 9394. The user admin authenticates with PLAIN and creates all other users. See
 # docs/operate/docker.md.
+#
+# On a running cluster, `up --build` restarts all nodes at once. To upgrade them one at a time, follow
+# docs/operate/docker.md#upgrade-and-roll-back.
 
 x-image: &image
   image: ottla

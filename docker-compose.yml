@@ -3,6 +3,9 @@
 #   docker compose up -d --build     clients on this machine: localhost:9192,localhost:9292,localhost:9392
 #   docker compose down              stops them; with -v their data goes too
 #
+# On a running cluster, `up --build` restarts all nodes at once. To upgrade them one at a time, follow
+# docs/operate/docker.md#upgrade-and-roll-back.
+#
 # Containers of the same network find them at node-1:9092, node-2:9092 and node-3:9092. Clients on other machines need a
 # name of this machine instead of localhost in KAFKA_ADVERTISED_LISTENERS. All variables: docs/operate/docker.md.
 
