@@ -53,6 +53,7 @@ export const versions = {
   /** From 1.35 on, the kubelet refuses cgroup v1 by default. */
   kubernetes: '1.34',
   helm: '4.2.0',
+  dockerCompose: '5.5.1',
   etcd: '3.4.16',
   coredns: '1.8.4',
   prometheusOperatorModels: '6.0.0',

@@ -72,11 +72,16 @@ async function makeImage(docker: Docker, name: string): Promise<void> {
 
 /** Builds the image of the Dockerfile. */
 export async function buildImage(docker: Docker, base: string): Promise<void> {
-  const build = (...flags: string[]) =>
-    docker.docker(['build', ...flags, '--build-arg', `NODE_IMAGE=${base}`, projectDirectory], {
-      env: { DOCKER_BUILDKIT: '0' },
-    })
-  // Tag the build stage, so that its layers (such as `npm ci`) stay cached. Untagged layers are pruned after each run.
-  await build('--target', 'build', '--tag', `${IMAGE}-build-stage`)
-  await build('--tag', IMAGE)
+  await cacheBuildStage(docker, base, projectDirectory, 'latest')
+  await build(docker, base, projectDirectory, ['--tag', IMAGE])
+}
+
+/** Tags the build stage, so that its layers (such as `npm ci`) stay cached. Untagged layers are pruned after each run. */
+export async function cacheBuildStage(docker: Docker, base: string, folder: string, tag: string): Promise<void> {
+  await build(docker, base, folder, ['--target', 'build', '--tag', `${IMAGE}-build-stage:${tag}`])
+}
+
+function build(docker: Docker, base: string, folder: string, flags: readonly string[]): Promise<string> {
+  const args = ['build', ...flags, '--build-arg', `NODE_IMAGE=${base}`, folder]
+  return docker.docker(args, { env: { DOCKER_BUILDKIT: '0' } })
 }

@@ -7,6 +7,7 @@ import { imageChecks } from '../image/checks.js'
 import { installLibraries } from '../ordinary/clients/application.js'
 import { copyClient, kafkajsPackages } from '../suites/kafkajs.js'
 import { kcatSuite } from '../suites/kcat.js'
+import { installCompose } from './checkout.js'
 import { startComposed } from './compose.js'
 import { containerChecks } from './containers.js'
 import { type Docker, NoDaemonError, startDocker } from './daemon.js'
@@ -15,28 +16,32 @@ import { httpChecks } from './http.js'
 import { baseImage, buildImage, IMAGE } from './images.js'
 import { secureChecks } from './secure.js'
 import { installTestcontainers, testcontainersChecks } from './testcontainers.js'
+import { upgradeChecks } from './upgrade.js'
 
 export const suite = defineSuite({
   about: `Builds the image of the Dockerfile and tests three nodes started with docker-compose.yml, with the clients of
 npm run compat -- cluster, from outside and inside their network. Then tests single containers, also as started by the
-Kafka modules of Testcontainers for Java and Node.js, and docker-compose.secure.yml. Uses the Docker daemon of this
-machine. If none runs, it installs and starts one, which needs root.`,
+Kafka modules of Testcontainers for Java and Node.js, and docker-compose.secure.yml. Last, it upgrades and rolls back
+both Compose files with the commands of docs/operate/docker.md. Uses the Docker daemon of this machine. If none runs, it
+installs and starts one, which needs root.`,
   flags: {
     short: toggle(
       'only test the three nodes, without Java, and kill one; succeed without checks if no daemon can start',
     ),
     containers: toggle('only test single containers'),
     secure: toggle('only test containers with TLS and SASL'),
+    upgrade: toggle('only test the upgrade and the rollback with Compose'),
     'no-pull': toggle('do not pull a base image: use a local one, or make one with debootstrap'),
   },
   async install({ flags }) {
     await installLibraries()
-    if (flags.short) {
+    if (flags.short || flags.upgrade) {
       await kcatSuite.install()
     } else {
       if (!flags.containers) await installClients()
       await installTestcontainers()
     }
+    if (!flags.short && !flags.containers && !flags.secure) await installCompose()
     if (!('install' in flags && flags.install)) return
     const docker = await daemonFor(flags.short)
     await baseImage(docker, !flags['no-pull']).finally(docker.stop)
@@ -48,6 +53,7 @@ machine. If none runs, it installs and starts one, which needs root.`,
     await step(parent, 'the Dockerfile builds', () => buildImage(docker, base))
     if (flags.secure) return secureChecks(parent, docker)
     if (flags.containers) return singleContainers(parent, docker)
+    if (flags.upgrade) return upgradeChecks(parent, docker, base)
 
     // Both compose files publish the same ports, so this cluster is removed before the other one starts.
     await part(parent, '', async own => {
@@ -60,6 +66,7 @@ machine. If none runs, it installs and starts one, which needs root.`,
     if (flags.short) return
     await part(parent, '', context => singleContainers(context, docker))
     await secureChecks(parent, docker)
+    await upgradeChecks(parent, docker, base)
   },
 })
 
