@@ -187,14 +187,27 @@ export class BrokerRole {
     this.additions = this.#makeAdditions(options, shared)
     this.#logEnds = this.#makeLogEnds()
     this.lifecycle = this.#makeLifecycle()
+    this.#topicMaker = this.#makeTopicMaker(options)
+  }
 
-    const { forwarder, controllerChannel: channel, publisher } = parts
-    const topicRequests = new TopicRequests({ forwarder, channel, publisher, clock: ports.clock, logger: ports.logger })
-    this.#topicMaker = new TopicMaker({
+  #makeTopicMaker(options: () => BrokerConfig): TopicMaker {
+    const { ports, config } = this.#parts
+    const { forwarder, controllerChannel: channel, publisher } = this.#parts
+    const { quorumVoters, quorumBootstrapServers } = config.node
+    const controllerCount = Math.max(quorumVoters.length, quorumBootstrapServers.length)
+    const topicRequests = new TopicRequests({
+      forwarder,
+      channel,
+      publisher,
+      clock: ports.clock,
+      logger: ports.logger,
+      controllerCount,
+    })
+    return new TopicMaker({
       create: (request, client) => topicRequests.send(request, client),
       image: this.#image,
       config: options,
-      timeoutMs: parts.config.get('request.timeout.ms'),
+      timeoutMs: config.get('request.timeout.ms'),
     })
   }
 

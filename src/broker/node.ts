@@ -408,6 +408,7 @@ export class Node {
       network: this.#security.toControllers,
       clock,
       logger,
+      isLeaving: () => this.#leaving !== null,
       clientId: `${purpose}-${this.#config.node.nodeId}`,
       // TCP repeats a lost SYN at growing intervals, so a long attempt can outlast both a short fault and the session.
       // The quorum's own connections, without which no controller is known, have the same limit.

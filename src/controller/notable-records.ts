@@ -2,6 +2,7 @@ import { type ClusterImage, type MetadataImage, NO_LEADER, type TopicsImage } fr
 import type { MetadataRecord, MetadataRecordValues } from '../metadata/record.js'
 import { LeaderRecovery } from '../metadata/state/partition-state.js'
 import { named } from '../runtime/text.js'
+import { isActiveBroker } from './cluster-view.js'
 
 /** A line for the log of the active controller. */
 export interface Notable {
@@ -46,7 +47,7 @@ export function notableIn(
   }
   for (const [problem, names] of Object.entries(byProblem)) {
     if (names.length === 0) continue
-    const level = problem === 'leaderless' && stopsOnlyBroker(records, cluster) ? 'debug' : 'warn'
+    const level = problem === 'leaderless' && stopsWholeCluster(records, cluster) ? 'debug' : 'warn'
     notable.push({
       level,
       message: PROBLEM_MESSAGES[problem as PartitionProblem],
@@ -57,14 +58,16 @@ export function notableIn(
   return notable
 }
 
-/** Whether the records stop or restart the only broker of the cluster, whose partitions must then go offline. */
-function stopsOnlyBroker(records: readonly MetadataRecord[], { brokers }: ClusterImage): boolean {
-  if (brokers.size !== 1) return false
-  return records.some(
-    ({ type, value }) =>
-      type === 'RegisterBrokerRecord' ||
-      (type === 'BrokerRegistrationChangeRecord' && value.inControlledShutdown === 1),
-  )
+/**
+ * Whether the records stop the last running broker on request, or restart the only broker. All partitions must then go
+ * offline. The other brokers may be merely fenced, because one that leads nothing stops without a controlled shutdown.
+ */
+function stopsWholeCluster(records: readonly MetadataRecord[], cluster: ClusterImage): boolean {
+  return records.some(({ type, value }) => {
+    if (type === 'RegisterBrokerRecord') return cluster.brokers.size === 1
+    if (type !== 'BrokerRegistrationChangeRecord' || value.inControlledShutdown !== 1) return false
+    return [...cluster.brokers.keys()].every(id => id === value.brokerId || !isActiveBroker(cluster, id))
+  })
 }
 
 function classifyChange(change: Change, topics: TopicsImage): PartitionProblem | null {

@@ -80,6 +80,8 @@ interface HeldResponse<Response> {
 /** The most commands that may wait for the shard to be loaded. */
 const AFTER_LOAD_MAX = 1000
 const BACK_OFF = doubling(100, 10_000)
+/** How long appends must lack replicas to be a warning. An ISR is small for a moment when a cluster starts or stops. */
+const SMALL_ISR_MS: Millis = 5000
 
 /**
  * Drives the state machine of one coordinator partition: loads the log, passes commands to the machine, appends its
@@ -112,6 +114,8 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   #committedOffset = 0
   #held: HeldResponse<Response>[] = []
   #heldTimer: Timer | null = null
+  /** When an append first failed with NOT_ENOUGH_REPLICAS; null if one has succeeded since. */
+  #lacksReplicasSince: Millis | null = null
 
   constructor(partition: number, log: ShardLog, kind: ShardKind<Command, Response, Rec>, ports: ShardPorts) {
     this.partition = partition
@@ -334,11 +338,19 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
       if (incarnation !== this.#incarnation) return
       const code = error.code
       const text = `cannot append to the partition (${errorName(code)}): reloading its state from the log`
-      this.#logger.warn({ error: error.message, code: errorName(code) }, text)
+      this.#logger[this.#noteFailure(code)]({ error: error.message, code: errorName(code) }, text)
       this.#dropAndRetry(code)
       return
     }
     this.#setTimer()
+  }
+
+  /** Records that an append has failed, and returns the level at which to log that. */
+  #noteFailure(code: ErrorCode): 'info' | 'warn' {
+    if (code !== ErrorCode.NOT_ENOUGH_REPLICAS) return 'warn'
+    const now = this.#ports.clock.now()
+    this.#lacksReplicasSince ??= now
+    return now - this.#lacksReplicasSince < SMALL_ISR_MS ? 'info' : 'warn'
   }
 
   /** Performs the effects that the state machine returned. `command` identifies the command that caused them. */
@@ -422,6 +434,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   /** Appends a batch, and throws unless the log then ends at `endOffset`. */
   #write(batch: Buffer, endOffset: number, transaction?: AppendedTransaction): void {
     const { lastOffset } = this.#log.append(batch, transaction)
+    this.#lacksReplicasSince = null
     if (lastOffset + 1 === endOffset) return
     // Something else has written to the partition, so the replayed state differs from the log.
     const text = `the batch ended at offset ${lastOffset}, expected ${endOffset - 1}`

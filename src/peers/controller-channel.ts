@@ -49,6 +49,8 @@ export interface QuorumControllerChannelParts {
   readonly requestTimeoutMs: Millis
   /** The maximum number of concurrent requests. */
   readonly callsMax: number
+  /** Whether this node is shutting down. */
+  readonly isLeaving: () => boolean
 }
 
 const BACK_OFF = doubling(10, 200)
@@ -154,11 +156,14 @@ export class QuorumControllerChannel implements ControllerChannel {
     }
   }
 
-  /** Logs a failure. The first one since the last response is a warning; repeats are logged at debug level. */
+  /**
+   * Logs a failure. The first one since the last response is a warning; repeats are logged at debug level. So are
+   * failures during a shutdown, because the controller may stop first when a whole cluster stops.
+   */
   #report(place: ControllerPlace, api: string, error: PeerError): void {
     const fields = { controllerId: place.kind === 'remote' ? place.nodeId : null, api, error: error.message }
     const text = 'the connection to the controller failed, retrying'
-    if (this.#isCutOff || this.#closed) this.#parts.logger.debug(fields, text)
+    if (this.#isCutOff || this.#closed || this.#parts.isLeaving()) this.#parts.logger.debug(fields, text)
     else this.#parts.logger.warn(fields, text)
     this.#isCutOff = true
   }

@@ -9,6 +9,8 @@ import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 
 /** The pause after NOT_CONTROLLER, unless new metadata arrives earlier. */
 const RETRY_MS: Millis = 100
+/** For this long after the start of this broker, the other brokers of a new cluster may still be starting. */
+const FORMING_MS: Millis = 30_000
 
 /** What fails without each internal topic, and the option that sets its replication factor. */
 const INTERNAL_USES = new Map([
@@ -29,6 +31,8 @@ export interface TopicRequestsParts {
   readonly publisher: Pick<MetadataPublisher, 'image' | 'publishedOffset' | 'beginWait'>
   readonly clock: Clock
   readonly logger: Logger
+  /** The number of controllers in this node's config. Most clusters have at least as many brokers. */
+  readonly controllerCount: number
 }
 
 /** Sends CreateTopics requests for automatically created topics. The active controller authorizes them as usual. */
@@ -37,10 +41,14 @@ export class TopicRequests {
   /** The internal topics whose denied creation has already been logged. */
   readonly #reported = new Set<string>()
   readonly #refusals: OnceLog
+  readonly #earlyRefusals: OnceLog
+  readonly #formingUntil: Millis
 
   constructor(parts: TopicRequestsParts) {
     this.#parts = parts
     this.#refusals = new OnceLog(parts.clock, (fields, message) => parts.logger.warn(fields, message))
+    this.#earlyRefusals = new OnceLog(parts.clock, (fields, message) => parts.logger.info(fields, message))
+    this.#formingUntil = parts.clock.now() + FORMING_MS
   }
 
   /**
@@ -63,8 +71,18 @@ export class TopicRequests {
     const what = use ? `${use.feature} fail, because ${name} cannot be created` : 'cannot create a topic automatically'
     const option = use?.option ?? 'default.replication.factor'
     const lacksBrokers = errorCode === ErrorCode.INVALID_REPLICATION_FACTOR
+    if (lacksBrokers && this.#isClusterForming()) {
+      this.#earlyRefusals.warn(fields, `cannot create ${use ? name : 'topics'} until more brokers have started`)
+      return
+    }
     const remedy = lacksBrokers ? ` Start more brokers, or lower ${option} and restart.` : ''
     this.#refusals.warn(fields, `${what}: ${errorMessage ?? errorName(errorCode)}${remedy}`)
+  }
+
+  /** Whether the cluster seems to be new, with brokers that have yet to register. Clients often start at that time. */
+  #isClusterForming(): boolean {
+    const { clock, publisher, controllerCount } = this.#parts
+    return clock.now() < this.#formingUntil && publisher.image.cluster.brokers.size < controllerCount
   }
 
   async #sendOwn(request: CreateTopicsRequest): Promise<CreateTopicsResponse> {

@@ -7,13 +7,27 @@ export const AUDIT_COMPONENT = 'audit'
 /** The result of a change that was made. Any other result names an error. */
 export const SUCCESS = 'OK'
 
+/**
+ * These errors say that the change was already in effect. Healthy clusters cause them: brokers race to create the same
+ * topic on demand, and applications create their topics at each start.
+ */
+const ALREADY_IN_EFFECT = ['TOPIC_ALREADY_EXISTS', 'ELECTION_NOT_NEEDED', 'NO_REASSIGNMENT_IN_PROGRESS']
+
+type Outcome = 'successful' | 'unneeded' | 'failed'
+
+const MESSAGES: Readonly<Record<Outcome, string>> = {
+  successful: 'administrative change',
+  unneeded: 'administrative change was not needed',
+  failed: 'administrative change failed',
+}
+
 /** The principal that is logged for an HTTP client that has not authenticated, although authentication is required. */
 export const NOT_LOGGED_IN = '<not logged in>'
 
 const WINDOW_MS: Millis = 10_000
 /** Each action may log at most this many lines about successful changes within WINDOW_MS. */
 const SUCCESSES_MAX = 2000
-/** Each action may log at most this many lines about failed changes within WINDOW_MS. */
+/** Each action may log at most this many lines about failed changes per window, and as many about unneeded ones. */
 const FAILURES_MAX = 100
 /** The length at which texts are cut. It leaves room for the longest topic name with its prefix 'topic '. */
 const TEXT_LENGTH_MAX = 300
@@ -43,7 +57,7 @@ export interface AuditedChange {
 /** Counts the lines of one action and outcome in the current window. */
 interface Allowance {
   readonly action: string
-  readonly isSuccess: boolean
+  readonly outcome: Outcome
   written: number
   leftOut: number
   readonly principals: Set<string>
@@ -52,7 +66,7 @@ interface Allowance {
 /**
  * Writes one line for each administrative change, at a bounded rate.
  *
- * Each action has one limit for successes and another for failures. So a flood of other changes cannot keep a deletion
+ * Each action has a separate limit for each outcome. So a flood of other changes cannot keep a deletion
  * out of the log. Neither can a flood of refused requests, which any client can cause.
  */
 export class AuditLog {
@@ -73,9 +87,9 @@ export class AuditLog {
    * limits.
    */
   write(action: string, actor: Actor, { object, details = [], result, isDryRun }: AuditedChange): void {
-    const isSuccess = result === SUCCESS
+    const outcome = outcomeOf(result)
     for (let at = 0; at === 0 || at < details.length; at += DETAILS_PER_LINE) {
-      if (!this.#admit(action, isSuccess, actor)) continue
+      if (!this.#admit(action, outcome, actor)) continue
       const fields = {
         action,
         object: plain(object),
@@ -86,7 +100,7 @@ export class AuditLog {
         result,
         ...(isDryRun && { dryRun: true }),
       }
-      this.#logger.info(fields, isSuccess ? 'administrative change' : 'administrative change failed')
+      this.#logger.info(fields, MESSAGES[outcome])
     }
   }
 
@@ -94,24 +108,27 @@ export class AuditLog {
   flush(): void {
     this.#timer?.cancel()
     this.#timer = null
-    for (const { action, isSuccess, leftOut, principals } of this.#allowances.values()) {
+    for (const { action, outcome, leftOut, principals } of this.#allowances.values()) {
       if (leftOut === 0) continue
       const fields = { action, linesLeftOut: leftOut, principals: [...principals] }
-      this.#logger.warn(fields, `the audit log left out lines about ${isSuccess ? 'successful' : 'failed'} changes`)
+      this.#logger[outcome === 'unneeded' ? 'info' : 'warn'](
+        fields,
+        `the audit log left out lines about ${outcome} changes`,
+      )
     }
     this.#allowances.clear()
     this.#windowEnd = -Infinity
   }
 
-  #admit(action: string, isSuccess: boolean, { principal }: Actor): boolean {
+  #admit(action: string, outcome: Outcome, { principal }: Actor): boolean {
     const now = this.#clock.now()
     if (now >= this.#windowEnd) {
       this.flush()
       this.#windowEnd = now + WINDOW_MS
     }
-    const create = () => ({ action, isSuccess, written: 0, leftOut: 0, principals: new Set<string>() })
-    const allowance = entryOf(this.#allowances, `${action} ${isSuccess}`, create)
-    if (allowance.written < (isSuccess ? SUCCESSES_MAX : FAILURES_MAX)) {
+    const create = () => ({ action, outcome, written: 0, leftOut: 0, principals: new Set<string>() })
+    const allowance = entryOf(this.#allowances, `${action} ${outcome}`, create)
+    if (allowance.written < (outcome === 'successful' ? SUCCESSES_MAX : FAILURES_MAX)) {
       allowance.written++
       return true
     }
@@ -120,6 +137,11 @@ export class AuditLog {
     this.#timer ??= this.#clock.at(this.#windowEnd, () => this.flush())
     return false
   }
+}
+
+function outcomeOf(result: string): Outcome {
+  if (result === SUCCESS) return 'successful'
+  return ALREADY_IN_EFFECT.includes(result) ? 'unneeded' : 'failed'
 }
 
 /** Escapes the control characters in a user's text, and limits its length. */

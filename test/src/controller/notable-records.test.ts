@@ -18,6 +18,7 @@ test('the log reports state changes of brokers and offline partitions', () => {
   controller.heartbeat(1)
   assert.deepEqual(told(controller), ['debug broker 1 is registered', 'debug broker 1 is unfenced'])
   controller.register(2)
+  controller.heartbeat(2)
   told(controller)
   controller.createTopics(placedTopic('t', [[1], [1]]))
   assert.deepEqual(told(controller), [])
@@ -26,6 +27,7 @@ test('the log reports state changes of brokers and offline partitions', () => {
   controller.heartbeat(1, { wantShutDown: true })
   const leaderless = 'warn partitions are offline: they have no leader 2 t-0 t-1'
   assert.deepEqual(told(controller), ['debug broker 1 starts controlled shutdown', leaderless])
+  controller.heartbeat(2)
   controller.heartbeat(1, { wantShutDown: true })
   assert.deepEqual(told(controller), ['info broker 1 is fenced'])
 })
@@ -82,4 +84,21 @@ test('the log reports unclean leader elections, with the names of ten partitions
     'debug broker 2 is unfenced',
     `warn unclean leader election: records may be lost 12 ${first} and 2 more`,
   ])
+})
+
+test('offline partitions are no warning if the last broker is stopped, but they are if it fails', () => {
+  for (const [wish, level] of [
+    [{ wantShutDown: true }, 'debug'],
+    [{ wantFence: true }, 'warn'],
+  ] as const) {
+    const controller = new TestController()
+    for (const id of [1, 2]) {
+      controller.register(id)
+      controller.heartbeat(id)
+    }
+    controller.createTopics(placedTopic('t', [[1, 2]]))
+    controller.heartbeat(1, { wantShutDown: true })
+    controller.heartbeat(2, wish)
+    assert.equal(told(controller).at(-1), `${level} partitions are offline: they have no leader 1 t-0`)
+  }
 })

@@ -226,7 +226,25 @@ test('when an append fails, waiting commands fail, and the state is reloaded fro
   const read = watch(runtime.submit(0, { get: true }))
   await clock.settle()
   assert.equal(read.outcome, 'a', 'b was never written')
-  assert(lines.some(({ level, message }) => level === 'warn' && message.includes('NOT_ENOUGH_REPLICAS')))
+  assert(lines.some(({ level, message }) => level === 'info' && message.includes('NOT_ENOUGH_REPLICAS')))
+})
+
+test('a failed append is a warning, unless replicas have been missing for less than five seconds', async () => {
+  const { clock, runtime, lines, log } = leading()
+  const levelAfter = async (failure: typeof log.failure) => {
+    await clock.advance(3000)
+    lines.length = 0
+    log.failure = failure
+    watch(runtime.submit(0, { put: ['a'] }))
+    await clock.settle()
+    return lines.find(({ message }) => message.startsWith('cannot append'))?.level
+  }
+  assert.equal(await levelAfter(ErrorCode.NOT_ENOUGH_REPLICAS), 'info')
+  assert.equal(await levelAfter(ErrorCode.NOT_ENOUGH_REPLICAS), 'info')
+  assert.equal(await levelAfter(ErrorCode.NOT_ENOUGH_REPLICAS), 'warn')
+  assert.equal(await levelAfter(null), undefined)
+  assert.equal(await levelAfter(ErrorCode.NOT_ENOUGH_REPLICAS), 'info')
+  assert.equal(await levelAfter(ErrorCode.KAFKA_STORAGE_ERROR), 'warn')
 })
 
 test('reloading a partition backs off until it succeeds', async () => {

@@ -27,6 +27,7 @@ function begin(callsMax = 10) {
     localCalls: 0,
     localError: null as ApiError | null,
     connectMs: 0,
+    isLeaving: false,
   }
   const logger = keepingLogger()
   const connect = async (options: ConnectOptions) => {
@@ -49,6 +50,7 @@ function begin(callsMax = 10) {
     connectTimeoutMs: 1000,
     requestTimeoutMs: 1000,
     callsMax,
+    isLeaving: () => world.isLeaving,
   })
   const ask = (waitMs = 5000) => {
     const outcome: { answer?: number; error?: unknown } = {}
@@ -244,4 +246,13 @@ test('the number of waiting calls is limited, and they fail when the node stops'
   await clock.settle()
   assert.equal((waits.error as ApiError).code, ErrorCode.BROKER_NOT_AVAILABLE)
   assert.equal(clock.timerCount, 0)
+})
+
+test('a node that shuts down does not warn of a controller that has stopped first', async () => {
+  const { clock, world, logger, ask } = begin()
+  world.place = at(1)
+  world.isLeaving = true
+  ask()
+  await clock.advance(100)
+  assert.deepEqual(new Set(logger.lines.map(({ level }) => level)), new Set(['debug']))
 })

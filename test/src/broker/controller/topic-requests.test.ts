@@ -20,6 +20,7 @@ function begin(...codes: ErrorCode[]) {
     publisher,
     clock,
     logger: keepingLogger(),
+    controllerCount: 1,
   })
   return { clock, publisher, response: requests.send({ topics: [], timeoutMs: 1000, validateOnly: false }, null) }
 }
@@ -59,4 +60,25 @@ test('a single node logs once which replication factor keeps it from creating a 
   }
   const advised = logger.lines.flatMap(({ message }) => /Start more brokers, or lower (\S+)/.exec(message)?.[1] ?? [])
   assert.deepEqual(advised, names)
+})
+
+test('a lack of brokers is no warning while a new cluster forms, but it is if it lasts', async () => {
+  const [clock, logger] = [new TestClock(), keepingLogger()]
+  const refused = { topics: [{ name: '__consumer_offsets', errorCode: ErrorCode.INVALID_REPLICATION_FACTOR }] }
+  const requests = new TopicRequests({
+    forwarder: { forward: () => assert.fail('the request of a broker needs no envelope') },
+    channel: { call: async () => refused as never },
+    publisher: new MetadataPublisher(assert.ifError),
+    clock,
+    logger,
+    controllerCount: 3,
+  })
+  for (const pauseMs of [29_000, 1000]) {
+    await clock.advance(pauseMs)
+    await requests.send({ topics: [], timeoutMs: 1000, validateOnly: false }, null)
+  }
+  assert.deepEqual(
+    logger.lines.map(({ level }) => level),
+    ['info', 'warn'],
+  )
 })

@@ -43,3 +43,21 @@ test('all texts are escaped and cut, and a long list of details continues on the
   for (const value of fields().flatMap(line => Object.values(line).flat()))
     assert.match(value as string, /^[ -~]{1,303}$/)
 })
+
+test('changes that were already in effect are no failures, and their flood hides none', async () => {
+  const [clock, logger] = [new VirtualClock(), keepingLogger()]
+  const log = new AuditLog(clock, logger)
+  for (let count = 0; count < 200; count++) {
+    log.write('CreateTopics', actor, { object: 'topic a', result: 'TOPIC_ALREADY_EXISTS' })
+  }
+  log.write('CreateTopics', actor, { object: 'topic a', result: 'TOPIC_AUTHORIZATION_FAILED' })
+  await clock.advance(10_000)
+  assert.deepEqual(
+    [...new Set(logger.lines.map(({ level, message }) => `${level}: ${message}`))],
+    [
+      'info: administrative change was not needed',
+      'info: administrative change failed',
+      'info: the audit log left out lines about unneeded changes',
+    ],
+  )
+})
