@@ -4,6 +4,8 @@ import { isIPv6 } from 'node:net'
 import { closestName } from '../../config/closest-name.js'
 import { isLocal, PORT_MAX } from '../../kafka-client/address.js'
 import { usage } from '../../kafka-client/failure.js'
+import { parseAddress } from '../../services/http/address.js'
+import type { PlannedPort } from './cluster-ports.js'
 
 /** The flags, as the user wrote them. */
 export interface NodesFlags extends ServiceFlags {
@@ -48,6 +50,8 @@ export interface ClusterShape {
 const BLOCK = 100
 export const NODES_MAX = BLOCK - 1
 export const VOTERS = 3
+/** The HTTP servers of a node listen here, unless their flag names a host. */
+const HTTP_HOST = '127.0.0.1'
 
 /** Maps each option that --override must not change to the flag that sets it. */
 const RESERVED = new Map([
@@ -72,18 +76,23 @@ export function parseLayout(flags: NodesFlags): NodesLayout {
     throw usage(`--cluster-id '${flags.clusterId}': allowed are letters, digits, dots, dashes and underscores`)
   }
   const nodes = parseNumber('--nodes', flags.nodes ?? '', NODES_MAX)
-  const port = parseNumber('--port', flags.port ?? '9092', PORT_MAX - BLOCK - VOTERS + 1)
+  const port = parseNumber(
+    '--port',
+    flags.port ?? '9092',
+    PORT_MAX - BLOCK - VOTERS + 1,
+    `, because the controllers' ports begin ${BLOCK} higher`,
+  )
   const host = parseHost('--host', flags.host ?? 'localhost')
   const shape =
     flags.machines === undefined
       ? { machine: 0, voterHosts: [], replicas: Math.min(nodes, VOTERS) }
       : shapeOfMachines(flags.machines, flags.host === undefined ? null : host)
-  return { nodes, host, port, shape, http: flags.http === undefined ? null : parseHttp(flags.http, nodes, port) }
+  return { nodes, host, port, shape, http: flags.http === undefined ? null : parseHttp(flags.http) }
 }
 
-function parseNumber(flag: string, text: string, max: number): number {
+function parseNumber(flag: string, text: string, max: number, reason = ''): number {
   if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= max) return Number(text)
-  throw usage(`${flag} '${text}': allowed is a number from 1 to ${max}`)
+  throw usage(`${flag} '${text}': allowed is a number from 1 to ${max}${reason}`)
 }
 
 function parseHost(flag: string, text: string): string {
@@ -114,19 +123,9 @@ function shapeOfMachines(text: string, host: string | null): ClusterShape {
   return { machine: machines.indexOf(host) + 1, voterHosts: machines.slice(0, VOTERS), replicas: VOTERS }
 }
 
-function parseHttp(text: string, nodes: number, clientPort: number): NodesLayout['http'] {
+function parseHttp(text: string): NodesLayout['http'] {
   const prefix = text.slice(0, text.lastIndexOf(':') + 1)
-  const port = parseNumber('the port of --http', text.slice(prefix.length), PORT_MAX - nodes + 1)
-  for (const [first, count] of [
-    [clientPort, nodes],
-    [clientPort + BLOCK, VOTERS],
-  ] as const) {
-    if (port >= first + count || port + nodes <= first) continue
-    throw usage(
-      `--http needs the ports ${port} to ${port + nodes - 1}, but the nodes use ${first} to ${first + count - 1}`,
-    )
-  }
-  return { prefix, port }
+  return { prefix, port: parseNumber('the port of --http', text.slice(prefix.length), PORT_MAX) }
 }
 
 /** Returns the id of the node at position `index` on its machine, counted from 0. */
@@ -180,6 +179,31 @@ export function nodeOptionsOf({ host, port, shape }: NodesLayout, index: number)
   }
 }
 
+/** Returns all ports on which the nodes of this machine listen, with the flags that they come from. */
+export function portsOfLayout({ nodes, host, port, shape, http }: NodesLayout, flags: NodesFlags): PlannedPort[] {
+  const voters = votersOf(shape, port)
+  const first = flags.port === undefined ? `the default --port ${port}` : `--port ${port}`
+  return Array.from({ length: nodes }, (_, index) => {
+    const nodeId = nodeIdOf(shape, index)
+    const name = `node-${nodeId}`
+    const step = index === 0 ? '' : ', plus 1 for each further node'
+    const forClients = { use: `the clients of ${name}`, origin: first + step, setting: '--port' }
+    const ports: PlannedPort[] = [{ host: host.replace(/[[\]]/g, ''), port: port + index, ...forClients }]
+
+    const controller = parseAddress(voters.get(nodeId) ?? '', '')
+    if (controller !== null) {
+      const origin = `${first}, plus ${controller.port - port}`
+      ports.push({ ...controller, use: `the controller of ${name}`, origin, setting: '--port' })
+    }
+    const address = http && parseAddress(`${http.prefix}${http.port}`, HTTP_HOST)
+    if (address !== null) {
+      const forMetrics = { use: `the metrics of ${name}`, origin: `--http ${flags.http}${step}`, setting: '--http' }
+      ports.push({ host: address.host, port: address.port + index, ...forMetrics })
+    }
+    return [...ports, ...servicePorts(flags, index, name)]
+  }).flat()
+}
+
 /** The addresses of the first node's schema registry and console. */
 export interface ServiceFlags {
   readonly registry?: string
@@ -188,11 +212,23 @@ export interface ServiceFlags {
 
 /** The registry and console ports rise by this much per node. A step of 1 would make 8080 and 8081 collide. */
 const PORT_STEP = 10
+const SERVICES = ['registry', 'console'] as const
+
+/** Returns the ports of the registry and the console of the node at `index`, which is called `name`. */
+export function servicePorts(flags: ServiceFlags, index: number, name: string): PlannedPort[] {
+  return SERVICES.flatMap(flag => {
+    const first = parseAddress(flags[flag] ?? '', HTTP_HOST)
+    if (first === null || first.port === 0) return []
+    const origin = `--${flag} ${flags[flag]}${index === 0 ? '' : `, plus ${PORT_STEP} for each further node`}`
+    const port = first.port + index * PORT_STEP
+    return { host: first.host, port, use: `the ${flag} of ${name}`, origin, setting: `--${flag}` }
+  })
+}
 
 /** Returns the --registry and --console arguments for the node at `index`. The node itself validates them. */
 export function serviceArguments(flags: ServiceFlags, index: number): string[] {
   const shifted = (port: string): string => (Number(port) === 0 ? port : String(Number(port) + index * PORT_STEP))
-  return (['registry', 'console'] as const).flatMap(flag => {
+  return SERVICES.flatMap(flag => {
     const address = flags[flag]?.replace(/(?<=^|:)\d+$/, shifted)
     return address === undefined ? [] : `--${flag}=${address}`
   })

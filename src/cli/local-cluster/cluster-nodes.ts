@@ -18,8 +18,10 @@ import {
   type NodesLayout,
   nodeOptionsOf,
   parseLayout,
+  portsOfLayout,
   serviceArguments,
 } from './cluster-layout.js'
+import { checkPortPlan, type PlannedPort } from './cluster-ports.js'
 
 export interface NodeProcess {
   readonly name: string
@@ -31,6 +33,7 @@ export interface NodeProcess {
 
 export interface PreparedNodes {
   readonly nodes: readonly NodeProcess[]
+  readonly ports: readonly PlannedPort[]
   readonly summary: string
   /** Keeps a second command from changing the directory while the nodes run. */
   readonly lock: Lock
@@ -50,7 +53,7 @@ export function prepareNodes(flags: NodesFlags): PreparedNodes {
   const lock = disk.lock(join(directory, '.lock'))
   if (lock === null) throw new Error(`another process is using ${directory}. Stop it, or change --data`)
   try {
-    const written = writeNodes(disk, directory, layout, flags)
+    const { nodes: written, ports } = writeNodes(disk, directory, layout, flags)
     const { http } = layout
     const nodes = written.map(({ folder }, index) => ({
       name: basename(folder),
@@ -66,7 +69,7 @@ export function prepareNodes(flags: NodesFlags): PreparedNodes {
     const summary =
       `data in ${directory}; voters ${voters.map(({ nodeId }) => nodeId).join(', ')}; ` +
       `replication factor ${config.get('default.replication.factor')}; ${env.OTTLA_MEMORY_MIB} MiB for each node`
-    return { nodes, summary, lock }
+    return { nodes, ports, summary, lock }
   } catch (error) {
     lock.release()
     throw error
@@ -109,13 +112,16 @@ export function configuredNodes(directory: string, layout: NodesLayout, override
   })
 }
 
-function writeNodes(disk: Disk, directory: string, layout: NodesLayout, { override, clusterId }: NodesFlags) {
+function writeNodes(disk: Disk, directory: string, layout: NodesLayout, flags: NodesFlags) {
+  const { override, clusterId } = flags
   const fresh = { clusterId: clusterId ?? newClusterId(layout.shape), nodes: 0, ...layout.shape }
   const found = readNodesFile(disk, directory) ?? fresh
   if (clusterId !== undefined && clusterId !== found.clusterId) {
     throw new Error(`--cluster-id ${clusterId}: ${directory} belongs to the cluster ${found.clusterId}`)
   }
   const kept = checkedStart(disk, directory, found, layout)
+  const ports = portsOfLayout({ ...layout, shape: kept }, flags)
+  checkPortPlan(ports)
   const nodes = configuredNodes(directory, { ...layout, shape: kept }, override)
   // Save the cluster id before formatting any node, and the node count only after formatting all of them. With this
   // order, the next start can finish the job after a crash at any point.
@@ -127,7 +133,7 @@ function writeNodes(disk: Disk, directory: string, layout: NodesLayout, { overri
     writeFileSync(`${folder}.properties`, renderProperties(properties, [HEADER]), { mode: 0o600 })
   }
   if (kept.nodes !== layout.nodes) writeNodesFile(disk, directory, { ...kept, nodes: layout.nodes })
-  return nodes
+  return { nodes, ports }
 }
 
 /** Creates a cluster id: random on one machine, else derived from the voters' hosts so that all machines agree. */

@@ -43,10 +43,16 @@ interface PlannedNode {
  */
 export class ClusterPlan {
   #nodes: readonly PlannedNode[]
+  readonly #adviceFor: (servers: string) => string
   #isStopping = false
   #hasFailed = false
 
-  constructor(nodes: readonly { readonly name: string; readonly startCommand: string }[]) {
+  /** `adviceFor` returns the line that says how to connect to the bootstrap servers. */
+  constructor(
+    nodes: readonly { readonly name: string; readonly startCommand: string }[],
+    adviceFor: (servers: string) => string,
+  ) {
+    this.#adviceFor = adviceFor
     this.#nodes = nodes.map(node => ({ ...node, state: 'starting', address: null }))
   }
 
@@ -77,9 +83,11 @@ export class ClusterPlan {
   #ready(index: number, address: string | null): readonly ClusterEffect[] {
     this.#update(index, { state: 'ready', address })
     if (this.#isStopping || this.#nodes.some(({ state }) => state !== 'ready')) return []
-    const addresses = this.#nodes.flatMap(node => (node.address === null ? [] : [node.address]))
-    const where = addresses.length === 0 ? '' : `: bootstrap servers ${addresses.join(',')}`
-    return [say(`all ${this.#nodes.length} nodes are ready${where}`)]
+    const servers = this.#nodes.flatMap(node => node.address ?? []).join(',')
+    const ready = `all ${this.#nodes.length} nodes are ready`
+    return servers === ''
+      ? [say(ready)]
+      : [say(`${ready}: bootstrap servers ${servers}`), say(this.#adviceFor(servers))]
   }
 
   #ended(index: number, code: number | null, signal: string | null): readonly ClusterEffect[] {

@@ -6,13 +6,16 @@ import { fileURLToPath } from 'node:url'
 import { storeOptionsOf } from '../../config/tiering/tiering-settings.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { printable } from '../../runtime/text.js'
+import { loadConfig } from '../node/load-config.js'
 import type { LogLevelName } from '../node/logger.js'
 import type { ReadyMessage } from '../node/start.js'
 import { complain, complainOfUsage } from '../output.js'
+import { connectAdvice, inQuotes, ownCommand, quotedIfNeeded } from '../own-command.js'
 import { onSignals, STOP_MESSAGE } from '../signals.js'
-import { type NodesFlags, serviceArguments } from './cluster-layout.js'
+import { type NodesFlags, serviceArguments, servicePorts } from './cluster-layout.js'
 import { type NodeProcess, type PreparedNodes, prepareNodes } from './cluster-nodes.js'
 import { type ClusterEffect, type ClusterEvent, ClusterPlan } from './cluster-plan.js'
+import { checkPortPlan, findUnavailablePorts, type PlannedPort } from './cluster-ports.js'
 import { PrefixedLines } from './prefixed-lines.js'
 
 export interface ClusterOptions extends NodesFlags {
@@ -71,7 +74,31 @@ export async function cluster(given: readonly string[], flags: ClusterOptions, c
     args: [file, ...serviceArguments(options, index)],
     env: {},
   }))
-  return supervise(nodes, { ...options, stopTimeoutMs: STOP_TIMEOUT_MS })
+  const ports = files.flatMap((file, index) => portsOfFile(file, index, options))
+  try {
+    checkPortPlan(ports)
+  } catch (error) {
+    return complainOfUsage([printable((error as Error).message)])
+  }
+  return superviseIfFree(nodes, ports, { ...options, stopTimeoutMs: STOP_TIMEOUT_MS })
+}
+
+/** Returns the ports of the node with this properties file. An invalid file has none: its node reports the mistake. */
+function portsOfFile(file: string, index: number, options: ClusterOptions): PlannedPort[] {
+  const loaded = loadConfig(file, { override: options.override })
+  if (!loaded.ok) return []
+  const { listeners, roles } = loaded.config.node
+  const node = basename(file, '.properties')
+  const setting = 'listeners' in options.override ? '--override listeners' : file
+  const own = listeners.map(({ name, host, port }) => {
+    return { host: host ?? '', port, use: `the listener ${name} of ${node}`, origin: `set in ${setting}`, setting }
+  })
+  return roles.broker ? [...own, ...servicePorts(options, index, node)] : own
+}
+
+async function superviseIfFree(nodes: readonly NodeProcess[], ports: readonly PlannedPort[], options: Supervision) {
+  const problems = await findUnavailablePorts(ports)
+  return problems.length > 0 ? complain(problems.map(printable)) : supervise(nodes, options)
 }
 
 async function runNodes(options: ClusterOptions): Promise<number> {
@@ -82,10 +109,10 @@ async function runNodes(options: ClusterOptions): Promise<number> {
     const lines = [printable((error as Error).message)]
     return error instanceof Failure ? complainOfUsage(lines) : complain(lines)
   }
-  const { nodes, summary, lock } = prepared
+  const { nodes, ports, summary, lock } = prepared
   // The overrides are already in the properties files, so that they also apply to a node that is restarted by hand.
   const supervision = { override: {}, logLevel: options.logLevel, stopTimeoutMs: NODES_STOP_TIMEOUT_MS, summary }
-  return supervise(nodes, supervision).finally(() => lock.release())
+  return superviseIfFree(nodes, ports, supervision).finally(() => lock.release())
 }
 
 /** Starts the node processes and performs the effects of `ClusterPlan`. Resolves with the exit status. */
@@ -97,7 +124,11 @@ function supervise(nodes: readonly NodeProcess[], options: Supervision): Promise
     const text = `${name.padEnd(width)} | `
     return hasColours ? `\u001b[${colour}m${text}\u001b[0m` : text
   }
-  const plan = new ClusterPlan(nodes.map(node => ({ name: node.name, startCommand: startCommand(node) })))
+  let isSecured = false
+  const plan = new ClusterPlan(
+    nodes.map(node => ({ name: node.name, startCommand: startCommand(node) })),
+    servers => connectAdvice(servers, isSecured),
+  )
   const own = prefix('cluster', 1)
   return new Promise(resolve => {
     const children: ChildProcess[] = []
@@ -135,7 +166,9 @@ function supervise(nodes: readonly NodeProcess[], options: Supervision): Promise
       children.push(child)
       showOutput(child, prefix(names[node]!, COLOURS[node % COLOURS.length]!))
       child.on('message', (message: ReadyMessage) => {
-        if (message.kind === 'ready') happened({ type: 'ready', node, address: message.address })
+        if (message.kind !== 'ready') return
+        isSecured ||= message.isSecured
+        happened({ type: 'ready', node, address: message.address })
       })
       // Use 'close' instead of 'exit', because it is emitted after the last line of output.
       child.once('close', (code, signal) => happened({ type: 'ended', node, code, signal }))
@@ -171,18 +204,10 @@ function signalOnDeno(pid: number, signal: NodeJS.Signals): void {
 
 /** The command that starts one node in a POSIX shell, or in PowerShell on Windows. */
 function startCommand({ args, env }: NodeProcess): string {
-  const inQuotes = (word: string) => `'${word.replaceAll("'", IS_WINDOWS ? "''" : "'\\''")}'`
-  const quoted = (word: string) => (/[\s'"$&;|<>()[\]*?`]/.test(word) ? inQuotes(word) : word)
   const variables = Object.entries(env).map(([name, value]) =>
-    IS_WINDOWS ? `$env:${name}=${inQuotes(value)};` : `${name}=${quoted(value)}`,
+    IS_WINDOWS ? `$env:${name}=${inQuotes(value)};` : `${name}=${quotedIfNeeded(value)}`,
   )
-  return [...variables, ownCommand(), 'start', ...args.map(quoted)].join(' ')
-}
-
-/** Returns the shell command that runs Ottla: `ottla` if it was started that way, otherwise `node <path>`. */
-function ownCommand(): string {
-  const path = process.argv[1]!
-  return basename(path) === 'ottla' ? 'ottla' : `node ${relative(process.cwd(), path)}`
+  return [...variables, ownCommand(), 'start', ...args.map(quotedIfNeeded)].join(' ')
 }
 
 /** Starts a node in its own process group. Otherwise Ctrl-C would reach it twice: from the terminal and from us. */

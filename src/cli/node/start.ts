@@ -9,6 +9,7 @@ import type { BrokerPorts } from '../../broker/ports.js'
 import { openConfiguredStore } from '../../broker/tiering/tiering-switch.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { OtherHistoryError } from '../../raft/history/other-history.js'
+import { addressText } from '../../runtime/host-addresses.js'
 import { processBatchThreads } from '../../runtime/node/batch-threads.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
 import { memoryShares } from '../../runtime/node/memory.js'
@@ -22,6 +23,7 @@ import { NodeValidationPool } from '../../runtime/node/validation-pool.js'
 import { createNodeWeb } from '../../runtime/node/web.js'
 import { printable } from '../../runtime/text.js'
 import { complain } from '../output.js'
+import { connectAdvice } from '../own-command.js'
 import { onSignals } from '../signals.js'
 import { exposureWarnings, whoCanConnect } from './exposure.js'
 import { advertisedHostName } from './host-name.js'
@@ -29,6 +31,7 @@ import { type ConfigChoices, loadConfig } from './load-config.js'
 import { createLogger, type LogFormat, type Logging, type LogLevelName } from './logger.js'
 import { type ClusterIdChoice, ClusterMembership, type OtherCluster } from './membership.js'
 import { PARENT_ENDED, ParentWatch } from './parent-watch.js'
+import { portAdvice } from './port-advice.js'
 import { type NodeChoices, openNode, type ProcessNode, readyFields } from './process-node.js'
 
 export interface StartOptions extends ConfigChoices, Pick<NodeChoices, 'seed' | 'clock' | 'transientErrors'> {
@@ -44,12 +47,16 @@ export interface ReadyMessage {
   readonly kind: 'ready'
   /** host:port of the first listener for clients; null for a node that is only a controller. */
   readonly address: string | null
+  /** Whether that listener needs TLS or SASL. */
+  readonly isSecured: boolean
 }
 
 /** Exit status if a broker cannot start, or fails later. */
 const FAILED = 1
 /** If the node is not ready after this long, it logs what it is waiting for. */
 const START_LATE_MS = 5000
+/** A command that names no cluster reaches a node at these addresses. */
+const DEFAULT_ADDRESSES = ['localhost:9092', '127.0.0.1:9092']
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
 /** Runs a broker until a signal stops it. Resolves with the exit status. `onReady` is called when it serves clients. */
@@ -74,7 +81,16 @@ export async function start(file: string | undefined, options: StartOptions, onR
       onReady?.()
     }
     const { seed, clock, transientErrors } = options
-    const choices = { onReady: ready, seed, clock, transientErrors, temporary: temporary?.path }
+    const choices = {
+      onReady: ready,
+      seed,
+      clock,
+      transientErrors,
+      temporary: temporary?.path,
+      // JSON is for programs, and `ottla cluster` prints one command for all its nodes.
+      showsCommand: logging.format === 'text' && !process.connected,
+      adviseOn: (error: unknown) => portAdvice(error, loaded.config, file, options),
+    }
     return await runBroker(loaded.config, { given: options.clusterId }, logging, stopRequests, choices)
   } finally {
     parent?.close()
@@ -112,6 +128,10 @@ export interface ReadyActions {
   readonly onReady?: (() => void) | undefined
   /** Extra text for the "ready" log line. */
   readonly readyNote?: string
+  /** Whether that line ends with a command that connects to the node, if a command without flags would not. */
+  readonly showsCommand?: boolean
+  /** Returns advice that follows the error of a failed start, if there is any. */
+  readonly adviseOn?: (error: unknown) => string | null
 }
 
 /** Runs a node until the process is told to stop. Resolves with the exit status. */
@@ -124,6 +144,10 @@ export async function runBroker(
 ): Promise<number> {
   const hostname = await advertisedHostName(config.node, line => logging.logger.warn({}, line))
   const ports = processPorts(logging, hostname)
+  const problemOf = (error: unknown): Problem => {
+    const advice = choices.adviseOn?.(error)
+    return { problem: advice ? `${messageOf(error)}. ${advice}` : messageOf(error) }
+  }
   for (let joinId: string | undefined; ; ) {
     const membership = new ClusterMembership(config, clusterId, ports.disk, logging.logger)
     let node: ProcessNode
@@ -131,7 +155,7 @@ export async function runBroker(
       loadCompressionsWhenNeeded(path => readFileSync(path), process.versions)
       node = await openNode(config, { ...ports, disk: membership.disk }, choices)
     } catch (error) {
-      return complain([messageOf(error)])
+      return complain([problemOf(error).problem])
     }
     const start = async (): Promise<void> => {
       membership.format(joinId)
@@ -157,10 +181,6 @@ interface Problem {
   readonly problem: string
 }
 
-function problemOf(error: unknown): Problem {
-  return { problem: messageOf(error) }
-}
-
 interface StartingNode extends ReadyActions {
   readonly config: BrokerConfig
   readonly node: ProcessNode
@@ -171,7 +191,7 @@ interface StartingNode extends ReadyActions {
 
 /** Logs when the node is ready. Resolves as soon as there is a reason to stop it, even during startup. */
 async function serve(
-  { config, node, started, logging, onReady, readyNote }: StartingNode,
+  { config, node, started, logging, onReady, readyNote, showsCommand }: StartingNode,
   stopRequest: Promise<string>,
   otherCluster: Promise<OtherCluster>,
 ): Promise<string | Error | Problem | OtherCluster> {
@@ -180,15 +200,17 @@ async function serve(
   const early = await Promise.race([started, stopRequest, otherCluster])
   clearTimeout(late)
   if (early !== null) return early
+  const ready = readyMessageOf(node.broker, config)
   const notes = [
     whoCanConnect(config),
     ...node.notes,
     ...(process.connected ? [`process ${process.pid}`] : []),
     ...(readyNote === undefined ? [] : [readyNote]),
+    ...(showsCommand ? connectNotes(ready) : []),
   ]
   const fields = logging.format === 'json' ? readyFields(node) : {}
   logger.info(fields, [readyLine(node.broker, process.uptime() * 1000), ...notes].join('; '))
-  tellParent(node.broker)
+  tellParent(ready)
   onReady?.()
   void warnOfExposure(config, logger)
   return Promise.race([stopRequest, node.failed, otherCluster])
@@ -258,10 +280,22 @@ function waitingLine({ node }: BrokerConfig, { activeControllerId, isServing }: 
   return `not ready yet: waiting for a leader of the metadata quorum${list}`
 }
 
-/** Tells the parent process that this node is ready. */
-function tellParent({ listeners }: Broker): void {
+function readyMessageOf({ listeners }: Broker, { node }: BrokerConfig): ReadyMessage {
   const first = listeners.find(({ kind }) => kind === 'broker')
-  const message: ReadyMessage = { kind: 'ready', address: first === undefined ? null : `${first.host}:${first.port}` }
+  if (first === undefined) return { kind: 'ready', address: null, isSecured: false }
+  const endpoint = node.listeners.find(({ name }) => name === first.name)
+  return { kind: 'ready', address: addressText(first), isSecured: endpoint?.securityProtocol !== 'PLAINTEXT' }
+}
+
+function connectNotes({ address, isSecured }: ReadyMessage): string[] {
+  if (address === null) return []
+  const { OTTLA_BOOTSTRAP_SERVER, OTTLA_PROFILE } = process.env
+  const isReached = !isSecured && !OTTLA_BOOTSTRAP_SERVER && !OTTLA_PROFILE && DEFAULT_ADDRESSES.includes(address)
+  return isReached ? [] : [connectAdvice(address, isSecured)]
+}
+
+/** Tells the parent process that this node is ready. */
+function tellParent(message: ReadyMessage): void {
   // Ignore send errors. They mean that the parent has exited, which stops this process anyway.
   if (process.connected) process.send?.(message, undefined, {}, () => {})
 }

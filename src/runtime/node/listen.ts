@@ -20,7 +20,10 @@ export async function listenOn(
 ): Promise<void> {
   const { port } = options
   if (process.platform !== 'linux' && port !== 0 && isLoopback(host) && (await isAccepting(host, port))) {
-    throw Object.assign(new Error(`listen EADDRINUSE: address already in use ${host}:${port}`), { code: 'EADDRINUSE' })
+    throw Object.assign(new Error(`listen EADDRINUSE: address already in use ${host}:${port}`), {
+      code: 'EADDRINUSE',
+      port,
+    })
   }
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject)

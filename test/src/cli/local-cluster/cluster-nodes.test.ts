@@ -131,11 +131,18 @@ test('invalid flags decide nothing, and overrides go into private files', contex
   const { data, prepare } = directory(context)
   for (const [flags, message] of [
     [{ nodes: '0' }, /from 1 to 99/],
-    [{ port: '65500' }, /--port '65500'/],
+    [{ port: '65500' }, /--port '65500'.* because the controllers' ports begin 100 higher/],
     [{ host: '0.0.0.0' }, /at which others reach/],
     [{ data: join(data, 'a,b') }, /without a comma/],
-    [{ http: '9091' }, /the nodes use 9092 to 9093/],
-    [{ http: '[::1]:9192' }, /the nodes use 9192/],
+    [
+      { http: '9091' },
+      /9092 is needed twice: .*clients of node-1 \(the default --port 9092\).*metrics of node-2 \(--http 9091, plus 1 /,
+    ],
+    [{ http: ':9192' }, /controller of node-1 \(the default --port 9092, plus 100\).* Change --port or --http$/],
+    [{ http: '65535' }, /metrics of node-2 .* would need port 65536, but the highest is 65535\. Lower --http$/],
+    [{ console: '65530' }, /console of node-2 \(--console 65530, plus 10 .* would need port 65540/],
+    [{ console: '44380', registry: '44390' }, /44390 is needed twice: .* Change --registry or --console$/],
+    [{ port: '8090', registry: '8081' }, /8091 is needed twice: .* Change --port or --registry$/],
     [{ machines: 'a,b', host: 'a' }, /3 or more/],
     [{ machines: 'a,b,a', host: 'a' }, /twice/],
     [{ machines: 'a,b,localhost', host: 'a' }, /loopback/],
@@ -183,4 +190,10 @@ test('random flags give a message or valid options, and a damaged file throws no
       assert.match((error as Error).message, /^(the port of )?--\w+/, `'${text}', SEED=${random.seed}`)
     }
   }
+})
+
+test('servers may share a port if their hosts differ, or if it is any free port', context => {
+  const { prepare } = directory(context)
+  assert.doesNotThrow(() => prepare(3, { console: '127.0.0.2:8080', registry: '8080' }))
+  assert.doesNotThrow(() => prepare(3, { console: '0', registry: '0' }))
 })

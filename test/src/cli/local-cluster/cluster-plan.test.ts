@@ -4,6 +4,8 @@ import { type ClusterEffect, type ClusterEvent, ClusterPlan } from '#src/cli/loc
 
 const nodes = ['a', 'b', 'c'].map(name => ({ name, startCommand: `start ${name}` }))
 
+const adviceFor = (servers: string) => `connect to ${servers}`
+
 /** The effects of events, as lines. */
 function run(plan: ClusterPlan, ...events: readonly ClusterEvent[]): readonly string[] {
   return events.flatMap(event => plan.step(event)).map(shown)
@@ -21,20 +23,21 @@ const ended = (node: number, code: number | null, signal: string | null = null):
 const interrupt: ClusterEvent = { type: 'interrupt', signal: 'SIGINT' }
 
 test('when all nodes are ready, their addresses are printed', () => {
-  const plan = new ClusterPlan(nodes)
+  const plan = new ClusterPlan(nodes, adviceFor)
   assert.deepEqual(run(plan, ready(2), ready(0)), [])
   assert.deepEqual(run(plan, ready(1)), [
     'all 3 nodes are ready: bootstrap servers localhost:0,localhost:1,localhost:2',
+    'connect to localhost:0,localhost:1,localhost:2',
   ])
 })
 
 test('nodes without an address for clients are ready without one', () => {
-  const plan = new ClusterPlan(nodes.slice(0, 1))
+  const plan = new ClusterPlan(nodes.slice(0, 1), adviceFor)
   assert.deepEqual(run(plan, { type: 'ready', node: 0, address: null }), ['all 1 nodes are ready'])
 })
 
 test('a signal stops all nodes, and the exit status is 0 if theirs are', () => {
-  const plan = new ClusterPlan(nodes)
+  const plan = new ClusterPlan(nodes, adviceFor)
   assert.deepEqual(run(plan, ready(0), interrupt), [
     'SIGINT: stopping 3 nodes',
     'SIGTERM to a',
@@ -47,7 +50,7 @@ test('a signal stops all nodes, and the exit status is 0 if theirs are', () => {
 
 test('a second signal and the timeout kill the nodes, and the exit status is 1', () => {
   for (const event of [interrupt, { type: 'overdue' } as const]) {
-    const plan = new ClusterPlan(nodes)
+    const plan = new ClusterPlan(nodes, adviceFor)
     run(plan, interrupt, ended(1, 0))
     assert.deepEqual(run(plan, event).slice(1), ['SIGKILL to a', 'SIGKILL to c'])
     assert.deepEqual(run(plan, ended(0, null, 'SIGKILL'), ended(2, null, 'SIGKILL')), [
@@ -59,14 +62,14 @@ test('a second signal and the timeout kill the nodes, and the exit status is 1',
 })
 
 test('nodes that stop slowly are named', () => {
-  const plan = new ClusterPlan(nodes)
+  const plan = new ClusterPlan(nodes, adviceFor)
   run(plan, ready(0), ready(1), ready(2), interrupt, ended(1, 0))
   assert.deepEqual(run(plan, { type: 'late' }), ['waiting for a and c to stop; a second signal kills them'])
 })
 
 test('when a node dies, the others continue until they are stopped', () => {
-  const plan = new ClusterPlan(nodes)
-  assert.deepEqual(run(plan, ready(0), ready(1), ready(2), ended(1, null, 'SIGKILL')).slice(1), [
+  const plan = new ClusterPlan(nodes, adviceFor)
+  assert.deepEqual(run(plan, ready(0), ready(1), ready(2), ended(1, null, 'SIGKILL')).slice(2), [
     'b was killed by SIGKILL; the other nodes continue. To restart it: start b',
   ])
   assert.deepEqual(run(plan, interrupt), ['SIGINT: stopping 2 nodes', 'SIGTERM to a', 'SIGTERM to c'])
@@ -74,7 +77,7 @@ test('when a node dies, the others continue until they are stopped', () => {
 })
 
 test('if a node cannot start, all nodes stop', () => {
-  const plan = new ClusterPlan(nodes)
+  const plan = new ClusterPlan(nodes, adviceFor)
   assert.deepEqual(run(plan, ready(0), ended(2, 1)), [
     'c could not start (it exited with status 1): stopping the other nodes',
     'SIGTERM to a',
@@ -84,13 +87,13 @@ test('if a node cannot start, all nodes stop', () => {
 })
 
 test('if a node is killed during its start, the others continue', () => {
-  const plan = new ClusterPlan(nodes)
+  const plan = new ClusterPlan(nodes, adviceFor)
   assert.deepEqual(run(plan, ended(2, null, 'SIGKILL')), [
     'c was killed by SIGKILL; the other nodes continue. To restart it: start c',
   ])
 })
 
 test('when the last node has ended, the command exits', () => {
-  const plan = new ClusterPlan(nodes.slice(0, 1))
-  assert.deepEqual(run(plan, ready(0), ended(0, 1)).slice(1), ['a exited with status 1; no node is running', 'exit 1'])
+  const plan = new ClusterPlan(nodes.slice(0, 1), adviceFor)
+  assert.deepEqual(run(plan, ready(0), ended(0, 1)).slice(2), ['a exited with status 1; no node is running', 'exit 1'])
 })

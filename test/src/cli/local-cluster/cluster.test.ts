@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -63,6 +64,7 @@ test('nodes on one machine restart alone, recover a lost folder, grow, and do no
   await first.printed(new RegExp(`ready: bootstrap servers localhost:${port},.*,localhost:${port + 3}\n`))
   for (let index = 0; index < 4; index++) assert.ok((await fetch(`http://127.0.0.1:${port + 50 + index}/livez`)).ok)
   await createTopic(`localhost:${port}`, 'orders', [4, 2, 1], 2)
+  await run((await first.printed(/to connect, run: (.*)\n/))[1]!).printed(/^orders /m)
   await untilHealthy(`localhost:${port}`)
   process.kill(Number((await first.printed(/^node-4 .* process (\d+)/m))[1]), 'SIGTERM')
   const alone = run((await first.printed(/To restart it: (OTTLA_MEMORY_MIB=.*)\n/))[1]!)
@@ -131,6 +133,32 @@ test('properties files and the flags of --nodes exclude each other', async conte
     ['--data here', /--data needs --nodes/],
   ] as const) {
     const command = run(`ottla cluster one.properties ${flag}`)
+    assert.equal(await command.ended, 2)
+    assert.match(command.output(), message)
+  }
+})
+
+test('a computed port that is in use is explained before any node starts', async context => {
+  const { run } = shell(context)
+  const port = await freePorts()
+  const taken = createServer().listen(port + 101, '127.0.0.1')
+  context.after(() => taken.close())
+  await once(taken, 'listening')
+  const command = run(`ottla cluster --nodes 3 --port ${port}`)
+  assert.equal(await command.ended, 1)
+  assert.equal(
+    command.output(),
+    `ottla: port ${port + 101} is in use. It is for the controller of node-2 (--port ${port}, plus 101). Change --port\n`,
+  )
+})
+
+test('computed ports are checked against each other, and against the properties files', async context => {
+  const { run } = shell(context)
+  for (const [flags, message] of [
+    ['--console 44380 --registry 44390', /^ottla: port 44390 .* console of broker-2 \(--console 44380, plus 10 for/],
+    ['--console 9283', /^ottla: port 9293 .* listener CONTROLLER of broker-2 \(set in \S+broker-2\.properties\)/],
+  ] as const) {
+    const command = run(`ottla cluster ${flags}`)
     assert.equal(await command.ended, 2)
     assert.match(command.output(), message)
   }
