@@ -10,17 +10,15 @@ import { CLUSTER_NAME_LENGTH_MAX, parseClusterName, readClusterName } from '../s
 import { CLIENT, startConsole } from '../services/console/server.js'
 import { type ConsoleIdentity, User } from '../services/console/user.js'
 import { parseAddress } from '../services/http/address.js'
-import { resolveTarget, withoutVariablesIfNamed } from './connection/target.js'
+import { resolveAddressed, type TargetFlags } from './connection/target.js'
 import { createLogger } from './node/logger.js'
 import { say } from './output.js'
 import { onSignals } from './signals.js'
 
-export interface ConsoleFlags {
+export interface ConsoleFlags extends TargetFlags {
   readonly listen: string
-  readonly profile?: string
-  readonly registry?: string
-  readonly commandConfig?: string
-  readonly mskIam?: string
+  /** The timeout of a request, in ms. */
+  readonly timeout?: number
   readonly readOnly?: boolean
   readonly clusterName?: string
 }
@@ -42,14 +40,13 @@ export async function runConsole(servers: string | undefined, flags: ConsoleFlag
   }
 }
 
-async function serve(bootstrapServer: string | undefined, flags: ConsoleFlags, signal: AbortSignal): Promise<void> {
-  const { listen, readOnly: isReadOnly = false } = flags
+async function serve(servers: string | undefined, flags: ConsoleFlags, signal: AbortSignal): Promise<void> {
+  const { listen, readOnly: isReadOnly = false, timeout: timeoutMs = CLIENT.timeoutMs } = flags
   const address = parseAddress(listen, '127.0.0.1')
   if (address === null) throw usage(`--listen '${listen}': allowed is a port, host:port, or :port for every interface`)
-  const named = { ...flags, bootstrapServer }
-  const target = await resolveTarget(named, withoutVariablesIfNamed(named, process.env), CLIENT.timeoutMs)
+  const target = await resolveAddressed(servers, flags, process.env, timeoutMs)
   const { properties, settings: given, commandConfig, profile } = target
-  const settings = properties.has('client.id') ? given : { ...given, ...CLIENT }
+  const settings = properties.has('client.id') ? given : { ...given, ...CLIENT, timeoutMs }
   const givenName = parseClusterName(flags.clusterName ?? profile?.slice(0, CLUSTER_NAME_LENGTH_MAX), '--cluster-name')
   const remote = await target.registry()
   const access = { settings, registry: remote && remoteRegistry(remote, signal) }

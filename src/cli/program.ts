@@ -3,10 +3,13 @@ import { hasFolderCalls } from '../runtime/node/folder-calls.js'
 import { readPackageVersion } from '../runtime/node/package-version.js'
 import { parseAddress } from '../services/http/address.js'
 import type { CertificatesOptions } from './certificates.js'
+import { bootstrapOption, withAddressArgument, withSubcommandFirst, withTargetFlags } from './connection/flags.js'
 import type { ConsoleFlags } from './console.js'
 import type { DoctorOptions } from './doctor/doctor.js'
+import { timeout } from './flag-values.js'
 import type { ClusterOptions } from './local-cluster/cluster.js'
 import type { FormatOptions } from './node/format.js'
+import type { HealthFlags } from './node/health.js'
 import type { StartOptions } from './node/start.js'
 import { complainOfUsage, say, USAGE_STATUS } from './output.js'
 import type { RecoverOptions } from './recovery/recover-quorum.js'
@@ -77,9 +80,6 @@ function fail(message: string): never {
 const logLevel = () =>
   new Option('--log-level <level>', 'lowest log level that is printed').choices(LOG_LEVELS).default('info')
 
-const profile = () =>
-  new Option('--profile <profile>', 'use a cluster saved with `ottla profiles` (env: OTTLA_PROFILE)')
-
 const service = (flag: string, description: string, port: number) =>
   new Option(`--${flag} [address]`, description).preset(String(port)).argParser(httpAddress(`--${flag}`))
 
@@ -100,6 +100,7 @@ export function createProgram(around: ProgramContext): { program: Command; clust
   const program = createStartProgram(around)
   const cluster = addCluster(program, around)
   addContainer(program)
+  addHealth(program)
   addConsole(program)
   addTools(program)
   addRecovery(program)
@@ -126,7 +127,8 @@ export async function run(args: readonly string[], around: ProgramContext): Prom
   const program = await createProgramFor(args, around)
   // Leave --version to the subcommand. Otherwise `schemas get orders-value --version 2` would print Ottla's version.
   if (args[0] === 'schemas') program.enablePositionalOptions()
-  await program.parseAsync(args, { from: 'user' })
+  const cluster = program.commands.find(command => command.name() === 'cluster')
+  await program.parseAsync(cluster === undefined ? args : withSubcommandFirst(args, cluster), { from: 'user' })
   if (hasFolderCalls()) setTimeout(endDespiteHungFolder, HUNG_FOLDER_MS).unref()
 }
 
@@ -230,28 +232,26 @@ function addContainer(program: Command): void {
     const { runStep } = await import('./container/pod/run-step.js')
     process.exitCode = await runStep(step)
   })
+}
 
-  program
-    .command('health')
+function addHealth(program: Command): void {
+  const nodes = bootstrapOption('the nodes to check, separated by commas; default: the node of this container')
+  withTargetFlags(withAddressArgument(program.command('health')), nodes, false)
     .description('check that a node serves clients; exit status 0 if it does')
-    .argument('[address]', 'host:port; default: the node of this container')
-    .option('--command-config <file>', "client configs for TLS and SASL, as for Kafka's tools")
-    .action(async (address: string | undefined, options: { commandConfig?: string }) => {
+    .option('--timeout <duration>', 'how long to wait for a response (default: 4s)', timeout)
+    .option('--json', 'print the result as JSON')
+    .action(async (address: string | undefined, flags: HealthFlags) => {
       const { health } = await import('./node/health.js')
-      process.exitCode = await health(address, options.commandConfig)
+      process.exitCode = await health(address, flags)
     })
 }
 
 function addConsole(program: Command): void {
-  program
-    .command('console')
+  withTargetFlags(withAddressArgument(program.command('console')))
     .description('serve the web console for any Kafka cluster (docs/use/console.md)')
-    .argument('[address]', 'host:port, or several separated by commas; default: as for `ottla topics`')
-    .addOption(profile())
+    .option('--timeout <duration>', 'how long to wait for a response of a broker (default: 10s)', timeout)
     .option('--listen <[host:]port>', 'address of the console; on loopback unless a host is given', '8080')
     .option('--registry <url>', 'schema registry URL, or several separated by commas')
-    .option('--command-config <file>', "client configs for TLS and SASL, as for Kafka's tools")
-    .option('--msk-iam <region>', 'authenticate to Amazon MSK with IAM in this region; auto detects the region')
     .option('--read-only', 'refuse all changes')
     .option('--cluster-name <name>', "the name on every page; default: the profile's name, or console.cluster.name")
     .action(async (address: string | undefined, flags: ConsoleFlags) => {
@@ -261,15 +261,10 @@ function addConsole(program: Command): void {
 }
 
 function addTools(program: Command): void {
-  program
-    .command('doctor')
+  withTargetFlags(withAddressArgument(program.command('doctor')))
     .description(
       'explain why a client cannot connect or work, and how to fix it; changes nothing (docs/operate/doctor.md)',
     )
-    .argument('[address]', "host:port, or several separated by commas: the client's bootstrap.servers")
-    .addOption(profile())
-    .option('--command-config <file>', "the client's configs, including TLS and SASL, as for Kafka's tools")
-    .option('--msk-iam <region>', 'authenticate to Amazon MSK with IAM in this region; auto detects the region')
     .option('--timeout <duration>', 'time limit for all checks together', '30s')
     .option('--json', 'print the report as JSON')
     .action(async (address: string | undefined, options: DoctorOptions) => {
@@ -338,7 +333,7 @@ function addRecovery(program: Command): void {
 function addRestore(program: Command): void {
   const all = (text: string, previous: readonly string[] = []) => [...previous, text]
   const ofNode = (syntax: string, about: string) => new Option(syntax, about).conflicts('nodes')
-  program
+  const command = program
     .command('restore')
     .description('restore a backup into a running cluster, or as new nodes (docs/operate/restore.md)')
     .argument('<source>', 'the directory or URL that `ottla backup` wrote to')
@@ -346,13 +341,14 @@ function addRestore(program: Command): void {
     .option('--at <time>', 'restore to a point in time, such as 2025-01-31T12:00Z, or 2h (ago)')
     .option('--topics <names>', 'only these topics, separated by commas; * is a wildcard (repeatable)', all)
     .option('--exclude <names>', 'leave out these topics (repeatable)', all)
-    .option('--replication-factor <number>', 'for all topics; default: as in the backup, capped at the broker count')
+    .option(
+      '-r, --replication-factor <number>',
+      'for all topics; default: as in the backup, capped at the broker count',
+    )
     .option('--keep-old-records', 'turn retention off, so that old restored records are not deleted')
     .option('--dry-run', 'show what would be restored, but write nothing')
     .optionsGroup('To restore topics into a running cluster (name it with -b, --profile or --command-config):')
-    .option('-b, --bootstrap-server <host:port>', 'bootstrap servers, separated by commas')
-    .option('--profile <profile>', 'use a cluster saved with `ottla profiles`')
-    .option('--command-config <file>', "client configs for TLS and SASL, as for Kafka's tools")
+  withTargetFlags(command, bootstrapOption('bootstrap servers, separated by commas'), false)
     .option('--as <name>', 'restore one topic under this name')
     .option('--without <parts>', 'leave out groups (committed offsets) or schemas (repeatable)', all)
     .option('--wait-for-delete', 'if a topic exists, wait for its deletion, and create it before clients can')

@@ -6,6 +6,7 @@ import { Status, suggestion } from '../../kafka-client/failure.js'
 import { SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
 import { printable } from '../../runtime/text.js'
 import { addCheck } from '../check/check-command.js'
+import { bootstrapOption, MSK_IAM, withTargetFlags } from '../connection/flags.js'
 import { Profiles } from '../connection/profile-store.js'
 import { integer, listed, nonEmpty, once, pair, position, repeated, timeout } from '../flag-values.js'
 import { addJsonErrors, wantsJsonError } from '../json-errors.js'
@@ -24,6 +25,7 @@ import {
   registryOption,
   withConfirmationFlags,
   withTieringFlags,
+  withUnneededYes,
 } from './definition.js'
 import { addElections } from './elections/commands.js'
 import { addExamples } from './examples.js'
@@ -52,7 +54,6 @@ export interface Host extends Stdio {
   exit(status: number): never
 }
 
-const MSK_IAM = 'authenticate to Amazon MSK with IAM in this region; auto detects the region'
 const TIMEOUT_MS = 30_000
 const INT16_MAX = 32_767
 const names = repeated(nonEmpty)
@@ -128,22 +129,10 @@ function refuseNodeOptions(cluster: Command, subcommand: Command): void {
 
 /** Adds the connection and output flags to a command. `place` is the flag with the server's address. */
 function withConnectionFlags(command: Command, host: Host, json?: string, place = bootstrapOption()): Command {
-  command
-    .addOption(place)
-    .option('--command-config <file>', 'client configs for TLS and SASL, as in Kafka (env: OTTLA_COMMAND_CONFIG)')
-    .option('--msk-iam <region>', MSK_IAM, once(nonEmpty))
-    .option('--profile <profile>', 'use a cluster saved with `ottla profiles` (env: OTTLA_PROFILE)', once(nonEmpty))
-    .addOption(
-      new Option('--timeout <duration>', 'how long to wait for a response')
-        .argParser(timeout)
-        .default(TIMEOUT_MS, '30s'),
-    )
+  withTargetFlags(command, place).addOption(
+    new Option('--timeout <duration>', 'how long to wait for a response').argParser(timeout).default(TIMEOUT_MS, '30s'),
+  )
   return withOutputFlags(command, host, json)
-}
-
-function bootstrapOption(): Option {
-  const about = 'bootstrap servers, separated by commas (env: OTTLA_BOOTSTRAP_SERVER; default: localhost:9092)'
-  return new Option('-b, --bootstrap-server <host:port>', about)
 }
 
 function withOutputFlags(command: Command, host: Host, json = 'print JSON instead of a table'): Command {
@@ -188,7 +177,7 @@ function addTopics(parent: Command, run: RunTask): void {
     .description('show configs, leaders, replicas, offsets and health')
     .option('--unhealthy', 'only offline and under-replicated partitions')
     .action(run(topics.describe))
-  withTieringFlags(parent.command('create <names...>'))
+  withTieringFlags(withUnneededYes(parent.command('create <names...>')))
     .description('create topics, and wait until they have leaders')
     .option('-p, --partitions <count>', "default: the broker's num.partitions", integer(1))
     .option(
@@ -246,7 +235,7 @@ function addConfigs(parent: Command, run: RunTask): void {
       .option('--topic <topic>', 'topic configs', once(nonEmpty))
       .option('--broker <id>', 'configs of one broker', once(integer(0)))
       .option('--cluster', 'cluster-wide default broker configs')
-      .option('--group <group>', 'group configs', once(nonEmpty))
+      .option('-g, --group <group>', 'group configs', once(nonEmpty))
       .option('--user <name>', "quotas of a user, or of '<default>'", once(nonEmpty))
       .option('--client <id>', "quotas of a client id, or of '<default>'", once(nonEmpty))
       .option('--ip <address>', "quotas of an IP address, or of '<default>'", once(nonEmpty))
@@ -272,7 +261,7 @@ function addAcls(parent: Command, run: RunTask): void {
           .makeOptionMandatory(name === 'create'),
       )
       .option('--topic <topic>', "a topic, or '*' (repeatable)", names)
-      .option('--group <group>', "a group, or '*' (repeatable)", names)
+      .option('-g, --group <group>', "a group, or '*' (repeatable)", names)
       .option('--transactional-id <id>', "a transactional id, or '*' (repeatable)", names)
       .option('--cluster', 'the cluster resource')
       .option('--prefixed', 'treat the resource names as prefixes')
@@ -281,7 +270,7 @@ function addAcls(parent: Command, run: RunTask): void {
       .addOption(new Option('--allow', 'ACLs that allow').conflicts('deny'))
       .option('--deny', 'ACLs that deny')
   add('list').description('list all ACLs, or those that apply to a resource').action(run(acls.list))
-  add('create')
+  withUnneededYes(add('create'))
     .description('allow or deny operations')
     .option('--producer', 'the operations that a producer needs')
     .option('--consumer', 'the operations that a consumer needs')
@@ -295,8 +284,7 @@ function addUsers(parent: Command, run: RunTask): void {
   const mechanism = () =>
     new Option('--mechanism <name>', 'SCRAM mechanism; default: both').choices(SCRAM_MECHANISMS.map(({ name }) => name))
   parent.command('list').description('list the users that have SCRAM credentials').action(run(users.list))
-  parent
-    .command('set <user>')
+  withUnneededYes(parent.command('set <user>'))
     .description('create a user or change a password, which is read from a prompt or standard input')
     .addOption(mechanism())
     .option(
@@ -354,14 +342,17 @@ function addProfiles(parent: Command, host: Host): void {
     .description('choose the default profile, for commands that name no cluster')
     .option('--none', 'use no profile')
     .action(run(profiles.use))
-  parent.command('remove <profile>').alias('delete').description('delete a profile').action(run(profiles.remove))
+  withUnneededYes(parent.command('remove <profile>'))
+    .alias('delete')
+    .description('delete a profile')
+    .action(run(profiles.remove))
 }
 
 function addCluster(add: (syntax: string) => Command, run: RunTask, runLocally: RunTask): void {
   add('describe').description('show the brokers and the health of a running cluster').action(run(brokers.describe))
   add('quorum')
     .description('show the voters and observers of the KRaft quorum, with their lag')
-    .option('--verbose', 'also show directory ids, endpoints, and whether the quorum is static')
+    .option('-v, --verbose', 'also show directory ids, endpoints, and whether the quorum is static')
     .action(run(brokers.quorum))
   add('log-dirs [topics...]').description('show used and free disk space').action(run(brokers.logDirs))
   addElections(add, run)

@@ -24,6 +24,11 @@ export function withConfirmationFlags(command: Command): Command {
     .option('-y, --yes', 'do not ask for confirmation')
 }
 
+/** Accepts --yes on a command that makes a change without asking, so that a script can pass it to each change. */
+export function withUnneededYes(command: Command): Command {
+  return command.addOption(new Option('-y, --yes', 'has no effect, because this command never asks').hideHelp())
+}
+
 /**
  * Creates a hook that refuses the parent's flags that a subcommand lacks. Otherwise `ottla backup prune --topics
  * orders` would prune all topics. `purpose` says what the parent does.

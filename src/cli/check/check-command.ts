@@ -18,7 +18,7 @@ export function addCheck(program: Command): void {
     .usage('[options] -- <command...>')
     .argument('<command...>', 'the command that starts the consumer, which must connect to KAFKA_BOOTSTRAP_SERVERS')
     .requiredOption('--topic <topic>', 'the topic that the consumer reads', text)
-    .requiredOption('--group <group>', "the consumer's group", text)
+    .requiredOption('-g, --group <group>', "the consumer's group", text)
     .option(
       '--dependency <variables>',
       'variables with the URL or HOST:PORT of a database or service; its requests will fail and lag',
@@ -48,7 +48,7 @@ export function addCheck(program: Command): void {
     .option('--scenario <names>', scenarios, listed(nonEmpty))
     .option('--random-seed <number>', 'repeat the order and timing of an earlier check', once(integer(0)))
     .option('--keys <count>', "use only this many keys; the consumer must then report 'KEY OFFSET'", once(integer(1)))
-    .option('--partitions <count>', 'partitions of the topic; default: as in the seed file, or 3', once(integer(1)))
+    .option('-p, --partitions <count>', 'partitions of the topic; default: as in the seed file, or 3', once(integer(1)))
     .option('--timeout <duration>', 'how long to wait for a start, a commit or a record (default: 40s)', once(timeout))
     .option('--grace <duration>', 'how long a committed record may stay unfinished (default: 3s)', once(duration))
     .option('--outage <duration>', 'how long all requests to a dependency fail (default: 8s)', once(timeout))

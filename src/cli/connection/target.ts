@@ -85,10 +85,31 @@ function chooseProfile(flags: TargetFlags, env: Environment): string | null {
   return new Profiles(env).chosen()
 }
 
-/** Returns `env`, or no variables if the flags name a cluster directly. Used by `console` and `doctor`. */
+/**
+ * Returns `env`, or no variables if an address argument or a command config names the cluster of `console`, `doctor` or
+ * `health`. `flags` has that address as its `bootstrapServer`.
+ */
 export function withoutVariablesIfNamed(flags: TargetFlags, env: Environment): Environment {
   const isNamed = flags.profile === undefined && (flags.bootstrapServer ?? flags.commandConfig) !== undefined
   return isNamed ? {} : env
+}
+
+/** Resolves the target of a command with an address argument. With --bootstrap-server, the usual rules apply. */
+export function resolveAddressed(address: string | undefined, flags: TargetFlags, env: Environment, timeoutMs: number) {
+  if (address === undefined && flags.bootstrapServer !== undefined) return resolveTarget(flags, env, timeoutMs)
+  const named = { ...flags, bootstrapServer: address }
+  return resolveTarget(named, withoutVariablesIfNamed(named, env), timeoutMs)
+}
+
+/** Returns the servers and the command config for `doctor` and `health`, which connect to each server by themselves. */
+export async function resolveServers(address: string | undefined, flags: TargetFlags, env: Environment) {
+  if (address !== undefined && flags.profile === undefined)
+    return { servers: address, commandConfig: flags.commandConfig }
+  const { settings, properties, commandConfig } = await resolveAddressed(address, flags, env, 0)
+  // A command config may hold only credentials. The variable then supplies the servers, as for the other commands.
+  const isNamed = flags.bootstrapServer !== undefined || properties.has('bootstrap.servers')
+  const variable = isNamed ? undefined : env.OTTLA_BOOTSTRAP_SERVER
+  return { servers: variable ?? settings.bootstrap.map(addressText).join(','), commandConfig }
 }
 
 async function targetOfProfile(profile: string, flags: TargetFlags, env: Environment, timeoutMs: number) {

@@ -2,19 +2,20 @@ import { parseAddress } from '../../kafka-client/address.js'
 import { readCommandConfig } from '../../kafka-client/dial-security.js'
 import { shellWord } from '../../kafka-client/failure.js'
 import { parseDuration } from '../../runtime/duration.js'
-import { type Address, addressText } from '../../runtime/host-addresses.js'
+import type { Address } from '../../runtime/host-addresses.js'
 import { lookUpAllAddresses } from '../../runtime/node/name-lookups.js'
 import { printable } from '../../runtime/text.js'
 import { causeWithFlags, withFlags } from '../../tools/doctor/causes.js'
 import type { ExaminedClient } from '../../tools/doctor/client.js'
 import { examine } from '../../tools/doctor/examine.js'
 import type { DoctorReport } from '../../tools/doctor/finding.js'
-import { resolveTarget, withoutVariablesIfNamed } from '../connection/target.js'
+import { resolveServers } from '../connection/target.js'
 import { errorLine } from '../json-errors.js'
 import { say, USAGE_STATUS } from '../output.js'
 import { reportJson, reportText } from './report.js'
 
 export interface DoctorOptions {
+  readonly bootstrapServer?: string
   readonly commandConfig?: string
   readonly profile?: string
   readonly json?: boolean
@@ -25,20 +26,20 @@ export interface DoctorOptions {
 
 const ADDRESSES_MAX = 1000
 const TIMEOUT_MS_MIN = 100
-const TIMEOUT_MS_MAX = 3_600_000
+const TIMEOUT_MS_MAX = 86_400_000
 
 /** Prints the report. Resolves with the exit status: 1 if a finding is an error, 2 if the arguments are wrong. */
 export async function doctor(address: string | undefined, options: DoctorOptions): Promise<number> {
   let given: Parameters<typeof examine>
   try {
-    const { servers, commandConfig } = await clusterOf(address, options)
+    const { servers, commandConfig } = await resolveServers(address, options, process.env)
     given = [addressesOf(servers), await clientOf(commandConfig, options.mskIam), timeoutOf(options.timeout)]
   } catch (error) {
     process.stderr.write(`ottla: ${printable((error as Error).message)}\n`)
     if (options.json) process.stdout.write(errorLine((error as Error).message, USAGE_STATUS))
     return USAGE_STATUS
   }
-  const report = withCluster(await examine(...given), address, options)
+  const report = withCluster(await examine(...given), address ?? options.bootstrapServer, options)
   say(options.json ? reportJson(report) : reportText(report))
   return report.ok ? 0 : 1
 }
@@ -55,19 +56,6 @@ function withCluster(
   return { ...report, causes, findings: report.findings.map(finding => withFlags(finding, words)) }
 }
 
-/** Chooses the cluster to examine. An explicit address overrides environment variables and the active profile. */
-async function clusterOf(address: string | undefined, options: DoctorOptions) {
-  const { commandConfig, profile, mskIam } = options
-  if (address !== undefined && profile === undefined) return { servers: address, commandConfig }
-  const flags = { bootstrapServer: address, commandConfig, profile, mskIam }
-  const env = withoutVariablesIfNamed(flags, process.env)
-  const target = await resolveTarget(flags, env, 0)
-  if (env.OTTLA_BOOTSTRAP_SERVER === undefined && !target.properties.has('bootstrap.servers')) {
-    throw new Error("missing required argument 'address'; give host:port, or --profile")
-  }
-  return { servers: target.settings.bootstrap.map(addressText).join(','), commandConfig: target.commandConfig }
-}
-
 function addressesOf(servers: string): Address[] {
   const texts = servers.split(',')
   if (texts.length > ADDRESSES_MAX) throw new Error(`allowed are at most ${ADDRESSES_MAX} addresses`)
@@ -82,7 +70,7 @@ function addressesOf(servers: string): Address[] {
 function timeoutOf(text: string): number {
   const timeoutMs = parseDuration(text, '--timeout')
   if (timeoutMs >= TIMEOUT_MS_MIN && timeoutMs <= TIMEOUT_MS_MAX) return timeoutMs
-  throw new Error(`--timeout '${text}': allowed is 100ms to 1h, such as 30s`)
+  throw new Error(`--timeout '${text}': allowed is 100ms to 1d, such as 30s`)
 }
 
 /** Describes the client whose connection the doctor examines. `path` is its Java properties file. */

@@ -4,15 +4,20 @@ import { Metadata } from '#protocol/messages/metadata.js'
 import type { NodeConfig } from '../../config/broker-config.js'
 import { type Endpoint, usesSasl } from '../../config/listeners.js'
 import { PORT_MAX } from '../../kafka-client/address.js'
-import { accessOfFile, accessOfNode } from '../../kafka-client/dial-security.js'
+import { accessOfNode, readCommandConfig } from '../../kafka-client/dial-security.js'
+import { Failure, usage } from '../../kafka-client/failure.js'
 import { createDialer, type DialSecurity } from '../../peers/dialer.js'
 import { Peer } from '../../peers/peer.js'
+import { addressText } from '../../runtime/host-addresses.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
 import { createNodeNetwork } from '../../runtime/node/network.js'
+import { printable } from '../../runtime/text.js'
+import type { TargetFlags } from '../connection/target.js'
 import { loadRunningConfig } from '../container/image-config.js'
-import { complain, complainOfUsage } from '../output.js'
+import { errorLine } from '../json-errors.js'
+import { complain, say } from '../output.js'
 
-/** The timeout for connecting and for each request. */
+/** The default timeout for connecting and for each request. */
 const TIMEOUT_MS = 4000
 /** All brokers since 4.0 support this version, in which an empty list requests no topics. */
 const METADATA_VERSION = 4
@@ -30,33 +35,63 @@ interface Target {
   readonly lacksLogin?: boolean
 }
 
-/**
- * Checks that a node responds and that, as a broker, it is in the Metadata response that clients get. Resolves with the
- * exit status: 0 if the node is healthy.
- *
- * address: host:port; without it, the node of this container
- * commandConfig: the path of a file with the settings of a Java client
- */
-export async function health(address: string | undefined, commandConfig?: string): Promise<number> {
-  if (address === undefined && commandConfig !== undefined)
-    return complainOfUsage(['--command-config needs an address'])
-  try {
-    const target = address === undefined ? await targetOfImage() : parseTarget(address)
-    if (typeof target === 'string') return address === undefined ? complain([target]) : complainOfUsage([target])
-    const problem = await probeNode(
-      commandConfig === undefined ? target : { ...target, security: await accessOfFile(commandConfig) },
-    )
-    return problem === null ? 0 : complain([problem])
-  } catch (error) {
-    return complain([(error as Error).message])
-  }
+export interface HealthFlags extends TargetFlags {
+  /** The timeout for connecting and for each request, in ms. */
+  readonly timeout?: number
+  readonly json?: boolean
 }
 
-function parseTarget(address: string): Target | string {
-  const match = /^\[?([^\]]+?)\]?:(\d{1,5})$/.exec(address)
+/**
+ * Checks that each node responds and that, as a broker, it is in the Metadata response that clients get. Resolves with
+ * the exit status: 0 if all are healthy.
+ */
+export async function health(address: string | undefined, flags: HealthFlags): Promise<number> {
+  let targets: readonly Target[]
+  try {
+    targets = await chooseTargets(address, flags)
+  } catch (error) {
+    const { message } = error as Error
+    const status = error instanceof Failure ? error.status : 1
+    complain([message])
+    if (flags.json) process.stdout.write(errorLine(message, status))
+    return status
+  }
+
+  const nodes = await Promise.all(
+    targets.map(async target => ({
+      address: addressText(target),
+      problem: await probeNode(target, flags.timeout ?? TIMEOUT_MS).catch((error: Error) => error.message),
+    })),
+  )
+  const problems = nodes.flatMap(({ problem }) => problem ?? [])
+  if (flags.json) say(printable(JSON.stringify({ ok: problems.length === 0, nodes })))
+  return problems.length === 0 ? 0 : complain(problems)
+}
+
+/**
+ * Returns the nodes that the command line names, or else the node of this container. Variables alone name no node,
+ * because a container that has them for other commands must still check itself.
+ */
+async function chooseTargets(address: string | undefined, flags: HealthFlags): Promise<readonly Target[]> {
+  const { bootstrapServer, profile, mskIam } = flags
+  if ((address ?? bootstrapServer ?? profile ?? flags.commandConfig ?? mskIam) === undefined) {
+    const own = await targetOfImage()
+    if (typeof own === 'string') throw new Error(own)
+    return [own]
+  }
+  const { resolveServers } = await import('../connection/target.js')
+  const { servers, commandConfig } = await resolveServers(address, flags, process.env)
+  const targets = servers.split(',').map(parseTarget)
+  if (commandConfig === undefined && mskIam === undefined) return targets
+  const { security } = await readCommandConfig(commandConfig, mskIam)
+  return targets.map(target => ({ ...target, security }))
+}
+
+function parseTarget(address: string): Target {
+  const match = /^(?:\w+:\/\/)?\[?([^\]]+?)\]?:(\d{1,5})$/.exec(address.trim())
   const port = Number(match?.[2])
   if (match === null || port < 1 || port > PORT_MAX)
-    return `${address}: allowed is host:port, with a port from 1 to ${PORT_MAX}`
+    throw usage(`${address}: allowed is host:port, with a port from 1 to ${PORT_MAX}`)
   return { host: match[1]!, port, brokerId: null }
 }
 
@@ -97,8 +132,11 @@ function targetOfNode(node: NodeConfig): Target | string {
 }
 
 /** Probes the node, and returns its problem or null if it is healthy. Rejects with PeerError if it does not respond. */
-async function probeNode({ host, port, brokerId, security, lacksLogin }: Target): Promise<string | null> {
-  const options = { host, port, clientId: 'ottla-health', connectTimeoutMs: TIMEOUT_MS, requestTimeoutMs: TIMEOUT_MS }
+async function probeNode(
+  { host, port, brokerId, security, lacksLogin }: Target,
+  timeoutMs: number,
+): Promise<string | null> {
+  const options = { host, port, clientId: 'ottla-health', connectTimeoutMs: timeoutMs, requestTimeoutMs: timeoutMs }
   const clock = createNodeClock()
   const dialer = createDialer({
     network: createNodeNetwork(),

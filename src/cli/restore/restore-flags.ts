@@ -22,7 +22,7 @@ export interface RestoreFlags extends RestoreTargetFlags, Omit<SessionOptions, '
 type FlagNames = readonly (keyof RestoreFlags)[]
 
 const NAMING_A_CLUSTER: FlagNames = ['bootstrapServer', 'profile', 'commandConfig']
-const FOR_A_CLUSTER: FlagNames = ['as', 'without', 'waitForDelete', 'throttle', 'timeout', 'yes', 'json']
+const FOR_A_CLUSTER: FlagNames = ['mskIam', 'as', 'without', 'waitForDelete', 'throttle', 'timeout', 'yes', 'json']
 const FOR_DIRECTORIES: FlagNames = [
   'data',
   'nodes',

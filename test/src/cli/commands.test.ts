@@ -83,7 +83,7 @@ test('a start and a stop each print one line', async context => {
   assert.equal(lines.length, 2, node.output())
   assert.match(
     lines[0]!,
-    /INFO: listening on localhost:\d+; data in \/\S+; ready in \d+ ms; open to the network without authentication$/,
+    /INFO: listening on localhost:\d+; data in \/\S+; ready in \d+ ms; open to the network without authentication; to connect, run: node dist\/src\/main\.js topics list -b localhost:\d+$/,
   )
   assert.match(lines[1]!, /INFO: SIGTERM: stopped$/)
 })
@@ -141,7 +141,7 @@ for (const [line, told] of [
   ['cluster --nodes 0', /--nodes '0': allowed is a number/],
   ['certificates --days 0', /--days '0': allowed is/],
   ['format --feature group.version=on', /--feature group.version=on: allowed is a level/],
-  ['doctor', /missing required argument/],
+  ['doctor localhost:1 -b localhost:2', /the address and --bootstrap-server both name a cluster/],
   ['health localhost:99999', /^ottla: localhost:99999: allowed is host:port, with a port from 1 to 65535$/m],
 ] as const) {
   test(`${line} is a usage error`, async context => {
@@ -248,21 +248,32 @@ test('cluster continues when its output is no longer read', async context => {
   assert.equal(code, 0, cluster.output())
 })
 
-test('cluster exits when a node cannot start', async context => {
-  const folder = temporaryDirectory()
-  const taken = createServer().listen(0, '127.0.0.1')
+test('start names the flag that changes a port in use', async context => {
+  const port = await freePort()
+  const taken = createServer().listen(port, '127.0.0.1')
   context.after(() => taken.close())
   await once(taken, 'listening')
-  const address = taken.address()
-  const port = typeof address === 'object' ? address?.port : undefined
-  const files = [await propertiesFile(folder, 'a'), await propertiesFile(folder, 'b', port)]
+  for (const [flags, advice] of [
+    [`--port ${port}`, /in use.*\. Choose another port for clients with --port$/m],
+    [`--port 0 --console ${port}`, /in use.*\. Set the port with --console PORT$/m],
+  ] as const) {
+    const command = ottla(context, `start --ephemeral --host localhost ${flags}`.split(' '))
+    assert.equal(await command.ended, 1)
+    assert.match(command.output(), advice)
+  }
+})
+
+test('cluster exits when a node cannot start', async context => {
+  const folder = temporaryDirectory()
+  writeFileSync(join(folder, 'b'), 'a file in place of the log directory')
+  const files = [await propertiesFile(folder, 'a'), await propertiesFile(folder, 'b')]
   const cluster = ottla(context, ['cluster', ...files])
   assert.equal(await cluster.ended, 1)
   assert.match(
     cluster.output(),
     /^cluster \| b could not start \(it exited with status 1\): stopping the other nodes$/m,
   )
-  assert.match(cluster.output(), new RegExp(`^b {7}\\| ottla: .*${port}`, 'm'))
+  assert.match(cluster.output(), /^b {7}\| ottla: .* cannot be a log directory/m)
 })
 
 test('nodes stop cleanly when the cluster command is killed', async context => {

@@ -22,7 +22,7 @@ export function addBackup(backup: Command, run: RunTask, runAlone: RunTask): voi
     )
     .option('--allow-gaps <topics>', 'accept missing offsets in these topics', listed(nonEmpty))
     .addOption(
-      new Option('--follow [interval]', 'keep running, and make a backup at this interval')
+      new Option('-f, --follow [interval]', 'keep running, and make a backup at this interval')
         .argParser(parseInterval)
         .preset('1m'),
     )

@@ -31,7 +31,7 @@ export function addMirror(mirror: Command, run: RunTask): void {
     )
     .option('--acls', 'also mirror the ACLs of the topics, groups and transactional ids')
     .option(
-      '--replication-factor <count>',
+      '-r, --replication-factor <count>',
       "for new topics (default: the source's, adapted to the target)",
       integer(1, REPLICAS_MAX),
     )
@@ -52,7 +52,7 @@ export function addMirror(mirror: Command, run: RunTask): void {
   }
   subcommand('status', 'show the lag and the problems of the mirrors that write to a cluster')
     .option('--name <mirror>', 'only this mirror')
-    .option('--verbose', 'print a row for each partition, instead of each topic')
+    .option('-v, --verbose', 'print a row for each partition, instead of each topic')
     .action(run(lazy(async () => (await import('./status.js')).status)))
   addVerify(subcommand('verify', 'compare source and target, and report the first difference in each partition'), run)
   const promote = subcommand('promote', 'fail over: end a mirror permanently, and make its topics writable')

@@ -2,7 +2,7 @@ import { Option } from 'commander'
 import { compressionTypes } from '#protocol/records/compression/compression.js'
 import { PARTITIONER_NAMES } from '../../../kafka-client/partitioners.js'
 import { integer, nonEmpty, once, pair, repeated } from '../../flag-values.js'
-import { type AddCommand, keySeparator, lazy, type RunTask } from '../definition.js'
+import { type AddCommand, keySeparator, lazy, type RunTask, withUnneededYes } from '../definition.js'
 import { addCodecOptions } from './codec-flags.js'
 import { addImportOptions } from './import-options.js'
 
@@ -34,5 +34,7 @@ export function addProduce(add: AddCommand, run: RunTask): void {
     .addOption(new Option('--raw', 'the whole input is the value of one record').conflicts('json'))
     .option('--allow-unencrypted', 'write records unencrypted even if their schema has an encryption rule')
     .option('--dry-run', 'check all of the input, but write nothing')
-  addCodecOptions(addImportOptions(command)).action(run(lazy(async () => (await import('./produce.js')).produce)))
+  addCodecOptions(addImportOptions(withUnneededYes(command))).action(
+    run(lazy(async () => (await import('./produce.js')).produce)),
+  )
 }

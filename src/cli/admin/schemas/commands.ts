@@ -2,7 +2,7 @@ import { type Command, Option } from 'commander'
 import { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
 import { SCHEMA_TYPES } from '../../../serde/formats/format.js'
 import { integer, once } from '../../flag-values.js'
-import { lazy, protoPath, type RunTask, withConfirmationFlags } from '../definition.js'
+import { lazy, protoPath, type RunTask, withConfirmationFlags, withUnneededYes } from '../definition.js'
 
 export const listSubjects = lazy(async () => (await import('./subjects.js')).list)
 
@@ -25,7 +25,7 @@ export function addSchemas(parent: Command, run: RunTask): void {
     .option('--id <number>', 'the schema with this id', once(integer(0)))
     .option('--versions', 'list the versions of the subject, or with --id the versions that use that id')
     .action(run(lazy(async () => (await import('./subjects.js')).get)))
-  submitting('register')
+  withUnneededYes(submitting('register'))
     .description('register a schema file, and the files that it references')
     .option('--dry-run', 'only check, like `schemas check`')
     .action(run(lazy(async () => (await import('./register.js')).register)))

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { resolveTarget, type TargetFlags, withoutVariablesIfNamed } from '#src/cli/connection/target.js'
+import { resolveServers, resolveTarget, type TargetFlags, withoutVariablesIfNamed } from '#src/cli/connection/target.js'
 import type { Environment } from '#src/config/sources.js'
 import { testFolder } from '../admin/folder.js'
 
@@ -71,4 +71,19 @@ test('the console does not send the command config of a variable to the address 
   const [flags, env] = [{ bootstrapServer: 'other:1' }, { OTTLA_COMMAND_CONFIG: app }]
   assert.equal(await outcomeOf(flags, withoutVariablesIfNamed(flags, env)), 'other:1 -')
   assert.equal(await outcomeOf({}, withoutVariablesIfNamed({}, env)), 'app:1* (app:3*)')
+})
+
+test('doctor and health follow the rules of the other commands, but an address argument ignores variables', async () => {
+  const none = { OTTLA_PROFILE: '' }
+  const env = { OTTLA_BOOTSTRAP_SERVER: 'env:1', OTTLA_COMMAND_CONFIG: app }
+  for (const [address, flags, variables, servers, commandConfig] of [
+    [undefined, {}, none, 'localhost:9092', undefined],
+    [undefined, {}, env, 'env:1', app],
+    [undefined, { bootstrapServer: 'flag:1' }, env, 'flag:1', app],
+    [undefined, { commandConfig: app }, env, 'app:1,app:2', app],
+    [undefined, { commandConfig: '/dev/null' }, env, 'env:1', '/dev/null'],
+    ['word:1', {}, env, 'word:1', undefined],
+  ] as const) {
+    assert.deepEqual(await resolveServers(address, flags, variables), { servers, commandConfig })
+  }
 })

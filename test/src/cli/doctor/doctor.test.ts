@@ -62,7 +62,7 @@ test('wrong arguments end with status 2', async () => {
   for (const [args, message] of [
     ['kafka.invalid', /allowed is host:port/],
     ['alice:secret@kafka.invalid:9092', /^ottla: '\.\.\.@kafka/],
-    ['kafka.invalid:9092 --timeout 30', /allowed is 100ms to 1h/],
+    ['kafka.invalid:9092 --timeout 30', /allowed is 100ms to 1d/],
     ['kafka.invalid:9092 --command-config missing', /missing: ENOENT/],
   ] as const) {
     const { code, stderr } = await ottla(`ottla doctor ${args}`)

@@ -106,5 +106,6 @@ test('--command-config takes the settings of a Java client', async context => {
   )
   assert.match(health({}, address, '--command-config', 'missing'), /missing: ENOENT/)
   assert.match(health({}, address), /If the listener uses TLS or SASL, add --command-config/)
-  assert.match(health({}, '--command-config', 'client'), /--command-config needs an address/)
+  assert.equal(withFile(`bootstrap.servers=${address}`), 'healthy')
+  assert.equal(health({}, '--command-config', 'client'), 'healthy')
 })
