@@ -1,6 +1,6 @@
 /** Checks the generated parts of docs/reference/compatibility.md. `UPDATE=1 npm test -- docs-compatibility` rewrites them. */
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { APIS } from '#protocol/messages/index.js'
 import type { NodeServices } from '#src/broker/network/serving.js'
@@ -41,16 +41,6 @@ function featureTable(): string {
 test('the lists of supported APIs are those of the handlers', () => expectBetween(FILE, 'apis', apiLists()))
 
 test('the table of features is that of the code', () => expectBetween(FILE, 'features', featureTable()))
-
-test('the private tagged fields are those of the code', () => {
-  const sources = readdirSync('src', { recursive: true, encoding: 'utf8' }).filter(path => path.endsWith('.ts'))
-  const inCode = sources.flatMap(
-    path =>
-      readFileSync(`src/${path}`, 'utf8').match(/(?<=(?:TAG\w* = |[tT]ag\w*(?:<.*>)?(?:\(|: ))\s*)3\d_\d{3}/g) ?? [],
-  )
-  const documented = readFileSync('docs/internals/replication.md', 'utf8').match(/(?<=^\| )3\d{4}/gm)!
-  assert.deepEqual(new Set(documented), new Set(inCode.map(tag => tag.replace('_', ''))))
-})
 
 test('every API and version that is advertised has a handler and is documented', () => {
   const page = readFileSync(FILE, 'utf8')

@@ -59,7 +59,7 @@ class Broker:
                 self._node.kill()
 
     def control(self, route: str, /, **arguments: Any) -> Any:
-        """Calls a route of docs/reference/http-api.md with its own names and units, and returns its JSON."""
+        """Calls a route of docs/testing/http-controls.md#routes with its own names and units, and returns its JSON."""
         __tracebackhide__ = True
         if self._node.poll() is not None:
             raise t.OttlaError(f"{route}: the broker's process has ended with status {self._node.returncode}")

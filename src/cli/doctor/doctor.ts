@@ -48,9 +48,14 @@ export async function doctor(address: string | undefined, options: DoctorOptions
 function withCluster(
   report: DoctorReport,
   address: string | undefined,
-  { commandConfig, profile }: DoctorOptions,
+  { commandConfig, profile, mskIam }: DoctorOptions,
 ): DoctorReport {
-  const flags = Object.entries({ '-b': address, '--command-config': commandConfig, '--profile': profile })
+  const flags = Object.entries({
+    '-b': address,
+    '--command-config': commandConfig,
+    '--profile': profile,
+    '--msk-iam': mskIam,
+  })
   const words = flags.flatMap(([flag, value]) => (value === undefined ? [] : [flag, shellWord(value)]))
   const causes = report.causes.map(cause => causeWithFlags(cause, words))
   return { ...report, causes, findings: report.findings.map(finding => withFlags(finding, words)) }

@@ -118,7 +118,7 @@ async function readSeed(path: string, config: BrokerConfig): Promise<Seed> {
   return seed
 }
 
-/** Returns the fields of the log line that says that a node is ready. See docs/reference/http-api.md. */
+/** Returns the fields of the log line that says that a node is ready. See docs/testing/http-controls.md#routes. */
 export function readyFields({ broker, urls }: ProcessNode): Record<string, unknown> {
   const forClients = broker.listeners.find(({ kind }) => kind === 'broker')
   return {

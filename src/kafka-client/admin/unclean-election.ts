@@ -96,7 +96,7 @@ async function lookUp(survey: Survey, replicas: readonly (TopicPartition & { nod
     [...groupBy(replicas, ({ node }) => node)].map(async ([node, hosted]) => {
       for (const batch of batches(hosted, PARTITIONS_PER_REQUEST)) {
         const listing = listFromReplica(survey.client, node, batch, timestamp)
-        const results = await survey.wait(listing, `Broker ${node} does not respond.`)
+        const results = await survey.wait(listing, `Node ${node} does not respond.`)
         if (results === null) return
         for (const [at, result] of results.entries()) {
           if (result.errorCode === ErrorCode.NONE && result.offset >= 0)

@@ -227,7 +227,8 @@ function underReplicated(partitions: readonly PartitionState[], down: readonly n
   const missing = distinct(partitions.flatMap(missingOf))
   const running = missing.filter(id => !down.includes(id))
   const fragile = partitions.filter(one => isBlocked({ ...one, isr: one.isr.slice(1) })).length
-  const next = fragile === 0 ? '' : ` If another node fails, up to ${fragile} will refuse writes with acks=all.`
+  const next =
+    fragile === 0 ? '' : ` If another node fails, ${fragile} of them can stop accepting writes with acks=all.`
   const count = counted(partitions.length, 'partition')
   const names = abridged(ownFirst(partitions).map(({ name }) => name))
   const finding = newWarning('under-replicated', {

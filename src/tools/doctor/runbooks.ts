@@ -137,8 +137,8 @@ const TABLE: readonly (Runbook & { readonly ids: readonly Finding['id'][] })[] =
 /** The findings that have a page of the manual instead of a runbook. */
 const PAGES: Partial<Record<Finding['id'], string>> = {
   uncleanable: 'docs/operate/disks.md#uncleanable-partitions',
-  'records-set-aside': 'docs/operate/set-aside.md',
-  'stray-logs': 'docs/operate/set-aside.md',
+  'records-set-aside': 'docs/operate/corruption.md#recover-records-that-were-set-aside',
+  'stray-logs': 'docs/operate/corruption.md#recover-records-that-were-set-aside',
   'other-history': 'docs/operate/quorum.md#another-history',
   'voter-address': 'docs/operate/quorum.md#new-addresses',
 }

@@ -117,7 +117,7 @@ function stopOf(state: ClusterState, findings: readonly Finding[]) {
 }
 
 /** Maps each node whose stop has a risk to 'no-spare' if that risk exists in a healthy cluster too. */
-function risksByNode({ partitions, running, voters }: ClusterState): Map<number, 'no-spare' | 'degraded'> {
+function risksByNode({ partitions, running, voters, demoted }: ClusterState): Map<number, 'no-spare' | 'degraded'> {
   const risks = new Map<number, 'no-spare' | 'degraded'>()
   const note = (id: number, reason: string | null | undefined) => {
     if (reason == null || risks.get(id) === 'degraded') return
@@ -127,6 +127,8 @@ function risksByNode({ partitions, running, voters }: ClusterState): Map<number,
   const serving = new Set(running)
   for (const one of partitions) {
     const catchingUp = missingOf(one).filter(id => serving.has(id) && !one.away?.includes(id))
+    // A sick leader may have the only copy of records with acks=1.
+    if (demoted !== undefined && one.leader === demoted) note(demoted, 'sick')
     for (const id of one.isr) note(id, findRisk({ ...one, catchingUp }, serving, question(id)))
   }
   if (typeof voters === 'object' && voters !== null) {

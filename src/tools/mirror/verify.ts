@@ -1,6 +1,6 @@
 /**
  * Compares the target of a mirror with its source, by reading both as a consumer would. It changes nothing. It does not
- * share the mirror's code for offset gaps, so it can find bugs in that code. docs/internals/mirror-design.md describes
+ * share the mirror's code for offset gaps, so it can find bugs in that code. docs/internals/copies.md#mirrors describes
  * the rules of the comparison.
  */
 import { allFinished } from '../../base/concurrency.js'

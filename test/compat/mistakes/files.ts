@@ -73,7 +73,10 @@ async function damagedDirectory(site: Site, damages: readonly ((path: string) =>
     damage(path)
     await site.start()
     await site.expectRecords('first', first)
-    assert.match((await site.attempt('doctor')).stdout, /-second\s+of\s+broker\s+1\s+is\s+offline/)
+    assert.match(
+      (await site.attempt('doctor')).stdout,
+      /node\s+1\s+with\s+the\s+log\s+directory\s+\S+-second\s+has\s+failed/,
+    )
     await site.stop()
     assert.deepEqual([await exited(node), existsSync(join(node.data, 'second-0'))], [0, false])
     rmSync(path, { recursive: true })

@@ -23,7 +23,7 @@ export const setAsideScenarios: readonly Scenario[] = [
       const { file, properties } = site.node(2)
       const metrics = async () => (await fetch(`http://${properties['http.listener']}/metrics`)).text()
       assert.match(await metrics(), /^ottla_set_aside_bytes\{.*kind="loss"\} [1-9]/m)
-      assert.match((await site.attempt('doctor --json')).stdout, /records-set-aside[^}]*Broker 2 [^}]*orders-0/)
+      assert.match((await site.attempt('doctor --json')).stdout, /records-set-aside[^}]*Node 2 [^}]*orders-0/)
       await site.ottla(['set-aside', 'delete', file, '--yes'])
       const isOver = async () => assert.match(await metrics(), /^ottla_set_aside_bytes\{.*kind="loss"\} 0/m)
       await eventually(isOver, PATIENCE_MS)

@@ -22,7 +22,7 @@ test('a complete overview says what does not exist', async () => {
 })
 
 test('what could not be read is unknown', async () => {
-  await showHealth({ gaps: ['Broker 2 does not respond.'], hasSilentBroker: true, bytes: 1024 })
+  await showHealth({ gaps: ['Node 2 does not respond.'], hasSilentBroker: true, bytes: 1024 })
   see('Brokers online Unknown', 'Groups Unknown', 'Size ≥ 1')
   assert.doesNotMatch(screen.text, ABSENCES)
 })

@@ -5,7 +5,7 @@ import { dataRoutes } from './data-routes.js'
 import { FaultRoutes } from './fault-routes.js'
 import { lifecycleRoutes } from './lifecycle-routes.js'
 
-/** The test controls over HTTP. See docs/reference/http-api.md. */
+/** The test controls over HTTP. See docs/testing/http-controls.md#routes. */
 export function controlRoutes(controls: HttpControls): readonly Route[] {
   const faults = new FaultRoutes(controls)
   return [

@@ -3,7 +3,7 @@
  * backup. The comparison is read-only.
  *
  * To catch bugs in the backup code, the comparison reads the cluster with its own code. It shares only the reader of
- * the backup format and the matching of --topics. docs/internals/backup-design.md lists the rules.
+ * the backup format and the matching of --topics. docs/reference/backups.md lists the rules.
  */
 import type { Client } from '../../../kafka-client/client.js'
 import { isOtherCluster, readIdentity } from '../../../kafka-client/cluster-identity.js'

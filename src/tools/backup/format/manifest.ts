@@ -1,6 +1,6 @@
 /**
  * A manifest describes one completed backup: the whole cluster at one moment. It is written after all objects that it
- * refers to, and is never changed. docs/internals/backup-design.md describes the format.
+ * refers to, and is never changed. docs/internals/copies.md#backups describes the format.
  */
 
 import type { ClusterTraits } from '../../../kafka-client/cluster-identity.js'

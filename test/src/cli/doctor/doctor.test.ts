@@ -2,13 +2,15 @@
 
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { join, posix, resolve } from 'node:path'
 import { after, test } from 'node:test'
 import { reportJson, reportText } from '#src/cli/doctor/report.js'
 import { parseAddress } from '#src/kafka-client/address.js'
 import { addressText } from '#src/runtime/host-addresses.js'
 import { type DoctorReport, FINDING_IDS } from '#src/tools/doctor/finding.js'
 import { parseReply } from '#src/tools/doctor/probe.js'
+import { listRunbooks } from '#src/tools/doctor/runbooks.js'
+import { expectBetween } from '../../../harness/generated-text.js'
 import { run } from '../../../harness/process.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { scratchFolder } from '../../../support/system/scratch-folder.js'
@@ -32,7 +34,8 @@ test('the first example of the page prints what the page shows', async context =
       .replaceAll('127.0.0.1:9092', inside)
       .replace(/(?<=cluster )\S{22}/, clusterId)
   const { code, stdout } = await ottla(here(blocks('sh')[0]!))
-  assert.equal(stdout, here(blocks('text')[0]!))
+  const shown = here(blocks('text')[0]!).replace('…\n', '')
+  assert.equal(stdout.slice(0, shown.length), shown)
   assert.equal(code, 1)
 })
 
@@ -56,6 +59,14 @@ test('the page explains every finding', () => {
     [...table.matchAll(/^\| `([\w-]+)` \|/gm)].map(match => match[1]),
     FINDING_IDS,
   )
+})
+
+test('the troubleshooting page has the runbooks', () => {
+  const sections = Object.values(listRunbooks()).map(({ title, steps, details: [name, path] }) => {
+    const list = steps.map((step, at) => `${at + 1}. ${step}`).join('\n')
+    return `### ${title}\n\n${list}\n\nDetails: [${name}](${posix.relative('docs/operate', path)})`
+  })
+  expectBetween('docs/operate/troubleshooting.md', 'runbooks', sections.join('\n\n'))
 })
 
 test('wrong arguments end with status 2', async () => {

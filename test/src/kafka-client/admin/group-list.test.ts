@@ -52,7 +52,7 @@ test('a coordinator that waits neither makes its broker silent, nor holds up oth
   assert.deepEqual(await groupLags(survey, new Map()), [])
   assert.deepEqual(await groupLags(survey, new Map()), [])
   assert.notEqual(await survey.ask(1, DescribeLogDirs, { topics: [] }), null)
-  assert.deepEqual(survey.gaps, ['The groups on broker 1 are unavailable: it may be waiting for other replicas.'])
+  assert.deepEqual(survey.gaps, ['The groups on node 1 are unavailable: it may be waiting for other replicas.'])
   assert.deepEqual({ isSilent: survey.isSilent(1), requests: fault.hits }, { isSilent: false, requests: 1 })
 })
 
@@ -61,5 +61,5 @@ test('a silent broker is reported instead of awaited', async () => {
   kafka.fault({ api: 'Metadata', skip: 1, noResponse: true })
   const survey = new Survey(client, 50)
   assert.deepEqual(await groupLags(survey, new Map()), [])
-  assert.deepEqual(survey.gaps, ['Broker 1 does not respond.'])
+  assert.deepEqual(survey.gaps, ['Node 1 does not respond.'])
 })

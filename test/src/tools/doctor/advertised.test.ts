@@ -43,7 +43,7 @@ test('a forwarded port leads to the wrong broker', async context => {
   const first = kafka.brokers[0]!
   await kafka.addNode({ options: { 'advertised.listeners': `PLAINTEXT://${await forward(context, () => first)}` } })
   const { problem } = expectFindings(await diagnose(first), 'error advertised-elsewhere')
-  assert.match(problem, /^Broker 2 .* leads to another broker/)
+  assert.match(problem, /^Node 2 .* leads to another broker/)
 })
 
 /** A server that has only ApiVersions and Metadata, and names this many brokers. */

@@ -40,9 +40,9 @@ test('lost records are one error for each partition, and may be given up only if
     },
   )
   assert.deepEqual(texts, [
-    'error records-damaged: No replica has offsets 10-13 of orders-0 intact, so consumers stop there. Broker 1 says: 0.log is damaged.',
-    'error records-damaged: No replica that responds has offset 3 of orders-2 intact, so consumers stop there. Broker 2 says: 0.log is damaged.',
-    'warning replica-damaged: Broker 1 is repairing orders-1. It says of orders-1: 0.log is damaged.',
+    'error records-damaged: No replica has offsets 10-13 of orders-0 intact, so consumers stop there. Node 1 says: 0.log is damaged.',
+    'error records-damaged: No replica that responds has offset 3 of orders-2 intact, so consumers stop there. Node 2 says: 0.log is damaged.',
+    'warning replica-damaged: Node 1 is repairing orders-1. It says of orders-1: 0.log is damaged.',
   ])
   assert.deepEqual(findings[0]!.commands, ['ottla cluster give-up-damaged --topic orders --partition 0'])
   assert.equal(findings[1]!.commands, undefined)
@@ -52,14 +52,14 @@ test('lost records are one error for each partition, and may be given up only if
 test('a repair is a finding for a day, with the latest cause', () => {
   const repairs = [repair(), repair({ partition: 1, timeMs: 1 }), repair({ partition: 2, timeMs: 2, reason: 'Gone.' })]
   assert.deepEqual(examine({ repairs }).texts, [
-    'warning replica-repaired: In the last 24 hours, broker 1 has repaired orders-2, orders-1. It says of orders-2: Gone.',
+    'warning replica-repaired: In the last 24 hours, node 1 has repaired orders-2, orders-1. It says of orders-2: Gone.',
   ])
   assert.deepEqual(examine({ repairs: [repair()] }).texts, [])
 })
 
 test('a wrong or unconfirmed clock is named with its effect', () => {
   for (const [clockSkewMs, isExpirySuspended, text] of [
-    [DAY_MS, false, /^warning clock-skew: The clock of broker 1 is 24 hours ahead of the other brokers\.$/],
+    [DAY_MS, false, /^warning clock-skew: The clock of node 1 is 24 hours ahead of the other brokers\.$/],
     [-60_001, true, /is 1 minute behind the other brokers. The broker deletes and expires nothing/],
     [0, true, /is not confirmed by other brokers. The broker deletes/],
   ] as const) {

@@ -30,7 +30,7 @@ test('a healthy cluster passes every check', async context => {
   expectFindings(report)
   assert.deepEqual(
     report.checks.map(({ status }) => status),
-    Array(13).fill('ok'),
+    Array(14).fill('ok'),
   )
   assert.doesNotMatch(reportText(report), /you may see|options|copies/)
   assert.match(reportText(report), /looked for hanging transactions in \d+ partition/)
@@ -91,8 +91,8 @@ test('a stopped broker leaves partitions offline, blocked and under-replicated u
   const warnings = ['warning broker-down', 'warning under-replicated', 'warning min-isr']
   expectFindings(report, 'error partitions-offline', 'error under-min-isr', ...warnings)
   const subjects = report.findings.slice(0, 4).map(({ problem }) => problem.split(': ')[1])
-  assert.deepEqual(subjects, ['alone-0.', 'strict-0.', 'broker 2.', 'orders-0.'])
-  assert.equal(report.findings[3]!.problem, 'Replicas on broker 2 are out of sync in 1 partition: orders-0.')
+  assert.deepEqual(subjects, ['alone-0.', 'strict-0.', 'node 2.', 'orders-0.'])
+  assert.equal(report.findings[3]!.problem, 'Replicas on node 2 are out of sync in 1 partition: orders-0.')
   await second.start()
   expectFindings(
     await until(
@@ -130,7 +130,7 @@ test('replicas in one rack, and brokers with different options', async context =
   await createTopic(address, 'apart', [1, 3])
   const report = await diagnose(address)
   assert.match(expectFindings(report, 'warning single-rack', 'warning broker-options').problem, /: together-0\.$/)
-  assert.equal(report.findings[1]!.problem, 'num.partitions differs: 1 on broker 2, 6 on broker 3.')
+  assert.equal(report.findings[1]!.problem, 'num.partitions differs: 1 on node 2, 6 on node 3.')
 })
 
 for (const [name, value, expected] of [

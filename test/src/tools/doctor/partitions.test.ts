@@ -14,7 +14,7 @@ function examine(partitions: PartitionState[], { down = [], demoted }: { down?: 
 test('a leader that has expelled its running followers is the suspect', () => {
   const { findings, ids } = examine([withIsr(1), withIsr(2, 1, 3)])
   assert.deepEqual(ids, ['leader-unreachable', 'under-min-isr'])
-  assert.match(findings[0]!.fix, /inter-broker listener of broker 1/)
+  assert.match(findings[0]!.fix, /inter-broker listener of node 1/)
   assert.doesNotMatch(findings[1]!.fix, /replace/)
 })
 
@@ -35,8 +35,8 @@ test('partitions that still depend on a demoted broker are named', () => {
   assert.deepEqual(
     examine(partitions, { demoted: 3 }).findings.map(({ problem }) => problem),
     [
-      'Clients may stall in 1 partition that broker 3 still leads: orders-3.',
-      'Clients may stall in 1 partition whose ISR cannot spare broker 3: orders-2.',
+      'Clients may stall in 1 partition that node 3 still leads: orders-3.',
+      'Clients may stall in 1 partition whose ISR cannot spare node 3: orders-2.',
     ],
   )
 })

@@ -28,9 +28,9 @@ test('an empty node, unless it is cordoned, and a cordoned one that is not empty
   await ok('cluster drain 2 --yes')
   await eventually(async () => expectFindings(await diagnose(address)))
   await ok('cluster uncordon 2 --yes')
-  await expectRepaired(address, 'warning unbalanced', /broker 2 has 0 replicas instead of 4/)
+  await expectRepaired(address, 'warning unbalanced', /node 2 has 0 replicas instead of 4/)
   await ok('configs set --broker 2 cordoned.log.dirs=*')
-  await expectRepaired(address, 'warning unfinished-drain', /not empty: broker 2/)
+  await expectRepaired(address, 'warning unfinished-drain', /not empty: node 2/)
 })
 
 test('a node that is gone, and a topic with too few replicas', async context => {
@@ -38,7 +38,7 @@ test('a node that is gone, and a topic with too few replicas', async context => 
   const address = kafka.brokers[0]!
   const [, , gone] = [await kafka.addNode(), await kafka.addNode(), await kafka.addNode()]
   await gone.stop()
-  await expectRepaired(address, 'warning broker-down', /broker 4/)
+  await expectRepaired(address, 'warning broker-down', /node 4/)
   await createTopic(address, 'strict', [1, 2], 2)
   await expectRepaired(address, 'warning min-isr', /strict/)
 })

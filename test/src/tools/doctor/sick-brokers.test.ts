@@ -31,7 +31,7 @@ await eventually(async () => {
 
 test('the doctor names a demoted broker that is its bootstrap broker and has stale metadata', async () => {
   const { problem } = expectFindings(await diagnose(sick.bootstrapServers), 'warning broker-sick')
-  assert.match(problem, new RegExp(`^Broker ${sick.nodeId}\\b.* is sick: .*got no answer`))
+  assert.match(problem, new RegExp(`^Node ${sick.nodeId}\\b.* is sick: .*got no answer`))
 })
 
 test('the doctor does not wait for a demoted broker that hangs', async context => {
@@ -55,7 +55,7 @@ test('the gauge of a healthy broker stays at 0', async () => {
 })
 
 test('evidence that involves one other broker names the link', () => {
-  assert.match(demotionFinding(demotionOf(3), 'responding').problem, /^Broker 3, or its link to broker 1, is sick/)
+  assert.match(demotionFinding(demotionOf(3), 'responding').problem, /^Node 3, or its link to node 1, is sick/)
 })
 
 test('a broker that has waited for its own disk is told to check its disks first', () => {

@@ -69,7 +69,7 @@ test('brokers that do not share their folder, and a metadata topic with one repl
   await untilLocalStart(follower, 'events', 12)
   const report = await diagnose(address)
   const { problem } = expectFindings(report, 'error remote-unreadable', 'warning remote-metadata')
-  assert.match(problem, /cannot be read: events-0 on broker 2 \(\w+\)\.$/)
+  assert.match(problem, /cannot be read: events-0 on node 2 \(\w+\)\.$/)
   assert.deepEqual(report.findings[1]!.commands, [`ottla topics alter ${METADATA} --replication-factor 2`])
 })
 
@@ -89,6 +89,6 @@ test('remote reads that bring no records in time', async context => {
   // The first examination uses the quota up.
   await eventually(async () => {
     const report = await diagnose(address, {}, { timeoutMs: 18_000 })
-    assert.match(expectFindings(report, 'warning remote-unreadable').problem, /within 3000 ms: events-0 on broker 1/)
+    assert.match(expectFindings(report, 'warning remote-unreadable').problem, /within 3000 ms: events-0 on node 1/)
   }, 60_000)
 })

@@ -35,7 +35,7 @@ const problemsOf = (...all: Facts[]) => [...uploadFindings(all.map(partitionWith
 test('an upload is behind after 15 minutes, and sooner if the backlog of a disk exceeds its free space', () => {
   assert.deepEqual(problemsOf({ waitingGib: 6, waitingMinutes: 14 }), [])
   assert.deepEqual(problemsOf({ waitingGib: 1, waitingMinutes: 15 }), [
-    'Broker 1 is behind with the uploads of events-0: 1024 MiB wait, the oldest for 15 minutes. /data has 10240 MiB left.',
+    'Node 1 is behind with the uploads of events-0: 1024 MiB wait, the oldest for 15 minutes. /data has 10240 MiB left.',
   ])
   assert.equal(problemsOf({ waitingGib: 6, waitingMinutes: 2 }, { waitingGib: 6, waitingMinutes: 0 }).length, 1)
   assert.deepEqual(problemsOf({ waitingGib: 12, waitingMinutes: 0 }), [])

@@ -46,7 +46,7 @@ async function optionsOfAnyBroker(survey: Survey): Promise<readonly ConfigOption
   const { client } = survey
   for (const { nodeId } of sortedBy((await client.metadata([])).brokers, broker => broker.nodeId)) {
     const reading = configResource(client, 'broker', String(nodeId)).readDocumented()
-    const options = await survey.wait(reading, `Broker ${nodeId} does not respond.`)
+    const options = await survey.wait(reading, `Node ${nodeId} does not respond.`)
     if (options !== null) return options
   }
   return []

@@ -138,5 +138,5 @@ test('without end offsets, a group shows its offsets, no lag, and the reason', a
   const fault = kafka.fault({ api: 'ListOffsets', error: 'NOT_LEADER_OR_FOLLOWER' })
   context.after(() => fault.remove())
   const { lag, partitions, gaps } = await admin.ok<GroupDetail>('groups/detail?group=blind')
-  assert.deepEqual([lag, partitions[0]!.offset, gaps], [null, 1, ['Broker 1 does not serve some of its partitions.']])
+  assert.deepEqual([lag, partitions[0]!.offset, gaps], [null, 1, ['Node 1 does not serve some of its partitions.']])
 })

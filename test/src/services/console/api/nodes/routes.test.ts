@@ -39,7 +39,7 @@ test('the routes follow a cluster that loses a node, moves partitions, recovers,
   await becomes(lostBroker, ['up', 1, 3, 0, 1])
   const fault = kafka.fault({ nodeId: lost.nodeId, disconnect: true })
   await becomes(lostBroker, ['unreachable', 1, 3, 0, undefined])
-  await becomes(async () => (await ok<GroupListing>('groups')).gaps, [`Broker ${lost.nodeId} does not respond.`])
+  await becomes(async () => (await ok<GroupListing>('groups')).gaps, [`Node ${lost.nodeId} does not respond.`])
   await eventually(async () => assert.ok((await ok<ConfigListing>('configs?type=cluster')).options.length > 0), 60_000)
   assert.deepEqual([await ok('access/users'), await ok('access/quotas')], [[], []])
   fault.remove()
