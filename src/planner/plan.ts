@@ -1,4 +1,4 @@
-/** The planner: a pure function from a layout and a goal to moves. docs/internals/replication.md#balancing has its rules. */
+/** The planner: a pure function from a layout and a goal to moves. docs/internals/replication.md has its rules. */
 
 import { runToEnd } from '#storage/control-flow.js'
 import { sum } from '../base/lists.js'

@@ -59,7 +59,10 @@ function buildCause(root: Finding, group: readonly Finding[]): Cause {
     group.filter(finding => finding !== root),
     finding => Number(isAddress(finding)),
   )
-  const effects = others.map(({ asConsequence, problem }) => asConsequence ?? problem)
+  const heading = others.some(({ id }) => id === root.id) ? root.asOneOfSeveral : undefined
+  const effects = (heading === undefined ? others : [root, ...others]).map(
+    ({ asConsequence, problem }) => asConsequence ?? problem,
+  )
   const alternatives = [root, ...others].flatMap(({ alternative }) => alternative ?? [])
   const merged = [...groupBy(alternatives, ({ text }) => text)].map(
     ([text, same]): Step => ({ text, commands: unique(same.flatMap(({ commands = [] }) => commands)) }),
@@ -68,7 +71,7 @@ function buildCause(root: Finding, group: readonly Finding[]): Cause {
   return {
     id: root.id,
     severity: group.some(isError) ? 'error' : 'warning',
-    problem: root.problem,
+    problem: heading ?? root.problem,
     consequences: unique(effects.filter(text => text !== '')),
     steps: [{ text: root.fix, settings: root.settings ?? {}, commands: root.commands ?? [] }, ...merged],
     runbook: group.some(({ id }) => id === 'no-controller') ? runbookOf('no-controller') : runbook,

@@ -25,16 +25,20 @@ export function datesFinding(
       : `${now > until ? 'expired' : `expires in ${ageText(until - now)},`} on ${certificate.validTo}`
   const problem = `The certificate of ${holder} ${state}.`
   const isValid = now >= from && now <= until
+  const more = isValid ? 'From then on, clients cannot connect.' : `The time here is ${dateOf(now).toUTCString()}.`
   const renewal = renewalOf(certificate)
   return {
     id: 'certificate-dates',
     severity: isValid ? 'warning' : 'error',
-    problem: `${problem} ${isValid ? 'From then on, clients cannot connect.' : `The time here is ${dateOf(now).toUTCString()}.`}`,
+    problem: `${problem} ${more}`,
     fix:
       `${isValid ? 'Renew' : 'If that time is right, renew'} each such certificate, and put it into the node's key ` +
       'store file. Ottla reloads that file without a restart.',
     ...(renewal !== null && { alternative: renewal }),
     asConsequence: problem,
+    asOneOfSeveral: isValid
+      ? 'The certificates of several nodes expire soon. From then on, clients cannot connect.'
+      : 'The certificates of several nodes are not valid now, or expire soon.',
     // The certificates of a cluster usually expire together, so the first stands for all.
     explains: ['certificates'],
     dependsOn: ['certificates'],

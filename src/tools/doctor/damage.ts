@@ -59,7 +59,7 @@ function lossFinding(replicas: readonly Damage[]): Finding {
     problem,
     fix: `If you have a copy of the damaged file, stop node ${first.node}, put the file back, and start the node.`,
     alternative: {
-      text: 'Otherwise give these records up, so that consumers go on. The damaged files are set aside:',
+      text: 'Otherwise give up only these records, so that consumers go on. The command asks first, and keeps the damaged files:',
       commands: [giveUpCommand(first)],
     },
     stopsReadsOf,

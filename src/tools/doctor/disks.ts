@@ -44,6 +44,10 @@ function diskText(nodeId: number, { logDir }: Directory): string {
   return `The disk of node ${nodeId} with the log directory ${logDir}`
 }
 
+function makeRoom({ logDir }: Directory): string {
+  return `Enlarge the disk, or remove other programs' files from it. Never delete a file in ${logDir}.`
+}
+
 function sizeText(bytes: number): string {
   return bytes < 10_240 * MIB ? `${Math.floor(bytes / MIB)} MiB` : `${Math.floor(bytes / 1024 / MIB)} GiB`
 }
@@ -55,14 +59,12 @@ function draining(text: string, node: number, { logDir }: Directory): Required<F
 
 function offlineFinding(nodeId: number, directory: Directory): Finding {
   const failure = DIRECTORY_FAILURE_TAG.read(directory)
-  const state = failure?.isFull ? 'is full' : failure === null ? 'has failed or is full' : 'has failed'
+  const state = failure?.isFull ? 'is full' : failure === null ? 'has failed or is full' : 'has failed or is missing'
   const why = failure === null ? "The node's log has the cause." : `The node says: ${sentence(failure.reason)}`
-  const remedy = failure?.isFull
-    ? 'Enlarge the disk, or remove files that are not in the log directory'
-    : 'Repair, mount or replace that disk'
+  const remedy = failure?.isFull ? makeRoom(directory) : 'Mount, repair or replace that disk.'
   return newError('disk-offline', {
     problem: `${diskText(nodeId, directory)} ${state}, so the directory is offline. ${why}`,
-    fix: `${remedy}. Then restart node ${nodeId}.`,
+    fix: `${remedy} Then restart node ${nodeId}.`,
     alternative: draining('If that takes long, re-create its replicas on other disks:', nodeId, directory),
     explains: [`replicas on ${nodeId}`],
     runbook: runbookOf(failure?.isFull ? 'disk-full' : 'disk-offline'),
@@ -80,7 +82,7 @@ function fullFinding(nodeId: number, directory: Directory): Finding {
       `When it is full, the directory goes offline. Partitions take ${sizeText(sum(sizes.map(({ bytes }) => bytes)))} ` +
       `of it${named === '' ? '' : `: ${named}`}.`,
     fix:
-      'Enlarge the disk, or remove files that are not in the log directory. To delete old records instead, set on ' +
+      `${makeRoom(directory)} To expire old records instead, set on ` +
       'the largest topics (on tiered ones, local.retention.bytes frees space and loses no records):',
     settings: { 'retention.bytes': '<bytes to keep in each partition>' },
     alternative: {

@@ -119,6 +119,8 @@ export interface Finding extends Observation {
   readonly dependsOn?: readonly Subject[]
   /** Replaces `problem` if the finding is listed beneath its cause. It is empty if the cause says it all. */
   readonly asConsequence?: string
+  /** Replaces `problem` if findings with the same id follow from this one. All are then listed beneath it. */
+  readonly asOneOfSeveral?: string
   /** The partitions in which consumers cannot get past some offset. */
   readonly stopsReadsOf?: readonly string[]
   /** The place in the manual, if it is not that of the id. */

@@ -297,7 +297,7 @@ export async function transactionFindings(client: Client): Promise<Finding[]> {
       problem:
         `${hanging.length === 1 ? 'A transaction hangs' : `${hanging.length} transactions hang`} in ${places}. No ` +
         'coordinator will end such a transaction, and consumers with read_committed stop there.',
-      fix: 'Abort each one. The command shows what it will do, and asks first:',
+      fix: 'Abort each one. Those consumers then skip its records. The command shows the transaction, and asks first:',
       stopsReadsOf: hanging.map(nameOf),
       commands: firstFew(hanging).map(abortCommandOf),
     }),

@@ -88,7 +88,7 @@ function noController(reason: string): Finding {
       'More than half of the voters must run. If they do, check the network and firewalls: ' +
       'all nodes must reach them at the addresses in controller.quorum.voters or controller.quorum.bootstrap.servers.',
     alternative: {
-      text: 'Only if the disks of most voters are gone for good, recover the quorum as the runbook says.',
+      text: 'Only if the disks of most voters are gone for good, recover the quorum as the runbook says. That can lose data.',
     },
     explains: ['quorum'],
     dependsOn: ['quorum'],
@@ -135,8 +135,8 @@ export function* voterFindings(quorum: ExaminedQuorum, absent: readonly number[]
     const [names, isOne] = [nodesText(replaced), replaced.length === 1]
     yield newWarning('voter-replaced', {
       problem:
-        `${sentenceStart(names)} ${isOne ? 'has lost its disk, and runs' : 'have lost their disks, and run'} with a ` +
-        `new one. A new disk has no vote. ${rest}`,
+        `${sentenceStart(names)} ${isOne ? 'runs with a new disk instead of its old one' : 'run with new disks'}. ` +
+        `A new disk has no vote. ${rest}`,
       fix: 'If the old volume is only not mounted, mount it and restart the node. Otherwise give its vote to the new disk:',
       commands: firstFew(replaced).map(id => `ottla cluster add-voter ${id}`),
       explains: replaced.map(id => `replicas on ${id}` as const),

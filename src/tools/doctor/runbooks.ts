@@ -46,7 +46,7 @@ const TABLE: readonly (Runbook & { readonly ids: readonly Finding['id'][] })[] =
     title: 'A disk is full',
     ids: ['disk-full'],
     steps: [
-      'Enlarge the volume, or remove files that are not in a log directory. Never delete files of a partition.',
+      'Enlarge the volume, or remove the files of other programs. Never delete a file in a log directory.',
       'If the directory is still online, you can instead move replicas with `ottla cluster balance`, or delete old ' +
         'records with `ottla topics truncate` or a lower `retention.bytes`.',
       'If the directory has gone offline or the node has exited, restart the node after you have made room.',

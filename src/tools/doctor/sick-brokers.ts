@@ -130,13 +130,13 @@ export function demotionFinding(demotion: Demotion, state: 'responding' | 'silen
     ? 'it has left the ISRs that can spare it. If the fault lasts, it hands over each leadership that can move without loss'
     : 'it has lost its leaderships and left the ISRs, wherever other replicas can take over'
   const healthy = holdMs === 0 ? 'is healthy' : `has been healthy for ${ageText(holdMs)}`
+  const look = state === 'responding' ? 'Read the log' : 'Check the machine and the process'
   const evidenceText = sentenceStart(firstFew(describeEvidence(demotion, 'node')).join('; '))
   return newWarning('broker-sick', {
     problem: `${subject} is sick. ${evidenceText}. The controller has demoted node ${brokerId}: ${effect}.${now}`,
     fix:
-      `Check ${places.join(', then ')}. ${state === 'responding' ? 'Read the log' : 'Check the machine and the process'} ` +
-      `of node ${brokerId}, and keep the other nodes running. Node ${brokerId} is readmitted when it ${healthy}, ` +
-      'or has restarted.',
+      `Check ${places.join(', then ')}. ${look} of node ${brokerId}, and keep the other nodes running. ` +
+      `Node ${brokerId} is readmitted when it ${healthy}.`,
     explains: subjectsOfNode(brokerId),
     // The node may have died, or its disk may have stalled.
     dependsOn: [`replicas on ${brokerId}`],

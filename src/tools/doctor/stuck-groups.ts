@@ -134,11 +134,11 @@ function stuckGroup(stuck: readonly Suspect[], nowMs: Millis, watchMs: Millis): 
       `the offset ${next.offset} and is ${ageText(nowMs - next.timeMs)} old. The lag there is ${first.lag}, and the ` +
       `group did not advance in the ${ageText(watchMs)} for which the doctor watched.`,
     fix:
-      `Read the log of its consumer '${member.clientId}' on ${member.host}, which may hang or fail on that record. ` +
+      `Read the log of the consumer with the client id '${member.clientId}', which connects from ${member.host}. It may hang or fail on that record. ` +
       'Fix or restart that consumer. To see the record:',
     commands: [`ottla consume ${topic} --partition ${partition} --from ${next.offset} --count 1`],
     alternative: {
-      text: "To skip the record for good, first stop all of the group's consumers. Then run:",
+      text: "If the application can do without that record, stop all of the group's consumers, and skip it:",
       commands: [skip],
     },
   })

@@ -2,7 +2,7 @@
 
 import { unique } from '../../base/lists.js'
 import { findRisk, quorumRisks } from '../../kafka-client/admin/stop-risks.js'
-import { counted, nodesText } from '../../runtime/text.js'
+import { abridged, counted } from '../../runtime/text.js'
 import { type Cause, type Finding, isError, type Summary } from './finding.js'
 import { isBlocked, missingOf, type PartitionState } from './partitions.js'
 
@@ -23,14 +23,13 @@ export interface ClusterState {
 
 /** The findings that put data at risk although the ISRs are complete. */
 const DATA_RISKS: Partial<Record<Finding['id'], string>> = {
-  'records-damaged': 'some records are damaged on every replica that responds',
+  'records-damaged': 'no intact copy of some records is known',
   'records-set-aside': 'some records may exist only as a set-aside copy',
   'other-history': 'some nodes may have records that the running cluster lacks',
 }
 /** With these findings, an ISR or a voter that looks complete may not be able to take over. */
 const STOP_BLOCKERS: readonly Finding['id'][] = [
   'replica-damaged',
-  'records-damaged',
   'voter-unreachable',
   'other-history',
   'disk-stalled',
@@ -42,33 +41,33 @@ const NODES_NAMED_MAX = 8
 export function summarize(state: ClusterState | null, causes: readonly Cause[], findings: readonly Finding[]): Summary {
   const problem = causes[0]?.problem
   const headline = problem === undefined ? 'No problems found.' : (FIRST_SENTENCE.exec(problem)?.[0] ?? problem)
+  const more = causes.length > 1 ? [`The report has ${counted(causes.length - 1, 'more problem')}.`] : []
   if (state === null) {
     const rest =
       'Clients cannot use the cluster from here. The doctor cannot tell whether data is at risk, so stop no node.'
     return { text: `${headline} ${rest}`, canWrite: false, canRead: false, isDataAtRisk: null, safeToStop: null }
   }
   const [clients, data, stop] = [clientsOf(state, findings), dataOf(state, findings), stopOf(state, findings)]
-  return { ...clients, ...data, ...stop, text: [headline, clients.text, data.text, stop.text].join(' ') }
+  return { ...clients, ...data, ...stop, text: [headline, clients.text, data.text, stop.text, ...more].join(' ') }
 }
 
 function clientsOf({ partitions, unreached, demoted, isRestricted }: ClusterState, findings: readonly Finding[]) {
   const offline = partitions.filter(({ leader }) => leader === null || unreached.includes(leader)).length
   const blocked = partitions.filter(one => one.leader !== null && !unreached.includes(one.leader) && isBlocked(one))
-  const stuck = unique(findings.flatMap(({ stopsReadsOf = [] }) => stopsReadsOf)).length
+  const stuck = unique(findings.flatMap(({ stopsReadsOf = [] }) => stopsReadsOf))
   const stalling = partitions.filter(({ isr }) => isr.some(id => id === demoted)).length
   const share = (count: number) =>
     count === partitions.length && count > 1 ? `any of the ${count} partitions` : counted(count, 'partition')
 
   const unwritable = offline + blocked.length
-  const answers = { canWrite: unwritable === 0, canRead: offline + stuck === 0 }
+  const answers = { canWrite: unwritable === 0, canRead: offline + stuck.length === 0 }
   const say = (text: string) => ({ ...answers, text })
   if (unwritable > 0) {
     const write = `write${blocked.length > 0 ? ' with acks=all' : ''} to ${share(unwritable)}`
     if (blocked.length === 0) return say(`Clients cannot write to or read from ${share(offline)}.`)
     return say(`Clients cannot ${write}, ${offline === 0 ? 'but can read' : `and cannot read from ${offline}`}.`)
   }
-  if (stuck > 0)
-    return say(`Clients can write, but consumers cannot get past a point in ${counted(stuck, 'partition')}.`)
+  if (stuck.length > 0) return say(`Clients can write, but consumers are blocked in ${abridged(stuck, 3)}.`)
   if (stalling > 0) return say(`Writes may stall in ${counted(stalling, 'partition')}.`)
   if (findings.some(({ id }) => id === 'incomplete')) return say('Clients may be affected.')
   // An offline disk affects clients only through its partitions, which are counted above.
@@ -109,11 +108,19 @@ function stopOf(state: ClusterState, findings: readonly Finding[]) {
   }
   if (unsafe.length === 0) return { safeToStop, text: `${hasAbsentNode ? 'One more' : 'Any one'} node may be stopped.` }
 
-  const some =
-    unsafe.length > NODES_NAMED_MAX ? `${unsafe.length} of the nodes` : nodesText(unsafe).replace(/s(.*)and/, '$1or')
-  const who = safeToStop.length === 0 && running.length > 1 ? any : some
   const isByDesign = !hasAbsentNode && unsafe.every(id => risks.get(id) === 'no-spare')
-  return { safeToStop, text: isByDesign ? `Stopping ${who} causes downtime.` : `Do not stop ${who}.` }
+  if (isByDesign) {
+    const who = safeToStop.length === 0 && running.length > 1 ? any : oneOf(unsafe)
+    return { safeToStop, text: `Stopping ${who} causes downtime.` }
+  }
+  if (safeToStop.length === 0) return { safeToStop, text: `Do not stop ${any}.` }
+  if (safeToStop.length === 1) return { safeToStop, text: `Only node ${safeToStop[0]} may be stopped.` }
+  return { safeToStop, text: `Stop at most one node, and not ${oneOf(unsafe)}.` }
+}
+
+function oneOf(ids: readonly number[]): string {
+  if (ids.length > NODES_NAMED_MAX) return `one of ${ids.length} nodes`
+  return `node ${ids.length > 1 ? `${ids.slice(0, -1).join(', ')} or ` : ''}${ids.at(-1)}`
 }
 
 /** Maps each node whose stop has a risk to 'no-spare' if that risk exists in a healthy cluster too. */

@@ -99,7 +99,7 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
       'The disk of node 2 .* is full, so the directory is offline',
       'Clients can write and read',
       'Data is at risk: 1 partition has only one replica in sync',
-      'Do not stop node 1',
+      'Stop at most one node, and not node 1',
     ),
     findings: ['disk-offline', 'under-replicated'],
     needsRoot: true,
@@ -123,7 +123,11 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
 
   'failed-disk': {
     cause: 'disk-offline',
-    summary: line('The disk of node 3 .* has failed, so the directory is offline', WORKS, 'Do not stop node 1 or 2'),
+    summary: line(
+      'The disk of node 3 .* has failed or is missing, so the directory is offline',
+      WORKS,
+      'Only node 3 may be stopped',
+    ),
     findings: ['disk-offline', 'under-replicated'],
     async begin(site) {
       await moveToSecondDisk(site, 'orders', 3)
@@ -139,7 +143,7 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
 
   'sick-link': {
     cause: 'broker-sick',
-    summary: line('Node [23], or its link to node [23], is sick', WORKS, 'Do not stop node 1 or [23]'),
+    summary: line('Node [23], or its link to node [23], is sick', WORKS, 'Only node [23] may be stopped'),
     findings: ['broker-sick', 'under-replicated'],
     async begin(site) {
       await site.ottla('cluster elect-leaders')
@@ -151,7 +155,7 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
 
   'wiped-node': {
     cause: 'voter-replaced',
-    summary: line('Node 3 has lost its disk, and runs with a new one', WORKS, 'Do not stop node 1 or 2'),
+    summary: line('Node 3 runs with a new disk instead of its old one', WORKS, 'Only node 3 may be stopped'),
     findings: ['voter-replaced'],
     async begin(site) {
       // In a static quorum, a vote belongs to a node id, so a wiped node needs no help.
@@ -166,7 +170,7 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
 
   'expiring-certificate': {
     cause: 'certificate-dates',
-    summary: line('The certificate of node 1 \\S+ expires in 4\\d hours, on .*', WORKS, 'Any one node may be stopped'),
+    summary: line('The certificates of several nodes expire soon', WORKS, 'Any one node may be stopped'),
     findings: ['certificate-dates'],
     usesTls: true,
     async begin(site) {
@@ -202,7 +206,7 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
     cause: 'hanging-transaction',
     summary: line(
       'A transaction hangs in payments-0 at offset 2',
-      'Clients can write, but consumers cannot get past a point in 1 partition',
+      'Clients can write, but consumers are blocked in payments-0',
       'No data is at risk',
       'Any one node may be stopped',
     ),
@@ -218,9 +222,9 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
     cause: 'records-damaged',
     summary: line(
       'Records of audit-0 are damaged, and no replica has offsets [\\d-]+ intact',
-      'Clients can write, but consumers cannot get past a point in 1 partition',
-      'Data is at risk: some records are damaged on every replica that responds',
-      'Do not stop any node',
+      'Clients can write, but consumers are blocked in audit-0',
+      'Data is at risk: no intact copy of some records is known',
+      'Stopping node 1 causes downtime',
     ),
     findings: ['records-damaged'],
     reminder: 'replica-repaired',

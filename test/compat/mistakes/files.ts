@@ -75,7 +75,7 @@ async function damagedDirectory(site: Site, damages: readonly ((path: string) =>
     await site.expectRecords('first', first)
     assert.match(
       (await site.attempt('doctor')).stdout,
-      /node\s+1\s+with\s+the\s+log\s+directory\s+\S+-second\s+has\s+failed/,
+      /node\s+1\s+with\s+the\s+log\s+directory\s+\S+-second\s+has\s+failed\s/,
     )
     await site.stop()
     assert.deepEqual([await exited(node), existsSync(join(node.data, 'second-0'))], [0, false])

@@ -59,7 +59,7 @@ test('new replicas avoid a stalled directory, and doctor and the metrics show it
     ...diskFindings(1, await cluster.ask(1, [DescribeLogDirs, 4], { topics: [], ...tags })),
   ]
   const [stalled, ...others] = await findings(DIRECTORY_HEALTH_TAG.request)
-  assert.match(stalled!.problem, /\/a of broker 1 is stalled.* handed over 1 replica\./)
+  assert.match(stalled!.problem, /node 1 with the log directory \/a is stalled.* handed over 1 replica\./)
   assert.deepEqual([stalled!.id, others, await findings({})], ['disk-stalled', [], []])
   const series = new Map<string, number>()
   reportDisks(one.broker.parts!, (name, value, ...labels) => series.set([name, ...labels].join(' '), value))

@@ -86,7 +86,14 @@ test('the next message of a group may be deleted, held back, or not found in tim
 
 test('the health page withdraws its verdict when the cluster cannot be reached', async () => {
   await show(Health, {})
-  await takeRequest('GET /api/health').respond({ ok: true, checks: [], findings: [] })
+  await takeRequest('GET /api/health').respond({
+    ok: true,
+    summary: { text: 'No problems found.' },
+    causes: [],
+    checks: [],
+    findings: [],
+    runbooks: {},
+  })
   see('No problems found')
   await fireTimers()
   await takeRequest().disconnect()

@@ -21,6 +21,7 @@ export async function checks({ check, isKafka }: ConsoleSuite): Promise<void> {
       ['Tiering', 'Passed', 'off'],
       ['Backups', 'Passed', /^none is recorded/],
       ['Mirrors and restores', 'Passed', /^no mirror/],
+      ['Consumer groups', 'Passed'],
     ])
     await tab.see('Brokers online')
     await tab.audit('health')
@@ -56,8 +57,8 @@ export async function checks({ check, isKafka }: ConsoleSuite): Promise<void> {
     const node = cluster.nodes[2]!
     await node.stop()
     await tab.open('/', cluster.consoleUrl!)
-    await tab.see('Recommended actions')
-    await tab.see('1 unhealthy')
+    await tab.see(/^Node 3 .* down.* Clients can write and read/)
+    await tab.see('1 partition is under-replicated')
     await tab.audit('health-problems')
     await tab.click('Show unhealthy topics')
     await tab.seeRows('Topics', [['orders', 'Under-replicated']])

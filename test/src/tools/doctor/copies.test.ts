@@ -62,7 +62,10 @@ test('a mirrored transaction does not hang, unless its topic is released without
   await standby.report(later())
   const report = await diagnose(kafka.bootstrapServers)
   expectFindings(report)
-  assert.deepEqual(report.checks.at(-1), { name: 'copies', status: 'ok', detail: 'mirror east (1 topic, following)' })
+  assert.deepEqual(
+    report.checks.find(({ name }) => name === 'copies'),
+    { name: 'copies', status: 'ok', detail: 'mirror east (1 topic, following)' },
+  )
   await ok('transactions hanging')
   await fails('transactions abort --topic mirrored --partition 0 --start-offset 0 --yes', 1, /is copying it/)
 
@@ -84,9 +87,9 @@ for (const resource of ['--group ottla-mirror.east', '--topic __ottla_mirror.eas
     await commandsFor(kafka).ok('acls create --principal alice --operation describe --cluster')
     const report = await until(
       () => diagnose(kafka.bootstrapServers),
-      ({ checks }) => /^needs the permission Describe/.test(checks.at(-1)!.detail),
+      ({ checks }) => /^needs the permission Describe/.test(checks.find(({ name }) => name === 'copies')!.detail),
     )
     expectFindings(report)
-    assert.equal(report.checks.at(-1)!.status, 'skipped')
+    assert.equal(report.checks.find(({ name }) => name === 'copies')!.status, 'skipped')
   })
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ScrubStatus } from '#protocol/ottla/scrub-tag.js'
+import { groupByCause } from '#src/tools/doctor/causes.js'
 import { examineIntegrity, mergeRanges, offsetsText } from '#src/tools/doctor/damage.js'
 import { CheckSkipped } from '#src/tools/doctor/finding.js'
 import { damage, range, repair, scrubStatus } from '../../../support/fixtures/scrub-status.js'
@@ -15,7 +16,7 @@ const DAY_MS = 86_400_000
 function examine(...brokers: readonly (Partial<ScrubStatus> | null)[]) {
   const statuses = new Map(brokers.map((changes, at) => [at + 1, changes && scrubStatus(changes)]))
   const { detail, findings } = examineIntegrity(statuses, DAY_MS)
-  for (const { commands = [] } of findings) commands.forEach(expectParses)
+  for (const { commands = [] } of groupByCause(findings).findings) commands.forEach(expectParses)
   return { detail, findings, texts: findings.map(({ severity, id, problem }) => `${severity} ${id}: ${problem}`) }
 }
 
@@ -40,11 +41,11 @@ test('lost records are one error for each partition, and may be given up only if
     },
   )
   assert.deepEqual(texts, [
-    'error records-damaged: No replica has offsets 10-13 of orders-0 intact, so consumers stop there. Node 1 says: 0.log is damaged.',
-    'error records-damaged: No replica that responds has offset 3 of orders-2 intact, so consumers stop there. Node 2 says: 0.log is damaged.',
+    'error records-damaged: Records of orders-0 are damaged, and no replica has offsets 10-13 intact. Consumers stop there. Node 1 says: 0.log is damaged.',
+    'error records-damaged: Records of orders-2 are damaged, and no replica that responds has offset 3 intact. Consumers stop there. Node 2 says: 0.log is damaged.',
     'warning replica-damaged: Node 1 is repairing orders-1. It says of orders-1: 0.log is damaged.',
   ])
-  assert.deepEqual(findings[0]!.commands, ['ottla cluster give-up-damaged --topic orders --partition 0'])
+  assert.deepEqual(findings[0]!.alternative!.commands, ['ottla cluster give-up-damaged --topic orders --partition 0'])
   assert.equal(findings[1]!.commands, undefined)
   assert.match(findings[1]!.fix, /^Bring node 3 back/)
 })

@@ -5,6 +5,7 @@ import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { reportText } from '#src/cli/doctor/report.js'
 import { diskFindings } from '#src/tools/doctor/disks.js'
+import type { Cause } from '#src/tools/doctor/finding.js'
 import { voterFindings } from '#src/tools/doctor/quorum.js'
 import { askAddress } from '../../../support/cluster-client.js'
 import { until } from '../../../support/wait.js'
@@ -59,7 +60,7 @@ test('a user without permissions gets skipped checks, and no findings', async co
   const skipped = report.checks.filter(({ status }) => status === 'skipped').map(({ name }) => name)
   assert.deepEqual(skipped, ['disks', 'integrity', 'options', 'quorum', 'clock', 'balance'])
   const qualified = report.checks.filter(({ detail }) => detail.endsWith(' that you may see')).map(({ name }) => name)
-  assert.deepEqual(qualified, ['partitions', 'transactions', 'tiering', 'backups', 'copies'])
+  assert.deepEqual(qualified, ['partitions', 'transactions', 'tiering', 'backups', 'copies', 'groups'])
 })
 
 test('a request without a response fails only its own check', async context => {
@@ -90,9 +91,26 @@ test('a stopped broker leaves partitions offline, blocked and under-replicated u
   )
   const warnings = ['warning broker-down', 'warning under-replicated', 'warning min-isr']
   expectFindings(report, 'error partitions-offline', 'error under-min-isr', ...warnings)
-  const subjects = report.findings.slice(0, 4).map(({ problem }) => problem.split(': ')[1])
-  assert.deepEqual(subjects, ['alone-0.', 'strict-0.', 'node 2.', 'orders-0.'])
-  assert.equal(report.findings[3]!.problem, 'Replicas on node 2 are out of sync in 1 partition: orders-0.')
+  assert.deepEqual(
+    report.causes.map(({ id }) => id),
+    ['broker-down', 'min-isr'],
+  )
+  const [{ problem, consequences, steps }] = report.causes as [Cause]
+  assert.match(problem, /^Node 2 has been down for \d+ seconds?\.$/)
+  assert.deepEqual(consequences, [
+    'Reads and writes fail in 1 partition without a leader: alone-0.',
+    'Writes with acks=all fail in 1 partition with too few replicas in sync: strict-0.',
+    '1 partition is under-replicated: orders-0. If another node fails, 1 of them can stop accepting writes with acks=all.',
+  ])
+  // No node can take the replicas of node 2, and no replica of alone-0 can be elected.
+  assert.deepEqual(
+    steps.flatMap(({ commands }) => commands),
+    ['ottla configs set --topic strict min.insync.replicas=1'],
+  )
+  assert.deepEqual(
+    { ...report.summary, text: '' },
+    { text: '', canWrite: false, canRead: false, isDataAtRisk: true, safeToStop: [] },
+  )
   await second.start()
   expectFindings(
     await until(
@@ -109,8 +127,11 @@ test('a cluster without its voters', async context => {
   kafka.nodes[0]!.kill()
   const report = await diagnose(second.bootstrapServers, {}, { timeoutMs: 12_000 })
   second.kill()
-  assert.match(expectFindings(report, 'error no-controller', 'error advertised-unreachable').problem, /may be stale/)
-  assert.match(report.findings[0]!.problem, /^No active controller responds \(asked through the broker at \S+\)/)
+  assert.match(
+    expectFindings(report, 'error no-controller', 'error advertised-unreachable', 'warning broker-down').problem,
+    /may be stale/,
+  )
+  assert.match(report.findings[0]!.problem, /^No active controller responds \(asked through \S+\)/)
   assert.match(report.findings[1]!.fix, /broker runs/)
   assert.match(report.checks.find(({ name }) => name === 'integrity')!.detail, /; no response from \w+ 1$/)
 })
@@ -186,15 +207,15 @@ test('a voter is behind if it has not caught up for ten seconds', () => {
     return { replicaId, logEndOffset: 0, lastFetchTimestamp, lastCaughtUpTimestamp }
   })
   const [finding] = voterFindings({ leaderId: 0, leaderTime: now, aheadMs: 0, voters, observers: [] })
-  assert.match(finding!.problem, /: 2, 3\.$/)
-  finding!.commands!.forEach(expectParses)
+  assert.match(finding!.problem, /^Nodes 2 and 3 are down or do not follow/)
+  finding!.alternative!.commands!.forEach(expectParses)
 })
 
 test('a disk is reported if it is offline, or if little of it is free in bytes and as a share', () => {
   const idsOf = (errorCode: number, totalBytes: number, usableBytes: number) => {
     const results = [{ errorCode, logDir: '/my data', topics: [], totalBytes, usableBytes }]
     const findings = [...diskFindings(1, { results })]
-    for (const { commands } of findings) commands!.forEach(expectParses)
+    for (const { alternative } of findings) alternative!.commands!.forEach(expectParses)
     return findings.map(({ id }) => id)
   }
   assert.deepEqual(idsOf(56, -1, -1), ['disk-offline'])

@@ -19,21 +19,31 @@ test('a leader that has expelled its running followers is the suspect', () => {
 })
 
 test('a leader whose followers are down is no suspect', () => {
-  assert.deepEqual(examine([withIsr(1)], { down: [2, 3] }).ids, ['broker-down', 'under-min-isr'])
+  assert.deepEqual(examine([withIsr(1)], { down: [2, 3] }).ids, ['under-min-isr'])
 })
 
 test('a leader whose follower also lags behind another leader is no suspect', () => {
   assert.deepEqual(examine([withIsr(1), withIsr(2, 1)]).ids, ['under-min-isr', 'under-replicated'])
 })
 
-test('the consequences of a demotion get no advice of their own', () => {
-  assert.deepEqual(examine([withIsr(1, 2)], { down: [3], demoted: 3 }).ids, [])
+test('replicas on a demoted broker are a consequence of its demotion', () => {
+  const [finding] = examine([withIsr(1, 2)], { down: [3], demoted: 3 }).findings
+  assert.deepEqual([finding!.id, finding!.dependsOn], ['under-replicated', ['replicas on 3']])
+})
+
+test('two running nodes that lag only behind each other are told to check their link', () => {
+  assert.match(
+    examine([withIsr(2, 1), withIsr(3, 1), withIsr(1, 2, 3)]).findings[0]!.fix,
+    /nodes 2 and 3 reach each other/,
+  )
 })
 
 test('partitions that still depend on a demoted broker are named', () => {
   const partitions = [withIsr(1, 2), { ...withIsr(3), replicas: [3] }, { ...withIsr(2, 3), replicas: [2, 3] }]
   assert.deepEqual(
-    examine(partitions, { demoted: 3 }).findings.map(({ problem }) => problem),
+    examine(partitions, { demoted: 3 })
+      .findings.filter(({ id }) => id === 'broker-sick')
+      .map(({ problem }) => problem),
     [
       'Clients may stall in 1 partition that node 3 still leads: orders-3.',
       'Clients may stall in 1 partition whose ISR cannot spare node 3: orders-2.',

@@ -38,9 +38,33 @@ test('a node that is gone, and a topic with too few replicas', async context => 
   const address = kafka.brokers[0]!
   const [, , gone] = [await kafka.addNode(), await kafka.addNode(), await kafka.addNode()]
   await gone.stop()
-  await expectRepaired(address, 'warning broker-down', /node 4/)
+  await expectRepaired(address, 'warning broker-down', /^Node 4 /)
   await createTopic(address, 'strict', [1, 2], 2)
   await expectRepaired(address, 'warning min-isr', /strict/)
+})
+
+test('a node that is down leaves a way to write, and a way to elect a stale replica', async context => {
+  const kafka = await cluster(context, { brokers: 1 })
+  const address = kafka.brokers[0]!
+  const [second, third] = [await kafka.addNode(), await kafka.addNode()]
+  await createTopic(address, 'strict', [1, 3], 2)
+  await createTopic(address, 'stale', [2, 3])
+  await second.stop()
+  await kafka.produce('stale', ['only on node 3'])
+  await third.stop()
+  await second.start()
+  const { steps } = await eventually(async () => {
+    const [cause] = (await diagnose(address)).causes
+    assert.match(cause!.problem, /^Node 3 /)
+    return cause!
+  })
+  const commands = steps.flatMap(({ commands = [] }) => commands)
+  assert.deepEqual(commands, [
+    'ottla cluster elect-leaders --unclean --dry-run',
+    'ottla configs set --topic strict min.insync.replicas=1',
+  ])
+  for (const command of commands) await commandsFor({ bootstrapServers: address }).ok(command.replace('ottla ', ''))
+  await kafka.produce('strict', ['one copy'])
 })
 
 test("the throttles of a command and of Kafka's tool, but not one for all replicas", async context => {

@@ -30,18 +30,23 @@ await eventually(async () => {
 })
 
 test('the doctor names a demoted broker that is its bootstrap broker and has stale metadata', async () => {
-  const { problem } = expectFindings(await diagnose(sick.bootstrapServers), 'warning broker-sick')
-  assert.match(problem, new RegExp(`^Node ${sick.nodeId}\\b.* is sick: .*got no answer`))
+  const { problem } = expectFindings(
+    await diagnose(sick.bootstrapServers),
+    'warning broker-sick',
+    'warning under-replicated',
+  )
+  assert.match(problem, new RegExp(`^Node ${sick.nodeId}\\b.* is sick\\. .*got no answer`))
 })
 
 test('the doctor does not wait for a demoted broker that hangs', async context => {
   const fault = kafka.fault({ nodeId: sick.nodeId, noResponse: true })
   context.after(() => fault.remove())
   const report = await diagnose(kafka.bootstrapServers, {}, { timeoutMs: 3_600_000 })
-  assert.match(
-    expectFindings(report, 'warning broker-sick', 'warning no-response').problem,
-    /does not answer the doctor/,
+  assert.deepEqual(
+    report.causes.map(({ id }) => id),
+    ['broker-down'],
   )
+  assert.match(report.findings.find(({ id }) => id === 'broker-sick')!.problem, /does not answer the doctor/)
 })
 
 test('the console marks only the demoted broker', async () => {
@@ -60,7 +65,7 @@ test('evidence that involves one other broker names the link', () => {
 
 test('a broker that has waited for its own disk is told to check its disks first', () => {
   const demotion = demotionOf(3, { evidence: [{ from: 3, to: 3, kind: 'lag', ms: 2000 }] })
-  assert.match(demotionFinding(demotion, 'responding').fix, /Check its disks/)
+  assert.match(demotionFinding(demotion, 'responding').fix, /^Check the disks/)
 })
 
 test("the doctor reports Kafka's timeouts that delay demotions, unless the timeout of demotions is set", () => {

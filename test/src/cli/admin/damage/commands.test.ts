@@ -35,7 +35,7 @@ test('an operator repairs one damaged replica, and gives up a record that is dam
   flip(join(kafka.nodes[1]!.directory, SEGMENT), 'second')
   const { repairs } = await json('cluster scrub --topic orders')
   assert.deepEqual(repairs, [{ ...repairs[0], node: 2, ranges: [{ fromOffset: 1, toOffset: 2 }] }])
-  assert.match(expectFindings(await diagnose(kafka.bootstrapServers), 'warning replica-repaired').problem, /broker 2/)
+  assert.match(expectFindings(await diagnose(kafka.bootstrapServers), 'warning replica-repaired').problem, /node 2/)
 
   for (const node of kafka.nodes) flip(join(node.directory, SEGMENT), 'third')
   const { stdout } = await fails('cluster scrub', 1, /damage remains in 3 replicas/)

@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { eventually } from '../../../support/wait.js'
+import { cluster, createTopic, diagnose } from '../../cli/doctor/setups.js'
+
+test('a fenced node that still answers is cut off, and once it is killed it is down', async context => {
+  const options = {
+    'broker.session.timeout.ms': 1000,
+    'broker.heartbeat.interval.ms': 100,
+    'sick.broker.timeout.ms': 0,
+  }
+  const kafka = await cluster(context, { brokers: 1, options })
+  const second = await kafka.addNode()
+  await createTopic(kafka.brokers[0]!, 'orders', [1, 2])
+  const expectOnlyCause = (problem: RegExp) =>
+    eventually(async () => {
+      const { causes } = await diagnose(kafka.brokers[0]!)
+      assert.deepEqual(
+        causes.map(({ id }) => id),
+        ['broker-down'],
+      )
+      assert.match(causes[0]!.problem, problem)
+    })
+
+  kafka.partition([1], [2])
+  await expectOnlyCause(/^Node 2 runs, but does not reach the active controller\.$/)
+  second.kill()
+  await expectOnlyCause(/^Node 2 has been down for \d+ seconds?\.$/)
+})
