@@ -99,6 +99,7 @@ export class Additions {
         return true
       },
       refusesWrite: (mobility, needsFollowers) => peerWatch.refusesWrite(mobility, needsFollowers),
+      mayBeReplaced: ({ topic, index }) => peerWatch.mayBeReplaced(topic.name, index),
       onFollowerServed: (followerId, bytes) => peerWatch.onFollowerServed(followerId, bytes),
       isStalled: directory => watches.stateOf(directory) === 'stalled',
       unlessStalled: (directory, step) => watches.unlessStalled(directory, step),

@@ -29,6 +29,8 @@ export interface HealthHooks extends LeaderHooks {
   adopt(partition: Partition): boolean
   /** Whether a write must go to another broker, although the metadata does not show it. */
   refusesWrite(mobility: number, needsFollowers: boolean): boolean
+  /** Whether the controller may have given the partition another leader, although the metadata does not show it. */
+  mayBeReplaced(partition: Partition): boolean
   onFollowerServed(followerId: number, bytes: number): void
   isStalled(directory: LogDirectory): boolean
   /** Waits for a step of the shutdown. Resolves with false if it gives up, because the directory stays stalled. */
@@ -100,6 +102,7 @@ export const NO_HOOKS: Hooks = {
     isPaused: () => false,
     adopt: () => false,
     refusesWrite: () => false,
+    mayBeReplaced: () => false,
     onFollowerServed() {},
     isStalled: () => false,
     unlessStalled: (_, step) => step.then(() => true),

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
-import { createReadStream } from 'node:fs'
+import { copyFileSync, createReadStream, mkdirSync, readdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { check, type SuiteContext } from '../harness/checks.js'
 import { forbidRepairs } from '../harness/false-alarms.js'
@@ -15,6 +16,7 @@ import {
   toggle,
   UsageError,
 } from '../harness/flags.js'
+import { logDirectory } from '../harness/folders.js'
 import { freePort } from '../harness/ports.js'
 import { defineSuite } from '../harness/suite.js'
 import { testSeed } from '../support/random.js'
@@ -32,6 +34,14 @@ function someOf<Word extends string>(words: readonly Word[], help: string): Flag
 }
 
 const FAULT_NAMES = FAULTS.map(({ name }) => name)
+
+/** Copies the logs and the history to the folder for logs, because the runner deletes all temporary files. */
+function keepEvidence(folder: string): void {
+  mkdirSync(logDirectory, { recursive: true })
+  for (const name of readdirSync(folder).filter(name => /\.(log|jsonl)$/.test(name))) {
+    copyFileSync(join(folder, name), join(logDirectory, `chaos-${name}`))
+  }
+}
 
 const FLAGS = {
   minutes: number('how long faults happen; the final checks follow', 10),
@@ -135,9 +145,10 @@ async function injectFaults(context: SuiteContext, flags: FlagValues<typeof FLAG
   for (const line of outcome.skipped) console.log(line)
   printHappened(outcome.happened)
   printTotals(outcome)
+  if (outcome.violations.length > 0) keepEvidence(outcome.folder)
   await checkViolations(context, outcome.violations, [
     `repeat it: npm run chaos -- ${[...process.argv.slice(2).map(arg => arg || "''"), '--seed', seed].join(' ')}`,
-    `logs and data: ${outcome.folder}; history: ${outcome.historyFile}`,
+    `logs and data: ${outcome.folder}; history: ${outcome.historyFile}; copies of the logs: ${logDirectory}`,
   ])
 }
 

@@ -297,7 +297,11 @@ export class FetchHandler {
       rackId === '' ? -1 : this.#preferred.of(partition, asked.fetchOffset, rackId, channel.listenerName)
     pass.read(asked, partition, preferred === -1 && this.mayGetRecords(partition, parameters))
     if (asked.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && isConsumer(parameters.replicaId)) {
-      this.#options.hooks.repair.onOutOfRange(partition.log, asked.fetchOffset)
+      // The consumer may come from our successor, which has more records. OFFSET_OUT_OF_RANGE would reset its position.
+      const { health, repair } = this.#options.hooks
+      const isAhead = partition.isLeader && asked.fetchOffset > partition.log.logEndOffset
+      if (isAhead && health.mayBeReplaced(partition)) asked.fail(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      else repair.onOutOfRange(partition.log, asked.fetchOffset)
     }
     // Name a preferred replica only after the fetch offset has been validated.
     if (asked.errorCode === ErrorCode.NONE && !asked.isUnchecked) asked.preferredReadReplica = preferred

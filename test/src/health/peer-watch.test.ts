@@ -287,6 +287,21 @@ test('a leader that gets no metadata learns of its demotion from a peer, and clo
   assert.equal(cluster.state('t'), '3: 1,3')
 })
 
+for (const fault of ['stalled', 'isolated'] as const) {
+  test(`a replaced leader that is ${fault} does not call the offsets of its successor out of range`, async t => {
+    const { cluster, two, isolate } = await begin(t)
+    const errorAt = async (nodeId: number, offset: number) =>
+      (await cluster.ask(nodeId, [Fetch, 11], fetchAt(offset, 0))).responses[0]!.partitions[0]!.errorCode
+    assert.equal(await errorAt(2, 2), ErrorCode.OFFSET_OUT_OF_RANGE)
+
+    if (fault === 'stalled') two.stall('/a', '/b', '/metadata')
+    else isolate(2)
+    await cluster.until(() => cluster.state('t') === '1: 1,3')
+    assert.equal(await cluster.produce(1, 't'), NONE)
+    assert.deepEqual([await errorAt(1, 2), await errorAt(2, 2)], [NONE, NOT_LEADER_OR_FOLLOWER])
+  })
+}
+
 test('a deposed leader counts no lag against its former followers', async t => {
   const { cluster, two } = await begin(t)
   const tick = t.mock.method(CommitWaits.prototype, 'tick')
