@@ -123,7 +123,8 @@ export function demotionFinding(demotion: Demotion, state: 'responding' | 'silen
   const now = { responding: '', silent: ' It does not answer the doctor either.', fenced: ' It is also fenced.' }[state]
 
   const disks = `the disks and the CPU load of node ${brokerId}`
-  const network = `the network and firewalls between node ${brokerId} and ${mayBeLink ? `node ${peers[0]}` : 'the other nodes'}`
+  const otherEnd = mayBeLink ? `node ${peers[0]}` : 'the other nodes'
+  const network = `the network and firewalls between node ${brokerId} and ${otherEnd}`
   const suspectsDisk = isOwnDisk || (diskMs > 0 && evidence.every(({ kind }) => kind === 'lag'))
   const places = suspectsDisk ? [disks, network] : [network, disks]
   const effect = keepsLeaders
