@@ -12,7 +12,7 @@ import { createNodeClock } from '../../runtime/node/clock.js'
 import { abridged, counted } from '../../runtime/text.js'
 import { readOptions } from '../balance/options.js'
 import { readLayout } from '../balance/read-layout.js'
-import { CheckSkipped, type Finding, firstFew, newWarning } from './finding.js'
+import { CheckSkipped, type Finding, firstFew, newWarning, sentenceStart } from './finding.js'
 
 /** Report a node if balancing would change its load by at least this fraction and by a minimum amount. */
 const SHARE_MIN = 0.25
@@ -50,7 +50,7 @@ function* lopsided(now: Layout, balanced: Layout): Generator<Finding> {
   })
   if (texts.length === 0) return
   yield newWarning('unbalanced', {
-    problem: `The load is uneven: ${abridged(texts.map(text => `node ${text}`))}.`,
+    problem: `The load is uneven. ${sentenceStart(abridged(texts.map(text => `node ${text}`)))}.`,
     fix: 'Move replicas. The command shows its plan first:',
     commands: ['ottla cluster balance'],
   })

@@ -69,7 +69,7 @@ async function photographCluster({ check, defer }: ConsoleSuite): Promise<void> 
   await kafka.addNode()
   const photograph = async (tab: Tab) => {
     await tab.open('/', kafka.consoleUrl!)
-    await tab.see('Recommended actions')
+    await tab.see('What to do')
     await save(tab, 'health')
     await tab.open('/groups?group=billing')
     await tab.see("highest age of a partition's next unread message")
