@@ -83,6 +83,8 @@ export interface Connection {
    * and the caller should wait for `onDrain`.
    */
   write(chunks: readonly Uint8Array[], done?: () => void): boolean
+  /** The certificate of a TLS peer in DER, or null if it has sent none. */
+  peerCertificate?(): Buffer | null
   /** Whether `writeFiles` may be called now. That needs plain TCP, Linux, and an empty write queue. */
   takesFiles?(): boolean
   /** Like `write`, but the parts may include file ranges. If reading a range fails, the connection is destroyed. */

@@ -99,6 +99,10 @@ export class TlsConnection implements Connection {
     this.#writeSlice()
   }
 
+  peerCertificate(): Buffer | null {
+    return this.#socket?.getPeerCertificate()?.raw ?? null
+  }
+
   resume(): void {
     this.#reader?.resume()
   }

@@ -23,14 +23,17 @@ export interface AbsentNode {
   readonly state: 'down' | 'cut-off' | 'starting'
   /** How long ago the active controller last heard from the node, if it knows. */
   readonly silentMs?: Millis | undefined
+  /** True if the controller has not noticed the absence yet. */
+  readonly isListed?: boolean
 }
 
 export interface NodeEvidence {
-  readonly link: BrokerLink
   readonly overview: ReplicaOverview
   readonly brokers: readonly VisitedBroker[]
   /** 'lost' if no controller responds, and null if the user may not describe the quorum. */
   readonly quorum: ExaminedQuorum | 'lost' | null
+  /** The nodes that fetch the metadata log now, or null if that is not known. */
+  readonly following: readonly number[] | null
 }
 
 /** How long to wait for a fenced broker, which probably does not answer. */
@@ -43,27 +46,25 @@ const PROBES_MAX = 64
  * the controller is not absent: its advertised address is wrong.
  */
 export async function findAbsentNodes(evidence: NodeEvidence, visit: Visit): Promise<AbsentNode[]> {
-  const { link, overview, brokers, quorum } = evidence
+  const { overview, brokers, quorum, following } = evidence
   const unreached = brokers.filter(({ isSilent }) => isSilent).map(({ nodeId }) => nodeId)
-  if (overview.down.length + unreached.length === 0) return []
-
   const fenced = overview.down.slice(0, PROBES_MAX).map(async id => {
     const address = overview.addresses?.get(id)
     return address !== undefined && (await answers(address, visit)) ? [id] : []
   })
-  const following = quorum === 'lost' ? [] : quorum && (await followersOf(link))
   const answering = (await Promise.all(fenced)).flat()
 
   const gone = following === null ? [] : unreached.filter(id => !following.includes(id))
   return sortedBy(unique([...overview.down, ...gone]), id => id).map((id): AbsentNode => {
     if (following?.includes(id)) return { id, state: 'starting' }
     if (answering.includes(id)) return { id, state: following === null ? 'starting' : 'cut-off' }
-    return { id, state: 'down', silentMs: quorum === 'lost' || quorum === null ? undefined : silenceOf(quorum, id) }
+    const silentMs = quorum === 'lost' || quorum === null ? undefined : silenceOf(quorum, id)
+    return { id, state: 'down', silentMs, isListed: gone.includes(id) }
   })
 }
 
 /** Lists the nodes that fetch the metadata log now. Returns null if the active controller changes meanwhile. */
-async function followersOf({ peer }: BrokerLink): Promise<number[] | null> {
+export async function followersOf({ peer }: BrokerLink): Promise<number[] | null> {
   try {
     const { members } = await watchQuorum(() => peer.send(DescribeQuorum, 1, QUORUM_REQUEST))
     return members.filter(({ isRunning }) => isRunning).map(({ node }) => node)
@@ -125,12 +126,14 @@ function explain(state: AbsentNode['state'], nodes: readonly AbsentNode[]) {
   return {
     problem: `${subject} ${since}.`,
     fix:
-      `Start ${names} with ${its} ${isOne ? 'disk' : 'disks'}. If a node exits or hangs, its log has the cause, ` +
-      'such as a full disk.',
-    alternative: {
-      text: `To go on without ${names} for good, re-create ${its} replicas on the other nodes:`,
-      commands: [`ottla cluster remove ${ids.join(' ')}`],
-      needs: { drain: ids.map(node => ({ node })) },
-    },
+      `Start ${names} with ${its} ${isOne ? 'disk' : 'disks'}. If a process is still there but hangs, kill it first. ` +
+      'If it exits again, its log has the cause, such as a full disk.',
+    ...(!nodes.some(({ isListed }) => isListed) && {
+      alternative: {
+        text: `Only to go on without ${names} for good, move ${its} replicas away and give up any vote. The command asks first:`,
+        commands: [`ottla cluster remove ${ids.join(' ')}`],
+        needs: { drain: ids.map(node => ({ node })) },
+      },
+    }),
   }
 }

@@ -1,5 +1,6 @@
 /** Checks the addresses that brokers advertise, which clients use for all requests after the first. */
 
+import { X509Certificate } from 'node:crypto'
 import type { MetadataResponse } from '#protocol/messages/metadata.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { isLocal } from '../../kafka-client/address.js'
@@ -10,7 +11,6 @@ import type { Visit } from './client.js'
 import { brokerOptions } from './configs.js'
 import { type BrokerLink, connect } from './connect.js'
 import { type Finding, newWarning } from './finding.js'
-import { fetchCertificate } from './probe.js'
 
 type Advertised = MetadataResponse['brokers'][number]
 
@@ -58,7 +58,7 @@ export async function visitBroker(broker: Advertised, bootstrap: BrokerLink, vis
     return misdirected(broker, bootstrap, 'advertised-elsewhere', why)
   }
   const options = read === 'hidden' ? null : read
-  const certificate = visit.security.tls === null ? null : await fetchCertificate(link, visit)
+  const certificate = link.certificate && new X509Certificate(link.certificate)
   const dates = certificate && datesFinding(broker, certificate, visit.wallTime(), nodeId)
   const findings = dates === null ? [] : [dates]
   if (isLoopbackOnly(broker, bootstrap)) {

@@ -121,7 +121,7 @@ function* minIsrFindings({ brokers, partitions }: ReplicaOverview): Generator<Fi
     ([topic, factor]) => `ottla topics alter ${topic} --replication-factor ${factor}`,
   )
   yield newWarning('min-isr', {
-    problem: `min.insync.replicas is not below the replication factor of ${topics}. One stopped node blocks writes with acks=all.`,
+    problem: `Some topics have no spare replica: ${topics}. Their min.insync.replicas is not below their replication factor, so one stopped node blocks writes with acks=all.`,
     fix: `${commands.length > 0 ? 'Add replicas with the commands below' : 'Add nodes and replicas'}, or set on these topics:`,
     commands,
     settings: { 'min.insync.replicas': String(Math.max(1, fewest - 1)) },

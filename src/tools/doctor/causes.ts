@@ -39,7 +39,7 @@ export function groupByCause(findings: readonly Finding[]): { causes: Cause[]; f
   const groups = groupBy(ranked, finding => roots.get(finding)!)
   const deepestFirst = unique(roots.values()).map(root => buildCause(root, groups.get(root)!))
   return {
-    causes: sortedBy(deepestFirst, cause => Number(!isError(cause))),
+    causes: sortedBy(deepestFirst, cause => (cause.id === 'no-controller' ? 0 : isError(cause) ? 1 : 2)),
     findings: ranked.map(finding => publish(finding, roots.get(finding)!)),
   }
 }

@@ -20,6 +20,8 @@ export interface BrokerLink extends Resolved {
   readonly peer: VersionedPeer
   /** The broker's Metadata response, without topics. */
   readonly metadata: ClusterMetadata
+  /** The broker's certificate in DER, or null without TLS. */
+  readonly certificate: Buffer | null
 }
 
 /** The first Metadata version that can disable automatic topic creation. */
@@ -66,6 +68,7 @@ async function logIn(
   let stage: FailedStep['stage'] = 'tls'
   try {
     if (tls !== null) connection = closedAtEnd(await tls.connect(plain, target.host, timeoutMs), visit)
+    const certificate = connection.peerCertificate?.() ?? null
     stage = 'login'
     if (mechanism !== null)
       connection = await SaslConnection.open(connection, { mechanism, host: target.host, clock, timeoutMs })
@@ -76,7 +79,7 @@ async function logIn(
     stage = 'metadata'
     const request = { topics: [], allowAutoTopicCreation: false, ...FOUNDING_TAG.request }
     const metadata = await peer.send(Metadata, METADATA_VERSION_MIN, request)
-    return { ...target, peer, metadata }
+    return { ...target, peer, metadata, certificate }
   } catch (error) {
     connection.destroy()
     visit.signal.throwIfAborted()

@@ -5,6 +5,7 @@ import { DIRECTORY_HEALTH_TAG } from '#protocol/ottla/log-dir-tags.js'
 import { SCRUB_REQUEST_TAG, SCRUB_STATUS_TAG } from '#protocol/ottla/scrub-tag.js'
 import { batches, unique } from '../../base/lists.js'
 import type { ConfigMap } from '../../config/layers.js'
+import { majorityOf } from '../../kafka-client/admin/quorum.js'
 import { Client } from '../../kafka-client/client.js'
 import { identityOf, isOtherCluster } from '../../kafka-client/cluster-identity.js'
 import { Failure } from '../../kafka-client/failure.js'
@@ -14,7 +15,7 @@ import { createNodeNetwork } from '../../runtime/node/network.js'
 import { keepProcessAlive, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis, Network } from '../../runtime/ports.js'
 import { abridged, counted, nodesText } from '../../runtime/text.js'
-import { type AbsentNode, absenceFindings, findAbsentNodes } from './absent-nodes.js'
+import { type AbsentNode, absenceFindings, findAbsentNodes, followersOf } from './absent-nodes.js'
 import type { VisitedBroker } from './advertised.js'
 import { findPlannable, withPossibleAlternatives } from './alternatives.js'
 import { examineBackups } from './backups.js'
@@ -56,8 +57,10 @@ import {
   examineLinks,
   historyFindings,
   mayBeVoter,
+  noController,
   readQuorum,
   voterFindings,
+  withVoters,
 } from './quorum.js'
 import {
   awaitSickBroker,
@@ -174,6 +177,7 @@ class Examination {
   /** Whether the cluster has enough brokers for a demotion, and all of them run Ottla. */
   #canDemote = false
   #hasDisks = false
+  #withOfflineDisk: readonly number[] = []
   /** Qualifies counts, because brokers silently omit what the user may not see. Empty for administrators. */
   #scope = ' that you may see'
 
@@ -310,6 +314,9 @@ class Examination {
     if (responses.length === 0) throw new CheckSkipped('no broker was reached')
     for (const [nodeId, response] of responses) this.findings.push(...diskFindings(nodeId, response))
     this.#hasDisks = true
+    this.#withOfflineDisk = responses.flatMap(([id, { results }]) =>
+      results.some(({ errorCode }) => errorCode !== 0) ? id : [],
+    )
     this.#canDemote = responses.length >= 3 && responses.every(([, response]) => DIRECTORY_HEALTH_TAG.isIn(response))
     return `log directories of ${counted(responses.length, 'broker')}`
   }
@@ -317,10 +324,8 @@ class Examination {
   async partitions(): Promise<string> {
     if (await isAdministrator(await this.#link())) this.#scope = ''
     await this.#readQuorum()
-    const link = await this.#link()
-    const overview = await readReplicaOverview(link, this.hasController)
-    const quorum = this.hasController ? this.#quorum : 'lost'
-    this.#absent = await findAbsentNodes({ link, overview, brokers: this.#brokers, quorum }, this.#visit)
+    const overview = await readReplicaOverview(await this.#link(), this.hasController)
+    this.#absent = await this.#findAbsent(overview)
     const dead = this.#absent.filter(({ state }) => state === 'down').map(({ id }) => id)
     const partitions = withoutDead(overview.partitions, dead, this.hasController)
     this.#overview = overview
@@ -329,9 +334,38 @@ class Examination {
     const unexplained = this.#absent.filter(({ id }) => id !== this.#sick)
     this.findings.push(...absenceFindings(unexplained, id => mayBeVoter(id, this.#anyOptions())))
     const down = this.#absent.map(({ id }) => id)
-    this.findings.push(...partitionFindings({ ...overview, down, partitions }, this.#sick))
+    this.findings.push(
+      ...partitionFindings({ ...overview, down, partitions, withOfflineDisk: this.#withOfflineDisk }, this.#sick),
+    )
     const topics = new Set(partitions.map(({ topic }) => topic))
     return `${counted(partitions.length, 'partition')} in ${counted(topics.size, 'topic')}${this.#scope}`
+  }
+
+  /** Finds the absent nodes. That takes a moment, in which the quorum may turn out to be lost. */
+  async #findAbsent(overview: ReplicaOverview): Promise<AbsentNode[]> {
+    if (overview.down.length === 0 && !this.#brokers.some(({ isSilent }) => isSilent)) return []
+    let following = this.#quorum && (await followersOf(await this.#link()))
+    if (this.#quorum !== null && following === null) {
+      // The active controller has resigned meanwhile.
+      this.#quorum = null
+      await this.#readQuorum()
+      following = this.#quorum && (await followersOf(await this.#link()))
+    }
+    // A controller that has lost its majority goes on answering for a few seconds, but can change nothing.
+    const voters = this.#quorum?.voters.map(({ replicaId }) => replicaId) ?? []
+    const running = voters.filter(id => following?.includes(id) ?? true)
+    if (this.#quorum !== null && running.length < majorityOf(voters.length)) {
+      this.#quorumProblem = noController(`only ${running.length} of ${voters.length} voters run`)
+      this.#quorum = null
+    }
+    const quorum = this.hasController ? this.#quorum : 'lost'
+    const evidence = {
+      overview,
+      brokers: this.#brokers,
+      quorum,
+      following: quorum === 'lost' ? [] : following,
+    } as const
+    return await findAbsentNodes(evidence, this.#visit)
   }
 
   async integrity(): Promise<string> {
@@ -378,7 +412,7 @@ class Examination {
   async quorum(): Promise<string> {
     await this.#readQuorum()
     if (this.#quorumProblem instanceof Error) throw this.#quorumProblem
-    if (this.#quorumProblem !== null) this.findings.push(this.#quorumProblem)
+    if (this.#quorumProblem !== null) this.findings.push(withVoters(this.#quorumProblem, this.#anyOptions()))
     const quorum = this.#quorum
     if (quorum === null) return 'no active controller'
     this.findings.push(...historyFindings(quorum.foreignNodes ?? []))

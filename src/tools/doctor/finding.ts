@@ -78,6 +78,7 @@ export const FINDING_IDS = [
 /** What a finding says is broken. Findings are grouped by these subjects: see causes.ts. */
 export type Subject =
   | `${'replicas on' | 'vote of' | 'address of' | 'link to'} ${number}`
+  | `transaction in ${string}`
   | 'a bootstrap address'
   | 'quorum'
   | 'certificates'

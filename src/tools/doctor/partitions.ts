@@ -15,6 +15,7 @@ import { abridged, counted, nodesText } from '../../runtime/text.js'
 import { minIsrOfTopics } from './configs.js'
 import { type BrokerLink, METADATA_VERSION_MIN } from './connect.js'
 import { type Finding, firstFew, newError, newWarning, type Subject, sentenceStart } from './finding.js'
+import { runbookOf } from './runbooks.js'
 
 export interface PartitionState {
   readonly topic: string
@@ -36,6 +37,7 @@ export interface ReplicaOverview {
   readonly brokers: MetadataResponse['brokers']
   /** Brokers that belong to the cluster, but do not serve clients. */
   readonly down: readonly number[]
+  readonly withOfflineDisk?: readonly number[]
   /** The addresses with which the brokers have registered, if the cluster tells them. */
   readonly addresses?: ReadonlyMap<number, Address>
   readonly partitions: readonly PartitionState[]
@@ -117,7 +119,7 @@ async function addedReplicas({ peer }: BrokerLink): Promise<Map<string, readonly
 export function* partitionFindings(overview: ReplicaOverview, demoted?: number): Generator<Finding> {
   const { partitions, down } = overview
   const offline = partitions.filter(({ leader }) => leader === null)
-  if (offline.length > 0) yield offlinePartitions(offline)
+  if (offline.length > 0) yield offlinePartitions(offline, overview)
 
   const behind = partitions.filter(one => one.leader !== null && missingOf(one).length > 0)
   const unreachable = findUnreachableLeaders(behind, id => id !== demoted && !down.includes(id))
@@ -136,13 +138,22 @@ function replicasOn(ids: readonly number[]): Subject[] {
   return distinct(ids).map(id => `replicas on ${id}` as const)
 }
 
-function offlinePartitions(offline: readonly PartitionState[]): Finding {
-  const missing = offline.flatMap(({ away, replicas }) => (away?.length ? away : replicas))
-  const hasCandidate = offline.some(({ away, replicas }) => replicas.some(id => !away?.includes(id)))
+function offlinePartitions(offline: readonly PartitionState[], overview: ReplicaOverview): Finding {
+  const { down, withOfflineDisk = [] } = overview
+  const missing = distinct(offline.flatMap(({ away, replicas }) => (away?.length ? away : replicas)))
+  const works = (id: number) => !down.includes(id) && !withOfflineDisk.includes(id)
+  const problem = `Reads and writes fail in ${partitionsText(offline, 'without a leader')}.`
+  // An active controller elects a replica in sync by itself, as soon as the dead leader's session has expired.
+  const stranded = offline.filter(({ isr }) => isr.length === 0)
+  const isFailover = stranded.length === 0 && offline.every(({ waitsForDead }) => !waitsForDead)
+  const isWiped = missing.every(id => works(id) && offline.some(({ away }) => away?.includes(id)))
+  const names = nodesText(missing)
   return newError('partitions-offline', {
-    problem: `Reads and writes fail in ${partitionsText(offline, 'without a leader')}.`,
-    fix: `Bring back ${nodesText(distinct(missing))}, each with its previous disk.`,
-    ...(hasCandidate && {
+    problem: isWiped ? `The disk that ${names} had for some partitions is gone. ${problem}` : problem,
+    fix: isWiped
+      ? `If that disk still exists, mount it and restart ${names}.`
+      : `Bring back ${names} with the previous data.`,
+    ...(stranded.some(({ replicas }) => replicas.some(works)) && {
       alternative: {
         text: 'As a last resort, elect leaders that are out of sync, which loses records. To see what would be lost:',
         commands: ['ottla cluster elect-leaders --unclean --dry-run'],
@@ -150,6 +161,10 @@ function offlinePartitions(offline: readonly PartitionState[]): Finding {
       },
     }),
     dependsOn: replicasOn(missing),
+    asConsequence: isFailover
+      ? `${problem} Replicas in sync take over within seconds, so run the doctor again.`
+      : problem,
+    runbook: runbookOf(isWiped ? 'voter-replaced' : 'broker-down'),
   })
 }
 
@@ -299,6 +314,7 @@ export async function transactionFindings(client: Client): Promise<Finding[]> {
         'coordinator will end such a transaction, and consumers with read_committed stop there.',
       fix: 'Abort each one. Those consumers then skip its records. The command shows the transaction, and asks first:',
       stopsReadsOf: hanging.map(nameOf),
+      explains: hanging.map(one => `transaction in ${nameOf(one)}` as const),
       commands: firstFew(hanging).map(abortCommandOf),
     }),
   ]

@@ -1,6 +1,5 @@
 /** Finds out what listens at an address. Probes trust any certificate, so they never send credentials. */
 import type { X509Certificate } from 'node:crypto'
-import { once } from 'node:events'
 import net from 'node:net'
 import tls from 'node:tls'
 import { ErrorCode, ProtocolError } from '#protocol/errors.js'
@@ -44,19 +43,6 @@ export async function probe(target: Resolved, visit: Visit): Promise<Probed> {
   const reply = await ask(socket, visit)
   const isTls = certificate !== null || (reply.kind === 'closed' && reply.code.includes('_ALERT_'))
   return { isTls, certificate, reply: isTls ? reply : plain }
-}
-
-/** Fetches the server's certificate without verifying it. Returns null if the handshake fails. */
-export async function fetchCertificate(target: Resolved, visit: Visit): Promise<X509Certificate | null> {
-  const socket = openTls(target, visit).on('error', () => {})
-  try {
-    await withTimeout(visit.stepMs, once(socket, 'secureConnect'))
-    return socket.getPeerX509Certificate() ?? null
-  } catch {
-    return null
-  } finally {
-    socket.destroy()
-  }
 }
 
 function openTls({ host, ip, port }: Resolved, { signal }: Visit): tls.TLSSocket {

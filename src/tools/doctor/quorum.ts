@@ -80,10 +80,10 @@ export async function examineLinks({ peer }: BrokerLink): Promise<Finding[]> {
   }
 }
 
-function noController(reason: string): Finding {
+export function noController(reason: string): Finding {
   const effect = 'Failed leaders are not replaced, and topics and configs cannot change.'
   return newError('no-controller', {
-    problem: `No active controller responds (${reason}). ${effect} The metadata may be stale, so more nodes and partitions may be down than it shows.`,
+    problem: `The controllers have no quorum. No active controller responds (${reason}). ${effect} The metadata may be stale, so more nodes and partitions may be down than it shows.`,
     fix:
       'More than half of the voters must run. If they do, check the network and firewalls: ' +
       'all nodes must reach them at the addresses in controller.quorum.voters or controller.quorum.bootstrap.servers.',
@@ -94,6 +94,17 @@ function noController(reason: string): Finding {
     dependsOn: ['quorum'],
     asConsequence: `The controllers have no quorum. ${effect}`,
   })
+}
+
+/** Adds the addresses of the controllers to the finding about a lost quorum, if a broker's configs have them. */
+export function withVoters(finding: Finding, broker: ConfigMap): Finding {
+  const voters = broker.get('controller.quorum.voters') || broker.get('controller.quorum.bootstrap.servers')
+  return voters
+    ? {
+        ...finding,
+        fix: `Start the controllers that are down: check ${abridged(voters.split(','), 9)}. ${finding.fix}`,
+      }
+    : finding
 }
 
 /** Guesses from a broker's configs whether a node is a voter, for the case that no controller can tell. */

@@ -22,7 +22,7 @@ const TABLE: readonly (Runbook & { readonly ids: readonly Finding['id'][] })[] =
     title: 'A node is down',
     ids: ['broker-down', 'voter-behind'],
     steps: [
-      `Start the node with its disk. ${START}`,
+      `Start the node with its disk. If its process hangs, kill that first. ${START}`,
       'If it exits again, read the end of its log. The usual causes are a full disk and a missing volume.',
       'If the disk or the machine is gone for good, start an empty node with the same id, host name and configs. ' +
         'Then run `ottla doctor` again.',
@@ -105,9 +105,9 @@ const TABLE: readonly (Runbook & { readonly ids: readonly Finding['id'][] })[] =
     ids: ['stuck-consumer'],
     steps: [
       "Read the consumer's log. It may fail on the same record again and again, or wait for a database.",
-      'If it only commits rarely while it catches up, nothing is wrong. `ottla groups describe` shows its lag fall.',
-      "To skip a record, stop all of the group's consumers, run the doctor's `ottla groups reset-offsets`, and " +
-        'start them. The group never processes that record.',
+      'If the log shows progress, wait. kafkajs commits only after a whole batch, so the lag can stand still for minutes.',
+      "To skip a record, take its offset from that log. Stop all of the group's consumers, run `ottla groups " +
+        'reset-offsets` with the next offset, and start them. The group never processes that record.',
     ],
     details: ['Reset offsets', 'docs/use/groups.md#reset-offsets'],
   },

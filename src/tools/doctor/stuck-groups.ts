@@ -27,12 +27,14 @@ interface Backlog extends PartitionInfo {
   readonly topicId: string
   readonly offset: number
   readonly lag: number
+  /** The offset before which all records are old. */
+  readonly oldEnd: number
 }
 
 interface Suspect extends Backlog {
   readonly member: AssignedMember
-  /** The first offset that the consumer has to process, and the time of its batch. */
-  readonly next: { readonly offset: number; readonly timeMs: Millis }
+  /** The first offset that the consumer has to process, and the time of its batch unless a transaction holds it. */
+  readonly next: { readonly offset: number; readonly timeMs: Millis; readonly isHeld?: boolean }
 }
 
 /** The default of max.poll.interval.ms, which is the time that Kafka gives a consumer for its records. */
@@ -47,12 +49,13 @@ export async function examineGroups(client: Client, nowMs: Millis, watchMs: Mill
   const all = await listGroups(survey)
   const active = all.filter(({ type, state }) => type !== 'share' && state !== 'Empty' && state !== 'Dead')
   const backlogs = await findBacklogs(survey, active, nowMs - WAIT_MS_MAX)
-  const suspects = (await findSuspects(client, backlogs)).filter(({ next }) => nowMs - next.timeMs > WAIT_MS_MAX)
-  const stuck = await keepUnmoved(survey, suspects, watchMs)
+  const found = await findSuspects(client, backlogs)
+  const suspects = found.filter(({ next }) => next.isHeld || nowMs - next.timeMs > WAIT_MS_MAX)
+  const unmoved = await keepUnmoved(survey, suspects, watchMs)
+  const [held, stuck] = [unmoved.filter(({ next }) => next.isHeld), unmoved.filter(({ next }) => !next.isHeld)]
 
-  const findings = firstFew([...groupBy(stuck, ({ group }) => group).values()]).map(own =>
-    stuckGroup(own, nowMs, watchMs),
-  )
+  const byGroup = (some: readonly Suspect[]) => firstFew([...groupBy(some, ({ group }) => group).values()])
+  const findings = [...byGroup(stuck).map(own => stuckGroup(own, nowMs, watchMs)), ...byGroup(held).map(heldGroup)]
   const detail = `looked for stuck consumers in ${counted(active.length, 'group')} with members${scope}`
   return { detail: [detail, ...survey.gaps].join('. '), findings }
 }
@@ -72,9 +75,15 @@ async function findBacklogs(survey: Survey, groups: readonly ListedGroup[], sinc
     return lag > 0 ? { ...known.get(nameOf(one))!, group: one.group, offset: one.offset, lag } : []
   })
   const recent = await survey.offsets(unique(lagging.map(one => known.get(nameOf(one))!)), sinceMs)
-  // The offset -1 means that all records are older.
-  const isOld = (one: Backlog) => recent.get(nameOf(one)) === -1 || one.offset < (recent.get(nameOf(one)) ?? 0)
-  return sortedBy(lagging.filter(isOld), ({ lag }) => -lag).slice(0, BACKLOGS_MAX)
+  const backlogs = lagging.map(one => {
+    // The offset -1 means that all records are older.
+    const first = recent.get(nameOf(one)) ?? 0
+    return { ...one, oldEnd: first === -1 ? one.offset + one.lag : first }
+  })
+  return sortedBy(
+    backlogs.filter(({ offset, oldEnd }) => offset < oldEnd),
+    ({ lag }) => -lag,
+  ).slice(0, BACKLOGS_MAX)
 }
 
 /**
@@ -98,15 +107,18 @@ async function findSuspects(client: Client, backlogs: readonly Backlog[]): Promi
   return found.flat()
 }
 
-/** Returns null if the fetch fails, or if a transaction holds the consumer up. Other checks report those causes. */
+/** Returns null if no record is left, or if the fetch fails. Other checks report the causes of that. */
 async function nextRecord(client: Client, backlog: Backlog): Promise<Suspect['next'] | null> {
-  const { errorCode, records, abortedTransactions } = (await fetchFromLeader(client, [backlog], FETCH))[0]!
+  const fetched = (await fetchFromLeader(client, [backlog], FETCH))[0]!
+  const { errorCode, records, abortedTransactions, lastStableOffset } = fetched
   if (errorCode !== ErrorCode.NONE) return null
   for (const { batch, isVisible } of fetchedBatches(records, abortedTransactions)) {
     if (!isVisible || batch.lastOffset < backlog.offset) continue
     return { offset: Math.max(backlog.offset, batch.baseOffset), timeMs: batch.maxTimestamp }
   }
-  return null
+  // A consumer that has committed an offset within the open transaction does not use read_committed.
+  const isHeld = lastStableOffset >= backlog.offset && lastStableOffset < backlog.oldEnd
+  return isHeld ? { offset: lastStableOffset, timeMs: 0, isHeld } : null
 }
 
 /** Watches the offsets. A consumer works on one partition at a time, so one moving offset clears all of its member. */
@@ -123,23 +135,40 @@ async function keepUnmoved(survey: Survey, suspects: readonly Suspect[], watchMs
   return left
 }
 
+/**
+ * The brokers cannot tell a consumer that hangs from one that commits only after a long batch, as kafkajs does. Nor do
+ * they know at which record after the committed offset it is. So the finding names no record to skip.
+ */
 function stuckGroup(stuck: readonly Suspect[], nowMs: Millis, watchMs: Millis): Finding {
   const first = sortedBy(stuck, ({ next }) => next.timeMs)[0]!
   const { group, member, topic, partition, next } = first
-  const name = shellWord(group.group)
-  const skip = `ottla groups reset-offsets ${name} --topic ${topic} --partition ${partition} --to ${next.offset + 1}`
+  const skip = `ottla groups reset-offsets ${shellWord(group.group)} --topic ${topic} --partition ${partition}`
   return newWarning('stuck-consumer', {
     problem:
-      `Group '${group.group}' seems stuck in ${abridged(stuck.map(nameOf))}. Its next record in ${nameOf(first)} has ` +
-      `the offset ${next.offset} and is ${ageText(nowMs - next.timeMs)} old. The lag there is ${first.lag}, and the ` +
-      `group did not advance in the ${ageText(watchMs)} for which the doctor watched.`,
+      `Group '${group.group}' is stuck or slow in ${abridged(stuck.map(nameOf))}. Its oldest uncommitted record in ` +
+      `${nameOf(first)} has the offset ${next.offset} and is ${ageText(nowMs - next.timeMs)} old. The lag there is ` +
+      `${first.lag}, and the group committed nothing new in the ${ageText(watchMs)} for which the doctor watched.`,
     fix:
-      `Read the log of the consumer with the client id '${member.clientId}', which connects from ${member.host}. It may hang or fail on that record. ` +
-      'Fix or restart that consumer. To see the record:',
-    commands: [`ottla consume ${topic} --partition ${partition} --from ${next.offset} --count 1`],
+      `Read the log of the consumer with the client id '${member.clientId}', which connects from ${member.host}. ` +
+      'If it works through a long batch, wait. Otherwise it hangs or fails on this record or a later one:',
+    commands: [`ottla consume ${topic} --partition ${partition} --from ${next.offset} --count 10`],
     alternative: {
-      text: "If the application can do without that record, stop all of the group's consumers, and skip it:",
-      commands: [skip],
+      text:
+        "To skip the record that its log names, stop all of the group's consumers, and run " +
+        `\`${skip} --to OFFSET\` with the offset after that record.`,
     },
+  })
+}
+
+function heldGroup(held: readonly Suspect[]): Finding {
+  const names = held.map(nameOf)
+  const problem = `Group '${held[0]!.group.group}' waits for an open transaction in ${abridged(names)}.`
+  return newWarning('stuck-consumer', {
+    problem: `${problem} With read_committed, it gets no later record until that transaction ends.`,
+    fix: 'Fix or restart its producer, or wait until the transaction times out. To find the producer:',
+    commands: ['ottla transactions list'],
+    stopsReadsOf: names,
+    dependsOn: names.map(name => `transaction in ${name}` as const),
+    asConsequence: problem,
   })
 }

@@ -51,7 +51,8 @@ export function summarize(state: ClusterState | null, causes: readonly Cause[], 
   return { ...clients, ...data, ...stop, text: [headline, clients.text, data.text, stop.text, ...more].join(' ') }
 }
 
-function clientsOf({ partitions, unreached, demoted, isRestricted }: ClusterState, findings: readonly Finding[]) {
+function clientsOf(state: ClusterState, findings: readonly Finding[]) {
+  const { partitions, unreached, demoted, voters, isRestricted } = state
   const offline = partitions.filter(({ leader }) => leader === null || unreached.includes(leader)).length
   const blocked = partitions.filter(one => one.leader !== null && !unreached.includes(one.leader) && isBlocked(one))
   const stuck = unique(findings.flatMap(({ stopsReadsOf = [] }) => stopsReadsOf))
@@ -70,6 +71,7 @@ function clientsOf({ partitions, unreached, demoted, isRestricted }: ClusterStat
   if (stuck.length > 0) return say(`Clients can write, but consumers are blocked in ${abridged(stuck, 3)}.`)
   if (stalling > 0) return say(`Writes may stall in ${counted(stalling, 'partition')}.`)
   if (findings.some(({ id }) => id === 'incomplete')) return say('Clients may be affected.')
+  if (voters === 'lost') return say('Clients can write and read for now, but cannot create or change topics.')
   // An offline disk affects clients only through its partitions, which are counted above.
   if (findings.some(one => isError(one) && one.id !== 'disk-offline')) return say('Some requests of clients fail.')
   return say(`Clients can write and read${isRestricted ? ' the topics that you may see' : ''}.`)
@@ -96,8 +98,13 @@ function dataOf({ partitions, isRestricted }: ClusterState, findings: readonly F
 function stopOf(state: ClusterState, findings: readonly Finding[]) {
   const { running, voters, hasAbsentNode } = state
   const any = hasAbsentNode ? 'another node' : 'any node'
-  if (voters === 'lost' || findings.some(({ id }) => STOP_BLOCKERS.includes(id))) {
-    return { safeToStop: [], text: `Do not stop ${any}.` }
+  // A stop may change nothing for an unavailable partition, but it takes the cluster further from health.
+  const isOutage = voters === 'lost' || state.partitions.some(one => one.leader === null || isBlocked(one))
+  if (isOutage || findings.some(({ id }) => STOP_BLOCKERS.includes(id))) {
+    return {
+      safeToStop: [],
+      text: hasAbsentNode ? 'Do not stop another node.' : 'Stop no node unless the fix says so.',
+    }
   }
   const risks = risksByNode(state)
   const unsafe = running.filter(id => risks.has(id))

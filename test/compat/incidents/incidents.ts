@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { existsSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { commitOffsets, groupOffsets } from '#src/kafka-client/admin/group-offsets.js'
-import type { Finding } from '#src/tools/doctor/finding.js'
+import type { DoctorReport, Finding } from '#src/tools/doctor/finding.js'
 import { outputOf } from '../../harness/process.js'
 import { createTopic } from '../../src/cli/doctor/setups.js'
 import { clientOf } from '../../support/clients/kafka-client.js'
@@ -18,6 +18,8 @@ import { type Site, WAIT_MS } from './site.js'
 /** Runs the commands of the advice that begin with these words, and returns their output. */
 export type Follow = (words: string) => Promise<string>
 
+export type Repair = (follow: Follow, report: DoctorReport) => Promise<unknown>
+
 export interface Incident {
   readonly cause: Finding['id']
   /** The report's first line. */
@@ -29,7 +31,7 @@ export interface Incident {
   readonly usesTls?: boolean
   readonly needsRoot?: boolean
   /** Causes the incident, and returns the function that ends it as the doctor advises. */
-  begin(site: Site): Promise<(follow: Follow) => Promise<unknown>>
+  begin(site: Site): Promise<Repair>
 }
 
 const WORKS = 'Clients can write and read\\. No data is at risk'
@@ -181,7 +183,7 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
 
   'stuck-consumer': {
     cause: 'stuck-consumer',
-    summary: line("Group 'billing' seems stuck in invoices-0", WORKS, 'Any one node may be stopped'),
+    summary: line("Group 'billing' is stuck or slow in invoices-0", WORKS, 'Any one node may be stopped'),
     findings: ['stuck-consumer'],
     async begin(site) {
       await site.ottla('topics create invoices')
@@ -192,10 +194,11 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
       const next = { topic: 'invoices', partition: 0, offset: 2 }
       await commitOffsets(client, 'billing', [next])
       const leave = await joinIdle(client, 'classic', 'billing', 'invoices')
-      return async follow => {
+      return async (follow, report) => {
         assert.match(await follow('ottla consume invoices'), /^poison$/m)
         await leave()
-        await follow('ottla groups reset-offsets billing')
+        const { fix } = report.findings[0]!
+        await site.ottla(`${/`ottla (groups reset-offsets .*) OFFSET`/.exec(fix)![1]} 3 --yes`)
         assert.deepEqual(await groupOffsets(client, 'billing').read(), [{ ...next, offset: 3 }])
         client.close()
       }

@@ -12,7 +12,7 @@ import { defineSuite } from '../../harness/suite.js'
 import { eventually } from '../../support/wait.js'
 import { startBrowser } from '../console/browser.js'
 import { Tab } from '../console/tab.js'
-import { type Follow, INCIDENTS, type Incident } from './incidents.js'
+import { INCIDENTS, type Incident, type Repair } from './incidents.js'
 import { ORDERS, Site, WAIT_MS } from './site.js'
 
 export const suite = defineSuite({
@@ -66,8 +66,8 @@ async function diagnose(site: Site, incident: Incident): Promise<DoctorReport> {
 }
 
 /** Ends the incident, and asserts that this has used each advised command. */
-async function followAdvice(site: Site, { causes }: DoctorReport, end: (follow: Follow) => Promise<unknown>) {
-  const left = new Set(causes.flatMap(({ steps }) => steps.flatMap(({ commands = [] }) => commands)))
+async function followAdvice(site: Site, report: DoctorReport, end: Repair) {
+  const left = new Set(report.causes.flatMap(({ steps }) => steps.flatMap(({ commands = [] }) => commands)))
   await end(async words => {
     const commands = [...left].filter(command => command.startsWith(words))
     assert.notEqual(commands.length, 0, `the doctor does not advise ${words}`)
@@ -78,7 +78,7 @@ async function followAdvice(site: Site, { causes }: DoctorReport, end: (follow: 
       left.delete(command)
     }
     return output
-  })
+  }, report)
   assert.deepEqual([...left], [], 'these advised commands were not run')
 }
 

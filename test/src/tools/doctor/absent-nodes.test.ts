@@ -27,3 +27,20 @@ test('a fenced node that still answers is cut off, and once it is killed it is d
   second.kill()
   await expectOnlyCause(/^Node 2 has been down for \d+ seconds?\.$/)
 })
+
+test('a controller that has just lost its majority is no quorum, and gets no commands', async context => {
+  const kafka = await cluster(context, { options: { 'controller.quorum.fetch.timeout.ms': 60_000 } })
+  await createTopic(kafka.brokers[0]!, 'orders', [1, 2, 3], 2)
+  const survivor = kafka.nodes.find(({ nodeId }) => nodeId === kafka.activeControllerId)!
+  for (const node of kafka.nodes) if (node !== survivor) node.kill()
+  const { causes } = await diagnose(survivor.bootstrapServers, {}, { timeoutMs: 30_000 })
+  survivor.kill()
+  assert.deepEqual(
+    causes.map(({ id, runbook }) => [id, runbook]),
+    [['broker-down', 'docs/operate/troubleshooting.md#most-controllers-are-down']],
+  )
+  assert.deepEqual(
+    causes[0]!.steps.flatMap(({ commands = [] }) => commands),
+    [],
+  )
+})

@@ -131,7 +131,8 @@ test('a cluster without its voters', async context => {
     expectFindings(report, 'error no-controller', 'error advertised-unreachable', 'warning broker-down').problem,
     /may be stale/,
   )
-  assert.match(report.findings[0]!.problem, /^No active controller responds \(asked through \S+\)/)
+  assert.match(report.findings[0]!.problem, / No active controller responds \(asked through \S+\)/)
+  assert.match(report.summary.text, /^The controllers have no quorum\./)
   assert.match(report.findings[1]!.fix, /broker runs/)
   assert.match(report.checks.find(({ name }) => name === 'integrity')!.detail, /; no response from \w+ 1$/)
 })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type PartitionState, partitionFindings } from '#src/tools/doctor/partitions.js'
+import { type PartitionState, partitionFindings, withoutDead } from '#src/tools/doctor/partitions.js'
 
 function withIsr(...isr: number[]): PartitionState {
   return { topic: 'orders', name: `orders-${isr[0]}`, leader: isr[0]!, replicas: [1, 2, 3], isr, minIsr: 2 }
@@ -36,6 +36,18 @@ test('two running nodes that lag only behind each other are told to check their 
     examine([withIsr(2, 1), withIsr(3, 1), withIsr(1, 2, 3)]).findings[0]!.fix,
     /nodes 2 and 3 reach each other/,
   )
+})
+
+test('a failover gets no advice to lose records', () => {
+  const [finding] = examine(withoutDead([withIsr(1, 2, 3)], [1], true), { down: [1] }).findings
+  assert.deepEqual([finding!.id, finding!.alternative], ['partitions-offline', undefined])
+  assert.match(finding!.asConsequence!, /take over within seconds/)
+})
+
+test('a running node without the disk of an only replica is named, and the election is offered', () => {
+  const [finding] = examine([{ ...withIsr(), leader: null, replicas: [4], away: [4] }]).findings
+  assert.match(finding!.problem, /^The disk that node 4 had/)
+  assert.deepEqual(finding!.alternative!.commands, ['ottla cluster elect-leaders --unclean --dry-run'])
 })
 
 test('partitions that still depend on a demoted broker are named', () => {

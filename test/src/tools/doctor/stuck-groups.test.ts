@@ -33,9 +33,9 @@ async function findingOf(group: string, minutes = 10, through = client) {
 test('a member whose next record has waited for five minutes is stuck', async () => {
   await lagging('stuck')
   assert.equal(await findingOf('stuck', 4), undefined)
-  const { problem, commands, alternative } = (await findingOf('stuck'))!
-  assert.match(problem, /stuck in stuck-0\. .* the offset 1 and is 10 minutes old\. The lag there is 2/)
-  for (const command of [...commands!, ...alternative!.commands!]) expectParses(command)
+  const { problem, commands } = (await findingOf('stuck'))!
+  assert.match(problem, /stuck or slow in stuck-0\. .* the offset 1 and is 10 minutes old\. The lag there is 2/)
+  commands!.forEach(expectParses)
 })
 
 test('a group without members is not stuck', async () => {
@@ -63,6 +63,19 @@ test('a group that has only a marker and an aborted transaction left is not stuc
 
   await kafka.produce('exact', ['next'])
   await eventually(async () => assert.match((await findingOf('exact'))!.problem, /the offset 4 /))
+})
+
+test('a group that an old open transaction holds up is told about that transaction', async () => {
+  await kafka.createTopics(['held'])
+  const producer = new TransactionalProducer(() => kafka.brokers, 'held', 0)
+  await producer.init()
+  await producer.send('held', 0, ['open'])
+  await commitOffsets(client, 'held', [{ topic: 'held', partition: 0, offset: 0 }])
+  await joinIdle(client, 'classic', 'held', 'held')
+  assert.equal(await findingOf('held', 4), undefined)
+  const { problem, commands } = (await findingOf('held'))!
+  assert.match(problem, /waits for an open transaction in held-0\./)
+  commands!.forEach(expectParses)
 })
 
 test('a member that commits while the doctor watches is catching up', async context => {

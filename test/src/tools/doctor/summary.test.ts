@@ -60,6 +60,10 @@ test('a sick node must not stop while it leads a partition', () => {
   assert.deepEqual(summaryOf({ demoted: 1 }).safeToStop, [2, 3])
 })
 
+test('no node may stop while a partition is offline, although its stop would change nothing', () => {
+  assert.deepEqual(summaryOf({ partitions: [{ ...ORDERS, leader: null, isr: [] }] }).safeToStop, [])
+})
+
 test('no node may stop during a repair', () => {
   assert.deepEqual(summaryOf({}, newWarning('replica-damaged', ADVICE)).safeToStop, [])
 })
