@@ -47,6 +47,9 @@ export class Operator {
   /** Runs a command. `line` is split at its spaces, and `paths` are appended as they are. */
   async ottla(line: string, ...paths: string[]): Promise<string> {
     const finished = await this.runCommand([...line.split(' '), ...paths])
+    // A person answers within one run, but `confirm` needs two, and more partitions may go offline between them. With
+    // --yes, the election prints the question that this run would have asked.
+    if (line.endsWith('--unclean --yes')) this.questions += finished.stdout
     if (finished.code === 0) return finished.stdout
     const text = `ottla ${line} ${describeEnd(finished)}`
     assert.notEqual(finished.code, USAGE, text)
