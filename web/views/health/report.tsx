@@ -1,5 +1,17 @@
 import type { Cause, Check, Report, Runbook } from '#src/services/console/api/health/types.js'
-import { Badge, Card, type Column, CopyButton, Dialog, formatCount, Notice, Table, type Tone, urlWith, useParam } from '../../ui/index.js'
+import {
+  Badge,
+  Card,
+  type Column,
+  CopyButton,
+  Dialog,
+  formatCount,
+  Notice,
+  Table,
+  type Tone,
+  urlWith,
+  useParam,
+} from '../../ui/index.js'
 
 const STATUSES: Record<Check['status'], { readonly label: string; readonly tone: Tone }> = {
   ok: { label: 'Passed', tone: 'good' },
@@ -44,7 +56,11 @@ const NEXT_PAGES: readonly { readonly label: string; readonly href: string; read
   },
 ]
 
-const TITLES: Readonly<Record<string, string>> = { options: 'Configs', copies: 'Mirrors and restores', groups: 'Consumer groups' }
+const TITLES: Readonly<Record<string, string>> = {
+  options: 'Configs',
+  copies: 'Mirrors and restores',
+  groups: 'Consumer groups',
+}
 
 const COLUMNS: readonly Column<Check>[] = [
   { title: 'Check', cell: ({ name }) => TITLES[name] ?? name[0]!.toUpperCase() + name.slice(1) },
