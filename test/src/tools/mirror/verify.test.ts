@@ -100,7 +100,7 @@ test('what cannot be read is named, and old brokers are not asked for group conf
     assert.deepEqual([await verify(), [...types]], ['', expected])
   }
   source.errorOf = api => (api === 'ListOffsets' ? ErrorCode.KAFKA_STORAGE_ERROR : 0)
-  assert.match(await verify(), /^\? In the source: Some offsets cannot be read: .* of t-0\.$/)
+  assert.match(await verify(), /^\? In the source: Some offsets cannot be read: .* of t-0\. Node 1 does not serve/)
   source.errorOf = () => 0
   const topic = source.topics.get('t')!
   target.before = () => source.topics.delete('t')
