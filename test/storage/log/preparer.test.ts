@@ -72,6 +72,17 @@ test('a truncation reads only files that were prepared, and one at the log end n
   )
 })
 
+test('a truncation that makes a segment too small for its index finds its start prepared', async () => {
+  const made = await segmentsOf([0], { indexIntervalBytes: 0 })
+  for (let at = 1; at < 100; at++) put(made.log, ['x'.repeat(1000)], { timestamp: startMs + at })
+  const { log } = await reopened(made, 'queued')
+  await log.prepareTruncation(7)
+  const segment = log.state.active
+  log.io.withoutWaiting(() => segment.cursorAt(0).next())
+  log.truncateTo(7)
+  assert.ok(segment.size < log.state.environment.scratch.length)
+})
+
 test('a truncation may proceed once after its preparation, even if the data has left the cache again', async () => {
   const { log } = await cold()
   await log.prepareTruncation(4)
