@@ -3,6 +3,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { UpdateFeatures } from '#protocol/messages/update-features.js'
 import { sortedBy } from '../../base/lists.js'
+import { withDirectoryIds } from '../../kafka-client/admin/voters.js'
 import type { Client } from '../../kafka-client/client.js'
 import { checked, Failure, hasCode, missing, usage } from '../../kafka-client/failure.js'
 import { KRAFT_VERSION } from '../../metadata/supported-features.js'
@@ -99,7 +100,9 @@ async function change(
   }))
   const send = (validateOnly: boolean) => {
     const request = { featureUpdates, validateOnly, timeoutMs: client.brokerTimeoutMs }
-    return client.toController(`the ${verb}`, UpdateFeatures, request, whole => [whole, ...whole.results])
+    return withDirectoryIds(client, () =>
+      client.toController(`the ${verb}`, UpdateFeatures, request, whole => [whole, ...whole.results]),
+    )
   }
   await send(true).catch(withRemovalHint)
   const lines = table(rows, { FEATURE: row => row.feature, PREVIOUS: row => row.previous, LEVEL: row => row.level })

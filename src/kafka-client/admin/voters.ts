@@ -45,6 +45,21 @@ export function expectUpgradable(quorum: WatchedQuorum, leaving: readonly number
   throw new Failure(`the quorum is static, and can become dynamic only while its voters run. Start or remove ${names}`)
 }
 
+/** Whether kraft.version cannot be upgraded yet. Voters report their directory ids to each new leader within seconds. */
+function lacksDirectoryIds(error: unknown): boolean {
+  return hasCode(error, ErrorCode.INVALID_UPDATE_VERSION) && /voters/.test((error as Error).message)
+}
+
+/** Repeats an upgrade of features until the voters have reported their directory ids. Throws if one of them is down. */
+export function withDirectoryIds<T>(client: Client, upgrade: () => Promise<T>): Promise<T> {
+  const waitForVoters = async (error: unknown): Promise<never> => {
+    if (!lacksDirectoryIds(error)) throw error
+    expectUpgradable(await currentQuorum(client), [])
+    throw pending((error as Error).message)
+  }
+  return client.retrying(() => upgrade().catch(waitForVoters))
+}
+
 /** Upgrades kraft.version to 1, which stores the voters in the metadata log. */
 export async function makeDynamic(client: Client, leaving: readonly number[]): Promise<void> {
   const featureUpdates = [{ feature: KRAFT_VERSION, maxVersionLevel: 1, upgradeType: UPGRADE }]
@@ -58,9 +73,7 @@ export async function makeDynamic(client: Client, leaving: readonly number[]): P
       const response = await client.toAny(UpdateFeatures, request)
       for (const outcome of [response, ...response.results]) checked(outcome, `the upgrade of ${KRAFT_VERSION}`)
     } catch (error) {
-      // The upgrade is refused until all voters have reported their directory ids, which takes a few seconds after an
-      // election. Retry that error only.
-      if (!hasCode(error, ErrorCode.INVALID_UPDATE_VERSION) || !/voters/.test((error as Error).message)) throw error
+      if (!lacksDirectoryIds(error)) throw error
       for (const voter of down) await reportForLostVoter(client, quorum, voter)
       throw pending((error as Error).message)
     }

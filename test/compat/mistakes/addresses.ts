@@ -26,7 +26,7 @@ async function readRoles(site: Site): Promise<{ leader: TestNode; followers: Tes
 async function startDynamic(site: Site): Promise<string[]> {
   await site.start()
   await site.ottla('topics create orders')
-  await eventually(async () => void (await site.ottla('features upgrade kraft.version=1 --yes')), PATIENCE_MS, 500)
+  await site.ottla('features upgrade kraft.version=1 --yes')
   return site.produce('orders', 100)
 }
 

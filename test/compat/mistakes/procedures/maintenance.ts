@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { copyFileSync, existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs'
 import { freePort } from '../../../harness/ports.js'
-import { eventually } from '../../../support/wait.js'
 import { installCommit } from '../../lifecycle/earlier-version.js'
 import type { Site } from '../site.js'
 import { exited } from '../site.js'
@@ -177,8 +176,7 @@ export const maintenanceProcedures: readonly Procedure[] = [
     sections: ['quorum.md: New addresses'],
     async prepare(operator: Operator) {
       await startCluster(operator)
-      // Retry, because the KRaft leader refuses the upgrade until all voters have reported their directory ids.
-      await eventually(() => operator.confirm('features upgrade kraft.version=1'), operator.patienceMs, 500)
+      await operator.confirm('features upgrade kraft.version=1')
       return operator
     },
     steps: {

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { ErrorCode } from '#protocol/errors.js'
 import { type EmbeddedCluster, startCluster } from '#src/index.js'
+import { withDirectoryIds } from '#src/kafka-client/admin/voters.js'
+import { Failure, Status } from '#src/kafka-client/failure.js'
+import { clientFor } from '../../../../support/clients/kafka-client.js'
 import { commandsFor } from '../run.js'
 
 async function votersIn(kafka: EmbeddedCluster): Promise<number[]> {
@@ -58,6 +62,18 @@ test('a static quorum becomes dynamic, also when its leader is gone for good', a
   )
   await ok(`cluster add-voter ${lost} --yes`)
   assert.deepEqual(await votersIn(kafka), [1, 2, 3])
+})
+
+test('an upgrade of kraft.version waits for the voters after an election, and names one that is down', async context => {
+  const kafka = await startCluster({ brokers: 3, hasStaticVoters: true })
+  context.after(() => kafka.close())
+  const refusals = [new Failure('not all voters have reported', Status.FAILED, ErrorCode.INVALID_UPDATE_VERSION)]
+  const upgrade = async () => (refusals.length > 0 ? Promise.reject(refusals.pop()) : 'upgraded')
+  assert.equal(await withDirectoryIds(await clientFor(context, kafka.bootstrapServers), upgrade), 'upgraded')
+
+  const old = kafka.activeControllerId
+  await kafka.nodes[old - 1]!.stop()
+  await commandsFor(kafka).fails('features upgrade kraft.version=1 --yes', 1, new RegExp(`Start or remove node ${old}`))
 })
 
 test('a voter that would join again by itself is not removed while it runs', async context => {
