@@ -33,3 +33,8 @@ export function abridged(items: readonly (string | number)[], shownMax = 5): str
   const more = items.length - shownMax
   return items.slice(0, shownMax).join(', ') + (more > 0 ? ` and ${more} more` : '')
 }
+
+export function sizeText(bytes: number): string {
+  const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), 5)
+  return power === 0 ? `${bytes} B` : `${(bytes / 1024 ** power).toFixed(1)} ${'KMGTP'[power - 1]}iB`
+}

@@ -1,7 +1,7 @@
 import { dateOf } from '../../runtime/node/real-time.js'
 import { printable } from '../../runtime/text.js'
 
-export { counted } from '../../runtime/text.js'
+export { counted, sizeText } from '../../runtime/text.js'
 
 export type Cell = string | number | null | readonly (string | number)[]
 /** Maps each column heading to a function that returns the column's cell for a row. */
@@ -29,11 +29,6 @@ export function table<Row>(rows: readonly Row[], columns: Columns<Row>): string[
 
 function cellText(cell: Cell): string {
   return printable(String(cell ?? '')) || '-'
-}
-
-export function sizeText(bytes: number): string {
-  const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), 5)
-  return power === 0 ? `${bytes} B` : `${(bytes / 1024 ** power).toFixed(1)} ${'KMGTP'[power - 1]}iB`
 }
 
 /** Formats a duration, such as '45 s', '12 min' or '3.5 h'. */

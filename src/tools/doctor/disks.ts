@@ -10,7 +10,7 @@ import {
 } from '#protocol/ottla/log-dir-tags.js'
 import { sortedBy, sum } from '../../base/lists.js'
 import { shellWord } from '../../kafka-client/failure.js'
-import { abridged, counted } from '../../runtime/text.js'
+import { abridged, counted, sizeText } from '../../runtime/text.js'
 import { sentence } from './damage.js'
 import { CheckSkipped, type Finding, newError, newWarning } from './finding.js'
 import { runbookOf } from './runbooks.js'
@@ -46,10 +46,6 @@ function diskText(nodeId: number, { logDir }: Directory): string {
 
 function makeRoom({ logDir }: Directory): string {
   return `Enlarge the disk, or remove other programs' files from it. Never delete a file in ${logDir}.`
-}
-
-function sizeText(bytes: number): string {
-  return bytes < 10_240 * MIB ? `${Math.floor(bytes / MIB)} MiB` : `${Math.floor(bytes / 1024 / MIB)} GiB`
 }
 
 function draining(text: string, node: number, { logDir }: Directory): Required<Finding>['alternative'] {

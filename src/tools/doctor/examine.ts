@@ -138,8 +138,11 @@ export async function examine(
     findings.push(...found)
     if (!examination.isConnected || end.signal.aborted) break
   }
-  // If the time is over or the cluster does not answer, the report has no advice that needs a plan.
-  const plannable = await Promise.race([expired, examination.plannable(findings)]).catch(() => [])
+  const plannable = await examination.plannable(findings, expired).catch(({ message }: Error) => {
+    // The findings stand without the advice that needs a plan, but the reader must know that some is missing.
+    checks.push({ name: 'advice', status: 'skipped', detail: `cannot tell whether replicas can be moved: ${message}` })
+    return []
+  })
   cancel()
   release()
   client.signal?.removeEventListener('abort', abort)
@@ -223,10 +226,14 @@ class Examination {
   }
 
   /** Lists the findings for whose alternatives the cluster has a plan. */
-  async plannable(findings: readonly Finding[]): Promise<Finding[]> {
+  async plannable(findings: readonly Finding[], expired: Promise<never>): Promise<Finding[]> {
     const needsPlan = findings.some(({ alternative }) => typeof alternative?.needs === 'object')
     if (!needsPlan || this.#quorum === null || this.#partitions.length > PARTITIONS_MAX) return []
-    return await this.#withClient(client => findPlannable(client, findings, this.#visit.signal))
+    this.#visit.signal.throwIfAborted()
+    return await Promise.race([
+      expired,
+      this.#withClient(client => findPlannable(client, findings, this.#visit.signal)),
+    ])
   }
 
   async connection(addresses: readonly Address[]): Promise<string> {

@@ -143,15 +143,15 @@ export interface Cause extends Pick<Observation, 'id' | 'severity' | 'problem'> 
   readonly runbook: string | null
 }
 
+/** An answer is null if the doctor cannot tell. */
 export interface Summary {
   /** The first line of the report. */
   readonly text: string
   /** True if all partitions accept writes with acks=all from this client. */
-  readonly canWrite: boolean
-  readonly canRead: boolean
-  /** Null if the doctor cannot tell. */
+  readonly canWrite: boolean | null
+  readonly canRead: boolean | null
   readonly isDataAtRisk: boolean | null
-  /** The nodes of which any one may be stopped, or null if the doctor cannot tell. */
+  /** The nodes of which any one may be stopped. */
   readonly safeToStop: readonly number[] | null
 }
 

@@ -37,15 +37,20 @@ const STOP_BLOCKERS: readonly Finding['id'][] = [
 const FIRST_SENTENCE = /^.*?\.(?= |$)/s
 const NODES_NAMED_MAX = 8
 
-/** Summarizes a report. `state` is null if the partitions could not be read. */
+/** Summarizes a report. `state` is null if the partitions could not be read, for a reason that the findings give. */
 export function summarize(state: ClusterState | null, causes: readonly Cause[], findings: readonly Finding[]): Summary {
   const problem = causes[0]?.problem
   const headline = problem === undefined ? 'No problems found.' : (FIRST_SENTENCE.exec(problem)?.[0] ?? problem)
   const more = causes.length > 1 ? [`The report has ${counted(causes.length - 1, 'more problem')}.`] : []
   if (state === null) {
+    // A check that is only slow proves nothing about clients.
+    const works = findings.some(one => isError(one) && one.id !== 'incomplete') ? false : null
     const rest =
-      'Clients cannot use the cluster from here. The doctor cannot tell whether data is at risk, so stop no node.'
-    return { text: `${headline} ${rest}`, canWrite: false, canRead: false, isDataAtRisk: null, safeToStop: null }
+      works === false
+        ? 'Clients cannot use the cluster from here. The doctor cannot tell whether data is at risk'
+        : 'The doctor cannot tell whether clients can write and read, or whether data is at risk'
+    const text = `${headline} ${rest}, so stop no node.`
+    return { text, canWrite: works, canRead: works, isDataAtRisk: null, safeToStop: null }
   }
   const [clients, data, stop] = [clientsOf(state, findings), dataOf(state, findings), stopOf(state, findings)]
   return { ...clients, ...data, ...stop, text: [headline, clients.text, data.text, stop.text, ...more].join(' ') }
@@ -70,7 +75,8 @@ function clientsOf(state: ClusterState, findings: readonly Finding[]) {
   }
   if (stuck.length > 0) return say(`Clients can write, but consumers are blocked in ${abridged(stuck, 3)}.`)
   if (stalling > 0) return say(`Writes may stall in ${counted(stalling, 'partition')}.`)
-  if (findings.some(({ id }) => id === 'incomplete')) return say('Clients may be affected.')
+  if (findings.some(({ id }) => id === 'incomplete'))
+    return { canWrite: null, canRead: null, text: 'Clients may be affected.' }
   if (voters === 'lost') return say('Clients can write and read for now, but cannot create or change topics.')
   // An offline disk affects clients only through its partitions, which are counted above.
   if (findings.some(one => isError(one) && one.id !== 'disk-offline')) return say('Some requests of clients fail.')
@@ -91,7 +97,7 @@ function dataOf({ partitions, isRestricted }: ClusterState, findings: readonly F
   const single = partitions.filter(({ replicas }) => replicas.length === 1).length
   const isUnsure = isRestricted || findings.some(({ id }) => id === 'incomplete')
   const but = single === 0 ? '' : `, but ${have(single)} only one replica`
-  return { isDataAtRisk: false, text: `No data is ${isUnsure ? 'known to be ' : ''}at risk${but}.` }
+  return { isDataAtRisk: isUnsure ? null : false, text: `No data is ${isUnsure ? 'known to be ' : ''}at risk${but}.` }
 }
 
 /** Applies the rules of `ottla cluster safe-to-stop` to each running node. */

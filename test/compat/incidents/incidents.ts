@@ -74,7 +74,7 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
   'nearly-full-disk': {
     cause: 'disk-full',
     summary: line(
-      'The disk of node 2 .* is nearly full: \\d+ MiB of \\d+ MiB are left',
+      'The disk of node 2 .* is nearly full: [\\d.]+ \\w*B of [\\d.]+ MiB are left',
       WORKS,
       'Any one node may be stopped',
     ),

@@ -121,6 +121,14 @@ test('a stopped broker leaves partitions offline, blocked and under-replicated u
   )
 })
 
+test('a report says so if it lacks advice because planning has failed', async context => {
+  const kafka = await cluster(context)
+  await kafka.nodes[2]!.stop()
+  kafka.fault({ api: 'ListPartitionReassignments', error: 'UNKNOWN_SERVER_ERROR' })
+  const { checks } = await diagnose(kafka.brokers[0]!)
+  assert.match(checks.at(-1)!.detail, /^cannot tell whether replicas can be moved: .*UNKNOWN_SERVER_ERROR/)
+})
+
 test('a cluster without its voters', async context => {
   const kafka = await cluster(context, { brokers: 1 })
   const second = await kafka.addNode()

@@ -88,6 +88,20 @@ for (const [name, changes, findings] of [
   })
 }
 
+test('what the doctor could not see is unknown, not safe', () => {
+  assert.equal(summaryOf({ isRestricted: true }).isDataAtRisk, null)
+  const { canWrite, canRead, isDataAtRisk } = summaryOf({}, newError('incomplete', ADVICE))
+  assert.deepEqual([canWrite, canRead, isDataAtRisk], [null, null, null])
+})
+
+test('without the partitions, only an error proves that clients cannot use the cluster', () => {
+  const after = (finding: Finding) => summarize(null, groupByCause([finding]).causes, [finding])
+  const [slow, refused] = [after(newError('incomplete', ADVICE)), after(newError('connection-refused', ADVICE))]
+  assert.match(slow.text, /^Something is wrong\. The doctor cannot tell whether clients can write and read/)
+  assert.match(refused.text, /^Something is wrong\. Clients cannot use the cluster from here\./)
+  assert.deepEqual([slow.canWrite, refused.canWrite], [null, false])
+})
+
 test('a finding is a consequence only if all that it depends on is explained', () => {
   const down = newWarning('broker-down', { ...ADVICE, explains: ['replicas on 3'] })
   const causeOf = (...dependsOn: NonNullable<Finding['dependsOn']>) =>
