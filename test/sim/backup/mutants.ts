@@ -206,7 +206,7 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     name: 'takes empty answers for an empty tail',
     breaks: 'records',
     episode: 'empty-answers',
-    seed: 11,
+    seed: 20,
     edits: [
       {
         file: 'src/tools/transfer/source/empty-tail.js',

@@ -131,6 +131,7 @@ export const IO_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'lets the last in-sync replica leave when several directories stall',
+    seed: 5,
     file: 'src/controller/partitions/assign-replicas-to-dirs.js',
     find: 'this.#isNeeded(topic, partition)',
     put: 'false',

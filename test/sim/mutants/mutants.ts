@@ -118,6 +118,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'votes for a candidate with a shorter log',
+    seed: 7,
     file: 'src/raft/machine/vote-calls.js',
     find: '        isUpToDate,',
     put: '        isUpToDate: true,',

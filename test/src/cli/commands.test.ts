@@ -14,14 +14,14 @@ import {
 } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { after, type TestContext, test } from 'node:test'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
+import { BUILT_OTTLA } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
 import { answers } from '../../support/spawned-broker.js'
 import { watchProcess } from '../../support/system/watched-process.js'
 
-const main = resolve('dist/src/main.js')
 /** It is removed after all tests, when no node writes into it any more. */
 const folders = makeTemporaryDirectory()
 after(folders.remove)
@@ -32,7 +32,7 @@ function ottla(
   env: Readonly<Record<string, string>> = {},
   cwd = process.cwd(),
 ) {
-  const child = spawn(process.execPath, [main, ...args], {
+  const child = spawn(process.execPath, [BUILT_OTTLA, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { PATH: process.env.PATH, ...env },
     cwd,
@@ -83,7 +83,7 @@ test('a start and a stop each print one line', async context => {
   assert.equal(lines.length, 2, node.output())
   assert.match(
     lines[0]!,
-    /INFO: listening on localhost:\d+; data in \/\S+; ready in \d+ ms; open to the network without authentication; to connect, run: node dist\/src\/main\.js topics list -b localhost:\d+$/,
+    /INFO: listening on localhost:\d+; data in \/\S+; ready in \d+ ms; open to the network without authentication; to connect, run: node dist\/bundle\/main\.js topics list -b localhost:\d+$/,
   )
   assert.match(lines[1]!, /INFO: SIGTERM: stopped$/)
 })
@@ -101,7 +101,7 @@ test('a node continues if it cannot write its log', { skip: !existsSync('/dev/fu
   const port = await freePort()
   const full = openSync('/dev/full', 'w')
   for (const format of ['json', 'text']) {
-    const args = [main, 'start', '--port', String(port), '--ephemeral', '--log-format', format]
+    const args = [BUILT_OTTLA, 'start', '--port', String(port), '--ephemeral', '--log-format', format]
     const child = spawn(process.execPath, args, { stdio: ['ignore', full, 'inherit'] })
     context.after(() => child.kill('SIGKILL'))
     const ended = once(child, 'close')
@@ -292,7 +292,7 @@ test('a node exits if its parent process ended before the node was listening for
   const port = await freePort()
   const args = JSON.stringify(['start', '--port', String(port), '--data', join(temporaryDirectory(), 'a')])
   const program = `
-    const { pid } = require('node:child_process').fork(${JSON.stringify(main)}, ${args}, { detached: true, silent: true })
+    const { pid } = require('node:child_process').fork(${JSON.stringify(BUILT_OTTLA)}, ${args}, { detached: true, silent: true })
     process.stdout.write(String(pid), () => process.exit())
   `
   const pid = Number(execFileSync(process.execPath, ['-e', program], { encoding: 'utf8' }))
@@ -314,7 +314,7 @@ test('a failed write to standard output is reported with exit status 1', {
   const full = openSync('/dev/full', 'w')
   try {
     for (const args of [['random-uuid'], ['format', '--override', `log.dirs=${directory}`]]) {
-      const { status, stderr } = spawnSync(process.execPath, [main, ...args], {
+      const { status, stderr } = spawnSync(process.execPath, [BUILT_OTTLA, ...args], {
         stdio: ['ignore', full, 'pipe'],
         encoding: 'utf8',
       })

@@ -7,12 +7,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
 
-const IMPORTS = `
-  import { startBroker } from './dist/src/testing/start-broker.js'
-  import { startCluster } from './dist/src/testing/start-cluster.js'
-  import { askAddress } from './dist/test/support/cluster-client.js'
-  import { Metadata } from './dist/protocol/messages/metadata.js'
-`
+const IMPORTS = "import { startBroker, startCluster } from './dist/bundle/index.js'\n"
 /** Prints only if something else keeps the process alive. */
 const PRINT_IF_ALIVE = `setTimeout(() => { console.log('alive'); process.exit() }, 300).unref()`
 
@@ -37,6 +32,8 @@ test('a test that never closes its broker and its cluster gets its responses, ex
   const { output, left } = await run(
     context,
     `import { test } from 'node:test'
+    import { askAddress } from './dist/test/support/cluster-client.js'
+    import { Metadata } from './dist/protocol/messages/metadata.js'
     test('asks', async () => {
       const broker = await startBroker()
       const cluster = await startCluster({ brokers: 2 })
