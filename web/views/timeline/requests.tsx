@@ -48,7 +48,7 @@ const COLUMNS: readonly Column<TimelineEntry>[] = [
     value: row => row.api,
     cell: row => (
       <span title={`From ${row.connection}`}>
-        {row.api} <span class="muted">v{row.version}</span>
+        {breakable(row.api)} <span class="muted">v{row.version}</span>
       </span>
     ),
   },
@@ -68,6 +68,11 @@ const COLUMNS: readonly Column<TimelineEntry>[] = [
     isNumeric: true,
   },
 ]
+
+/** Lets a name such as ConsumerGroupDescribe wrap between its words, so that the last columns stay in view. */
+function breakable(api: string) {
+  return api.split(/(?=[A-Z][a-z])/).flatMap(word => [word, <wbr key={word} />])
+}
 
 function isIdle({ api, records }: TimelineEntry): boolean {
   return api.endsWith('Heartbeat') || ((api === 'Fetch' || api === 'ShareFetch') && !records)

@@ -1,12 +1,12 @@
 /** Every page with names as long as those of a company, on screens of three widths. */
 
 import assert from 'node:assert/strict'
+import { ConsumerGroupDescribe } from '#protocol/messages/consumer-group-describe.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { groupBy } from '#src/base/lists.js'
 import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startCluster } from '#src/index.js'
 import { groupOffsets } from '#src/kafka-client/admin/group-offsets.js'
-import { findGroup } from '#src/kafka-client/admin/groups.js'
 import { Client } from '#src/kafka-client/client.js'
 import { runOrThrow } from '../../../harness/process.js'
 import { joinIdle } from '../../../support/idle-member.js'
@@ -165,7 +165,8 @@ export async function checks(suite: ConsoleSuite): Promise<void> {
     await tab.open(`/timeline?client=${CLIENT}`, consoleUrl)
     await tab.see('Waiting for requests')
     await client.toAny(Metadata, { topics: [{ name: `${TOPIC}.retry` }], allowAutoTopicCreation: false })
-    await findGroup(client, GROUP)
+    // Ask this broker, because the coordinator may be the other one. The API has one of the longest names.
+    await client.toAny(ConsumerGroupDescribe, { groupIds: [GROUP], includeAuthorizedOperations: false })
     await tab.see(TOPIC)
     await tab.see(`group ${GROUP}`)
     assert.deepEqual(await tab.findCutTexts('names-timeline'), [])
