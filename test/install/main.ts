@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path'
 import { npmPackages } from '../compat/cache.js'
 import { versions } from '../compat/versions.js'
 import { temporaryFolder } from '../harness/checks.js'
+import { runOrThrow } from '../harness/process.js'
 import { matchesAny, requireMatches } from '../harness/selection.js'
 import { defineSuite } from '../harness/suite.js'
 import { installInto, type Project, packedPackage, projectIn } from './package.js'
@@ -39,14 +40,14 @@ records with kafkajs. Each TEXT chooses checks by their name.
     const projectOn: ProjectOn = (node, name) =>
       projectIn(join(root, aliasOf(name)), join(binaries, aliasOf(node), 'bin', 'node'))
 
-    const steps = [...emptyProjectSteps(projectOn, tarball), ...toolSteps(projectOn, tarball, toolsFolder)]
+    const steps = [...emptyProjectSteps(projectOn, tarball, root), ...toolSteps(projectOn, tarball, toolsFolder)]
     requireMatches(steps, operands)
     const chosen = steps.filter(({ name }) => matchesAny(name, operands))
     await runSteps(context, chosen, JOBS)
   },
 })
 
-function emptyProjectSteps(projectOn: ProjectOn, tarball: string): Step[] {
+function emptyProjectSteps(projectOn: ProjectOn, tarball: string, root: string): Step[] {
   const withPrograms = (name: string, node: NodeName, source: string, manifest?: object): Step => ({
     name,
     async run() {
@@ -58,8 +59,15 @@ function emptyProjectSteps(projectOn: ProjectOn, tarball: string): Step[] {
   })
   // This version of the package crashes Node.js 20 with a segmentation fault as soon as it is loaded.
   const overrides = { 'fs-native-extensions': '1.6.0' }
+  const repository = join(root, 'repository.git')
+  const fromGit = withPrograms('the git URL', 'Node.js 20', `git+file://${repository}`)
+  const cloneAndInstall = async () => {
+    // npm clones a repository three times, so give it one without the history.
+    await runOrThrow('git', ['clone', '--bare', '--depth=1', `file://${resolve('.')}`, repository])
+    await fromGit.run()
+  }
   return [
-    withPrograms('the git URL', 'Node.js 20', `git+file://${resolve('.')}`),
+    { ...fromGit, run: cloneAndInstall },
     ...(Object.keys(nodes) as NodeName[]).map(node => withPrograms(`the tarball on ${node}`, node, tarball)),
     withPrograms('a newer native package on Node.js 20', 'Node.js 20', tarball, { overrides }),
   ]
