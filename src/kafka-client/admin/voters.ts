@@ -45,7 +45,7 @@ export function expectUpgradable(quorum: WatchedQuorum, leaving: readonly number
   throw new Failure(`the quorum is static, and can become dynamic only while its voters run. Start or remove ${names}`)
 }
 
-/** Whether kraft.version cannot be upgraded yet. Voters report their directory ids to each new leader within seconds. */
+/** Whether kraft.version cannot be upgraded yet. Voters report their directory ids soon after each election. */
 function lacksDirectoryIds(error: unknown): boolean {
   return hasCode(error, ErrorCode.INVALID_UPDATE_VERSION) && /voters/.test((error as Error).message)
 }
