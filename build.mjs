@@ -121,7 +121,8 @@ if (target !== 'package') {
   compile('page', 'web/tsconfig.json', versionsOf(['web', 'test/web']))
 }
 // The tests of the page are a project of their own, because only they may use the types of the DOM.
-if (target === 'all') for (const project of ['.', 'test/web', 'web']) tsc('-p', project)
+// Each of the compiler's checkers, by default four, resolves the shared types again.
+if (target === 'all') for (const project of ['.', 'test/web', 'web']) tsc('-p', project, '--checkers', '2')
 if (bundled !== null) {
   await step('bundle', bundled, 'dist/bundle', bundle)
   // Bytecode is used only by the build of Node.js that has compiled it.

@@ -78,7 +78,7 @@ export function runSimulator<Declared extends Flags, Run extends { readonly seed
       if (![seed ?? from ?? 1, runs, every].every(Number.isInteger) || runs < 1 || every < 1) {
         throw new UsageError('--seed, --from, --runs and --every take whole numbers')
       }
-      tuneCompiler(flags.until === undefined && runs / every >= LONG_SEARCH_RUNS)
+      tuneV8(flags.until === undefined && runs / every >= LONG_SEARCH_RUNS)
       const repeat = (only: string) => `${command} --mutants${spell({ only })}`
       if (flags.mutants) return checkMutants(context, repeat, chooseMutants(simulator, flags), simulator.sharedEdits)
       const drawn = Array.from({ length: runs }, (_, at) => simulator.runOf((seed ?? from ?? 1) + at, flags))
@@ -90,10 +90,12 @@ export function runSimulator<Declared extends Flags, Run extends { readonly seed
 /**
  * A run calls thousands of functions often enough for V8 to optimize them, which pays only in a long search. So we tell
  * Node.js 20 to optimize only the hottest functions, and Node.js 24 to use only its quick compiler in a short search.
+ * Runs also allocate many buffers, and by default each 64 MiB of them start a full garbage collection.
  */
-function tuneCompiler(isLong: boolean): void {
+function tuneV8(isLong: boolean): void {
   const v8Major = Number.parseInt(process.versions.v8, 10)
   if (v8Major === 11) setFlagsFromString('--interrupt-budget=400000')
+  if (v8Major === 13) setFlagsFromString('--external-memory-accounted-in-global-limit')
   if (v8Major >= 13 && !isLong) setFlagsFromString('--no-turbofan')
 }
 
