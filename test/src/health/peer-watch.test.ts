@@ -299,6 +299,8 @@ for (const fault of ['stalled', 'isolated'] as const) {
     await cluster.until(() => cluster.state('t') === '1: 1,3')
     assert.equal(await cluster.produce(1, 't'), NONE)
     assert.deepEqual([await errorAt(1, 2), await errorAt(2, 2)], [NONE, NOT_LEADER_OR_FOLLOWER])
+    // An offset before the log's start is out of range for the successor too. A stalled broker serves nobody.
+    if (fault === 'isolated') assert.equal(await errorAt(2, -5), ErrorCode.OFFSET_OUT_OF_RANGE)
   })
 }
 

@@ -223,6 +223,23 @@ test('a truncation keeps the loaded bytes before it, and none after it', async (
   assert.equal(await io.read(read), 'abcxyz')
 })
 
+test('a truncation drops a loaded block that lies wholly after it', async () => {
+  const disk = new SimDisk('posix')
+  disk.makeDirectory('/data/a')
+  disk.writeFile('/data/a/log', bytes('o'.repeat(40_000)))
+  const { io } = queueOn(disk)
+  const file = await io.read(() => io.disk.open('/data/a/log'))
+  const read = () => {
+    const target = Buffer.alloc(3)
+    return target.toString('utf8', 0, file.readInto(target, 0, 3, 21_000))
+  }
+  assert.equal(await io.read(read), 'ooo')
+  file.truncate(20_000)
+  file.append([bytes('n'.repeat(2000))])
+  await io.whenAllWritten()
+  assert.equal(await io.read(read), 'nnn')
+})
+
 test('a folder that another program has created is not written into', async () => {
   const { io, disk, threads, failures } = await stalled()
   disk.makeDirectory('/data/copied')
