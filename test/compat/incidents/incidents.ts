@@ -177,6 +177,13 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
     usesTls: true,
     async begin(site) {
       site.ageCertificates(363)
+      // Each node notices its new file at its own time, and the doctor renews only the certificates that it has seen.
+      const isServedByAll = async () => {
+        const { findings } = await site.examine(true)
+        const problems = findings.flatMap(({ id, problem }) => (id === 'certificate-dates' ? problem : [])).join()
+        for (const id of [1, 2, 3]) assert.ok(problems.includes(site.group.address('SSL', id)), problems)
+      }
+      await eventually(isServedByAll, WAIT_MS, 500)
       return follow => follow('ottla certificates --renew')
     },
   },
