@@ -11,6 +11,7 @@ import { ThrottledReplicas } from '../replication/replication-quota.js'
 import type { Logger } from '../runtime/ports.js'
 import { listenersProblem } from './network/listener-changes.js'
 import { findOverriddenSettings, MIN_ISR_OF_TOPICS } from './overridden-settings.js'
+import type { BrokerPorts } from './ports.js'
 
 /**
  * Maintains the current configuration: the static options, overridden by the dynamic ones in the metadata. This
@@ -25,11 +26,18 @@ export class DynamicConfig implements MetadataSubscriber {
   /** The warnings that are already logged and still apply. Each is about an ignored or ineffective dynamic config. */
   #ignored: ReadonlySet<string> = new Set()
   readonly #logger: Logger
+  readonly #isDataTemporary: boolean
+  readonly #partitionConfigs = new WeakMap<TopicConfig, TopicConfig & PartitionConfig>()
   readonly #onChange: (config: BrokerConfig) => void
 
-  constructor(config: BrokerConfig, logger: Logger, onChange: (config: BrokerConfig) => void) {
+  constructor(
+    config: BrokerConfig,
+    { logger, isDataTemporary = false }: Pick<BrokerPorts, 'logger' | 'isDataTemporary'>,
+    onChange: (config: BrokerConfig) => void,
+  ) {
     this.#current = config
     this.#logger = logger
+    this.#isDataTemporary = isDataTemporary
     this.#onChange = onChange
   }
 
@@ -42,7 +50,21 @@ export class DynamicConfig implements MetadataSubscriber {
     const overrides = this.#image?.configs.of(ResourceType.TOPIC, name) ?? new Map<string, string>()
     const config = topicConfigOf(this.#current, overrides)
     const mustStayLocal = config.tiering !== null && (name === REMOTE_METADATA_TOPIC || INTERNAL_TOPICS.includes(name))
-    return partitionConfig(mustStayLocal ? { ...config, tiering: null } : config)
+    return this.#partitionConfig(mustStayLocal ? { ...config, tiering: null } : config)
+  }
+
+  /** Converts a topic's options to the form that partitions use. The result is cached until the options change. */
+  #partitionConfig(topic: TopicConfig): TopicConfig & PartitionConfig {
+    const known = this.#partitionConfigs.get(topic)
+    if (known !== undefined) return known
+    const config = Object.freeze({
+      ...topic,
+      flushMessages: this.#isDataTemporary ? Number.POSITIVE_INFINITY : topic.flushMessages,
+      leaderThrottledReplicas: ThrottledReplicas.of(topic.leaderReplicationThrottledReplicas),
+      followerThrottledReplicas: ThrottledReplicas.of(topic.followerReplicationThrottledReplicas),
+    })
+    this.#partitionConfigs.set(topic, config)
+    return config
   }
 
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
@@ -90,21 +112,6 @@ export class DynamicConfig implements MetadataSubscriber {
     this.#current = config
     this.#onChange(config)
   }
-}
-
-const cache = new WeakMap<TopicConfig, TopicConfig & PartitionConfig>()
-
-/** Converts a topic's options to the form that partitions use. The result is cached until the options change. */
-function partitionConfig(topic: TopicConfig): TopicConfig & PartitionConfig {
-  const known = cache.get(topic)
-  if (known !== undefined) return known
-  const config = Object.freeze({
-    ...topic,
-    leaderThrottledReplicas: ThrottledReplicas.of(topic.leaderReplicationThrottledReplicas),
-    followerThrottledReplicas: ThrottledReplicas.of(topic.followerReplicationThrottledReplicas),
-  })
-  cache.set(topic, config)
-  return config
 }
 
 /** Applies this node's dynamic options from stored metadata records to `config`. Returns null if there are none. */

@@ -118,7 +118,7 @@ export class Node {
 
     this.#publisher = new MetadataPublisher(fail, { waitsToCatchUp: true })
     this.#authorizer = createAuthorizer(config, this.#publisher, ports)
-    this.#dynamic = new DynamicConfig(config, ports.logger, () => this.#onOptions())
+    this.#dynamic = new DynamicConfig(config, ports, () => this.#onOptions())
     this.#security = new NodeSecurity(config, ports)
     this.#quotas = new ClientQuotas(config, ports.clock)
     this.#rates = new ConnectionRates({ ...ports, config: this.#options })

@@ -16,6 +16,8 @@ export interface BrokerPorts {
   readonly random: Random
   readonly network: Network
   readonly disk: Disk
+  /** True if the data is deleted when the process ends. Then no write waits for a sync, whatever its topic says. */
+  readonly isDataTemporary?: boolean
   /**
    * Returns an id that changes when the machine reboots or one of `files` is replaced by a copy; null if unknown. If a
    * process gets the same id as its predecessor, no unsynced write was lost. This call blocks on the disk.

@@ -41,7 +41,7 @@ export const topicOptions = {
     importance: 'MEDIUM',
     synonyms: ['log.index.size.max.bytes'],
   }),
-  'flush.messages': long(Number.POSITIVE_INFINITY, 'Records after which the log is flushed to disk.', {
+  'flush.messages': long(1, 'Records after which the log is synced to disk.', {
     rule: atLeast(1),
     importance: 'MEDIUM',
     synonyms: ['log.flush.interval.messages'],

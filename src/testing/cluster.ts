@@ -18,7 +18,7 @@ import { type ClusterFile, REPLICAS_MAX, readClusterFile, writeClusterFile } fro
 import { httpProfile } from './control-options.js'
 import { Controls } from './controls/controls.js'
 import type { NodeSet } from './controls/lifecycle/node-set.js'
-import { unsyncedDisk } from './controls/lifecycle/unsynced-disk.js'
+import { portsForData, unsyncedDisk } from './controls/lifecycle/unsynced-disk.js'
 import { applySeed, expectRegistry } from './controls/seed/apply-seed.js'
 import type { Seed } from './controls/seed/seed.js'
 import { EmbeddedNode, HOST } from './embedded-node.js'
@@ -328,10 +328,8 @@ export class Cluster {
   }
 
   #portsOf(node: EmbeddedNode, config: BrokerConfig): BrokerPorts {
-    const isTemporary =
-      this.#temporary !== null && directoriesOf(config.node).every(path => path === this.#directoryOf(node))
-    const disk = isTemporary ? unsyncedDisk(this.#ports.disk) : this.#ports.disk
-    return { ...this.#ports, disk, logger: toLogger(this.#options.logger).child({ node: node.nodeId }) }
+    const ports = portsForData(this.#ports, config, this.#temporary === null ? undefined : this.#directoryOf(node))
+    return { ...ports, logger: toLogger(this.#options.logger).child({ node: node.nodeId }) }
   }
 
   /** Prepares a node for `start`, and returns its options. */

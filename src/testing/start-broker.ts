@@ -15,7 +15,7 @@ import type { CheckControls } from './check/check-types.js'
 import { CONTROL_ARGUMENTS, type ControlOptions, httpProfile, type ServerUrls } from './control-options.js'
 import type { TestControls } from './controls/control-types.js'
 import type { NodeSwitch } from './controls/lifecycle/lifecycle-types.js'
-import { unsyncedDisk } from './controls/lifecycle/unsynced-disk.js'
+import { portsForData } from './controls/lifecycle/unsynced-disk.js'
 import type { ContentWith, SchemaDefinitions } from './controls/schemas/schema-types.js'
 import { applySeed, expectRegistry } from './controls/seed/apply-seed.js'
 import type { Seed } from './controls/seed/seed.js'
@@ -113,15 +113,15 @@ async function start(options: StartBrokerOptions): Promise<EmbeddedBroker> {
     const config = configOf(options, seed, options.dataDirectory ?? temporary!.path, security, store)
     expectRegistry(seed, config)
     const keepsAlive = options.keepAlive ?? !isInTestRunner()
-    const ports = { ...embeddedPorts(keepsAlive), logger, onRun: servers.onRun }
+    const ports = portsForData({ ...embeddedPorts(keepsAlive), logger, onRun: servers.onRun }, config, temporary?.path)
     const schemas = { registry: servers.registry, usesSubjects: seed.schemas !== null }
-    const folders = { temporary: temporary?.path, temporaryStore: store.temporaryPath }
+    const temporaryStore = store.temporaryPath
     const { clock, transientErrors } = options
-    const own = new SingleNode(config, ports, { clock, transientErrors, ...folders, keepsAlive, schemas, warn })
+    const own = new SingleNode(config, ports, { clock, transientErrors, temporaryStore, keepsAlive, schemas, warn })
     node = own
     if (options.restore !== undefined) {
       const { restoreEmbedded } = await import('./embedded-restore.js')
-      const disk = temporary === null ? ports.disk : unsyncedDisk(ports.disk)
+      const { disk } = ports
       await restoreEmbedded(options.restore, { nodes: [{ config, quorum: { kind: 'static' } }], disk, logger })
     }
     await servers.start({ config, logger, broker: () => own.broker }, own.controls.forHttp(own.controls.forTests))

@@ -1,4 +1,5 @@
 import type { CompressionType } from '#protocol/records/compression/compression.js'
+import { LONG_MAX_TEXT } from '#src/config/option.js'
 import type { Millis } from '#src/runtime/ports.js'
 import { SeededRandom } from '../support/random.js'
 import { type BalancePlan, drawBalance } from './balance-plan.js'
@@ -323,7 +324,7 @@ function drawCluster(seed: number, wanted: Wanted): Plan {
   }
   // Most seeds with transactions sync all records: if a power failure loses some, nothing can be promised.
   const isFlushed = isFlushedAtFirst || transactions?.isFlushed === true
-  if (isFlushed) options.set('log.flush.interval.messages', '1')
+  options.set('log.flush.interval.messages', isFlushed ? '1' : LONG_MAX_TEXT)
   return {
     nodes,
     initialVoters,

@@ -16,8 +16,6 @@ export interface NodeChoices {
   readonly seed?: string | undefined
   readonly clock?: ClockOptions['clock']
   readonly transientErrors?: boolean | undefined
-  /** The directory of --ephemeral. */
-  readonly temporary?: string | undefined
   readonly isImage?: boolean
   readonly podMonitoring?: PodMonitoring
 }
@@ -93,13 +91,13 @@ function endDespiteStall({ parts }: Broker, { clock }: BrokerPorts): void {
 async function controlledNode(
   config: BrokerConfig,
   ports: BrokerPorts,
-  { clock, transientErrors, temporary, isImage }: NodeChoices,
+  { clock, transientErrors, isImage }: NodeChoices,
   schemas: SchemaSupport,
 ): Promise<SingleNode | null> {
   if (config.get('http.controls.enable')) {
     const { SingleNode } = await import('../../testing/controls/single-node.js')
     const { warn } = await import('../../testing/warnings.js')
-    return new SingleNode(config, ports, { clock, transientErrors, temporary, keepsAlive: true, schemas, warn })
+    return new SingleNode(config, ports, { clock, transientErrors, keepsAlive: true, schemas, warn })
   }
   if (transientErrors) {
     throw new Error(

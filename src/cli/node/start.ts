@@ -22,6 +22,7 @@ import { makeTemporaryDirectory, type TemporaryDirectory } from '../../runtime/n
 import { NodeValidationPool } from '../../runtime/node/validation-pool.js'
 import { createNodeWeb } from '../../runtime/node/web.js'
 import { printable } from '../../runtime/text.js'
+import { portsForData } from '../../testing/controls/lifecycle/unsynced-disk.js'
 import { complain } from '../output.js'
 import { connectAdvice } from '../own-command.js'
 import { onSignals } from '../signals.js'
@@ -134,16 +135,21 @@ export interface ReadyActions {
   readonly adviseOn?: (error: unknown) => string | null
 }
 
+interface RunChoices extends ReadyActions, NodeChoices {
+  /** The directory of --ephemeral. */
+  readonly temporary?: string | undefined
+}
+
 /** Runs a node until the process is told to stop. Resolves with the exit status. */
 export async function runBroker(
   config: BrokerConfig,
   clusterId: ClusterIdChoice,
   logging: Logging,
   stopRequests: StopRequests,
-  choices: ReadyActions & NodeChoices = {},
+  choices: RunChoices = {},
 ): Promise<number> {
   const hostname = await advertisedHostName(config.node, line => logging.logger.warn({}, line))
-  const ports = processPorts(logging, hostname)
+  const ports = portsForData(processPorts(logging, hostname), config, choices.temporary)
   const problemOf = (error: unknown): Problem => {
     const advice = choices.adviseOn?.(error)
     return { problem: advice ? `${messageOf(error)}. ${advice}` : messageOf(error) }

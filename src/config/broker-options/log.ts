@@ -208,11 +208,12 @@ export const logOptions = {
     importance: 'MEDIUM',
     mode: 'cluster-wide',
   }),
-  'log.flush.interval.messages': long(Number.POSITIVE_INFINITY, 'Records after which a log is flushed to disk.', {
-    rule: atLeast(1),
-    importance: 'HIGH',
-    mode: 'cluster-wide',
-  }),
+  'log.flush.interval.messages': long(
+    1,
+    'Records after which a log is synced to disk. With 1, each write is synced before it is acknowledged. ' +
+      "Kafka's default, 9223372036854775807, turns that off. Temporary data is never synced.",
+    { rule: atLeast(1), importance: 'HIGH', mode: 'cluster-wide' },
+  ),
   'log.segment.delete.delay.ms': long(60_000, 'Delay before deleted files are removed from the disk.', {
     rule: atLeast(0),
     importance: 'HIGH',

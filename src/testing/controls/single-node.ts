@@ -8,12 +8,6 @@ import { KillableDisk } from './lifecycle/killable-disk.js'
 import type { NodeSwitch } from './lifecycle/lifecycle-types.js'
 import type { NodeSet } from './lifecycle/node-set.js'
 import { SamePorts } from './lifecycle/same-ports.js'
-import { unsyncedDisk } from './lifecycle/unsynced-disk.js'
-
-export interface SingleNodeOptions extends ControlsOptions {
-  /** The temporary data directory, if any. If all data is stored there, fsync is skipped. */
-  readonly temporary: string | undefined
-}
 
 /** One node with test controls. Create it before its directories are formatted. */
 export class SingleNode implements NodeSet {
@@ -26,10 +20,9 @@ export class SingleNode implements NodeSet {
   #run: { readonly broker: Broker; readonly disk: KillableDisk }
   #isRunning = false
 
-  constructor(config: BrokerConfig, ports: BrokerPorts, { temporary, ...options }: SingleNodeOptions) {
+  constructor(config: BrokerConfig, ports: BrokerPorts, options: ControlsOptions) {
     this.#config = config
-    const isTemporary = directoriesOf(config.node).every(directory => directory === temporary)
-    this.#ports = isTemporary ? { ...ports, disk: unsyncedDisk(ports.disk) } : ports
+    this.#ports = ports
     this.controls = new Controls(this, ports, options)
     this.controls.lifecycle.protectKeptData(directoriesOf(config.node))
     this.#run = this.#create()

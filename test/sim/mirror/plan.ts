@@ -1,3 +1,4 @@
+import { LONG_MAX_TEXT } from '#src/config/option.js'
 import { SeededRandom } from '../../support/random.js'
 import { drawHabits, HABITS, type Habit } from '../backup/source/habits.js'
 import { drawIo } from '../io-plan.js'
@@ -147,7 +148,7 @@ function drawTarget(seed: number, random: SeededRandom, compacts: boolean, choic
     'log.retention.check.interval.ms': 1500,
     'log.cleaner.backoff.ms': compacts ? 700 : 3_600_000,
     'log.cleaner.min.cleanable.ratio': compacts ? 0.01 : 1,
-    ...(isFlushed ? { 'log.flush.interval.messages': 1 } : {}),
+    'log.flush.interval.messages': isFlushed ? 1 : LONG_MAX_TEXT,
     ...choices.options,
   }
   return {

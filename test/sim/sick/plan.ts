@@ -1,3 +1,4 @@
+import { LONG_MAX_TEXT } from '#src/config/option.js'
 import { SeededRandom } from '../../support/random.js'
 import { drawIo, type IoChoice } from '../io-plan.js'
 import type { Plan, TopicPlan } from '../plan.js'
@@ -18,6 +19,7 @@ const FAST_FAILOVER = Object.entries({ 'sick.broker.timeout.ms': '2000', 'log.di
 /** All timers keep their defaults. */
 const OPTIONS = Object.entries({
   'min.insync.replicas': '2',
+  'log.flush.interval.messages': LONG_MAX_TEXT,
   'log.segment.bytes': '1048576',
   'offsets.topic.num.partitions': '1',
   'offsets.topic.replication.factor': '3',

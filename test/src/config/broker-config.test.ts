@@ -8,7 +8,7 @@ test('values have the types of their options', () => {
   const dirs: readonly string[] | null = broker.get('log.dirs')
   const creates: boolean = broker.get('auto.create.topics.enable')
   assert.deepEqual([partitions, dirs, creates], [3, ['/a', '/b'], true])
-  assert.equal(broker.get('log.flush.interval.messages'), Number.POSITIVE_INFINITY)
+  assert.equal(broker.get('log.flush.interval.messages'), 1)
   assert.equal(broker.get('broker.rack'), null)
   assert.equal(broker.get('broker.id'), 1)
 })

@@ -99,6 +99,13 @@ function shorten(config: DescribedConfig): RecordedConfig {
   return [...start, config.configSource, Number(config.isSensitive), synonyms]
 }
 
+/** Replaces the one default that differs from Kafka's: Ottla syncs every write. */
+function withOwnDefault(configs: unknown): unknown {
+  return JSON.parse(
+    JSON.stringify(configs).replace(/(flush(?:\.interval)?\.messages"),"9223372036854775807"/g, '$1,"1"'),
+  )
+}
+
 test('options are shown as Kafka shows them: values, sources, synonyms and order', () => {
   const [first, ...lines] = recorded<RecordedLine>('describe.jsonl')
   assert.ok(first)
@@ -108,13 +115,13 @@ test('options are shown as Kafka shows them: values, sources, synonyms and order
     if (line.created !== undefined) {
       const created = describeCreatedTopic(cluster.broker, cluster.topic(line.created))
       const shown = created.map(({ name, value, configSource }) => [name, value, configSource])
-      assert.deepEqual(shown, line.configs, line.created)
+      assert.deepEqual(shown, withOwnDefault(line.configs), line.created)
     }
     if (line.describe === undefined) continue
     const [type, name] = line.describe
     const includeSynonyms = line.synonyms ?? false
     const question = { keys: line.keys ?? null, includeSynonyms, includeDocumentation: false }
-    assert.deepEqual(cluster.describe(type, name, question).map(shorten), line.configs, line.about)
+    assert.deepEqual(cluster.describe(type, name, question).map(shorten), withOwnDefault(line.configs), line.about)
   }
 })
 

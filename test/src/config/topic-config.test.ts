@@ -6,10 +6,13 @@ import { RECORDED_PROPERTIES, started } from './recorded.js'
 
 const NONE = new Map<string, string>()
 
-test("a topic without options has Kafka's defaults", () => {
+test("a topic without options has Kafka's defaults, but syncs every write", () => {
   const config = topicConfigOf(started(RECORDED_PROPERTIES), NONE)
   const names = Object.keys(defaultLogConfig) as (keyof LogConfig)[]
-  assert.deepEqual(Object.fromEntries(names.map(name => [name, config[name]])), defaultLogConfig)
+  assert.deepEqual(Object.fromEntries(names.map(name => [name, config[name]])), {
+    ...defaultLogConfig,
+    flushMessages: 1,
+  })
   assert.equal(config.minInsyncReplicas, 1)
   assert.equal(config.tiering, null)
 })

@@ -1,5 +1,7 @@
 import type { Disk, DiskThreads, File } from '#storage/disk.js'
 import { withMethods } from '../../../base/objects.js'
+import type { BrokerPorts } from '../../../broker/ports.js'
+import { type BrokerConfig, directoriesOf } from '../../../config/broker-config.js'
 
 const skip = (): void => {}
 const skipAsync = async (): Promise<void> => {}
@@ -43,4 +45,14 @@ export function unsyncedDisk(disk: Disk): Disk {
     syncDirectoryAsync: skipAsync,
   }
   return new Proxy(disk, { get: (target, name) => Reflect.get(own, name) ?? Reflect.get(target, name)?.bind(target) })
+}
+
+/** Returns ports that never sync if all data of the node is in the folder `temporary`, and otherwise `ports`. */
+export function portsForData<P extends Pick<BrokerPorts, 'disk' | 'isDataTemporary'>>(
+  ports: P,
+  { node }: BrokerConfig,
+  temporary: string | undefined,
+): P {
+  const isDataTemporary = directoriesOf(node).every(directory => directory === temporary)
+  return isDataTemporary ? { ...ports, disk: unsyncedDisk(ports.disk), isDataTemporary } : ports
 }
