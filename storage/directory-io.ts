@@ -30,6 +30,8 @@ export interface IoLoad {
   readonly writingSince: number
   /** When the oldest running read began. */
   readonly readingSince: number
+  /** When the oldest running sync for the partitions began. The metadata log and the checkpoints do not count. */
+  readonly syncingSince: number
   /** When the running latency probe began. */
   readonly probingSince: number
 }
@@ -119,6 +121,7 @@ const idle: IoLoad = {
   bytes: 0,
   writingSince: Infinity,
   readingSince: Infinity,
+  syncingSince: Infinity,
   probingSince: Infinity,
 }
 

@@ -144,6 +144,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
       bytes: this.queue.bytes,
       writingSince: Math.min(data.write.busySince, metadata.write.busySince),
       readingSince: Math.min(data.read.busySince, metadata.read.busySince),
+      syncingSince: data.sync.busySince,
       probingSince: this.#probingSince,
     }
   }

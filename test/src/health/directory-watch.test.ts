@@ -28,7 +28,7 @@ async function watched() {
     ...inlineIo(new SimDisk()),
     get load() {
       const times = { writingSince: since('write'), readingSince: since('read'), probingSince: since('probe') }
-      return { operations: running.size, bytes: 0, ...times }
+      return { operations: running.size, bytes: 0, syncingSince: since('sync'), ...times }
     },
     probe: async () => {
       if (since('probe') !== Infinity) return
