@@ -305,6 +305,7 @@ export class LogWatcher {
   }
 
   changed(nodeId: number, disk: SimDisk, change: DiskChange): void {
+    if (change.kind === 'failed sync') return
     if (change.kind === 'rename') return this.#renamed(nodeId, disk, change.path, change.to)
     if (change.kind === 'remove') return this.#removed(nodeId, change.path)
     if (change.kind === 'sync folder') return this.#namesSynced(nodeId, change.path)

@@ -102,6 +102,8 @@ export class StallingNode {
   /** Simulates a power loss. Of 30 random outcomes, it picks the one in which the most files lose unsynced data. */
   losePower(): void {
     this.kill()
+    // A file that keeps some of its sectors does not count as lost, so such outcomes would be of no use here.
+    this.#disk.keepsWriteOrder = true
     const outcomes = Array.from({ length: 30 }, (_, seed) => this.#disk.crashed(seed))
     this.#disk = outcomes.sort((one, other) => other.crash.lost - one.crash.lost)[0]!
   }

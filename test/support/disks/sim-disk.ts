@@ -20,7 +20,16 @@ interface WriteOperation {
   readonly bytes: Buffer
 }
 
-type DataOperation = WriteOperation | { readonly kind: 'truncate'; readonly size: number }
+/** A write whose bytes never reach the device. It still makes the file as long as `size`. */
+interface LostWrite {
+  readonly kind: 'lost'
+  readonly size: number
+}
+
+type DataOperation = WriteOperation | LostWrite | { readonly kind: 'truncate'; readonly size: number }
+
+/** A device writes this many bytes completely or not at all. */
+const SECTOR_BYTES = 512
 
 export type SimSystem = 'posix' | 'windows'
 
@@ -30,6 +39,8 @@ export interface CrashLosses {
   lost: number
   /** Files with a partial last write. */
   torn: number
+  /** Files that lack an unsynced sector, although a later one has reached the device. */
+  reordered: number
 }
 
 /** An operation on a disk, for observers. */
@@ -40,6 +51,7 @@ export type DiskChange =
   | { readonly kind: 'rename'; readonly path: string; readonly to: string }
   | { readonly kind: 'remove'; readonly path: string }
   | { readonly kind: 'sync'; readonly path: string; readonly size: number }
+  | { readonly kind: 'failed sync'; readonly path: string; readonly size: number }
   | { readonly kind: 'sync folder'; readonly path: string }
 
 /** The machine of a disk. It can kill the process before an operation, make operations fail and delay syncs. */
@@ -116,9 +128,13 @@ function failure(code: string, path: string): Error {
 }
 
 /**
- * A disk in memory that can fail. Every call that changes something is one numbered operation. A crash destroys some or
- * all unsynced data: each file keeps its first few writes since the last sync, the last of them possibly partial, and
- * each folder keeps its first few changes of names.
+ * A disk in memory that can fail. Every call that changes something is one numbered operation.
+ *
+ * A crash destroys some or all unsynced data. Each folder keeps its first few changes of names. A file keeps either its
+ * first few writes since the last sync, the last of them possibly partial, or any subset of its unsynced sectors.
+ *
+ * A failed sync acts as on Linux. The writes that it covered stay readable, also after a kill, but count as clean. No
+ * later sync stores them, so a crash loses them unless they are written again.
  */
 export class SimDisk implements Disk {
   /** The system of new disks. A test file sets it to run other test files with the rules of Windows. */
@@ -132,11 +148,13 @@ export class SimDisk implements Disk {
   /** A description of each operation, to find the one that matters. */
   readonly trace: string[] = []
   keepsTrace = true
+  /** Whether a crash leaves each file with a prefix of its writes. The disks that follow this one inherit it. */
+  keepsWriteOrder = false
   nowMs = 1_700_000_000_000
   /** The machine of the disk. Without one, operations take no time. */
   machine: DiskMachine | null = null
   /** The losses of the crash that this disk has survived. */
-  readonly crash: CrashLosses = { lost: 0, torn: 0 }
+  readonly crash: CrashLosses = { lost: 0, torn: 0, reordered: 0 }
   /** Resolves when an operation of `threads` on the path may take effect. */
   waitForThread: (path: string) => Promise<void> = () => Promise.resolve()
   #root = newFolder()
@@ -237,19 +255,23 @@ export class SimDisk implements Disk {
 
   /** The disk after this process was killed. It has everything that was written. */
   killed(): SimDisk {
-    this.#isDead = true
-    const next = new SimDisk(this.#system)
+    const next = this.#successor()
     next.#root = this.#root
-    next.nowMs = this.nowMs
     return next
   }
 
   /** The disk after the machine crashed. The seed decides which unsynced data is left. */
   crashed(seed: number): SimDisk {
+    const next = this.#successor()
+    next.#root = survivors(this.#root, new SeededRandom(seed), next) as FolderNode
+    return next
+  }
+
+  #successor(): SimDisk {
     this.#isDead = true
     const next = new SimDisk(this.#system)
-    next.#root = survivors(this.#root, new SeededRandom(seed), next.crash) as FolderNode
     next.nowMs = this.nowMs
+    next.keepsWriteOrder = this.keepsWriteOrder
     return next
   }
 
@@ -506,20 +528,40 @@ export class SimDisk implements Disk {
   }
 
   syncNodeNow(node: FileNode, path: string): void {
-    this.#io(`sync ${path}`)
+    const target = node.done + node.pending.length
+    try {
+      this.#io(`sync ${path}`)
+    } catch (error) {
+      this.#failSync(node, path, target, node.size)
+      throw error
+    }
     this.machine?.blockOnDevice()
-    settleContent(node, node.done + node.pending.length)
+    settleContent(node, target)
     this.machine?.changed({ kind: 'sync', path, size: node.size })
   }
 
   async syncNode(node: FileNode, path: string): Promise<void> {
-    this.#io(`sync ${path}`)
     const target = node.done + node.pending.length
     const { size } = node
-    await this.#deviceTime(path)
+    try {
+      this.#io(`sync ${path}`)
+      await this.#deviceTime(path)
+    } catch (error) {
+      this.#failSync(node, path, target, size)
+      throw error
+    }
     if (this.#isDead) throw failure('EIO', path)
     settleContent(node, target)
     this.machine?.changed({ kind: 'sync', path, size })
+  }
+
+  /** Drops the writes up to number `target`, unless the sync has failed before it reached the device. */
+  #failSync(node: FileNode, path: string, target: number, size: number): void {
+    if (this.#isDead || this.isReadOnly) return
+    node.pending = node.pending.map((operation, index) =>
+      operation.kind === 'write' && node.done + index < target ? lost(operation) : operation,
+    )
+    this.machine?.changed({ kind: 'failed sync', path, size })
   }
 
   #find(path: string): Node | undefined {
@@ -642,8 +684,7 @@ function partsOf(path: string): readonly string[] {
 
 function apply(node: FileNode, operation: DataOperation, nowMs: number): void {
   node.content = changed(node.content, node.size, operation)
-  node.size =
-    operation.kind === 'truncate' ? operation.size : Math.max(node.size, operation.position + operation.bytes.length)
+  node.size = sizeAfter(node.size, operation)
   node.pending.push(operation)
   node.modifiedMs = nowMs
 }
@@ -666,53 +707,99 @@ function replayed(content: Content, operations: readonly DataOperation[]): Conte
   let { buffer, size } = content
   for (const operation of operations) {
     buffer = changed(buffer, size, operation)
-    size = operation.kind === 'truncate' ? operation.size : Math.max(size, operation.position + operation.bytes.length)
+    size = sizeAfter(size, operation)
   }
   return { buffer, size }
+}
+
+function sizeAfter(size: number, operation: DataOperation): number {
+  if (operation.kind === 'truncate') return operation.size
+  return Math.max(size, operation.kind === 'lost' ? operation.size : operation.position + operation.bytes.length)
+}
+
+function lost({ position, bytes }: WriteOperation): LostWrite {
+  return { kind: 'lost', size: position + bytes.length }
 }
 
 function copyContent({ buffer, size }: Content): Content {
   return { buffer: Buffer.from(buffer.subarray(0, size)), size }
 }
 
-/** The content with an operation done to it; the buffer may be longer than the content. */
+/** The content with an operation done to it; the buffer may be longer than the content, and has zeros there. */
 function changed(content: Buffer, size: number, operation: DataOperation): Buffer {
-  const end = operation.kind === 'truncate' ? operation.size : operation.position + operation.bytes.length
+  const end = sizeAfter(size, operation)
   let buffer = content
   if (end > buffer.length) {
     buffer = Buffer.alloc(Math.max(end, buffer.length * 2))
     content.copy(buffer, 0, 0, size)
   }
   if (operation.kind === 'write') operation.bytes.copy(buffer, operation.position)
-  else buffer.fill(0, Math.min(end, size))
+  else if (end < size) buffer.fill(0, end, size)
   return buffer
 }
 
 /** The remaining operations of a file or folder after a crash. */
-function survivors(node: Node, random: SeededRandom, found: CrashLosses): Node {
+function survivors(node: Node, random: SeededRandom, next: SimDisk): Node {
   if (node.kind === 'folder') {
     const entries = new Map(node.durable)
     const count = random.below(node.pending.length + 1)
     for (const change of node.pending.slice(0, count)) change(entries)
     const folder = newFolder()
-    for (const [name, child] of entries) folder.entries.set(name, survivors(child, random, found))
+    for (const [name, child] of entries) folder.entries.set(name, survivors(child, random, next))
     folder.durable = new Map(folder.entries)
     return folder
   }
-  const left = node.pending.slice(0, random.below(node.pending.length + 1))
-  if (left.length === 0 && node.pending.length > 0) found.lost++
-  const last = left.pop()
-  if (last?.kind === 'write') {
-    const torn = tear(last, random)
-    if (!torn.bytes.equals(last.bytes)) found.torn++
-    left.push(torn)
-  } else if (last !== undefined) left.push(last)
+  const isReordered = node.pending.length > 0 && !next.keepsWriteOrder && random.below(2) === 0
+  const left = (isReordered ? someSectors : firstWrites)(node, random, next.crash)
   const file = newFile()
   file.durable = replayed(copyContent(node.durable), left)
   file.content = copyContent(file.durable).buffer
   file.size = file.durable.size
   file.modifiedMs = node.modifiedMs
   return file
+}
+
+function firstWrites({ pending }: FileNode, random: SeededRandom, found: CrashLosses): DataOperation[] {
+  const left = pending.slice(0, random.below(pending.length + 1))
+  if (left.length === 0 && pending.length > 0) found.lost++
+  const last = left.pop()
+  if (last?.kind === 'write') {
+    const torn = tear(last, random)
+    if (!torn.bytes.equals(last.bytes)) found.torn++
+    left.push(torn)
+  } else if (last !== undefined) left.push(last)
+  return left
+}
+
+/**
+ * Each sector keeps its first few writes, whatever the other sectors keep. The file system orders truncations, and
+ * stores the size apart from the data, so the file may lack its growth.
+ */
+function someSectors({ pending, durable }: FileNode, random: SeededRandom, found: CrashLosses): DataOperation[] {
+  const lostOneIn = random.pick([2, 4, 16])
+  const count = random.below(2) === 0 ? pending.length : 1 + random.below(pending.length)
+  const stale = new Set<number>()
+  const left: DataOperation[] = []
+  let oldSize = durable.size
+  let isReordered = false
+  for (const operation of pending.slice(0, count)) {
+    if (operation.kind === 'truncate') oldSize = operation.size
+    left.push(operation.kind === 'write' ? lost(operation) : operation)
+    if (operation.kind !== 'write') continue
+
+    const { position, bytes } = operation
+    for (let sector = Math.floor(position / SECTOR_BYTES); sector * SECTOR_BYTES < position + bytes.length; sector++) {
+      if (random.below(lostOneIn) === 0) stale.add(sector)
+      if (stale.has(sector)) continue
+      isReordered ||= stale.size > 0
+      const from = Math.max(position, sector * SECTOR_BYTES)
+      const kept = bytes.subarray(from - position, (sector + 1) * SECTOR_BYTES - position)
+      left.push({ kind: 'write', position: from, bytes: kept })
+    }
+  }
+  if (isReordered) found.reordered++
+  if (random.below(4) === 0) left.push({ kind: 'truncate', size: oldSize })
+  return left
 }
 
 /** A partial write: truncated, or complete with zeros for missing sectors. */
