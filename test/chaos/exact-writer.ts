@@ -50,6 +50,8 @@ export class ExactWriter {
   readonly name: string
   readonly topic: string
   readonly partition: number
+  /** Returns the key of the record with this number. A test may replace it, for compaction or for large batches. */
+  keyOf = (_number: number): Buffer => Buffer.from(this.name)
   readonly #client: ClusterClient
   readonly #random: SeededRandom
   readonly #say: (event: ChaosEvent) => void
@@ -154,7 +156,7 @@ export class ExactWriter {
     const count = 1 + this.#random.below(RECORDS_A_BATCH_MAX)
     const timestamp = Date.now()
     const records = Array.from({ length: count }, (_, i) => ({
-      key: Buffer.from(this.name),
+      key: this.keyOf(this.#next + i),
       value: Buffer.from(valueText(this.name, this.#next + i)),
       timestamp,
     }))

@@ -29,6 +29,38 @@ const PROCESSORS = Array.from({ length: INPUT_PARTITIONS }, (_, partition): Proc
   }
 })
 
+/** Gives the simulator's transactional clients real connections. They report their transactions under `group`. */
+export function createWorld(
+  group: string,
+  addresses: readonly string[],
+  random: SeededRandom,
+  say: (event: ChaosEvent) => void,
+  isKafka = false,
+): ProcessorWorld {
+  const network = createNodeNetwork()
+  const clock = { ...createNodeClock(), sleep: pause }
+  const bootstrap = addresses.map(address => {
+    const [host = '', port = ''] = address.split(':')
+    return { host, port: Number(port) }
+  })
+  return {
+    transactions: {
+      isVoid: false,
+      add: (event: TransactionEvent) => say({ e: 'processing', group, event }),
+    },
+    fencing: { started: () => {} },
+    history: new History(),
+    coverage: { count: () => {} },
+    logsDebug: false,
+    isKafka,
+    note: () => {},
+    client: name => {
+      const process = new SimProcess(name, () => {})
+      return new ClusterClient(process, clock, network, new SeededRandom(random.below(2 ** 31)), bootstrap)
+    },
+  }
+}
+
 /**
  * The clients of the simulator that process the input topic exactly once, with real connections. They crash, abort and
  * fence each other.
@@ -38,28 +70,7 @@ export class Pipeline {
   #isOver = false
 
   constructor(addresses: readonly string[], random: SeededRandom, say: (event: ChaosEvent) => void, isKafka = false) {
-    const network = createNodeNetwork()
-    const clock = { ...createNodeClock(), sleep: pause }
-    const bootstrap = addresses.map(address => {
-      const [host = '', port = ''] = address.split(':')
-      return { host, port: Number(port) }
-    })
-    this.#world = {
-      transactions: {
-        isVoid: false,
-        add: (event: TransactionEvent) => say({ e: 'processing', group: PROCESSOR_GROUP, event }),
-      },
-      fencing: { started: () => {} },
-      history: new History(),
-      coverage: { count: () => {} },
-      logsDebug: false,
-      isKafka,
-      note: () => {},
-      client: name => {
-        const process = new SimProcess(name, () => {})
-        return new ClusterClient(process, clock, network, new SeededRandom(random.below(2 ** 31)), bootstrap)
-      },
-    }
+    this.#world = createWorld(PROCESSOR_GROUP, addresses, random, say, isKafka)
   }
 
   /** Runs until it is stopped. Some clients leave an open transaction. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
+import { newTopic } from '../support/fixtures/new-topics.js'
 import { assertInSync } from '../support/plain-requests.js'
 import type { SeededRandom } from '../support/random.js'
 import type { SlowDisk } from '../support/slow/disk.js'
@@ -68,9 +69,15 @@ export async function someLeader(scene: Scene): Promise<Node> {
   return nodeOf(scene, scene.random.pick(wanted.length > 0 ? wanted : ids))
 }
 
-export async function createTopic(scene: Pick<Scene, 'client'>, name: string, numPartitions: number): Promise<void> {
+/** The topic has three replicas, or one if the cluster is a single node. */
+export async function createTopic(
+  scene: Pick<Scene, 'client'>,
+  name: string,
+  numPartitions: number,
+  configs: Readonly<Record<string, string | number>> = {},
+): Promise<void> {
   await scene.client.until(`topic ${name}`, ASK_MS_MAX, async () => {
-    const topics = [{ name, numPartitions, replicationFactor: 3, assignments: [], configs: [] }]
+    const topics = [newTopic(name, numPartitions, scene.client.addresses.length === 1 ? 1 : 3, configs)]
     const answer = await scene.client.ask(CreateTopics, 5, { topics, timeoutMs: 5000 })
     const code = answer.topics[0]?.errorCode ?? -1
     const TOPIC_ALREADY_EXISTS = 36

@@ -237,6 +237,13 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       budget: 80,
       load: 'cpu',
     },
+    power: {
+      question: 'Does a power failure of any or all nodes lose no acknowledged record, offset or transaction?',
+      short: ['--only one,three,failed-sync --cuts 6 --seed $SEED'],
+      long: ['--cuts 100 --seed $SEED'],
+      budget: 120,
+      load: 'cpu',
+    },
     mixed: {
       question: 'Do Ottla and Kafka nodes form one cluster?',
       short: ['--only c2 --short'],

@@ -1,0 +1,76 @@
+/** The life of one cluster: clients write, and the power fails again and again. */
+import { once } from 'node:events'
+import { watch } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { type SuiteContext, temporaryFolder } from '../../harness/checks.js'
+import type { TestNode } from '../../harness/node.js'
+import { SeededRandom } from '../../support/random.js'
+import { Load } from './load.js'
+import { type Setting, Site } from './site.js'
+import { type FileSystem, Volume } from './volume.js'
+
+/** The longest time for which all clients write before a cut. */
+const WRITING_MS_MAX = 1000
+/** The longest time from a node's first write at its start to a cut during its recovery. */
+const RECOVERY_MS_MAX = 2000
+
+export interface Life {
+  readonly name: string
+  readonly nodes: number
+  readonly fileSystem: FileSystem
+  readonly cuts: number
+  readonly seed: number
+}
+
+/** Throws if a promise was broken. Returns a summary. */
+export async function runLife(context: SuiteContext, life: Life, setting: Setting): Promise<string> {
+  const random = new SeededRandom(life.seed)
+  const folder = temporaryFolder(context, 'power')
+  const volumes: Volume[] = []
+  for (let id = 1; id <= life.nodes; id++)
+    volumes.push(await Volume.create(context, join(folder, `volume-${id}`), life.fileSystem))
+  const site = await Site.start(context, life.name, volumes, setting)
+  const load = new Load(site, life.seed + 1)
+  context.defer(() => load.kill())
+  await load.start(dirname(site.nodes[0]!.logFile))
+
+  const story: string[] = []
+  try {
+    for (let round = 0; story.length < life.cuts; round++) {
+      // The rounds follow a pattern, so that even three cuts have each kind.
+      const nodes = round % 3 === 1 ? [random.pick(site.nodes)] : site.nodes
+      const ids = nodes.map(({ id }) => id).join('+')
+      await pause(random.below(WRITING_MS_MAX))
+      story.push(ids)
+      await site.cutPower(nodes)
+
+      if (round % 4 === 0 && story.length < life.cuts) {
+        // Replaying takes milliseconds, and the coordinators recover much later, so each magnitude is equally likely.
+        const delayMs = Math.round(RECOVERY_MS_MAX ** random.next())
+        await launchUntilFirstWrite(nodes)
+        await pause(delayMs)
+        story.push(`${ids} after ${delayMs} ms of recovery`)
+        await site.cutPower(nodes)
+      }
+      await Promise.all(nodes.map(node => node.start()))
+      await load.untilProgress()
+    }
+    return await load.verify()
+  } catch (error) {
+    console.log(`${life.name} has failed after cuts of these nodes: ${story.join(', ')}`)
+    throw error
+  }
+}
+
+/** Starts the nodes, and resolves when one of them changes its log directory. */
+async function launchUntilFirstWrite(nodes: readonly TestNode[]): Promise<void> {
+  const watchers = nodes.map(({ data }) => watch(data))
+  for (const node of nodes) node.launch()
+  await Promise.race([
+    ...watchers.map(watcher => once(watcher, 'change')),
+    ...nodes.map(node => node.serving()),
+  ]).finally(() => {
+    for (const watcher of watchers) watcher.close()
+  })
+}

@@ -1,0 +1,104 @@
+import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { check, inParallel, part } from '../../harness/checks.js'
+import { MATCH, number, text, texts } from '../../harness/flags.js'
+import { propertiesOf } from '../../harness/node.js'
+import { defineSuite } from '../../harness/suite.js'
+import { installCommit } from '../lifecycle/earlier-version.js'
+import { builtOttla, installPrograms, withoutJava } from '../mixed/programs.js'
+import { confluentPython } from '../suites/confluent.js'
+import { LARGE_BYTES } from './activities.js'
+import { type Life, runLife } from './cuts.js'
+import { surviveFailedSync } from './failed-sync.js'
+import { checkOtherProgram } from './other-programs.js'
+import { type FileSystem, installFileSystems, whyNoVolumes } from './volume.js'
+
+/** The last release without a journal. */
+const EARLIER = '0.25.0'
+/** A longer life would fill its volumes. */
+const CUTS_PER_LIFE_MAX = 25
+const NODES = { one: 1, three: 3 }
+
+export const suite = defineSuite({
+  about: `Cuts the power of nodes with default configs. Each node has its own ext4 or XFS on a loop device. A cut freezes
+the node, shuts its file system down without a flush, kills the node, and mounts the file system again. Needs Linux and
+root.`,
+  parts: {
+    one: 'one node loses its power under load, also while it recovers',
+    three: 'all of three nodes lose their power, or one of them',
+    'failed-sync': 'a sync fails on a thin volume, the node restarts without a reboot, and then the power fails',
+    earlier: `${EARLIER} opens the directory after a clean stop, and after a power failure`,
+    kafka: 'Apache Kafka does the same',
+  },
+  flags: {
+    cuts: number('the number of cuts, which the parts one and three share', 12),
+    seed: number('the seed for the moments of the cuts and for the load', 1),
+    jobs: number('the number of clusters that run at the same time', 2),
+    program: text('NAME', `test this release, commit or main.js instead; ${EARLIER} must fail`),
+    earlier: text('NAME', 'the release, commit or main.js for the part earlier', EARLIER),
+    override: texts('NAME=VALUE', 'set a broker config'),
+    match: MATCH,
+  },
+  async install({ parts }) {
+    if ((await whyNoVolumes()) !== null) return
+    await installFileSystems()
+    await confluentPython()
+    if (parts.includes('kafka')) await installPrograms()
+  },
+  async run(context, { flags, parts }) {
+    const whyNot = await whyNoVolumes()
+    if (whyNot !== null) {
+      console.log(`SKIPPED: no check has run, because ${whyNot}.`)
+      process.exit(0)
+    }
+    const fileSystems = await installFileSystems()
+    if (!fileSystems.includes('xfs')) console.log('SKIPPED XFS: this kernel cannot mount it.')
+    const ottla = flags.program === undefined ? builtOttla() : await findProgram(flags.program)
+    const setting = { programs: withoutJava(ottla), overrides: propertiesOf(flags.override) }
+
+    const sizes = Object.entries(NODES).filter(([name]) => parts.includes(name))
+    await inParallel(planLives(sizes, fileSystems, flags), flags.jobs, life => {
+      const name = `${life.name}: ${life.cuts} cuts on ${life.fileSystem} with seed ${life.seed} lose nothing`
+      return part(context, '', own => check(own, name, () => runLife(own, life, setting)))
+    })
+
+    for (const [size, bytes] of parts.includes('failed-sync')
+      ? Object.entries({ small: 16_384, large: LARGE_BYTES })
+      : []) {
+      const name = `a failed sync of ${size} batches loses no acknowledged record`
+      await part(context, '', own => check(own, name, () => surviveFailedSync(own, bytes, setting)))
+    }
+    if (parts.includes('earlier')) {
+      await checkOtherProgram(
+        context,
+        { name: 'an earlier release', as: { script: await findProgram(flags.earlier) } },
+        setting,
+      )
+    }
+    if (parts.includes('kafka')) {
+      const programs = { ...(await installPrograms()), ottla }
+      await checkOtherProgram(context, { name: 'Kafka', as: { kind: 'kafka' } }, { ...setting, programs })
+    }
+  },
+})
+
+async function findProgram(name: string): Promise<string> {
+  return existsSync(name) ? resolve(name) : await installCommit(name)
+}
+
+/** Divides the cuts evenly among lives, in which the sizes and the file systems alternate. */
+function planLives(
+  sizes: readonly [name: string, nodes: number][],
+  fileSystems: readonly FileSystem[],
+  { cuts, seed }: { cuts: number; seed: number },
+): Life[] {
+  if (sizes.length === 0) return []
+  const rounds = Math.ceil(cuts / sizes.length / CUTS_PER_LIFE_MAX)
+  const count = rounds * sizes.length
+  return Array.from({ length: count }, (_, at) => {
+    const [round, index] = [Math.floor(at / sizes.length), at % sizes.length]
+    const [name, nodes] = sizes[index]!
+    const fileSystem = fileSystems[(seed + round + index) % fileSystems.length]!
+    return { name: `${name}-${round + 1}`, nodes, fileSystem, cuts: Math.floor((cuts + at) / count), seed: seed + at }
+  })
+}
