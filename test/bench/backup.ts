@@ -11,6 +11,7 @@ import { runOrThrow } from '../harness/process.js'
 import { connectTo } from '../support/cluster-client.js'
 import { spawnBroker } from '../support/spawned-broker.js'
 import { eventually } from '../support/wait.js'
+import { withoutSyncs } from './brokers.js'
 import { formatCells } from './cells.js'
 import { readFlags } from './flags.js'
 import { describeRounds, publish } from './page.js'
@@ -47,7 +48,7 @@ export async function backupBench(args: readonly string[]): Promise<void> {
   ])
   const folder = temporaryFolder()
   const [backup, target] = [join(folder, 'backup'), join(folder, 'target')]
-  const node = await spawnBroker({ port: await freePort(), data: join(folder, 'data') })
+  const node = await spawnBroker({ port: await freePort(), data: join(folder, 'data'), overrides: withoutSyncs() })
   const address = `127.0.0.1:${node.port}`
   await fill(address, mib, batchKib)
   // Without these options, kcat pauses whenever its queue is full, and waits at the end of each partition.

@@ -50,6 +50,18 @@ export const LOG_OPTIONS: Readonly<Record<string, string>> = {
   'offsets.topic.num.partitions': '1',
 }
 
+export const FLUSH_MESSAGES = 'log.flush.interval.messages'
+/** Kafka's default: the broker does not sync a write before it acknowledges it. */
+export const NEVER = '9223372036854775807'
+/** With this among its options, a broker syncs as it does by default. */
+export const DEFAULT_SYNCS: Readonly<Record<string, string>> = { [FLUSH_MESSAGES]: 'default' }
+
+/** Ottla syncs by default and Kafka does not. So that both do the same work, neither syncs unless `options` say so. */
+export function withoutSyncs(options: Readonly<Record<string, string>> = {}): Record<string, string> {
+  const { [FLUSH_MESSAGES]: messages = NEVER, ...others } = options
+  return messages === DEFAULT_SYNCS[FLUSH_MESSAGES] ? others : { ...others, [FLUSH_MESSAGES]: messages }
+}
+
 const OTTLA_PORT = Number(process.env.BENCH_OTTLA_PORT ?? 29100)
 
 /** The Node.js binary that runs Ottla. */
@@ -144,7 +156,7 @@ export async function start(
   options: Readonly<Record<string, string>> = LOG_OPTIONS,
 ): Promise<Running> {
   mkdirSync(directory, { recursive: true })
-  const running = spawnBroker(kind, directory, kind.command(directory, options))
+  const running = spawnBroker(kind, directory, kind.command(directory, withoutSyncs(options)))
   const startMs = await running.firstResponse()
   return { ...running, startMs }
 }

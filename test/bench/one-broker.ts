@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { number, toggle } from '../harness/flags.js'
 import { kindsBeside } from './against/build.js'
 import { alternate, byName, describeTiming, type Timing, turns, warmUp } from './alternate.js'
-import { discard, floorOf, type Kind, kafka, ottla, type Running, start } from './brokers.js'
+import { DEFAULT_SYNCS, discard, floorOf, type Kind, kafka, ottla, type Running, start } from './brokers.js'
 import { CATCH_UP_WORKS } from './catch-up.js'
 import { EVENT_WORKS } from './events.js'
 import { BESIDE, EXCEPT, readFlags, turnFlags } from './flags.js'
@@ -117,7 +117,7 @@ async function withBrokers(
 async function measureStart({ rounds, kinds, folder }: Setting): Promise<void> {
   const figures = new Figures()
   for (const kind of turns(kinds, rounds)) {
-    const broker = await start(kind, join(folder, `start-${kind.name}`), {})
+    const broker = await start(kind, join(folder, `start-${kind.name}`), DEFAULT_SYNCS)
     figures.add('start', kind.name, broker.startMs)
     await settle()
     figures.add('memory', kind.name, broker.residentMib())

@@ -10,6 +10,7 @@ import { numberedSchema, registryJson } from '../support/registry/registry-reque
 import { schemaRecord } from '../support/registry/schemas-topic.js'
 import { answers, spawnBroker } from '../support/spawned-broker.js'
 import { eventually } from '../support/wait.js'
+import { withoutSyncs } from './brokers.js'
 import { type Cells, formatCells, formatLine } from './cells.js'
 import { readFlags } from './flags.js'
 import { publish } from './page.js'
@@ -51,7 +52,7 @@ export async function registryBench(args: readonly string[]): Promise<void> {
       await eventually(() => registryJson(`${url}/config`), 120_000, 5)
       return performance.now() - startedAt
     }
-    const overrides = { 'registry.listener': address }
+    const overrides = withoutSyncs({ 'registry.listener': address })
     const [node, startMs] = await Promise.all([spawnBroker({ port, data, nodeFlags, overrides }), timeStart()])
     add(`start, ${name}`, `${startMs.toFixed(0)} ms, ${node.program.residentMib().toFixed(0)} MiB`)
     return node

@@ -1,7 +1,19 @@
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { runOrThrow } from '../../harness/process.js'
 import { turns } from '../alternate.js'
-import { discard, type Kind, LOG_OPTIONS, OTTLA_MAIN, ottla, ottlaOf, type Running, start } from '../brokers.js'
+import {
+  DEFAULT_SYNCS,
+  discard,
+  type Kind,
+  LOG_OPTIONS,
+  OTTLA_MAIN,
+  OTTLA_NODE,
+  ottla,
+  ottlaOf,
+  type Running,
+  start,
+} from '../brokers.js'
 import { CLUSTER_WORKS, prepareTopics } from '../cluster/main.js'
 import { startNodes } from '../cluster/nodes.js'
 import { isCost } from '../table.js'
@@ -45,6 +57,11 @@ type Started = Measurable & Pick<Running, 'stop' | 'directory'>
 
 const START_ROW: Row = { name: 'process start', figure: 'ms', better: 'lower' }
 const MEMORY_ROW: Row = { name: 'idle memory', figure: 'MiB', better: 'lower' }
+const EMBEDDED_ROW: Row = { name: 'import and startBroker()', figure: 'ms', better: 'lower' }
+const EMBEDDED_SCRIPT = `const startedAt = performance.now()
+const broker = await (await import('ottla')).startBroker()
+console.log(performance.now() - startedAt)
+await broker.stop()`
 const STARTS = 6
 const IDLE_MS = 3000
 /** Only Kafka needs the long delay. Without it the log reuses its memory at once, and the run-in can be short. */
@@ -72,18 +89,25 @@ async function takeTurns<T, R>(
 
 export function startGroup(setting: Setting): Group {
   const sides = listSides(setting)
-  const startOne = ({ kind, directory }: Side) => start(kind, directory, {})
+  const startOne = ({ kind, directory }: Side) => start(kind, directory, DEFAULT_SYNCS)
+  const timeProcess = async (side: Side) => {
+    const broker = await startOne(side)
+    await discard(broker)
+    return broker.startMs
+  }
+  const timers = new Map([
+    [START_ROW, timeProcess],
+    [EMBEDDED_ROW, timeEmbedded],
+  ])
   return {
-    rows: [START_ROW.name, MEMORY_ROW.name],
+    rows: [START_ROW.name, EMBEDDED_ROW.name, MEMORY_ROW.name],
     async measure(rows, rounds) {
-      for (const round of rows.includes(START_ROW.name) ? rounds() : []) {
-        const [before, now] = await takeTurns(sides, round, STARTS, async side => {
-          const broker = await startOne(side)
-          await discard(broker)
-          return broker.startMs
-        })
-        // The median ignores a start that something else delayed.
-        setting.report(START_ROW, { now: [median(now!)], before: [median(before!)] })
+      for (const [row, time] of timers) {
+        for (const round of rows.includes(row.name) ? rounds() : []) {
+          const [before, now] = await takeTurns(sides, round, STARTS, time)
+          // The median ignores a start that something else delayed.
+          setting.report(row, { now: [median(now!)], before: [median(before!)] })
+        }
       }
       for (const round of rows.includes(MEMORY_ROW.name) ? rounds() : []) {
         const brokers = (await takeTurns(sides, round, 1, startOne)).flat()
@@ -94,6 +118,12 @@ export function startGroup(setting: Setting): Group {
       }
     },
   }
+}
+
+/** The script runs inside the package of its version, so that the name "ottla" refers to that package. */
+async function timeEmbedded({ main }: Side): Promise<number> {
+  const args = ['--input-type=module', '--eval', EMBEDDED_SCRIPT]
+  return Number((await runOrThrow(OTTLA_NODE, args, { cwd: dirname(main) })).stdout)
 }
 
 /** One broker, acks=1. */

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { number, toggle } from '../../harness/flags.js'
 import { findOrBuild } from '../against/build.js'
 import { alternate, byName, describeTiming, type Timing, warmUp } from '../alternate.js'
-import { discard } from '../brokers.js'
+import { DEFAULT_SYNCS, discard } from '../brokers.js'
 import { BESIDE, readFlags, turnFlags } from '../flags.js'
 import { describeRounds } from '../page.js'
 import {
@@ -129,7 +129,7 @@ async function startRows(folder: string, { names, rounds, isWanted }: Options): 
     for (const name of names) {
       const directory = join(folder, `start-${name}-${round}`)
       const begun = performance.now()
-      const cluster = startNodes(name, directory)
+      const cluster = startNodes(name, directory, DEFAULT_SYNCS)
       // Formatting Kafka's directories takes a separate process, which does not count.
       const started = performance.now()
       await createTopic(portsOf(name), TOPIC)

@@ -9,6 +9,7 @@ import {
   OTTLA_NODE,
   type Running,
   spawnBroker,
+  withoutSyncs,
   writeNodeFile,
 } from '../brokers.js'
 
@@ -62,7 +63,7 @@ export function startNodesWith(
   main = OTTLA_MAIN,
 ): Cluster {
   return startAll(name, folder, node => {
-    const file = writeProperties(name, node, folder, optionsOf(node))
+    const file = writeProperties(name, node, folder, withoutSyncs(optionsOf(node)))
     if (name !== 'Kafka') return { file: OTTLA_NODE, args: [main, 'start', file] }
     formatKafka(file)
     return { file: 'java', args: ['-Xmx1G', '-cp', kafkaClasspath(), 'kafka.Kafka', file] }

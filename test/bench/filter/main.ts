@@ -11,6 +11,7 @@ import { connectTo } from '../../support/cluster-client.js'
 import { registryJson } from '../../support/registry/registry-request.js'
 import { spawnBroker } from '../../support/spawned-broker.js'
 import { eventually } from '../../support/wait.js'
+import { withoutSyncs } from '../brokers.js'
 import { formatCells } from '../cells.js'
 import { readFlags } from '../flags.js'
 import { describeRounds, publish } from '../page.js'
@@ -58,7 +59,7 @@ export async function filterBench(args: readonly string[]): Promise<void> {
     'log.retention.ms': '-1',
     ...(values.waits && { 'console.listener': consoleAddress }),
   }
-  const node = await spawnBroker({ port, data: join(folder, 'data'), overrides })
+  const node = await spawnBroker({ port, data: join(folder, 'data'), overrides: withoutSyncs(overrides) })
   const [brokers, registry] = [`127.0.0.1:${port}`, `http://${address}`]
   const { batches, matches } = paymentBatches(count, await createTopic({ port, registry }, 'payments'))
   const profile = values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${values.profile}`]

@@ -3,7 +3,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { choices, describeList, type FlagValues, number, text, texts, toggle } from '../../harness/flags.js'
-import { commandOf, OTTLA_MAIN } from '../brokers.js'
+import { commandOf, FLUSH_MESSAGES, NEVER, OTTLA_MAIN } from '../brokers.js'
 import { type Cells, formatCells, formatLine } from '../cells.js'
 import { positive, readFlags } from '../flags.js'
 import { publish } from '../page.js'
@@ -57,7 +57,7 @@ async function prepare(flags: FlagValues<typeof FLAGS>) {
     partitions: flags.partitions ?? 0,
     hasTls: flags.tls,
     hasBrokerListener: flags['broker-listener'],
-    configs: flags.set,
+    configs: [`${FLUSH_MESSAGES}=${NEVER}`, ...flags.set],
     clients: await Promise.all(libraries.map(installClient)),
     isTuned: flags.tuned,
     runsDoctor: flags.doctor,
