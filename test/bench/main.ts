@@ -5,6 +5,7 @@
  * npm run bench -- cluster [options]     compares three nodes with Apache Kafka
  * npm run bench -- production [options]  compares three nodes with Apache Kafka: TLS, real clients and catch-ups
  * npm run bench -- everyday [options]    compares three nodes with Apache Kafka: small records and default clients
+ * npm run bench -- synced [options]      compares synced writes with Apache Kafka, on a cloud volume and a local disk
  * npm run bench -- sick [options]        measures how long clients pause while one node, disk or link is sick
  * npm run bench -- volume [options]      compares a node that has 3 GiB with one that has 30 GiB
  * npm run bench -- transactions [options] compares one broker with Apache Kafka, with transactional producers
@@ -49,6 +50,7 @@ import { remoteSegmentsBench } from './remote-segments.js'
 import { scalingBench } from './scaling.js'
 import { securityBench } from './security.js'
 import { sickBench } from './sick/main.js'
+import { syncedBench } from './synced/main.js'
 import { testingBench } from './testing/main.js'
 import { tieredBench } from './tiered/main.js'
 import { transactionBench } from './transactions.js'
@@ -80,6 +82,7 @@ else if (args[0] === 'rolling') await rollingBench(args.slice(1))
 else if (args[0] === 'cluster') await clusterBench(args.slice(1))
 else if (args[0] === 'production') await productionBench(args.slice(1))
 else if (args[0] === 'everyday') await everydayBench(args.slice(1))
+else if (args[0] === 'synced') await syncedBench(args.slice(1))
 else if (args[0] === 'sick') await sickBench(args.slice(1))
 else if (args[0] === 'volume') await volumeBench(args.slice(1))
 else if (args[0] === 'transactions') await transactionBench(args.slice(1))

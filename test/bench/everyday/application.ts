@@ -6,9 +6,9 @@ import { startDialog } from '../dialog.js'
 
 export type Library = 'librdkafka' | 'kafkajs'
 
-/** Installs a library, and returns the command of its program. */
-export async function installLibrary(library: Library): Promise<string[]> {
-  const folder = resolve('test/bench/everyday')
+/** Installs a library, and returns the command of its program for a benchmark. */
+export async function installLibrary(library: Library, benchmark = 'everyday'): Promise<string[]> {
+  const folder = resolve('test/bench', benchmark)
   if (library === 'kafkajs')
     return [process.execPath, '--no-warnings', `${folder}/kafkajs.mjs`, await kafkajsPackages()]
   const python = await confluentPython()
