@@ -2,6 +2,7 @@ import { FAULTY, FILE_KINDS, HARMS } from './damage/plan.js'
 import { GROUP_KINDS } from './group-plan.js'
 import { IO_FAULTS } from './io-plan.js'
 import { MISTAKES } from './operator/mistakes.js'
+import { AIMED_POWER_FAULTS } from './power-faults.js'
 import { TIERED_FAULTS } from './tiered-plan.js'
 
 const COMBINED = 'runs in which all features met'
@@ -51,11 +52,16 @@ export const WANTED: readonly string[] = [
   'AlterReplicaLogDirs rejected',
   'replica moved to another directory',
   'records deleted',
+  ...AIMED_POWER_FAULTS.map(fault => `fault: ${fault}`),
   'power failure of all nodes',
+  'power failure of several nodes',
+  'power failure during a start',
+  'power failure after a failed sync',
   'power failure with unsynced records',
   'killed at an effect',
   'file lost its unsynced data',
   'torn write',
+  'sectors stored out of order',
   'disk error',
   'disk read error',
   'disk full',

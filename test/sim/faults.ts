@@ -8,6 +8,7 @@ import { DamageFaults } from './damage/faults.js'
 import { IoFaults } from './io-faults.js'
 import { IO_FAULTS } from './io-plan.js'
 import { CLUSTER_ID, type SimNode } from './node.js'
+import { AIMED_POWER_FAULTS, PowerFaults } from './power-faults.js'
 import { WALL_ZERO } from './process.js'
 import { TieredFaults } from './tiered-faults.js'
 import { TIERED_FAULTS } from './tiered-plan.js'
@@ -19,6 +20,7 @@ export class FaultInjector {
   readonly #random: SeededRandom
   readonly #clientHosts: readonly string[]
   readonly #io: IoFaults
+  readonly #power: PowerFaults
   readonly #tiered: TieredFaults
   readonly #damage: DamageFaults | null
   #isOver = false
@@ -30,6 +32,7 @@ export class FaultInjector {
     this.#clientHosts = clientHosts
     this.#random = world.randomOf('faults')
     this.#io = new IoFaults(world, this.#random)
+    this.#power = new PowerFaults(world, this.#random)
     this.#tiered = new TieredFaults(world, this.#random)
     this.#damage = world.plan.damage && new DamageFaults(world, world.plan.damage)
   }
@@ -66,6 +69,7 @@ export class FaultInjector {
     this.#isOver = true
     const { network, nodes, scheduler } = this.#world
     this.#io.heal()
+    this.#power.heal()
     this.#tiered.heal()
     this.#damage?.heal()
     network.openAll()
@@ -97,7 +101,7 @@ export class FaultInjector {
         node.kill(1 + random.below(60))
         return true
       case 'power':
-        return this.#power(node)
+        return this.#power.inject(fault, node)
       case 'power after a kill':
         return this.#powerAfterKill(node)
       case 'replace a disk':
@@ -164,6 +168,7 @@ export class FaultInjector {
         return other !== node && this.#cut([node.hostName], [other.hostName], false)
       }
       default:
+        if (AIMED_POWER_FAULTS.includes(fault)) return this.#power.inject(fault, node)
         if (IO_FAULTS.includes(fault)) return this.#io.inject(fault, node)
         if (TIERED_FAULTS.includes(fault)) return this.#tiered.inject(fault, node)
         coverage.count(`unknown fault: ${fault}`)
@@ -217,15 +222,6 @@ export class FaultInjector {
     this.#world.scheduler.after(wait, null, 'undo', () => {
       if (!this.#isOver) undo()
     })
-  }
-
-  #power(node: SimNode): boolean {
-    const { nodes, coverage } = this.#world
-    if (!node.isPowered) return false
-    const all = this.#random.below(4) === 0
-    for (const each of all ? nodes : [node]) if (each.isPowered) each.powerOff()
-    if (all && nodes.length > 1) coverage.count('power failure of all nodes')
-    return true
   }
 
   /**

@@ -21,7 +21,6 @@ export interface GroupPlan {
   readonly lifeMs: Millis
   readonly deliveryLimit: number
   readonly hasDeadLetters: boolean
-  readonly isFlushed: boolean
   readonly options: ReadonlyMap<string, string>
 }
 
@@ -47,7 +46,6 @@ export function drawGroups(seed: number, nodes: number, wanted: readonly GroupKi
     lifeMs: random.pick([2000, 5000, 15_000]),
     deliveryLimit: random.pick([3, 25, 25]),
     hasDeadLetters: random.below(3) === 0 && kinds.includes('share'),
-    isFlushed: random.below(4) > 0,
     options: drawOptions(random, nodes, sessionMs),
     groups: kinds.map(kind => {
       return { kind, members: 2 + random.below(3), staticMembers: kind === 'share' ? 0 : random.below(3) }

@@ -48,6 +48,7 @@ const FLAGS = {
     word => word === 'yes' || (word !== 'no' && word),
   ),
   demotion: yesOrNo('whether sick brokers are demoted; with --sick, they always are'),
+  sync: yesOrNo('whether nodes sync each write before they acknowledge it'),
   threads: yesOrNo('whether nodes validate batches on threads; with --sick, they never do'),
   mistake: drawn(text('NAME', "the operator's mistake, or no"), String),
   sick: drawn(choice(['yes', ...CONDITION_NAMES], 'keep one node or link sick, and demand progress'), String),
@@ -69,10 +70,10 @@ await runSimulator<typeof FLAGS, ChosenRun>({
   flags: FLAGS,
   mutants: CLUSTER_MUTANTS,
   sharedEdits: WITHOUT_ASSERTIONS,
-  runOf: (seed, { nodes, faults, dirs, io, ...flags }) => {
+  runOf: (seed, { nodes, faults, dirs, io, sync, ...flags }) => {
     const { transactions, groups, drill, balance, tiered, damage, mistake, sick, demotion, threads } = flags
     const features = { transactions, groups, drill, balance, tiered, damage, mistake, sick, demotion, threads }
-    return { seed, nodes, faults, directories: dirs, io: io ?? 'mixed', ...features }
+    return { seed, nodes, faults, directories: dirs, io: io ?? 'mixed', sync, ...features }
   },
   flagsOf: ({ seed: _seed, directories, groups, io, ...same }, flags) => ({
     ...same,

@@ -31,6 +31,8 @@ export interface DiskMood {
   /** One in this many I/O operations fails; Infinity for none. */
   errorOneIn: number
   isFull: boolean
+  /** The next sync by this process of a path with this end fails. */
+  failingSync: { readonly pathEnd: string; readonly process: SimProcess | null; readonly onFailed: () => void } | null
 }
 
 const AT_EFFECT = 'killed at an effect'
@@ -40,7 +42,7 @@ const RECENT_MS = 20_000
 
 const ALARMS = ['found damage in a replica', 'found damage in the metadata log']
 
-const MOOD: DiskMood = { syncMs: [0.05, 1], errorOneIn: Infinity, isFull: false }
+const MOOD: DiskMood = { syncMs: [0.05, 1], errorOneIn: Infinity, isFull: false, failingSync: null }
 
 export const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
 
@@ -87,6 +89,8 @@ export class SimNode {
   isCramped = false
   /** Do not restart the node before this time. */
   restartAt: Millis = 0
+  /** The power fails just before this effect of the next process. */
+  startLosesPowerAt = Infinity
   /** The id of the directory with the metadata log. */
   directoryId = ''
   /** Directories in which all I/O fails until the node is restarted. */
@@ -193,7 +197,14 @@ export class SimNode {
   start(): void {
     if (this.process !== null || !this.isPowered || this.isAway || this.isHeld) return
     const { scheduler, network } = this.#world
-    const process: SimProcess = new SimProcess(`n${this.id}`, () => this.#die(process, AT_EFFECT))
+    const losesPowerAt = this.startLosesPowerAt
+    const process: SimProcess = new SimProcess(`n${this.id}`, () => {
+      if (process.effects !== losesPowerAt) return this.#die(process, AT_EFFECT)
+      if (this.state === 'starting') this.#world.coverage.count('power failure during a start')
+      this.powerOff()
+    })
+    process.dieAtEffect = losesPowerAt
+    this.startLosesPowerAt = Infinity
     this.process = process
     this.state = 'starting'
     this.incarnation++
@@ -307,6 +318,7 @@ export class SimNode {
     this.disk = this.disk.crashed(this.#random.below(2 ** 31))
     this.#world.coverage.count('file lost its unsynced data', this.disk.crash.lost)
     this.#world.coverage.count('torn write', this.disk.crash.torn)
+    this.#world.coverage.count('sectors stored out of order', this.disk.crash.reordered)
     this.#world.note(`n${this.id}`, 'power failure')
     this.#world.onDiskFault(this, 'power')
     this.#world.onProcessGone(this)
@@ -400,6 +412,15 @@ export class SimNode {
       this.callOperator()
       this.#world.coverage.count('append failed after a stall')
       throw Object.assign(new Error(`EIO: i/o error, ${what}`), { code: 'EIO', done: this.#random.below(bytes + 1) })
+    }
+    const { failingSync } = mood
+    if (failingSync?.process === this.process && what.startsWith('sync') && what.endsWith(failingSync.pathEnd)) {
+      mood.failingSync = null
+      this.hadDiskFault = true
+      this.callOperator()
+      this.#world.note(`n${this.id}`, `fails: ${what}`)
+      failingSync.onFailed()
+      throw Object.assign(new Error(`EIO: i/o error, ${what}`), { code: 'EIO' })
     }
     const isGrowing = what.startsWith('write') || what.startsWith('create') || what.startsWith('makeDirectory')
     if (mood.isFull && isGrowing) {

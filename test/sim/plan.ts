@@ -9,6 +9,7 @@ import { combine, combinedChoices, isCombined } from './combined-plan.js'
 import { type DamagePlan, drawDamage, type Faulty } from './damage/plan.js'
 import { drawGroups, type GroupKind, type GroupPlan, QUEUE_TOPIC, SIDE_TOPIC } from './group-plan.js'
 import { drawIo, type IoChoice, type IoPlan } from './io-plan.js'
+import { AIMED_POWER_FAULTS } from './power-faults.js'
 import { drawTiered, type TieredPlan } from './tiered-plan.js'
 
 /** Topics of the clients that process records exactly once. */
@@ -34,7 +35,6 @@ export interface TransactionPlan {
   readonly inputPartitions: number
   readonly outputPartitions: number
   readonly processors: readonly ProcessorOptions[]
-  readonly isFlushed: boolean
   readonly options: ReadonlyMap<string, string>
 }
 
@@ -53,7 +53,7 @@ export interface Plan {
   readonly directories: readonly string[]
   /** The directory of the metadata log: one of the above, or a separate one. */
   readonly metadataDirectory: string
-  /** Records are synced before they are acknowledged. */
+  /** Records are synced before they are acknowledged, as they are by default. */
   readonly isFlushed: boolean
   readonly topics: readonly TopicPlan[]
   readonly producers: readonly ProducerOptions[]
@@ -118,6 +118,7 @@ export interface Wanted {
   readonly tiered: boolean | null
   readonly damage: boolean | Faulty | null
   readonly demotion?: boolean | null
+  readonly sync?: boolean | null
   /** Transactions have one input and one output partition, and wait for no session of a group and no long timeout. */
   readonly isSmall?: boolean
 }
@@ -217,9 +218,7 @@ function withGroups(plan: Plan, groups: GroupPlan): Plan {
     allowsUnclean: false,
     deletes: 'never',
   } as const
-  const isFlushed = plan.isFlushed || groups.isFlushed
   const options = new Map([...plan.options, ...groups.options])
-  if (isFlushed) options.set('log.flush.interval.messages', '1')
   const topics = [
     ...plan.topics.filter(({ name }) => name === INPUT_TOPIC || name === OUTPUT_TOPIC),
     { ...common, name: QUEUE_TOPIC, partitions: groups.queuePartitions },
@@ -229,14 +228,14 @@ function withGroups(plan: Plan, groups: GroupPlan): Plan {
     ...plan.producers.filter(({ topic }) => topic === INPUT_TOPIC),
     ...slowProducers(QUEUE_TOPIC, groups.queuePartitions),
   ]
-  return { ...plan, options, isFlushed, topics, producers, groups: [], assignedGroups: groups, hasAdmin: true }
+  return { ...plan, options, topics, producers, groups: [], assignedGroups: groups, hasAdmin: true }
 }
 
 function drawCluster(seed: number, wanted: Wanted): Plan {
   const { nodes: nodesWanted, faults: faultsWanted } = wanted
   const random = new SeededRandom(Math.imul(seed + 7, 0x85ebca6b) >>> 0)
   const nodes = nodesWanted ?? random.pick([1, 1, 3, 3, 3, 5])
-  const isFlushedAtFirst = random.below(3) === 0
+  const isFlushedDrawn = random.below(5) < 4
   const options = new Map<string, string>([
     ['offsets.topic.replication.factor', String(Math.min(3, nodes))],
     ['offsets.topic.num.partitions', String(1 + random.below(3))],
@@ -322,9 +321,12 @@ function drawCluster(seed: number, wanted: Wanted): Plan {
     if (nodes > 1 && faultsWanted === null && third.below(2) === 0) faults.set('late markers and verifications', 4)
     for (const [name, value] of transactions.options) options.set(name, value)
   }
-  // Most seeds with transactions sync all records: if a power failure loses some, nothing can be promised.
-  const isFlushed = isFlushedAtFirst || transactions?.isFlushed === true
-  options.set('log.flush.interval.messages', isFlushed ? '1' : LONG_MAX_TEXT)
+  const isFlushed = wanted.sync ?? isFlushedDrawn
+  if (!isFlushed) options.set('log.flush.interval.messages', LONG_MAX_TEXT)
+  // Without syncing, most of these faults would only excuse losses.
+  if (isFlushed && faultsWanted === null) {
+    for (const fault of AIMED_POWER_FAULTS) if (third.below(5) > 2) faults.set(fault, 1 + third.below(4))
+  }
   return {
     nodes,
     initialVoters,
@@ -374,7 +376,6 @@ function drawTransactions(seed: number, nodes: number, isSmall: boolean): Transa
     inputPartitions,
     outputPartitions,
     processors,
-    isFlushed: random.below(3) > 0,
     options: new Map([
       ['transaction.state.log.replication.factor', String(Math.min(3, nodes))],
       ['transaction.state.log.min.isr', String(Math.min(2, nodes))],

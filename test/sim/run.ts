@@ -61,6 +61,8 @@ export interface RunOptions {
   readonly damage?: boolean | Faulty | null
   /** Whether sick brokers are demoted after two seconds, or never. By default, three quarters of the seeds do that. */
   readonly demotion?: boolean | null
+  /** Whether the nodes sync each write, as with default configs. By default, four of five seeds do. */
+  readonly sync?: boolean | null
   /** Whether the nodes validate batches on simulated threads. By default, four of five seeds do. */
   readonly threads?: boolean | null
   /** The name of the operator's mistake, or 'no'. By default, most seeds draw one. */
@@ -97,7 +99,7 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
   }
   const { nodes = null, faults = null, directories = null, transactions = null, groups = null } = options
   const { io = 'mixed', drill = null, balance = null, tiered = null, damage = null, demotion = null } = options
-  const features = { transactions, groups, drill, balance, tiered, damage, demotion }
+  const features = { transactions, groups, drill, balance, tiered, damage, demotion, sync: options.sync ?? null }
   const drawn = drawPlan(seed, { nodes, faults, directories, io, ...features })
   const mistake = drawMistake(seed, drawn, options.mistake ?? null)
   // A shorter time of faults makes up for a mistake that follows them.

@@ -89,7 +89,9 @@ export class World {
       return log?.areEpochsLoaded ? log.epochOf(offset) : undefined
     }
     const promises = new PromiseChecker(this)
-    if (plan.io !== null) this.network.onSent = (connection, bytes) => promises.sending(connection, bytes)
+    // Reading all traffic takes time. Without queues and syncs, a node has written whatever it can promise.
+    if (plan.io !== null || plan.isFlushed)
+      this.network.onSent = (connection, bytes) => promises.sending(connection, bytes)
     this.scheduler.onThrow = (owner, error) => this.onUncaught(owner, error)
     const directoryOf = (nodeId: number) => this.nodes[nodeId - 1]?.directoryId ?? ''
     this.truth = new MetadataTruth(this.logs, this.coverage, directoryOf, delta => {

@@ -35,6 +35,8 @@ export interface LogFile {
   size: number
   /** Number of synced bytes. */
   synced: number
+  /** The bytes that a failed sync has dropped. They count as synced only after they were written again. */
+  dropped?: { readonly from: number; readonly to: number } | undefined
   readonly batches: LoggedBatch[]
   /** Bytes of an incomplete batch. */
   rest: Buffer
@@ -45,6 +47,8 @@ export class NodeLog {
   readonly files = new Map<number, LogFile>()
   /** A moved log counts as synced only up to where the old log was, until its new name is synced. */
   syncedEndMax = Infinity
+  /** The node has told a client or a leader that it has the records below this offset. */
+  promisedEnd = 0
   /** The batches before the first local one, if the partition is tiered. */
   remote: () => LoggedBatch[] = () => []
 
@@ -305,7 +309,6 @@ export class LogWatcher {
   }
 
   changed(nodeId: number, disk: SimDisk, change: DiskChange): void {
-    if (change.kind === 'failed sync') return
     if (change.kind === 'rename') return this.#renamed(nodeId, disk, change.path, change.to)
     if (change.kind === 'remove') return this.#removed(nodeId, change.path)
     if (change.kind === 'sync folder') return this.#namesSynced(nodeId, change.path)
@@ -315,22 +318,33 @@ export class LogWatcher {
     if (place === null) return
     const { partition, isFuture } = place
     // A sync that started before a folder was renamed ends with the old path.
-    if (change.kind === 'sync' && this.#fileIfAny(nodeId, place) === undefined) return
+    const isSync = change.kind === 'sync' || change.kind === 'failed sync'
+    if (isSync && this.#fileIfAny(nodeId, place) === undefined) return
     const file = this.#file(nodeId, place)
     if (change.kind === 'create') {
       // If a fault had deleted this file, it now exists again, but without its old content.
       if (file.loss !== null) file.loss = 'resized'
     } else if (change.kind === 'sync') {
-      file.synced = Math.max(file.synced, Math.min(change.size, file.size))
+      file.synced = Math.max(file.synced, Math.min(change.size, file.size, file.dropped?.from ?? Infinity))
       if (!isFuture) this.events.synced(nodeId, partition)
+    } else if (change.kind === 'failed sync') {
+      setDropped(file, file.synced, Math.max(change.size, file.dropped?.to ?? 0))
     } else if (change.kind === 'truncate') {
       const cut = cutTo(file, change.size)
       if (cut.length > 0 && !isFuture) this.events.cutOff(nodeId, partition, cut)
     } else {
+      const { dropped } = file
+      const end = change.position + change.bytes.length
+      if (dropped !== undefined && change.position <= dropped.from)
+        setDropped(file, Math.max(end, dropped.from), dropped.to)
       // If a fault had shortened the file before the node opened it, the node appends at the shorter length.
       if (file.loss === 'resized' && change.position < file.size) cutTo(file, change.position)
       if (change.position !== file.size) return
+      const count = file.batches.length
       this.#append(nodeId, place, file, change.bytes, !(isFuture && this.isCompacted(partition)))
+      // After a truncation, the promise for these offsets was about other batches.
+      const log = this.#log(nodeId, place)
+      log.promisedEnd = Math.min(log.promisedEnd, file.batches[count]?.baseOffset ?? Infinity)
     }
   }
 
@@ -352,6 +366,20 @@ export class LogWatcher {
       if (isNew) this.events.served()
       this.#match(nodeId, partition, found)
     }
+  }
+
+  /** A node has acknowledged the batch at this offset as its leader. */
+  acknowledged(nodeId: number, partition: string, baseOffset: number): void {
+    const found = this.log(nodeId, partition)?.find(baseOffset)
+    // A response may leave after the node has replaced the batch with one of the next leader.
+    const isOwn = found !== undefined && this.#leaders.get(`${partition} ${found.leaderEpoch}`) === nodeId
+    if (isOwn) this.promised(nodeId, partition, found.lastOffset + 1)
+  }
+
+  /** A node has said that it has the records below `end`. */
+  promised(nodeId: number, partition: string, end: number): void {
+    const log = this.log(nodeId, partition)
+    if (log !== undefined) log.promisedEnd = Math.max(log.promisedEnd, Math.min(end, log.end))
   }
 
   /** How often a node lost power or its disk. */
@@ -530,6 +558,7 @@ export class LogWatcher {
     const old = this.log(nodeId, after.partition)
     copies.delete(before.directory)
     if (old !== undefined && old !== log) log.syncedEndMax = old.syncedEnd
+    log.promisedEnd = old?.promisedEnd ?? 0
     this.#held(nodeId, after).set(after.directory, log)
     this.events.promoted()
   }
@@ -567,11 +596,16 @@ export class LogWatcher {
   }
 }
 
+function setDropped(file: LogFile, from: number, to: number): void {
+  file.dropped = from < Math.min(to, file.size) ? { from, to: Math.min(to, file.size) } : undefined
+}
+
 /** Truncates our description of a file to `size` bytes. Returns the batches that were cut off. */
 function cutTo(file: LogFile, size: number): LoggedBatch[] {
   file.size = size
   file.synced = Math.min(file.synced, size)
   file.rest = Buffer.alloc(0)
+  if (file.dropped !== undefined) setDropped(file, file.dropped.from, file.dropped.to)
   const cut: LoggedBatch[] = []
   while (file.batches.length > 0 && file.batches.at(-1)!.end > size) cut.push(file.batches.pop()!)
   return cut

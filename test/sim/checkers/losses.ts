@@ -103,6 +103,7 @@ export class LossChecker {
         return partition === name && baseOffset >= tornAt && log.find(baseOffset)?.leaderEpoch === leaderEpoch
       })
       const isFlushed = plan.isFlushed || name.startsWith(SEGMENTS_TOPIC)
+      if (fault === 'power' && isFlushed) this.#expectPromised(nodeId, name, log, after, revivedTear)
       const wasUnsynced = log.syncedEnd < log.end || revivedTear < log.end
       if (fault === 'disk' || (!isFlushed && wasUnsynced)) this.#exposed.add(name)
       const survivingEnd = this.#survivingEnd(name)
@@ -111,6 +112,24 @@ export class LossChecker {
       committed.destroyedFrom = Math.min(committed.destroyedFrom, survivingEnd)
       this.#world.note('sim', `no copy of ${name} is left from offset ${survivingEnd} on`)
     }
+  }
+
+  /** With syncing, a node keeps all that it has promised, whether or not other replicas have it too. */
+  #expectPromised(
+    nodeId: number,
+    name: string,
+    before: NodeLog,
+    after: NodeLog | undefined,
+    revivedTear: number,
+  ): void {
+    const { logs, damage } = this.#world
+    const promisedEnd = Math.min(before.promisedEnd, before.end)
+    if (promisedEnd === 0 || logs.isRecreated(name) || damage.isHarmed(nodeId, name)) return
+    if (after !== undefined) after.promisedEnd = promisedEnd
+    const keptEnd = Math.min(findTear(before, after), revivedTear)
+    if (keptEnd >= promisedEnd) return
+    const text = `node ${nodeId} has promised ${promisedEnd} records of ${name}, but a power failure leaves ${keptEnd}`
+    this.#world.fail(new Violation(`acknowledged means stored: ${text}`))
   }
 
   /**

@@ -26,6 +26,7 @@ interface Sent {
 /**
  * Reads what nodes send, and compares it with their files at that moment. A node may be killed at any time, so it must
  * have written what it acknowledges, what it counts in a high watermark, what it reports as a follower, and its vote.
+ * With syncing, these records must also survive a power failure; losses.ts checks that.
  */
 export class PromiseChecker {
   readonly #world: World
@@ -100,7 +101,9 @@ export class PromiseChecker {
     for (const { name, topicId, partitionResponses } of responses) {
       for (const { index, errorCode, baseOffset } of partitionResponses) {
         if (errorCode !== ErrorCode.NONE) continue
-        this.#expectWritten(node, 'acknowledges', this.#nameOf(name, topicId, index), baseOffset + 1)
+        const partition = this.#nameOf(name, topicId, index)
+        this.#expectWritten(node, 'acknowledges', partition, baseOffset + 1)
+        if (partition !== null) this.#world.logs.acknowledged(node.id, partition, baseOffset)
         if (acks === 1 && name) this.#world.pauses.acknowledging(node, name, index, baseOffset)
       }
     }
@@ -115,6 +118,7 @@ export class PromiseChecker {
         // A node that is only a broker never votes, so its copy of the metadata counts for nothing.
         if (name === METADATA_PARTITION && !node.config.node.roles.controller) continue
         this.#expectWritten(node, 'as a follower reports', name, fetchOffset, lastFetchedEpoch)
+        if (name !== null) this.#world.logs.promised(node.id, name, fetchOffset)
       }
     }
   }
@@ -133,7 +137,9 @@ export class PromiseChecker {
         }
         // A follower passes on what its leader has committed, and a majority of the voters may lack their leader.
         const { leader } = truth.image.topics.partition(name.slice(0, name.lastIndexOf('-')), partitionIndex) ?? {}
-        if (leader === node.id) this.#expectWritten(node, 'has a high watermark of', name, highWatermark)
+        if (leader !== node.id) continue
+        this.#expectWritten(node, 'has a high watermark of', name, highWatermark)
+        logs.promised(node.id, name, highWatermark)
       }
     }
   }

@@ -9,6 +9,7 @@ import { Violation } from '../checkers/history.js'
 import { type LogFile, type LoggedBatch, type NodeLog, splitPartition } from '../checkers/logs.js'
 import { METADATA_PARTITION } from '../checkers/metadata.js'
 import type { SimNode } from '../node.js'
+import { AIMED_POWER_FAULTS } from '../power-faults.js'
 import type { World } from '../world.js'
 import { isOffsetIndexOf, isQuorumState, isTimeIndexOf, liveOffsets } from './file-contents.js'
 import { hasChecksums, isIntactIn } from './scars.js'
@@ -18,7 +19,13 @@ import { TABLE_PARTITION, Table } from './table.js'
 const LATER_EPOCHS = 8
 const NONE = Buffer.alloc(0)
 /** The faults after which a disk may have lost records that were not yet synced. */
-const POWER_FAULTS = ['power', 'power after a kill', 'crash during a stall', 'crash during an upload']
+const POWER_FAULTS = [
+  'power',
+  'power after a kill',
+  'crash during a stall',
+  'crash during an upload',
+  ...AIMED_POWER_FAULTS,
+]
 
 /**
  * Tracks which files the faults have damaged, and decides which damage the cluster can survive.
@@ -47,6 +54,11 @@ export class DamageChecker {
 
   isScarred(nodeId: number, partition: string): boolean {
     return this.#scarred.has(`${nodeId} ${partition}`)
+  }
+
+  /** Whether a fault has damaged a segment or the topic id of a replica. */
+  isHarmed(nodeId: number, partition: string): boolean {
+    return this.isScarred(nodeId, partition) || this.keptEnd(nodeId, partition) === 0
   }
 
   get hasDamagedMetadata(): boolean {

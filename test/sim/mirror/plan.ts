@@ -3,6 +3,7 @@ import { SeededRandom } from '../../support/random.js'
 import { drawHabits, HABITS, type Habit } from '../backup/source/habits.js'
 import { drawIo } from '../io-plan.js'
 import { CLUSTER_FAULTS, type Plan, SINGLE_FAULTS } from '../plan.js'
+import { AIMED_POWER_FAULTS } from '../power-faults.js'
 
 /** The ways in which a run comes to its promotion. */
 export const ENDINGS = [
@@ -27,6 +28,7 @@ export const MISHAPS = [
 
 interface Choices extends Partial<Pick<MirrorPlan, 'ending' | 'mishaps'>> {
   readonly nodes?: number
+  readonly isFlushed?: boolean
   readonly faults?: readonly string[]
   readonly options?: Readonly<Record<string, string>>
 }
@@ -63,8 +65,8 @@ export const EPISODES = {
   move: { ...CALM, ending: 'planned', mishaps: ['source forgets'] },
   failover: { ...CALM, ending: 'source goes on', mishaps: ['source in a rush'] },
   checkpoint: { ...CALM, ending: 'source dies at a checkpoint', mishaps: ['killed'] },
-  power: { nodes: 1, faults: ['power'], ending: 'planned', mishaps: ['frozen'] },
-  blackout: { nodes: 1, faults: ['power'], ending: 'source dies', mishaps: ['frozen'] },
+  power: { nodes: 1, isFlushed: false, faults: ['power'], ending: 'planned', mishaps: ['frozen'] },
+  blackout: { nodes: 1, isFlushed: false, faults: ['power'], ending: 'source dies', mishaps: ['frozen'] },
   elections: { nodes: 3, faults: [], mishaps: ['leader cut off'] },
 } satisfies Record<string, Choices>
 
@@ -119,10 +121,12 @@ function drawTrial(seed: number, episode: Episode | undefined): MirrorPlan['tria
 /** A cluster without the usual clients. Its timeouts are short, because an idle second costs CPU time too. */
 function drawTarget(seed: number, random: SeededRandom, compacts: boolean, choices: Choices): Plan {
   const nodes = choices.nodes ?? random.pick([1, 1, 3])
-  const isFlushed = random.below(3) === 0
+  const isFlushedDrawn = random.below(3) < 2
+  const isFlushed = choices.isFlushed ?? isFlushedDrawn
   const directories = random.below(10) === 0 ? ['/data', '/data2'] : ['/data']
   const io = drawIo(seed, nodes, random.below(6) === 0 ? 'mixed' : 'no', false)
   const possible = [...SINGLE_FAULTS, ...(nodes > 1 ? CLUSTER_FAULTS : []), ...(io?.faults.keys() ?? [])]
+  if (isFlushed) possible.push(...AIMED_POWER_FAULTS)
   // The checks of retention and tombstones assume that the clocks differ by little.
   const faults =
     choices.faults ?? possible.filter(fault => fault !== 'clock jump' && (fault === 'kill' || random.below(2) === 0))
@@ -148,7 +152,7 @@ function drawTarget(seed: number, random: SeededRandom, compacts: boolean, choic
     'log.retention.check.interval.ms': 1500,
     'log.cleaner.backoff.ms': compacts ? 700 : 3_600_000,
     'log.cleaner.min.cleanable.ratio': compacts ? 0.01 : 1,
-    'log.flush.interval.messages': isFlushed ? 1 : LONG_MAX_TEXT,
+    ...(isFlushed ? {} : { 'log.flush.interval.messages': LONG_MAX_TEXT }),
     ...choices.options,
   }
   return {

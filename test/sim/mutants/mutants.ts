@@ -32,6 +32,8 @@ export interface Mutant extends Edit {
   readonly damage?: boolean
   /** Whether the nodes validate batches on threads. Default: false. */
   readonly threads?: boolean
+  /** Whether the nodes sync each write. Default: false, which saves time. */
+  readonly sync?: boolean
   /** The operator's mistake; none by default. */
   readonly mistake?: string
   /** Simulator options that make the bug visible sooner. */
@@ -162,6 +164,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'return this.requiredEnd <= this.doneEnd || endOffset <= this.doneEnd;',
     put: 'return true;',
     nodes: 1,
+    sync: true,
     focus: ['--faults', 'power,slow disk'],
   },
   {
@@ -171,6 +174,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'if (!log.needsSync)',
     put: 'if (true)',
     nodes: 1,
+    sync: true,
     focus: ['--dirs', '1', '--faults', 'power after a kill'],
   },
   {
@@ -346,7 +350,7 @@ export const CLUSTER_MUTANTS = MUTANTS.map((mutant): SimMutant => {
   const many = nodes === null ? [] : ['--nodes', String(nodes)]
   const features = ['--balance', mutant.balance ? 'yes' : 'no', '--tiered', mutant.tiered ? 'yes' : 'no']
   features.push('--damage', mutant.damage ? 'several' : 'no', '--demotion', 'no')
-  features.push('--threads', mutant.threads ? 'yes' : 'no')
+  features.push('--threads', mutant.threads ? 'yes' : 'no', '--sync', mutant.sync ? 'yes' : 'no')
   const cluster = [...many, '--groups', groups, '--io', io, ...features, '--mistake', mutant.mistake ?? 'no', ...focus]
   return {
     name,

@@ -71,7 +71,7 @@ export function drawSickPlan(seed: number, condition: string, choices: Choices):
       topic(LOOSE_TOPIC, nodes, 3, 2),
       random.pick([topic(TIGHT_TOPIC, 1, 3, 3), topic(TIGHT_TOPIC, 1, 2, 1)]),
     ],
-    transactions: { inputPartitions: 0, outputPartitions: 0, processors: [], isFlushed: false, options: new Map() },
+    transactions: { inputPartitions: 0, outputPartitions: 0, processors: [], options: new Map() },
     racks: 0,
     isFlushed: false,
     producers: [],
