@@ -34,6 +34,7 @@ import { type ClusterIdChoice, ClusterMembership, type OtherCluster } from './me
 import { PARENT_ENDED, ParentWatch } from './parent-watch.js'
 import { portAdvice } from './port-advice.js'
 import { type NodeChoices, openNode, type ProcessNode, readyFields } from './process-node.js'
+import { noteSlowSyncs, syncNotes, syncTimesOf } from './sync-notes.js'
 
 export interface StartOptions extends ConfigChoices, Pick<NodeChoices, 'seed' | 'clock' | 'transientErrors'> {
   readonly ephemeral?: boolean
@@ -207,8 +208,10 @@ async function serve(
   clearTimeout(late)
   if (early !== null) return early
   const ready = readyMessageOf(node.broker, config)
+  const parts = node.broker.parts!
   const notes = [
     whoCanConnect(config),
+    ...syncNotes(parts),
     ...node.notes,
     ...(process.connected ? [`process ${process.pid}`] : []),
     ...(readyNote === undefined ? [] : [readyNote]),
@@ -219,6 +222,7 @@ async function serve(
   tellParent(ready)
   onReady?.()
   void warnOfExposure(config, logger)
+  noteSlowSyncs(() => syncTimesOf(node.broker.parts), parts.ports.clock, logger)
   return Promise.race([stopRequest, node.failed, otherCluster])
 }
 

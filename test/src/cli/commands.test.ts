@@ -83,9 +83,18 @@ test('a start and a stop each print one line', async context => {
   assert.equal(lines.length, 2, node.output())
   assert.match(
     lines[0]!,
-    /INFO: listening on localhost:\d+; data in \/\S+; ready in \d+ ms; open to the network without authentication; to connect, run: node dist\/bundle\/main\.js topics list -b localhost:\d+$/,
+    /INFO: listening on localhost:\d+; data in \/\S+; ready in \d+ ms; open to the network without authentication; writes are not synced \(temporary data\); to connect, run: node dist\/bundle\/main\.js topics list -b localhost:\d+$/,
   )
   assert.match(lines[1]!, /INFO: SIGTERM: stopped$/)
+})
+
+test('a start says whether writes are synced', async context => {
+  const printedWith = (...flags: string[]) =>
+    ottla(context, ['start', '--port', '0', '--data', temporaryDirectory(), ...flags]).printed(/ready in/)
+  const off = 'log.flush.interval.messages=9223372036854775807'
+  const [usual, unsynced] = await Promise.all([printedWith(), printedWith('--override', off)])
+  assert.ok(usual.includes('; writes are synced to disk'), usual)
+  assert.ok(unsynced.includes(`; writes are not synced (${off})`), unsynced)
 })
 
 test('closing the terminal stops a node cleanly, like SIGTERM', async context => {
