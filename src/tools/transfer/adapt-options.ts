@@ -2,6 +2,7 @@
 
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { COPY_WRITER_OPTION } from '../../config/copy-writer.js'
+import { LONG_MAX_TEXT } from '../../config/option.js'
 import { findOption } from '../../config/options.js'
 import {
   validateClientMetricsConfigs,
@@ -82,11 +83,11 @@ export function adaptSubscriptionOptions(name: string, options: Readonly<Record<
 
 /**
  * Selects the old broker defaults to pin as topic options, because the new cluster's defaults differ. ALWAYS_KEPT
- * options are always pinned. Others are pinned only if the old cluster had overridden Kafka's default.
+ * options are always pinned. Others are pinned only if the old cluster had overridden the built-in default.
  * min.insync.replicas is never pinned below the new default.
  */
 function keptDefaults({ options, inherited }: NamedOptions, broker: BrokerConfig, note: (change: string) => void) {
-  return Object.entries(inherited).filter(([name, value]) => {
+  return Object.entries(withoutKafkaFlushDefault(inherited)).filter(([name, value]) => {
     if (Object.hasOwn(options, name) || !differsFromDefault(broker, name, value)) return false
     if (ONLY_FOR_TIERED.test(name) && options[TIERED] !== 'true') return false
     const wasChosen = value !== findOption('topic', name)?.defaultText
@@ -96,6 +97,15 @@ function keptDefaults({ options, inherited }: NamedOptions, broker: BrokerConfig
     note(`${name} is ${text} instead of ${value}, because the new nodes have this default`)
     return false
   })
+}
+
+/**
+ * Leaves out an inherited "never sync". It is the default of Kafka and of Ottla before 0.26.0, which hosted services
+ * also write into their brokers' files. So it is no decision about a topic, and must not turn off the target's syncs.
+ */
+export function withoutKafkaFlushDefault(inherited: SavedTopic['inherited']): SavedTopic['inherited'] {
+  const { 'flush.messages': records, ...others } = inherited
+  return records === LONG_MAX_TEXT ? others : inherited
 }
 
 function differsFromDefault(broker: BrokerConfig, name: string, text: string): boolean {

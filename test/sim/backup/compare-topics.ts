@@ -119,7 +119,9 @@ export class TopicComparison {
     })
     for (const [name, builtIn] of Object.entries(KAFKA_DEFAULTS)) {
       if (name.startsWith('local.') && topic.options.value['remote.storage.enable'] !== 'true') continue
-      const inherited = this.#cluster.defaults.since(this.#timeMs).map(options => options[name] ?? builtIn)
+      // Unlike Kafka, the new nodes sync every write unless somebody has chosen another value.
+      const usual = name === 'flush.messages' ? '1' : builtIn
+      const inherited = this.#cluster.defaults.since(this.#timeMs).map(options => options[name] ?? usual)
       const allowed = topic.options.since(this.#timeMs).flatMap(options => options[name] ?? inherited)
       const value = restored.options[name] ?? this.#restored.defaults[name]!
       if (!allowed.includes(value))

@@ -7,6 +7,7 @@ import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
 import { Failure, refusal } from '../../../kafka-client/failure.js'
 import type { Topic } from '../../../kafka-client/partitions.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
+import { withoutKafkaFlushDefault } from '../../transfer/adapt-options.js'
 import { differingConfigs, type LiveConfigs, readLiveConfigs } from '../../transfer/compare/configs.js'
 import { listTopics } from '../../transfer/compare/findings.js'
 import type { SavedTopic } from '../../transfer/saved.js'
@@ -94,7 +95,8 @@ function compareSettings({ findings }: Context, saved: SavedTopic, { live, optio
   if (live.partitions.every(({ replicas }) => replicas.length !== saved.replicationFactor)) {
     findings.add('changed', counts('replicas', saved.replicationFactor, live.partitions[0]?.replicas.length ?? 0))
   }
-  for (const text of options ? optionDifferences({ ...saved.inherited, ...saved.options }, options) : []) {
+  const savedOptions = { ...withoutKafkaFlushDefault(saved.inherited), ...saved.options }
+  for (const text of options ? optionDifferences(savedOptions, options) : []) {
     findings.add('changed', `${subject}: ${text}.`)
   }
 }

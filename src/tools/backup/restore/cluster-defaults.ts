@@ -40,7 +40,7 @@ export function restoreDefaults(manifest: BackupManifest, node: BrokerConfig): [
   }
   if (lost.size > 0) notes.push(`the new nodes lack these configs of the old brokers: ${listed(lost)}`)
   if (manifest.brokerOptions === undefined) {
-    const ofTopics = inheritedMinIsr === undefined ? `${MIN_ISR}, log.flush.interval.messages, ` : ''
+    const ofTopics = inheritedMinIsr === undefined ? `${MIN_ISR}, ` : ''
     notes.push(
       `the backup lacks the configs of the old brokers, such as ${ofTopics}default.replication.factor and ` +
         'offsets.retention.minutes. Give them to the new nodes before their first start',

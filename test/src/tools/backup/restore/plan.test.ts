@@ -186,10 +186,10 @@ test('topics can be left out, and the schemas only by their name', async () => {
 
 test('a default that somebody chose stays, and the new nodes decide the others', async () => {
   const tiered = { 'remote.log.storage.system.enable': 'true', 'remote.log.storage.url': '/bucket' }
-  const own = { 'min.insync.replicas': '3', 'log.flush.interval.messages': '1', 'log.retention.hours': '1' }
+  const own = { 'min.insync.replicas': '3', 'log.flush.interval.messages': '7', 'log.retention.hours': '1' }
   const inherited = {
     'min.insync.replicas': '2',
-    'flush.messages': '9223372036854775807',
+    'flush.messages': '1',
     'retention.ms': '-1',
     'local.retention.ms': '5000',
   }
@@ -205,7 +205,21 @@ test('a default that somebody chose stays, and the new nodes decide the others',
   assert.deepEqual(optionsOf('plain'), { 'retention.ms': '-1' })
   assert.deepEqual(optionsOf('cold'), { ...options, 'retention.ms': '-1', 'local.retention.ms': '5000' })
   assert.deepEqual(optionsOf('brief'), topics.brief.options)
-  assert.match(notes, /lack .*log.retention.ms=-1.*is 3 instead of 2.*flush.messages is 1 instead.*5000 is left out/s)
+  assert.match(notes, /lack .*log.retention.ms=-1.*is 3 instead of 2.*flush.messages is 7 instead.*5000 is left out/s)
+})
+
+test("Kafka's default of never syncing is not restored, but a value that somebody chose is", async () => {
+  const never = { 'flush.messages': '9223372036854775807' }
+  const rarely = { 'flush.messages': '1000' }
+  const { optionsOf, notes } = await planned({
+    usual: { ...ONE, inherited: never },
+    own: { ...ONE, inherited: never, options: never },
+    rare: { ...ONE, inherited: rarely },
+  })
+  assert.deepEqual(optionsOf('usual'), {})
+  assert.deepEqual(optionsOf('own'), never)
+  assert.deepEqual(optionsOf('rare'), rarely)
+  assert.doesNotMatch(notes, /9223372036854775807/)
 })
 
 test('a cut forgets what a share group has acknowledged after it, because new records get those offsets', async () => {
