@@ -1,7 +1,8 @@
 /* A library for LD_PRELOAD with a mock name service and slow syncs; see calls.ts.
  *
  * A file in $OTTLA_SLOW_CALLS holds a delay in ms:
- *   fsync   each fsync and fdatasync takes that long, and does nothing else
+ *   fsync   each fsync and fdatasync takes that long, and does nothing else; each write to an O_DSYNC descriptor waits
+ *           that long first
  *   NAME    each lookup of that name fails after the delay
  * All other names are 127.0.0.1, so no lookup leaves the process. Each delayed call adds a byte to FILE.count, and
  * each delayed sync of the main thread also to main-thread.count. */
@@ -12,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -55,3 +57,23 @@ static int delay_sync(void) {
 
 int fsync(int fd) { return delay_sync() ? 0 : ((int (*)(int))dlsym(RTLD_NEXT, "fsync"))(fd); }
 int fdatasync(int fd) { return delay_sync() ? 0 : ((int (*)(int))dlsym(RTLD_NEXT, "fdatasync"))(fd); }
+
+static void delay_write(int fd) {
+  int flags = fcntl(fd, F_GETFL);
+  if (flags >= 0 && (flags & O_DSYNC) != 0) delay_sync();
+}
+
+#define DELAYED_WRITE(name, parameters, ...)        \
+  ssize_t name parameters {                         \
+    static __typeof__(name) *real;                  \
+    if (real == NULL) real = dlsym(RTLD_NEXT, #name); \
+    delay_write(fd);                                \
+    return real(fd, __VA_ARGS__);                   \
+  }
+
+DELAYED_WRITE(write, (int fd, const void *data, size_t size), data, size)
+DELAYED_WRITE(writev, (int fd, const struct iovec *parts, int size), parts, size)
+DELAYED_WRITE(pwrite, (int fd, const void *data, size_t size, off_t at), data, size, at)
+DELAYED_WRITE(pwrite64, (int fd, const void *data, size_t size, off64_t at), data, size, at)
+DELAYED_WRITE(pwritev, (int fd, const struct iovec *parts, int size, off_t at), parts, size, at)
+DELAYED_WRITE(pwritev64, (int fd, const struct iovec *parts, int size, off64_t at), parts, size, at)

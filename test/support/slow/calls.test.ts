@@ -20,3 +20,20 @@ test('a process with slow calls has delayed syncs and the mock name service', { 
   assert.equal(output, 'true,EAI_AGAIN,127.0.0.1\n')
   assert.deepEqual([calls.delayed('fsync'), calls.delayed('dead.test'), calls.delayed('alive.test')], [1, 1, 0])
 })
+
+test('writes are delayed like syncs only if their descriptor has O_DSYNC', { skip }, context => {
+  const calls = new SlowCalls()
+  context.after(calls.close)
+  calls.delaySyncs(1)
+  const script = `
+    const data = Buffer.alloc(1)
+    for (const flag of [0, fs.constants.O_DSYNC]) {
+      const file = fs.openSync(process.env.OTTLA_SLOW_CALLS + '/data', fs.constants.O_CREAT | fs.constants.O_RDWR | flag)
+      for (const position of [null, 0]) {
+        fs.writeSync(file, data, 0, 1, position)
+        fs.writev(file, [data, data], position, () => {})
+      }
+    }`
+  execFileSync(process.execPath, ['-e', script], { env: calls.env })
+  assert.equal(calls.delayed('fsync'), 4)
+})

@@ -28,7 +28,7 @@ export class SlowCalls {
     this.env = { LD_PRELOAD: library, OTTLA_SLOW_CALLS: this.#folder }
   }
 
-  /** Each sync takes so long instead of reaching the disk. null ends that. */
+  /** Each sync takes so long instead of reaching the disk, and each write with O_DSYNC so much longer. null ends that. */
   delaySyncs(delayMs: number | null): void {
     this.#set('fsync', delayMs)
   }
