@@ -103,6 +103,11 @@ export interface DirectoryIo {
   read<T>(read: () => T): Promise<T>
   /** Measures the device's latency with a small read. At most one probe runs at a time. Never rejects. */
   probe(): Promise<void>
+  /**
+   * Writes, syncs and removes a small file, so that `load.syncingSince` shows how fast the device syncs. Does nothing
+   * while a sync for the partitions is running, because that one shows the same. Never rejects.
+   */
+  probeSync(): Promise<void>
   /** Measures the free space off the event loop. Returns null if `disk.space` currently asks the disk directly. */
   measureSpace(): Promise<void> | null
   /**
@@ -147,6 +152,7 @@ export function inlineIo(disk: Disk): DirectoryIo {
     withoutWaiting: read => read(),
     read: async read => read(),
     probe: () => done,
+    probeSync: () => done,
     measureSpace: () => null,
     shareSyncs: async () => false,
     abandon: () => {},

@@ -18,6 +18,8 @@ export const swapSuffix = '.swap'
 export const epochCheckpointName = 'leader-epoch-checkpoint'
 export const abortedCheckpointName = 'txnindex-checkpoint'
 export const resumeCheckpointName = 'resume-checkpoint'
+/** This file exists only while `DirectoryIo.probeSync` runs. Its content means nothing. */
+export const syncProbeName = 'sync-probe'
 export const metadataTopic = '__cluster_metadata'
 export const partitionMetadataName = 'partition.metadata'
 

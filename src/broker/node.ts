@@ -325,6 +325,7 @@ export class Node {
       clock: this.#ports.clock,
       logger: this.#ports.logger.child({ component: 'disks' }),
       stallTimeoutMs: this.#config.get(option),
+      syncsWrites: () => !this.#ports.isDataTemporary && this.#options().get('log.flush.interval.messages') === 1,
       onStallChange: () => this.#broker?.additions.handOver.checkSoon(),
     })
   }

@@ -7,6 +7,8 @@ import type { Millis } from '../runtime/ports.js'
  *
  *   healthy --an operation waits for SLOW_MS--> slow --no progress within the limit--> stalled
  *      ^-------all fast for RECOVERY_MS--------'  ^------------operations complete-------'
+ *
+ * A sync may take SYNC_FACTOR times as long as other operations.
  */
 export type DirectoryState = (typeof DIRECTORY_STATES)[number]
 
@@ -22,6 +24,8 @@ const ACTIVE_MS: Millis = 200
 const QUEUEING_FACTOR = 20
 const QUEUEING_MS_MAX: Millis = 30_000
 const SLOW_MS: Millis = 250
+/** A sync waits for all earlier writes, and takes seconds on some machines that are merely overloaded. */
+const SYNC_FACTOR = 4
 const RECOVERY_MS: Millis = 5000
 /** A health check that is this late indicates a busy event loop. Three late checks count as one punctual check. */
 const LATE_MS: Millis = 20
@@ -31,7 +35,7 @@ const SIGHTINGS_MIN = 2 * PUNCTUAL_SIGHTING
 const COUNTED_MS_MAX: Millis = 250
 
 /**
- * Measures how long the oldest running write, read or probe has waited for the device.
+ * Measures how long the oldest running write, read, sync or probe has waited for the device.
  *
  * Elapsed time alone would mislead: after the event loop was blocked, timers fire before I/O completions are delivered,
  * so a finished operation looks stuck. A wait therefore counts only once the operation was seen at two health checks
@@ -70,6 +74,11 @@ export class DirectoryHealth {
   readonly #write = new Wait()
   readonly #read = new Wait()
   readonly #probe = new Wait()
+  readonly #sync = new Wait()
+  /** The longest sync since the last call of `takeSyncMs`. */
+  #syncPeakMs: Millis = 0
+  /** True from a sync that has waited for half its limit until one that is faster. Fast reads do not disprove it. */
+  #areSyncsStuck = false
   /** A clock that advances by at most COUNTED_MS_MAX per tick. The next five fields are times on this clock. */
   #counted: Millis = 0
   #completedAt: Millis = 0
@@ -101,7 +110,7 @@ export class DirectoryHealth {
     return this.#isIdle || blocksWrites || this.state === 'stalled'
   }
 
-  /** How long the oldest pending disk operation has been waiting. */
+  /** How long the oldest pending write, read or probe has been waiting. */
   get waitMs(): Millis {
     return Math.max(this.#write.ms, this.#read.ms, this.#probe.ms)
   }
@@ -109,6 +118,33 @@ export class DirectoryHealth {
   /** How much of that wait has passed since the device last showed progress. */
   get withoutProgressMs(): Millis {
     return Math.min(this.waitMs, this.#counted - this.#progressAt)
+  }
+
+  /** The same for the oldest running sync, divided by SYNC_FACTOR so that the same limits apply. */
+  get syncWithoutProgressMs(): Millis {
+    return Math.min(this.#sync.ms, this.#counted - this.#progressAt) / SYNC_FACTOR
+  }
+
+  /** How long the oldest running sync has been waiting. */
+  get syncWaitMs(): Millis {
+    return this.#sync.ms
+  }
+
+  /** Returns the wait of the slowest sync that is running, or has ended since the last call. */
+  takeSyncMs(): Millis {
+    const peakMs = Math.max(this.#syncPeakMs, this.#sync.ms)
+    this.#syncPeakMs = 0
+    return peakMs
+  }
+
+  /** Whether the directory is stalled, and only a sync can show that it has recovered. */
+  get needsSyncProbe(): boolean {
+    return this.state === 'stalled' && this.#areSyncsStuck
+  }
+
+  /** Makes sure that a tick sees an operation that has just begun, even if the directory is idle. */
+  tickSoon(now: Millis): void {
+    this.deadline = Math.min(this.deadline, now + TICK_MS)
   }
 
   /** Runs one health check, and returns whether a probe is due. `hasAppends` covers the time since the last check. */
@@ -120,9 +156,10 @@ export class DirectoryHealth {
     this.#write.observe(load.writingSince, now, tickMs, isLate)
     this.#read.observe(load.readingSince, now, tickMs, isLate)
     this.#probe.observe(load.probingSince, now, tickMs, isLate)
+    this.#sync.observe(load.syncingSince, now, tickMs, isLate)
     this.#judge()
     const isProbing = load.probingSince !== Infinity
-    const isWorking = load.writingSince !== Infinity || load.readingSince !== Infinity
+    const isWorking = Math.min(load.writingSince, load.readingSince, load.syncingSince) !== Infinity
     if (hasAppends || isWorking || this.state !== 'healthy') this.#usedAt = now
     this.#isIdle = now - this.#usedAt >= ACTIVE_MS
     const probes = !isProbing && (!this.#isIdle || now >= this.#nextProbeAt)
@@ -137,12 +174,20 @@ export class DirectoryHealth {
     // Count only a slow sync or probe as progress of the device. A fast one may never have reached the device.
     const hasWaited = kind === 'sync' ? elapsedMs >= SLOW_MS : this.#probe.sightings >= PUNCTUAL_SIGHTING
     if (hasWaited && (kind === 'sync' || kind === 'probe')) this.#progressAt = this.#counted
+    if (kind === 'sync') this.#onSynced(elapsedMs)
     if (kind !== 'write' || !this.#isIdle) return false
     // Mark the directory as active. The next tick marks it as idle again unless more records arrive.
     this.#isIdle = false
     this.#nextProbeAt = now + IDLE_TICK_MS
-    this.deadline = Math.min(this.deadline, now + TICK_MS)
+    this.tickSoon(now)
     return true
+  }
+
+  #onSynced(elapsedMs: Millis): void {
+    // The elapsed time includes pauses of this process, so it counts only as far as the ticks have seen the sync wait.
+    if (this.#sync.ms > 0)
+      this.#syncPeakMs = Math.max(this.#syncPeakMs, Math.min(elapsedMs, this.#sync.ms + 2 * TICK_MS))
+    if (elapsedMs / SYNC_FACTOR < this.#limitMs / 2) this.#areSyncsStuck = false
   }
 
   /** Records that an append, written directly from the event loop, blocked it for `elapsedMs`. */
@@ -155,11 +200,13 @@ export class DirectoryHealth {
   #judge(): void {
     const { waitMs } = this
     const counted = this.#counted
-    if (waitMs >= SLOW_MS) this.#slowAt = counted
-    if (waitMs >= this.#limitMs / 2) this.#stuckAt = counted
+    const syncMs = this.#sync.ms / SYNC_FACTOR
+    if (Math.max(waitMs, syncMs) >= SLOW_MS) this.#slowAt = counted
+    this.#areSyncsStuck ||= syncMs >= this.#limitMs / 2
+    if (waitMs >= this.#limitMs / 2 || this.#areSyncsStuck) this.#stuckAt = counted
     // Keep the state 'stalled' for a while after a stuck operation completes, because the next one may get stuck too.
     const staysStalled = this.state === 'stalled' && counted - this.#stuckAt < this.#limitMs * 0.75
-    if (staysStalled || this.#isStalled()) this.state = 'stalled'
+    if (staysStalled || this.#isStalled() || this.syncWithoutProgressMs >= this.#limitMs) this.state = 'stalled'
     else this.state = counted - this.#slowAt < RECOVERY_MS ? 'slow' : 'healthy'
   }
 

@@ -12,6 +12,8 @@ export interface DirectoryWatchParts {
   readonly logger: Logger
   /** The directory is stalled after this long without progress. */
   readonly limitMs: Millis
+  /** Whether acknowledgements wait for syncs. Otherwise the speed of syncs is ignored. */
+  readonly syncsWrites: () => boolean
   /** Called when the directory stalls, and when the stall ends. */
   readonly onStallChange: () => void
 }
@@ -49,7 +51,7 @@ export class DirectoryWatch {
 
   /** How long the oldest pending disk operation has been waiting. */
   get waitMs(): Millis {
-    return this.#health.waitMs
+    return Math.max(this.#health.waitMs, this.#health.syncWaitMs)
   }
 
   get withoutProgressMs(): Millis {
@@ -59,9 +61,27 @@ export class DirectoryWatch {
   /** How long the fault of a stalled directory has lasted. It is 0 while the state only lingers after a stall. */
   get stuckMs(): Millis {
     const { limitMs, clock } = this.#parts
-    return this.state === 'stalled' && this.withoutProgressMs >= limitMs / 2
-      ? clock.now() - this.stalledAt + limitMs
-      : 0
+    const isStuck = Math.max(this.withoutProgressMs, this.#health.syncWithoutProgressMs) >= limitMs / 2
+    return this.state === 'stalled' && isStuck ? clock.now() - this.stalledAt + limitMs : 0
+  }
+
+  /**
+   * Returns how slow the disk is, for the report to the controller: the current wait, or that of a sync since the last
+   * call. A stalled directory returns 0, because HandOver deals with it.
+   */
+  sampleDiskMs(): Millis {
+    const syncMs = this.#health.takeSyncMs()
+    if (this.state === 'stalled' || this.#timer === null) return 0
+    return Math.max(syncMs, this.state === 'slow' ? this.#health.waitMs : 0)
+  }
+
+  /** Makes the directory sync something, so that `sampleDiskMs` covers syncs even if no records arrive. */
+  probeSync(): void {
+    const { directory, clock, syncsWrites } = this.#parts
+    if (this.#timer === null || !syncsWrites()) return
+    void directory.io.probeSync()
+    this.#health.tickSoon(clock.now())
+    this.#arm()
   }
 
   start(): void {
@@ -90,7 +110,7 @@ export class DirectoryWatch {
   }
 
   #tick(): void {
-    const { directory, clock } = this.#parts
+    const { directory, clock, syncsWrites } = this.#parts
     if (directory.offline !== null || directory.isClosed) {
       this.close()
       // Do not report a failed directory as stalled. It is offline, which the controller learns separately.
@@ -98,11 +118,13 @@ export class DirectoryWatch {
       return
     }
     const { io, bytesAppended } = directory
-    const probes = this.#health.tick(io.load, bytesAppended !== this.#bytesAppended, clock.now())
+    const load = syncsWrites() ? io.load : { ...io.load, syncingSince: Infinity }
+    const probes = this.#health.tick(load, bytesAppended !== this.#bytesAppended, clock.now())
     this.#bytesAppended = bytesAppended
     if (this.#health.queuesAppends) this.#gate.close()
     this.#arm()
     if (probes) this.#probe()
+    if (this.#health.needsSyncProbe) void io.probeSync()
     this.#enter(this.#health.state, true)
   }
 

@@ -11,6 +11,8 @@ export interface DirectoryWatchesParts {
   readonly logger: Logger
   /** How long a directory may make no progress before it counts as stalled (`log.dir.stall.timeout.ms`). */
   readonly stallTimeoutMs: Millis
+  /** Whether acknowledgements wait for syncs, unless a topic says otherwise. */
+  readonly syncsWrites: () => boolean
   /** Called when a directory stalls, and when the stall ends. */
   readonly onStallChange: () => void
 }

@@ -209,8 +209,11 @@ export class PeerWatch implements MetadataSubscriber {
     const { replicas, watches, sendHeartbeat, config, probes } = this.#parts
     let diskMs = 0
     for (const directory of replicas.directories) {
-      const { state, waitMs } = watches.of(directory)
-      if (state === 'slow') diskMs = Math.max(diskMs, waitMs)
+      const watch = watches.of(directory)
+      diskMs = Math.max(diskMs, watch.sampleDiskMs())
+      // A demoted broker may have nothing to sync, and fast reads say nothing about its syncs. The other brokers probe
+      // too, because the controller readmits a slow broker if they are slow as well.
+      if (replicas.demotedId !== -1) watch.probeSync()
     }
 
     const health = this.#health!

@@ -1,6 +1,7 @@
 import { type BufferSource, ColdRead, type DirectoryIo, type IoKind, type IoLoad } from '../directory-io.js'
 import type { Disk, DiskThreads } from '../disk.js'
 import { type FileCalls, type FileSteps, runJobOnThreads } from '../file-job.js'
+import { syncProbeName } from '../file-names.js'
 import { metaPropertiesName } from '../meta-properties.js'
 import { REMOVALS_MAX } from '../removals.js'
 import { AppendGroups } from './append-groups.js'
@@ -260,6 +261,24 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     const elapsedMs = this.now() - this.#probingSince
     this.#probingSince = Infinity
     this.onTime?.('probe', elapsedMs)
+  }
+
+  async probeSync(): Promise<void> {
+    if (this.load.syncingSince !== Infinity || this.queue.failure !== null) return
+    // Ignore errors, because the probe measures only speed, and no record depends on its file.
+    await this.#data.sync.run(() => this.#syncScratchFile(`${this.#path}/${syncProbeName}`)).catch(() => {})
+  }
+
+  /** A file without changes would not do, because its sync may never reach the device. */
+  async #syncScratchFile(path: string): Promise<void> {
+    const file = await this.threads.open(path, { create: true })
+    try {
+      await this.threads.append(file, [Uint8Array.of(0)])
+      await file.sync()
+    } finally {
+      await this.threads.close(file)
+      await this.system.removeAsync(path)
+    }
   }
 
   async shareSyncs(): Promise<boolean> {

@@ -8,12 +8,12 @@ import { keepingLogger } from '../../support/quiet-logger.js'
 import { VirtualClock } from '../../support/virtual-clock.js'
 
 /** A watch on a directory whose operations take as long as the test says. */
-async function watched() {
+async function watched(syncsWrites = true) {
   const clock = new VirtualClock()
   const logger = keepingLogger()
   const running = new Set<{ kind: IoKind; since: number; end: () => void }>()
   const since = (kind: IoKind) => Math.min(...[...running].filter(one => one.kind === kind).map(one => one.since))
-  const device = { probeMs: 1, probes: 0, timersLateMs: 0, appendedBytes: 1 }
+  const device = { probeMs: 1, probes: 0, syncMs: 1, syncProbes: 0, timersLateMs: 0, appendedBytes: 1 }
   const run = (kind: IoKind, ms: number, then = () => {}): void => {
     const end = (): void => {
       if (!running.delete(operation)) return
@@ -35,6 +35,11 @@ async function watched() {
       device.probes++
       run('probe', device.probeMs)
     },
+    probeSync: async () => {
+      if (since('sync') !== Infinity) return
+      device.syncProbes++
+      run('sync', device.syncMs)
+    },
   }
   const directory = { path: '/data', io, offline: null as Error | null, isClosed: false, bytesAppended: 0 }
   const timers: Clock = {
@@ -45,7 +50,14 @@ async function watched() {
   }
   const changes: string[] = []
   const onStallChange = () => changes.push(watch.state)
-  const watch = new DirectoryWatch({ directory, clock: timers, logger, limitMs: 2000, onStallChange })
+  const watch = new DirectoryWatch({
+    directory,
+    clock: timers,
+    logger,
+    limitMs: 2000,
+    syncsWrites: () => syncsWrites,
+    onStallChange,
+  })
   const repeat = (kind: IoKind, ms: number): void => run(kind, ms, () => repeat(kind, ms))
   const append = (): void => {
     directory.bytesAppended += device.appendedBytes
@@ -76,7 +88,7 @@ async function inUse() {
 test('an idle directory is probed once a second, and queues appends until a fresh probe is answered', async () => {
   const { clock, device, verdict, run } = await watched()
   await clock.advance(5000)
-  assert.deepEqual([device.probes, verdict()], [6, 'doubtful'])
+  assert.deepEqual([device.probes, device.syncProbes, verdict()], [6, 0, 'doubtful'])
   run('write', 1)
   await clock.advance(1)
   assert.deepEqual([device.probes, verdict()], [7, 'doubtful'])
@@ -154,6 +166,66 @@ test('a saturated device is only slow, also if writes and syncs take seconds', a
     await clock.advance(20_000)
     assert.deepEqual([watch.state, changes, logger.lines.length], ['slow', [], 1])
   }
+})
+
+test('a sync that hangs is a stall at four times the limit, although reads and writes are fast', async () => {
+  const { clock, watch, run, repeat } = await inUse()
+  repeat('write', 1)
+  run('sync', Infinity)
+  await clock.advance(7900)
+  assert.equal(watch.state, 'slow')
+  await clock.advance(200)
+  assert.deepEqual([watch.state, watch.sampleDiskMs()], ['stalled', 0])
+  await clock.advance(4000)
+  assert.ok(watch.stuckMs >= 6000, `stuck for ${watch.stuckMs} ms`)
+})
+
+test('a directory that has stalled at a sync stays stalled until a sync is faster', async () => {
+  const { clock, device, changes, run } = await watched()
+  device.syncMs = 10_000
+  run('sync', 10_000)
+  await clock.advance(35_000)
+  assert.deepEqual(changes, ['stalled'])
+
+  device.syncMs = 1
+  await clock.advance(7000)
+  assert.deepEqual(changes, ['stalled', 'slow'])
+  const { syncProbes } = device
+  await clock.advance(10_000)
+  assert.equal(device.syncProbes, syncProbes)
+})
+
+test('syncs of five seconds make a directory slow, but never stalled', async () => {
+  const { clock, watch, changes, repeat } = await inUse()
+  repeat('sync', 5000)
+  await clock.advance(30_000)
+  assert.deepEqual([watch.state, changes], ['slow', []])
+})
+
+test('a probe shows the slow sync of an idle directory in the next sample, and only in that one', async () => {
+  const { clock, device, watch } = await watched()
+  await clock.advance(100)
+  device.syncMs = 500
+  watch.probeSync()
+  await clock.advance(750)
+  assert.deepEqual([watch.sampleDiskMs(), watch.sampleDiskMs(), watch.state], [500, 0, 'healthy'])
+})
+
+test('a pause of the process does not look like a slow sync', async () => {
+  const { clock, device, watch, run } = await inUse()
+  device.timersLateMs = 3000
+  await clock.advance(50)
+  run('sync', 3100)
+  await clock.advance(3200)
+  assert.equal(watch.sampleDiskMs(), 0)
+})
+
+test('if writes are not synced, syncs are neither probed nor judged', async () => {
+  const { clock, device, watch, run } = await watched(false)
+  watch.probeSync()
+  run('sync', Infinity)
+  await clock.advance(20_000)
+  assert.deepEqual([watch.state, watch.sampleDiskMs(), device.syncProbes], ['healthy', 0, 0])
 })
 
 test('a busy or frozen event loop does not look like a slow disk, and does not hide a stalled one', async () => {

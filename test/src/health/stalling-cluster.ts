@@ -11,6 +11,7 @@ import { format } from '#src/metadata/format/bootstrap.js'
 import { buildFormatOptions } from '#src/metadata/format/node-format.js'
 import type { PartitionImage } from '#src/metadata/image.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
+import { syncProbeName } from '#storage/file-names.js'
 import { simRandom } from '../../sim/process.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { placedTopic } from '../../support/fixtures/new-topics.js'
@@ -37,6 +38,9 @@ export class StallingNode {
   broker!: Broker
   /** How far the wall clock of this node is ahead. */
   skewMs = 0
+  /** How long each sync takes. */
+  syncMs = 0
+  syncProbes = 0
 
   constructor(cluster: StallingCluster, id: number, options: Readonly<Record<string, string>>) {
     this.#cluster = cluster
@@ -73,11 +77,16 @@ export class StallingNode {
         if (waiting === undefined) resolve()
         else waiting.push(resolve)
       })
+    const waitForDevice = async (what: string): Promise<void> => {
+      if (what.endsWith(syncProbeName)) this.syncProbes++
+      if (this.syncMs > 0) await new Promise<void>(resolve => clock.at(clock.now() + this.syncMs, resolve))
+      return wait(what)
+    }
     const ignore = (): void => {}
     const watchers = { beforeIo: ignore, beforeRead: ignore, blockOnDevice: ignore, changed: ignore }
     disk.keepsTrace = false
     disk.waitForThread = wait
-    disk.machine = { ...watchers, waitForDevice: wait, wallTime: () => clock.wallTime() }
+    disk.machine = { ...watchers, waitForDevice, wallTime: () => clock.wallTime() }
     const [now, at, soon] = [clock.now.bind(clock), clock.at.bind(clock), clock.soon.bind(clock)]
     const skewed = { now, at, soon, wallTime: () => clock.wallTime() + this.skewMs }
     const own = {

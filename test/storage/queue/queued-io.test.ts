@@ -258,6 +258,16 @@ test('names that differ only in case are one name if the file system says so', (
   assert.deepEqual(io.disk.list('/data'), [{ name: 'Orders-0', isDirectory: true }])
 })
 
+test('a sync probe counts as a running sync, is not repeated meanwhile, and leaves no file', async () => {
+  const { io, disk, threads } = await stalled()
+  const probes = [io.probeSync(), io.probeSync()]
+  await threads.step()
+  assert.deepEqual([io.load.syncingSince, threads.waiting.length, disk.exists('/data/sync-probe')], [0, 1, true])
+  await threads.release()
+  await Promise.all(probes)
+  assert.deepEqual([io.load.syncingSince, disk.exists('/data/sync-probe')], [Infinity, false])
+})
+
 test('an abandoned directory starts no more operations', async () => {
   const { io, disk, threads, failures } = await stalled()
   io.disk.writeFile('/data/a/other', bytes('x'))
