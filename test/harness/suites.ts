@@ -104,7 +104,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     'sim-sick': {
       script: 'sim',
       question: 'Does a cluster go on while one node or link is sick?',
-      short: ['--sick yes --seed $SEED --runs 44 --brief'],
+      short: ['--sick yes --seed $SEED --runs 48 --brief'],
       long: ['--sick yes --seed $SEED --runs 1000 --brief'],
       budget: 60,
       load: 'background',

@@ -20,6 +20,8 @@ const FAST_MS = 0.3
 export class Device {
   /** The time of an operation, ms at most; 0 while the device is fast. */
   slowMs: Millis = 0
+  /** The time of a commit, ms at least. It may take a quarter longer, and no other operation is affected. */
+  syncMs: Millis = 0
   /** The next append to a log fails, and later ones succeed. */
   failsNextAppend = false
   /** When the last operation that blocked the event loop ended. */
@@ -51,6 +53,7 @@ export class Device {
   /** Ends all faults. */
   heal(): void {
     this.slowMs = 0
+    this.syncMs = 0
     this.failsNextAppend = false
     this.#stalledUntil = 0
     this.#release()
@@ -68,6 +71,7 @@ export class Device {
   }
 
   #slowness(need: Need): Millis {
+    if (need === 'commit' && this.syncMs > 0) return this.syncMs * (1 + this.#random.next() / 4)
     if (this.slowMs === 0 || need === 'memory') return 0
     return need === 'journal' && this.#random.below(4) > 0 ? 0 : this.#random.next() * this.slowMs
   }

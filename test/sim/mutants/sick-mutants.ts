@@ -74,6 +74,14 @@ export const SICK_MUTANTS: readonly Mutant[] = [
     breaks: 'a healed node is readmitted',
   },
   {
+    ...during('slow-syncs', 20_000),
+    name: 'sick broker is readmitted while its syncs are slow',
+    file: 'src/health/directory-watch.js',
+    find: 'this.#health.takeSyncMs()',
+    put: '0',
+    breaks: 'a node stays out while its syncs are slow',
+  },
+  {
     ...during('short-pauses', 12_000),
     name: 'sick broker timeout expires during a short pause',
     seed: 2,

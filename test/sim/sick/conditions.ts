@@ -41,6 +41,8 @@ export interface Condition {
   readonly writePauseMs?: Millis
   /** How long the fault may go on after it is healed. */
   readonly lingersMs?: Millis
+  /** The fault harms only brokers that sync their writes. Once the victim has left an ISR, it must stay out. */
+  readonly isInSyncs?: true
   /** The role that the victim must have. */
   readonly role?: 'broker' | 'controller'
   begin(scene: Scene): void
@@ -82,6 +84,15 @@ export const CONDITIONS: Readonly<Record<string, Condition>> = {
     begin: scene => dataDevice(scene).stall(scene.durationMs, scene.random.pick([0, 3000])),
   },
   'crawling-disk': { lingersMs: CRAWL_MS_MAX, writePauseMs: SLUGGISH_PAUSE_MS, isMute: appendsInline, begin: crawl },
+  'slow-syncs': {
+    role: 'broker',
+    isInSyncs: true,
+    lingersMs: CRAWL_MS_MAX,
+    writePauseMs: SLUGGISH_PAUSE_MS,
+    isMute: appendsInline,
+    begin: syncSlowly,
+  },
+  'all-sync-slowly': { isHiccup: true, isInSyncs: true, begin: syncSlowlyEverywhere },
   'short-pauses': { isHiccup: true, begin: pauseBriefly },
   'all-paused': { isHiccup: true, writePauseMs: 5000, begin: pauseAll },
   distant: { isHiccup: true, begin: lengthenRoundTrips },
@@ -91,10 +102,10 @@ export const CONDITIONS: Readonly<Record<string, Condition>> = {
 export const CONDITION_NAMES = Object.keys(CONDITIONS)
 
 /** Ends the conditions that do not end by themselves. Forgotten connections stay forgotten. */
-export function heal({ world, victim }: Scene): void {
+export function heal({ world }: Scene): void {
   world.network.firewall = {}
   world.network.healWays()
-  for (const device of victim.devices.values()) device.heal()
+  for (const { devices } of world.nodes) for (const device of devices.values()) device.heal()
 }
 
 function touches({ client, server }: Flow, { hostName }: SimNode): boolean {
@@ -166,6 +177,15 @@ function dataDevice({ victim }: Scene) {
 
 function crawl(scene: Scene): void {
   dataDevice(scene).slowMs = scene.random.pick([1400, CRAWL_MS_MAX])
+}
+
+function syncSlowly(scene: Scene): void {
+  dataDevice(scene).syncMs = scene.random.pick([2000, 4000])
+}
+
+function syncSlowlyEverywhere({ world, random }: Scene): void {
+  const syncMs = random.pick([20, 200])
+  for (const { devices } of world.nodes) for (const device of devices.values()) device.syncMs = syncMs
 }
 
 function pauseBriefly({ world, victim, other, random, durationMs }: Scene): void {

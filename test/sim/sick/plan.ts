@@ -2,7 +2,7 @@ import { LONG_MAX_TEXT } from '#src/config/option.js'
 import { SeededRandom } from '../../support/random.js'
 import { drawIo, type IoChoice } from '../io-plan.js'
 import type { Plan, TopicPlan } from '../plan.js'
-import { CONDITION_NAMES } from './conditions.js'
+import { CONDITION_NAMES, CONDITIONS } from './conditions.js'
 
 /** Each broker is the preferred leader of one partition of this topic. */
 export const PROBE_TOPIC = 'probe'
@@ -15,11 +15,11 @@ export const LOOSE_TOPIC = 'loose'
 export const SHORT_MS = 5000
 
 const FAST_FAILOVER = Object.entries({ 'sick.broker.timeout.ms': '2000', 'log.dir.stall.timeout.ms': '2000' })
+const UNSYNCED = Object.entries({ 'log.flush.interval.messages': LONG_MAX_TEXT })
 
 /** All timers keep their defaults. */
 const OPTIONS = Object.entries({
   'min.insync.replicas': '2',
-  'log.flush.interval.messages': LONG_MAX_TEXT,
   'log.segment.bytes': '1048576',
   'offsets.topic.num.partitions': '1',
   'offsets.topic.replication.factor': '3',
@@ -55,25 +55,26 @@ export function drawSickPlan(seed: number, condition: string, choices: Choices):
   const drawnMs = random.below(16) === 0 ? 50_000 : random.pick([shortMs, shortMs, lastingMs, lastingMs, lastingMs])
   const isFastFailover = random.below(4) === 0
   const io = (choices.io ?? 'mixed') === 'mixed' ? mode : choices.io!
+  const name = condition === 'yes' ? CONDITION_NAMES[seed % CONDITION_NAMES.length]! : condition
+  const initialVoters = random.pick([null, controllerIds.length])
+  const metadataDirectory = random.pick(['/data', '/data', '/meta'])
+  const tight = random.pick([topic(TIGHT_TOPIC, 1, 3, 3), topic(TIGHT_TOPIC, 1, 2, 1)])
+  const isFlushed = random.below(4) > 0 || CONDITIONS[name]?.isInSyncs === true
   return {
-    condition: condition === 'yes' ? CONDITION_NAMES[seed % CONDITION_NAMES.length]! : condition,
+    condition: name,
     isFastFailover,
     safetyMs: choices.safetyMs ?? drawnMs,
     nodes,
     controllerIds,
-    initialVoters: random.pick([null, controllerIds.length]),
-    options: new Map([...OPTIONS, ...(isFastFailover ? FAST_FAILOVER : [])]),
+    initialVoters,
+    options: new Map([...OPTIONS, ...(isFastFailover ? FAST_FAILOVER : []), ...(isFlushed ? [] : UNSYNCED)]),
     directories: ['/data'],
-    metadataDirectory: random.pick(['/data', '/data', '/meta']),
+    metadataDirectory,
     io: drawIo(seed, Math.max(nodes, ...controllerIds), io, false),
-    topics: [
-      topic(PROBE_TOPIC, nodes, 3, 2),
-      topic(LOOSE_TOPIC, nodes, 3, 2),
-      random.pick([topic(TIGHT_TOPIC, 1, 3, 3), topic(TIGHT_TOPIC, 1, 2, 1)]),
-    ],
+    topics: [topic(PROBE_TOPIC, nodes, 3, 2), topic(LOOSE_TOPIC, nodes, 3, 2), tight],
     transactions: { inputPartitions: 0, outputPartitions: 0, processors: [], options: new Map() },
     racks: 0,
-    isFlushed: false,
+    isFlushed,
     producers: [],
     groups: [],
     assignedGroups: null,

@@ -166,6 +166,9 @@ export class SickRun {
       this.#world.note('sim', text)
       const fail = (invariant: string) => this.#world.fail(new Violation(`${invariant}: ${text} (${this.#situation})`))
       if (this.#condition.isHiccup) fail('a hiccup moves nothing')
+      const isBack = suspects.some(({ id }) => after.isr.includes(id) && !before.isr.includes(id))
+      if (isBack && topic === PROBE_TOPIC && this.#condition.isInSyncs && !this.#world.isHealed)
+        fail('a node stays out while its syncs are slow')
       if (after.leader !== before.leader) {
         // A machine that has lost its power registers again, perhaps without having been fenced.
         const isTaken = delta.brokers.has(before.leader)
