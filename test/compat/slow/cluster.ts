@@ -37,7 +37,7 @@ export interface ClusterPlan {
   /** The nodes find each other by `hostNameOf`, which only `SlowCalls` can resolve. Clients always use addresses. */
   readonly usesNames?: boolean
   readonly hasOauth?: boolean
-  readonly env?: Readonly<Record<string, string>>
+  readonly env?: (nodeId: number) => Readonly<Record<string, string>>
   readonly options?: readonly string[]
 }
 
@@ -129,14 +129,14 @@ export class SlowCluster {
   }
 
   async #addNode(port: number, { entry: script }: Subject, plan: ClusterPlan): Promise<void> {
-    const { name, directories: kinds, env = {}, usesNames, hasOauth } = plan
+    const { name, directories: kinds, env, usesNames, hasOauth } = plan
     const [id, folder] = [this.nodes.length + 1, this.#folder]
     if (kinds.includes('slow')) this.#disks.set(id, await SlowDisk.create())
     const directories = kinds.map(kind => join(kind === 'slow' ? this.#disks.get(id)!.path : folder, `${kind}-${id}`))
     const listeners = Object.fromEntries(Object.entries(LISTENERS).slice(0, hasOauth ? 4 : 3))
     const advertise = (listener: string, address: string) =>
       usesNames && listener !== 'CLIENT' ? address.replace('127.0.0.1', hostNameOf(id)) : address
-    const launch = { name: `slow-${name}-${id}`, script, env, niceness: 0, hasChannel: true }
+    const launch = { name: `slow-${name}-${id}`, script, env: env?.(id) ?? {}, niceness: 0, hasChannel: true }
     this.nodes.push(new TestNode({ id, port, folder, directories, listeners, advertise, ...launch }))
   }
 

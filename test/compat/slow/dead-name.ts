@@ -56,7 +56,7 @@ export const deadName: Case = {
   runs: 3,
   run: async (subject, runs, report) => {
     const calls = new SlowCalls()
-    const plan = { name: 'dead-name', directories: ['fast'], usesNames: true, env: calls.env } as const
+    const plan = { name: 'dead-name', directories: ['fast'], usesNames: true, env: () => calls.env } as const
     const body = async (cluster: SlowCluster) => {
       await createTopic(cluster, { name: TOPIC, replicas: cluster.nodes.map(node => cluster.replicasFrom(node)) })
       const lookups = () => cluster.nodes.reduce((sum, { id }) => sum + calls.delayed(hostNameOf(id)), 0)

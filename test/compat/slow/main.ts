@@ -12,9 +12,11 @@ import { largeBatches } from './batches.js'
 import type { Subject } from './cluster.js'
 import { coldConsumer, coldSpeed, emptyReplica } from './cold.js'
 import { deadName } from './dead-name.js'
+import { everydaySyncs } from './everyday-syncs.js'
 import { frozenFileSystem, stoppedProcess } from './frozen.js'
 import { type Case, Report } from './report.js'
 import { rollingPartitions } from './roll.js'
+import { sickSyncs } from './sick-syncs.js'
 import { stalledDirectory, stalledOnlyDisk, stalledWithFastFailover } from './stall.js'
 import { slowSyncs } from './syncs.js'
 
@@ -29,6 +31,8 @@ const CASES: readonly Case[] = [
   largeBatches,
   rollingPartitions,
   slowSyncs,
+  sickSyncs,
+  ...[1, 3].flatMap(size => [20, 200, 500, 1000, 3000].map(syncMs => everydaySyncs(size, syncMs))),
   deadName,
   coldSpeed,
 ]

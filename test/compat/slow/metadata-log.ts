@@ -5,6 +5,7 @@ import type { TestNode } from '../../harness/node.js'
 import { readMetadataBytes } from '../../support/system/segment-files.js'
 
 const FENCE = 1
+const NO_LEADER_CHANGE = -2
 
 /** What the metadata log says about a period. */
 export interface Unrest {
@@ -12,6 +13,9 @@ export interface Unrest {
   readonly fenced: readonly number[]
   /** How many quorum leaders were elected. */
   readonly elections: number
+  /** How often a partition got another leader, and how often another ISR. */
+  readonly leaderChanges: number
+  readonly isrChanges: number
 }
 
 /** Begins a period in the metadata log of a node whose disk is healthy. The result tells what has happened since. */
@@ -22,15 +26,18 @@ export function watchMetadataLog(node: TestNode): () => Unrest {
     const log = readMetadataBytes(node.directories[0]!)
     const epochs = new Set([partitionLeaderEpoch(before, last)])
     const fenced = new Set<number>()
+    let [leaderChanges, isrChanges] = [0, 0]
     for (const position of batchPositions(log)) {
       if (lastOffset(log, position) <= lastOffset(before, last)) continue
       epochs.add(partitionLeaderEpoch(log, position))
       for (const { value } of isControl(log, position) ? [] : readRecords(log, position)) {
         const { type, value: record } = decodeFrame(Buffer.from(value!))
+        if (type === 'PartitionChangeRecord' && record.leader !== NO_LEADER_CHANGE) leaderChanges++
+        if (type === 'PartitionChangeRecord' && record.isr !== null) isrChanges++
         if (type === 'FenceBrokerRecord') fenced.add(record.id)
         if (type === 'BrokerRegistrationChangeRecord' && record.fenced === FENCE) fenced.add(record.brokerId)
       }
     }
-    return { fenced: [...fenced], elections: epochs.size - 1 }
+    return { fenced: [...fenced], elections: epochs.size - 1, leaderChanges, isrChanges }
   }
 }

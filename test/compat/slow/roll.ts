@@ -64,7 +64,11 @@ export const rollingPartitions: Case = {
     }
     try {
       calls.delaySyncs(0)
-      await SlowCluster.run(subject, { name: 'roll', directories: ['fast'], hasOauth: true, env, options }, body)
+      await SlowCluster.run(
+        subject,
+        { name: 'roll', directories: ['fast'], hasOauth: true, env: () => env, options },
+        body,
+      )
     } finally {
       provider.stop()
       calls.close()

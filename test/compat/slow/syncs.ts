@@ -65,7 +65,11 @@ export const slowSyncs: Case = {
       }
     }
     try {
-      await SlowCluster.run(subject, { name: 'syncs', size: 1, directories: ['fast'], env: calls.env, options }, body)
+      await SlowCluster.run(
+        subject,
+        { name: 'syncs', size: 1, directories: ['fast'], env: () => calls.env, options },
+        body,
+      )
     } finally {
       calls.close()
     }
