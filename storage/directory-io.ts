@@ -91,6 +91,8 @@ export interface DirectoryIo {
   holdUpOnly(folder: string, write: () => void): void
   /** Runs a job outside the write queue. It delays no other operation, and its failure does not stop the queue. */
   runInBackground<T>(job: (calls: FileCalls) => FileSteps<T>): Promise<T>
+  /** Runs an operation of the journal, which waits for no other work, and counts it as a sync. */
+  timeJournalSync(sync: () => Promise<void>): Promise<void>
 
   /**
    * Runs the callback in non-blocking mode: a read that would wait for the disk throws ColdRead instead. The callback
@@ -149,6 +151,7 @@ export function inlineIo(disk: Disk): DirectoryIo {
     runInOrder: (folder, job) => runJobNow(disk, calls => job(calls, folder)),
     holdUpOnly: (_, write) => write(),
     runInBackground: async job => runJobNow(disk, job),
+    timeJournalSync: sync => sync(),
     withoutWaiting: read => read(),
     read: async read => read(),
     probe: () => done,

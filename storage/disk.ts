@@ -66,6 +66,8 @@ export interface Disk {
 export interface DiskThreads {
   open(path: string, options?: OpenOptions): Promise<File>
   append(file: File, chunks: readonly Uint8Array[]): Promise<void>
+  /** Writes the chunks at `position`, and resolves when they are on the device. */
+  overwrite(file: File, position: number, chunks: readonly Uint8Array[]): Promise<void>
   truncate(file: File, size: number): Promise<void>
   close(file: File): Promise<void>
   rename(from: string, to: string): Promise<void>
@@ -104,6 +106,8 @@ export interface GroupWriter {
 export interface OpenOptions {
   readonly create?: boolean
   readonly readOnly?: boolean
+  /** The file is changed only by `DiskThreads.overwrite`, which may then need one system call instead of two. */
+  readonly isSynchronous?: boolean
 }
 
 export interface DirectoryEntry {
@@ -159,7 +163,7 @@ export interface File {
   reserveInline?(): boolean
   /** Like `append` for the bytes `buffer[start, end)`, so that the caller need not create a view. */
   appendFrom(buffer: Uint8Array, start: number, end: number): void
-  /** Overwrites bytes inside the file (indexes, never log data). */
+  /** Writes bytes at any position. A file that goes through the write queue does not support that. */
   writeAt(position: number, data: Uint8Array): void
   truncate(size: number): void
   /** Makes content and size durable (fdatasync), off the event loop. */

@@ -19,6 +19,8 @@ export interface FileCalls {
   open(path: string, options?: OpenOptions): Result<File>
   read(file: File, target: Uint8Array, position: number): Result<number>
   append(file: File, bytes: Uint8Array): Result<void>
+  /** Writes bytes at `position`, and syncs them. */
+  overwrite(file: File, position: number, bytes: Uint8Array): Result<void>
   sync(file: File): Result<void>
   stat(path: string): Result<{ readonly size: number; readonly modifiedMs: number } | null>
   list(path: string): Result<readonly string[]>
@@ -47,6 +49,10 @@ export function runJobNow<T>(disk: Disk, job: (calls: FileCalls) => FileSteps<T>
     open: (path, options) => disk.open(path, options),
     read: (file, target, position) => file.readInto(target, 0, target.length, position),
     append: (file, bytes) => file.append([bytes]),
+    overwrite: (file, position, bytes) => {
+      file.writeAt(position, bytes)
+      file.syncNow()
+    },
     sync: file => file.syncNow(),
     stat: path => (disk.exists(path) ? { size: disk.fileSize(path), modifiedMs: disk.modifiedTime(path) } : null),
     list: path => disk.list(path).map(({ name }) => name),
@@ -72,6 +78,7 @@ export async function runJobOnThreads<T>(
     open: (path, options) => threads.open(path, options),
     read: (file, target, position) => file.readIntoAsync(target, 0, target.length, position),
     append: (file, bytes) => threads.append(file, [bytes]),
+    overwrite: (file, position, bytes) => threads.overwrite(file, position, [bytes]),
     sync: file => file.sync(),
     stat: path => threads.stat(path),
     list: path => threads.list(path),

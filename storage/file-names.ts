@@ -20,6 +20,11 @@ export const abortedCheckpointName = 'txnindex-checkpoint'
 export const resumeCheckpointName = 'resume-checkpoint'
 /** This file exists only while `DirectoryIo.probeSync` runs. Its content means nothing. */
 export const syncProbeName = 'sync-probe'
+export const journalName = 'journal'
+/** A journal with missing frames is kept under this name after its replay. */
+export const damagedJournalName = 'journal.damaged'
+/** An empty file that tells the next start about a disk error. */
+export const failureMarkerName = 'io-failed'
 export const metadataTopic = '__cluster_metadata'
 export const partitionMetadataName = 'partition.metadata'
 

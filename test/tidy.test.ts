@@ -201,7 +201,7 @@ test('folders of src depend on each other in one direction, types included', () 
 
 /** The parts of two folders, lowest first, as in their READMEs. The files that are not listed come first. */
 const PARTS: Readonly<Record<string, string>> = {
-  storage: 'system queue segment checkpoints set-aside producers log compaction integrity directory',
+  storage: 'system queue segment checkpoints set-aside journal producers log compaction integrity directory',
   'src/replication':
     'partition hooks produce fetch follower reports directories housekeeping cluster-replication replica-updater ' +
     'replica-manager',
@@ -430,6 +430,7 @@ const BLOCKING_SYNCS: Readonly<Record<string, number>> = {
   'storage/durable-directory.ts': 1,
   'storage/meta-properties.ts': 2,
   'storage/directory/clean-shutdown.ts': 2,
+  'storage/directory/finish-replay.ts': 3,
   'storage/directory/log-directory.ts': 4,
   'storage/log/record/load-check.ts': 1,
   'src/replication/replica-updater.ts': 1,
@@ -439,7 +440,10 @@ const BLOCKING_SYNCS: Readonly<Record<string, number>> = {
   'storage/directory/directory-checkpoints.ts': 2,
   // Jobs, which run on a thread.
   'storage/file-job.ts': 1,
+  'storage/log/log-journal.ts': 1,
   'storage/set-aside/write-entry.ts': 3,
+  // Only in inline mode, when the journal is created or removed.
+  'storage/journal/journal-file.ts': 2,
   // In the folder of the metadata log, which has its own queue.
   'src/metadata/snapshot-file.ts': 1,
   'src/raft/driver.ts': 3,

@@ -28,6 +28,8 @@ export interface BrokerPorts {
    * because its logs are tiny.
    */
   readonly resumeStepBytes?: number
+  /** The size of a part of the journal, a multiple of 16 KiB. The simulator lowers it for the same reason. */
+  readonly journalPartBytes?: number
   /** Worker threads that compress and decompress large batches. If omitted, the event loop does the work. */
   readonly batchThreads?: BatchThreads
   /** Threads that validate batches while the event loop is busy. If omitted, the loop does the work. */

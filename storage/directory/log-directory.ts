@@ -2,7 +2,7 @@ import { type Offsets, readPartitionMetadata } from '../checkpoints/checkpoint.j
 import type { Lineage } from '../checkpoints/lineage.js'
 import { runToEnd } from '../control-flow.js'
 import { type BufferSource, type DirectoryIo, type IoMode, inlineIo } from '../directory-io.js'
-import type { Disk, Lock } from '../disk.js'
+import type { DirectoryEntry, Disk, Lock } from '../disk.js'
 import { makeDurableDirectory } from '../durable-directory.js'
 import {
   type FolderMark,
@@ -13,6 +13,8 @@ import {
   parseFolderName,
   partitionMetadataName,
 } from '../file-names.js'
+import type { JournalOptions } from '../journal/journal.js'
+import { type Replay, replayJournal } from '../journal/replay.js'
 import { setAllAside } from '../log/dropped-records.js'
 import { PartitionLog } from '../log/log.js'
 import type { LogConfig } from '../log/log-config.js'
@@ -30,6 +32,8 @@ import type { SetAsideStore } from '../set-aside/store.js'
 import { listContent } from '../system-entries.js'
 import { type CleanShutdown, readCleanShutdown, removeCleanShutdown, writeCleanShutdown } from './clean-shutdown.js'
 import { DirectoryCheckpoints } from './directory-checkpoints.js'
+import { FailureMarker } from './failure-marker.js'
+import { finishReplay } from './finish-replay.js'
 import { RESUME_STEP_BYTES, ResumeCheckpoint } from './resume-checkpoint.js'
 
 export interface LogDirectoryOptions {
@@ -42,6 +46,7 @@ export interface LogDirectoryOptions {
   readonly onRestored?: (path: string, why: string) => void
   /** A log saves its state for crash recovery (a ResumePoint) whenever it has grown by this much. Default: 1 MiB. */
   readonly resumeStepBytes?: number | undefined
+  readonly journal?: JournalOptions
   /** The I/O mode and its clocks (ms). If this is omitted, or the disk has no `threads`, all I/O is inline. */
   readonly io?: {
     readonly mode: IoMode
@@ -134,12 +139,20 @@ export class LogDirectory {
   #isLoaded = false
   #isClosed = false
   readonly #cleanShutdown: CleanShutdown | null
+  /** The replay of the previous process's journal, until `load` has finished it. */
+  #replay: Replay | null
+  /** Whether the files have all records that earlier processes made durable. */
+  readonly hasDurableWrites: boolean
+  readonly #failureMarker: FailureMarker
 
   constructor(options: LogDirectoryOptions, lock: Lock, failure: Error | null = null) {
     this.path = options.path
     this.absolutePath = options.disk.absolute(options.path)
     this.#metaProperties = failure === null ? readMetaProperties(options.disk, options.path) : null
     this.#cleanShutdown = failure === null ? readCleanShutdown(options.disk, options.path) : null
+    // We remove the journal before we write the clean-shutdown marker. If both exist, another broker has run since.
+    this.#replay = failure === null ? replayJournal(options.disk, options.path, this.wasCleanShutdown) : null
+    this.hasDurableWrites = this.#replay === null || (!this.#replay.isDamaged && this.#replay.unplaced.length === 0)
     this.#lock = lock
     this.#ignoresCase = failure === null && ignoresCase(options.disk, options.path)
     this.io = this.#openIo(options)
@@ -148,14 +161,20 @@ export class LogDirectory {
     this.#checkpoints = new DirectoryCheckpoints(this.#disk, options.path)
     this.#environment = new LogEnvironment({
       io: this.io,
+      system: options.disk,
+      journal: options.journal ?? {},
       failure,
       path: options.path,
-      onFailure: error => options.onFailure?.(this, error),
+      onFailure: error => {
+        if (!this.#isClosed) this.#failureMarker.write()
+        options.onFailure?.(this, error)
+      },
       onRestored: (path, why) => options.onRestored?.(path, why),
       checkpointRecoveryPoints: () => this.#checkpoints.writeRecoveryPoints(this.#logs),
       checkpointLogStarts: () => this.#checkpoints.writeLogStarts(this.#logs),
       cleanerOffsets: this.#checkpoints.cleanerOffsets,
     })
+    this.#failureMarker = new FailureMarker(options.disk, this.#environment)
     this.#resumeCheckpoint = new ResumeCheckpoint(this.#environment)
     this.#resumeStepBytes = options.resumeStepBytes ?? RESUME_STEP_BYTES
   }
@@ -226,6 +245,8 @@ export class LogDirectory {
     const notes: string[] = []
 
     try {
+      if (this.#replay !== null) notes.push(...finishReplay(this.#environment, this.#replay, nowMs))
+      this.#replay = null
       removeCleanShutdown(this.#disk, this.path)
       this.#checkpoints.load(notes, lineage)
       const resumePoints = this.#resumeCheckpoint.load(this.wasCleanShutdown)
@@ -244,6 +265,7 @@ export class LogDirectory {
 
       this.#checkpoints.findStaleNames(this.#logs)
       this.#resumeCheckpoint.dropUnkept(resumePoints.size)
+      this.#failureMarker.remove()
       this.#isLoaded = true
     } catch (error) {
       throw this.#environment.fail(`loading ${this.path}`, error)
@@ -314,6 +336,10 @@ export class LogDirectory {
       return { log: new PartitionLog(state), recovery }
     })
     this.#metadataLog = opened.log
+    // A directory that has only this log is never loaded.
+    const isOfMetadata = (entry: DirectoryEntry) => !entry.isDirectory || entry.name.startsWith(metadataTopic)
+    if (this.#environment.hadFailure && listContent(this.#disk, this.path).every(isOfMetadata))
+      this.#failureMarker.remove()
     return opened
   }
 
@@ -415,6 +441,11 @@ export class LogDirectory {
     this.#guarded('writing log start offsets', () => this.#checkpoints.writeLogStarts(this.#logs))
   }
 
+  /** Has the logs with entries in the journal sync their own files, and removes an idle journal. */
+  tidyJournal(): void {
+    this.#environment.journal.tidy()
+  }
+
   /** Writes the recovery points of all logs. Resolves when the file is durable. */
   checkpointRecoveryPoints(): Promise<void> {
     const write = () => this.#checkpoints.writeRecoveryPointsAsync(this.#logs)
@@ -472,6 +503,7 @@ export class LogDirectory {
     try {
       if (this.offline !== null) return
       await this.#closeLogs(onProgress)
+      await this.#environment.guardedAsync('removing the journal', () => this.#environment.journal.close())
       if (!this.#isLoaded) return
       this.#guarded('removing the resume points', () => this.#resumeCheckpoint.remove())
       this.checkpoint()
@@ -490,6 +522,8 @@ export class LogDirectory {
     this.#isClosed = true
     this.#resumeCheckpoint.close()
     for (const log of this.#all()) log.release()
+    this.#environment.journal.stop(new LogError('KAFKA_STORAGE_ERROR', `${this.path} is closed`))
+    this.#failureMarker.close()
     this.io.abandon()
     this.#lock.release()
   }
@@ -612,7 +646,10 @@ export class LogDirectory {
     const name = folderName(log.topic, log.partition)
     const to = this.#freeName(log.topic, log.partition, folderState, nowMs)
     log.release()
-    this.#guarded(`renaming ${log.directoryPath}`, () => this.#rename(log, to))
+    this.#guarded(`renaming ${log.directoryPath}`, () => {
+      log.leaveJournal()
+      this.#rename(log, to)
+    })
     if (this.#logs.get(name) === log) {
       this.#logs.delete(name)
       this.#checkpoints.addStaleName(name)

@@ -64,13 +64,14 @@ export class ResumeCheckpoint {
 
   /** Returns the resume points by log name. If this process cannot use the file, removes it and returns no points. */
   load(isClean: boolean): ReadonlyMap<string, ResumePoint> {
-    const { disk, lineage } = this.#environment
+    const { disk, lineage, hadFailure } = this.#environment
     if (disk.exists(this.#nextPath)) disk.rename(this.#nextPath, this.#path)
-    const mayResume = !isClean && lineage?.wasKilled === true && disk.exists(this.#path)
+    const hasCache = lineage?.wasKilled === true && !hadFailure
+    const mayResume = !isClean && hasCache && disk.exists(this.#path)
     const [, text = '', checksum] = /^(.*\n)(\w+)\n$/s.exec(mayResume ? disk.readFile(this.#path).toString() : '') ?? []
     const [header, ...lines] = text.split('\n').slice(0, -1)
     this.#isStored = header === this.#header && checksum === checksumText(Buffer.from(text))
-    this.#environment.hasAllWrites = lineage?.wasKilled === true && (this.#isStored || this.#header === null)
+    this.#environment.hasAllWrites = hasCache && (this.#isStored || this.#header === null)
     if (!this.#isStored) {
       disk.remove(this.#path)
       return new Map()

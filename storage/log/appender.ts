@@ -344,7 +344,7 @@ export class Appender {
     info.byteCount = bytes
     info.batchCount = batches
     info.isDuplicate = false
-    info.needsSync = this.#stagedEnd - state.recoveryPoint >= state.config.flushMessages
+    info.needsSync = this.#stagedEnd - state.durableEnd >= state.config.flushMessages
     info.isQueued = this.#isQueued && bytes > 0
     return info
   }

@@ -47,8 +47,8 @@ export function expectCommitted(state: LogState, first: Segment, highWatermark: 
  * recovery point must be lowered already, or a restart would trust records that were never synced.
  */
 export function expectReadyToTruncate(state: LogState, offset: number, stagedBytes: number): void {
-  if (stagedBytes === 0 && state.recoveryPoint <= offset) return
-  const found = `${stagedBytes} staged bytes and the recovery point ${state.recoveryPoint}`
+  if (stagedBytes === 0 && state.durableEnd <= offset) return
+  const found = `${stagedBytes} staged bytes and the durable end ${state.durableEnd}`
   assert.fail(`offsets are in order: ${state.name} is truncated to ${offset} with ${found}`)
 }
 

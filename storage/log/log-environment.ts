@@ -2,6 +2,8 @@ import type { CheckpointFile } from '../checkpoints/checkpoint-file.js'
 import type { Lineage } from '../checkpoints/lineage.js'
 import { ColdRead, type DirectoryIo } from '../directory-io.js'
 import { type Disk, isDiskError, isMissing } from '../disk.js'
+import { Journal, type JournalOptions } from '../journal/journal.js'
+import { JournalFile } from '../journal/journal-file.js'
 import { LogError } from '../log-error.js'
 import { Limiter } from '../queue/limiter.js'
 import { Removals } from '../removals.js'
@@ -13,6 +15,9 @@ import { WriteRing } from './last-write.js'
 
 export interface LogEnvironmentOptions {
   readonly io: DirectoryIo
+  /** The underlying disk, which bypasses the write queue. */
+  readonly system: Disk
+  readonly journal: JournalOptions
   /** The log directory. */
   readonly path: string
   /** The error with which the directory starts offline, if it could not be opened. */
@@ -62,6 +67,7 @@ export class LogEnvironment {
   readonly onRestored: (path: string, why: string) => void
   readonly removals = new Removals(this)
   readonly setAside: SetAsideStore
+  readonly journal: Journal
   /** Limits background syncs to two logs at a time, so that they do not slow down syncs that clients wait for. */
   readonly backgroundSyncs = new Limiter(2)
   /** Called when a log gets a deadline for its next sync (`flush.ms`), or when that deadline may have changed. */
@@ -79,6 +85,8 @@ export class LogEnvironment {
   onSuspect: (() => void) | null = null
   /** Whether the logs were whole in an earlier process, and the machine has not restarted since. */
   hasAllWrites = false
+  /** Whether an earlier process had a disk error, so that the page cache may have bytes that the device lacks. */
+  hadFailure = false
   /** Bytes appended to all logs since the start, to estimate what is in the page cache. */
   bytesAppended = 0
   /** The part of `bytesAppended` that was in files which have since been removed. */
@@ -95,6 +103,8 @@ export class LogEnvironment {
     this.disk = options.io.disk
     this.path = options.path
     this.setAside = new SetAsideStore(options.io, options.path)
+    const file = new JournalFile(options.system, options.io, options.path)
+    this.journal = new Journal(file, options.journal, cause => this.fail('writing the journal', cause))
     this.#failure = options.failure ?? null
     this.#onFailure = options.onFailure
     this.onRestored = options.onRestored
@@ -116,6 +126,7 @@ export class LogEnvironment {
     if (this.#failure === null) {
       const text = `${this.path}: ${action} failed (${(cause as Error).message}); the log directory is offline`
       this.#failure = new Error(text, { cause })
+      this.journal.stop(this.offlineError(cause))
       this.#onFailure(this.#failure)
     }
     return this.offlineError(cause)

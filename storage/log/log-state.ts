@@ -32,8 +32,8 @@ export interface LogStateOptions {
  * The internal state of one log, shared by the code for appends, reads, truncation, retention, compaction and recovery.
  * Only the storage layer may change it. The offsets are plain fields, and invariants.ts asserts their order:
  *
- *   logStartOffset                  recoveryPoint          logEndOffset
- *   |------------ synced ------------|-- written or queued --|-- staged in the Appender --
+ *   logStartOffset   recoveryPoint          durableEnd             logEndOffset
+ *   |----- synced -----|-- in the journal too --|-- written or queued --|-- staged in the Appender --
  */
 export class LogState {
   readonly environment: LogEnvironment
@@ -52,6 +52,8 @@ export class LogState {
   logEndOffset: number
   /** All records below this offset are synced. Never above `logEndOffset`, so lower it before truncating. */
   recoveryPoint: number
+  /** The journal has the records from the recovery point up to this offset. Lower it with the recovery point. */
+  journaledEnd = 0
   /**
    * The highest recovery point that the checkpoint file may hold. Rewrite that file before truncating below it, or
    * recovery would skip the unsynced records that reuse those offsets.
@@ -113,6 +115,11 @@ export class LogState {
 
   get active(): Segment {
     return this.#segments[this.#segments.length - 1]!
+  }
+
+  /** All records below this offset would survive a power failure. */
+  get durableEnd(): number {
+    return Math.max(this.recoveryPoint, this.journaledEnd)
   }
 
   /** The total size of all segments, in bytes. */

@@ -30,7 +30,7 @@ export interface AppendInfo {
   batchCount: number
   /** The producer had sent this batch before, so it was not appended again. */
   isDuplicate: boolean
-  /** Whether `flush.messages` was reached, so that the caller must `sync()` before responding. */
+  /** Whether `flush.messages` was reached, so that the caller must await `makeDurable()` before responding. */
   needsSync: boolean
   /** Whether the write was queued. If so, the response must wait for `whenWritten()`. */
   isQueued: boolean

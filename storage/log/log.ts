@@ -13,6 +13,7 @@ import { Appender } from './appender.js'
 import { setAllAside } from './dropped-records.js'
 import type { EpochEntry } from './epoch-history.js'
 import type { LogConfig } from './log-config.js'
+import { LogJournal } from './log-journal.js'
 import type { LogState } from './log-state.js'
 import type {
   AppendInfo,
@@ -45,12 +46,18 @@ export class PartitionLog {
   readonly state: LogState
   readonly #appender: Appender
   readonly #syncer: Syncer
+  readonly #journal: LogJournal
   readonly #reader: LogReader
   readonly #preparer: Preparer
 
   constructor(state: LogState) {
     this.state = state
-    this.#syncer = new Syncer(state, () => this.#announceFlush())
+    this.#syncer = new Syncer(
+      state,
+      () => this.#announceFlush(),
+      isWhole => this.#journal.beginSync(isWhole),
+    )
+    this.#journal = new LogJournal(state, this.#syncer)
     this.#appender = new Appender(state, this.#syncer)
     this.#reader = new LogReader(state, this.#appender)
     this.#preparer = new Preparer(state)
@@ -190,10 +197,15 @@ export class PartitionLog {
     return this.state.recoveryPoint
   }
 
-  /** Whether so many records are unsynced that `flush.messages` requires a sync. */
+  /** All records below this offset would survive a power failure: they are synced, or in the journal. */
+  get durableEnd(): number {
+    return this.state.durableEnd
+  }
+
+  /** Whether so many records are beyond the durable end that `flush.messages` requires `makeDurable`. */
   get needsSync(): boolean {
-    const { logEndOffset, recoveryPoint, config } = this.state
-    return logEndOffset > recoveryPoint && logEndOffset - recoveryPoint >= config.flushMessages
+    const { logEndOffset, durableEnd, config } = this.state
+    return logEndOffset > durableEnd && logEndOffset - durableEnd >= config.flushMessages
   }
 
   /** The total size of all segments, in bytes. */
@@ -355,7 +367,13 @@ export class PartitionLog {
     return this.#reader.read(offset, maxBytes, maxOffset, minOneBatch)
   }
 
-  /** Resolves when all earlier appends are synced. Concurrent calls share one fdatasync. */
+  /** Resolves when all earlier appends would survive a power failure. The logs of a directory share one write. */
+  makeDurable(): Promise<void> {
+    this.#appender.write()
+    return this.#journal.makeDurable()
+  }
+
+  /** Resolves when all earlier appends are synced in the log's own files. Concurrent calls share one fdatasync. */
   sync(): Promise<void> {
     this.#appender.write()
     return this.#syncer.sync()
@@ -702,6 +720,11 @@ export class PartitionLog {
       await this.#syncer.sync()
     }
     this.release()
+  }
+
+  /** Voids the log's entries in the journal. Call this before its folder is renamed. */
+  leaveJournal(): void {
+    this.#journal.releaseAll()
   }
 
   /** Closes all files without syncing. */

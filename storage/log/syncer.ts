@@ -14,7 +14,8 @@ const done = Promise.resolve()
  */
 export class Syncer {
   readonly #state: LogState
-  #isRunning = false
+  /** Resolves when the sync in progress has ended, also if it has failed; null if none runs. */
+  #running: Deferred | null = null
   #waiting: Deferred | null = null
   /** What the pending background sync must cover: only the rolled segments, or the whole log. */
   #background: 'nothing' | 'rolled' | 'whole' = 'nothing'
@@ -24,11 +25,16 @@ export class Syncer {
   /** The time of the first append since the latest sync began; Infinity if there was none. */
   #appendedAfterSyncMs = Infinity
   readonly #onUnflushed: () => void
+  readonly #onSync: (isWhole: boolean) => () => void
 
   readonly #backgroundTask = { run: () => this.#run(this.#background === 'whole').catch(ignoreDiskError) }
 
-  /** `onUnflushed` is called for the first unsynced record, and after each sync that leaves records unsynced. */
-  constructor(state: LogState, onUnflushed: () => void) {
+  /**
+   * `onUnflushed` is called for the first unsynced record, and after each sync that leaves records unsynced. `onSync`
+   * is called when a sync begins, and its result when that sync has succeeded.
+   */
+  constructor(state: LogState, onUnflushed: () => void, onSync: (isWhole: boolean) => () => void) {
+    this.#onSync = onSync
     this.#state = state
     this.#onUnflushed = onUnflushed
   }
@@ -36,6 +42,14 @@ export class Syncer {
   /** When the oldest unsynced record was appended, ms since 1970; Infinity if all records are synced. */
   get unflushedSinceMs(): number {
     return this.#unflushedSinceMs
+  }
+
+  get running(): Promise<void> | null {
+    return this.#running?.promise ?? null
+  }
+
+  get #isRunning(): boolean {
+    return this.#running !== null
   }
 
   noteAppend(nowMs: number): void {
@@ -105,7 +119,7 @@ export class Syncer {
   }
 
   async #run(isWhole: boolean): Promise<void> {
-    this.#isRunning = true
+    const running = (this.#running = deferred())
     this.#background = 'nothing'
     this.#state.environment.backgroundSyncs.cancel(this.#backgroundTask)
     try {
@@ -114,7 +128,8 @@ export class Syncer {
       if (this.#state.isClosed) throw this.#state.closedError()
       throw this.#state.environment.fail(`syncing ${this.#state.place.path}`, error)
     } finally {
-      this.#isRunning = false
+      this.#running = null
+      running.resolve()
       this.#next()
     }
   }
@@ -136,6 +151,7 @@ export class Syncer {
     isWhole ||= state.segments.at(-2)?.isWide(state.active.baseOffset) === true
     this.#appendedAfterSyncMs = Infinity
     this.#target = isWhole ? state.logEndOffset : state.active.baseOffset
+    const onSynced = this.#onSync(isWhole)
 
     // Start at the segment with the last synced record, because that segment's indexes may still be unsynced.
     const active = state.active
@@ -163,6 +179,7 @@ export class Syncer {
 
     const target = Math.min(this.#target, state.logEndOffset)
     if (target > state.recoveryPoint) this.#advanceTo(target)
+    onSynced()
     this.#noteSync(isWhole)
   }
 

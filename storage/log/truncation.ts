@@ -196,6 +196,7 @@ export function truncateFullyAndStartAt(
 function lowerCheckpoints(state: LogState, syncer: Syncer, offset: number): void {
   syncer.lower(offset)
   state.recoveryPoint = Math.min(state.recoveryPoint, offset)
+  state.journaledEnd = Math.min(state.journaledEnd, offset)
   const { environment } = state
   environment.io.holdUpOnly(state.place.path, () => {
     if (state.checkpointedRecoveryPoint > offset) environment.checkpointRecoveryPoints()

@@ -70,6 +70,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   readonly #metadata: ThreadShares
   /** The threads for the root folder: checkpoint files, and creating or renaming partition folders. */
   readonly #root: ThreadShares
+  readonly #journal: ThreadShare
   readonly #readers = new Limiter(READERS_MAX)
   /** A separate limit for metadata log reads, so that they do not queue behind partition reads. */
   readonly #metadataReaders = new Limiter(METADATA_READERS_MAX)
@@ -97,6 +98,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     this.#data = first && second ? { ...data, groups: new AppendGroups(data.write, first, second) } : data
     this.#metadata = this.#newShares(metadataThreads)
     this.#root = { ...this.#data, sync: this.#newShare('sync', 1) }
+    this.#journal = this.#newShare('sync', 1)
     this.#probedPath = `${options.path}/${metaPropertiesName}`
     this.disk = new QueuedDisk(options.path, this)
     void this.disk.measureSpace()
@@ -138,14 +140,14 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   get load(): IoLoad {
     const data = this.#data
     const metadata = this.#metadata
-    const syncs = data.sync.size + metadata.sync.size + this.#root.sync.size
+    const syncs = data.sync.size + metadata.sync.size + this.#root.sync.size + this.#journal.size
     const removals = data.removal.size + metadata.removal.size
     return {
       operations: this.queue.operations + data.read.size + metadata.read.size + syncs + removals,
       bytes: this.queue.bytes,
       writingSince: Math.min(data.write.busySince, metadata.write.busySince),
       readingSince: Math.min(data.read.busySince, metadata.read.busySince),
-      syncingSince: data.sync.busySince,
+      syncingSince: Math.min(data.sync.busySince, this.#journal.busySince),
       probingSince: this.#probingSince,
     }
   }
@@ -200,6 +202,10 @@ export class QueuedIo implements DirectoryIo, QueueContext {
 
   runInBackground<T>(job: (calls: FileCalls) => FileSteps<T>): Promise<T> {
     return this.#background.run(() => this.#runJob(job))
+  }
+
+  timeJournalSync(sync: () => Promise<void>): Promise<void> {
+    return this.#journal.run(sync)
   }
 
   #runJob<T>(job: (calls: FileCalls) => FileSteps<T>): Promise<T> {

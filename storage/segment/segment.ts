@@ -75,6 +75,7 @@ export class Segment implements IndexOwner {
   /** The digest of the first `#digestedBytes` bytes, taken as they were appended. -1 bytes mean that it is unknown. */
   #digest = 0
   #digestedBytes = -1
+  #onRewrite: (() => void) | null = null
 
   constructor(options: SegmentOptions) {
     this.#environment = options.environment
@@ -150,6 +151,17 @@ export class Segment implements IndexOwner {
     return (this.#file ??= this.disk.open(this.pathOf(logSuffix)))
   }
 
+  /** Sets a callback that is called once, before the log file is next truncated, renamed or removed. */
+  beforeRewrite(onRewrite: () => void): void {
+    this.#onRewrite = onRewrite
+  }
+
+  #announceRewrite(): void {
+    const onRewrite = this.#onRewrite
+    this.#onRewrite = null
+    onRewrite?.()
+  }
+
   get isOpen(): boolean {
     return this.#file !== null
   }
@@ -175,6 +187,7 @@ export class Segment implements IndexOwner {
 
   /** Creates the files of an empty segment again, after another program has removed them. */
   recreateFiles(): void {
+    this.#announceRewrite()
     this.close()
     for (const path of this.paths()) this.disk.remove(path)
     this.#hasAbortedIndex = false
@@ -404,6 +417,7 @@ export class Segment implements IndexOwner {
 
   /** Truncates the log file at `position`. The first removed batch contains `offset`. */
   truncate(position: number, offset: number): void {
+    this.#announceRewrite()
     this.indexes.truncateTo(offset)
     if (this.#hasAbortedIndex) this.aborted.truncateTo(offset)
     this.#truncations++
@@ -504,6 +518,7 @@ export class Segment implements IndexOwner {
 
   /** Renames the files to another suffix, such as `.deleted`. Open descriptors stay valid. */
   changeSuffix(suffix: string): void {
+    this.#announceRewrite()
     const target = (kind: string) => `${this.#place.path}/${offsetName(this.baseOffset)}${kind}${suffix}`
     const move = (kind: string, rename: (to: string) => void) => {
       try {
@@ -536,6 +551,7 @@ export class Segment implements IndexOwner {
 
   /** Closes the files for good, before they are removed or replaced. Running and later reads fail. */
   giveUpFiles(): void {
+    this.#announceRewrite()
     this.#isRemoved = true
     this.#hasFiles = false
     this.#truncations++

@@ -17,6 +17,8 @@ export interface KeptFile {
   readonly name: string
   /** If set, the bytes from `position` on are copied to a file named `as`. Otherwise the file is hard-linked. */
   readonly copy?: { readonly position: number; readonly as: string }
+  /** If set, the file is created with these bytes, which the log does not have. */
+  readonly content?: Buffer
 }
 
 export interface NewEntry {
@@ -91,19 +93,19 @@ function freeId({ topic, partition, timeMs }: SetAsideManifest, taken: ReadonlyS
 function* fill(calls: FileCalls, { folder, files, manifest }: NewEntry, path: string): FileSteps<number> {
   yield* done(calls.makeDirectory(path))
   let bytes = 0
-  for (const { name, copy } of files) {
+  for (const { name, copy, content = null } of files) {
     const from = `${folder}/${name}`
     const to = `${path}/${copy?.as ?? name}`
-    const isLinked = copy === undefined && (yield* tryLink(calls, from, to))
+    const needsCopy = content === null && (copy !== undefined || !(yield* tryLink(calls, from, to)))
     try {
-      if (!isLinked) yield* copyFile(calls, from, to, copy?.position ?? 0)
+      if (needsCopy) yield* copyFile(calls, from, to, copy?.position ?? 0)
     } catch (error) {
       // If another program has deleted the segment, there is nothing to keep. Do not treat that as a disk failure.
       if (isMissing(error) && !(yield* done(calls.list(folder))).includes(name)) continue
       throw error
     }
     // A linked segment needs the sync too, because its records may be only in the page cache.
-    bytes += yield* syncFile(calls, to, null)
+    bytes += yield* syncFile(calls, to, content)
   }
   yield* syncFile(calls, `${path}/${manifestName}`, formatManifest(manifest))
   yield* done(calls.syncDirectory(path))

@@ -1,4 +1,5 @@
 import fs from 'node:fs'
+import { journalName } from '../file-names.js'
 import { CallLanes, type PendingSystemCall } from './call-lanes.js'
 import { afterDelay, type NamedCall, NodeCallWorker } from './node-call-worker.js'
 import { loadLinuxCalls } from './node-linux-calls.js'
@@ -115,13 +116,17 @@ function prefetch(
   loadLinuxCalls()!.prefetch(descriptor, position, length, bytes => end(null, bytes))
 }
 
-/** Picks a call's queue. Each log directory, and the metadata log, has one each for reads, syncs and the rest. */
+/**
+ * Picks a call's queue. Each log directory, and the metadata log, has one each for reads, syncs and the rest. A journal
+ * has its own, because every acknowledgement waits for it.
+ */
 function laneOf({ name, parameters: [file] }: FileCall): string {
   const path = typeof file === 'number' ? (pathsByDescriptor[file] ?? '') : (file as string)
   let place = ''
   for (const directory of directories) {
     if (directory.length > place.length && (path === directory || path.startsWith(`${directory}/`))) place = directory
   }
+  if (path === `${place}/${journalName}`) return path
   if (path.startsWith(metadataFolder, place.length)) place += metadataFolder
   return `${name === 'read' || name === 'prefetch' ? 'read' : name.endsWith('sync') ? 'sync' : 'other'} ${place}`
 }

@@ -7,8 +7,16 @@ export const isWindows = process.platform === 'win32'
 /** O_NOATIME avoids access time updates, which can block a read. Linux allows it only for the file's owner. */
 const noAccessTime = fs.constants.O_NOATIME ?? 0
 
+/**
+ * The flag with which a write is also an fdatasync; 0 if we cannot rely on one. On macOS, O_DSYNC leaves the bytes in
+ * the drive's cache. Bun and Deno translate the flags themselves.
+ */
+export const synchronousFlag =
+  process.platform === 'linux' && !('bun' in process.versions || 'deno' in process.versions) ? fs.constants.O_DSYNC : 0
+
 export function flagsOf(options: OpenOptions): number {
-  const access = options.readOnly === true ? fs.constants.O_RDONLY : fs.constants.O_RDWR
+  const writing = options.isSynchronous === true ? fs.constants.O_RDWR | synchronousFlag : fs.constants.O_RDWR
+  const access = options.readOnly === true ? fs.constants.O_RDONLY : writing
   return options.create === true ? access | fs.constants.O_CREAT : access
 }
 

@@ -1,7 +1,15 @@
 import * as fs from 'node:fs'
 import { CachedPages } from './node-cached-pages.js'
 import { offLoop } from './node-calls.js'
-import { type DescriptorCloser, isWindows, openNow, openOffLoop, writeFully, writeOffLoop } from './node-descriptors.js'
+import {
+  type DescriptorCloser,
+  isWindows,
+  openNow,
+  openOffLoop,
+  synchronousFlag,
+  writeFully,
+  writeOffLoop,
+} from './node-descriptors.js'
 import { loadLinuxCalls } from './node-linux-calls.js'
 import type { EvictableFile, OpenFiles } from './open-files.js'
 import type { PathSteps } from './path-steps.js'
@@ -183,6 +191,14 @@ export class NodeFile implements SystemFile, EvictableFile {
   writeAt(position: number, data: Uint8Array): void {
     writeFully(this.#use(), data, 0, data.length, position)
     this.size = Math.max(this.size, position + data.length)
+  }
+
+  overwriteAsync(position: number, chunks: readonly Uint8Array[]): Promise<void> {
+    return this.#holding(async descriptor => {
+      const end = position + (await writeOffLoop(descriptor, chunks, position))
+      if ((this.#flags & synchronousFlag) === 0) await offLoop('fdatasync', descriptor)
+      this.size = Math.max(this.size, end)
+    })
   }
 
   truncate(size: number): void {

@@ -22,6 +22,7 @@ export function nodeThreads(table: FileTable, locks: ReadonlyMap<string, LockedD
   return {
     open: (path, options = {}) => NodeFile.openAsync(table, path, flagsOf(options)),
     append: (file, chunks) => (file as NodeFile).appendAsync(chunks),
+    overwrite: (file, position, chunks) => (file as NodeFile).overwriteAsync(position, chunks),
     truncate: (file, size) => (file as NodeFile).truncateAsync(size),
     close: file => (file as NodeFile).closeAsync(),
     rename: (from, to) => offLoop('rename', from, to),

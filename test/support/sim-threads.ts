@@ -14,6 +14,8 @@ export function simThreads(disk: Disk, later: Later): DiskThreads {
   return {
     open: (path, options) => later(path, () => disk.open(path, options)),
     append: (file, chunks) => later(file.path, () => file.append(chunks), file),
+    overwrite: (file, position, chunks) =>
+      later(file.path, () => file.writeAt(position, Buffer.concat(chunks)), file).then(() => file.sync()),
     truncate: (file, size) => later(file.path, () => file.truncate(size), file),
     close: file => later(file.path, () => file.close()),
     rename: (from, to) => later(to, () => disk.rename(from, to)),

@@ -65,6 +65,7 @@ export function openDirectories(
         path,
         io,
         resumeStepBytes: ports.resumeStepBytes,
+        journal: { partBytes: ports.journalPartBytes, newSalt: () => ports.random.uuid() },
         onFailure: onLateFailure,
         onRestored,
       })

@@ -286,7 +286,7 @@ export class Fetcher {
     if (log.logEndOffset !== endOffset) state.hasAppended = true
     if (needsSync) {
       outcomes.syncing.push(state)
-      this.#continueAfter(state, log.sync())
+      this.#continueAfter(state, log.makeDurable())
     } else if (log.logEndOffset !== endOffset) this.#awaitWritten(state, outcomes)
     // The response has records, but none was appended. A leader always sends the first batch whole, so that batch must
     // have a damaged length or leader epoch.
@@ -319,7 +319,7 @@ export class Fetcher {
 
   #sync(state: FollowerFetchState): void {
     const { log } = (state.replica as FollowerPartition).partition
-    const stored = log.needsSync ? log.sync() : log.whenWritten()
+    const stored = log.needsSync ? log.makeDurable() : log.whenWritten()
     this.#continueAfter(state, log.areEpochsLoaded ? stored : Promise.all([stored, log.prepareEpochs()]))
   }
 

@@ -79,7 +79,10 @@ function createCheckpointChores(
       name: 'recovery point checkpoint',
       initialDelayMs: config.initialTaskDelayMs,
       intervalMs: () => config.recoveryPointCheckpointMs,
-      run: ifOnline(() => directory.checkpointRecoveryPoints()),
+      run: ifOnline(() => {
+        directory.tidyJournal()
+        return directory.checkpointRecoveryPoints()
+      }),
     },
     {
       name: 'resume point checkpoint',

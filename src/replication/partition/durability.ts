@@ -93,7 +93,7 @@ export class Durability {
     const { log } = this.#partition
     this.isCatchingUp = false
     if (log.isWritten && !log.needsSync) return
-    const storing = (log.needsSync ? log.sync() : log.whenWritten())
+    const storing = (log.needsSync ? log.makeDurable() : log.whenWritten())
       .catch(error => this.#host.onSyncFailure(this.#partition, log, error))
       .then(() => {
         if (this.#storing === storing) this.#storing = null
@@ -169,7 +169,7 @@ export class Durability {
       step.advance(endOffset)
       this.#partition.onStored()
     }
-    const running = step === this.synced ? log.sync() : log.whenWritten()
+    const running = step === this.synced ? log.makeDurable() : log.whenWritten()
     running.then(onDone, error => this.#host.onSyncFailure(this.#partition, log, error))
   }
 }

@@ -6,7 +6,7 @@ import {
 } from '#storage/checkpoints/checkpoint.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { Disk } from '#storage/disk.js'
-import { epochCheckpointName, parseFolderName, partitionMetadataName } from '#storage/file-names.js'
+import { epochCheckpointName, journalName, parseFolderName, partitionMetadataName } from '#storage/file-names.js'
 import { generationName } from '#storage/log/log-generation.js'
 import { moveTargetName } from '#storage/log/move-target.js'
 import { integrityName } from '#storage/log/record/record-format.js'
@@ -30,6 +30,7 @@ const DIRECTORY_FILES = new Set([
   logStartCheckpointName,
   recoveryPointCheckpointName,
   ABSENCE_FILE,
+  journalName,
 ])
 const PARTITION_FILES = new Set([
   epochCheckpointName,
@@ -44,8 +45,8 @@ const PARTITION_FILES = new Set([
 const NUMBERED_FILE = /^\d{20}(\.(log|index|timeindex|txnindex|snapshot)|-\d{10}\.checkpoint)$/
 const CHANGE_SUFFIXES = /(\.(deleted|cleaned|swap|part|async|tmp))+$/
 const SEAL_SUFFIX = /\.[0-9a-f]{8}-[0-9a-f]{8}\.crc$/
-/** Temporary files, which a snapshot omits. */
-const NOT_SAVED = /\.(deleted|cleaned|part|tmp)$/
+/** A snapshot omits temporary files, and the journal, because it reads the records from their segments. */
+const NOT_SAVED = /\.(deleted|cleaned|part|tmp)$|\/journal$/
 
 /** The content of log directories. */
 export interface SavedFiles {

@@ -13,7 +13,8 @@ function unsyncedFile(file: File): File {
 function unsyncedThreads(threads: DiskThreads | null): DiskThreads | null {
   if (threads === null) return null
   return withMethods(threads, {
-    open: (path, options) => threads.open(path, options).then(unsyncedFile),
+    open: (path, options) => threads.open(path, { ...options, isSynchronous: false }).then(unsyncedFile),
+    overwrite: async (file, position, chunks) => file.writeAt(position, Buffer.concat(chunks)),
     fileSystemSync: async () => null,
   })
 }

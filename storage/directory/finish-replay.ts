@@ -1,0 +1,41 @@
+import { damagedJournalName, folderOf, journalName, logSuffix, offsetName, parseFolderName } from '../file-names.js'
+import type { Replay } from '../journal/replay.js'
+import type { LogEnvironment } from '../log/log-environment.js'
+
+/**
+ * Syncs what the replay of the journal has written, sets aside what it could not write, and removes the journal. All of
+ * that is durable before any later change in the directory. Returns the messages for the operator.
+ */
+export function finishReplay({ disk, path, setAside }: LogEnvironment, replay: Replay, timeMs: number): string[] {
+  const notes: string[] = []
+  for (const written of replay.files) {
+    const file = disk.open(written)
+    file.syncNow()
+    file.close()
+  }
+  for (const folder of new Set([...replay.files].map(folderOf))) disk.syncDirectory(folder)
+
+  const reason = 'only the journal had them after a crash, and something else has changed the log since'
+  for (const { folder, topicId, startOffset, endOffset, bytes } of replay.unplaced) {
+    const { topic, partition } = parseFolderName(folder)!
+    const manifest = { topic, partition, topicId, startOffset, endOffset, kind: 'loss', reason, timeMs } as const
+    setAside.add(path, manifest, [{ name: offsetName(startOffset) + logSuffix, content: bytes }])
+  }
+  if (replay.unplaced.length > 0) {
+    notes.push(
+      'Another program has changed this directory since Ottla crashed, so some records of the journal were not ' +
+        'written back into their logs. They are set aside: see `ottla set-aside list`',
+    )
+  }
+
+  disk.syncDirectory(path)
+  if (replay.isDamaged) {
+    disk.rename(`${path}/${journalName}`, `${path}/${damagedJournalName}`)
+    notes.push(
+      'The journal is damaged, so a power failure may have taken records from this directory. ' +
+        `Its intact parts were replayed, and the file is kept as ${damagedJournalName}`,
+    )
+  } else disk.remove(`${path}/${journalName}`)
+  disk.syncDirectory(path)
+  return notes
+}

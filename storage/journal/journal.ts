@@ -1,0 +1,233 @@
+import { type Deferred, deferred } from '../control-flow.js'
+import type { File } from '../disk.js'
+import { ENTRY_OVERHEAD_BYTES, FRAME_HEADER_BYTES, FrameBuilder, toBlocks } from './frame.js'
+import type { JournalFile } from './journal-file.js'
+import { type JournalUser, Parts } from './parts.js'
+
+export interface JournalOptions {
+  /** The size of a part: a multiple of 16 KiB. The other limits follow from it. */
+  readonly partBytes?: number | undefined
+  /** Returns a text of at least 16 random characters. */
+  readonly newSalt?: () => string
+}
+
+const PART_BYTES = 8 * 1024 * 1024
+const FRAMES_PER_PART = 4
+/** Above 256 KiB, writing the bytes twice takes longer than syncing their own file. */
+const ENTRIES_PER_PART = 32
+/**
+ * A write that extends a file also waits for a commit of the file system. So a small frame at the end of the file is
+ * followed by zeros, which later frames overwrite. The file doubles each time, within these limits.
+ */
+const GROWTH_BYTES_MIN = 64 * 1024
+const GROWTH_BYTES_MAX = 1024 * 1024
+
+const done = Promise.resolve()
+
+/**
+ * Makes the appends of all logs of a directory durable with one write. A frame is written as soon as the previous one
+ * is on the device, and collects entries until then. After a failure, nothing more is written.
+ */
+export class Journal {
+  /** The most bytes that one entry may have. */
+  readonly entryBytesMax: number
+  readonly #file: JournalFile
+  readonly #partBytes: number
+  readonly #newSalt: () => string
+  /** Takes the directory offline, and returns the error for the callers. */
+  readonly #fail: (cause: unknown) => Error
+  #parts: Parts
+  /** The frame that collects entries, and the one whose buffer the running write uses. Both are made on demand. */
+  #open: FrameBuilder | null = null
+  #spare: FrameBuilder | null = null
+  /** Settles when the open frame is on the device; null while that frame is empty. */
+  #written: Deferred | null = null
+  /** The sequence of the open frame. The header of the file has 0. */
+  #sequence = 1
+  /** A replay after a power failure would ignore the frames before this sequence. */
+  #firstReplayed = 1
+  #entries = 0
+  #entriesAtTidy = 0
+  #salt = ''
+  /** Ends when there is nothing more to write; null while that is so. It never rejects. */
+  #running: Promise<void> | null = null
+  #writing = done
+  #failure: Error | null = null
+
+  constructor(file: JournalFile, options: JournalOptions, fail: (cause: unknown) => Error) {
+    this.#file = file
+    this.#partBytes = options.partBytes ?? PART_BYTES
+    this.#newSalt = options.newSalt ?? (() => '')
+    this.#fail = fail
+    this.entryBytesMax = this.#partBytes / ENTRIES_PER_PART
+    this.#parts = new Parts(this.#partBytes, this.#sequence)
+  }
+
+  /** While the journal is full, logs must sync their own files. */
+  get isFull(): boolean {
+    return this.#parts.isFull || this.#failure !== null
+  }
+
+  /** The number of the latest entry. */
+  get entries(): number {
+    return this.#entries
+  }
+
+  /** The sequence of the frame that gets the next entry. */
+  get sequence(): number {
+    return this.#sequence
+  }
+
+  /** Whether a replay could still use the entries of this frame. */
+  mayReplay(sequence: number): boolean {
+    return sequence >= this.#firstReplayed
+  }
+
+  /** Returns null if the open frame has room for an entry, and otherwise a promise after which to ask again. */
+  whenRoom(key: Buffer, length: number): Promise<void> | null {
+    const end = (this.#open?.length ?? FRAME_HEADER_BYTES) + ENTRY_OVERHEAD_BYTES + key.length + length
+    return end > this.#partBytes / FRAMES_PER_PART ? (this.#written?.promise ?? null) : null
+  }
+
+  /**
+   * Copies bytes of a segment into the open frame, and returns a promise for the write of that frame. Returns null if
+   * reading them would block. The entry is kept until `settle` is called for it.
+   */
+  add(user: JournalUser, key: Buffer, file: File, position: number, length: number): Promise<void> | null {
+    const frame = (this.#open ??= new FrameBuilder())
+    const before = frame.length
+    const at = frame.add(key, position, length)
+    const end = frame.length
+    // The entry counts only once it has all of its bytes.
+    frame.length = before
+    const count = this.#file.isInline
+      ? file.readInto(frame.buffer, at, length, position)
+      : file.readCached!(frame.buffer, at, length, position)
+    if (count < length) return null
+    frame.length = end
+    this.#parts.pin(user, ++this.#entries)
+    return this.#schedule()
+  }
+
+  /** Notes that a log has synced the bytes of its entries up to the number `entry`, with the names of its files. */
+  settle(user: JournalUser, entry: number): void {
+    this.#parts.unpin(user, entry)
+  }
+
+  /** Durably voids all entries of a segment. In inline mode, that is done on return, and the result is null. */
+  release(key: Buffer): Promise<void> | null {
+    if (this.#failure !== null) throw this.#failure
+    this.#open ??= new FrameBuilder()
+    this.#open.add(key, 0, 0)
+    const written = this.#schedule()
+    if (!this.#file.isInline) return written
+
+    const waiting = this.#written
+    try {
+      this.#create()
+      const { position, chunks, onWritten } = this.#takeFrame()
+      this.#file.writeNow(position, chunks)
+      // The system reports a failed sync only once, and the write in progress may have got that report.
+      this.#writing.then(onWritten, error => this.#onError(error, waiting))
+      return null
+    } catch (error) {
+      throw this.#onError(error, waiting)
+    }
+  }
+
+  /** Has all logs sync, so that no entry gets old. Removes the file if it was not used since the last call. */
+  tidy(): void {
+    const isIdle = this.#entries === this.#entriesAtTidy && !this.#parts.hasUsers && this.#running === null
+    this.#entriesAtTidy = this.#entries
+    this.#parts.checkpoint(Infinity)
+    if (isIdle && this.#file.size >= 0 && this.#failure === null) this.#running = this.#writeFrames(this.#remove())
+  }
+
+  /** Removes the file. Call this when all logs are synced and closed. */
+  async close(): Promise<void> {
+    while (this.#running !== null) await this.#running
+    if (this.#failure !== null) throw this.#failure
+    if (this.#file.size >= 0) await this.#remove()
+  }
+
+  /** Stops writing, and rejects the waiting callers. */
+  stop(reason: Error): void {
+    this.#failure ??= reason
+    this.#written?.reject(this.#failure)
+    this.#file.close()
+  }
+
+  #schedule(): Promise<void> {
+    if (this.#written === null) {
+      this.#written = deferred()
+      this.#written.promise.catch(() => {})
+      // Begin after the current event, so that all logs that it has appended to share the frame.
+      if (this.#running === null) this.#running = this.#writeFrames(done)
+    }
+    return this.#written.promise
+  }
+
+  async #writeFrames(after: Promise<void>): Promise<void> {
+    let written: Deferred | null = null
+    try {
+      await after
+      while (this.#written !== null && this.#failure === null) {
+        written = this.#written
+        const creating = this.#create()
+        if (creating !== null) await creating
+        if (this.#failure !== null) break
+        const { position, chunks, onWritten } = this.#takeFrame()
+        this.#writing = this.#file.write(position, chunks)
+        await this.#writing
+        onWritten()
+      }
+    } catch (error) {
+      this.#onError(error, written)
+    }
+    this.#running = null
+  }
+
+  #onError(error: unknown, written: Deferred | null): Error {
+    const failure = this.#failure ?? this.#fail(error)
+    this.stop(failure)
+    written?.reject(failure)
+    return failure
+  }
+
+  #create(): Promise<void> | null {
+    if (this.#file.size >= 0) return null
+    this.#salt = this.#newSalt()
+    return this.#file.create(new FrameBuilder().finish({ sequence: 0, firstNeeded: 1, salt: this.#salt }))
+  }
+
+  /** Ends the open frame, and returns what to write. */
+  #takeFrame(): { position: number; chunks: Buffer[]; onWritten: () => void } {
+    const [frame, written, sequence, parts] = [this.#open!, this.#written!, this.#sequence++, this.#parts]
+    this.#open = this.#spare
+    this.#spare = frame
+    this.#written = null
+
+    const position = parts.place(sequence, toBlocks(frame.length))
+    const { firstNeeded } = parts
+    const bytes = frame.finish({ sequence, firstNeeded, salt: this.#salt })
+    const [end, { size }] = [position + bytes.length, this.#file]
+    const growth = Math.min(Math.max(size, GROWTH_BYTES_MIN), GROWTH_BYTES_MAX, parts.end - end)
+    const chunks = end > size && bytes.length < this.entryBytesMax ? [bytes, Buffer.alloc(growth)] : [bytes]
+
+    const onWritten = (): void => {
+      this.#firstReplayed = Math.max(this.#firstReplayed, firstNeeded)
+      parts.free(firstNeeded)
+      written.resolve()
+    }
+    return { position, chunks, onWritten }
+  }
+
+  async #remove(): Promise<void> {
+    const sequence = this.#sequence
+    this.#parts = new Parts(this.#partBytes, sequence)
+    this.#open = null
+    this.#spare = null
+    await this.#file.remove()
+    this.#firstReplayed = sequence
+  }
+}

@@ -1,0 +1,200 @@
+import { ignoreMissing } from '../disk.js'
+import { done as called, type FileCalls, type FileSteps } from '../file-job.js'
+import { logSuffix, metadataTopic, offsetName, partitionMetadataName } from '../file-names.js'
+import type { JournalUser } from '../journal/parts.js'
+import type { Segment } from '../segment/segment.js'
+import type { LogState } from './log-state.js'
+import type { Syncer } from './syncer.js'
+
+/** A place in a log, and the offset that begins there. It is void once the log is truncated, or the segment replaced. */
+interface Mark {
+  readonly segment: Segment
+  readonly truncations: number
+  readonly position: number
+  readonly offset: number
+}
+
+/** A segment that has entries in the journal, with the frame and the end offset of the last one. */
+interface Journaled {
+  readonly segment: Segment
+  readonly key: Buffer
+  sequence: number
+  endOffset: number
+}
+
+const done = Promise.resolve()
+
+/**
+ * Makes the appends of one log durable: through the directory's journal if possible, and otherwise with a sync.
+ *
+ *   |-- synced in its files --|-- in written frames --|-- in later frames --|-- only in the page cache --|
+ *                       recovery point           durable end             covered                      log end
+ *
+ * An entry continues exactly where the covered bytes end, so a replay leaves no hole. It gets only bytes that have left
+ * the write queue, so it never overtakes a change that had to be durable before them.
+ */
+export class LogJournal implements JournalUser {
+  readonly #state: LogState
+  readonly #syncer: Syncer
+  /** All bytes before this mark are synced or have entries; null after a crash, until the log is synced. */
+  #covered: Mark | null
+  /** Resolves when the latest entry is durable. */
+  #written = done
+  /** The segments whose entries a replay could still use, oldest first. */
+  #journaled: Journaled[] = []
+
+  constructor(state: LogState, syncer: Syncer) {
+    this.#state = state
+    this.#syncer = syncer
+    const isSynced = state.recoveryPoint >= state.logEndOffset && !state.active.isTruncationUnsynced
+    this.#covered = isSynced ? this.#markEnd() : null
+  }
+
+  syncInBackground(): void {
+    if (!this.#state.isClosed) this.#syncer.syncInBackground()
+  }
+
+  /** Resolves when all written batches would survive a power failure. */
+  makeDurable(): Promise<void> {
+    const { environment, folder, place, topic, hasPlainName } = this.#state
+    if (topic === metadataTopic || !hasPlainName || folder.topicId === null) return this.#syncer.sync()
+    const end = this.#markEnd()
+    // A replay creates no folder. All new logs share the one sync that their folders need.
+    const whenWritten = () => environment.io.whenWritten(place.path)
+    if (folder.isFolderDirty) return this.#coverAfter(folder.syncFolder().then(whenWritten), end)
+    return environment.io.isWritten(place.path) ? this.#cover(end) : this.#coverAfter(whenWritten(), end)
+  }
+
+  /** Call this when a sync of the log begins, and call the result when it has succeeded. */
+  beginSync(isWhole: boolean): () => void {
+    const { active, environment } = this.#state
+    const { entries } = environment.journal
+    const end = isWhole ? this.#markEnd() : { ...this.#markEnd(), position: 0, offset: active.baseOffset }
+    return () => {
+      if (isWhole) environment.journal.settle(this, entries)
+      if (!this.#isCurrent(this.#covered) || end.offset >= this.#covered.offset) this.#covered = end
+    }
+  }
+
+  /** Voids all entries of the log. Call this before its folder is renamed, because a new log may get the name. */
+  releaseAll(): void {
+    const { environment, place } = this.#state
+    if (this.#journaled.length === 0) return
+    for (const journaled of this.#journaled) this.#release(journaled)
+    const settle = (): void => environment.journal.settle(this, Infinity)
+    environment.io.whenWritten(place.path).then(settle, () => {})
+  }
+
+  #markEnd(): Mark {
+    const { active: segment, logEndOffset: offset, truncations } = this.#state
+    return { segment, truncations: truncations + segment.truncations, position: segment.size, offset }
+  }
+
+  #isCurrent(mark: Mark | null): mark is Mark {
+    return mark !== null && mark.truncations === this.#state.truncations + mark.segment.truncations
+  }
+
+  #coverAfter(wait: Promise<unknown>, end: Mark): Promise<void> {
+    const { environment, place } = this.#state
+    return wait.then(
+      () => this.#cover(end),
+      error => Promise.reject(environment.fail(`writing ${place.path}`, error)),
+    )
+  }
+
+  #cover(end: Mark): Promise<void> {
+    const state = this.#state
+    const { journal, failure } = state.environment
+    if (failure !== null || state.isClosed || !this.#isCurrent(end)) return this.#syncer.sync()
+    if (state.durableEnd >= end.offset) return done
+    if (this.#isCurrent(this.#covered) && this.#covered.offset >= end.offset) return this.#written
+
+    const position = this.#findUncovered(end.segment)
+    const length = end.position - position
+    if (position >= 0 && length > 0 && length <= journal.entryBytesMax && !journal.isFull) {
+      const journaled = this.#journaledOf(end.segment)
+      const room = journal.whenRoom(journaled.key, length)
+      if (room !== null) return this.#coverAfter(room, end)
+      if (this.#add(journaled, position, end)) return this.#written
+    }
+
+    // Decide again after a running sync. Queueing for the next one would keep a busy log from the journal for ever.
+    const { running } = this.#syncer
+    return running === null ? this.#syncer.sync() : this.#coverAfter(running, end)
+  }
+
+  /** Returns the position up to which a segment is covered; -1 if earlier bytes are not, or if it needs a sync. */
+  #findUncovered(segment: Segment): number {
+    const covered = this.#covered
+    // Truncated batches could reappear after a power failure, and would look like those of another program.
+    if (!this.#isCurrent(covered) || segment.isTruncationUnsynced || segment.isRemoved) return -1
+    if (covered.segment === segment) return covered.position
+    const isRolled = covered.position === covered.segment.size && covered.offset === segment.baseOffset
+    return isRolled ? 0 : -1
+  }
+
+  #journaledOf(segment: Segment): Journaled {
+    const last = this.#journaled[this.#journaled.length - 1]
+    if (last?.segment === segment) return last
+    const { environment, folder, name } = this.#state
+    const key = Buffer.from(`${folder.topicId} ${name}/${offsetName(segment.baseOffset)}${logSuffix}`, 'latin1')
+    const journaled = { segment, key, sequence: -1, endOffset: 0 }
+    this.#journaled = [...this.#journaled.filter(({ sequence }) => environment.journal.mayReplay(sequence)), journaled]
+    segment.beforeRewrite(() => this.#release(journaled))
+    return journaled
+  }
+
+  #add(journaled: Journaled, position: number, end: Mark): boolean {
+    const state = this.#state
+    const { journal } = state.environment
+    let written: Promise<void> | null
+    try {
+      written = journal.add(this, journaled.key, end.segment.file, position, end.position - position)
+    } catch {
+      // The sync that follows reports the error, or finds that the file is damaged.
+      return false
+    }
+    if (written === null) return false
+
+    journaled.sequence = journal.sequence
+    journaled.endOffset = end.offset
+    this.#covered = end
+    this.#written = written.then(() => {
+      if (this.#isCurrent(end)) state.journaledEnd = end.offset
+    })
+    return true
+  }
+
+  /**
+   * Syncs a segment and voids its entries, before any later change of the folder. Otherwise a replay could bring back
+   * truncated batches, or write into the file that has replaced the segment.
+   */
+  #release(journaled: Journaled): void {
+    const { environment, place, recoveryPoint } = this.#state
+    const { segment, key, sequence, endOffset } = journaled
+    this.#journaled = this.#journaled.filter(other => other !== journaled)
+    journaled.sequence = -1
+    if (!environment.journal.mayReplay(sequence)) return
+    environment.io.runInOrder(place.path, function* (calls, folder) {
+      if (endOffset > recoveryPoint) {
+        yield* syncIfPresent(calls, `${folder}/${offsetName(segment.baseOffset)}${logSuffix}`)
+        yield* syncIfPresent(calls, `${folder}/${partitionMetadataName}`)
+        yield* called(calls.syncDirectory(folder))
+      }
+      yield environment.journal.release(key)
+    })
+  }
+}
+
+function* syncIfPresent(calls: FileCalls, path: string): FileSteps<void> {
+  try {
+    const file = yield* called(calls.open(path))
+    try {
+      yield* called(calls.sync(file))
+    } finally {
+      file.close()
+    }
+  } catch (error) {
+    ignoreMissing(error)
+  }
+}
