@@ -113,10 +113,11 @@ const INTERRUPT_MS: Millis = 100
  */
 const SYNC_WAITS = doubling(1, 16)
 /**
- * How long the next fetch waits for queued writes. They usually take microseconds, and a fetch without their partitions
- * would be wasted.
+ * How long the next fetch waits for queued writes, and for syncs. It acknowledges those records, and a fetch without
+ * their partitions would only delay that. The limit keeps a stalled log directory from holding up the others.
  */
 const WRITE_WAIT_MS: Millis = 3
+const SYNC_WAIT_MS: Millis = 50
 /** How long throttled replicas pause when the quota is exceeded. */
 const THROTTLE_MS: Millis = 100
 
@@ -140,7 +141,7 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
   /** Replicas whose logs are being synced. Fetches do not contain them. */
   readonly #syncing = new Set<FollowerFetchState>()
   readonly #syncWaits = new BackOff(SYNC_WAITS)
-  /** The replicas in `#syncing` that need only a write. The next fetch waits for them, at most to `#writingUntil`. */
+  /** The replicas in `#syncing` that store the last response. The next fetch waits, at most to `#writingUntil`. */
   readonly #writing = new Set<FollowerFetchState>()
   #writingUntil: Millis = 0
   #link: 'none' | 'connecting' | 'open' = 'none'
@@ -486,9 +487,9 @@ export class FetcherMachine implements Machine<FetcherEvent, FetcherEffect> {
       for (const state of states) {
         if (state.isOver || state.stage !== 'fetching') continue
         this.#awaitSync(state)
-        if (states !== writing) continue
+        if (states === deferred) continue
         this.#writing.add(state)
-        this.#writingUntil = now + WRITE_WAIT_MS
+        this.#writingUntil = now + (syncing.length > 0 ? SYNC_WAIT_MS : WRITE_WAIT_MS)
       }
     }
   }
