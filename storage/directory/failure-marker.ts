@@ -7,8 +7,8 @@ import type { LogEnvironment } from '../log/log-environment.js'
  * its cache but marks them as written. A broker that restarts without a reboot would read those bytes, and its syncs
  * would succeed without writing them. So that start writes them again (see `rewriteUnsynced`).
  *
- * The marker needs no free block, because it is empty, and no sync, because a reboot ends the danger. We ignore an error
- * in creating it: such a file system has shut down, and mounting it again empties its page cache.
+ * The marker needs no free block, because it is empty, and no sync, because a reboot ends the danger. We ignore an
+ * error in creating it: such a file system has shut down, and mounting it again empties its page cache.
  */
 export class FailureMarker {
   readonly #system: Disk

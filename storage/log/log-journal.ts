@@ -6,7 +6,7 @@ import type { Segment } from '../segment/segment.js'
 import type { LogState } from './log-state.js'
 import type { Syncer } from './syncer.js'
 
-/** A place in a log, and the offset that begins there. It is void once the log is truncated, or the segment replaced. */
+/** A place in a log, and the offset that begins there. A truncation or a replacement of the segment voids it. */
 interface Mark {
   readonly segment: Segment
   readonly truncations: number

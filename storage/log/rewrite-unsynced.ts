@@ -6,9 +6,9 @@ import type { LogState } from './log-state.js'
 const CHUNK_BYTES = 4 * 1024 * 1024
 
 /**
- * Writes a segment again from `position` on, with its indexes, its producer snapshot and the log's small files. Recovery
- * calls this after a disk error of the previous process, whose failed sync may have left these bytes only in the page
- * cache. Later changes and syncs of the log wait until the bytes are on the device.
+ * Writes a segment again from `position` on, with its indexes, its producer snapshot and the log's small files.
+ * Recovery calls this after a disk error of the previous process, whose failed sync may have left these bytes only in
+ * the page cache. Later changes and syncs of the log wait until the bytes are on the device.
  */
 export function rewriteUnsynced({ environment, place }: LogState, { baseOffset }: Segment, position: number): void {
   const isDoubtful = (name: string): boolean =>

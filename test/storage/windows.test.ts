@@ -7,6 +7,7 @@ await Promise.all([
   import('./checkpoints/checkpoint-file.test.js'),
   import('./compaction/compaction.test.js'),
   import('./faults.test.js'),
+  import('./journal/crashes.test.js'),
   import('./log/log.test.js'),
   import('./directory/log-directory.test.js'),
   import('./log/reader.test.js'),

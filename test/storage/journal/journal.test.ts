@@ -1,0 +1,137 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { BLOCK_BYTES } from '#storage/journal/frame.js'
+import { SimDisk } from '../../support/disks/sim-disk.js'
+import { put, startMs, values } from '../support.js'
+import { acknowledge, JOURNAL, journalRig, PART_BYTES, segmentPath, settle } from './support.js'
+
+function syncsSince(disk: SimDisk, start: number): string[] {
+  return disk.trace.slice(start).filter(line => line.startsWith('sync'))
+}
+
+function range(count: number): number[] {
+  return Array.from({ length: count }, (_, index) => index)
+}
+
+for (const mode of ['inline', 'adaptive'] as const) {
+  test(`${mode}: appends to many logs share one sync`, async () => {
+    const { disk, log } = journalRig(new SimDisk(), mode)
+    const logs = range(20).map(log)
+    await Promise.all(logs.map(one => acknowledge(one, 'first')))
+    await settle()
+
+    const start = disk.trace.length
+    await Promise.all(logs.map(one => acknowledge(one, 'second')))
+    assert.deepEqual(syncsSince(disk, start), [`sync ${JOURNAL}`])
+    assert.deepEqual(new Set(logs.map(one => one.durableEnd)), new Set([2]))
+    assert.deepEqual(new Set(logs.map(one => one.recoveryPoint)), new Set([0]))
+  })
+}
+
+test('an append is not durable before its frame is, and later appends share the next frame', async () => {
+  const { disk, log } = journalRig()
+  await acknowledge(log(0), 'a')
+  await acknowledge(log(1), 'a')
+  await settle()
+
+  const [start, release] = [disk.trace.length, disk.holdSyncs()]
+  const waiting = [acknowledge(log(0), 'b')]
+  await settle()
+  waiting.push(acknowledge(log(0), 'c'), acknowledge(log(1), 'b'), log(1).makeDurable())
+  let ended = 0
+  for (const one of waiting) void one.then(() => ended++)
+  await settle()
+  assert.deepEqual({ ended, durableEnd: log(0).durableEnd }, { ended: 0, durableEnd: 1 })
+  assert.equal(log(0).needsSync, true)
+
+  release()
+  await Promise.all(waiting)
+  assert.equal(log(0).needsSync, false)
+  assert.deepEqual(syncsSince(disk, start), [`sync ${JOURNAL}`, `sync ${JOURNAL}`])
+})
+
+test('entries that exceed a frame wait for the next one, and sync no segment', async () => {
+  const { disk, log } = journalRig()
+  const logs = range(12).map(log)
+  await Promise.all(logs.map(one => acknowledge(one, 'first')))
+  await settle()
+  const start = disk.trace.length
+  await Promise.all(logs.map(one => acknowledge(one, 'x'.repeat(400))))
+  assert.deepEqual(syncsSince(disk, start), [`sync ${JOURNAL}`, `sync ${JOURNAL}`])
+})
+
+test('a large append syncs its own file, and a small one that arrives meanwhile returns to the journal', async () => {
+  const { disk, log } = journalRig()
+  await acknowledge(log(), 'small')
+  await log().sync()
+
+  const start = disk.trace.length
+  await Promise.all([acknowledge(log(), 'x'.repeat(600)), acknowledge(log(), 'small')])
+  assert.deepEqual(syncsSince(disk, start), [`sync ${segmentPath()}`, `sync ${JOURNAL}`])
+})
+
+test('a steady load overwrites the same few parts', async () => {
+  const { disk, log } = journalRig()
+  for (const index of range(200)) await acknowledge(log(), `value ${index}`).then(settle)
+  assert.ok(disk.fileSize(JOURNAL) <= BLOCK_BYTES + 3 * PART_BYTES, `${disk.fileSize(JOURNAL)} bytes`)
+})
+
+test('the journal stops growing while a log cannot sync, and appends then sync their own files', async t => {
+  const { disk, log } = journalRig()
+  await acknowledge(log(1), 'pins the first part')
+  await settle()
+  t.mock.method(log(1).state.active, 'sync', () => new Promise(() => {}))
+
+  for (const index of range(200)) await acknowledge(log(0), `value ${index}`).then(settle)
+  assert.ok(disk.fileSize(JOURNAL) <= BLOCK_BYTES + 16 * PART_BYTES, `${disk.fileSize(JOURNAL)} bytes`)
+  assert.equal(log(0).recoveryPoint, 200)
+  assert.deepEqual(values(journalRig(disk.crashed(1)).log(1)), ['pins the first part'])
+})
+
+test('tidying syncs the logs, and removes the journal once it is idle', async () => {
+  const { disk, directory, log } = journalRig()
+  await acknowledge(log(), 'a')
+  directory.tidyJournal()
+  await settle()
+  assert.deepEqual({ synced: log().recoveryPoint, exists: disk.exists(JOURNAL) }, { synced: 1, exists: true })
+
+  directory.tidyJournal()
+  await settle()
+  assert.equal(disk.exists(JOURNAL), false)
+  await acknowledge(log(), 'b')
+  assert.deepEqual(values(journalRig(disk.crashed(1)).log()), ['a', 'b'])
+})
+
+test('a deleted log does not keep the journal alive', async () => {
+  const { disk, directory, log } = journalRig()
+  await acknowledge(log(), 'a')
+  directory.deleteLog(log(), startMs)
+  for (const _ of range(2)) await settle().then(() => directory.tidyJournal())
+  await settle()
+  assert.equal(disk.exists(JOURNAL), false)
+})
+
+test('a clean stop removes the journal for good', async () => {
+  const { disk, directory, log } = journalRig()
+  await acknowledge(log(), 'a')
+  await directory.close(1, () => null)
+  assert.equal(disk.crashed(1).exists(JOURNAL), false)
+})
+
+test('a failed write of the journal fails its appends, takes the directory offline, and is never retried', async () => {
+  const { disk, directory, log } = journalRig()
+  const events = log()
+  await acknowledge(events, 'a')
+  await settle()
+  put(events, ['b'])
+  disk.failAt(2, 'EIO')
+  await assert.rejects(events.makeDurable(), { code: 'KAFKA_STORAGE_ERROR' })
+  await assert.rejects(events.makeDurable(), { code: 'KAFKA_STORAGE_ERROR' })
+  assert.match(directory.offline!.message, /writing the journal failed/)
+  assert.equal(events.durableEnd, 1)
+  assert.equal(disk.exists('/data/io-failed'), true)
+
+  const next = journalRig(disk.killed())
+  await settle()
+  assert.equal(next.disk.exists('/data/io-failed'), false)
+})
