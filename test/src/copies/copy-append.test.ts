@@ -122,7 +122,7 @@ test('the write that aborts open transactions waits for a sync, even if there ar
   assert.equal(answerOf(client), 'waits')
   release()
   await clock.advance(100)
-  assert.deepEqual([answerOf(client), logOf(1).recoveryPoint], ['0-5', 5])
+  assert.deepEqual([answerOf(client), logOf(1).durableEnd], ['0-5', 5])
 })
 
 test('a former leader drops uncommitted records that lie in a gap of its successors', async () => {

@@ -4,12 +4,12 @@ import { alone, fill, type ReplicaOptions, refusalOf, settle, TestReplica } from
 
 /** The two disk operations that a record may have to wait for, each with the settings that cause the wait. */
 const steps = {
-  sync: { options: { config: { flushMessages: 1 } }, method: 'sync' },
+  sync: { options: { config: { flushMessages: 1 } }, method: 'makeDurable' },
   'queued write': { options: { ioMode: 'queued' }, method: 'whenWritten' },
 } as const
 
 /** Delays the completion of the log's syncs or writes. Each function in the returned list completes one of them. */
-function hold({ partition: { log } }: TestReplica, method: 'sync' | 'whenWritten'): (() => Promise<void>)[] {
+function hold({ partition: { log } }: TestReplica, method: 'makeDurable' | 'whenWritten'): (() => Promise<void>)[] {
   const held: (() => Promise<void>)[] = []
   const start = log[method].bind(log)
   log[method] = () => {
@@ -135,7 +135,7 @@ for (const [name, { options, method }] of Object.entries(steps)) {
 
 test('without flush.messages and a write queue, records are stored at once and never synced', () => {
   const replica = new TestReplica({ records: 1 })
-  const held = [hold(replica, 'sync'), hold(replica, 'whenWritten')]
+  const held = [hold(replica, 'makeDurable'), hold(replica, 'whenWritten')]
   replica.elect(1, alone).produce()
   assert.deepEqual([replica.wait('whenStored', 2).outcome, replica.partition.highWatermark], ['reached', 2])
   assert.deepEqual(held, [[], []])
@@ -159,7 +159,7 @@ test('a required sync holds back the commit whatever flush.messages says', async
   replica.fetch(2, 2)
   assert.equal(partition.highWatermark, 0)
   await settle()
-  assert.deepEqual([partition.highWatermark, partition.log.recoveryPoint], [2, 2])
+  assert.deepEqual([partition.highWatermark, partition.log.durableEnd], [2, 2])
 })
 
 test('a replica that was catching up serves at once if its records are stored', async () => {
@@ -208,7 +208,7 @@ test('a rename from before a truncation does not count for new records at the sa
   const { replica, partition, future } = await moving('queued')
   future.finish()
   replica.elect(2).partition.truncateTo(0)
-  hold(replica, 'sync')
+  hold(replica, 'makeDurable')
   replica.elect(1).produce()
   await settle()
   assert.equal(partition.durability.isStored(1), false)
