@@ -7,7 +7,14 @@ export interface AllowedDifference {
   readonly reason: string
 }
 
+export const syncingByDefault: AllowedDifference = {
+  step: /"api":"(DescribeConfigs|CreateTopics)"/,
+  field: /\/value: "1" \| "9223372036854775807"$/,
+  reason: 'flush.messages and log.flush.interval.messages default to 1; Kafka never syncs by default.',
+}
+
 export const allowedDifferences: readonly AllowedDifference[] = [
+  syncingByDefault,
   {
     step: /"about":"an empty salted password"/,
     field: /errorCode: 93 |errorMessage/,

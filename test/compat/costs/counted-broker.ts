@@ -1,6 +1,7 @@
 import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
+import { LONG_MAX_TEXT } from '#src/config/option.js'
 import type { Peer } from '#src/peers/peer.js'
 import type { SuiteContext } from '../../harness/checks.js'
 import { freePort } from '../../harness/ports.js'
@@ -39,7 +40,7 @@ export interface CountedBroker {
   readDeviceBytes(): number
 }
 
-/** How a broker differs from one with default options. */
+/** How a broker differs from one that does not sync and otherwise has default options. */
 export interface Variant {
   readonly overrides?: Readonly<Record<string, string>>
   /** A system call that always fails, as if the kernel lacked it. */
@@ -79,7 +80,8 @@ export async function startCountedBroker(
     ...['-E', 'UV_THREADPOOL_SIZE=16'],
   ]
   const nodeFlags = ['--require', join(compatDirectory, 'costs', 'hand-overs.cjs')]
-  const broker = await spawnBroker({ port, data, overrides, wrapper, nodeFlags })
+  const all = { 'log.flush.interval.messages': LONG_MAX_TEXT, ...overrides }
+  const broker = await spawnBroker({ port, data, overrides: all, wrapper, nodeFlags })
   context.defer(() => broker.end(clusterPort === undefined ? undefined : 'SIGKILL'))
   const producer = await connectTo(`127.0.0.1:${port}`)
   const consumer = await connectTo(`127.0.0.1:${port}`)

@@ -32,7 +32,7 @@ interface Setup extends Variant {
 }
 
 const setups: readonly Setup[] = [
-  { title: 'default options', mode: 'default' },
+  { title: 'default options without syncs', mode: 'default' },
   {
     title: 'without inline appends (queued)',
     overrides: { 'log.dir.io.mode': 'queued' },

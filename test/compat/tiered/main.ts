@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { check, type SuiteContext } from '../../harness/checks.js'
 import { text } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
-import type { AllowedDifference } from '../ask/allowed.js'
+import { type AllowedDifference, syncingByDefault } from '../ask/allowed.js'
 import { compare, report } from '../ask/compare.js'
 import type { Step } from '../ask/step.js'
 import { clusterPart } from '../mixed/cluster-part.js'
@@ -81,7 +81,10 @@ async function assertSameResponses(
 ): Promise<void> {
   const compared = await compare(steps, ottla.bootstrap, kafka.bootstrap)
   assert.ok(compared !== null, 'the script did not come to its end')
-  assert.ok(report(compared.same, compared.differences, allowed) === 0, 'see the differences above')
+  assert.ok(
+    report(compared.same, compared.differences, [...allowed, syncingByDefault]) === 0,
+    'see the differences above',
+  )
 }
 
 /** Shows only the entries that differ. */
