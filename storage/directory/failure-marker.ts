@@ -5,10 +5,10 @@ import type { LogEnvironment } from '../log/log-environment.js'
 /**
  * The file `io-failed`, which tells the next start about a disk error. After a failed sync, Linux keeps the pages in
  * its cache but marks them as written. A broker that restarts without a reboot would read those bytes, and its syncs
- * would succeed without writing them. So that start writes them again (see `rewriteUnsynced`).
+ * would succeed without writing them. So that start writes all unsynced batches again.
  *
  * The marker needs no free block, because it is empty, and no sync, because a reboot ends the danger. We ignore an
- * error in creating it: such a file system has shut down, and mounting it again empties its page cache.
+ * error in creating it: the logs that sync their writes do not depend on it (see `rewriteUnsynced`).
  */
 export class FailureMarker {
   readonly #system: Disk

@@ -1,4 +1,4 @@
-import { damagedJournalName, folderOf, journalName, logSuffix, offsetName, parseFolderName } from '../file-names.js'
+import { damagedJournalName, journalName, logSuffix, offsetName, parseFolderName } from '../file-names.js'
 import type { Replay } from '../journal/replay.js'
 import type { LogEnvironment } from '../log/log-environment.js'
 
@@ -13,7 +13,7 @@ export function finishReplay({ disk, path, setAside }: LogEnvironment, replay: R
     file.syncNow()
     file.close()
   }
-  for (const folder of new Set([...replay.files].map(folderOf))) disk.syncDirectory(folder)
+  for (const folder of replay.folders) disk.syncDirectory(folder)
 
   const reason = 'only the journal had them after a crash, and something else has changed the log since'
   for (const { folder, topicId, startOffset, endOffset, bytes } of replay.unplaced) {

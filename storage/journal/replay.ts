@@ -27,8 +27,9 @@ export interface Unplaced {
 }
 
 export interface Replay {
-  /** The files that must be synced, with their folders, before the journal may be removed. */
+  /** The files and the folders that must be synced before the journal may be removed. */
   readonly files: ReadonlySet<string>
+  readonly folders: ReadonlySet<string>
   readonly unplaced: readonly Unplaced[]
   /** Whether frames are missing that were once on the device. */
   readonly isDamaged: boolean
@@ -58,7 +59,8 @@ export function replayJournal(disk: Disk, directory: string, isForeign: boolean)
     const offsets = { startOffset: baseOffsetAt(missing, 0), endOffset: endOffsetOf(missing) }
     replay.unplaced.push({ folder: folderOf(name!), topicId, ...offsets, bytes: missing })
   }
-  return replay
+  const idFiles = [...replay.files].filter(path => nameOf(path) === partitionMetadataName)
+  return { ...replay, folders: new Set(idFiles.map(folderOf)) }
 }
 
 /** Returns the entries that no release has voided, by the keys of their segments. */
@@ -111,6 +113,7 @@ function replaySegment(disk: Disk, path: string, topicId: string, runs: Run[], f
         files.add(path)
       } else if (!found.equals(bytes)) missing.push(bytes.subarray(countEqualBatches(found, bytes)))
     }
+    // Only a segment whose entries begin at its start may have a name or a topic id that was never synced.
     if (files?.has(path) === true && (isFromStart || foundId === null)) {
       disk.writeFile(idPath, formatPartitionMetadata(topicId))
       files.add(idPath)

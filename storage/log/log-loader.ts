@@ -36,6 +36,7 @@ import { type Circumstances, type SortedSegments, sortOutRevived } from './recor
 import { LogRecovery } from './recovery.js'
 import { fitsResumePoint, type ResumePoint } from './resume-point.js'
 import { moveStart } from './retention.js'
+import { rewriteUnsynced } from './rewrite-unsynced.js'
 
 export interface LoadLogOptions {
   readonly environment: LogEnvironment
@@ -145,6 +146,8 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   const { resumePoint: point } = options
   const isResumed = point !== undefined && unindexed.size === 0 && fitsResumePoint(state, point, options.recoveryPoint)
   let recovery = yield* findLogEnd(state, options, isResumed ? point : null, notes)
+  const durableEnd = Math.max(state.recoveryPoint, isResumed ? (point.durableEnd ?? 0) : 0)
+  if (!isClean && options.isWhole !== true) rewriteUnsynced(state, durableEnd)
   if (record === null) adoptLog(state)
   else recallLastSegment(state, record)
 

@@ -27,7 +27,6 @@ import type { LogState } from './log-state.js'
 import type { RecoveryReport } from './log-types.js'
 import { replayChecked } from './producers/replay.js'
 import { firstUnsyncedIndex, type ResumePoint } from './resume-point.js'
-import { rewriteUnsynced } from './rewrite-unsynced.js'
 
 /** How many bytes are read at a time. The buffer grows for larger batches. */
 const CHUNK_BYTES = 1024 * 1024
@@ -371,7 +370,6 @@ export class LogRecovery {
   *#scan(segment: Segment, position: number): Generator<void, Damage | null, void> {
     const state = this.#state
     if (segment.hasAbortedIndex) segment.aborted.truncateTo(state.logEndOffset)
-    if (state.environment.hadFailure) rewriteUnsynced(state, segment, position)
     if (segment.size === 0) return null
     state.markModified()
 

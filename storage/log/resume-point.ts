@@ -21,6 +21,8 @@ type SegmentEnd = readonly [baseOffset: number, size: number, aborted: AbortedDi
 export interface ResumePoint {
   readonly topicId: string | null
   readonly endOffset: number
+  /** A failed sync cannot have affected the batches below this offset. Version 0.25.0 does not write it. */
+  readonly durableEnd?: number
   /** The segments from the recovery point on, as they were at `endOffset`. */
   readonly segments: readonly SegmentEnd[]
   /** Where the last batch begins in the last of these segments. */
@@ -46,6 +48,7 @@ export function takeResumePoint(state: LogState, recent: RecentBatches): ResumeP
   return {
     topicId: state.folder.topicId,
     endOffset: logEndOffset,
+    durableEnd: state.durableEnd,
     segments: unsynced.map(segment => [segment.baseOffset, segment.size, segment.abortedDigest]),
     lastPosition: recent.positionAt(slot),
     maxTimestamp: [active.maxTimestamp, active.indexes.maxTimestampOffset],

@@ -1,33 +1,40 @@
 import { done } from '../file-job.js'
-import { epochCheckpointName, logSuffix, offsetName, offsetOfName, partitionMetadataName } from '../file-names.js'
-import type { Segment } from '../segment/segment.js'
+import { logSuffix, metadataTopic, offsetName } from '../file-names.js'
 import type { LogState } from './log-state.js'
 
 const CHUNK_BYTES = 4 * 1024 * 1024
+/** A log that syncs its writes has far fewer bytes than this waiting for a sync. */
+const WAITING_BYTES_MAX = 32 * 1024 * 1024
 
 /**
- * Writes a segment again from `position` on, with its indexes, its producer snapshot and the log's small files.
- * Recovery calls this after a disk error of the previous process, whose failed sync may have left these bytes only in
- * the page cache. Later changes and syncs of the log wait until the bytes are on the device.
+ * Writes the batches from `offset` on again, after recovery has found them intact. If a sync of the previous process has
+ * failed, Linux has kept their pages in its cache but marked them as written, so no later sync would store them.
+ *
+ * The FailureMarker tells us about such a failure, but a kill or the failing disk may have kept it from being written.
+ * So the end of a log that syncs its writes is rewritten after every crash. Later changes and syncs of the log wait.
  */
-export function rewriteUnsynced({ environment, place }: LogState, { baseOffset }: Segment, position: number): void {
-  const isDoubtful = (name: string): boolean =>
-    [partitionMetadataName, epochCheckpointName].includes(name) ||
-    (offsetOfName(name) === baseOffset && /^\d+\.[a-z]+$/.test(name))
+export function rewriteUnsynced(state: LogState, offset: number): void {
+  const { environment, place, config, topic } = state
+  const syncsWrites = config.flushMessages !== Infinity || topic === metadataTopic
+  let leftBytes = environment.hadFailure ? Infinity : syncsWrites ? WAITING_BYTES_MAX : 0
+  if (offset >= state.logEndOffset) return
 
-  environment.io.runInOrder(place.path, function* (calls, folder) {
-    for (const name of (yield* done(calls.list(folder))).filter(isDoubtful)) {
-      const file = yield* done(calls.open(`${folder}/${name}`))
+  for (const segment of state.segmentsFrom(offset).reverse()) {
+    if (leftBytes === 0) return
+    const { size, baseOffset } = segment
+    const from = Math.max(baseOffset < offset ? segment.positionBefore(offset) : 0, size - leftBytes)
+    leftBytes -= size - from
+    environment.io.runInOrder(place.path, function* (calls, folder) {
+      const file = yield* done(calls.open(`${folder}/${offsetName(baseOffset)}${logSuffix}`))
       try {
-        const from = name === offsetName(baseOffset) + logSuffix ? position : 0
-        const buffer = Buffer.allocUnsafeSlow(Math.min(CHUNK_BYTES, file.size))
-        for (let at = from; at < file.size; at += buffer.length) {
+        const buffer = Buffer.allocUnsafeSlow(Math.min(CHUNK_BYTES, size - from))
+        for (let at = from; at < size; at += buffer.length) {
           const count = yield* done(calls.read(file, buffer, at))
           yield* done(calls.overwrite(file, at, buffer.subarray(0, count)))
         }
       } finally {
         file.close()
       }
-    }
-  })
+    })
+  }
 }

@@ -113,6 +113,8 @@ for (const [index, mode] of (['inline', 'adaptive', 'queued'] as const).entries(
   test(`${mode}: a failure at any point, a restart without a reboot and then a power failure lose nothing`, () =>
     failEach(mode, firstSeed + 3 + index, 'EIO', async (disk, ledger, at) => {
       const next = disk.killed()
+      // The kill, or the failing disk, may have prevented the marker.
+      if (at % 2 === 0) next.remove('/data/io-failed')
       await run(next, mode, rig => work(rig, ledger, at, 12))
       return next.crashed(at)
     }))

@@ -135,3 +135,26 @@ test('a failed write of the journal fails its appends, takes the directory offli
   await settle()
   assert.equal(next.disk.exists('/data/io-failed'), false)
 })
+
+const FAILED_SYNCS = {
+  'a log that syncs its writes, without the marker': { flushMessages: 1, isMarked: false },
+  'a log that does not sync its writes': { flushMessages: Infinity, isMarked: true },
+}
+
+for (const [which, { flushMessages, isMarked }] of Object.entries(FAILED_SYNCS))
+  test(`the next start stores the pages of a failed sync of ${which}`, async () => {
+    const { disk, log } = journalRig(new SimDisk(), 'inline', { flushMessages })
+    const events = log()
+    put(events, ['synced'])
+    await events.sync()
+    put(events, ['doubtful'])
+    disk.failAt(1, 'EIO')
+    await assert.rejects(events.sync())
+
+    const killed = disk.killed()
+    if (!isMarked) killed.remove('/data/io-failed')
+    const next = journalRig(killed, 'inline', { flushMessages }).log()
+    put(next, ['later'])
+    await next.sync()
+    assert.deepEqual(values(journalRig(killed.crashed(1)).log()), ['synced', 'doubtful', 'later'])
+  })
