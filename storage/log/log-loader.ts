@@ -146,8 +146,6 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
   const { resumePoint: point } = options
   const isResumed = point !== undefined && unindexed.size === 0 && fitsResumePoint(state, point, options.recoveryPoint)
   let recovery = yield* findLogEnd(state, options, isResumed ? point : null, notes)
-  const durableEnd = Math.max(state.recoveryPoint, isResumed ? (point.durableEnd ?? 0) : 0)
-  if (!isClean && options.isWhole !== true) rewriteUnsynced(state, durableEnd)
   if (record === null) adoptLog(state)
   else recallLastSegment(state, record)
 
@@ -234,6 +232,8 @@ function* findLogEnd(
   let report: RecoveryReport | null = null
   if (from !== Infinity) {
     report = yield* new LogRecovery(state, from, notes, options).run(resumePoint)
+    const durableEnd = Math.max(state.recoveryPoint, resumePoint?.durableEnd ?? 0)
+    if (!options.isClean && options.isWhole !== true) rewriteUnsynced(state, durableEnd)
   } else {
     state.recoveryPoint = state.logEndOffset
     state.checkpointedRecoveryPoint = options.recoveryPoint

@@ -7,8 +7,8 @@ const CHUNK_BYTES = 4 * 1024 * 1024
 const WAITING_BYTES_MAX = 32 * 1024 * 1024
 
 /**
- * Writes the batches from `offset` on again, after recovery has found them intact. If a sync of the previous process has
- * failed, Linux has kept their pages in its cache but marked them as written, so no later sync would store them.
+ * Writes the batches from `offset` on again, after recovery has found them intact. If a sync of the previous process
+ * has failed, Linux has kept their pages in its cache but marked them as written, so no later sync would store them.
  *
  * The FailureMarker tells us about such a failure, but a kill or the failing disk may have kept it from being written.
  * So the end of a log that syncs its writes is rewritten after every crash. Later changes and syncs of the log wait.

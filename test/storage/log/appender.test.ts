@@ -353,7 +353,7 @@ test('an offline directory takes no batch, and does not write those that were ga
   takeOffline(log)
   assert.throws(() => gather(log), offline)
   assert.throws(() => log.writeGathered(), offline)
-  assert.deepEqual([log.logEndOffset, device.takeChanges()], [1, []])
+  assert.deepEqual([log.logEndOffset, device.takeChanges()], [1, ['create io-failed']])
 })
 
 test('an empty append is a bug', () => {
@@ -560,7 +560,7 @@ test('nothing is appended if the producer state cannot be loaded, even by a batc
   const { log, device } = await reopened(await segmentsOf([0]))
   device.fail(/read 1.snapshot/)
   assert.throws(() => put(log, ['a']), offline)
-  assert.deepEqual([log.logEndOffset, device.takeChanges()], [1, []])
+  assert.deepEqual([log.logEndOffset, device.takeChanges()], [1, ['create io-failed']])
 })
 
 test('the first append to a new log has its topic id synced in the background', async () => {

@@ -34,7 +34,7 @@ test('a truncation below the recovery point or with staged batches is a bug', as
   const { log } = threeSegments()
   await log.sync()
   expectReadyToTruncate(log.state, 3, 0)
-  assert.throws(() => expectReadyToTruncate(log.state, 2, 0), /offsets are in order: .* the recovery point 3/)
+  assert.throws(() => expectReadyToTruncate(log.state, 2, 0), /offsets are in order: .* the durable end 3/)
   assert.throws(() => expectReadyToTruncate(log.state, 3, 70), /offsets are in order: .* 70 staged bytes/)
 })
 

@@ -764,9 +764,11 @@ function firstWrites({ pending }: FileNode, random: SeededRandom, found: CrashLo
   if (left.length === 0 && pending.length > 0) found.lost++
   const last = left.pop()
   if (last?.kind === 'write') {
-    const torn = tear(last, random)
-    if (!torn.bytes.equals(last.bytes)) found.torn++
-    left.push(torn)
+    // A torn write may have its full size. Its missing sectors keep their old content, or are zeros if new.
+    const kept = random.below(last.bytes.length + 1)
+    if (random.below(3) === 0) left.push(lost(last))
+    if (kept < last.bytes.length) found.torn++
+    left.push({ ...last, bytes: last.bytes.subarray(0, kept) })
   } else if (last !== undefined) left.push(last)
   return left
 }
@@ -800,14 +802,4 @@ function someSectors({ pending, durable }: FileNode, random: SeededRandom, found
   if (isReordered) found.reordered++
   if (random.below(4) === 0) left.push({ kind: 'truncate', size: oldSize })
   return left
-}
-
-/** A partial write: truncated, or complete with zeros for missing sectors. */
-function tear(operation: WriteOperation, random: SeededRandom): WriteOperation {
-  const { position, bytes } = operation
-  const kept = random.below(bytes.length + 1)
-  if (random.below(3) > 0) return { kind: 'write', position, bytes: bytes.subarray(0, kept) }
-  const holed = Buffer.from(bytes)
-  holed.fill(0, kept)
-  return { kind: 'write', position, bytes: holed }
 }
