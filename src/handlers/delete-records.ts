@@ -19,7 +19,7 @@ type PartitionRequest = DeleteRecordsRequest['topics'][number]['partitions'][num
 /**
  * DeleteRecords 0-2.
  * Behaviour: raises the log start offset to the given offset, or to the high watermark for -1. Responds with the low
- *            watermark when all live replicas have raised theirs too. Refused for internal topics, for the topic of a
+ *            watermark when all live replicas have it on their disks. Refused for internal topics, for the topic of a
  *            schema registry, for copies, and with cleanup.policy=compact. If the request names a partition twice, the
  *            last offset wins. Topics without partitions are not in the response.
  * Needs:     DELETE on the topic.

@@ -36,6 +36,7 @@ import { FirstSequences } from './partition/first-sequences.js'
 import type { LeaderHint } from './partition/leader-hint.js'
 import type { Partition, PartitionHost } from './partition/partition.js'
 import type { PartitionConfig } from './partition/partition-config.js'
+import { whileInPlace } from './partition/partition-lookup.js'
 import { absenceCode, type HostedTopic, TopicIndex } from './partition/topic-index.js'
 import { createFetchChecks, createProduceChecks } from './permission-checks.js'
 import { Acknowledgements } from './produce/acknowledgements.js'
@@ -462,26 +463,39 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
     this.#deletions.onMoved(partition)
   }
 
-  /** Notifies the waiting requests and the fetcher after retention has raised a replica's log start offset. */
   onLogStartMoved(partition: Partition): void {
     partition.wakeLater()
     if (partition.isLeader) this.#deletions.onMoved(partition)
-    else this.cluster?.fetchers.touch(partition)
+    else {
+      void partition.storeStart()
+      this.cluster?.fetchers.touch(partition)
+    }
   }
 
   /**
-   * Raises the log start offset and waits until all live replicas have done the same. Resolves with the low watermark.
+   * Raises the log start offset and waits until all live replicas have stored it. Resolves with the low watermark.
    * Rejects with ApiError (also REQUEST_TIMED_OUT) or LogError.
    */
-  deleteRecords(partition: Partition, offset: number, timeoutMs: Millis): Promise<number> {
-    return this.whenDeleted(partition, partition.deleteRecords(offset), this.now() + timeoutMs)
+  async deleteRecords(partition: Partition, offset: number, timeoutMs: Millis): Promise<number> {
+    const deadline = this.now() + timeoutMs
+    const storing = partition.whenInheritedStored()
+    if (storing !== null) await storing
+    return this.whenDeleted(partition, partition.deleteRecords(offset), deadline)
   }
 
-  /** Resolves with the low watermark when the logs of all live replicas start at `to` or later. */
-  whenDeleted(partition: Partition, to: number, deadline: Millis): Promise<number> {
+  /**
+   * Resolves with the low watermark when all live replicas have stored a log start offset of `to` or more. As in Kafka,
+   * the deadline limits only the wait for other replicas, so a slow disk fails no request on a single node.
+   */
+  async whenDeleted(partition: Partition, to: number, deadline: Millis): Promise<number> {
+    while (partition.log.storedStartOffset < to) {
+      const storing = partition.storeStart()
+      if (storing === null) break
+      await whileInPlace(partition, storing)
+      partition.requireLeader(-1)
+    }
     const { lowWatermark } = partition
-    if (lowWatermark >= to) return Promise.resolve(lowWatermark)
-    return this.#deletions.wait(partition, to, deadline)
+    return lowWatermark >= to ? lowWatermark : this.#deletions.wait(partition, to, deadline)
   }
 
   /* ---- Shutdown ---- */

@@ -32,6 +32,8 @@ export class DirectoryCheckpoints {
    */
   readonly #staleNames = new Map<string, number>()
   #deletions = 0
+  /** The write of the log start offsets that has not begun yet; null if nobody waits for one. */
+  #nextLogStarts: Promise<void> | null = null
 
   constructor(disk: Disk, path: string) {
     const file = (name: string) => new CheckpointFile(disk, `${path}/${name}`)
@@ -86,8 +88,18 @@ export class DirectoryCheckpoints {
     )
   }
 
-  /** Like `writeLogStarts`, but blocks neither the event loop nor the writes of the logs. */
-  async writeLogStartsAsync(logs: Logs): Promise<void> {
+  /**
+   * Like `writeLogStarts`, but blocks neither the event loop nor the writes of the logs. Calls that arrive together,
+   * or while the file is being written, share the next write.
+   */
+  writeLogStartsAsync(logs: Logs): Promise<void> {
+    return (this.#nextLogStarts ??= this.logStarts.whenWritten().then(() => {
+      this.#nextLogStarts = null
+      return this.#writeLogStartsNow(logs)
+    }))
+  }
+
+  async #writeLogStartsNow(logs: Logs): Promise<void> {
     const deletions = this.#deletions
     const writes = [this.logStarts.writeAsync(() => logStartsOf(logs))]
     if (this.#staleNames.size > 0) {

@@ -172,6 +172,7 @@ export class LogDirectory {
       onRestored: (path, why) => options.onRestored?.(path, why),
       checkpointRecoveryPoints: () => this.#checkpoints.writeRecoveryPoints(this.#logs),
       checkpointLogStarts: () => this.#checkpoints.writeLogStarts(this.#logs),
+      logStarts: this.#checkpoints.logStarts,
       cleanerOffsets: this.#checkpoints.cleanerOffsets,
     })
     this.#failureMarker = new FailureMarker(options.disk, this.#environment)
@@ -464,6 +465,20 @@ export class LogDirectory {
   checkpointLogStartOffsets(): Promise<void> {
     const write = () => this.#checkpoints.writeLogStartsAsync(this.#logs)
     return this.#environment.guardedAsync('writing log start offsets', write)
+  }
+
+  /** Makes the present start offset of a log survive a crash, and then raises its `storedStartOffset`. */
+  async storeLogStart(log: PartitionLog): Promise<void> {
+    const { state, logStartOffset, storedStartOffset, deletedBelow } = log
+    const isCut = state.watchCuts()
+    // Retention sets whole segments below the start aside, unless it knows that they were deleted on purpose. That is
+    // recorded in a file for each log, so we write it only when the deletion has passed the end of a segment.
+    const freesSegment = state.segmentIndexOf(deletedBelow) > Math.max(0, state.segmentIndexOf(storedStartOffset))
+    const recording = freesSegment && state.integrity.isEnabled ? log.recordIntegrity() : null
+    await Promise.all([recording, this.checkpointLogStartOffsets()])
+    // A synchronous checkpoint may have overtaken ours, and may still be in the write queue.
+    await this.#environment.guardedAsync('writing log start offsets', () => this.io.whenWritten(this.path))
+    if (!isCut()) state.storedStartOffset = Math.max(state.storedStartOffset, logStartOffset)
   }
 
   /** Writes the high watermarks durably. `highWatermarkOf` returns null if a log's value is not known yet. */

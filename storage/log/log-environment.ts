@@ -29,6 +29,8 @@ export interface LogEnvironmentOptions {
   readonly checkpointRecoveryPoints: () => void
   /** Writes and syncs the log start offsets of all logs in the directory. */
   readonly checkpointLogStarts: () => void
+  /** The checkpoint of the log start offsets. */
+  readonly logStarts: CheckpointFile
   /** The checkpoint of each log's first uncompacted offset. */
   readonly cleanerOffsets: CheckpointFile
 }
@@ -63,6 +65,7 @@ export class LogEnvironment {
   readonly recentBytesMax: number = 1024 * 1024 * 1024
   readonly checkpointRecoveryPoints: () => void
   readonly checkpointLogStarts: () => void
+  readonly logStarts: CheckpointFile
   readonly cleanerOffsets: CheckpointFile
   readonly onRestored: (path: string, why: string) => void
   readonly removals = new Removals(this)
@@ -110,6 +113,7 @@ export class LogEnvironment {
     this.onRestored = options.onRestored
     this.checkpointRecoveryPoints = options.checkpointRecoveryPoints
     this.checkpointLogStarts = options.checkpointLogStarts
+    this.logStarts = options.logStarts
     this.cleanerOffsets = options.cleanerOffsets
   }
 

@@ -48,6 +48,8 @@ export class LogState {
   readonly abortedCheckpoint = new AbortedCheckpoint(this)
   /** The first offset of the log; at most `logEndOffset`. `moveStart` raises it, and only a truncation lowers it. */
   logStartOffset: number
+  /** A crash cannot take the log start back below this offset, unless `logStartOffset` itself is lower. */
+  storedStartOffset: number
   /** The offset after the last readable record. The Appender raises it, and only a truncation lowers it. */
   logEndOffset: number
   /** All records below this offset are synced. Never above `logEndOffset`, so lower it before truncating. */
@@ -100,6 +102,7 @@ export class LogState {
     this.snapshots = new SnapshotFiles(this, options.snapshots)
     this.integrity = new IntegrityRecord(this)
     this.logStartOffset = options.logStartOffset
+    this.storedStartOffset = options.logStartOffset
     this.logEndOffset = options.logEndOffset
     this.recoveryPoint = options.recoveryPoint
     this.checkpointedRecoveryPoint = options.recoveryPoint

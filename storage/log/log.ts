@@ -155,6 +155,11 @@ export class PartitionLog {
     return this.state.logStartOffset
   }
 
+  /** The log start offset that would survive a crash. `LogDirectory.storeLogStart` raises it. */
+  get storedStartOffset(): number {
+    return Math.min(this.state.storedStartOffset, this.state.logStartOffset)
+  }
+
   /** The first offset that this log can read. It is above the log start offset only if the log is tiered. */
   get localStartOffset(): number {
     return this.state.localStartOffset

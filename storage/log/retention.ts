@@ -254,6 +254,8 @@ export function discard(state: LogState, segment: Segment, nowMs: number): void 
 /** Sets the log start offset. The caller checks that `offset` is in the log and above the present start. */
 export function moveStart(state: LogState, offset: number): void {
   expectAdvance(state, 'start', state.logStartOffset, offset, state.logEndOffset)
+  // A truncation or a repair may have lowered the start since it was stored.
+  state.storedStartOffset = Math.min(state.storedStartOffset, state.logStartOffset)
   state.logStartOffset = offset
   state.markModified()
   if (state.epochFile.isLoaded) state.epochs.truncateStart(offset)

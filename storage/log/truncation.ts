@@ -191,7 +191,7 @@ export function truncateFullyAndStartAt(
 
 /**
  * Lowers the recovery point before a truncation. Otherwise a restart after a crash would trust batches that were
- * appended later and never synced.
+ * appended later and never synced. Also lowers the checkpointed log start offset, which would hide those batches.
  */
 function lowerCheckpoints(state: LogState, syncer: Syncer, offset: number): void {
   syncer.lower(offset)
@@ -200,6 +200,7 @@ function lowerCheckpoints(state: LogState, syncer: Syncer, offset: number): void
   const { environment } = state
   environment.io.holdUpOnly(state.place.path, () => {
     if (state.checkpointedRecoveryPoint > offset) environment.checkpointRecoveryPoints()
+    if (state.hasPlainName) environment.logStarts.lower(state.name, offset)
   })
   state.noteTruncation(offset)
 }

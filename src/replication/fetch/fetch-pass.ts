@@ -93,7 +93,7 @@ export class FetchPass {
     // Do not send these offsets to a follower yet. Its log may have diverged, which cannot be checked without the
     // leader epochs, and the high watermark would then mark the wrong records as committed.
     if (isConsumer(parameters.replicaId)) {
-      asked.highWatermark = partition.highWatermark
+      asked.highWatermark = partition.shownHighWatermark
       asked.logStartOffset = log.logStartOffset
     }
     if (parameters.isReadCommitted) asked.abortedTransactions = []

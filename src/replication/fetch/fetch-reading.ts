@@ -51,7 +51,7 @@ function requireReplica(
 export function readOffsets(asked: FetchPartition, partition: Partition, parameters: FetchParameters): boolean {
   const { log } = partition
   const { fetchOffset } = asked
-  const { highWatermark } = partition
+  const highWatermark = partition.shownHighWatermark
   const lastStableOffset = log.lastStableOffset(highWatermark)
   const { logStartOffset } = log
   const bound = readBound(partition, parameters)

@@ -28,8 +28,9 @@ export class FollowerPartition implements FollowerReplica {
     return this.partition.log.logEndOffset
   }
 
+  /** The leader acknowledges DeleteRecords when we report the new start, so we report it only once it is stored. */
   get logStartOffset(): number {
-    return this.partition.log.logStartOffset
+    return this.partition.log.storedStartOffset
   }
 
   get highWatermark(): number {

@@ -68,6 +68,8 @@ export interface LeaderOptions {
 export class LeaderState {
   readonly isr: IsrState
   readonly succession: SuccessionHooks
+  /** The log end offset at which this broker became leader. */
+  readonly inheritedEnd: number
   readonly #nodeId: number
   readonly #lagMsMax: Millis
   readonly #brokers: BrokerView
@@ -75,7 +77,6 @@ export class LeaderState {
   /** The log directory id of each replica, in the order of `#replicas`. */
   #directories: readonly string[] | undefined
   #minInsyncReplicas: number
-  readonly #inheritedEnd: number
   /** The partition epoch of the latest metadata if it lists no eligible leader replicas (ELR); otherwise null. */
   #epochWithoutElr: number | null
   readonly #followers = new Map<number, FollowerState>()
@@ -89,7 +90,7 @@ export class LeaderState {
     this.#directories = image.directories
     this.isr = new IsrState(image.isr, image.leaderEpoch, image.partitionEpoch)
     this.#minInsyncReplicas = options.minInsyncReplicas
-    this.#inheritedEnd = options.inheritedEnd ?? 0
+    this.inheritedEnd = options.inheritedEnd ?? 0
     this.succession = options.succession ?? NO_SUCCESSION
     this.#epochWithoutElr = image.elr?.length === 0 ? image.partitionEpoch : null
     this.#alignFollowers(now)
@@ -228,7 +229,7 @@ export class LeaderState {
     let lowest = leaderEnd
     if (this.isUnderMinInsync) {
       if (this.#epochWithoutElr !== this.isr.partitionEpoch) return current
-      lowest = Math.min(leaderEnd, this.#inheritedEnd)
+      lowest = Math.min(leaderEnd, this.inheritedEnd)
     }
     for (const [id, state] of this.#followers) {
       if (state.logEndOffset >= lowest) continue

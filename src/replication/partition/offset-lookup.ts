@@ -41,6 +41,10 @@ export async function findOffset(partition: Partition, query: OffsetQuery): Prom
   partition.requireEpoch(query.currentLeaderEpoch, query.onlyLeader)
   const { timestamp, reader } = query
   if (reader !== 'replica') partition.requireReadable()
+  // Wait for our own sync instead of answering OFFSET_NOT_AVAILABLE, which some clients pass on to the application.
+  const needsEnd = reader !== 'replica' && timestamp !== EARLIEST && timestamp !== EARLIEST_LOCAL
+  const storing = needsEnd ? partition.whenInheritedStored() : null
+  if (storing !== null) await storing
   const answer = (): FoundOffset | Search => answerAtOnce(partition, query)
   // Answer a query for the latest offset from memory, so that a stalled directory does not delay it.
   const answered = timestamp === LATEST && reader !== 'committed' ? answer() : lookUpIn(partition, answer)

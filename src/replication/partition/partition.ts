@@ -67,6 +67,8 @@ export interface PartitionHost {
   markWaking(partition: Partition): void
   /** Asks the host to write the partition's high watermark with the next checkpoint. */
   markHighWatermarkMoved(partition: Partition): void
+  /** Tells the waiting requests and the fetcher that the log start offset has risen, or has been stored. */
+  onLogStartMoved(partition: Partition): void
   /** Reports the failure of a background sync or a queued write. */
   onSyncFailure(partition: Partition, log: PartitionLog, error: unknown): void
 }
@@ -459,6 +461,7 @@ export class Partition {
       if (this.topic.name !== SHARE_TOPIC) log.advanceStart(Math.min(logStartOffset, log.logEndOffset), deletedBelow)
       else if (highWatermark <= log.logEndOffset) this.#pruneAfterSync(logStartOffset)
     }
+    void this.storeStart()
     this.#setHighWatermark(Math.min(Math.max(highWatermark, log.localStartOffset), log.logEndOffset))
     this.durability.isCatchingUp = this.highWatermark > fetchOffset
     this.#expectConsistent()
@@ -475,6 +478,7 @@ export class Partition {
     const prune = (): void => {
       if (this.log !== log || this.isRemoved || this.isOffline || this.leader !== null) return
       if (truncations === this.durability.truncations) log.advanceStart(Math.min(offset, this.highWatermark))
+      void this.storeStart()
     }
     log
       .sync()
@@ -562,6 +566,7 @@ export class Partition {
     }
     ignoreLogError(syncName)
     if (log.isTiered) this.checkpointStart()
+    void this.storeStart()
   }
 
   /** Records how far a repair has got. `isBlocked` means that it waits for an operator, although it has a source. */
@@ -645,6 +650,27 @@ export class Partition {
     else this.waiting.stores.add(waiter)
   }
 
+  /**
+   * After an unclean start, the high watermark comes from an old checkpoint, and stays there until the log is synced.
+   * Returns a promise for that moment, or null if it has passed. The promise also resolves if the leadership is lost.
+   */
+  whenInheritedStored(): Promise<unknown> | null {
+    const endOffset = this.leader?.inheritedEnd ?? 0
+    if (endOffset <= this.highWatermark || this.durability.isStored(endOffset)) return null
+    return new Promise<unknown>(done => this.whenStored({ endOffset, onReached: () => done(null), onLost: done }))
+  }
+
+  /**
+   * The high watermark that Fetch responses show. While the only replica syncs the log that it has found at its start,
+   * this is the end of that log. With a lower value, consumers would conclude that they have read everything.
+   */
+  get shownHighWatermark(): number {
+    const { leader, highWatermark } = this
+    return leader !== null && leader.inheritedEnd > highWatermark && leader.isAlone
+      ? leader.inheritedEnd
+      : highWatermark
+  }
+
   /** Whether the records before `endOffset` could be lost if another replica had become the leader meanwhile. */
   dependsOnLeadership(endOffset: number): boolean {
     const { leader } = this
@@ -696,6 +722,19 @@ export class Partition {
   }
 
   /**
+   * Makes the log start offset survive a crash, without holding up appends. Returns null if it would survive already.
+   * The promise never rejects, because a failure takes the replica offline.
+   */
+  storeStart(): Promise<void> | null {
+    const { log, directory } = this
+    if (log.storedStartOffset === log.logStartOffset || log.isClosed || this.isOffline) return null
+    return directory.storeLogStart(log).then(
+      () => this.#host.onLogStartMoved(this),
+      error => this.#host.onSyncFailure(this, log, error),
+    )
+  }
+
+  /**
    * Implements DeleteRecords: raises the log start offset to `offset`, where -1 means the high watermark. Returns the
    * resolved offset. Throws ApiError or LogError.
    */
@@ -726,9 +765,9 @@ export class Partition {
     this.wakeLater()
   }
 
-  /** The lowest log start offset among all live replicas, including this broker's future replica. */
+  /** The lowest stored log start offset among all live replicas, including this broker's future replica. */
   get lowWatermark(): number {
-    const own = this.log.logStartOffset
+    const own = this.log.storedStartOffset
     const start = this.future === null ? own : Math.min(own, this.future.log.logStartOffset)
     return this.leader?.lowWatermark(start) ?? start
   }

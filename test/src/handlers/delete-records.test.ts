@@ -2,7 +2,16 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { errorName } from '#protocol/errors.js'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
-import { batchOf, breakDirectory, produceTo, settingWithTopic } from './replica-support.js'
+import { Produce } from '#protocol/messages/produce.js'
+import type { WireClient } from '../../support/wire-client.js'
+import {
+  batchOf,
+  breakDirectory,
+  produceRequest,
+  produceTo,
+  restartBroker,
+  settingWithTopic,
+} from './replica-support.js'
 
 async function filled() {
   const setting = await settingWithTopic(2)
@@ -108,4 +117,79 @@ test('topics without partitions are not in the response', async () => {
   client.send(DeleteRecords, 2, { timeoutMs: 1000, topics: [{ name: 't', partitions: [] }] })
   await clock.settle()
   assert.deepEqual(client.receive(DeleteRecords, 2).topics, [])
+})
+
+function sendDeletion(client: WireClient, offset: number, indexes = [0], timeoutMs = 1000): void {
+  const partitions = indexes.map(partitionIndex => ({ partitionIndex, offset }))
+  client.send(DeleteRecords, 2, { timeoutMs, topics: [{ name: 't', partitions }] })
+}
+
+function receiveDeletion(client: WireClient) {
+  const { errorCode, lowWatermark } = client.receive(DeleteRecords, 2).topics[0]!.partitions[0]!
+  return { error: errorName(errorCode), lowWatermark }
+}
+
+/** A broker on which each partition of the topic `t` has the synced offsets 0 to 2. */
+async function withThreeRecords(partitions: number, ioMode: 'inline' | 'queued') {
+  const setting = await settingWithTopic(partitions, { config: { flushMessages: 1 } }, { ioMode })
+  for (let partition = 0; partition < partitions; partition++) {
+    setting.client.send(Produce, 9, produceRequest(batchOf(['a', 'b', 'c']), { partition }))
+    await setting.clock.advance(10)
+    setting.client.receive(Produce, 9)
+  }
+  return setting
+}
+
+for (const ioMode of ['inline', 'queued'] as const) {
+  test(`an acknowledged deletion survives a kill and a power failure (${ioMode})`, async () => {
+    for (const seed of [null, 1, 2, 3]) {
+      const setting = await withThreeRecords(1, ioMode)
+      sendDeletion(setting.client, 2)
+      await setting.clock.advance(10)
+      assert.deepEqual(receiveDeletion(setting.client), { error: 'NONE', lowWatermark: 2 })
+      const disk = seed === null ? setting.disk.killed() : setting.disk.crashed(seed)
+      const { broker } = await restartBroker(setting, {}, { disk })
+      assert.equal(broker.replicas.partitionOf('t', 0).log.logStartOffset, 2)
+    }
+  })
+
+  test(`a deletion waits for a slow sync beyond its timeout, and appends do not (${ioMode})`, async () => {
+    const { broker, client, clock, disk, dial } = await withThreeRecords(1, ioMode)
+    broker.setConfig('t', { flushMessages: Infinity })
+    const release = disk.holdSyncs()
+    sendDeletion(client, 2, [0], 0)
+    await clock.advance(10)
+    const producer = dial()
+    producer.send(Produce, 9, produceRequest(batchOf(['d'])))
+    await clock.advance(5000)
+    assert.equal(producer.receive(Produce, 9).responses[0]!.partitionResponses[0]!.baseOffset, 3)
+    assert.throws(() => receiveDeletion(client), /no answer/)
+    release()
+    await clock.advance(10)
+    assert.deepEqual(receiveDeletion(client), { error: 'NONE', lowWatermark: 2 })
+  })
+}
+
+test('the partitions of a request share one write, and so do all requests that arrive during it', async t => {
+  const { client, clock, disk, dial } = await withThreeRecords(4, 'inline')
+  const writes = t.mock.method(disk, 'replaceFileAsync').mock
+  const release = disk.holdSyncs()
+  sendDeletion(client, 1, [0, 1, 2, 3])
+  const others = [dial(), dial(), dial()]
+  for (const [index, other] of others.entries()) {
+    await clock.advance(10)
+    sendDeletion(other, 2, [index])
+  }
+  release()
+  await clock.advance(10)
+  for (const each of [client, ...others]) assert.equal(receiveDeletion(each).error, 'NONE')
+  assert.equal(writes.callCount(), 2)
+})
+
+test('a deletion that cannot be stored is not acknowledged', async () => {
+  const { client, clock, disk } = await withThreeRecords(1, 'inline')
+  disk.failAt(1, 'EIO')
+  sendDeletion(client, 2)
+  await clock.advance(10)
+  assert.deepEqual(receiveDeletion(client), { error: 'KAFKA_STORAGE_ERROR', lowWatermark: -1 })
 })

@@ -228,6 +228,35 @@ test('DeleteRecords completes when all replicas have deleted the records', async
   for (const id of [2, 3]) assert.equal(cluster.replica(id, 't').log.logStartOffset, 2)
 })
 
+test('DeleteRecords waits until the followers have stored the new start, while replication goes on', async () => {
+  const cluster = await start([1, 2, 3], 50)
+  const client = cluster.client(1)
+  send(client, ['a', 'b', 'c'])
+  await cluster.clock.advance(600)
+  answerOf(client)
+  await Promise.all([1, 2, 3].map(id => cluster.replica(id, 't').log.sync()))
+  const release = cluster.node(3).disk.holdSyncs()
+  let lowWatermark = -1
+  const { replicas } = cluster.node(1).broker
+  void replicas.deleteRecords(cluster.replica(1, 't'), 2, 10_000).then(found => {
+    lowWatermark = found
+  })
+  await cluster.clock.advance(2000)
+  send(client, ['d'])
+  await cluster.clock.advance(20)
+  assert.deepEqual(answerOf(client), { error: 'NONE', baseOffset: 3 })
+  assert.equal(lowWatermark, -1)
+
+  release()
+  await cluster.clock.advance(600)
+  assert.equal(lowWatermark, 2)
+  for (const id of [1, 2, 3]) cluster.stopSilently(id)
+  for (const id of [1, 2, 3]) {
+    cluster.restart(id, id)
+    assert.equal(cluster.node(id).broker.directories[0]!.get('t', 0)!.logStartOffset, 2)
+  }
+})
+
 test('after an unclean election longer followers truncate their logs', async () => {
   const cluster = await start([1, 2], 50, { config: { replicaLagMsMax: 1000 } })
   send(cluster.client(1), ['a'])

@@ -4,6 +4,7 @@ import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { StallingDisk } from '../../support/disks/stalling-disk.js'
+import { filled, open } from '../integrity/support.js'
 import { configOf, put, rig, startMs, topicId } from '../support.js'
 
 test('a truncation lowers a recovery point whose checkpoint is still being written', async () => {
@@ -88,3 +89,41 @@ for (const [name, change] of Object.entries(CHANGES)) {
     await changed.whenWritten()
   })
 }
+
+test('a stored log start costs a write of its own only if it frees a segment, which is then not set aside', async () => {
+  const { disk, directory, log } = await filled({ config: { retentionMs: -1 } })
+  log.advanceStart(3)
+  await directory.storeLogStart(log)
+  assert.equal(log.integrity.isDirty, true)
+  log.advanceStart(4)
+  assert.equal(log.storedStartOffset, 3)
+  await directory.storeLogStart(log)
+
+  const after = open(disk.crashed(1), { config: log.config }).log
+  const { count, doubted } = after.planRetention(startMs, 16)
+  assert.deepEqual({ start: after.logStartOffset, count, doubted }, { start: 4, count: 1, doubted: [] })
+})
+
+test('a truncation below the stored log start lowers it, so that it hides no later records', async () => {
+  const { disk, directory, log } = await filled()
+  log.advanceStart(3)
+  await directory.storeLogStart(log)
+  log.truncateTo(1)
+  put(log, ['a', 'b', 'c', 'd'])
+  await log.sync()
+  log.advanceStart(2)
+  assert.equal(log.storedStartOffset, 1)
+  assert.equal(open(disk.crashed(1)).log.logStartOffset, 1)
+})
+
+test('a log start does not count as stored if the log was truncated during the write', async () => {
+  const { disk, directory, log } = await filled()
+  log.advanceStart(3)
+  const release = disk.holdSyncs()
+  const storing = directory.storeLogStart(log)
+  log.truncateTo(1)
+  release()
+  await storing
+  put(log, ['a', 'b', 'c', 'd'])
+  assert.equal(log.state.storedStartOffset, 0)
+})

@@ -62,6 +62,8 @@ class TestHost implements PartitionHost {
     this.asked.checkpoints++
   }
 
+  onLogStartMoved(): void {}
+
   onSyncFailure(_partition: Partition, _log: PartitionLog, error: unknown): void {
     this.syncFailures.push(nameOf(error))
   }
