@@ -3,7 +3,7 @@ import { OffsetForLeaderEpoch } from '#protocol/messages/offset-for-leader-epoch
 import { lookUpIn } from '../replication/partition/partition-lookup.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
-import { handler } from '../request/handler.js'
+import { lookupHandler } from '../request/handler.js'
 import { splitAllowed } from '../security/acl/authorizer.js'
 import { withPartitions } from './support/partition-results.js'
 
@@ -27,7 +27,7 @@ interface EpochEnd {
  * Needs:     CLUSTER_ACTION on the cluster, or DESCRIBE on the topic.
  * Versions:  3 replica id, 4 flexible.
  */
-export const offsetForLeaderEpoch = handler(
+export const offsetForLeaderEpoch = lookupHandler(
   OffsetForLeaderEpoch,
   ({ replicas }: { readonly replicas: ReplicaManager }, { topics, replicaId }, _context, permissions) => {
     const isBroker = permissions.allowsQuietly('CLUSTER_ACTION', 'CLUSTER')
@@ -62,12 +62,17 @@ function findEpochEnd(
     const replica = replicas.partitionOf(topic, partition)
     replica.requireLeader(currentLeaderEpoch)
     if (replicaId < 0) replica.requireReadable()
-    const found = lookUpIn(replica, () => {
+    // After a restart, each consumer that had caught up asks for the epoch of the last batch, which needs no disk.
+    if (replicaId < 0 && replica.log.endsWithUnloadedEpoch(leaderEpoch))
+      return { errorCode: ErrorCode.NONE, partition, leaderEpoch, endOffset: replica.log.logEndOffset }
+    const findEnd = (): EpochEnd => {
       replica.requireLeader(currentLeaderEpoch)
       const end = replica.logWithEpoch.endOffsetOf(leaderEpoch)
       if (end.epoch !== leaderEpoch) replica.log.requireCompleteEpochs()
       return { errorCode: ErrorCode.NONE, partition, leaderEpoch: end.epoch, endOffset: end.endOffset }
-    })
+    }
+    // Load only the epochs. The producer state and the end of the active segment would take several more reads.
+    const found = lookUpIn(replica, findEnd, log => log.prepareEpochs())
     return found instanceof Promise ? found.catch(failed) : found
   } catch (error) {
     return failed(error)

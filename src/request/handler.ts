@@ -17,6 +17,8 @@ export interface Handler<Services> {
   readonly api: Api<any, any>
   // biome-ignore lint/suspicious/noExplicitAny: a table of handlers holds every shape
   readonly handle: (services: Services, request: any, context: RequestContext) => any
+  /** Whether the RequestOrder is `lookup` instead of `serial`. */
+  readonly isLookup?: boolean
   readonly rawVariant?: RawVariant<Services>
 }
 
@@ -47,6 +49,14 @@ export function handler<Q extends Fields, R extends Fields, Services>(
     api,
     handle: (services, request, context) => handle(services, request, context, permissionsOf(services, api, context)),
   }
+}
+
+/** Declares a handler that only reads, so that consecutive requests of a connection may run together. */
+export function lookupHandler<Q extends Fields, R extends Fields, Services>(
+  api: Api<Q, R>,
+  handle: Handle<Q, R, Services>,
+): Handler<Services> {
+  return { ...handler(api, handle), isLookup: true }
 }
 
 /** Declares a handler for an API that always requires one specific ACL operation on the cluster resource. */

@@ -10,10 +10,12 @@ import type { RequestContext } from './request-context.js'
  * which they arrive.
  *
  * - serial: after all earlier requests have their response. Later requests wait for it, so they see its effects.
+ * - lookup: like `serial`, but consecutive lookups run together, because they change nothing. librdkafka asks for
+ *   epochs and offsets with one request per partition, and after a restart each of them waits for the disk.
  * - alone: at once, unless another `alone` request is in progress. Fetch uses this, as each builds on the last.
  * - free: at once. Produce uses this, so that several acks=all requests can wait for replication together.
  */
-export type RequestOrder = 'serial' | 'alone' | 'free'
+export type RequestOrder = 'serial' | 'lookup' | 'alone' | 'free'
 
 /**
  * Which requests may start behind a deferred one. A `chained` request is a Produce request that has not taken effect

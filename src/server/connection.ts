@@ -86,6 +86,8 @@ export const PEEK_BYTES = 8 * 1024
 const PIPELINED_MS_MAX: Millis = 1000
 /** The most Produce requests of a connection that wait for their append. Idempotent producers send five at most. */
 const CHAINED_MAX = 8
+/** The most lookups of a connection that run together. A log directory loads no more files at once. */
+const LOOKUPS_MAX = 32
 /**
  * The size of the read buffer for clients that produce small batches to many partitions. Their main cost is one disk
  * write per partition, and requests that are read together share those writes. That outweighs the extra copying.
@@ -446,6 +448,8 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
       if (responses.pendingAlone === 0 && responses.pipelinedMs > PIPELINED_MS_MAX) return false
       const order = this.#orderOf(buffer, at, size)
       if (order === 'serial' || (order === 'alone' && responses.pendingAlone > 0)) return false
+      if (responses.pendingLookups !== (order === 'lookup' ? responses.pending : 0)) return false
+      if (responses.pendingLookups >= LOOKUPS_MAX) return false
       if (responses.pendingChained >= (order === 'free' ? CHAINED_MAX : 1)) return false
     }
     // A request in its own large buffer never waits for memory, because handling it frees that buffer.

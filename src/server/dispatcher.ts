@@ -111,7 +111,8 @@ export class Dispatcher<Services> implements FrameHandler {
 
   #entry(served: ServedApi<Services>, kind: ListenerKind): Entry<Services> {
     const counters = newCounters(served.api.key, served.api.name)
-    const order = 'handleRaw' in served.handler ? served.handler.order : 'serial'
+    const { handler } = served
+    const order = 'handleRaw' in handler ? handler.order : handler.isLookup === true ? 'lookup' : 'serial'
     const onResponse = (bytes: number, startedAt: Millis): void => {
       counters.responseBytes += bytes
       count(counters, 1, this.#clock.now() - startedAt)
@@ -286,7 +287,7 @@ export class Dispatcher<Services> implements FrameHandler {
       if (chunks !== null) responses.send(chunks)
       return
     }
-    const response = responses.defer('serial', kept)
+    const response = responses.defer(entry.order, kept)
     let isAnswered = false
     const answer = (message: object): void => {
       if (isAnswered) return

@@ -51,6 +51,7 @@ export class ResponseQueue implements Responses {
   /** The number of unanswered deferred requests, in total and per DeferredOrder. */
   pending = 0
   pendingSerial = 0
+  pendingLookups = 0
   pendingAlone = 0
   pendingChained = 0
   keptBytes = 0
@@ -179,6 +180,7 @@ export class ResponseQueue implements Responses {
     const slot = new Slot(this, order, keptBytes, this.observer, this.startedAt)
     if (this.pending++ > 0 && !this.#closed) this.#queued.count++
     if (order === 'serial') this.pendingSerial++
+    else if (order === 'lookup') this.pendingLookups++
     else if (order === 'alone') this.pendingAlone++
     else if (order === 'chained') this.pendingChained++
     this.keptBytes += keptBytes
@@ -232,6 +234,7 @@ export class ResponseQueue implements Responses {
     slot.order = 'free'
     slot.keptBytes = 0
     if (order === 'serial') this.pendingSerial--
+    else if (order === 'lookup') this.pendingLookups--
     else if (order === 'alone') this.pendingAlone--
     else if (order === 'chained') this.pendingChained--
     this.keptBytes -= keptBytes

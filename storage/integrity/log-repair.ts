@@ -75,7 +75,7 @@ export class LogRepair {
     const gaps: Gap[] = []
     for (const segment of state.segments.slice(0, -1)) {
       const reading = new SegmentReading(state, segment)
-      const endOffset = (await reading.lookUp(() => segment.readNextOffset())) ?? Infinity
+      const endOffset = (await reading.lookUp(() => segment.readEnd().endOffset)) ?? Infinity
       if (endOffset === Infinity) state.environment.suspect(state.pathOf(reading.name))
       if (Math.max(endOffset, state.logStartOffset) < reading.toOffset) gaps.push([segment, endOffset])
       segment.closeIdleFiles()

@@ -17,6 +17,8 @@ export class EpochFile {
   isComplete = true
   /** Whether this lineage has sealed the file, so that a missing seal is damage and not a leftover of Kafka. */
   wasSealed = false
+  /** The leader epoch of the last batch that a clean start has found; otherwise -1. */
+  lastEpochAtStart = -1
   readonly #log: LogState
   #history: EpochHistory | null = null
   /** Whether the last write of the file was synced. `EpochHistory.isDirty` tells whether its content is current. */

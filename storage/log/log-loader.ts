@@ -217,7 +217,9 @@ function* findLogEnd(
   let from = options.isClean ? Infinity : options.recoveryPoint
   if (from === Infinity) {
     try {
-      state.logEndOffset = state.active.readNextOffset()
+      const { epoch, endOffset } = state.active.readEnd()
+      state.logEndOffset = endOffset
+      state.epochFile.lastEpochAtStart = epoch
       // After a clean shutdown, the recovery point equals the log end offset. If they differ, one of them is damaged,
       // so recover the last segment.
       const isConfirmed = state.logEndOffset === options.recoveryPoint || state.integrity.isForeign
@@ -327,7 +329,7 @@ function removeLeftovers(options: LoadLogOptions, place: LogPlace, content: Fold
       suffix: swapSuffix,
     })
     from = Math.min(from, baseOffset)
-    to = Math.max(to, segment.readNextOffset())
+    to = Math.max(to, segment.readEnd().endOffset)
     segment.close()
   }
 

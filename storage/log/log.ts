@@ -420,6 +420,15 @@ export class PartitionLog {
     return this.state.epochs.endOf(epoch, this.state.logEndOffset)
   }
 
+  /**
+   * Whether `epoch` is known to end at the log end offset, although the leader epochs are not loaded. Every append and
+   * truncation loads them, so the last batch is then still the one that the start has found.
+   */
+  endsWithUnloadedEpoch(epoch: number): boolean {
+    const { epochFile } = this.state
+    return !epochFile.isLoaded && epoch !== -1 && epoch === epochFile.lastEpochAtStart
+  }
+
   /** The leader epoch of the record at `offset`; -1 if it is unknown. */
   epochOf(offset: number): number {
     return this.state.epochs.epochOf(offset)

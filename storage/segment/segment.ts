@@ -378,17 +378,21 @@ export class Segment implements IndexOwner {
     return cursor
   }
 
-  /** The offset after the last batch; the base offset if there is none. Reads from the last index entry on. */
-  readNextOffset(): number {
-    if (this.size === 0) return this.baseOffset
+  /**
+   * The leader epoch of the last batch and the offset after it; -1 and the base offset if there is no batch. Reads from
+   * the last index entry on.
+   */
+  readEnd(): { epoch: number; endOffset: number } {
+    const end = { epoch: -1, endOffset: this.baseOffset }
+    if (this.size === 0) return end
     const cursor = this.indexes.cursorNear(Infinity)
-    let next = this.baseOffset
     while (cursor.next()) {
-      next = lastOffsetAt(cursor.buffer, cursor.at) + 1
-      if (next <= baseOffsetAt(cursor.buffer, cursor.at)) throw this.damaged(cursor.position)
+      end.epoch = leaderEpochAt(cursor.buffer, cursor.at)
+      end.endOffset = lastOffsetAt(cursor.buffer, cursor.at) + 1
+      if (end.endOffset <= baseOffsetAt(cursor.buffer, cursor.at)) throw this.damaged(cursor.position)
     }
     if (cursor.isDamaged) throw this.damaged(cursor.position)
-    return next
+    return end
   }
 
   positionBefore(offset: number): number {

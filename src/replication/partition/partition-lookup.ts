@@ -1,3 +1,4 @@
+import type { PartitionLog } from '#storage/log/log.js'
 import { lookUp } from '#storage/log/unblocked-read.js'
 import { apiError } from '../replication-error.js'
 import type { Partition } from './partition.js'
@@ -6,12 +7,16 @@ import type { WaitingFetch } from './waiting-requests.js'
 /**
  * Runs `read`, which may use a replica's leader epochs, producer state and indexes, without blocking on the disk. If
  * that data is not cached, returns a promise and runs `read` later, perhaps several times. The promise also rejects if
- * the replica loses leadership, is removed or goes offline meanwhile.
+ * the replica loses leadership, is removed or goes offline meanwhile. `prepare` preloads what `read` will need.
  */
-export function lookUpIn<T>(partition: Partition, read: () => T): T | Promise<T> {
+export function lookUpIn<T>(
+  partition: Partition,
+  read: () => T,
+  prepare = (log: PartitionLog) => log.prepare(),
+): T | Promise<T> {
   const { log } = partition
-  const preparing = log.prepare()
-  const result = preparing === null ? lookUp(log, read) : preparing.then(() => lookUpIn(partition, read))
+  const preparing = prepare(log)
+  const result = preparing === null ? lookUp(log, read) : preparing.then(() => lookUpIn(partition, read, prepare))
   return result instanceof Promise ? whileInPlace(partition, result) : result
 }
 

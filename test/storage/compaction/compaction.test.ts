@@ -435,7 +435,7 @@ test('what compaction left is not taken for damage by recovery once the topic is
   const endOffset = await round(log)
   directory.checkpointCleanerOffset(log, endOffset)
   const [, second, third] = log.state.segments
-  assert.ok(second!.readNextOffset() < third!.baseOffset)
+  assert.ok(second!.readEnd().endOffset < third!.baseOffset)
   const expected = left(log)
   const kept = { ...compacted, cleanupPolicy: { delete: true, compact: false }, retentionMs: -1 }
   // Nothing was checkpointed: all segments are checked.

@@ -14,7 +14,7 @@ function shape(log: PartitionLog): number[][] {
     segment.baseOffset,
     ...records(log, Math.max(log.logStartOffset, segment.baseOffset))
       .map(record => record.offset)
-      .filter(offset => offset >= segment.baseOffset && offset < segment.readNextOffset()),
+      .filter(offset => offset >= segment.baseOffset && offset < segment.readEnd().endOffset),
   ])
 }
 

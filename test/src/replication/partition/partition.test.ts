@@ -616,11 +616,13 @@ test('DeleteRecords raises the start of the future replica too, and wakes the fe
   assert.equal(future.log.logStartOffset, 2)
 })
 
-test('the low watermark is the lowest start of the log, its followers and its future replica', () => {
+test('the low watermark is the lowest stored start of the log, its followers and its future replica', async () => {
   const replica = new TestReplica({ records: 5, highWatermark: 5 }).elect(1)
   const { partition } = replica
   partition.deleteRecords(3)
   replica.fetch(2, 5, 2)
+  assert.equal(partition.lowWatermark, 0)
+  await partition.storeStart()
   assert.equal(partition.lowWatermark, 2)
   replica.startMove(5)
   assert.equal(partition.lowWatermark, 0)
