@@ -26,6 +26,7 @@ import type { EpochEntry } from './epoch-history.js'
 import type { LogState } from './log-state.js'
 import type { RecoveryReport } from './log-types.js'
 import { replayChecked } from './producers/replay.js'
+import { type BadTail, judgeTail } from './recovery-verdict.js'
 import { firstUnsyncedIndex, type ResumePoint } from './resume-point.js'
 
 /** How many bytes are read at a time. The buffer grows for larger batches. */
@@ -74,7 +75,7 @@ interface Damage {
  * ```
  *
  * Indexes, leader epochs and aborted transactions are rebuilt from the checked batches. If only the process has died,
- * the check begins later, at the log's ResumePoint.
+ * the check begins later, at the log's ResumePoint. This class scans, and `judgeTail` decides what a bad batch means.
  *
  * A bad batch in the synced part of the log comes from the disk, not from the crash. If the log keeps an integrity
  * record, recovery skips that batch and marks it for repair, so that the intact batches after it stay.
@@ -95,10 +96,6 @@ export class LogRecovery {
   #scannedBytes = 0
   #bytesUntilYield = YIELD_BYTES
 
-  /**
-   * Set `isWhole` if all records were synced. A crash can then have damaged only the log's end, so recovery throws
-   * instead of truncating if intact batches follow the damage.
-   */
   constructor(state: LogState, recoveryPoint: number, notes: string[], options: RecoveryOptions) {
     const { isClean, isWhole = false, nowMs } = options
     this.#hasAllWrites = isClean || state.environment.hasAllWrites
@@ -120,7 +117,7 @@ export class LogRecovery {
     state.markUnsynced()
     for (const skipped of state.segments.slice(firstUnsynced, first)) skipped.markUnsynced()
 
-    let truncated: RecoveryReport['truncated'] = null
+    let found: (Damage & { readonly index: number }) | null = null
     let previousEnd = Infinity
     for (let index = first; index < state.segments.length; index++) {
       const segment = state.segments[index]!
@@ -135,14 +132,12 @@ export class LogRecovery {
       const start = () => (isResumed ? this.#resumeAt(segment, resume) : this.#startIn(segment, index === first))
       const damage = gap ?? (yield* this.#scan(segment, start()))
       if (damage !== null) {
-        const at = gap === null ? index : index - 1
-        if (this.#isWhole) this.#expectEnd(at, damage)
-        this.#setAside(at, damage)
-        truncated = this.#cut(at, damage)
+        found = { ...damage, index: gap === null ? index : index - 1 }
         break
       }
       if (index < state.segments.length - 1 && !segment.needsRewrite) segment.indexes.seal()
     }
+    const truncated = this.#settle(found)
     this.#undoJump(previousEnd)
     if (state.segments.slice(firstUnsynced).some(segment => segment.hasAbortedIndex))
       state.abortedCheckpoint.noteChange()
@@ -546,39 +541,40 @@ export class LogRecovery {
     return baseOffsetAt(segment.file.read(position, HEADER_BYTES_MAX), 0)
   }
 
-  /** Whether the corruption in segment `index` is at the log's end, with no intact batch or segment after it. */
-  #isEnd(index: number, position: number): boolean {
-    const { segments } = this.#state
-    return index === segments.length - 1 && this.#findIntact(segments[index]!, position) === null
-  }
-
-  /** Sets the bytes after the damage aside, unless they are only an incomplete last write. */
-  #setAside(index: number, { position, reason }: Damage): void {
-    const state = this.#state
-    const { size, file } = state.segments[index]!
-    // `#isEnd` searches only `SEARCHED_BYTES_MAX` bytes for intact batches. Set a longer tail aside to be safe, unless
-    // it ends in zeros, which suggests unused space that Kafka preallocated.
+  /** Reads what follows the damage in segment `index`. */
+  #readTail(index: number, position: number): BadTail {
+    const { segments, logEndOffset: offset } = this.#state
+    const { size, file } = segments[index]!
+    // `#findIntact` searches only `SEARCHED_BYTES_MAX` bytes. A longer tail may hold more batches, unless it ends in
+    // zeros, which suggests unused space that Kafka preallocated.
     const isSearched =
       size - position <= SEARCHED_BYTES_MAX || file.read(size - CHUNK_BYTES, CHUNK_BYTES).every(byte => byte === 0)
-    const wasSynced = state.logEndOffset < state.checkpointedRecoveryPoint
-    // If only the broker's process was killed, the controller assumes that no records were lost. So we must report any
-    // loss, even that of a partly written last batch.
-    state.integrity.hasLostTail ||= state.integrity.isEnabled && state.environment.lineage!.wasKilled === true
-    if (!wasSynced && isSearched && this.#isEnd(index, position)) return
-    state.integrity.hasLostTail = state.integrity.isEnabled
-    const cut = { index, position, startOffset: state.logEndOffset, endOffset: null }
-    setEndAside(state, cut, { kind: 'loss', reason: `the log was damaged: ${reason}`, timeMs: this.#nowMs })
+    const isEnd = index === segments.length - 1 && this.#findIntact(segments[index]!, position) === null
+    return { offset, isEnd, isSearched }
   }
 
-  /** Throws LogError if an intact batch follows the damage in segment `index`. */
-  #expectEnd(index: number, { position, reason }: Damage): void {
-    if (this.#isEnd(index, position)) return
-    const segment = this.#state.segments[index]!
-    const text =
-      `${segment.pathOf(logSuffix)} is damaged at byte ${position} (${reason}), but later batches are intact. ` +
-      'The disk has changed the file: a crash damages only the end. Restore the file from a backup. If other nodes ' +
-      'have copies of this log, you can also remove the directory and format it again.'
-    throw new LogError('KAFKA_STORAGE_ERROR', text)
+  /** Carries out the verdict on what the scan has found. Throws LogError if the damage is fatal. */
+  #settle(damage: (Damage & { readonly index: number }) | null): RecoveryReport['truncated'] {
+    const state = this.#state
+    const { checkpointedRecoveryPoint: recoveryPoint, environment, integrity, logEndOffset } = state
+    const previous = { recoveryPoint, isWhole: this.#isWhole, wasKilled: environment.lineage?.wasKilled === true }
+    const { kind, isLoss } = judgeTail(damage && this.#readTail(damage.index, damage.position), previous)
+    if (kind === 'intact') return null
+
+    const { index, position, reason } = damage!
+    if (kind === 'fatal damage') {
+      const text =
+        `${state.segments[index]!.pathOf(logSuffix)} is damaged at byte ${position} (${reason}), but later batches ` +
+        'are intact. The disk has changed the file: a crash damages only the end. Restore the file from a backup. ' +
+        'If other nodes have copies of this log, you can also remove the directory and format it again.'
+      throw new LogError('KAFKA_STORAGE_ERROR', text)
+    }
+    integrity.hasLostTail ||= integrity.isEnabled && isLoss
+    if (kind === 'damage') {
+      const cut = { index, position, startOffset: logEndOffset, endOffset: null }
+      setEndAside(state, cut, { kind: 'loss', reason: `the log was damaged: ${reason}`, timeMs: this.#nowMs })
+    }
+    return this.#cut(index, damage!)
   }
 
   /** Truncates the log at the damage in segment `index`, and removes all later segments. */

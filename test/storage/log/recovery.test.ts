@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import * as batch from '#protocol/records/batch.js'
 import { buildControlBatch, buildEndTransactionMarker } from '#protocol/records/control.js'
 import type { LogConfig } from '#storage/log/log-config.js'
+import { type BadTail, judgeTail, type PreviousRun, type Verdict } from '#storage/log/recovery-verdict.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { checkLog } from '../check.js'
 import { append, batchOf, marker, names, put, type Rig, records, rig, startMs, values } from '../support.js'
@@ -583,3 +584,27 @@ test('a jump is undone even if a lost segment end follows it', () => {
   const files = { ...segmentFiles(0, 0), ...segmentFiles(FAR), ...segmentFiles(FAR + 5, FAR + 5) }
   assert.equal(loadFolder(withFiles(files)).log.logEndOffset, 1)
 })
+
+const LAST_WRITE: BadTail = { offset: 10, isEnd: true, isSearched: true }
+const POWER_FAILURE: PreviousRun = { recoveryPoint: 10, isWhole: false, wasKilled: false }
+
+type Case = [name: string, tail: Partial<BadTail> | null, run: Partial<PreviousRun>, Verdict['kind'], isLoss: boolean]
+
+const VERDICTS: readonly Case[] = [
+  ['no bad batch', null, {}, 'intact', false],
+  ['no bad batch after a kill', null, { wasKilled: true, isWhole: true }, 'intact', false],
+  ['a bad last write at the recovery point', {}, {}, 'torn tail', false],
+  ['a bad last write after a kill', {}, { wasKilled: true }, 'torn tail', true],
+  ['a bad last write below the recovery point', { offset: 9 }, {}, 'damage', true],
+  ['a bad batch before intact ones', { isEnd: false }, {}, 'damage', true],
+  ['a bad tail that is too long to search', { isSearched: false }, {}, 'damage', true],
+  ['a bad last write of a synced log', {}, { isWhole: true }, 'torn tail', false],
+  ['a long bad tail of a synced log', { isSearched: false }, { isWhole: true }, 'damage', true],
+  ['a bad batch before intact ones in a synced log', { isEnd: false }, { isWhole: true }, 'fatal damage', true],
+]
+
+for (const [name, tail, run, kind, isLoss] of VERDICTS) {
+  test(`the verdict on ${name} is "${kind}"`, () => {
+    assert.deepEqual(judgeTail(tail && { ...LAST_WRITE, ...tail }, { ...POWER_FAILURE, ...run }), { kind, isLoss })
+  })
+}
