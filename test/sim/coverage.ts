@@ -62,6 +62,8 @@ export const WANTED: readonly string[] = [
   'file lost its unsynced data',
   'torn write',
   'sectors stored out of order',
+  ...['grown', 'part reused', 'last part used', 'append too large for it'].map(what => `journal: ${what}`),
+  'journal: segment needs the replay',
   'disk error',
   'disk read error',
   'disk full',

@@ -55,6 +55,8 @@ export interface Plan {
   readonly metadataDirectory: string
   /** Records are synced before they are acknowledged, as they are by default. */
   readonly isFlushed: boolean
+  /** Small enough that a run reuses and fills the journal. */
+  readonly journalPartBytes?: number
   readonly topics: readonly TopicPlan[]
   readonly producers: readonly ProducerOptions[]
   /** Classic groups. */
@@ -335,6 +337,7 @@ function drawCluster(seed: number, wanted: Wanted): Plan {
     directories,
     metadataDirectory: directories.length > 1 && isApart ? '/meta' : directories[0]!,
     isFlushed,
+    journalPartBytes: drawJournalPartBytes(seed),
     topics,
     producers,
     groups,
@@ -349,6 +352,10 @@ function drawCluster(seed: number, wanted: Wanted): Plan {
     faultMs: random.pick([300, 1000, 3000]),
     faults,
   }
+}
+
+export function drawJournalPartBytes(seed: number): number {
+  return 1024 * new SeededRandom(Math.imul(seed + 61, 0x846ca68b) >>> 0).pick([16, 32, 64, 256])
 }
 
 function drawTransactions(seed: number, nodes: number, isSmall: boolean): TransactionPlan {

@@ -7,6 +7,7 @@ import { isReplacedCoordinator } from './checkers/coordinators.js'
 import { DemotionChecker } from './checkers/demotions.js'
 import { FencingChecker } from './checkers/fencing.js'
 import { History, type PartitionHistory, Violation } from './checkers/history.js'
+import { JournalChecker } from './checkers/journals.js'
 import { LogWatcher, splitPartition } from './checkers/logs.js'
 import { LossChecker } from './checkers/losses.js'
 import { METADATA_PARTITION, MetadataTruth } from './checkers/metadata.js'
@@ -49,6 +50,7 @@ export class World {
   readonly demotions = new DemotionChecker(this)
   readonly pauses = new PauseChecker(this)
   readonly losses = new LossChecker(this)
+  readonly journals = new JournalChecker(this)
   readonly damage = new DamageChecker(this)
   readonly boundary = new BoundaryChecker(this)
   readonly retention = new RetentionChecker(this)
@@ -227,6 +229,7 @@ export class World {
   #mindDiskChange(node: SimNode, change: DiskChange): void {
     this.logs.changed(node.id, node.disk, change)
     this.boundary.changed(node, change)
+    this.journals.changed(node, change)
     // Count a vote only once quorum-state is durable. Skip broker-only nodes: they never vote, and may lose metadata.
     const votePath = `${change.path}/quorum-state`
     if (change.kind === 'sync folder' && node.config.node.roles.controller && node.disk.isNameDurable(votePath))
@@ -286,8 +289,8 @@ export class World {
       this.losses.diskRemoved(node.id)
       this.truth.diskChanged(node.id, node.disk, metadataLogDir)
     }
-    const rescan = () =>
-      this.logs.rescan(node.id, node.disk, [...new Set([...logDirs, metadataLogDir])], fault === 'power')
+    const disk = this.journals.forecast(node)
+    const rescan = () => this.logs.rescan(node.id, disk, [...new Set([...logDirs, metadataLogDir])], fault === 'power')
     if (fault === 'unmount') rescan()
     else this.losses.damaged(node.id, fault, rescan)
   }

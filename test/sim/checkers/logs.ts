@@ -338,7 +338,9 @@ export class LogWatcher {
       if (dropped !== undefined && change.position <= dropped.from)
         setDropped(file, Math.max(end, dropped.from), dropped.to)
       // If a fault had shortened the file before the node opened it, the node appends at the shorter length.
-      if (file.loss === 'resized' && change.position < file.size) cutTo(file, change.position)
+      // A start may write known bytes again. That changes the file only if the replay restores an end that it had lost.
+      const isNewEnd = change.isOverwrite === true ? end > file.size : file.loss === 'resized'
+      if (isNewEnd && change.position < file.size) cutTo(file, change.position)
       if (change.position !== file.size) return
       const count = file.batches.length
       this.#append(nodeId, place, file, change.bytes, !(isFuture && this.isCompacted(partition)))

@@ -108,7 +108,9 @@ export class DamageFaults {
 
   #damage(node: SimNode): void {
     if (this.#isOver || (node.state !== 'up' && node.state !== 'off')) return
-    const { damage, coverage } = this.#world
+    const { damage, coverage, journals } = this.#world
+    // The checkers could not tell the damage from the records that the replay has yet to write.
+    if (journals.awaitsReplay(node.id)) return
     const random = this.#random
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       const kind = random.pick(this.#plan.kinds)

@@ -2,7 +2,7 @@ import { LONG_MAX_TEXT } from '#src/config/option.js'
 import { SeededRandom } from '../../support/random.js'
 import { drawHabits, HABITS, type Habit } from '../backup/source/habits.js'
 import { drawIo } from '../io-plan.js'
-import { CLUSTER_FAULTS, type Plan, SINGLE_FAULTS } from '../plan.js'
+import { CLUSTER_FAULTS, drawJournalPartBytes, type Plan, SINGLE_FAULTS } from '../plan.js'
 import { AIMED_POWER_FAULTS } from '../power-faults.js'
 
 /** The ways in which a run comes to its promotion. */
@@ -161,6 +161,7 @@ function drawTarget(seed: number, random: SeededRandom, compacts: boolean, choic
     directories,
     metadataDirectory: directories[0]!,
     isFlushed,
+    journalPartBytes: drawJournalPartBytes(seed),
     io,
     safetyMs: 500 + random.below(2000),
     faultMs: random.pick([400, 1000, 3000]),

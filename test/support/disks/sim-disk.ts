@@ -46,7 +46,7 @@ export interface CrashLosses {
 /** An operation on a disk, for observers. */
 export type DiskChange =
   | { readonly kind: 'create'; readonly path: string }
-  | { readonly kind: 'write'; readonly path: string; readonly position: number; readonly bytes: Buffer }
+  | (WriteOperation & { readonly path: string; readonly isOverwrite?: boolean })
   | { readonly kind: 'truncate'; readonly path: string; readonly size: number }
   | { readonly kind: 'rename'; readonly path: string; readonly to: string }
   | { readonly kind: 'remove'; readonly path: string }
@@ -500,9 +500,10 @@ export class SimDisk implements Disk {
       done = (caught as { done?: number }).done ?? 0
     }
     if (done > 0) {
+      const isOverwrite = position < node.size
       apply(node, { kind: 'write', position, bytes: bytes.subarray(0, done) }, this.nowMs)
       // Observers do not see a part that is truncated at once.
-      if (error === null) this.machine?.changed({ kind: 'write', path, position, bytes })
+      if (error === null) this.machine?.changed({ kind: 'write', path, position, bytes, isOverwrite })
     }
     if (error !== null) throw error
   }

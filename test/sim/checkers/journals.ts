@@ -1,0 +1,102 @@
+import { folderOf, journalName, logSuffix, nameOf } from '#storage/file-names.js'
+import { replayJournal } from '#storage/journal/replay.js'
+import type { DiskChange, SimDisk } from '../../support/disks/sim-disk.js'
+import { contentOf, partitionOf } from '../damage/checker.js'
+import { isIntactIn } from '../damage/scars.js'
+import { copyDisk } from '../disk-files.js'
+import type { SimNode } from '../node.js'
+import type { World } from '../world.js'
+import { Violation } from './history.js'
+import { METADATA_PARTITION } from './metadata.js'
+
+/** A journal with this many parts takes no more entries. */
+const PARTS_MAX = 15
+/** An append of more than this share of a part is synced in its own file. */
+const ENTRY_SHARE_MAX = 1 / 32
+
+/**
+ * After a power failure, some records are only in a journal until their node starts again. The other checkers cannot
+ * wait for that, because elections go on. So they get a forecast: a copy of the disk on which the replay has run.
+ *
+ * The forecast excuses nothing. It must have all that the node has promised (see losses.ts), and the real files must
+ * have all of the forecast after the restart.
+ */
+export class JournalChecker {
+  readonly #world: World
+  /** The segments that still lack bytes of the forecast, by node. */
+  readonly #awaited = new Map<number, Set<string>>()
+  /** Where the last write to each journal began, by `<node> <path>`. */
+  readonly #positions = new Map<string, number>()
+
+  constructor(world: World) {
+    this.#world = world
+  }
+
+  /** Returns the disk of a stopped node as it should be after the replay of its journals. */
+  forecast(node: SimNode): SimDisk {
+    const { id, disk, config } = node
+    const awaited = new Set<string>()
+    this.#awaited.set(id, awaited)
+    const directories = config.node.logDirs.filter(path => disk.exists(`${path}/${journalName}`))
+    if (directories.length === 0) return disk
+
+    const copy = copyDisk(disk)
+    for (const directory of directories) {
+      for (const path of replayJournal(copy, directory, false)?.files ?? []) {
+        if (path.endsWith(logSuffix) && !copy.readFile(path).equals(contentOf(node, { path }))) awaited.add(path)
+      }
+    }
+    this.#world.coverage.count('journal: segment needs the replay', awaited.size)
+    return copy
+  }
+
+  /** Whether the files of a node lack records that the other checkers already count. */
+  awaitsReplay(nodeId: number): boolean {
+    return (this.#awaited.get(nodeId)?.size ?? 0) > 0
+  }
+
+  /** A node serves. Unless its disk has failed again, it has replayed all journals. */
+  started(node: SimNode): void {
+    if (!node.hadDiskFault && node.failedDirectories.size === 0) this.#expectReplayed(node, '')
+  }
+
+  changed(node: SimNode, change: DiskChange): void {
+    const isJournal = nameOf(change.path) === journalName
+    if (change.kind === 'write') this.#countWrite(node, change, isJournal)
+    if (!isJournal || (change.kind !== 'remove' && change.kind !== 'rename')) return
+    this.#positions.delete(`${node.id} ${change.path}`)
+    this.#expectReplayed(node, folderOf(change.path))
+  }
+
+  #expectReplayed(node: SimNode, directory: string): void {
+    const { logs, damage } = this.#world
+    const awaited = this.#awaited.get(node.id)
+    for (const path of awaited ?? []) {
+      if (!path.startsWith(`${directory}/`)) continue
+      awaited!.delete(path)
+      if (damage.isHarmed(node.id, partitionOf(path))) continue
+      const bytes = contentOf(node, { path })
+      const missing = logs.segmentAt(node.id, path)?.batches.find(found => !isIntactIn(bytes, found))
+      if (missing === undefined) continue
+      const text = `node ${node.id} has started without offset ${missing.baseOffset} in ${path}, which its journal had`
+      this.#world.fail(new Violation(`acknowledged means stored: ${text}`))
+    }
+  }
+
+  #countWrite({ id }: SimNode, write: Extract<DiskChange, { kind: 'write' }>, isJournal: boolean): void {
+    const { coverage, plan } = this.#world
+    const { path, position, bytes } = write
+    const partBytes = plan.journalPartBytes
+    if (partBytes === undefined || !plan.isFlushed) return
+    if (!isJournal) {
+      const isLarge = bytes.length > partBytes * ENTRY_SHARE_MAX && path.endsWith(logSuffix)
+      if (isLarge && partitionOf(path) !== METADATA_PARTITION) coverage.count('journal: append too large for it')
+      return
+    }
+    const key = `${id} ${path}`
+    if (position < (this.#positions.get(key) ?? 0)) coverage.count('journal: part reused')
+    if (position > partBytes && write.isOverwrite !== true) coverage.count('journal: grown')
+    if (position > partBytes * (PARTS_MAX - 1)) coverage.count('journal: last part used')
+    this.#positions.set(key, position)
+  }
+}
