@@ -1,4 +1,5 @@
 import type { File } from '#storage/disk.js'
+import { failureMarkerName } from '#storage/file-names.js'
 import type { SimNode } from '../node.js'
 import type { World } from '../world.js'
 import { Violation } from './history.js'
@@ -34,6 +35,8 @@ export class IoChecker {
     const { id, state, ioMode } = this.#node
     if (state !== 'up' || ioMode === 'inline' || (ioMode === 'adaptive' && INLINE_WHILE_FAST.includes(operation)))
       return
+    // A process that is about to exit has nothing else to do.
+    if (path.endsWith(failureMarkerName) && this.#node.mayEnd) return
     const { stackTraceLimit } = Error
     Error.stackTraceLimit = 30
     const stack = new Error().stack!.split('\n').filter(line => line.includes('/dist/') && !line.includes('/test/'))

@@ -1,5 +1,5 @@
 import { folderOf, journalName, logSuffix, nameOf } from '#storage/file-names.js'
-import { replayJournal } from '#storage/journal/replay.js'
+import { type Replay, replayJournal } from '#storage/journal/replay.js'
 import type { DiskChange, SimDisk } from '../../support/disks/sim-disk.js'
 import { contentOf, partitionOf } from '../damage/checker.js'
 import { isIntactIn } from '../damage/scars.js'
@@ -42,12 +42,24 @@ export class JournalChecker {
 
     const copy = copyDisk(disk)
     for (const directory of directories) {
-      for (const path of replayJournal(copy, directory, false)?.files ?? []) {
+      const replay = replayJournal(copy, directory, false)!
+      this.#expectPlaced(node, replay)
+      for (const path of replay.files) {
         if (path.endsWith(logSuffix) && !copy.readFile(path).equals(contentOf(node, { path }))) awaited.add(path)
       }
     }
     this.#world.coverage.count('journal: segment needs the replay', awaited.size)
     return copy
+  }
+
+  /** No fault damages a journal, and no other program writes to a log, so only a damaged replica excuses a report. */
+  #expectPlaced({ id }: SimNode, { unplaced, isDamaged }: Replay): void {
+    const world = this.#world
+    const fail = (text: string) => world.fail(new Violation(`a replay places every entry: node ${id} ${text}`))
+    if (isDamaged) fail('takes its journal for damaged')
+    for (const { folder, startOffset } of unplaced) {
+      if (!world.damage.isHarmed(id, folder)) fail(`cannot put offset ${startOffset} back into ${folder}`)
+    }
   }
 
   /** Whether the files of a node lack records that the other checkers already count. */

@@ -1,0 +1,60 @@
+import type { Mutant } from './mutants.js'
+
+const STORED = 'acknowledged means stored'
+const PLAIN = ['--transactions', 'no', '--dirs', '1']
+const POWER = { nodes: 1, sync: true, focus: ['--faults', 'power,slow disk', ...PLAIN] }
+
+/** Bugs of the journal, and of the start after a failed sync. */
+export const JOURNAL_MUTANTS: readonly Mutant[] = [
+  {
+    ...POWER,
+    name: 'journal: acknowledges before the write has ended',
+    file: 'storage/journal/journal.js',
+    find: 'await this.#writing;',
+    put: 'written.resolve(); await this.#writing;',
+    breaks: STORED,
+  },
+  {
+    ...POWER,
+    name: 'journal: reuses a part before its segments are synced',
+    file: 'storage/journal/parts.js',
+    find: ' && this.#needed[0].users.size === 0',
+    put: '',
+    breaks: STORED,
+  },
+  {
+    ...POWER,
+    name: 'journal: skips the replay',
+    file: 'storage/directory/log-directory.js',
+    find: 'failure === null ? replayJournal(',
+    put: 'false ? replayJournal(',
+    breaks: STORED,
+  },
+  {
+    ...POWER,
+    name: 'journal: is removed before the replayed segments are synced',
+    file: 'storage/directory/finish-replay.js',
+    find: 'file.syncNow();',
+    put: '',
+    focus: ['--faults', 'power during recovery', ...PLAIN],
+    breaks: STORED,
+  },
+  {
+    name: 'journal: keeps the entries of a truncated segment',
+    file: 'storage/log/log-journal.js',
+    find: 'segment.beforeRewrite(() => this.#release(journaled));',
+    put: '',
+    nodes: 3,
+    sync: true,
+    focus: ['--faults', 'power,isolate', ...PLAIN],
+    breaks: 'a replay places every entry',
+  },
+  {
+    ...POWER,
+    name: 'forgets a failed sync',
+    file: 'storage/directory/failure-marker.js',
+    find: 'environment.failure === null && system.exists(this.#path)',
+    put: 'false',
+    focus: ['--faults', 'power after a failed sync', ...PLAIN],
+  },
+]
