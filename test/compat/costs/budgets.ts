@@ -5,12 +5,15 @@ export const costNames = ['system calls', 'hand-overs', 'KiB via kernel', 'KiB i
 /** The costs of one request, in the order of `costNames`. The last two are copied bytes. */
 type Costs = readonly [calls: number, handOvers: number, kernelKib: number, memoryKib: number]
 
-export type Budget = readonly [work: Work, mode: 'default' | 'queued' | 'cluster', ...Costs]
+export type Budget = readonly [work: Work, mode: 'default' | 'queued' | 'synced' | 'cluster', ...Costs]
 
 /**
  * The most that one request may cost. The kernel copies a produced byte twice: from the socket, and to the file. The
  * checksum of a batch of 4 KiB or more copies it once in memory, into WebAssembly. The budgets leave room for the probes
  * of the directory, of which a slow machine has more per request.
+ *
+ * Only the mode `synced` syncs. There, the kernel copies a small batch twice more, from its segment into the journal,
+ * and 100 partitions share one hand-over. A large batch skips the journal.
  *
  * A replicated record needs 15 system calls: a read and a write for each of 6 sockets, and 3 appends.
  *
@@ -32,6 +35,9 @@ export const budgets: readonly Budget[] = [
   ['catch-up 8 x 256 KiB, all cached',   'default',    55,          1,        150,        150],
   ['catch-up 8 x 256 KiB, start cached', 'default',    60,          2,        150,        150],
   ['catch-up 8 x 256 KiB, cold',         'default',   100,          9,        150,        150],
+  ['produce 16 KiB',                     'synced',     10,        1.8,         72,         45],
+  ['produce 1 MiB',                      'synced',     35,         13,       2100,       1900],
+  ['produce 100 x 2 KiB',                'synced',    250,         10,        850,        320],
   ['replicate and tail fetch 300 bytes', 'cluster',  17.8,        0.7,          5,         10],
   ['one idle second',                    'cluster',   150,         24,         15,        100],
 ]

@@ -33,6 +33,7 @@ interface Setup extends Variant {
 
 const setups: readonly Setup[] = [
   { title: 'default options without syncs', mode: 'default' },
+  { title: 'with syncs', overrides: { 'log.flush.interval.messages': '1' }, mode: 'synced' },
   {
     title: 'without inline appends (queued)',
     overrides: { 'log.dir.io.mode': 'queued' },

@@ -9,6 +9,7 @@ import type { BrokerOptions } from '#src/testing/option-texts.js'
 import { startBroker } from '#src/testing/start-broker.js'
 import { type StartClusterOptions, startCluster } from '#src/testing/start-cluster.js'
 import { askAddress } from '../../support/cluster-client.js'
+import { keepingLogger } from '../../support/quiet-logger.js'
 import { scratchFolder } from '../../support/system/scratch-folder.js'
 
 test('a directory without directory.id, as from Kafka before 3.7, gets one', async context => {
@@ -39,6 +40,19 @@ test('a broker whose meta.properties was lost does not create a new cluster', as
   rmSync(join(dataDirectory, 'meta.properties'))
   await assert.rejects(startBroker({ dataDirectory }), /contains logs .* but no meta\.properties/)
   assert.ok(!readdirSync(dataDirectory).includes('meta.properties'))
+})
+
+test('only kept data uses the journal', async context => {
+  const topics = { orders: { config: { 'flush.messages': '1' } } }
+  for (const dataDirectory of [undefined, scratchFolder(context)]) {
+    const logger = keepingLogger()
+    const kafka = await startBroker({ topics, logger, ...(dataDirectory === undefined ? {} : { dataDirectory }) })
+    context.after(() => kafka.close())
+    await kafka.produce('orders', { value: 'ink' })
+    const [, directory] = /data in ([^;]+);/.exec(logger.lines.map(({ message }) => message).join('\n'))!
+    assert.equal(readdirSync(directory!).includes('journal'), dataDirectory !== undefined)
+    await kafka.close()
+  }
 })
 
 test('options may be numbers, booleans and lists', async () => {
