@@ -23,6 +23,7 @@ import { findLineageId, integrityFeature, lineageOf } from '../metadata/registra
 import { PauseWatch } from '../metadata/registration/pause-watch.js'
 import { reportingFeature } from '../metadata/registration/recovery-features.js'
 import { registryFeatures } from '../metadata/registration/registry-topics.js'
+import { syncFeatures } from '../metadata/registration/sync-features.js'
 import { registeredFeatures } from '../metadata/supported-features.js'
 import { type ConnectedBrokers, OWN_CLIENT_ID } from '../peers/broker-clients.js'
 import type { ControllerChannel, LocalRequests } from '../peers/controller-channel.js'
@@ -30,6 +31,7 @@ import type { Forwarder } from '../peers/forwarder.js'
 import type { RaftDriver } from '../raft/driver.js'
 import { ClusterClock } from '../repair/cluster-clock.js'
 import { LogEndReporter } from '../repair/log-ends/log-end-reporter.js'
+import { SyncClaims } from '../repair/log-ends/sync-claims.js'
 import { ReplicaManager, type ReplicaManagerOptions } from '../replication/replica-manager.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
@@ -120,6 +122,7 @@ export class BrokerRole {
   readonly #producerIds: ProducerIdBlocks
   readonly #coordinators: CoordinatorLeadership
   readonly #logEnds: LogEndReporter
+  readonly #syncClaims: SyncClaims
   readonly #pauses: PauseWatch
   /** The connections to the other brokers, used to compare clocks and to fetch records for the repair of a replica. */
   readonly #peers: ConnectedBrokers
@@ -186,6 +189,7 @@ export class BrokerRole {
     this.replicas = this.#makeReplicas(shared)
     this.additions = this.#makeAdditions(options, shared)
     this.#logEnds = this.#makeLogEnds()
+    this.#syncClaims = this.#makeSyncClaims()
     this.lifecycle = this.#makeLifecycle()
     this.#topicMaker = this.#makeTopicMaker(options)
   }
@@ -235,7 +239,15 @@ export class BrokerRole {
       },
     }
     const { absent, peerWatch } = this.additions
-    const logs = [loader, this.#peers, this.#logEnds.damageCheck, absent, this.replicas, this.#logEnds]
+    const logs = [
+      loader,
+      this.#peers,
+      this.#logEnds.damageCheck,
+      absent,
+      this.#syncClaims,
+      this.replicas,
+      this.#logEnds,
+    ]
     const acting = [...logs, this.#coordinators, this.shareState, ...this.transactions.subscribers]
     return [...gateUntilRegistered(config.node.nodeId, incarnationId, [...acting, this.#tiering, peerWatch]), own]
   }
@@ -321,6 +333,7 @@ export class BrokerRole {
     this.#pauses.close()
     this.#clusterClock?.close()
     this.#peers.close()
+    this.#syncClaims.close()
     this.additions.close()
     // If a log is damaged, store no broker epoch, so that the shutdown counts as unclean. The next process could not
     // detect the damage itself.
@@ -331,6 +344,7 @@ export class BrokerRole {
     this.#pauses.close()
     this.#clusterClock?.close()
     this.#peers.close()
+    this.#syncClaims.close()
     this.lifecycle.close()
     this.additions.peerWatch.close()
     this.#tiering.close()
@@ -496,6 +510,13 @@ export class BrokerRole {
     })
   }
 
+  #makeSyncClaims(): SyncClaims {
+    const { config, directories, dynamic, ports } = this.#parts
+    // No topic has the empty name, so that name gets the broker's defaults.
+    const isSynced = (topic: string | null): boolean => dynamic.ofTopic(topic ?? '').flushMessages === 1
+    return new SyncClaims({ nodeId: config.node.nodeId, directories, isSynced, disk: ports.disk, logger: ports.logger })
+  }
+
   #makeLifecycle(): BrokerLifecycle {
     const { config, ports, identity, directories, clusterId, incarnationId, publisher, lifecycleChannel, fail } =
       this.#parts
@@ -519,6 +540,7 @@ export class BrokerRole {
         ...registeredFeatures(),
         ...registryFeatures(config),
         reporting,
+        ...syncFeatures(this.#syncClaims.inherited),
         COPY_FEATURE,
         DEMOTION_FEATURE,
         integrity(),

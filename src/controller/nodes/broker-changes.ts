@@ -97,13 +97,13 @@ export function enterControlledShutdown(
 
 /**
  * Removes a restarted broker from its ISRs, and from the ELR of each partition in which it may lack committed records.
- * `hasAllWrites` means that the restart lost no writes. The broker then lacks records only where a log directory is
- * gone. Otherwise it may lack them in any partition.
+ * `isComplete` selects the partitions in which the restart lost no acknowledged write, unless their log directory is
+ * gone.
  */
 export function brokerStopped(
   context: ControllerContext,
   next: BrokerRegistrationRequest,
-  hasAllWrites: boolean,
+  isComplete: PartitionFilter,
 ): readonly MetadataRecord[] {
   const { brokerId, logDirs } = next
   const isReporting = reportsLogEnds(next)
@@ -112,7 +112,7 @@ export function brokerStopped(
   const hasNewId: PartitionFilter = partition => newDirectoryOf(partition) !== undefined
   const isGone: PartitionFilter = partition =>
     !hasNewId(partition) && isDirectoryGone(context.image.cluster, partition, brokerId, logDirs)
-  const mayLackRecords: PartitionFilter = partition => !hasAllWrites || isGone(partition)
+  const mayLackRecords: PartitionFilter = partition => !isComplete(partition) || isGone(partition)
   const mayEmptyIsr: PartitionFilter = partition => isReporting && (partition.replicas.length > 1 || isGone(partition))
   const concerns: PartitionFilter = partition =>
     partition.isr.includes(brokerId) ||

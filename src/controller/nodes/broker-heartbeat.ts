@@ -8,6 +8,7 @@ import { metadataAllows } from '../../metadata/metadata-version.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { reportsLogEnds } from '../../metadata/registration/recovery-features.js'
 import type { Command, ControllerContext } from '../command.js'
+import { forgetReboot } from '../recovery/reboot.js'
 import { distrustDamaged, electByLogEnds } from '../recovery/reported-logs.js'
 import {
   enterControlledShutdown,
@@ -65,7 +66,8 @@ export function processHeartbeat(
     // Elect leaders only if this heartbeat changes nothing else, because the image does not show those changes yet. A
     // skipped election can run at a later heartbeat, which repeats the broker's report.
     const elections = changes.length === 0 && ends.length > 0 ? electByLogEnds(context, broker, ends) : null
-    const records = elections?.records ?? changes
+    const changed = elections?.records ?? changes
+    const records = changed.length === 0 && next === 'UNFENCED' ? forgetReboot(context.image, broker) : changed
 
     if (next === 'SHUTDOWN_NOW') session.lastContact = Number.NEGATIVE_INFINITY
     else if (isThisProcess) session.lastContact = Number.POSITIVE_INFINITY

@@ -5,8 +5,10 @@ import { brokerRecord } from '../../metadata/image-to-records.js'
 import { METADATA_VERSION, metadataAllows } from '../../metadata/metadata-version.js'
 import { supportsCopies } from '../../metadata/registration/copy-feature.js'
 import { KILLED_FEATURE, sharePageCache, wasKilled } from '../../metadata/registration/recovery-features.js'
+import { findRebootEpoch, wasRebooted, withRebootEpoch } from '../../metadata/registration/sync-features.js'
 import { withEarlierDirectories } from '../../metadata/registration/wipe-features.js'
 import type { Command, CommandResult, ControllerContext } from '../command.js'
+import { acceptSyncClaim, coveredBy } from '../recovery/reboot.js'
 import { findEarlierDirectories } from '../recovery/wipe.js'
 import { olderBrokerProblem } from '../topics/copy-guard.js'
 import { brokerStopped, unregisterRecords } from './broker-changes.js'
@@ -39,10 +41,18 @@ export function registerBroker(
       ? wasKilled(existing)
       : request.previousBrokerEpoch === -1 && sharePageCache(existing, request)
     const hasAllWrites = isKilled || existing?.epoch === request.previousBrokerEpoch
+    const claim = isSameProcess || hasAllWrites ? null : acceptSyncClaim(existing, request)
+    const rebootEpoch = isSameProcess
+      ? findRebootEpoch(existing)
+      : (claim?.brokerEpoch ?? (hasAllWrites && wasRebooted(existing) ? -1 : null))
 
-    const cleanup = isSameProcess ? [] : brokerStopped(context, request, hasAllWrites)
+    const isComplete = hasAllWrites ? () => true : coveredBy(image, claim)
+    const cleanup = isSameProcess ? [] : brokerStopped(context, request, isComplete)
     const epoch = isSameProcess ? existing.epoch : context.nextOffset
-    const features = withEarlierDirectories(request, findEarlierDirectories(image, request))
+    const features = withRebootEpoch(
+      withEarlierDirectories(request, findEarlierDirectories(image, request)),
+      rebootEpoch,
+    )
     const record = brokerRecord(
       {
         id: brokerId,

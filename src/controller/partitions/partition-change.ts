@@ -22,7 +22,7 @@ export type ElectionType = 'preferred' | 'online' | 'unclean' | 'forced'
 export interface LogBasedElection {
   /** Whether the log of this replica can be compared with others. */
   isCompared(replica: number): boolean
-  /** Whether this replica's broker was killed. If so, the replica may lead only after a log comparison. */
+  /** Whether this replica's broker was killed or rebooted. If so, it may lead only after a log comparison. */
   isInDoubt(replica: number): boolean
   /** Chooses a leader, or returns null if the partition must wait. `eligible` has the members of the ISR and ELR. */
   elect(replicas: readonly number[], eligible: readonly number[], election: ElectionType): Elected | null
@@ -197,7 +197,7 @@ function elect(input: PartitionChangeInput, draft: Draft, change: Change): void 
 function isCleanLeader(input: PartitionChangeInput, { isr, elr }: Draft, replica: number): boolean {
   const isInSync = isr.includes(replica)
   if (!(isInSync || (isr.length === 0 && elr.includes(replica))) || !input.isAcceptableLeader(replica)) return false
-  // A replica whose broker was killed must have its log checked first. That applies to ELR members. Without the ELR
+  // A replica whose broker has crashed must have its log checked first. That applies to ELR members. Without the ELR
   // feature, it applies to the last ISR member of a leaderless partition, which stays in the ISR across a restart.
   const mayHaveRestarted = !isInSync || (!input.elrEnabled && input.partition.leader === NO_LEADER)
   return !(mayHaveRestarted && input.recovery.isInDoubt(replica))

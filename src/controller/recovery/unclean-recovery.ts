@@ -5,6 +5,8 @@
  * 1. A member of the ISR or the ELR has reported: the "witness". Its process was killed, but its log has all that it
  *    had written. Any log that contains the witness's log has all committed records. The other replicas get some time
  *    to report too, in case somebody has changed the witness's files.
+ *    A replica that had synced everything before a power failure is a witness too. Its disk may have lied, so a second
+ *    replica must have reported, and none may know of a committed record that the witness lacks (see `reboot.ts`).
  * 2. All replicas have reported from the directories that the metadata names. Then the most complete log is the
  *    best one left. A replica in another directory does not count, because its old disk may just be unmounted.
  *    A replica need not report if the others prove that it is behind (see `provenAbsent`).
@@ -15,6 +17,7 @@
 import { DirectoryId } from '../../metadata/directory-id.js'
 import type { PartitionImage } from '../../metadata/image.js'
 import { reportsLogEnds, wasKilled } from '../../metadata/registration/recovery-features.js'
+import { wasRebooted } from '../../metadata/registration/sync-features.js'
 import { directoryOfReplica, hasOnlineReplica, isDirectoryGone } from '../cluster-view.js'
 import type { ControllerContext } from '../command.js'
 import type { Elected, ElectionType, LogBasedElection } from '../partitions/partition-change.js'
@@ -51,7 +54,8 @@ export class UncleanRecovery implements LogBasedElection {
   }
 
   isInDoubt(replica: number): boolean {
-    return this.isCompared(replica) && wasKilled(this.#context.image.cluster.broker(replica))
+    const broker = this.#context.image.cluster.broker(replica)
+    return this.isCompared(replica) && (wasKilled(broker) || wasRebooted(broker))
   }
 
   elect(replicas: readonly number[], eligible: readonly number[], election: ElectionType): Elected | null {
@@ -79,7 +83,12 @@ export class UncleanRecovery implements LogBasedElection {
   #electByWitness(originalLogs: readonly ReportedLog[], eligible: readonly number[]): Elected | null {
     const lacksCommitted = (log: ReportedLog): boolean =>
       originalLogs.some(other => log.endOffset < other.highWatermark && contains(other, log))
-    const witnesses = originalLogs.filter(log => eligible.includes(log.replica) && !lacksCommitted(log))
+    const isConfirmed = (log: ReportedLog): boolean =>
+      !wasRebooted(this.#context.image.cluster.broker(log.replica)) ||
+      (originalLogs.length > 1 && originalLogs.every(other => contains(log, other, other.highWatermark)))
+    const witnesses = originalLogs.filter(
+      log => eligible.includes(log.replica) && !lacksCommitted(log) && isConfirmed(log),
+    )
     const witness = mostComplete(witnesses)
     if (witness === undefined) return null
     // List the ISR and ELR members first, so that they win a tie between equal logs.

@@ -128,6 +128,11 @@ export class StallingNode {
     return this.#disk
   }
 
+  /** Gives a node that is not running another disk, such as an old copy of its own. */
+  set disk(disk: SimDisk) {
+    this.#disk = disk
+  }
+
   stall(...paths: readonly string[]): void {
     for (const path of paths) this.#stalls.set(path, [])
   }

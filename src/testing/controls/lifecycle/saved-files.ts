@@ -16,6 +16,7 @@ import { RefusedError } from '../../../base/errors.js'
 import { COMMITTED_NAME, HISTORY_NAME, SYNCED_NAME } from '../../../raft/history/history-files.js'
 import { ABSTAINS_NAME } from '../../../raft/repair/folder-check.js'
 import { ABSENCE_FILE } from '../../../repair/log-ends/absence-file.js'
+import { SYNC_CLAIM_FILE } from '../../../repair/log-ends/sync-claim-file.js'
 
 const MIB = 1024 * 1024
 const SNAPSHOT_BYTES_MAX = 512 * MIB
@@ -31,6 +32,7 @@ const DIRECTORY_FILES = new Set([
   recoveryPointCheckpointName,
   ABSENCE_FILE,
   journalName,
+  SYNC_CLAIM_FILE,
 ])
 const PARTITION_FILES = new Set([
   epochCheckpointName,

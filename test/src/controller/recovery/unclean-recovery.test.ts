@@ -9,7 +9,8 @@ import { electLeaders } from '#src/controller/partitions/elect-leaders.js'
 import { alterPartitionReassignments } from '#src/controller/partitions/reassignment.js'
 import { createTopics } from '#src/controller/topics/create-topics.js'
 import { NO_LEADER } from '#src/metadata/image.js'
-import { reportingFeature } from '#src/metadata/registration/recovery-features.js'
+import { reportingFeature, wasKilled } from '#src/metadata/registration/recovery-features.js'
+import { type SyncClaim, syncFeatures, wasRebooted } from '#src/metadata/registration/sync-features.js'
 import { registeredFeatures } from '#src/metadata/supported-features.js'
 import { directoryOf, TestController } from '../support.js'
 
@@ -46,7 +47,7 @@ class Outage {
     return this.controller.image.topics.partition('t', 0)!
   }
 
-  register(id: number, how: Return): void {
+  register(id: number, how: Return, claim: SyncClaim | null = null): void {
     const { controller } = this
     const epoch = controller.image.cluster.broker(id)?.epoch ?? -1
     const pageCache = how === 'rebooted' || how === 'empty disk' ? `boot ${++this.#boots}` : 'first boot'
@@ -60,7 +61,11 @@ class Outage {
     if (how === 'directory left out') this.#addDirectory(id, directoryOf(100 + id))
     controller.controller.sessions.expire(id)
     controller.register(id, {
-      features: [...registeredFeatures(), ...(this.#kafka.includes(id) ? [] : [reportingFeature(pageCache)])],
+      features: [
+        ...registeredFeatures(),
+        ...(this.#kafka.includes(id) ? [] : [reportingFeature(pageCache)]),
+        ...syncFeatures(claim),
+      ],
       logDirs: [directoryOf(isOtherId ? 100 + id : id)],
       previousBrokerEpoch: markers[how] ?? -1,
     })
@@ -79,6 +84,17 @@ class Outage {
     this.controller.heartbeat(id)
     if (endOffset !== undefined) this.report(id, endOffset, log)
     return this.controller.image.topics.partition('t', 0)?.leader
+  }
+
+  /** Starts a broker that says that it had synced everything, by default in its last process. */
+  startSynced(id: number, endOffset: number, claim: Partial<SyncClaim> = {}, how: Return = 'rebooted'): number {
+    this.register(id, how, { brokerEpoch: this.broker(id).epoch, unsyncedTopics: [], ...claim })
+    this.controller.heartbeat(id)
+    return this.report(id, endOffset)
+  }
+
+  broker(id: number) {
+    return this.controller.image.cluster.broker(id)!
   }
 
   report(id: number, endOffset: number, log: Partial<LogEnd> = {}): number {
@@ -415,4 +431,104 @@ test('a broker that is fenced and unfenced again and again delays an election on
   outage.controller.now += 5000
   outage.controller.heartbeat(1)
   assert.equal(outage.report(3, 0), 3)
+})
+
+for (const [name, options] of Object.entries({ 'with the ELR': {}, 'without the ELR': { elr: 0 } })) {
+  test(`${name}: two replicas that had synced everything go on after a power failure, with the longer log`, () => {
+    const outage = new Outage(options)
+    outage.startSynced(3, 5)
+    assert.equal(outage.startSynced(1, 9), NO_LEADER)
+    assert.equal(outage.reportLater(3, 5), 1)
+    assert.equal(outage.count(/lost|last known/), 0)
+    assert.equal(wasKilled(outage.broker(3)), false)
+  })
+
+  test(`${name}: the word of one synced disk elects nobody, even after further restarts`, () => {
+    const outage = new Outage(options)
+    outage.startSynced(3, 5)
+    assert.equal(outage.reportLater(3, 5), NO_LEADER)
+    assert.equal(outage.count(/a disk of node 1 or 2 may have more/), 1)
+    outage.start(3, 'clean', 5)
+    assert.equal(outage.reportLater(3, 5), NO_LEADER)
+    outage.start(3, 'killed', 5)
+    outage.start(2, 'empty disk', 0)
+    assert.equal(outage.reportLater(3, 5), NO_LEADER)
+    outage.start(1, 'rebooted', 4)
+    assert.equal(outage.partition.leader, 3)
+  })
+
+  test(`${name}: the controller forgets a reboot when the broker is in sync again`, () => {
+    const outage = new Outage(options)
+    outage.startSynced(3, 9)
+    outage.controller.heartbeat(3)
+    assert.equal(wasRebooted(outage.broker(3)), true)
+    outage.start(1, 'rebooted', 9)
+    assert.equal(outage.reportLater(3, 9), 3)
+    const before = outage.broker(3)
+    outage.controller.heartbeat(3)
+    assert.deepEqual(outage.broker(3), { ...before, features: before.features.slice(0, -1) })
+
+    outage.controller.heartbeat(3, { wantFence: true })
+    outage.controller.heartbeat(3)
+    assert.equal(outage.partition.leader, 3)
+  })
+}
+
+const UNPROVEN: Readonly<Record<string, (outage: Outage) => unknown>> = {
+  'its claim is from an earlier run': outage => outage.startSynced(3, 9, { brokerEpoch: outage.broker(3).epoch - 1 }),
+  'the topic was not synced': outage => outage.startSynced(3, 9, { unsyncedTopics: ['t'] }),
+  'its disk has an outdated clean-shutdown marker': outage => outage.startSynced(3, 9, {}, 'old copy'),
+  'its directory is another one': outage => outage.startSynced(3, 9, {}, 'empty disk'),
+  'a process without a claim has run since': outage => {
+    const brokerEpoch = outage.broker(3).epoch
+    outage.startSynced(3, 9)
+    outage.start(3, 'clean')
+    outage.startSynced(3, 9, { brokerEpoch })
+  },
+}
+
+for (const [why, start] of Object.entries(UNPROVEN)) {
+  test(`a rebooted replica leaves the ELR if ${why}`, () => {
+    const outage = new Outage()
+    start(outage)
+    outage.startSynced(1, 9)
+    assert.deepEqual([outage.reportLater(1, 9), outage.partition.elr], [NO_LEADER, [2]])
+  })
+}
+
+test('a rebooted replica is no witness if another replica knows of committed records that it lacks', () => {
+  const outage = new Outage()
+  outage.startSynced(3, 9)
+  outage.start(1, 'rebooted', 8, { ...FORKED, highWatermark: 7 })
+  assert.equal(outage.reportLater(3, 9), NO_LEADER)
+})
+
+test('an unsynced topic does not cost a rebooted broker its place in the ELRs of other topics', () => {
+  const outage = new Outage()
+  outage.startSynced(3, 9, { unsyncedTopics: ['other'] })
+  assert.deepEqual(outage.partition.elr, [2, 3])
+})
+
+test('a claim still holds if the power fails again before the next process has stored its own', () => {
+  const outage = new Outage()
+  const brokerEpoch = outage.broker(3).epoch
+  for (let start = 0; start < 3; start++) outage.startSynced(3, 9, { brokerEpoch })
+  assert.deepEqual(outage.partition.elr, [2, 3])
+})
+
+test('a repeated registration keeps the mark of a rebooted broker', () => {
+  const outage = new Outage()
+  outage.startSynced(3, 9)
+  const { incarnationId, features } = outage.broker(3)
+  outage.controller.register(3, { incarnationId, features: features.slice(0, -1) })
+  assert.deepEqual(outage.broker(3).features, features)
+})
+
+test('a claim keeps no place in the ELR of a partition whose logs cannot be compared', () => {
+  const withKafka = new Outage({ kafka: [3] })
+  withKafka.startSynced(2, 9)
+  assert.deepEqual(withKafka.partition.elr, [3])
+  const single = new Outage({ replicas: [1] })
+  single.register(1, 'rebooted', { brokerEpoch: single.broker(1).epoch, unsyncedTopics: [] })
+  assert.deepEqual(single.partition.elr, [])
 })

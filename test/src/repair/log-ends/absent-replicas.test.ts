@@ -190,10 +190,13 @@ test('a statement survives a power failure, but not a run of another program', a
   assert.deepEqual([other.stated(), other.disk.exists(FILE)], [null, false])
 })
 
-/** Starts a cluster of complete nodes with these topics. Node 1 is the node that the tests take offline. */
+/**
+ * Starts a cluster of complete nodes with these topics. Node 1 is the node that the tests take offline. The nodes do
+ * not sync their writes, so a power failure can take records.
+ */
 async function withTopics(t: TestContext, topics: Readonly<Record<string, readonly [number[], minIsr: number]>>) {
   const timing = { 'broker.session.timeout.ms': '2000', 'broker.heartbeat.interval.ms': '500' }
-  const cluster = await StallingCluster.start(t, timing)
+  const cluster = await StallingCluster.start(t, { ...timing, 'log.flush.interval.messages': '9223372036854775807' })
   for (const [name, [replicas, minIsr]] of Object.entries(topics)) {
     await cluster.createTopic(name, [replicas], { 'min.insync.replicas': String(minIsr) })
   }
