@@ -39,6 +39,16 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
     breaks: LAST_COPY,
   },
   {
+    name: 'guard: claims to have synced everything, whatever flush.messages says',
+    seed: 6,
+    file: 'src/broker/broker-role.js',
+    find: '.flushMessages === 1',
+    put: '.flushMessages >= 1',
+    nodes: 3,
+    focus: ['--dirs', '1', '--faults', 'power', '--fault-ms', '10000', '--transactions', 'no'],
+    breaks: 'the ISR has all committed records',
+  },
+  {
     name: 'guard: takes every fenced broker to be behind',
     seed: 9,
     file: RECOVERY,
