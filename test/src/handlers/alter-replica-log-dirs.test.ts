@@ -245,6 +245,7 @@ test('a future replica is dropped when its directory fails, and the log no longe
   const told = logger.lines.find(({ message }) => /cancelling the move of a replica/.test(message))
   assert.deepEqual(told?.fields, { partition: 't-0', from: from.path, to: to.path, failed: to.path })
   partition.deleteRecords(20)
+  await partition.storeStart()
   assert.equal(partition.lowWatermark, 20)
   assert.deepEqual(move(client, to.path, 't', [0]), [[0, 'KAFKA_STORAGE_ERROR']])
 })
