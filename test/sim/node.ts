@@ -9,7 +9,6 @@ import { buildFormatOptions } from '#src/metadata/format/node-format.js'
 import type { Logger, LogLevel, Millis } from '#src/runtime/ports.js'
 import type { IoMode } from '#storage/directory-io.js'
 import type { Disk } from '#storage/disk.js'
-import { failureMarkerName } from '#storage/file-names.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { type DiskChange, SimDisk } from '../support/disks/sim-disk.js'
 import type { SeededRandom } from '../support/random.js'
@@ -105,8 +104,6 @@ export class SimNode {
   readonly #operatorRandom: SeededRandom
   /** A restart because of a failed directory is scheduled. */
   #hasOperator = false
-  /** The directories in which a sync of this process has failed. */
-  readonly #failedSyncs = new Set<string>()
 
   constructor(world: World, id: number, properties: ReadonlyMap<string, string>, standInHost?: string) {
     this.#world = world
@@ -213,7 +210,6 @@ export class SimNode {
     this.incarnation++
     this.hadDiskFault = false
     this.failedDirectories.clear()
-    this.#failedSyncs.clear()
     this.#hasOperator = false
     network.machineBack(this.hostName)
     this.#attach(process)
@@ -304,17 +300,8 @@ export class SimNode {
     const isSameDisk = this.#pageCache.disk === this.disk
     this.disk = this.disk.killed()
     if (isSameDisk) this.#pageCache.disk = this.disk
-    if (how !== 'exit') this.#markFailedSyncs()
     this.#world.network.processDied(process)
     this.#world.onProcessGone(this)
-  }
-
-  /**
-   * A node that is killed right after a failed sync has left no marker, so its next start trusts the page cache. That
-   * is a documented limit, and the simulator leaves it out.
-   */
-  #markFailedSyncs(): void {
-    for (const directory of this.#failedSyncs) this.disk.open(`${directory}/${failureMarkerName}`, { create: true })
   }
 
   /** A power failure. Data that was not synced is lost completely or partly. */
@@ -396,7 +383,6 @@ export class SimNode {
       changed: (change: DiskChange) => {
         scheduler.mix(change.path.length)
         if (change.kind === 'write') scheduler.mix(change.bytes.length)
-        if (change.kind === 'failed sync') this.#failedSyncs.add(directoryIn(change.path))
         world.onDiskChange(this, change)
       },
       wallTime: () => Math.floor(this.clock.wallZero + scheduler.now * this.clock.rate),
@@ -416,8 +402,6 @@ export class SimNode {
 
   #injectError(what: string, bytes: number): void {
     const { mood } = this
-    // A file system that cannot create an empty file has shut down. It loses its page cache, which needs no marker.
-    if (what.startsWith('create') && what.endsWith(failureMarkerName)) return
     if (this.failedDirectories.size > 0 && this.failedDirectories.has(directoryIn(what))) {
       this.#world.coverage.count('I/O in a failed directory')
       this.callOperator()

@@ -52,9 +52,9 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   {
     ...POWER,
     name: 'forgets a failed sync',
-    file: 'storage/directory/failure-marker.js',
-    find: 'environment.failure === null && system.exists(this.#path)',
-    put: 'false',
+    file: 'storage/log/log-loader.js',
+    find: 'rewriteUnsynced(state, durableEnd);',
+    put: ';',
     focus: ['--faults', 'power after a failed sync', ...PLAIN],
   },
 ]
