@@ -81,7 +81,9 @@ export class DirectoryChooser {
         if (isPlacedHere && isDamagedId(log.topicId, topic!.id)) log.forgetTopicId()
         if (isPlacedHere && log.topicId === null && this.#isLostReplica(log, partition)) {
           const fields = { folder: log.directoryPath, topicId: topic!.id, logEndOffset: log.logEndOffset }
-          logger.warn(fields, 'a log has no topic id: it gets the id from the metadata and keeps its records')
+          // The id is synced with the first record, so a power failure routinely takes it from empty logs.
+          const level = log.logEndOffset === 0 ? 'debug' : 'warn'
+          logger[level](fields, 'a log has no topic id: it gets the id from the metadata and keeps its records')
           continue
         }
         logger.warn({ folder: log.directoryPath }, 'found a stray log: the metadata does not assign it to this broker')
