@@ -32,6 +32,15 @@ export class JournalFile {
     return this.#file?.size ?? -1
   }
 
+  /** Returns the size of the file system, or Infinity if it does not tell. This call blocks. */
+  measureVolume(): number {
+    try {
+      return this.#system.space(this.#directory).totalBytes || Infinity
+    } catch {
+      return Infinity
+    }
+  }
+
   /** Creates the file durably, with `header` as its content. Returns null if that is done already. */
   create(header: Buffer): Promise<void> | null {
     const threads = this.#threads

@@ -11,9 +11,12 @@ export interface JournalOptions {
   readonly newSalt?: () => string
 }
 
-const PART_BYTES = 8 * 1024 * 1024
+const PART_BYTES_MIN = 64 * 1024
+const PART_BYTES_MAX = 8 * 1024 * 1024
+/** A small volume gets smaller parts, so that all 16 of them take at most a sixteenth of it. */
+const PARTS_PER_VOLUME = 256
 const FRAMES_PER_PART = 4
-/** Above 256 KiB, writing the bytes twice takes longer than syncing their own file. */
+/** That is usually 256 KiB. Writing more bytes twice would take longer than syncing their own file. */
 const ENTRIES_PER_PART = 32
 /**
  * A write that extends a file also waits for a commit of the file system. So a small frame at the end of the file is
@@ -23,6 +26,11 @@ const GROWTH_BYTES_MIN = 64 * 1024
 const GROWTH_BYTES_MAX = 1024 * 1024
 
 const done = Promise.resolve()
+
+function fitPartBytes(volumeBytes: number): number {
+  const fitting = 2 ** Math.floor(Math.log2(volumeBytes / PARTS_PER_VOLUME))
+  return Math.min(Math.max(fitting, PART_BYTES_MIN), PART_BYTES_MAX)
+}
 
 /**
  * Makes the appends of all logs of a directory durable with one write. A frame is written as soon as the previous one
@@ -56,7 +64,7 @@ export class Journal {
 
   constructor(file: JournalFile, options: JournalOptions, fail: (cause: unknown) => Error) {
     this.#file = file
-    this.#partBytes = options.partBytes ?? PART_BYTES
+    this.#partBytes = options.partBytes ?? fitPartBytes(file.measureVolume())
     this.#newSalt = options.newSalt ?? (() => '')
     this.#fail = fail
     this.entryBytesMax = this.#partBytes / ENTRIES_PER_PART

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BLOCK_BYTES } from '#storage/journal/frame.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
-import { put, startMs, values } from '../support.js'
+import { put, rig, startMs, values } from '../support.js'
 import { acknowledge, JOURNAL, journalRig, PART_BYTES, segmentPath, settle } from './support.js'
 
 function syncsSince(disk: SimDisk, start: number): string[] {
@@ -86,6 +86,16 @@ test('the journal stops growing while a log cannot sync, and appends then sync t
   assert.ok(disk.fileSize(JOURNAL) <= BLOCK_BYTES + 16 * PART_BYTES, `${disk.fileSize(JOURNAL)} bytes`)
   assert.equal(log(0).recoveryPoint, 200)
   assert.deepEqual(values(journalRig(disk.crashed(1)).log(1)), ['pins the first part'])
+})
+
+test('the journal takes at most a sixteenth of a small volume', t => {
+  const entryBytesMax = (totalBytes: number): number => {
+    const disk = new SimDisk()
+    t.mock.method(disk, 'space', () => ({ totalBytes, usableBytes: totalBytes }))
+    return rig({}, disk).log.state.environment.journal.entryBytesMax
+  }
+  const partKiB = [2 ** 40, 2 ** 31, 2 ** 31 - 1, 2 ** 26, 2 ** 20, 0].map(bytes => (32 * entryBytesMax(bytes)) / 1024)
+  assert.deepEqual(partKiB, [8192, 8192, 4096, 256, 64, 8192])
 })
 
 test('tidying syncs the logs, and removes the journal once it is idle', async () => {
