@@ -19,6 +19,7 @@ export interface Life {
   readonly name: string
   readonly nodes: number
   readonly fileSystem: FileSystem
+  readonly isOnDisk: boolean
   readonly cuts: number
   readonly seed: number
 }
@@ -27,9 +28,10 @@ export interface Life {
 export async function runLife(context: SuiteContext, life: Life, setting: Setting): Promise<string> {
   const random = new SeededRandom(life.seed)
   const folder = temporaryFolder(context, 'power')
+  const create = life.isOnDisk ? Volume.create : Volume.createInMemory
   const volumes: Volume[] = []
   for (let id = 1; id <= life.nodes; id++)
-    volumes.push(await Volume.create(context, join(folder, `volume-${id}`), life.fileSystem))
+    volumes.push(await create(context, join(folder, `volume-${id}`), life.fileSystem))
   const site = await Site.start(context, life.name, volumes, setting)
   const load = new Load(site, life.seed + 1)
   context.defer(() => load.kill())

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { check, inParallel, part } from '../../harness/checks.js'
-import { MATCH, number, text, texts } from '../../harness/flags.js'
+import { MATCH, number, text, texts, toggle } from '../../harness/flags.js'
 import { propertiesOf } from '../../harness/node.js'
 import { defineSuite } from '../../harness/suite.js'
 import { installCommit } from '../lifecycle/earlier-version.js'
@@ -34,6 +34,7 @@ root.`,
     cuts: number('the number of cuts, which the parts one and three share', 12),
     seed: number('the seed for the moments of the cuts and for the load', 1),
     jobs: number('the number of clusters that run at the same time', 2),
+    'on-disk': toggle('keep the volumes on disk instead of in memory, so that more cuts meet a running sync'),
     program: text('NAME', `test this release, commit or main.js instead; ${EARLIER} must fail`),
     earlier: text('NAME', 'the release, commit or main.js for the part earlier', EARLIER),
     override: texts('NAME=VALUE', 'set a broker config'),
@@ -90,7 +91,7 @@ async function findProgram(name: string): Promise<string> {
 function planLives(
   sizes: readonly [name: string, nodes: number][],
   fileSystems: readonly FileSystem[],
-  { cuts, seed }: { cuts: number; seed: number },
+  { cuts, seed, 'on-disk': isOnDisk }: { cuts: number; seed: number; 'on-disk': boolean },
 ): Life[] {
   if (sizes.length === 0) return []
   const rounds = Math.ceil(cuts / sizes.length / CUTS_PER_LIFE_MAX)
@@ -99,6 +100,13 @@ function planLives(
     const [round, index] = [Math.floor(at / sizes.length), at % sizes.length]
     const [name, nodes] = sizes[index]!
     const fileSystem = fileSystems[(seed + round + index) % fileSystems.length]!
-    return { name: `${name}-${round + 1}`, nodes, fileSystem, cuts: Math.floor((cuts + at) / count), seed: seed + at }
+    return {
+      name: `${name}-${round + 1}`,
+      nodes,
+      fileSystem,
+      isOnDisk,
+      cuts: Math.floor((cuts + at) / count),
+      seed: seed + at,
+    }
   })
 }

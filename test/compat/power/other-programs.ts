@@ -21,7 +21,7 @@ export async function checkOtherProgram(parent: SuiteContext, other: OtherProgra
   const scenario = (name: string, body: (site: Site, ledger: Ledger) => Promise<unknown>) =>
     part(parent, '', context =>
       check(context, name, async () => {
-        const volume = await Volume.create(context, join(temporaryFolder(context, 'power'), 'volume'), 'ext4')
+        const volume = await Volume.createInMemory(context, join(temporaryFolder(context, 'power'), 'volume'), 'ext4')
         const site = await Site.start(context, name.replaceAll(/\W+/g, '-'), [volume], setting)
         const ledger = await Ledger.create(site.client, 'orders')
         for (let count = 0; count < RECORDS; count++) await ledger.write(BYTES)

@@ -37,6 +37,13 @@ export async function installFileSystems(): Promise<FileSystem[]> {
   return isLoaded || (await succeeds('modprobe', ['--dry-run', 'xfs'])) ? ['ext4', 'xfs'] : ['ext4']
 }
 
+/** Mounts a tmpfs for the image of the volume at `path`. */
+function mountPool(context: SuiteContext, path: string): SmallDisk {
+  const pool = SmallDisk.mount(`${path}-pool`) ?? assert.fail('cannot mount a tmpfs')
+  context.defer(() => pool.unmount())
+  return pool
+}
+
 /** A real file system on a loop device, which can lose its power. It is unmounted when the part of the suite ends. */
 export class Volume {
   readonly path: string
@@ -57,13 +64,17 @@ export class Volume {
     return volume
   }
 
+  /** Creates a volume whose syncs do not wait for the other users of this machine's disk. */
+  static createInMemory(context: SuiteContext, path: string, kind: FileSystem): Promise<Volume> {
+    return Volume.create(context, path, kind, join(mountPool(context, path).path, 'image'))
+  }
+
   /**
    * Creates a thin ext4 volume, whose blocks come from a pool when they are first written. While the pool is full, the
    * file system still accepts writes, and only their sync fails.
    */
   static async createThin(context: SuiteContext, path: string): Promise<{ volume: Volume; pool: SmallDisk }> {
-    const pool = SmallDisk.mount(`${path}-pool`) ?? assert.fail('cannot mount a tmpfs')
-    context.defer(() => pool.unmount())
+    const pool = mountPool(context, path)
     const volume = await Volume.create(context, path, 'ext4', join(pool.path, 'image'))
     // Only the free blocks go back to the pool. If ext4 could not write its own journal, it would become read-only.
     await runOrThrow('fallocate', ['--length', SIZE, volume.image])
