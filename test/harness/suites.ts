@@ -253,7 +253,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     lifecycle: {
       question: 'Can the command upgrade, grow, repair and shrink a cluster under load?',
       short: ['--no-upgrade --only grow,balance,voter,remove'],
-      long: ['', '--kafka'],
+      long: ['', '--from 0.25.0', '--kafka'],
       budget: 70,
       load: 'cpu',
     },

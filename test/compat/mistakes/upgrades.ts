@@ -8,7 +8,7 @@ import type { Scenario } from './site.js'
 
 export const LATEST_RELEASE = '0.6.0'
 /** 0.15.0 and later keep integrity records, so neither direction may start a repair. */
-const ROLLED_BACK = [LATEST_RELEASE, '0.15.0', '0.16.0']
+const ROLLED_BACK = [LATEST_RELEASE, '0.15.0', '0.16.0', '0.25.0']
 const RELEASES = ['0.1.0', '0.2.0', '0.3.0', ...ROLLED_BACK]
 
 async function replaceNodes(operator: Operator, script: string): Promise<void> {

@@ -8,6 +8,7 @@ import type { Peer } from '#src/peers/peer.js'
 import { type ClusterClient, RefusedError } from '../../chaos/cluster-client.js'
 import { createTopic } from '../../chaos/scene.js'
 import { recordsFrom } from '../../support/clients/partition-requests.js'
+import { until } from '../../support/wait.js'
 import { SETTLE_MS } from './site.js'
 
 /**
@@ -38,13 +39,13 @@ export class Ledger {
     return new Ledger(client, name, topicId)
   }
 
-  /** Writes one record, and repeats it until it is acknowledged. */
-  async write(bytes: number): Promise<void> {
-    await this.#client.until(`a write to ${this.name}`, SETTLE_MS, () => this.writeOnce(bytes))
+  /** Writes one record, and repeats it until it is acknowledged. Returns its offset. */
+  write(bytes: number): Promise<number> {
+    return this.#client.until(`a write to ${this.name}`, SETTLE_MS, () => this.writeOnce(bytes))
   }
 
   /** Sends one record, whose key has this size. Rejects unless it is acknowledged. */
-  async writeOnce(bytes: number): Promise<void> {
+  async writeOnce(bytes: number): Promise<number> {
     const { topicId } = this
     const value = `${topicId}:${this.#sent++}`
     const record = { key: Buffer.alloc(bytes, value), value: Buffer.from(value), timestamp: Date.now() }
@@ -54,6 +55,7 @@ export class Ledger {
     if (errorCode !== ErrorCode.NONE) throw new RefusedError('Produce', errorCode)
     assert(!this.acknowledged.has(baseOffset), `offset ${baseOffset} of ${this.name} was acknowledged twice`)
     this.acknowledged.set(baseOffset, value)
+    return baseOffset
   }
 
   /** Returns the values of all records by offset. */
@@ -74,9 +76,14 @@ export class Ledger {
 
   /** Throws unless the topic has each acknowledged record at its offset, and no record of another topic. */
   async verify(): Promise<void> {
-    // A new leader's high watermark may be behind. The acknowledgement of one more record proves that it has caught up.
-    await this.write(1)
-    const found = await this.read()
+    // The high watermark of a new or a former leader may be behind, so one more record marks the end.
+    const last = await this.write(1)
+    const options = { what: `offset ${last} of ${this.name}`, timeoutMs: SETTLE_MS, pause: 100 }
+    const found = await until(
+      () => this.read(),
+      values => values.has(last),
+      options,
+    )
     const lost = [...this.acknowledged].filter(([offset, value]) => found.get(offset) !== value)
     assert(lost.length === 0, `${this.name} has lost ${lost.length} of ${this.acknowledged.size} acknowledged records`)
     const foreign = [...found.values()].filter(value => !value.startsWith(this.topicId))
