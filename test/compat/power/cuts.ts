@@ -6,6 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import type { TestNode } from '../../harness/node.js'
 import { SeededRandom } from '../../support/random.js'
+import { Ledger } from './ledger.js'
 import { Load } from './load.js'
 import { type Setting, Site } from './site.js'
 import { type FileSystem, Volume } from './volume.js'
@@ -14,6 +15,9 @@ import { type FileSystem, Volume } from './volume.js'
 const WRITING_MS_MAX = 1000
 /** The longest time from a node's first write at its start to a cut during its recovery. */
 const RECOVERY_MS_MAX = 2000
+/** These batches fill two parts of the journal, which have 8 MiB each. */
+const FLOOD_BATCHES_MIN = 70
+const FLOOD_BATCH_BYTES = 240 * 1024
 
 export interface Life {
   readonly name: string
@@ -43,7 +47,8 @@ export async function runLife(context: SuiteContext, life: Life, setting: Settin
       // The rounds follow a pattern, so that even three cuts have each kind.
       const nodes = round % 3 === 1 ? [random.pick(site.nodes)] : site.nodes
       const ids = nodes.map(({ id }) => id).join('+')
-      await pause(random.below(WRITING_MS_MAX))
+      const verifyFlood = round % 4 === 1 ? await floodJournal(site, `flood-${round}`, random) : null
+      if (verifyFlood === null) await pause(random.below(WRITING_MS_MAX))
       story.push(ids)
       await site.cutPower(nodes)
 
@@ -57,11 +62,30 @@ export async function runLife(context: SuiteContext, life: Life, setting: Settin
       }
       await Promise.all(nodes.map(node => node.start()))
       await load.untilProgress()
+      await verifyFlood?.()
     }
     return await load.verify()
   } catch (error) {
     console.log(`${life.name} has failed after cuts of these nodes: ${story.join(', ')}`)
     throw error
+  }
+}
+
+/**
+ * Writes batches that just fit into the journal, until its first parts are being overwritten. The last writes are still
+ * under way when this resolves. Returns a function that checks and deletes the topics.
+ */
+async function floodJournal({ client }: Site, name: string, random: SeededRandom): Promise<() => Promise<void>> {
+  const ledgers = await Promise.all([1, 2, 3, 4].map(number => Ledger.create(client, `${name}-${number}`)))
+  let batchesLeft = FLOOD_BATCHES_MIN + random.below(FLOOD_BATCHES_MIN)
+  const writers = ledgers.map(async ledger => {
+    while (batchesLeft-- > 0) await ledger.write(FLOOD_BATCH_BYTES)
+  })
+  await Promise.race(writers)
+
+  return async () => {
+    await Promise.all(writers)
+    await Promise.all(ledgers.map(ledger => ledger.verify().then(() => ledger.delete())))
   }
 }
 

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { type SuiteContext, temporaryFolder } from '../../harness/checks.js'
+import { run } from '../../harness/process.js'
 import { until } from '../../support/wait.js'
 import { Ledger } from './ledger.js'
 import { SETTLE_MS, type Setting, Site } from './site.js'
@@ -21,6 +22,8 @@ export async function surviveFailedSync(context: SuiteContext, bytes: number, se
   for (let count = 0; count < RECORDS; count++) await ledger.write(bytes)
 
   pool.fill(0)
+  // This stands for the kernel's writeback. It fails too, so the segment never gets the records that the journal has.
+  await run('sync', ['--data', join(node.data, 'orders-0', '00000000000000000000.log')])
   const isRefused = () =>
     ledger.writeOnce(bytes).then(
       () => false,

@@ -11,6 +11,7 @@ import { LARGE_BYTES } from './activities.js'
 import { type Life, runLife } from './cuts.js'
 import { surviveFailedSync } from './failed-sync.js'
 import { checkOtherProgram } from './other-programs.js'
+import { writeSample } from './sample.js'
 import { type FileSystem, installFileSystems, whyNoVolumes } from './volume.js'
 
 /** The last release without a journal. */
@@ -38,13 +39,14 @@ root.`,
     program: text('NAME', `test this release, commit or main.js instead; ${EARLIER} must fail`),
     earlier: text('NAME', 'the release, commit or main.js for the part earlier', EARLIER),
     override: texts('NAME=VALUE', 'set a broker config'),
+    sample: text('FILE', 'only write an archive of a directory after a power failure, for test/releases'),
     match: MATCH,
   },
-  async install({ parts }) {
+  async install({ parts, flags }) {
     if ((await whyNoVolumes()) !== null) return
     await installFileSystems()
     await confluentPython()
-    if (parts.includes('kafka')) await installPrograms()
+    if (parts.includes('kafka') && flags.sample === undefined) await installPrograms()
   },
   async run(context, { flags, parts }) {
     const whyNot = await whyNoVolumes()
@@ -56,6 +58,9 @@ root.`,
     if (!fileSystems.includes('xfs')) console.log('SKIPPED XFS: this kernel cannot mount it.')
     const ottla = flags.program === undefined ? builtOttla() : await findProgram(flags.program)
     const setting = { programs: withoutJava(ottla), overrides: propertiesOf(flags.override) }
+    const { sample } = flags
+    if (sample !== undefined)
+      return await check(context, `write ${sample}`, () => writeSample(context, sample, setting))
 
     const sizes = Object.entries(NODES).filter(([name]) => parts.includes(name))
     await inParallel(planLives(sizes, fileSystems, flags), flags.jobs, life => {

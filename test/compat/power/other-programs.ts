@@ -52,8 +52,8 @@ export async function checkOtherProgram(parent: SuiteContext, other: OtherProgra
       await node[ending]()
 
       await Object.assign(node, ours).start()
-      assert.deepEqual(await ledger.read(), written)
       await ledger.verify()
+      assert.deepEqual(await ledger.read(), new Map([...written, ...ledger.acknowledged]))
       assert.match(node.program.output(), /set aside/)
       const { stdout } = await runOrThrow(process.execPath, [node.script, 'set-aside', 'list', node.file])
       assert.match(stdout, /journal/)
