@@ -13,6 +13,8 @@ import { TransactionCheck } from './transaction-check.js'
 
 /** `recallBatches` scans at least this many bytes before a snapshot, unless it reaches the segment's start. */
 const RECALLED_BYTES_MIN = 256 * 1024
+/** A producer resends at most five batches, and each of them may have begun a segment. */
+const RECALLED_ROLLS_MAX = 4
 /** Inside `withoutWaiting`, a replay of more bytes than this runs off the event loop, even if they are cached. */
 const INLINE_REPLAY_BYTES_MAX = 256 * 1024
 
@@ -155,11 +157,7 @@ function recallBatches(log: LogState, state: ProducerState): boolean {
   if (segment === undefined || end <= segment.baseOffset || segment.needsRewrite) return true
   if (state.count === 0 && !log.integrity.isEnabled) return true
   const known = new ProducerState(segment.baseOffset)
-  const endPosition = segment.positionBefore(end)
-  let position = endPosition
-  for (let back = 64; endPosition - position < RECALLED_BYTES_MIN && position > 0; back *= 4) {
-    position = back < end - segment.baseOffset ? segment.positionBefore(end - back) : 0
-  }
+  const position = findRecallStart(segment, end)
   let firstOffset = end
   const transactions = new TransactionCheck()
   const recall: Visit = ({ buffer, at }) => {
@@ -181,7 +179,44 @@ function recallBatches(log: LogState, state: ProducerState): boolean {
   state.adoptBatches(known)
   // Only the clock says that the missing producers have expired. If it is right, they will expire again.
   if (log.integrity.isEnabled && !isDamaged) state.adoptEarlier(known)
+  if (position === 0 && state.count > 0) recallAcrossRolls(log, state)
   return true
+}
+
+/** Returns the position from which the batches of a segment before the offset `end` are reread. */
+function findRecallStart(segment: Segment, end: number): number {
+  const endPosition = segment.positionBefore(end)
+  let position = endPosition
+  for (let back = 64; endPosition - position < RECALLED_BYTES_MIN && position > 0; back *= 4) {
+    position = back < end - segment.baseOffset ? segment.positionBefore(end - back) : 0
+  }
+  return position
+}
+
+/**
+ * Rereads the ends of earlier segments too, because the segment before the snapshot is short. The batches that a
+ * producer resends may have been appended on both sides of a roll.
+ */
+function recallAcrossRolls(log: LogState, state: ProducerState): void {
+  const last = log.segmentIndexOf(state.endOffset - 1)
+  let [first, position] = [last, 0]
+  while (position === 0 && first > Math.max(0, last - RECALLED_ROLLS_MAX)) {
+    const earlier = log.segments[first - 1]!
+    if (earlier.needsRewrite || earlier.isLost) break
+    position = findRecallStart(earlier, log.segments[first--]!.baseOffset)
+  }
+  if (first === last) return
+
+  const known = new ProducerState(log.segments[first]!.baseOffset)
+  const recall: Visit = ({ buffer, at }) => {
+    if (lastOffsetAt(buffer, at) >= state.endOffset) return false
+    if (magic(buffer, at) === 2 && hasProducerId(buffer, at) && !isControl(buffer, at)) known.apply(buffer, at)
+    return true
+  }
+  for (let index = first; index <= last; index++) {
+    if (runToEnd(walkHeaders(log.segments[index]!, index === first ? position : 0, recall)).isDamaged) return
+  }
+  state.adoptBatches(known)
 }
 
 /**

@@ -332,6 +332,20 @@ test('after a clean restart the last five batches of each producer are recognise
   }
 })
 
+test('after a restart the last five batches are recognised again, also if each is in its own segment', async () => {
+  const old = rig()
+  const of = (baseSequence: number) => batchOf({ producerId: 1, producerEpoch: 0, baseSequence, values: ['a'] })
+  for (let sequence = 0; sequence < 7; sequence++) {
+    append(old.log, of(sequence))
+    old.log.roll(startMs)
+  }
+  const { log } = await restarted(old)
+  for (let sequence = 2; sequence < 7; sequence++) {
+    const { isDuplicate, baseOffset } = append(log, of(sequence))
+    assert.deepEqual({ isDuplicate, baseOffset }, { isDuplicate: true, baseOffset: sequence })
+  }
+})
+
 const INT32_MAX = 2 ** 31 - 1
 
 function markerOf(type: 'ABORT' | 'COMMIT', producerId: number): Buffer {
