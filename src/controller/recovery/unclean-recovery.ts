@@ -84,11 +84,11 @@ export class UncleanRecovery implements LogBasedElection {
     const lacksCommitted = (log: ReportedLog): boolean =>
       originalLogs.some(other => log.endOffset < other.highWatermark && contains(other, log))
     const isConfirmed = (log: ReportedLog): boolean =>
-      !wasRebooted(this.#context.image.cluster.broker(log.replica)) ||
-      (originalLogs.length > 1 && originalLogs.every(other => contains(log, other, other.highWatermark)))
-    const witnesses = originalLogs.filter(
-      log => eligible.includes(log.replica) && !lacksCommitted(log) && isConfirmed(log),
-    )
+      originalLogs.length > 1 && originalLogs.every(other => contains(log, other, other.highWatermark))
+    const candidates = originalLogs.filter(log => eligible.includes(log.replica) && !lacksCommitted(log))
+    // Rely on a rebooted replica only if there is no witness that has kept its page cache.
+    const certain = candidates.filter(({ replica }) => !wasRebooted(this.#context.image.cluster.broker(replica)))
+    const witnesses = certain.length > 0 ? certain : candidates.filter(isConfirmed)
     const witness = mostComplete(witnesses)
     if (witness === undefined) return null
     // List the ISR and ELR members first, so that they win a tie between equal logs.

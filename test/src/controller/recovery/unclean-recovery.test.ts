@@ -503,6 +503,13 @@ test('a rebooted replica is no witness if another replica knows of committed rec
   assert.equal(outage.reportLater(3, 9), NO_LEADER)
 })
 
+test('a killed replica wins a tie with a rebooted one, whose disk may be a copy', () => {
+  const outage = new Outage()
+  outage.startSynced(2, 9)
+  outage.start(3, 'killed', 9)
+  assert.equal(outage.reportLater(2, 9), 3)
+})
+
 test('an unsynced topic does not cost a rebooted broker its place in the ELRs of other topics', () => {
   const outage = new Outage()
   outage.startSynced(3, 9, { unsyncedTopics: ['other'] })
