@@ -21,7 +21,7 @@ type PartitionProblem = 'leaderless' | 'last leader' | 'unclean'
 const PROBLEM_MESSAGES: Readonly<Record<PartitionProblem, string>> = {
   leaderless: 'partitions are offline: they have no leader',
   'last leader':
-    'elected the last known leader: it lacks records only if its machine crashed or its files were changed',
+    'elected the last known leader: it lacks records only if it lost unsynced writes or its files were changed',
   unclean: 'unclean leader election: records may be lost',
 }
 

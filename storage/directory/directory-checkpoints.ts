@@ -50,6 +50,20 @@ export class DirectoryCheckpoints {
     for (const file of this.#files) file.load(notes)
   }
 
+  /** Returns a message if logs without another replica end below their high watermarks, so that records are lost. */
+  describeLostEnds(logs: Logs): string[] {
+    const short = [...logs].filter(
+      ([name, log]) => log.logEndOffset < (this.highWatermarks.offsets.get(name) ?? 0) && log.integrity.isOnlyReplica,
+    )
+    if (short.length === 0) return []
+    const [name, { logEndOffset }] = short[0]!
+    return [
+      `Committed records are missing at the end of ${short.length} of the logs: ${name} ends at offset ${logEndOffset} ` +
+        `instead of ${this.highWatermarks.offsets.get(name)}. Either the power failed while writes were not synced, ` +
+        'or files such as `journal` were removed',
+    ]
+  }
+
   /** Finds checkpoint entries whose logs no longer exist. A crash just after a deletion leaves such entries. */
   findStaleNames(logs: Logs): void {
     for (const file of this.#files) {

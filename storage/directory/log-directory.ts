@@ -7,6 +7,7 @@ import { makeDurableDirectory } from '../durable-directory.js'
 import {
   type FolderMark,
   folderName,
+  logSuffix,
   markedFolderName,
   metadataTopic,
   offsetOfName,
@@ -139,10 +140,9 @@ export class LogDirectory {
   #isLoaded = false
   #isClosed = false
   readonly #cleanShutdown: CleanShutdown | null
-  /** The replay of the previous process's journal, until `load` has finished it. */
-  #replay: Replay | null
-  /** Whether the files have all records that earlier processes made durable. */
-  readonly hasDurableWrites: boolean
+  /** The replay of the previous process's journal, until `load` has finished it; undefined before the replay. */
+  #replay: Replay | null | undefined
+  #hasDurableWrites = false
   readonly #failureMarker: FailureMarker
 
   constructor(options: LogDirectoryOptions, lock: Lock, failure: Error | null = null) {
@@ -150,9 +150,6 @@ export class LogDirectory {
     this.absolutePath = options.disk.absolute(options.path)
     this.#metaProperties = failure === null ? readMetaProperties(options.disk, options.path) : null
     this.#cleanShutdown = failure === null ? readCleanShutdown(options.disk, options.path) : null
-    // We remove the journal before we write the clean-shutdown marker. If both exist, another broker has run since.
-    this.#replay = failure === null ? replayJournal(options.disk, options.path, this.wasCleanShutdown) : null
-    this.hasDurableWrites = this.#replay === null || (!this.#replay.isDamaged && this.#replay.unplaced.length === 0)
     this.#lock = lock
     this.#ignoresCase = failure === null && ignoresCase(options.disk, options.path)
     this.io = this.#openIo(options)
@@ -224,6 +221,24 @@ export class LogDirectory {
     return this.#cleanShutdown?.brokerEpoch ?? -1
   }
 
+  /** Whether the files have all records that earlier processes made durable. It is false before `replayJournal`. */
+  get hasDurableWrites(): boolean {
+    return this.#hasDurableWrites
+  }
+
+  /**
+   * Writes the records of the previous process's journal back into their segments, and returns their number.
+   * This blocks the event loop. Call it once the directory is known to be this node's, or else `load` will.
+   */
+  replayJournal(): number {
+    // We remove the journal before we write the clean-shutdown marker. If both exist, another broker has run since.
+    const replay = () => replayJournal(this.#system, this.path, this.wasCleanShutdown)
+    const result = this.#guarded('writing the records of the file `journal` back into their logs', replay)
+    this.#replay = result
+    this.#hasDurableWrites = result === null || (!result.isDamaged && result.unplaced.length === 0)
+    return [...(result?.files ?? [])].filter(path => path.endsWith(logSuffix)).length
+  }
+
   /** Writes and syncs `meta.properties`. This blocks the event loop, so call it only during startup. */
   writeMetaProperties(properties: MetaProperties): void {
     this.#guarded('writing meta.properties', () => writeMetaProperties(this.#system, this.path, properties))
@@ -246,7 +261,8 @@ export class LogDirectory {
     const notes: string[] = []
 
     try {
-      if (this.#replay !== null) notes.push(...finishReplay(this.#environment, this.#replay, nowMs))
+      if (this.#replay === undefined) this.replayJournal()
+      if (this.#replay) notes.push(...finishReplay(this.#environment, this.#replay, nowMs))
       this.#replay = null
       removeCleanShutdown(this.#disk, this.path)
       this.#checkpoints.load(notes, lineage)
@@ -264,6 +280,7 @@ export class LogDirectory {
         }
       }
 
+      if (!this.wasCleanShutdown) notes.push(...this.#checkpoints.describeLostEnds(this.#logs))
       this.#checkpoints.findStaleNames(this.#logs)
       this.#resumeCheckpoint.dropUnkept(resumePoints.size)
       this.#failureMarker.remove()

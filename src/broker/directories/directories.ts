@@ -70,6 +70,7 @@ export function openDirectories(
         onRestored,
       })
       claim(directory, { clusterId, nodeId: node.nodeId }, ports)
+      replayJournal(directory, ports)
       return directory
     } catch (error) {
       directory?.abandon()
@@ -105,6 +106,18 @@ function claim(directory: LogDirectory, owner: { clusterId: string; nodeId: numb
   // Kafka before 3.7 wrote no directory.id. The metadata needs one to name the directory.
   directory.writeMetaProperties({ ...metaProperties, ...owner, directoryId: ports.random.uuid() })
   ports.logger.info({}, `added a directory.id to ${path}/meta.properties`)
+}
+
+function replayJournal(directory: LogDirectory, { logger }: BrokerPorts): void {
+  try {
+    const segments = directory.replayJournal()
+    if (segments > 0) logger.info({ directory: directory.path, segments }, 'replayed the journal after an unclean stop')
+  } catch (error) {
+    const { offline } = directory
+    if (offline === null) throw error
+    const remedy = `${suggestRemedy(offline)}, then start this node again. Keep the journal: it has acknowledged records.`
+    throw new LogError('KAFKA_STORAGE_ERROR', `${offline.message}. ${remedy}`, { cause: offline.cause })
+  }
 }
 
 function expectOneOnline(data: readonly LogDirectory[]): void {

@@ -60,7 +60,7 @@ test('the election of the last known leader has its own log line', () => {
   assert.deepEqual(told(controller), [
     'debug broker 1 is registered',
     'debug broker 1 is unfenced',
-    'warn elected the last known leader: it lacks records only if its machine crashed or its files were changed 2 t-0 t-1',
+    'warn elected the last known leader: it lacks records only if it lost unsynced writes or its files were changed 2 t-0 t-1',
   ])
 })
 

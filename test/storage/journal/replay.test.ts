@@ -3,8 +3,10 @@ import { test } from 'node:test'
 import { stamp } from '#protocol/records/batch.js'
 import { formatPartitionMetadata } from '#storage/checkpoints/checkpoint.js'
 import { writeCleanShutdown } from '#storage/directory/clean-shutdown.js'
+import { openLogDirectory } from '#storage/directory/log-directory.js'
 import { BLOCK_BYTES } from '#storage/journal/frame.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
+import { open } from '../integrity/support.js'
 import { batchOf, values } from '../support.js'
 import { acknowledge, JOURNAL, type JournalRig, journalRig, segmentPath, settle } from './support.js'
 
@@ -123,4 +125,33 @@ test('a journal with a damaged frame is reported and kept, and its other frames 
   assert.deepEqual(outcomeOf(rig), { first: ['a'], second: ['x'], setAside, isWhole: false })
   assert.match(rig.notes.join(), /The journal is damaged/)
   assert.deepEqual(disk.readFile('/data/journal.damaged'), journal)
+})
+
+test('opening a directory writes nothing, because it may belong to another node', async () => {
+  const disk = await afterCrash()
+  const directory = openLogDirectory({ disk, path: '/data' })
+  assert.equal(disk.fileSize(segmentPath()), BATCH_BYTES)
+  assert.equal(directory.hasDurableWrites, false)
+  assert.equal(directory.replayJournal(), 2)
+  assert.equal(directory.hasDurableWrites, true)
+})
+
+test('a replay on a full disk names the journal, and succeeds when there is space again', async () => {
+  const disk = await afterCrash()
+  const directory = openLogDirectory({ disk, path: '/data' })
+  disk.failAt(1, 'ENOSPC')
+  assert.throws(() => directory.replayJournal(), /\/data: writing the records of the file `journal` .*ENOSPC/)
+  assert.deepEqual(outcomeOf(journalRig(disk.killed())), RESTORED)
+})
+
+test('the only replica reports committed records that it lacks because the journal was removed', async () => {
+  const notesOf = async (isOnlyReplica: boolean, keepsJournal: boolean) => {
+    const disk = await afterCrash()
+    disk.replaceFile('/data/replication-offset-checkpoint', Buffer.from('0\n1\nevents 0 3\n'))
+    if (!keepsJournal) disk.remove(JOURNAL)
+    return open(disk, { isOnlyReplica: () => isOnlyReplica }).report.notes.join()
+  }
+  assert.match(await notesOf(true, false), /Committed records are missing .* events-0 ends at offset 1 instead of 3/)
+  assert.equal(await notesOf(true, true), '')
+  assert.equal(await notesOf(false, false), '')
 })
