@@ -159,6 +159,11 @@ const SLICE_MS: Millis = 5
  * may write duplicates if only some of its requests fail.
  */
 const PREVIOUS_MS_MAX: Millis = 1000
+/**
+ * Before transaction version 2, a producer adds partitions on its own connection, so a longer wait holds up nobody
+ * else. The end of a transaction takes several syncs in a row, which exceed a second on a slow disk.
+ */
+const PRODUCER_PREVIOUS_MS_MAX: Millis = 3000
 /** The state names that a ListTransactions filter may use. The last two occur only in Kafka's coordinator. */
 const STATES_OF_KAFKA = new Set<string>([...TRANSACTION_STATES, 'Dead', 'PrepareEpochFence'])
 
@@ -223,7 +228,8 @@ class LocalTransactionCoordinator implements TransactionCoordinator, Transaction
     const add = async () => (await this.#submit(partition, { ...request, type: 'add' }, failed)).errorCode
     const errorCode = await add()
     if (errorCode !== ErrorCode.CONCURRENT_TRANSACTIONS || isBatched) return errorCode
-    const isFinished = await this.#finishers.get(partition)?.waitFor(transactionalId, PREVIOUS_MS_MAX)
+    const waitMs = request.transactionVersion < 2 ? PRODUCER_PREVIOUS_MS_MAX : PREVIOUS_MS_MAX
+    const isFinished = await this.#finishers.get(partition)?.waitFor(transactionalId, waitMs)
     return isFinished === true ? add() : errorCode
   }
 

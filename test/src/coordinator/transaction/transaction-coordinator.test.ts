@@ -136,10 +136,10 @@ test('adding partitions waits for the markers of the previous transaction, but n
   const again = { ...addRequest, transactionVersion: 0 }
   assert.equal(await run(coordinator.addPartitions({ ...again, isBatched: true })), ErrorCode.CONCURRENT_TRANSACTIONS)
   const late = coordinator.addPartitions(again)
-  await clock.advance(1000)
+  await clock.advance(3000)
   assert.equal(await late, ErrorCode.CONCURRENT_TRANSACTIONS)
   const added = coordinator.addPartitions(again)
-  await clock.settle()
+  await clock.advance(2500)
   markers.write()
   assert.equal(await run(added), ErrorCode.NONE)
 })
