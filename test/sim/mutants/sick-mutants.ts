@@ -79,7 +79,7 @@ export const SICK_MUTANTS: readonly Mutant[] = [
     file: 'src/health/directory-watch.js',
     find: 'this.#health.takeSyncMs()',
     put: '0',
-    breaks: 'a node stays out while its syncs are slow',
+    breaks: 'a node stays demoted while its syncs are slow',
   },
   {
     ...during('short-pauses', 12_000),

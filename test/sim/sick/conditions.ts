@@ -41,7 +41,7 @@ export interface Condition {
   readonly writePauseMs?: Millis
   /** How long the fault may go on after it is healed. */
   readonly lingersMs?: Millis
-  /** The fault harms only brokers that sync their writes. Once the victim has left an ISR, it must stay out. */
+  /** The fault harms only brokers that sync their writes. A demotion must last as long as the fault. */
   readonly isInSyncs?: true
   /** The role that the victim must have. */
   readonly role?: 'broker' | 'controller'

@@ -1,4 +1,5 @@
 import type { MetadataDelta } from '#src/metadata/delta.js'
+import { demotionIn } from '#src/metadata/demotion.js'
 import { leaderOrIsrChanges } from '../checkers/demotions.js'
 import { Violation } from '../checkers/history.js'
 import { findOtherImage } from '../checkers/images.js'
@@ -47,6 +48,7 @@ export class SickRun {
   #director!: ClusterClient
   /** Names the fault and the cluster in violations. */
   #situation = 'before the fault'
+  #wasDemoted = false
 
   constructor(world: World, plan: SickPlan) {
     this.#world = world
@@ -82,7 +84,10 @@ export class SickRun {
 
     world.note('sim', `the fault begins: ${this.#situation}`)
     world.coverage.count(`sick: ${condition}`)
-    world.onCommitted = delta => this.#checkChanges(delta, suspects)
+    world.onCommitted = delta => {
+      this.#checkChanges(delta, suspects)
+      if (this.#condition.isInSyncs && !world.isHealed) this.#checkStaysDemoted()
+    }
     this.#condition.begin(scene)
     await clock.sleep(scene.durationMs)
 
@@ -166,9 +171,6 @@ export class SickRun {
       this.#world.note('sim', text)
       const fail = (invariant: string) => this.#world.fail(new Violation(`${invariant}: ${text} (${this.#situation})`))
       if (this.#condition.isHiccup) fail('a hiccup moves nothing')
-      const isBack = suspects.some(({ id }) => after.isr.includes(id) && !before.isr.includes(id))
-      if (isBack && topic === PROBE_TOPIC && this.#condition.isInSyncs && !this.#world.isHealed)
-        fail('a node stays out while its syncs are slow')
       if (after.leader !== before.leader) {
         // A machine that has lost its power registers again, perhaps without having been fenced.
         const isTaken = delta.brokers.has(before.leader)
@@ -186,6 +188,13 @@ export class SickRun {
       const mayShrink = topic === TIGHT_TOPIC || (topic === LOOSE_TOPIC && isLedBySick && safetyMs > REPLICA_LAG_MS)
       if (!mayShrink && after.isr.length < 2) fail('one sick node stops nothing')
     }
+  }
+
+  #checkStaysDemoted(): void {
+    const isDemoted = demotionIn(this.#world.truth.image) !== null
+    if (this.#wasDemoted && !isDemoted)
+      this.#world.fail(new Violation(`a node stays demoted while its syncs are slow (${this.#situation})`))
+    this.#wasDemoted = isDemoted
   }
 
   /** Describes a partition that lacks a replica in its ISR, or returns null. */
