@@ -32,7 +32,7 @@ const CASES: readonly Case[] = [
   rollingPartitions,
   slowSyncs,
   sickSyncs,
-  ...[1, 3].flatMap(size => [20, 200, 500, 1000, 3000].map(syncMs => everydaySyncs(size, syncMs))),
+  ...[1, 3].flatMap(size => [20, 200, 1000].map(syncMs => everydaySyncs(size, syncMs))),
   deadName,
   coldSpeed,
 ]

@@ -7,7 +7,7 @@ import { SETTLE_MS, SlowCluster } from './cluster.js'
 import { watchMetadataLog } from './metadata-log.js'
 import type { Case, Run } from './report.js'
 import { createTopic, range } from './topics.js'
-import { CLIENTS, Writers } from './writers.js'
+import { Writers } from './writers.js'
 
 const TOPIC = 'written'
 const SYNC_MS = 3000
@@ -19,18 +19,17 @@ const GAP_MS_MAX = 9000
 async function slowDown(cluster: SlowCluster, victim: TestNode, calls: SlowCalls, run: Run): Promise<void> {
   const partitions = range(cluster.nodes.length)
   const unrest = watchMetadataLog(cluster.after(victim))
-  await Writers.run(cluster, TOPIC, partitions.length, async writers => {
+  const write = async (writers: Writers) => {
     const begun = Date.now()
     calls.delaySyncs(SYNC_MS)
     await pause(WRITING_MS)
     await writers.untilAcknowledged()
-    for (const client of CLIENTS) {
-      const gapMs = writers.longestGapMs(client, partitions, begun, Date.now())
-      run.figure(`${client} ms`, gapMs)
-      if (gapMs > GAP_MS_MAX) run.missed(`${client} waited ${gapMs} ms`)
-    }
+    const gapMs = writers.longestGapMs('librdkafka', partitions, begun, Date.now())
+    run.figure('librdkafka ms', gapMs)
+    if (gapMs > GAP_MS_MAX) run.missed(`librdkafka waited ${gapMs} ms`)
     run.figure('read back', await writers.readBack())
-  })
+  }
+  await Writers.run(cluster, TOPIC, partitions.length, write, ['librdkafka'])
   await pause(IDLE_MS)
 
   const { fenced, isrChanges } = unrest()

@@ -22,28 +22,40 @@ const PAUSE_MS = 40
 export class Writers {
   readonly #cluster: SlowCluster
   readonly #topic: string
+  readonly #clients: readonly Client[]
   readonly #meter = new GapMeter()
   readonly #programs: Program[] = []
   /** The offsets and keys of acknowledged records, by partition. */
   readonly #acknowledged: (readonly [number, string])[][]
   readonly #failures: string[] = []
 
-  private constructor(cluster: SlowCluster, topic: string, partitions: number) {
+  private constructor(cluster: SlowCluster, topic: string, partitions: number, clients: readonly Client[]) {
     this.#cluster = cluster
+    this.#clients = clients
     this.#topic = topic
     this.#acknowledged = range(partitions).map(() => [])
   }
 
   /** Runs the body while the producers write. */
-  static async run(cluster: SlowCluster, topic: string, partitions: number, body: (writers: Writers) => Promise<void>) {
+  static async run(
+    cluster: SlowCluster,
+    topic: string,
+    partitions: number,
+    body: (writers: Writers) => Promise<void>,
+    clients: readonly Client[] = CLIENTS,
+  ) {
     const folder = join(compatDirectory, 'slow')
-    const classpath = await compileJava('slow', [join(folder, 'Writer.java')], await kafkaClasspath())
     const python = await confluentPython()
-    const writers = new Writers(cluster, topic, partitions)
+    const writers = new Writers(cluster, topic, partitions, clients)
     const args = [cluster.client.addresses, topic, partitions, VALUE_BYTES, PAUSE_MS].map(String)
     const script = [python, '-B', join(folder, 'writer.py'), ...args]
+    if (clients.includes('Java')) {
+      const classpath = await compileJava('slow', [join(folder, 'Writer.java')], await kafkaClasspath())
+      writers.#programs.push(
+        startJava('slow-java', classpath, ['Writer', ...args], line => writers.#hear('Java', line)),
+      )
+    }
     writers.#programs.push(
-      startJava('slow-java', classpath, ['Writer', ...args], line => writers.#hear('Java', line)),
       new Program('slow-librdkafka', script, { onLine: line => writers.#hear('librdkafka', line) }),
     )
     try {
@@ -57,7 +69,7 @@ export class Writers {
   /** Resolves when each client has got a new acknowledgement for each partition. */
   async untilAcknowledged(): Promise<void> {
     const since = Date.now()
-    const names = CLIENTS.flatMap(client => this.#acknowledged.map((_, partition) => `${client} ${partition}`))
+    const names = this.#clients.flatMap(client => this.#acknowledged.map((_, partition) => `${client} ${partition}`))
     await eventually(async () => {
       for (const program of this.#programs) program.assertRunning()
       const silent = names.filter(name => this.#meter.lastOf(name) < since)
