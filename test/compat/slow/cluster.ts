@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
 import { Metadata } from '#protocol/messages/metadata.js'
+import { LONG_MAX_TEXT } from '#src/config/option.js'
 import type { IoMode } from '#storage/directory-io.js'
 import { ClusterClient } from '../../chaos/cluster-client.js'
 import { propertiesOf, TestNode } from '../../harness/node.js'
@@ -13,6 +14,8 @@ import { SlowDisk } from '../../support/slow/disk.js'
 import { eventually } from '../../support/wait.js'
 
 export const SETTLE_MS = 120_000
+/** For cases that keep the disk busy, and measure what else the clients wait for. Synced writes must wait for it. */
+export const UNSYNCED = `log.flush.interval.messages=${LONG_MAX_TEXT}`
 const CLUSTER_ID = 'b3R0bGEtc2xvdy1kaXNrcw'
 /** Only nodes with `hasOauth` listen on the last one. */
 const LISTENERS = { CLIENT: 'PLAINTEXT', INTERNAL: 'PLAINTEXT', CONTROLLER: 'PLAINTEXT', OAUTH: 'SASL_PLAINTEXT' }

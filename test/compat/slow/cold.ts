@@ -12,7 +12,7 @@ import { CLOUD_VOLUME, type SlowDisk } from '../../support/slow/disk.js'
 import { eventually } from '../../support/wait.js'
 import { installPrograms } from '../mixed/programs.js'
 import { observe, prepareBystanders } from './bystanders.js'
-import { SETTLE_MS, SlowCluster } from './cluster.js'
+import { SETTLE_MS, SlowCluster, UNSYNCED } from './cluster.js'
 import type { Case } from './report.js'
 import { batchOf, createTopic, produce, range } from './topics.js'
 
@@ -28,6 +28,7 @@ const START_OFFSET = END_OFFSET / 2
 /** The defaults of the Java consumer. */
 const FETCH = { maxWaitMs: 500, minBytes: 1, maxBytes: 50 << 20 }
 const PARTITION_BYTES_MAX = 1 << 20
+const VOLUME = { directories: ['slow'], options: [UNSYNCED] } as const
 const KAFKA_FLAGS = [
   '-Xmx1G',
   '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn',
@@ -110,7 +111,7 @@ export const coldConsumer: Case = {
   about: 'after a restart, one consumer fetches 500 cold partitions',
   runs: 1,
   run: (subject, runs, report) =>
-    SlowCluster.run(subject, { name: 'cold', directories: ['slow'] }, async cluster => {
+    SlowCluster.run(subject, { name: 'cold', ...VOLUME }, async cluster => {
       const victim = cluster.nodes[0]!
       await prepareBystanders(cluster)
       await fill(cluster, victim)
@@ -130,7 +131,7 @@ export const emptyReplica: Case = {
   about: 'empty replicas copy 500 cold partitions from the quorum leader',
   runs: 1,
   run: (subject, runs, report) =>
-    SlowCluster.run(subject, { name: 'catch-up', directories: ['slow'] }, async cluster => {
+    SlowCluster.run(subject, { name: 'catch-up', ...VOLUME }, async cluster => {
       const victim = await cluster.quorumLeader()
       await prepareBystanders(cluster)
       await fill(cluster, victim)
@@ -156,7 +157,7 @@ export const coldSpeed: Case = {
   runs: 3,
   run: async (subject, runs, report) => {
     const programs = await installPrograms()
-    await SlowCluster.run(subject, { name: 'cold-speed', size: 1, directories: ['slow'] }, async cluster => {
+    await SlowCluster.run(subject, { name: 'cold-speed', size: 1, ...VOLUME }, async cluster => {
       const node = cluster.nodes[0]!
       node.launchWith({ programs, javaFlags: KAFKA_FLAGS })
       const times = { Ottla: [] as number[], Kafka: [] as number[] }

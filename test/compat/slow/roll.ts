@@ -4,7 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { SlowCalls } from '../../support/slow/calls.js'
 import { allowUrls, IdentityProvider } from '../identity-provider.js'
 import { observe, prepareBystanders } from './bystanders.js'
-import { SETTLE_MS, SlowCluster } from './cluster.js'
+import { SETTLE_MS, SlowCluster, UNSYNCED } from './cluster.js'
 import type { Case } from './report.js'
 import { batchOf, createTopic, produce, range } from './topics.js'
 
@@ -35,7 +35,7 @@ export const rollingPartitions: Case = {
     const calls = new SlowCalls()
     const provider = await IdentityProvider.start()
     const env = { ...calls.env, KAFKA_OPTS: allowUrls([provider.keysUrl]) }
-    const options = provider.brokerOptions('OAUTH')
+    const options = [...provider.brokerOptions('OAUTH'), UNSYNCED]
     const body = async (cluster: SlowCluster) => {
       const victim = await cluster.quorumLeader()
       const oauth = { address: victim.addressOf('OAUTH'), token: provider.token('user', 'valid') }

@@ -7,7 +7,7 @@ import { DeleteTopics } from '#protocol/messages/delete-topics.js'
 import { SlowCalls } from '../../support/slow/calls.js'
 import { eventually } from '../../support/wait.js'
 import { observe, prepareBystanders } from './bystanders.js'
-import { SETTLE_MS, SlowCluster } from './cluster.js'
+import { SETTLE_MS, SlowCluster, UNSYNCED } from './cluster.js'
 import type { Case } from './report.js'
 import { batchOf, createTopic, produce, range } from './topics.js'
 
@@ -43,6 +43,7 @@ export const slowSyncs: Case = {
   run: async (subject, runs, report) => {
     const calls = new SlowCalls()
     const options = [
+      UNSYNCED,
       'log.initial.task.delay.ms=0',
       'log.flush.offset.checkpoint.interval.ms=3000',
       'log.flush.start.offset.checkpoint.interval.ms=20000',
