@@ -2,6 +2,7 @@ import type { TestContext } from 'node:test'
 import { decodeResponse } from '#protocol/frame.js'
 import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { createBroker } from '#src/broker/create-broker.js'
+import { LONG_MAX_TEXT } from '#src/config/option.js'
 import { embeddedProfile } from '#src/config/profiles.js'
 import { singleNodeOptions } from '#src/config/single-node.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
@@ -34,6 +35,8 @@ export async function startVirtualNode(
     ...kafkaTimingProfile,
     'log.dirs': directory.path,
     'broker.session.timeout.ms': '3600000',
+    // A sync takes real time, and these tests expect a response without it.
+    'log.flush.interval.messages': LONG_MAX_TEXT,
   }
   const config = validConfig(singleNodeOptions(new Map(Object.entries(options)), profile))
   const ports = { clock, network, logger, ...(disk && { disk }), ...(validationPool && { validationPool }) }
