@@ -18,7 +18,13 @@ import { cleanShutdownName, readCleanShutdown } from '#storage/directory/clean-s
 import { lockName } from '#storage/directory/log-directory.js'
 import type { Disk, Lock } from '#storage/disk.js'
 import { makeDurableDirectory } from '#storage/durable-directory.js'
-import { epochCheckpointName, offsetOfName, parseFolderName, partitionMetadataName } from '#storage/file-names.js'
+import {
+  epochCheckpointName,
+  failureMarkerName,
+  offsetOfName,
+  parseFolderName,
+  partitionMetadataName,
+} from '#storage/file-names.js'
 import { generationName } from '#storage/log/log-generation.js'
 import { markRestoring, metaPropertiesName, readMetaProperties, restoringClusterId } from '#storage/meta-properties.js'
 import { listContent } from '#storage/system-entries.js'
@@ -43,6 +49,7 @@ const RESTORED_FILES = [
   logStartCheckpointName,
   recoveryPointCheckpointName,
   cleanShutdownName,
+  failureMarkerName,
 ]
 const LOG_FILES = [epochCheckpointName, partitionMetadataName, HISTORY_NAME]
 const TEMPORARY = /(\.async)?\.tmp$/
