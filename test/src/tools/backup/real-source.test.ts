@@ -48,7 +48,9 @@ test('the table of a single node is right after a crash has taken its tail, and 
   const dataDirectory = scratchFolder(context)
   const config = { 'cleanup.policy': 'compact', 'segment.ms': '600000', 'min.cleanable.dirty.ratio': '0' }
   const topics = { t: { partitions: 1, config } }
-  await using kafka = await startCluster({ brokers: 1, clock: 'virtual', dataDirectory, topics })
+  // Only a source that does not sync can lose its tail.
+  const options = { 'log.flush.interval.messages': '9223372036854775807' }
+  await using kafka = await startCluster({ brokers: 1, clock: 'virtual', dataDirectory, topics, options })
   const client = await clientFor(context, kafka.bootstrapServers)
   const store = new MemoryStore()
   const write = async (keys: string) => {
