@@ -57,6 +57,7 @@ export const WANTED: readonly string[] = [
   'power failure of several nodes',
   'power failure during a start',
   'power failure after a failed sync',
+  'power failure after a truncation',
   'power failure with unsynced records',
   'killed at an effect',
   'file lost its unsynced data',

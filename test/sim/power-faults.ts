@@ -3,7 +3,7 @@ import type { SimNode } from './node.js'
 import type { World } from './world.js'
 
 /** Faults that aim at the moments in which a power failure does most harm. */
-export const AIMED_POWER_FAULTS = ['power during recovery', 'power after a failed sync']
+export const AIMED_POWER_FAULTS = ['power during recovery', 'power after a failed sync', 'power after a truncation']
 
 /** The ends of the paths whose sync may fail. The first matches every file and folder. */
 const SYNCED_PATHS = ['', '.log', '/journal']
@@ -23,6 +23,7 @@ export class PowerFaults {
   inject(fault: string, node: SimNode): boolean {
     if (!node.isPowered) return false
     if (fault === 'power after a failed sync') return this.#failSync(node)
+    if (fault === 'power after a truncation') return this.#awaitTruncation()
     const random = this.#random
     for (const victim of this.#cutPower(node)) {
       // Small numbers hit the first steps of the start, such as the replay of the journal.
@@ -47,6 +48,22 @@ export class PowerFaults {
     for (const victim of victims) victim.powerOff()
     if (victims.length > 1) coverage.count(`power failure of ${chance === 1 ? 'all' : 'several'} nodes`)
     return victims
+  }
+
+  /** Cuts the power of the next node that truncates a log, while its journal may still have the dropped batches. */
+  #awaitTruncation(): boolean {
+    const world = this.#world
+    if (world.plan.nodes === 1 || world.onTruncated !== null) return false
+    world.onTruncated = nodeId => {
+      world.onTruncated = null
+      const node = world.nodes[nodeId - 1]!
+      world.scheduler.after(this.#random.pick([2, 50]) * this.#random.next(), null, 'fault', () => {
+        if (this.#isOver || !node.isPowered) return
+        world.coverage.count('power failure after a truncation')
+        this.#cutPower(node)
+      })
+    }
+    return true
   }
 
   /**

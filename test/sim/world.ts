@@ -75,6 +75,8 @@ export class World {
   onDisaster: (partition: string) => void = () => {}
   /** Called when a node's process has ended, or its machine has lost power. */
   onNodeDown: (node: SimNode) => void = () => {}
+  /** Called when a node has truncated the log of a partition. */
+  onTruncated: ((nodeId: number) => void) | null = null
   /** Called for each committed batch of metadata. */
   onCommitted: (delta: MetadataDelta) => void = () => {}
   readonly #producerIds = new Set<number>()
@@ -117,8 +119,12 @@ export class World {
       copied: (partition, found, bytes, position) => this.fencing.written(partition, found, bytes, position),
       served: () => this.coverage.count('batch sent before it was written'),
       cutOff: (nodeId, partition, batches) => {
-        if (partition !== METADATA_PARTITION) return this.coverage.count('log truncated')
-        for (const each of batches) this.truth.cutOff(nodeId, each)
+        if (partition === METADATA_PARTITION) {
+          for (const each of batches) this.truth.cutOff(nodeId, each)
+          return
+        }
+        this.coverage.count('log truncated')
+        this.onTruncated?.(nodeId)
       },
       synced: (_nodeId, partition) => {
         if (partition === METADATA_PARTITION) this.truth.synced()

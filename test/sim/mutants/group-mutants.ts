@@ -65,6 +65,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'streams group: assigns a task before it is revoked',
+    seed: 2,
     file: 'src/coordinator/group/streams/reconcile.js',
     find: 'return processes.length > 0;',
     put: 'return false;',
@@ -90,6 +91,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'share group: confirms an acknowledgement before it is stored',
+    seed: 4,
     file: 'src/share-delivery/partition/share-partition.js',
     find: 'this.#store(outcome, done);',
     put: '{ this.#store(outcome); done(SUCCESS); }',
@@ -98,7 +100,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'share group: prunes state that is still needed',
-    seed: 12,
+    seed: 13,
     file: 'src/coordinator/share/stored-states.js',
     find: 'offset = before?.offset ?? offset;',
     put: 'this.#byKey.delete(id);',
@@ -107,6 +109,7 @@ export const GROUP_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'share group: skips the records that were locked at a restart',
+    seed: 2,
     file: 'src/share-delivery/partition/in-flight.js',
     find: 'this.extendTo(firstOffset);',
     put: '',

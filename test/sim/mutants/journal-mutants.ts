@@ -17,6 +17,7 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   {
     ...POWER,
     name: 'journal: reuses a part before its segments are synced',
+    seed: 6,
     file: 'storage/journal/parts.js',
     find: ' && this.#needed[0].users.size === 0',
     put: '',
@@ -33,11 +34,11 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   {
     ...POWER,
     name: 'journal: is removed before the replayed segments are synced',
+    seed: 14,
     file: 'storage/directory/finish-replay.js',
     find: 'file.syncNow();',
     put: '',
     focus: ['--faults', 'power during recovery', ...PLAIN],
-    breaks: STORED,
   },
   {
     name: 'journal: keeps the entries of a truncated segment',
@@ -46,7 +47,7 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
     put: '',
     nodes: 3,
     sync: true,
-    focus: ['--faults', 'power,isolate', ...PLAIN],
+    focus: ['--faults', 'power after a truncation,isolate', ...PLAIN],
     breaks: 'a replay places every entry',
   },
   {

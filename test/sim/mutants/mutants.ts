@@ -189,7 +189,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'keeps a torn batch after recovery',
-    seed: 2,
+    seed: 3,
     file: 'storage/log/recovery.js',
     find: 'if (!isIntactAt(buffer, at))',
     put: 'if (false)',
@@ -216,7 +216,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'writes transaction markers before the decision is replicated',
-    seed: 7,
+    seed: 8,
     file: 'src/coordinator/shard.js',
     find: 'if (this.#nextOffset <= this.#committedOffset) {',
     put: "if (this.#kind.topic === '__transaction_state' || this.#nextOffset <= this.#committedOffset) {",
@@ -234,7 +234,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'does not repeat a transaction marker after a lost response',
-    seed: 9,
+    seed: 12,
     file: 'src/coordinator/transaction/marker-sender.js',
     find: 'queue.pause(this.#options.clock.now());',
     put: 'return;',
@@ -252,6 +252,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'keeps the verification of a transaction after its marker',
+    seed: 2,
     file: 'storage/producers/verification-guards.js',
     find: 'if (guard === undefined || (',
     put: 'if (true || (',
