@@ -15,23 +15,24 @@ export function finishReplay({ disk, path, setAside }: LogEnvironment, replay: R
   }
   for (const folder of replay.folders) disk.syncDirectory(folder)
 
-  const reason = 'only the journal had them after a crash, and something else has changed the log since'
+  const cause = replay.isDamaged
+    ? 'the journal lacks earlier records'
+    : 'another program has changed this directory since Ottla crashed'
+  const reason = `only the journal had them after a crash, but ${cause}`
   for (const { folder, topicId, startOffset, endOffset, bytes } of replay.unplaced) {
     const { topic, partition } = parseFolderName(folder)!
     const manifest = { topic, partition, topicId, startOffset, endOffset, kind: 'loss', reason, timeMs } as const
     setAside.add(path, manifest, [{ name: offsetName(startOffset) + logSuffix, content: bytes }])
   }
   if (replay.unplaced.length > 0) {
-    notes.push(
-      'Another program has changed this directory since Ottla crashed, so some records of the journal were not ' +
-        'written back into their logs. They are set aside: see `ottla set-aside list`',
-    )
+    const text = `Some records of the journal were not written back into their logs, because ${cause}`
+    notes.push(`${text}. They are set aside: see \`ottla set-aside list\``)
   }
 
   disk.syncDirectory(path)
   if (replay.isDamaged) {
     disk.rename(`${path}/${journalName}`, `${path}/${damagedJournalName}`)
-    notes.push(
+    notes.unshift(
       'The journal is damaged, so a power failure may have taken records from this directory. ' +
         `Its intact parts were replayed, and the file is kept as ${damagedJournalName}`,
     )

@@ -25,6 +25,12 @@ const ENTRIES_PER_PART = 32
 const GROWTH_BYTES_MIN = 64 * 1024
 const GROWTH_BYTES_MAX = 1024 * 1024
 
+/**
+ * Light traffic would take days to overwrite the copies of deleted records. So after this many calls of `tidy`, the
+ * file is removed as soon as no entry is needed.
+ */
+const TIDIES_MAX = 10
+
 const done = Promise.resolve()
 
 function fitPartBytes(volumeBytes: number): number {
@@ -56,6 +62,8 @@ export class Journal {
   #firstReplayed = 1
   #entries = 0
   #entriesAtTidy = 0
+  /** How often `tidy` has found the current file. */
+  #tidies = 0
   #salt = ''
   /** Ends when there is nothing more to write; null while that is so. It never rejects. */
   #running: Promise<void> | null = null
@@ -120,6 +128,7 @@ export class Journal {
   /** Notes that a log has synced the bytes of its entries up to the number `entry`, with the names of its files. */
   settle(user: JournalUser, entry: number): void {
     this.#parts.unpin(user, entry)
+    if (this.#tidies >= TIDIES_MAX) this.#removeIfUnused()
   }
 
   /** Durably voids all entries of a segment. In inline mode, that is done on return, and the result is null. */
@@ -145,10 +154,16 @@ export class Journal {
 
   /** Has all logs sync, so that no entry gets old. Removes the file if it was not used since the last call. */
   tidy(): void {
-    const isIdle = this.#entries === this.#entriesAtTidy && !this.#parts.hasUsers && this.#running === null
+    if (this.#file.size < 0) return
+    this.#tidies++
+    if (this.#entries === this.#entriesAtTidy) this.#removeIfUnused()
     this.#entriesAtTidy = this.#entries
     this.#parts.checkpoint(Infinity)
-    if (isIdle && this.#file.size >= 0 && this.#failure === null) this.#running = this.#writeFrames(this.#remove())
+  }
+
+  #removeIfUnused(): void {
+    if (this.#parts.hasUsers || this.#running !== null || this.#failure !== null) return
+    this.#running = this.#writeFrames(this.#remove())
   }
 
   /** Removes the file. Call this when all logs are synced and closed. */
@@ -233,6 +248,7 @@ export class Journal {
   async #remove(): Promise<void> {
     const sequence = this.#sequence
     this.#parts = new Parts(this.#partBytes, sequence)
+    this.#tidies = 0
     this.#open = null
     this.#spare = null
     await this.#file.remove()

@@ -112,6 +112,18 @@ test('tidying syncs the logs, and removes the journal once it is idle', async ()
   assert.deepEqual(values(journalRig(disk.crashed(1)).log()), ['a', 'b'])
 })
 
+test('under light traffic, the copies of deleted records are gone after ten rounds of tidying', async () => {
+  const { disk, directory, log } = journalRig()
+  const exists: boolean[] = []
+  for (const round of range(11)) {
+    await acknowledge(log(), `value ${round}`).then(settle)
+    directory.tidyJournal()
+    await settle()
+    exists.push(disk.exists(JOURNAL))
+  }
+  assert.deepEqual(exists, [...range(9).map(() => true), false, true])
+})
+
 test('a deleted log does not keep the journal alive', async () => {
   const { disk, directory, log } = journalRig()
   await acknowledge(log(), 'a')

@@ -84,7 +84,7 @@ for (const [what, [change, first]] of Object.entries(CHANGED))
     change(disk)
     const rig = journalRig(disk)
     assert.deepEqual(outcomeOf(rig), { first, second: ['x'], setAside: [B_AND_C], isWhole: false })
-    assert.match(rig.notes.join(), /Another program has changed this directory.*ottla set-aside list/)
+    assert.match(rig.notes.join(), /another program has changed this directory.*ottla set-aside list/)
   })
 
 test('a replay writes nothing into the log of another topic that has the same name', async () => {
@@ -123,7 +123,7 @@ test('a journal with a damaged frame is reported and kept, and its other frames 
   const rig = journalRig(disk)
   const setAside = [{ partition: 0, startOffset: 2, endOffset: 3, batches: 1 }]
   assert.deepEqual(outcomeOf(rig), { first: ['a'], second: ['x'], setAside, isWhole: false })
-  assert.match(rig.notes.join(), /The journal is damaged/)
+  assert.match(rig.notes.join(), /^The journal is damaged.*the journal lacks earlier records/)
   assert.deepEqual(disk.readFile('/data/journal.damaged'), journal)
 })
 
