@@ -145,7 +145,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'a promotion commits no offsets',
     breaks: 'groups continue',
     episode: 'failover',
-    seed: 5,
+    seed: 6,
     edits: [
       {
         file: 'src/tools/mirror/promote.js',

@@ -174,6 +174,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'src/replication/partition/durability.js',
     find: 'if (!log.needsSync)',
     put: 'if (true)',
+    unguarded: { file: 'storage/log/log-loader.js', find: 'rewriteUnsynced(state, durableEnd);', put: ';' },
     nodes: 1,
     sync: true,
     focus: ['--dirs', '1', '--faults', 'power after a kill'],

@@ -50,7 +50,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'guard: takes every fenced broker to be behind',
-    seed: 9,
+    seed: 36,
     file: RECOVERY,
     find: 'absent.includes(id) ||',
     put: '(originalLogs.length > 0 && !this.#isActive(id)) ||',
