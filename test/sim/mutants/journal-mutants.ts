@@ -27,8 +27,8 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
     ...POWER,
     name: 'journal: skips the replay',
     file: 'storage/directory/log-directory.js',
-    find: 'failure === null ? replayJournal(',
-    put: 'false ? replayJournal(',
+    find: '() => replayJournal(',
+    put: '() => true ? null : replayJournal(',
     breaks: STORED,
   },
   {
