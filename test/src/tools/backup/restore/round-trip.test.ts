@@ -47,7 +47,7 @@ async function set(kafka: Kafka, resourceType: number, resourceName: string, nam
 test('the defaults of the old brokers are carried over or named', async () => {
   const options = {
     'min.insync.replicas': 2,
-    'log.flush.interval.messages': 1,
+    'log.flush.interval.messages': 5,
     'unclean.leader.election.enable': true,
     'log.message.timestamp.before.max.ms': 5000,
     'log.roll.hours': 3,
