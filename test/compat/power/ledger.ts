@@ -70,7 +70,6 @@ export class Ledger {
         next = offset + 1
       }
       if (next >= highWatermark) return found
-      assert(records !== null && records.length > 0, `${this.name} has no records from ${next} to ${highWatermark}`)
     }
   }
 
@@ -105,7 +104,8 @@ export class Ledger {
     const response = await (await this.#leader()).send(Fetch, 13, { maxWaitMs: 1000, minBytes: 1, topics })
     const data = response.responses[0]?.partitions[0]
     if (data?.errorCode !== ErrorCode.NONE) throw new RefusedError('Fetch', data?.errorCode ?? response.errorCode)
-    return data
+    // A read from a cold log may outlast the fetch. An empty response proves nothing, so the caller asks again.
+    return (data.records?.length ?? 0) === 0 && fetchOffset < data.highWatermark ? null : data
   }
 
   /** Asks for the leader each time. The client's own cache would prefer the higher epoch of a deleted topic. */
