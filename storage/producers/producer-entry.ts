@@ -35,6 +35,13 @@ export class ProducerEntry {
     return this.#count === 0 ? 0 : this.#batches[this.#newest * COLUMNS + 2]!
   }
 
+  /** Whether the producer has sent earlier batches than the remembered ones, and might still resend them. */
+  get lacksRecentBatches(): boolean {
+    if (this.#count === 0 || this.#count === BATCHES_MAX) return false
+    const oldest = ((this.#newest - this.#count + 1 + BATCHES_MAX) % BATCHES_MAX) * COLUMNS
+    return firstOf(this.#batches[oldest]!, this.#batches[oldest + 2]!) > 0
+  }
+
   addBatch(epoch: number, lastSequence: number, lastOffset: number, offsetDelta: number, timestamp: number): void {
     this.#setEpoch(epoch)
     this.#newest = (this.#newest + 1) % BATCHES_MAX

@@ -179,7 +179,7 @@ function recallBatches(log: LogState, state: ProducerState): boolean {
   state.adoptBatches(known)
   // Only the clock says that the missing producers have expired. If it is right, they will expire again.
   if (log.integrity.isEnabled && !isDamaged) state.adoptEarlier(known)
-  if (position === 0 && state.count > 0) recallAcrossRolls(log, state)
+  if (position === 0 && [...state.entries()].some(entry => entry.lacksRecentBatches)) recallAcrossRolls(log, state)
   return true
 }
 
