@@ -43,7 +43,7 @@ export function noteSlowSyncs(times: () => readonly IoTimes[], clock: Clock, log
     logger.info(
       {},
       `a sync of this disk takes about ${Math.round(waitedMs / syncs)} ms, and each write waits for one. ` +
-        `If a power failure may lose the latest records, set ${OPTION}=${LONG_MAX_TEXT}`,
+        `To turn syncing off, and accept that a power failure loses the latest records, set ${OPTION}=${LONG_MAX_TEXT}`,
     )
   }
   clock.at(clock.now() + WINDOW_MS, check)
