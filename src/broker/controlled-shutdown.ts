@@ -82,7 +82,7 @@ export function closeWithoutLeaders(
     name: 'last broker',
     onMetadata: (_, { cluster }) => {
       if (!isLeaving() || [...cluster.brokers.keys()].some(id => isActiveBroker(cluster, id))) return
-      void server.closeListeners('broker', one => (one.redirect === null ? one.closeAfterResponses() : one.close()))
+      void server.closeListeners('broker', one => (one.redirects.size === 0 ? one.closeAfterResponses() : one.close()))
     },
   }
 }

@@ -8,7 +8,7 @@ import { readErrorCode } from '../replication/fetch/fetch-reading.js'
 import { findOffset } from '../replication/partition/offset-lookup.js'
 import type { Partition } from '../replication/partition/partition.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
-import { lookupHandler } from '../request/handler.js'
+import { pipelinedHandler } from '../request/handler.js'
 import type { Millis } from '../runtime/ports.js'
 import { splitAllowed } from '../security/acl/authorizer.js'
 
@@ -47,7 +47,8 @@ type PartitionResponse = ResponseOf<typeof ListOffsets>['topics'][number]['parti
  * Versions:  2 isolation, 4 leader epochs, 5 OFFSET_NOT_AVAILABLE, 6 flexible, 7 timestamp -3, 8 timestamp -4, 9
  *            timestamp -5, 10 timeout, 11 timestamp -6.
  */
-export const listOffsets = lookupHandler(
+export const listOffsets = pipelinedHandler(
+  'lookup',
   ListOffsets,
   async ({ replicas }: { readonly replicas: ReplicaManager }, request, { apiVersion }, permissions) => {
     const { isolationLevel } = request

@@ -1,5 +1,5 @@
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
-import { handler } from '../request/handler.js'
+import { pipelinedHandler } from '../request/handler.js'
 import { committedPartitions, type OffsetServices } from './support/committed-partitions.js'
 
 /**
@@ -10,7 +10,8 @@ import { committedPartitions, type OffsetServices } from './support/committed-pa
  * Versions:  3 throttle time, 5 no retention time, 6 leader epoch, 7 static members (KIP-345), 8 flexible,
  *            9 GROUP_ID_NOT_FOUND for an unknown group (before: ILLEGAL_GENERATION), 10 topic ids instead of names.
  */
-export const offsetCommit = handler(
+export const offsetCommit = pipelinedHandler(
+  'commit',
   OffsetCommit,
   async ({ groups, topics }: OffsetServices, request, context, permissions) => {
     permissions.require('READ', 'GROUP', request.groupId)

@@ -3,7 +3,7 @@ import { OffsetForLeaderEpoch } from '#protocol/messages/offset-for-leader-epoch
 import { lookUpIn } from '../replication/partition/partition-lookup.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
-import { lookupHandler } from '../request/handler.js'
+import { pipelinedHandler } from '../request/handler.js'
 import { splitAllowed } from '../security/acl/authorizer.js'
 import { withPartitions } from './support/partition-results.js'
 
@@ -27,7 +27,8 @@ interface EpochEnd {
  * Needs:     CLUSTER_ACTION on the cluster, or DESCRIBE on the topic.
  * Versions:  3 replica id, 4 flexible.
  */
-export const offsetForLeaderEpoch = lookupHandler(
+export const offsetForLeaderEpoch = pipelinedHandler(
+  'lookup',
   OffsetForLeaderEpoch,
   ({ replicas }: { readonly replicas: ReplicaManager }, { topics, replicaId }, _context, permissions) => {
     const isBroker = permissions.allowsQuietly('CLUSTER_ACTION', 'CLUSTER')

@@ -17,8 +17,8 @@ export interface Handler<Services> {
   readonly api: Api<any, any>
   // biome-ignore lint/suspicious/noExplicitAny: a table of handlers holds every shape
   readonly handle: (services: Services, request: any, context: RequestContext) => any
-  /** Whether the RequestOrder is `lookup` instead of `serial`. */
-  readonly isLookup?: boolean
+  /** The RequestOrder, if it is not `serial`. */
+  readonly pipelinedAs?: 'lookup' | 'commit'
   readonly rawVariant?: RawVariant<Services>
 }
 
@@ -51,12 +51,13 @@ export function handler<Q extends Fields, R extends Fields, Services>(
   }
 }
 
-/** Declares a handler that only reads, so that consecutive requests of a connection may run together. */
-export function lookupHandler<Q extends Fields, R extends Fields, Services>(
+/** Declares a handler whose consecutive requests on a connection may run together. */
+export function pipelinedHandler<Q extends Fields, R extends Fields, Services>(
+  order: 'lookup' | 'commit',
   api: Api<Q, R>,
   handle: Handle<Q, R, Services>,
 ): Handler<Services> {
-  return { ...handler(api, handle), isLookup: true }
+  return { ...handler(api, handle), pipelinedAs: order }
 }
 
 /** Declares a handler for an API that always requires one specific ACL operation on the cluster resource. */

@@ -12,10 +12,12 @@ import type { RequestContext } from './request-context.js'
  * - serial: after all earlier requests have their response. Later requests wait for it, so they see its effects.
  * - lookup: like `serial`, but consecutive lookups run together, because they change nothing. librdkafka asks for
  *   epochs and offsets with one request per partition, and after a restart each of them waits for the disk.
+ * - commit: like `lookup`, for consecutive offset commits. They take effect in order when they start, and share a sync.
+ *   A consumer that commits after each record would otherwise fall behind, and its heartbeats with it.
  * - alone: at once, unless another `alone` request is in progress. Fetch uses this, as each builds on the last.
  * - free: at once. Produce uses this, so that several acks=all requests can wait for replication together.
  */
-export type RequestOrder = 'serial' | 'lookup' | 'alone' | 'free'
+export type RequestOrder = 'serial' | 'lookup' | 'commit' | 'alone' | 'free'
 
 /**
  * Which requests may start behind a deferred one. A `chained` request is a Produce request that has not taken effect

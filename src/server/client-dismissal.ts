@@ -49,13 +49,14 @@ export class ClientDismissal {
   dismiss(connections: Iterable<ServerConnection>, round: DismissalRound): void {
     this.#round = round
     for (const connection of [...connections]) {
-      const { mobility, redirect, responses } = connection
+      const { mobility, redirects, responses } = connection
       if (isExempt(connection) || (connection.hasAcksNone && round.sparesAcksNone)) continue
       connection.isDismissed = mobility >= round.mobility
-      if (redirect === null) this.#toRedirect.add(connection)
+      if (redirects.size === 0) this.#toRedirect.add(connection)
 
-      if (redirect !== null && round.coordinatorTopics.includes(redirect.topic)) redirect.answer()
-      else if (connection.isDismissed && responses.pending > 0) connection.close()
+      const redirected = [...redirects].filter(({ topic }) => round.coordinatorTopics.includes(topic))
+      for (const { answer } of redirected) answer()
+      if (redirected.length === 0 && connection.isDismissed && responses.pending > 0) connection.close()
     }
   }
 

@@ -129,8 +129,8 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   mobility = 0
   isDismissed = false
   hasAcksNone = false
-  /** While a request waits for a coordinator of the internal `topic`, `answer` ends it with NOT_COORDINATOR. */
-  redirect: { readonly topic: string; readonly answer: () => void } | null = null
+  /** The requests that wait for a coordinator of the internal `topic`. `answer` ends one with NOT_COORDINATOR. */
+  readonly redirects = new Set<{ readonly topic: string; readonly answer: () => void }>()
   /** Once this is true, no request starts and no response is sent. It never becomes false again. */
   closed = false
   isClosedByClient = false
@@ -449,6 +449,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
       const order = this.#orderOf(buffer, at, size)
       if (order === 'serial' || (order === 'alone' && responses.pendingAlone > 0)) return false
       if (responses.pendingLookups !== (order === 'lookup' ? responses.pending : 0)) return false
+      if (responses.pendingCommits !== (order === 'commit' ? responses.pending : 0)) return false
       if (responses.pendingLookups >= LOOKUPS_MAX) return false
       if (responses.pendingChained >= (order === 'free' ? CHAINED_MAX : 1)) return false
     }

@@ -112,7 +112,7 @@ export class Dispatcher<Services> implements FrameHandler {
   #entry(served: ServedApi<Services>, kind: ListenerKind): Entry<Services> {
     const counters = newCounters(served.api.key, served.api.name)
     const { handler } = served
-    const order = 'handleRaw' in handler ? handler.order : handler.isLookup === true ? 'lookup' : 'serial'
+    const order = 'handleRaw' in handler ? handler.order : (handler.pipelinedAs ?? 'serial')
     const onResponse = (bytes: number, startedAt: Millis): void => {
       counters.responseBytes += bytes
       count(counters, 1, this.#clock.now() - startedAt)
@@ -292,10 +292,11 @@ export class Dispatcher<Services> implements FrameHandler {
     const answer = (message: object): void => {
       if (isAnswered) return
       isAnswered = true
-      channel.redirect = null
+      if (redirect !== null) channel.redirects.delete(redirect)
       this.#respond(entry, target, body, message, response)
     }
-    if (use !== null) channel.redirect = { topic: use.topic, answer: () => answer(notCoordinator()) }
+    const redirect = use && { topic: use.topic, answer: () => answer(notCoordinator()) }
+    if (redirect !== null) channel.redirects.add(redirect)
     void outcome.then(answer)
   }
 

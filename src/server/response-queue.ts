@@ -52,6 +52,7 @@ export class ResponseQueue implements Responses {
   pending = 0
   pendingSerial = 0
   pendingLookups = 0
+  pendingCommits = 0
   pendingAlone = 0
   pendingChained = 0
   keptBytes = 0
@@ -181,6 +182,7 @@ export class ResponseQueue implements Responses {
     if (this.pending++ > 0 && !this.#closed) this.#queued.count++
     if (order === 'serial') this.pendingSerial++
     else if (order === 'lookup') this.pendingLookups++
+    else if (order === 'commit') this.pendingCommits++
     else if (order === 'alone') this.pendingAlone++
     else if (order === 'chained') this.pendingChained++
     this.keptBytes += keptBytes
@@ -235,6 +237,7 @@ export class ResponseQueue implements Responses {
     slot.keptBytes = 0
     if (order === 'serial') this.pendingSerial--
     else if (order === 'lookup') this.pendingLookups--
+    else if (order === 'commit') this.pendingCommits--
     else if (order === 'alone') this.pendingAlone--
     else if (order === 'chained') this.pendingChained--
     this.keptBytes -= keptBytes

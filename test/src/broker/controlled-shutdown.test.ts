@@ -117,15 +117,15 @@ const FENCED = { inControlledShutdown: false, fenced: true }
 /** Publishes these brokers, and returns what has happened to a producer, and to a member that waits in JoinGroup. */
 function publish(isLeaving: boolean, states: readonly Omit<BrokerState, 'id'>[]) {
   const outcome = { producer: 'open', member: 'open' }
-  const connection = (name: keyof typeof outcome, redirect: object | null) =>
+  const connection = (name: keyof typeof outcome, redirects: object[]) =>
     ({
-      redirect,
+      redirects: new Set(redirects),
       close: () => (outcome[name] = 'closed at once'),
       closeAfterResponses: () => (outcome[name] = 'closed after its responses'),
     }) as unknown as ServerConnection
   const closeListeners = async (kind: string, end?: (one: ServerConnection) => void) => {
     assert.equal(kind, 'broker')
-    for (const one of [connection('producer', null), connection('member', {})]) end!(one)
+    for (const one of [connection('producer', []), connection('member', [{}])]) end!(one)
   }
   const brokers = new Map(states.map((state, id) => [id, state]))
   const image = { cluster: { brokers, broker: (id: number) => brokers.get(id) } } as unknown as MetadataImage

@@ -1,11 +1,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { errorName } from '#protocol/errors.js'
+import { CreateTopics } from '#protocol/messages/create-topics.js'
+import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import type { Encodable } from '#protocol/schema.js'
 import { offsetCommit } from '#src/handlers/offset-commit.js'
 import { offsetFetch } from '#src/handlers/offset-fetch.js'
+import { SimDisk } from '../../support/disks/sim-disk.js'
+import { startVirtualNode } from '../../support/virtual-node.js'
+import { until } from '../../support/wait.js'
 import { GroupWorld, OTHER_ID, TOPIC_ID } from './group-support.js'
 
 function partitions(...indexes: number[]) {
@@ -104,4 +109,37 @@ test('metadata may be null, and has a maximum length', async () => {
     topics[0]!.partitions.map(each => each.metadata),
     ['', '0123456789'],
   )
+})
+
+test('pipelined commits share their syncs, and a later request sees the last one', async t => {
+  const disk = new SimDisk('posix')
+  const options = { 'log.dirs': '/data', 'log.flush.interval.messages': '1' }
+  const { ask, connect, clock } = await startVirtualNode(t, options, disk)
+  const client = connect()
+  const topic = { name: 't', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }
+  await ask(client, CreateTopics, 5, { topics: [topic], timeoutMs: 1000, validateOnly: false })
+  const commitOf = (committedOffset: number) => ({
+    groupId: 'g',
+    memberId: '',
+    topics: [{ name: 't', partitions: [{ partitionIndex: 0, committedOffset, committedMetadata: '' }] }],
+  })
+  const isStored = async () => {
+    await ask(client, FindCoordinator, 3, { key: 'g', keyType: 0 })
+    return (await ask(client, OffsetCommit, 8, commitOf(0))).topics[0]!.partitions[0]!.errorCode === 0
+  }
+  await until(isStored, Boolean, { pause: () => clock.advance(10) })
+
+  const [start, release] = [disk.trace.length, disk.holdSyncs()]
+  for (let offset = 1; offset <= 100; offset++) client.send(OffsetCommit, 8, commitOf(offset))
+  client.send(OffsetFetch, 7, { groupId: 'g', topics: [{ name: 't', partitionIndexes: [0] }] })
+  await clock.advance(1)
+  assert.equal(client.hasFrame, false)
+  release()
+  await clock.advance(1)
+
+  const codes = Array.from({ length: 100 }, () => client.receive(OffsetCommit, 8).topics[0]!.partitions[0]!.errorCode)
+  assert.deepEqual(new Set(codes), new Set([0]))
+  assert.equal(client.receive(OffsetFetch, 7).topics[0]!.partitions[0]!.committedOffset, 100)
+  const syncs = disk.trace.slice(start).filter(line => line === 'sync /data/journal').length
+  assert.ok(syncs >= 1 && syncs <= 2, `${syncs} syncs`)
 })
