@@ -66,14 +66,17 @@ export class BadSector {
     const how = random.pick(['runs', 'is stopped', 'is killed'])
     if (how === 'is stopped') await this.#node.stop()
     if (how === 'is killed') this.#node.kill()
-    const { damaged, intact } = this.#zeroSector()
+    const { path, damaged, intact } = this.#zeroSector()
     world.coverage.count(`bad sector: the node ${how}`)
     await this.#client.clock.sleep(FOUND_MS)
     // The records would expire before a scrubber that starts late, or must first read a drill's, has reached them.
     if (how !== 'runs' || world.plan.io?.hasDrill === true) await this.#scrub()
 
     for (const found of intact) await this.#expectBatch(found)
-    for (const found of damaged) await this.#expectNotServed(found)
+    // After a kill, the replay of the journal may have written the sector again. Such batches must be readable too.
+    const bytes = contentOf(this.#node, { path })
+    for (const found of damaged)
+      await (isIntactIn(bytes, found) ? this.#expectBatch(found) : this.#expectNotServed(found))
     await this.#expectExpiry((await this.#write(1 + random.below(5))) + 1)
   }
 
@@ -99,7 +102,7 @@ export class BadSector {
     return offset
   }
 
-  #zeroSector(): Record<'damaged' | 'intact', LoggedBatch[]> {
+  #zeroSector(): { path: string } & Record<'damaged' | 'intact', LoggedBatch[]> {
     const { logs, damage, losses } = this.#world
     const log = logs.log(this.#node.id, PARTITION)!
     const file = this.#random.pick(log.inOrder().filter(({ batches }) => batches.length > 0))
@@ -113,7 +116,7 @@ export class BadSector {
     if (!this.#node.isRunning && damaged.at(-1)?.lastOffset === log.end - 1)
       losses.committedLog(PARTITION).destroyedFrom = damaged[0]!.baseOffset
     damage.inflict(this.#node, file.path, content, 'has a bad sector')
-    return { damaged, intact }
+    return { path: file.path, damaged, intact }
   }
 
   async #fetch({ baseOffset }: LoggedBatch): Promise<{ errorCode: number; records: Buffer }> {

@@ -69,14 +69,14 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'the mirror stages no COMMIT marker',
     breaks: 'promoted transactions are whole',
     episode: 'failover',
-    seed: 56,
+    seed: 63,
     edits: [{ file: 'src/tools/mirror/pumps.js', find: 'hasCommit && !isFirstCopy(log)', put: 'false' }],
   },
   {
     name: 'a checkpoint keeps all markers of its last sample',
     breaks: 'pipelines continue',
     episode: 'failover',
-    seed: 2,
+    seed: 5,
     edits: [{ file: 'src/tools/mirror/target/staging.js', find: 'cut.lateCommits.includes(offset)', put: 'false' }],
   },
   {
@@ -158,7 +158,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'a promotion does not wait for the lag',
     breaks: 'a promotion misses nothing',
     episode: 'move',
-    seed: 8,
+    seed: 10,
     edits: [
       {
         file: 'src/tools/mirror/catch-up.js',
@@ -182,7 +182,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'the mirror ends at an outage of the target',
     breaks: 'mirrors make progress',
     episode: 'power',
-    seed: 5,
+    seed: 11,
     edits: [{ file: 'src/tools/mirror/mirror.js', find: ' && !isOutage(error)', put: '' }],
   },
   {
@@ -235,7 +235,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'the mirror ignores how long the source keeps markers',
     breaks: 'only divergence stops a copy',
     episode: 'no-habits',
-    seed: 6471,
+    seed: 6486,
     edits: [{ file: 'src/tools/mirror/topic-follower.js', find: 'tombstoneMsOf(options)', put: '0' }],
   },
   {
@@ -423,7 +423,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
   {
     name: 'the mirror takes the purge of a repartition topic for a loss',
     breaks: 'each problem has a cause',
-    seed: 1,
+    seed: 2,
     edits: [{ file: 'src/tools/mirror/source/source-log.js', find: 'Math.min(offset, cutOffset)', put: 'offset' }],
   },
   {
