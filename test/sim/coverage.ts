@@ -30,6 +30,7 @@ export const WANTED: readonly string[] = [
   'fault: slow way',
   'fault: lossy way',
   'fault: slow disk',
+  'fault: slow segments',
   'fault: disk errors',
   'fault: disk full',
   'fault: clock jump',

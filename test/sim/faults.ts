@@ -77,6 +77,7 @@ export class FaultInjector {
     for (const node of nodes) {
       node.mood.errorOneIn = Infinity
       node.mood.isFull = false
+      node.mood.segmentDelayMs = 0
       node.mood.syncMs = [0.05, 1]
       node.restartAt = 0
       if (node.process !== null) {
@@ -137,6 +138,12 @@ export class FaultInjector {
         node.mood.syncMs = [random.below(50), random.pick([100, 1500])]
         this.#later(() => {
           node.mood.syncMs = [0.05, 1]
+        })
+        return true
+      case 'slow segments':
+        node.mood.segmentDelayMs = random.pick([500, 1500])
+        this.#later(() => {
+          node.mood.segmentDelayMs = 0
         })
         return true
       case 'disk errors':

@@ -9,6 +9,7 @@ import { buildFormatOptions } from '#src/metadata/format/node-format.js'
 import type { Logger, LogLevel, Millis } from '#src/runtime/ports.js'
 import type { IoMode } from '#storage/directory-io.js'
 import type { Disk } from '#storage/disk.js'
+import { metadataTopic } from '#storage/file-names.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { type DiskChange, SimDisk } from '../support/disks/sim-disk.js'
 import type { SeededRandom } from '../support/random.js'
@@ -31,6 +32,8 @@ export interface DiskMood {
   /** One in this many I/O operations fails; Infinity for none. */
   errorOneIn: number
   isFull: boolean
+  /** How much longer the sync of a segment takes, ms. The journal stays fast, and fills up. */
+  segmentDelayMs: Millis
   /** The next sync by this process of a path with this end fails. */
   failingSync: { readonly pathEnd: string; readonly process: SimProcess | null; readonly onFailed: () => void } | null
 }
@@ -42,7 +45,7 @@ const RECENT_MS = 20_000
 
 const ALARMS = ['found damage in a replica', 'found damage in the metadata log']
 
-const MOOD: DiskMood = { syncMs: [0.05, 1], errorOneIn: Infinity, isFull: false, failingSync: null }
+const MOOD: DiskMood = { syncMs: [0.05, 1], errorOneIn: Infinity, isFull: false, segmentDelayMs: 0, failingSync: null }
 
 export const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
 
@@ -368,7 +371,8 @@ export class SimNode {
       beforeRead: path => this.#maybeFail(`read ${path}`, 0),
       waitForDevice: what =>
         new Promise((resolve, reject) => {
-          scheduler.after(deviceMs(), process, 'sync', () => {
+          const delayMs = what.endsWith('.log') && !what.includes(metadataTopic) ? this.mood.segmentDelayMs : 0
+          scheduler.after(deviceMs() + delayMs, process, 'sync', () => {
             try {
               this.#maybeFail(what, 0)
               resolve()

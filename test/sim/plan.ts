@@ -327,7 +327,8 @@ function drawCluster(seed: number, wanted: Wanted): Plan {
   if (!isFlushed) options.set('log.flush.interval.messages', LONG_MAX_TEXT)
   // Without syncing, most of these faults would only excuse losses.
   if (isFlushed && faultsWanted === null) {
-    for (const fault of AIMED_POWER_FAULTS) if (third.below(5) > 2) faults.set(fault, 1 + third.below(4))
+    for (const fault of [...AIMED_POWER_FAULTS, 'slow segments'])
+      if (third.below(5) > 2) faults.set(fault, 1 + third.below(4))
   }
   return {
     nodes,

@@ -242,7 +242,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'the mirror takes empty answers for the empty tail of a table',
     breaks: 'a promotion misses nothing',
     episode: 'empty-answers',
-    seed: 14,
+    seed: 142,
     edits: [
       {
         file: 'src/tools/transfer/source/empty-tail.js',
@@ -378,7 +378,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
   {
     name: 'the mirror takes an unreadable group for a deleted one',
     breaks: 'each problem has a cause',
-    seed: 2127,
+    seed: 2191,
     edits: [{ file: 'src/tools/mirror/checkpoints.js', find: ' || isUnread(row.group)', put: '' }],
   },
   {
