@@ -1,5 +1,6 @@
 import { mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
+import { journalName } from '#storage/file-names.js'
 import type { SuiteContext } from '../../harness/checks.js'
 import type { Kind, Launch, Programs } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
@@ -135,12 +136,19 @@ export class Nodes {
 }
 
 /** Adds up files and folders that may vanish meanwhile. Holes, as in Kafka's index files, do not count. */
+/**
+ * Syncing needs a journal, which Kafka does not have because it does not sync. It holds no leftovers, and is removed
+ * when it is idle. A light load needs its header and two parts, so only what it takes beyond that counts.
+ */
+const JOURNAL_BYTES = 4096 + 2 * 8 * 1024 * 1024
+
 function bytesOf(paths: readonly string[]): number {
   let bytes = 0
   for (const path of paths) {
     try {
       const stats = statSync(path)
       if (stats.isDirectory()) bytes += bytesOf(readdirSync(path).map(name => join(path, name)))
+      else if (basename(path) === journalName) bytes += Math.max(0, stats.size - JOURNAL_BYTES)
       else bytes += Math.min(stats.size, stats.blocks * 512)
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
