@@ -94,6 +94,8 @@ const PATIENCE = {
   ]),
 }
 
+const JOURNAL_BYTES_MAX = 4096 + 128 * 1024 * 1024
+
 export interface Sample extends Holdings {
   readonly files: number
   readonly fileBytes: number
@@ -237,6 +239,8 @@ function sizesIn(path: string): number[] {
   if (/quorum-(committed|synced)$/.test(path)) return [Math.max(statSync(path).size, 64 * 1024)]
   try {
     const stats = statSync(path)
+    // The journal grows with the load and is removed from time to time. Only bytes beyond its limit would be a leak.
+    if (path.endsWith('/journal')) return [Math.max(0, stats.size - JOURNAL_BYTES_MAX)]
     return stats.isDirectory() ? [0, ...readdirSync(path).flatMap(name => sizesIn(join(path, name)))] : [stats.size]
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return []
