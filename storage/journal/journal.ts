@@ -1,5 +1,4 @@
 import { type Deferred, deferred } from '../control-flow.js'
-import type { File } from '../disk.js'
 import { ENTRY_OVERHEAD_BYTES, FRAME_HEADER_BYTES, FrameBuilder, toBlocks } from './frame.js'
 import type { JournalFile } from './journal-file.js'
 import { type JournalUser, Parts } from './parts.js'
@@ -106,20 +105,22 @@ export class Journal {
   }
 
   /**
-   * Copies bytes of a segment into the open frame, and returns a promise for the write of that frame. Returns null if
-   * reading them would block. The entry is kept until `settle` is called for it.
+   * Has `copy` put bytes of a segment into the open frame, and returns a promise for the write of that frame. Returns
+   * null if `copy` fails. The entry is kept until `settle` is called for it.
    */
-  add(user: JournalUser, key: Buffer, file: File, position: number, length: number): Promise<void> | null {
+  add(
+    user: JournalUser,
+    key: Buffer,
+    { position, length }: { readonly position: number; readonly length: number },
+    copy: (target: Buffer, at: number) => boolean,
+  ): Promise<void> | null {
     const frame = (this.#open ??= new FrameBuilder())
     const before = frame.length
     const at = frame.add(key, position, length)
     const end = frame.length
     // The entry counts only once it has all of its bytes.
     frame.length = before
-    const count = this.#file.isInline
-      ? file.readInto(frame.buffer, at, length, position)
-      : file.readCached!(frame.buffer, at, length, position)
-    if (count < length) return null
+    if (!copy(frame.buffer, at)) return null
     frame.length = end
     this.#parts.pin(user, ++this.#entries)
     return this.#schedule()

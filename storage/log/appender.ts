@@ -117,7 +117,8 @@ export class Appender {
     state.bytesAppended += this.#bytes
     environment.bytesAppended += this.#bytes
     segment.noteWritten(this.#bytes, environment.bytesAppended)
-    if (pieces === 1) this.lastWrite.note(segment, this.#buffers[0]!, this.#starts[0]!, this.#ends[0]!)
+    const isSynced = state.config.flushMessages === 1
+    if (pieces === 1) this.lastWrite.note(segment, this.#buffers[0]!, this.#starts[0]!, this.#ends[0]!, isSynced)
     state.logEndOffset = this.#stagedEnd
     state.producers.endOffset = this.#stagedEnd
     this.#clear()

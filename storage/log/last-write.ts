@@ -7,6 +7,8 @@ const WRITE_BYTES_MAX = 8 * 1024
 /** A reader that comes this long after the first one gets the file's bytes, and so reveals any damage of them. */
 const SERVED_MS = 50
 
+export type SegmentRange = Pick<ReadLocation, 'segment' | 'position' | 'length'>
+
 /** The memory in which all logs of a directory keep their last writes. New writes overwrite the oldest. */
 export class WriteRing {
   #bytes: Buffer | null = null
@@ -33,8 +35,9 @@ export class WriteRing {
 }
 
 /**
- * Keeps the last write of a log if it is small, so that followers and consumers that keep up get it without a system
- * call. A write is copied only if somebody has read the one before it, so a log without such readers pays nothing.
+ * Keeps the last write of a log if it is small, so that the journal, and followers and consumers that keep up, get it
+ * without a system call. Readers get a write only if somebody has read the one before it. So a log without such readers
+ * and without syncs pays nothing.
  */
 export class LastWrite {
   readonly #ring: WriteRing
@@ -44,6 +47,7 @@ export class LastWrite {
   #end = 0
   /** Where the write is in the ring; -1 if it was not copied. */
   #mark = -1
+  #isForReaders = false
   #firstReadAt = Infinity
 
   constructor(ring: WriteRing) {
@@ -51,8 +55,9 @@ export class LastWrite {
   }
 
   /** Notes that `segment` now ends with `source[start, end)`. */
-  note(segment: Segment, source: Buffer, start: number, end: number): void {
-    const isWanted = this.#firstReadAt !== Infinity && end - start <= WRITE_BYTES_MAX
+  note(segment: Segment, source: Buffer, start: number, end: number, isSynced: boolean): void {
+    this.#isForReaders = this.#firstReadAt !== Infinity
+    const isWanted = (isSynced || this.#isForReaders) && end - start <= WRITE_BYTES_MAX
     this.#mark = isWanted ? this.#ring.add(source, start, end) : -1
     this.#firstReadAt = Infinity
     this.#segment = segment
@@ -65,12 +70,16 @@ export class LastWrite {
   readInto(location: ReadLocation, target: Buffer, at: number, now: number): boolean {
     if (!this.#covers(location)) return false
     this.#firstReadAt = Math.min(this.#firstReadAt, now)
-    if (this.#mark === -1 || !this.#ring.has(this.#mark) || now > this.#firstReadAt + SERVED_MS) return false
-    const { position, length } = location
-    return this.#ring.copy(this.#mark + position - this.#position, length, target, at) === length
+    return this.#isForReaders && now <= this.#firstReadAt + SERVED_MS && this.copy(location, target, at)
   }
 
-  #covers({ segment, position, length }: ReadLocation): boolean {
+  /** Like `readInto`, for the journal. */
+  copy(range: SegmentRange, target: Buffer, at: number): boolean {
+    if (this.#mark === -1 || !this.#ring.has(this.#mark) || !this.#covers(range)) return false
+    return this.#ring.copy(this.#mark + range.position - this.#position, range.length, target, at) === range.length
+  }
+
+  #covers({ segment, position, length }: SegmentRange): boolean {
     const isSameFile = segment === this.#segment && segment?.truncations === this.#truncations
     return isSameFile && position >= this.#position && position + length <= this.#end
   }

@@ -3,6 +3,7 @@ import { done as called, type FileCalls, type FileSteps } from '../file-job.js'
 import { logSuffix, metadataTopic, offsetName, partitionMetadataName } from '../file-names.js'
 import type { JournalUser } from '../journal/parts.js'
 import type { Segment } from '../segment/segment.js'
+import type { LastWrite, SegmentRange } from './last-write.js'
 import type { LogState } from './log-state.js'
 import type { Syncer } from './syncer.js'
 
@@ -36,6 +37,7 @@ const done = Promise.resolve()
 export class LogJournal implements JournalUser {
   readonly #state: LogState
   readonly #syncer: Syncer
+  readonly #lastWrite: LastWrite
   /** All bytes before this mark are synced or have entries; null after a crash, until the log is synced. */
   #covered: Mark | null
   /** Resolves when the latest entry is durable. */
@@ -43,9 +45,10 @@ export class LogJournal implements JournalUser {
   /** The segments whose entries a replay could still use, oldest first. */
   #journaled: Journaled[] = []
 
-  constructor(state: LogState, syncer: Syncer) {
+  constructor(state: LogState, syncer: Syncer, lastWrite: LastWrite) {
     this.#state = state
     this.#syncer = syncer
+    this.#lastWrite = lastWrite
     const isSynced = state.recoveryPoint >= state.logEndOffset && !state.active.isTruncationUnsynced
     this.#covered = isSynced ? this.#markEnd() : null
   }
@@ -147,13 +150,10 @@ export class LogJournal implements JournalUser {
   #add(journaled: Journaled, position: number, end: Mark): boolean {
     const state = this.#state
     const { journal } = state.environment
-    let written: Promise<void> | null
-    try {
-      written = journal.add(this, journaled.key, end.segment.file, position, end.position - position)
-    } catch {
-      // The sync that follows reports the error, or finds that the file is damaged.
-      return false
-    }
+    const range = { segment: end.segment, position, length: end.position - position }
+    const copy = (target: Buffer, at: number) =>
+      this.#lastWrite.copy(range, target, at) || this.#read(range, target, at)
+    const written = journal.add(this, journaled.key, range, copy)
     if (written === null) return false
 
     journaled.sequence = journal.sequence
@@ -163,6 +163,18 @@ export class LogJournal implements JournalUser {
       if (this.#isCurrent(end)) state.journaledEnd = end.offset
     })
     return true
+  }
+
+  /** Reads written bytes back. Returns false if that would block or has failed, so that the log is synced instead. */
+  #read({ segment, position, length }: SegmentRange, target: Buffer, at: number): boolean {
+    try {
+      const { file } = segment!
+      const isInline = this.#state.environment.io.mode === 'inline'
+      return file[isInline ? 'readInto' : 'readCached']!(target, at, length, position) === length
+    } catch {
+      // A sync needs no read. It reports the error if the disk has failed.
+      return false
+    }
   }
 
   /**

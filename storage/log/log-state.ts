@@ -91,6 +91,7 @@ export class LogState {
   #producers: ProducerState | null = null
   /** The running scan that rebuilds the epochs or the producer state. At most one runs at a time. */
   #scanning: Promise<void> | null = null
+  readonly #plainPath: string
 
   constructor(options: LogStateOptions) {
     this.environment = options.environment
@@ -98,6 +99,7 @@ export class LogState {
     this.topic = options.topic
     this.partition = options.partition
     this.name = `${options.topic}-${options.partition}`
+    this.#plainPath = `${options.environment.path}/${this.name}`
     this.folder = new LogFolder(this, options.topicId)
     this.snapshots = new SnapshotFiles(this, options.snapshots)
     this.integrity = new IntegrityRecord(this)
@@ -247,7 +249,7 @@ export class LogState {
 
   /** Whether the folder is named `topic-partition`. Only such logs have lines in the checkpoint files. */
   get hasPlainName(): boolean {
-    return this.place.path === `${this.environment.path}/${this.name}`
+    return this.place.path === this.#plainPath
   }
 
   /** The offset up to which the log is compacted. Below it, gaps between batches are normal. */

@@ -57,8 +57,8 @@ export class PartitionLog {
       () => this.#announceFlush(),
       isWhole => this.#journal.beginSync(isWhole),
     )
-    this.#journal = new LogJournal(state, this.#syncer)
     this.#appender = new Appender(state, this.#syncer)
+    this.#journal = new LogJournal(state, this.#syncer, this.#appender.lastWrite)
     this.#reader = new LogReader(state, this.#appender)
     this.#preparer = new Preparer(state)
   }

@@ -12,8 +12,9 @@ export type Budget = readonly [work: Work, mode: 'default' | 'queued' | 'synced'
  * checksum of a batch of 4 KiB or more copies it once in memory, into WebAssembly. The budgets leave room for the probes
  * of the directory, of which a slow machine has more per request.
  *
- * Only the mode `synced` syncs. There, the kernel copies a small batch twice more, from its segment into the journal,
- * and 100 partitions share one hand-over. A large batch skips the journal.
+ * Only the mode `synced` syncs. There, the kernel copies a batch once more, into the journal, and 100 partitions share
+ * one hand-over. A batch of up to 8 KiB gets there by two copies in memory, and a larger one by a read of its segment.
+ * A large batch skips the journal.
  *
  * A replicated record needs 15 system calls: a read and a write for each of 6 sockets, and 3 appends.
  *
@@ -37,7 +38,7 @@ export const budgets: readonly Budget[] = [
   ['catch-up 8 x 256 KiB, cold',         'default',   100,          9,        150,        150],
   ['produce 16 KiB',                     'synced',     10,        1.8,         72,         45],
   ['produce 1 MiB',                      'synced',     35,         13,       2100,       1900],
-  ['produce 100 x 2 KiB',                'synced',    250,         10,        850,        320],
+  ['produce 100 x 2 KiB',                'synced',    150,         10,        660,        780],
   ['replicate and tail fetch 300 bytes', 'cluster',  17.8,        0.7,          5,         10],
   ['one idle second',                    'cluster',   150,         24,         15,        100],
 ]

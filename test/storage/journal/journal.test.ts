@@ -26,6 +26,24 @@ for (const mode of ['inline', 'adaptive'] as const) {
     assert.deepEqual(new Set(logs.map(one => one.durableEnd)), new Set([2]))
     assert.deepEqual(new Set(logs.map(one => one.recoveryPoint)), new Set([0]))
   })
+
+  test(`${mode}: one write goes into the journal from memory, and several are read back or else synced`, async t => {
+    const { disk, log } = journalRig(new SimDisk(), mode)
+    await acknowledge(log(), 'first')
+    await log().sync()
+    const read = t.mock.method(log().state.active.file, mode === 'inline' ? 'readInto' : 'readCached')
+    const acknowledgeTogether = async (...texts: string[]) => {
+      const start = disk.trace.length
+      for (const text of texts) put(log(), [text])
+      await log().makeDurable()
+      return { reads: read.mock.callCount(), syncs: syncsSince(disk, start) }
+    }
+
+    assert.deepEqual(await acknowledgeTogether('a'), { reads: 0, syncs: [`sync ${JOURNAL}`] })
+    assert.deepEqual(await acknowledgeTogether('b', 'c'), { reads: 1, syncs: [`sync ${JOURNAL}`] })
+    read.mock.mockImplementation(() => assert.fail('EIO'))
+    assert.deepEqual(await acknowledgeTogether('d', 'e'), { reads: 2, syncs: [`sync ${segmentPath()}`] })
+  })
 }
 
 test('an append is not durable before its frame is, and later appends share the next frame', async () => {
