@@ -214,15 +214,15 @@ export class DirectoryHealth {
    * Whether the directory has stalled: an operation has waited for the stall timeout, and nothing completed meanwhile.
    *
    * Fast operations can complete even during a stall: writes reach only the page cache, and a frozen file system still
-   * answers probes. If only such operations completed, the directory still counts as stalled when a probe and a write
-   * are both stuck, or when one operation is stuck for twice the timeout.
+   * answers probes. If only such operations completed, the directory still counts as stalled when a probe is stuck
+   * together with a write or a sync, or when one operation is stuck for twice the timeout.
    */
   #isStalled(): boolean {
     const { withoutProgressMs } = this
     if (withoutProgressMs < this.#limitMs) return false
     return (
       this.#counted - this.#completedAt >= this.#limitMs ||
-      Math.min(this.#probe.ms, this.#write.ms) >= this.#limitMs ||
+      Math.min(this.#probe.ms, Math.max(this.#write.ms, this.#sync.ms)) >= this.#limitMs ||
       withoutProgressMs >= 2 * this.#limitMs
     )
   }

@@ -129,15 +129,16 @@ test('a device that answers one probe in three seconds stays stalled', async () 
 })
 
 test('writes to the page cache and syncs of clean files do not hide a stall', async () => {
-  for (const [hasStuckWrite, ms] of [
-    [true, 2100],
-    [false, 4100],
+  for (const [alsoStuck, ms] of [
+    ['write', 2100],
+    ['sync', 2100],
+    [null, 4100],
   ] as const) {
     const { clock, device, watch, run, repeat } = await inUse()
     device.probeMs = Infinity
     repeat('write', 10)
     repeat('sync', 10)
-    if (hasStuckWrite) run('write', Infinity)
+    if (alsoStuck !== null) run(alsoStuck, Infinity)
     await clock.advance(ms - 200)
     assert.equal(watch.state, 'slow')
     await clock.advance(200)
