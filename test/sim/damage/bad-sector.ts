@@ -25,7 +25,7 @@ const RETENTION_MS = 14_000
 const FOUND_MS = 8500
 const REQUESTED_SCRUB_MS = 1000
 /** Retention runs every second. */
-const EXPIRY_MS = 3000
+const EXPIRY_MS = 2000
 const EARLIEST = -2
 
 export const SECTORS: TopicPlan = {
@@ -140,7 +140,10 @@ export class BadSector {
 
   async #expectExpiry(endOffset: number): Promise<void> {
     const client = this.#client
-    await client.clock.sleep(RETENTION_MS + EXPIRY_MS)
+    // The node compares the client's timestamps with its own clock, and the two drift apart in a long run.
+    const { wallZero, rate } = this.#node.clock
+    const lagMs = client.clock.wallTime() - (wallZero + this.#world.scheduler.now * rate)
+    await client.clock.sleep(RETENTION_MS + lagMs + EXPIRY_MS)
     await client.refreshQuietly([TOPIC])
     const start = await this.#ask(() => listed(client, TOPIC, 0, this.#node.id, EARLIEST))
     if (start === endOffset) return

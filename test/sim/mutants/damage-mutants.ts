@@ -97,6 +97,16 @@ export const DAMAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     ...DAMAGE,
+    name: 'serves the batches of a bad sector that it has found',
+    nodes: 1,
+    sync: true,
+    file: 'storage/segment/segment.js',
+    find: 'this.damage.find(one => one.toOffset > offset && !one.isServed)',
+    put: 'undefined',
+    breaks: 'damage that was found is not served',
+  },
+  {
+    ...DAMAGE,
     name: 'deletes local segments that are not copied, in a run with damaged files',
     seed: 2,
     tiered: true,

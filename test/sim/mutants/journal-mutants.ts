@@ -58,4 +58,14 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
     put: ';',
     focus: ['--faults', 'power after a failed sync', ...PLAIN],
   },
+  {
+    name: 'marks a failed directory on the event loop',
+    file: 'storage/directory/failure-marker.js',
+    find: 'if (threads === null)',
+    put: 'if (true)',
+    nodes: 3,
+    io: 'queued',
+    focus: ['--faults', 'directory fails', '--transactions', 'no', '--dirs', '3'],
+    breaks: 'the event loop never waits for a disk',
+  },
 ]
