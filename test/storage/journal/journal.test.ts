@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { File } from '#storage/disk.js'
 import { BLOCK_BYTES } from '#storage/journal/frame.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { put, rig, startMs, values } from '../support.js'
@@ -31,7 +32,7 @@ for (const mode of ['inline', 'adaptive'] as const) {
     const { disk, log } = journalRig(new SimDisk(), mode)
     await acknowledge(log(), 'first')
     await log().sync()
-    const read = t.mock.method(log().state.active.file, mode === 'inline' ? 'readInto' : 'readCached')
+    const read = t.mock.method(log().state.active.file as Required<File>, mode === 'inline' ? 'readInto' : 'readCached')
     const acknowledgeTogether = async (...texts: string[]) => {
       const start = disk.trace.length
       for (const text of texts) put(log(), [text])
