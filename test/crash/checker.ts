@@ -1,5 +1,5 @@
 import type { Peer } from '#src/peers/peer.js'
-import { fetchPartition, recordsFrom } from '../support/clients/partition-requests.js'
+import { fetchUnlessAtEnd, recordsFrom } from '../support/clients/partition-requests.js'
 import type { NumberedWriter } from './writer.js'
 
 const FETCH_BYTES_MAX = 4 << 20
@@ -8,7 +8,7 @@ const FETCH_BYTES_MAX = 4 << 20
 async function readPartition(peer: Peer, topic: string, partition: number): Promise<Map<number, string>> {
   const values = new Map<number, string>()
   for (let next = 0; ; ) {
-    const data = await fetchPartition(peer, [topic, partition], next, { maxWaitMs: 0, maxBytes: FETCH_BYTES_MAX })
+    const data = await fetchUnlessAtEnd(peer, [topic, partition], next, FETCH_BYTES_MAX)
     if (data.errorCode !== 0) throw new Error(`Fetch at offset ${next} returned ${data.errorCode}`)
     const before = next
     for (const { offset, text } of recordsFrom(data.records)) {

@@ -8,7 +8,7 @@ import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { type CompressionType, compressionTypes, loadCompression } from '#protocol/records/compression/compression.js'
 import type { Peer } from '#src/peers/peer.js'
-import { fetchPartition, produceBatch, recordsFrom } from '../../support/clients/partition-requests.js'
+import { fetchUnlessAtEnd, produceBatch, recordsFrom } from '../../support/clients/partition-requests.js'
 import { connectTo } from '../../support/cluster-client.js'
 import { newTopic } from '../../support/fixtures/new-topics.js'
 import { eventually, until } from '../../support/wait.js'
@@ -132,8 +132,8 @@ export async function assertContent(peer: Peer, written: readonly Written[], com
 async function readAll(peer: Peer, partition: number): Promise<Written> {
   const found: Written = new Map()
   for (let next = 0; ; ) {
-    const limits = { maxWaitMs: 100, maxBytes: FETCH_BYTES_MAX }
-    const data = await retry(`Fetch at offset ${next}`, () => fetchPartition(peer, [TOPIC, partition], next, limits))
+    const fetch = () => fetchUnlessAtEnd(peer, [TOPIC, partition], next, FETCH_BYTES_MAX)
+    const data = await retry(`Fetch at offset ${next}`, fetch)
     const before = next
     for (const { offset, headers, text } of recordsFrom(data.records, next)) {
       const codec = headers[0]?.value

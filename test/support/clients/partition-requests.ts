@@ -5,6 +5,7 @@ import { Produce } from '#protocol/messages/produce.js'
 import { batchPositions } from '#protocol/records/batch.js'
 import { readRecords } from '#protocol/records/reader.js'
 import type { Peer } from '#src/peers/peer.js'
+import { until } from '../wait.js'
 
 /** Produces one batch, and returns the response for its partition. The caller must check the error code. */
 export async function produceBatch(
@@ -32,6 +33,22 @@ export async function fetchPartition(
   const { errorCode, responses } = await peer.send(Fetch, 11, { minBytes: 1, ...limits, topics })
   const refusal = { errorCode: errorCode || ErrorCode.UNKNOWN_SERVER_ERROR, records: null, abortedTransactions: null }
   return responses[0]?.partitions[0] ?? refusal
+}
+
+/**
+ * Like `fetchPartition`, but returns no records only at the high watermark or with an error. A response may be empty
+ * below it, for example while a restarted broker syncs the end of its log.
+ */
+export function fetchUnlessAtEnd(peer: Peer, place: readonly [string, number], fetchOffset: number, maxBytes: number) {
+  return until(
+    () => fetchPartition(peer, place, fetchOffset, { maxWaitMs: 0, maxBytes }),
+    data =>
+      !('highWatermark' in data) ||
+      data.errorCode !== ErrorCode.NONE ||
+      Boolean(data.records?.length) ||
+      fetchOffset >= data.highWatermark,
+    { what: `the records at offset ${fetchOffset}`, pause: 10 },
+  )
 }
 
 /** Yields the records of all batches from offset `from` on, with their values as text. */
