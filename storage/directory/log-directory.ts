@@ -7,7 +7,6 @@ import { makeDurableDirectory } from '../durable-directory.js'
 import {
   type FolderMark,
   folderName,
-  logSuffix,
   markedFolderName,
   metadataTopic,
   offsetOfName,
@@ -143,6 +142,7 @@ export class LogDirectory {
   /** The replay of the previous process's journal, until `load` has finished it; undefined before the replay. */
   #replay: Replay | null | undefined
   #hasDurableWrites = false
+  #wasReplayed = false
   readonly #failureMarker: FailureMarker
 
   constructor(options: LogDirectoryOptions, lock: Lock, failure: Error | null = null) {
@@ -226,17 +226,22 @@ export class LogDirectory {
     return this.#hasDurableWrites
   }
 
+  /** Whether `replayJournal` has written records back. */
+  get wasReplayed(): boolean {
+    return this.#wasReplayed
+  }
+
   /**
-   * Writes the records of the previous process's journal back into their segments, and returns their number.
+   * Writes the records of the previous process's journal back into their segments.
    * This blocks the event loop. Call it once the directory is known to be this node's, or else `load` will.
    */
-  replayJournal(): number {
+  replayJournal(): void {
     // We remove the journal before we write the clean-shutdown marker. If both exist, another broker has run since.
     const replay = () => replayJournal(this.#system, this.path, this.wasCleanShutdown)
     const result = this.#guarded('writing the records of the file `journal` back into their logs', replay)
     this.#replay = result
     this.#hasDurableWrites = result === null || (!result.isDamaged && result.unplaced.length === 0)
-    return [...(result?.files ?? [])].filter(path => path.endsWith(logSuffix)).length
+    this.#wasReplayed = result !== null && result.files.size > 0
   }
 
   /** Writes and syncs `meta.properties`. This blocks the event loop, so call it only during startup. */

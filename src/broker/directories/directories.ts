@@ -70,7 +70,7 @@ export function openDirectories(
         onRestored,
       })
       claim(directory, { clusterId, nodeId: node.nodeId }, ports)
-      replayJournal(directory, ports)
+      replayJournal(directory)
       return directory
     } catch (error) {
       directory?.abandon()
@@ -108,10 +108,9 @@ function claim(directory: LogDirectory, owner: { clusterId: string; nodeId: numb
   ports.logger.info({}, `added a directory.id to ${path}/meta.properties`)
 }
 
-function replayJournal(directory: LogDirectory, { logger }: BrokerPorts): void {
+function replayJournal(directory: LogDirectory): void {
   try {
-    const segments = directory.replayJournal()
-    if (segments > 0) logger.info({ directory: directory.path, segments }, 'replayed the journal after an unclean stop')
+    directory.replayJournal()
   } catch (error) {
     const { offline } = directory
     if (offline === null) throw error

@@ -15,12 +15,15 @@ const SLOW_MS: Millis = 5
 const WAITED_MS_MIN: Millis = 500
 const SYNCS_MIN = 5
 
-/** Returns the phrase for the log line that says that the node is ready. A dedicated controller has none. */
-export function syncNotes({ broker, config, ports }: NodeParts): string[] {
+/** Returns the phrases for the log line that says that the node is ready. A dedicated controller has none. */
+export function syncNotes({ broker, config, directories, ports }: NodeParts): string[] {
   if (broker === null) return []
   if (ports.isDataTemporary === true) return ['writes are not synced (temporary data)']
   const records = config().get(OPTION)
-  return [records === 1 ? 'writes are synced to disk' : `writes are not synced (${OPTION}=${longText(records)})`]
+  return [
+    ...(directories.data.some(({ wasReplayed }) => wasReplayed) ? ['replayed the journal after an unclean stop'] : []),
+    records === 1 ? 'writes are synced to disk' : `writes are not synced (${OPTION}=${longText(records)})`,
+  ]
 }
 
 /** Returns the durations of the syncs of a node's data directories; none if it does not sync every write. */

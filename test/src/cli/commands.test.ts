@@ -97,6 +97,21 @@ test('a start says whether writes are synced', async context => {
   assert.ok(unsynced.includes(`; writes are not synced (${off})`), unsynced)
 })
 
+test('a start after a kill says that it has replayed the journal', async context => {
+  const [data, port] = [temporaryDirectory(), String(await freePort())]
+  const first = ottla(context, ['start', '--port', port, '--data', data])
+  assert.doesNotMatch(await first.printed(/ready in/), /journal/)
+  const bootstrap = ['-b', `localhost:${port}`]
+  execFileSync(process.execPath, [BUILT_OTTLA, 'topics', 'create', 'orders', ...bootstrap])
+  execFileSync(process.execPath, [BUILT_OTTLA, 'produce', 'orders', ...bootstrap], { input: 'first\n' })
+  execFileSync(process.execPath, [BUILT_OTTLA, 'produce', 'orders', ...bootstrap], { input: 'second\n' })
+  first.child.kill('SIGKILL')
+  await first.ended
+
+  const second = ottla(context, ['start', '--port', port, '--data', data])
+  assert.match(await second.printed(/ready in/), /; replayed the journal after an unclean stop;/)
+})
+
 test('closing the terminal stops a node cleanly, like SIGTERM', async context => {
   const node = ottla(context, ['start', '--port', '0', '--ephemeral'])
   const data = /data in ([^;]+);/.exec(await node.printed(/ready in/))?.[1]

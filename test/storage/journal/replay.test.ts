@@ -132,8 +132,8 @@ test('opening a directory writes nothing, because it may belong to another node'
   const directory = openLogDirectory({ disk, path: '/data' })
   assert.equal(disk.fileSize(segmentPath()), BATCH_BYTES)
   assert.equal(directory.hasDurableWrites, false)
-  assert.equal(directory.replayJournal(), 2)
-  assert.equal(directory.hasDurableWrites, true)
+  directory.replayJournal()
+  assert.deepEqual([directory.wasReplayed, directory.hasDurableWrites], [true, true])
 })
 
 test('a replay on a full disk names the journal, and succeeds when there is space again', async () => {
