@@ -30,10 +30,13 @@ type Marker = WriteTxnMarkersRequest['markers'][number]
 /** How long markers are appended before yielding to the event loop. */
 const SLICE_MS: Millis = 5
 /**
- * The longest time that the response waits for replication. A coordinator sends one request at a time, so one slow
+ * The longest time that the response waits for a stuck partition. A coordinator sends one request at a time, so that
  * partition would delay all its transactions. After the timeout it sends the marker again, which is harmless.
+ *
+ * A partition that has committed other records meanwhile is only slow, and gets more time. Each resent marker would be
+ * just as late, so the transaction would never end.
  */
-const RESPONSE_MS_MAX: Millis = 2000
+const STUCK_MS_MAX: Millis = 2000
 /** The response waits at most this fraction of `request.timeout.ms`, after which the coordinator would disconnect. */
 const TIMEOUT_SHARE = 0.5
 
@@ -64,6 +67,7 @@ class MarkerAppend implements OffsetWaiter {
   isOver = false
   readonly #onOver: () => void
   #partition: Partition | null = null
+  #highWatermarkAtStart = 0
 
   constructor(topic: string, partitionIndex: number, onOver: () => void) {
     this.topic = topic
@@ -71,11 +75,20 @@ class MarkerAppend implements OffsetWaiter {
     this.#onOver = onOver
   }
 
-  /** Starts to wait for the replication of the marker, after it was appended at `lastOffset`. */
-  appended(partition: Partition, lastOffset: number): void {
+  /** Whether the partition has committed any record since `begin`. */
+  get hasSeenProgress(): boolean {
+    return this.#partition !== null && this.#partition.highWatermark > this.#highWatermarkAtStart
+  }
+
+  begin(partition: Partition): void {
     this.#partition = partition
+    this.#highWatermarkAtStart = partition.highWatermark
+  }
+
+  /** Starts to wait for the replication of the marker, after it was appended at `lastOffset`. */
+  appended(lastOffset: number): void {
     this.endOffset = lastOffset + 1
-    partition.whenCommitted(this)
+    this.#partition!.whenCommitted(this)
   }
 
   onReached(): void {
@@ -97,8 +110,9 @@ class MarkerAppend implements OffsetWaiter {
 
 /** Writes all markers of one request and collects their results. */
 class MarkerAppends implements Parkable {
-  readonly deadline: Millis
+  deadline: Millis
   parkedAt = -1
+  readonly #lastDeadline: Millis
   readonly #services: WriteTxnMarkersServices
   /** The marker appends, grouped by producer id: Kafka's coordinators expect one result per producer. */
   readonly #appends = new Map<number, MarkerAppend[]>()
@@ -112,8 +126,9 @@ class MarkerAppends implements Parkable {
 
   constructor(services: WriteTxnMarkersServices) {
     this.#services = services
-    const timeoutMs = services.config().get('request.timeout.ms')
-    this.deadline = services.clock.now() + Math.min(RESPONSE_MS_MAX, timeoutMs * TIMEOUT_SHARE)
+    const now = services.clock.now()
+    this.#lastDeadline = now + services.config().get('request.timeout.ms') * TIMEOUT_SHARE
+    this.deadline = Math.min(now + STUCK_MS_MAX, this.#lastDeadline)
   }
 
   *run(markers: readonly Marker[]): Generator<void, void, void> {
@@ -147,6 +162,7 @@ class MarkerAppends implements Parkable {
     const partition = replicas.topics.byName(append.topic)?.hosted[append.partitionIndex]
     if (partition === undefined || partition.isOffline) return append.end(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     if (batch === null) return append.end(ErrorCode.UNKNOWN_SERVER_ERROR)
+    append.begin(partition)
     if (append.topic === OFFSETS_TOPIC) return this.#writeToGroups(append, marker)
 
     const fail = (error: unknown): void => {
@@ -173,7 +189,7 @@ class MarkerAppends implements Parkable {
         replicas.wallTime(),
         marker.transactionVersion,
       )
-      append.appended(partition, lastOffset)
+      append.appended(lastOffset)
     } catch (error) {
       fail(error)
     }
@@ -186,9 +202,12 @@ class MarkerAppends implements Parkable {
   }
 
   onDeadline(): void {
+    const isLast = this.deadline === this.#lastDeadline
     for (const appends of this.#appends.values()) {
-      for (const append of appends) append.end(ErrorCode.REQUEST_TIMED_OUT)
+      for (const append of appends) if (isLast || !append.hasSeenProgress) append.end(ErrorCode.REQUEST_TIMED_OUT)
     }
+    this.deadline = this.#lastDeadline
+    if (this.#missing > 0) this.#services.replicas.parking.park(this)
   }
 
   response(): WriteTxnMarkersResponse | Promise<WriteTxnMarkersResponse> {

@@ -33,6 +33,7 @@ const CASES: readonly Case[] = [
   slowSyncs,
   sickSyncs,
   ...[1, 3].flatMap(size => [20, 200, 1000].map(syncMs => everydaySyncs(size, syncMs))),
+  everydaySyncs(1, 2000),
   deadName,
   coldSpeed,
 ]

@@ -21,8 +21,8 @@ const TIMEOUT_MS = 2000
 type WriteMarker = (partition: number, marker: TransactionMarker) => Promise<ErrorCode>
 
 /** The handler with its other services. */
-function served(writeMarker: WriteMarker): AnyHandler<unknown> {
-  const config = () => ({ get: () => TIMEOUT_MS }) as unknown as BrokerConfig
+function served(writeMarker: WriteMarker, timeoutMs = TIMEOUT_MS): AnyHandler<unknown> {
+  const config = () => ({ get: () => timeoutMs }) as unknown as BrokerConfig
   return handler(WriteTxnMarkers, (services: { replicas: ReplicaManager; clock: Clock }, request, context) =>
     writeTxnMarkers.handle({ ...services, groups: { writeMarker }, config }, request, context),
   ) as AnyHandler<unknown>
@@ -183,8 +183,8 @@ test('the group coordinator writes the markers of __consumer_offsets', async () 
 })
 
 /** Three brokers. Broker 1 leads `t-0`, and the client speaks to it. */
-async function beginCluster(minInsyncReplicas = 1) {
-  const handlers = [served(async () => ErrorCode.NONE)]
+async function beginCluster(minInsyncReplicas = 1, timeoutMs = TIMEOUT_MS) {
+  const handlers = [served(async () => ErrorCode.NONE, timeoutMs)]
   const cluster = await ReplicaCluster.start({ handlers, config: { replicaLagMsMax: 600_000 } })
   const { clock } = cluster
   cluster.createTopic('t', [1, 2, 3], { minInsyncReplicas })
@@ -209,6 +209,39 @@ test('the response arrives before the coordinator gives up', async () => {
   cluster.network.cut('node-1', 'node-3')
   client.send(WriteTxnMarkers, 2, { markers: [marker(7, 't-0')] })
   await clock.advance(TIMEOUT_MS / 2 - 1)
+  assert.equal(client.receiveFrame(), null)
+  await clock.advance(1)
+  assert.deepEqual(resultsOf(client), ['7: t-0 REQUEST_TIMED_OUT'])
+})
+
+/** Sends a marker, which times out, and resends it. Only node 2 has the first one, and no follower the second. */
+async function resendMarker() {
+  const setting = await beginCluster(1, 30_000)
+  const { cluster, clock, client } = setting
+  cluster.network.cut('node-1', 'node-3')
+  client.send(WriteTxnMarkers, 2, { markers: [marker(7, 't-0')] })
+  await clock.advance(2000)
+  assert.deepEqual(resultsOf(client), ['7: t-0 REQUEST_TIMED_OUT'])
+  cluster.network.cut('node-1', 'node-2')
+  client.send(WriteTxnMarkers, 2, { markers: [marker(7, 't-0')] })
+  await clock.advance(100)
+  return setting
+}
+
+test('a resent marker waits longer if its partition is slow but commits the earlier one', async () => {
+  const { cluster, clock, client } = await resendMarker()
+  cluster.change('t', 0, { isr: [1, 2] })
+  await clock.advance(5000)
+  assert.equal(client.receiveFrame(), null)
+  cluster.change('t', 0, { isr: [1] })
+  await clock.advance(100)
+  assert.deepEqual(resultsOf(client), ['7: t-0 NONE'])
+})
+
+test('that longer wait also ends before the coordinator gives up', async () => {
+  const { cluster, clock, client } = await resendMarker()
+  cluster.change('t', 0, { isr: [1, 2] })
+  await clock.advance(14_899)
   assert.equal(client.receiveFrame(), null)
   await clock.advance(1)
   assert.deepEqual(resultsOf(client), ['7: t-0 REQUEST_TIMED_OUT'])
