@@ -1,11 +1,12 @@
 /** Applies each kind of damage to each file of the log directory and the metadata log. Each case restarts the node. */
 
 import assert from 'node:assert/strict'
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { check, inParallel, part, type SuiteContext } from '../../harness/checks.js'
 import { askAddress } from '../../support/cluster-client.js'
+import { until } from '../../support/wait.js'
 import { exited } from '../mistakes/site.js'
 import { QUICK_COMPACTION } from './away.js'
 import { leaderAddress, newRecord, produce, untilRetentionCheck } from './client.js'
@@ -181,7 +182,12 @@ async function survive(cluster: Cluster, ledgers: readonly Ledger[], one: Case):
 
   if (one.situation === 'stopped') await site.stop(node.id)
   const known = node.output.length
-  const files = one.file.find(node.data)
+  // A running node may have just begun a segment, which has no bytes to damage yet.
+  const isWritten = ({ path }: DamagedFile) => !path.endsWith('.log') || statSync(path).size > 0
+  const files = await until(
+    () => one.file.find(node.data),
+    found => found.every(isWritten),
+  )
   assert(files.length > 0, 'there is no such file')
   for (const file of files) applyDamage(one.damage, file)
   if (one.situation !== 'stopped') {
