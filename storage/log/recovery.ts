@@ -118,12 +118,12 @@ export class LogRecovery {
     for (const skipped of state.segments.slice(firstUnsynced, first)) skipped.markUnsynced()
 
     let found: (Damage & { readonly index: number }) | null = null
-    let previousEnd = Infinity
+    const previousEnds = new Map<Segment, number>()
     for (let index = first; index < state.segments.length; index++) {
       const segment = state.segments[index]!
       segment.markUnsynced()
       const gap = index > first ? this.#gapBefore(segment) : null
-      if (gap === null && index > first) previousEnd = state.logEndOffset
+      if (gap === null && index > first) previousEnds.set(segment, state.logEndOffset)
       // After a damaged segment, the producer state is incomplete. Drop it, so that recovery writes no wrong snapshots.
       // The repair of the segment might not fix them, because it stops at the first snapshot that is right.
       if ((state.segments[index - 1]?.damage.length ?? 0) > 0) this.#producers = null
@@ -138,7 +138,7 @@ export class LogRecovery {
       if (index < state.segments.length - 1 && !segment.needsRewrite) segment.indexes.seal()
     }
     const truncated = this.#settle(found)
-    this.#undoJump(previousEnd)
+    while (this.#undoJump(previousEnds.get(state.active) ?? Infinity));
     if (state.segments.slice(firstUnsynced).some(segment => segment.hasAbortedIndex))
       state.abortedCheckpoint.noteChange()
     state.recoveryPoint = Math.min(this.#recoveryPoint, state.logEndOffset)
@@ -312,21 +312,23 @@ export class LogRecovery {
 
   /**
    * Removes an empty last segment if the crash has left an offset gap before it. Otherwise the log would end at an
-   * offset that no follower can reach. `previousEnd` is the end offset of the segment before the gap.
+   * offset that no follower can reach. `previousEnd` is the end offset of the segment before the gap. Returns whether
+   * it has removed the segment. The previous one may then be empty too, if the log has rolled twice without a sync.
    *
    * There are two causes of such a gap. The log may have been rolled for a batch with a much higher offset, and the
    * crash has lost that batch. Or a compacted log has lost its last batches. Compaction itself is never the cause,
    * because it does not remove a log's last batches.
    */
-  #undoJump(previousEnd: number): void {
+  #undoJump(previousEnd: number): boolean {
     const state = this.#state
     const { size, baseOffset } = state.active
     const previous = state.segments.at(-2)
-    if (size > 0 || previous === undefined) return
-    if (baseOffset <= Math.max(previousEnd, this.#recoveryPoint, state.cleanedOffset)) return
+    if (size > 0 || previous === undefined) return false
+    if (baseOffset <= Math.max(previousEnd, this.#recoveryPoint, state.cleanedOffset)) return false
     state.logEndOffset = previousEnd
     state.epochs.truncateEnd(previousEnd)
     this.#cut(state.segments.length - 2, { position: previous.size, reason: 'the next segment is empty' })
+    return true
   }
 
   /** Returns the position of the first batch to check. Cuts the indexes and the log end offset back to that batch. */

@@ -500,6 +500,12 @@ test('a compacted log ends in a gap only if a checkpoint shows that no crash has
   )
 })
 
+test('a compacted log that has rolled twice since its last stored batch ends after that batch', () => {
+  const files = { ...segmentFiles(20, 20), ...segmentFiles(27), ...segmentFiles(31) }
+  const { log } = loadFolder(withFiles(files, compacted))
+  assert.deepEqual([basesOf(log), log.logEndOffset], [[20], 21])
+})
+
 test('a jump from an empty segment is undone with the epoch that began at it', () => {
   const files = { ...segmentFiles(0), ...segmentFiles(FAR), 'leader-epoch-checkpoint': '0\n1\n1 0\n' }
   const { log } = loadFolder(withFiles(files))
