@@ -7,7 +7,7 @@ import { openLogDirectory } from '#storage/directory/log-directory.js'
 import { BLOCK_BYTES } from '#storage/journal/frame.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { open } from '../integrity/support.js'
-import { batchOf, values } from '../support.js'
+import { batchOf, startMs, values } from '../support.js'
 import { acknowledge, JOURNAL, type JournalRig, journalRig, segmentPath, settle } from './support.js'
 
 const BATCH_BYTES = batchOf({ values: ['a'] }).length
@@ -96,6 +96,15 @@ test('a replay writes nothing into the log of another topic that has the same na
     directory.setAside.entries.map(({ partition, kind }) => ({ partition, kind })),
     [{ partition: 1, kind: 'loss' }],
   )
+})
+
+test('the records of a deleted log do not return in a new log of the same topic and partition', async () => {
+  const { disk, directory, log } = journalRig()
+  await acknowledge(log(0), 'a', 'b')
+  directory.deleteLog(log(0), startMs)
+  await acknowledge(log(0), 'c')
+  await settle()
+  assert.deepEqual(outcomeOf(journalRig(disk.crashed(1))), { first: ['c'], second: [], setAside: [], isWhole: true })
 })
 
 test('after the clean stop of another broker, a replay writes nothing, and keeps what the logs lack', async () => {
