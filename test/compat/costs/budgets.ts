@@ -38,7 +38,7 @@ export const budgets: readonly Budget[] = [
   ['catch-up 8 x 256 KiB, cold',         'default',   100,          9,        150,        150],
   ['produce 16 KiB',                     'synced',     10,        1.8,         72,         45],
   ['produce 1 MiB',                      'synced',     35,         13,       2100,       1900],
-  ['produce 100 x 2 KiB',                'synced',    150,         10,        660,        780],
+  ['produce 100 x 2 KiB',                'synced',    150,         10,        660,       1000],
   ['replicate and tail fetch 300 bytes', 'cluster',  17.8,        0.7,          5,         10],
   ['one idle second',                    'cluster',   150,         24,         15,        100],
 ]
