@@ -19,7 +19,7 @@ export const SICK_MUTANTS: readonly Mutant[] = [
   {
     ...during('all-forgotten', 12_000),
     name: 'sick connection is not replaced',
-    seed: 18,
+    seed: 211,
     file: 'src/peers/silent-connections.js',
     find: 'this.#parts.isEnabled()',
     put: 'false',
