@@ -106,8 +106,9 @@ groups:
             {{ $labels.job }} elected a leader that may lack acknowledged records.
           description: >-
             Search the log of the active controller for "records may be lost", and tell the owners of these topics. If it
-            says "elected the last known leader" instead, a node has rebooted, which loses nothing while writes are
-            synced. Keep unclean.leader.election.enable off, and use three replicas with min.insync.replicas=2.
+            says "elected the last known leader" instead, records are missing only if that node lost unsynced writes
+            or its files were changed. Keep unclean.leader.election.enable off, and use three replicas with
+            min.insync.replicas=2.
 
       - alert: OttlaRecordsSetAside
         expr: ottla_set_aside_bytes{kind="loss"} > 0
