@@ -18,6 +18,7 @@ export type {
   CheckFinding,
   CheckOptions,
   CheckReport,
+  CheckAllowance,
   CheckScenario,
   CheckVerdict,
 } from './testing/check/check-types.js'

@@ -12,6 +12,7 @@ from ._node import COMMAND, find_node
 from ._types import FilePath, OttlaError, Timeout
 
 Verdict = Literal["pass", "fail", "not shown"]
+Allowance = Literal["start-at-end", "out-of-order", "weak-acks", "overlap"]
 
 
 class Scenario(NamedTuple):
@@ -64,6 +65,8 @@ def check(
     scenarios: Sequence[str] | None = None,
     seed: int | None = None,
     exactly_once: bool = False,
+    filter: bool | None = None,
+    allow: Sequence[Allowance] = (),
     keys: int | None = None,
     partitions: int | None = None,
     port: int | None = None,
@@ -74,15 +77,17 @@ def check(
     flags: Sequence[str] = (),
 ) -> Report:
     """Crashes a consumer on a temporary broker, and reports lost and repeated records. `env` adds variables."""
-    if any(isinstance(each, str) for each in (command, scenarios, dependencies, dead_letters)):
-        raise TypeError("command, scenarios, dependencies and dead_letters are lists, such as ['python', 'app.py']")
+    if any(isinstance(each, str) for each in (command, scenarios, dependencies, dead_letters, allow)):
+        raise TypeError("command, scenarios, allow, dependencies and dead_letters are lists, such as ['app', '-v']")
     values = {"topic": topic, "group": group, "done": done, "output": output, "input": input, "random-seed": seed}
     values |= encode_arguments({"timeout": timeout, "partitions": partitions, "seed": seed_file})
     values |= {"keys": keys, "port": port, "done-command": done_command}
     pairs = [*values.items(), *(("scenario", name) for name in scenarios or [])]
     pairs += [("dead-letter", name) for name in dead_letters] + [("dependency", name) for name in dependencies]
+    pairs += [("allow", name) for name in allow]
     named = [word for name, value in pairs if value is not None for word in (f"--{name}", str(value))]
     named += ["--exactly-once"] * exactly_once
+    named += [] if filter is None else ["--filter" if filter else "--no-filter"]
     words = [find_node(), COMMAND, "check", "--json", "--stop-with-parent", *named, *flags, "--", *command]
     pipe, variables = subprocess.PIPE, {**os.environ, **(env or {})}
     with subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=pipe, stderr=pipe, env=variables, cwd=cwd) as node:

@@ -111,12 +111,14 @@ def test_check_passes_its_arguments_and_reads_the_report(fake_node, tmp_path):
     fake_node(f"shift; echo \"$MARK $*\" > arguments; echo '{json.dumps(REPORT)}'; exit 1")
     options = {"done": Path("done.txt"), "output": "out", "input": "in.csv", "seed": 0, "seed_file": "seed.yaml"}
     options |= {"scenarios": ["a", "b"], "exactly_once": True, "timeout": 90, "partitions": 2}
+    options |= {"filter": True, "allow": ["start-at-end"]}
     report = ottla.check(["app", "--json"], topic="t", group="g", env={"MARK": "x"}, cwd=tmp_path, **options)
 
     assert (tmp_path / "arguments").read_text() == (
         "x check --json --stop-with-parent "
         "--topic t --group g --done done.txt --output out --input in.csv --random-seed 0 "
-        "--timeout 90000ms --partitions 2 --seed seed.yaml --scenario a --scenario b --exactly-once -- app --json\n"
+        "--timeout 90000ms --partitions 2 --seed seed.yaml --scenario a --scenario b "
+        "--allow start-at-end --exactly-once --filter -- app --json\n"
     )
     assert not report and not report.passed
     assert (report.seed, report.scenarios[0].name, report.findings[0].offset) == (7, "crash", 20)

@@ -44,7 +44,13 @@ export function addCheck(program: Command): void {
       listed(nonEmpty),
     )
     .option('--exactly-once', 'fail if a record is finished twice')
-    .option('--no-filter', 'fail if a record gives no result, even without faults')
+    .option('--filter', 'the consumer filters on purpose: accept records that give no result even without faults')
+    .option('--no-filter', 'every record must give a result: count those without one as lost')
+    .option(
+      '--allow <names>',
+      'behaviour that is intended, and may pass: start-at-end, out-of-order, weak-acks, overlap',
+      listed(nonEmpty),
+    )
     .option('--scenario <names>', scenarios, listed(nonEmpty))
     .option('--random-seed <number>', 'repeat the order and timing of an earlier check', once(integer(0)))
     .option('--keys <count>', "use only this many keys; the consumer must then report 'KEY OFFSET'", once(integer(1)))

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { Failure, Status, usage } from '../../kafka-client/failure.js'
-import type { CheckReport, CheckScenario } from '../../testing/check/check-types.js'
+import type { CheckAllowance, CheckReport, CheckScenario } from '../../testing/check/check-types.js'
 import type { RecordToProduce } from '../../testing/controls/data/data-types.js'
 import { type EmbeddedBroker, startBroker } from '../../testing/start-broker.js'
 import type { ImportFlags } from '../admin/records/import-options.js'
@@ -28,6 +28,7 @@ export interface CheckFlags extends ImportFlags {
   readonly grace?: number
   readonly outage?: number
   readonly filter?: boolean
+  readonly allow?: readonly CheckAllowance[]
   readonly port?: number
   readonly seed?: string
   readonly registry?: number
@@ -116,6 +117,7 @@ function check(
     dependencies: flags.dependency,
     outage: flags.outage,
     filter: flags.filter,
+    allow: flags.allow,
     deadLetters: flags.deadLetter,
     scenarios: flags.scenario,
     seed: flags.randomSeed,

@@ -8,6 +8,11 @@ const GENERAL = {
   share: 'Acknowledge a record only after the work. Use explicit acknowledgement if the work outlasts the next poll.',
   transaction: 'Write and flush all results of a record before you commit the transaction that has its offset.',
   resume: 'Resume at the committed offset. Do not seek to the end of the log, and set auto.offset.reset=earliest.',
+  startsAtEnd:
+    'The consumer starts at the end of a partition that has no committed offset. So it loses records if it crashes ' +
+    'before its first commit, if partitions are added, or if its offsets expire. Set auto.offset.reset=earliest ' +
+    "(kafkajs: fromBeginning: true; @platformatic/kafka: fallbackMode: 'earliest'). If it should read only new " +
+    'records, add --allow start-at-end.',
   flush:
     'The offset was committed before the broker had acknowledged the result. Flush the producer, and commit or store ' +
     'the offset only after the work and the flush.',
@@ -57,7 +62,9 @@ const GENERAL = {
   inWork: 'The record was committed before its work was done. Commit or store its offset plus 1 only after the work.',
   explicit: 'The commit seems to come from your code. Without offsets, it covers all polled records.',
   grace: 'If the consumer saves records and finishes them later, allow more time with --grace.',
-  order: 'Finish a record before you start the next one with the same key.',
+  order:
+    'Finish a record before you start the next one with the same key. If the order does not matter, add ' +
+    '--allow out-of-order.',
   // https://github.com/confluentinc/librdkafka/issues/5511
   rebootstrap:
     'After all brokers were down, librdkafka can hang in send_offsets_to_transaction(), also with Apache Kafka. ' +
@@ -169,11 +176,12 @@ export function adviceFor(trial: Trial): string[] {
     ...(ledger.seen.firstLost === null
       ? []
       : adviceForLoss(observeLoss(trial, ledger.seen.firstLost), recognize(watch.signs))),
+    ledger.skippedAtStart.length > 0 && !plan.allow.includes('start-at-end') && GENERAL.startsAtEnd,
     counts.stalled > 0 && (mayHangInLibrdkafka ? GENERAL.rebootstrap : GENERAL.stalled),
     ledger.seen.hasRepeatedWithoutFault && plan.exactlyOnce === true && GENERAL.severalResults,
     counts.stalled > 0 && recognize(watch.signs)?.name === 'kafkajs' && GENERAL.crashEvent,
     counts.repeated > 0 && plan.exactlyOnce === true && GENERAL.repeated,
-    counts['out of order'] > 0 && GENERAL.order,
+    counts['out of order'] > 0 && !plan.allow.includes('out-of-order') && GENERAL.order,
   ].filter(text => text !== false)
 }
 

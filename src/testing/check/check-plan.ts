@@ -6,7 +6,7 @@ import { Place, suggestion } from '../../base/place.js'
 import { parseDuration } from '../../runtime/duration.js'
 import type { Millis } from '../../runtime/ports.js'
 import { parseTopicName } from '../controls/data/topic-input.js'
-import type { CheckOptions, CheckScenario } from './check-types.js'
+import type { CheckAllowance, CheckOptions, CheckScenario } from './check-types.js'
 import { type Dependency, parseDependency } from './dependency-address.js'
 
 export const SCENARIO_NAMES: readonly CheckScenario[] = [
@@ -23,8 +23,9 @@ export const SCENARIO_NAMES: readonly CheckScenario[] = [
 export const SINK_SCENARIOS: readonly CheckScenario[] = ['slow-work', 'work-error']
 /** This many scenarios at the start of `SCENARIO_NAMES` keep their order. */
 const ORDERED = 4
+const ALLOWANCES: readonly CheckAllowance[] = ['start-at-end', 'out-of-order', 'weak-acks', 'overlap']
 const FIELDS = [
-  ...['doneCommand', 'dependencies', 'outage', 'filter'],
+  ...['doneCommand', 'dependencies', 'outage', 'filter', 'allow'],
   ...['command', 'topic', 'group', 'done', 'output', 'finished', 'records', 'keys', 'partitions', 'scenarios'],
   ...['seed', 'exactlyOnce', 'timeout', 'grace', 'deadLetters', 'env', 'cwd', 'onProgress', 'signal'],
 ]
@@ -38,6 +39,7 @@ export interface CheckPlan extends CheckOptions {
   readonly isSelection: boolean
   /** Whether a record without a result may be filtered. A `done` file lists the filtered records too. */
   readonly mayFilter: boolean
+  readonly allow: readonly CheckAllowance[]
   readonly relayed: readonly Dependency[]
   readonly seed: number
   readonly timeoutMs: Millis
@@ -70,6 +72,11 @@ export function planOf(options: CheckOptions): CheckPlan {
   if ([done, options.doneCommand, output, finished].filter(source => source !== undefined).length !== 1) {
     throw place.error('set exactly one of done, output and finished, or doneCommand, to say when a record is finished')
   }
+  if (options.filter === true && done !== undefined) {
+    throw place.at('filter').error('does not apply to a done file, which must list the filtered records too')
+  }
+  const allow = place.at('allow').list(options.allow ?? []) as CheckAllowance[]
+  for (const name of allow) expectOneOf(ALLOWANCES, name, place.at('allow'))
   const deadLetters = place.at('deadLetters').list(options.deadLetters ?? [])
   for (const [name, others] of Object.entries({ output: output === undefined ? [] : [output], deadLetters })) {
     if (!others.some(other => parseTopicName(other, place.at(name)) === topic)) continue
@@ -96,6 +103,7 @@ export function planOf(options: CheckOptions): CheckPlan {
     scenarios: orderOf(options.scenarios, seed, hasSink, place.at('scenarios')),
     isSelection: options.scenarios !== undefined,
     mayFilter: done === undefined && options.filter !== false,
+    allow,
     relayed,
     timeoutMs: parseDuration(options.timeout ?? '40s', 'timeout'),
     outageMs: parseDuration(options.outage ?? '8s', 'outage'),
@@ -121,8 +129,11 @@ function orderOf(given: unknown, seed: number, hasSink: boolean, place: Place): 
   if (names.length === 0) throw place.error('expected at least one scenario')
   for (const name of names) {
     if (!applies(name)) throw place.error(`${name} needs a dependency or an output topic`)
-    if (usual.includes(name)) continue
-    throw place.error(`allowed are ${usual.join(', ')}${suggestion(String(name), usual)}`)
+    expectOneOf(usual, name, place)
   }
   return sortedBy(names, name => (usual.indexOf(name) < ORDERED ? usual.indexOf(name) - ORDERED : chance(seed, name)))
+}
+
+function expectOneOf(names: readonly string[], name: string, place: Place): void {
+  if (!names.includes(name)) throw place.error(`allowed are ${names.join(', ')}${suggestion(String(name), names)}`)
 }

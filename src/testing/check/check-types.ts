@@ -10,6 +10,9 @@ export type CheckScenario =
   | 'broker-restart'
   | 'lost-response'
 
+/** Behaviour that keeps a consumer from passing, unless `allow` declares it as intended. */
+export type CheckAllowance = 'start-at-end' | 'out-of-order' | 'weak-acks' | 'overlap'
+
 /**
  * Describes the consumer to check. Set exactly one of `done`, `doneCommand`, `output` and `finished`: they tell the
  * check which records the consumer has finished processing.
@@ -57,8 +60,20 @@ export interface CheckOptions {
   readonly scenarios?: readonly CheckScenario[] | undefined
   /** The random seed for the order of the scenarios and the timing of the crashes. Default: a random number. */
   readonly seed?: number | undefined
-  /** Set it to false if every record must give a result. A record without one is then lost, never filtered. */
+  /**
+   * Says what a record is that gives no result even without faults: filtered on purpose if true, and lost if false. If
+   * it is not set, such a record makes the verdict 'not shown'.
+   */
   readonly filter?: boolean | undefined
+  /**
+   * Behaviour that is intended, and so does not keep the consumer from passing:
+   *
+   * - 'start-at-end': it skips the records of a partition that has no committed offset;
+   * - 'out-of-order': it finishes the records of one key in another order;
+   * - 'weak-acks': it writes with acks=0 or acks=1;
+   * - 'overlap': it works on several records of a partition at once, and the check cannot hold one of them up.
+   */
+  readonly allow?: readonly CheckAllowance[] | undefined
   /** If true, the check fails when the consumer processes a record twice. */
   readonly exactlyOnce?: boolean | undefined
   /**
@@ -83,7 +98,7 @@ export interface CheckOptions {
   readonly signal?: { readonly aborted: boolean; readonly reason?: unknown } | undefined
 }
 
-/** The verdict 'not shown' means that the check could not carry out a scenario, and so proves nothing about it. */
+/** The verdict 'not shown' means that the check could not carry out a scenario, or could not rule out a loss. */
 export type CheckVerdict = 'pass' | 'fail' | 'not shown'
 
 export interface CheckFinding {

@@ -61,6 +61,7 @@ class Check {
         await this.#runScenario(name, index === plan.scenarios.length - 1)
         if (ledger.counts.lost + ledger.counts.stalled > 0) break
       }
+      this.#judge.reportSkippedAtStart()
     } catch (error) {
       if (!(error instanceof NotShown)) throw error
       this.#outcomes.set(ledger.scenario, { hasHappened: false, note: error.message })

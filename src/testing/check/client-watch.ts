@@ -46,6 +46,8 @@ export class ClientWatch {
   readonly producers = new Map<string, ServerConnection>()
   hasMembers = false
   isShareGroup = false
+  /** Set if a write did not wait for all in-sync replicas. */
+  weakAcks: 0 | 1 | null = null
   /** When a member left the group, or Infinity if a member has been heard from since. */
   leftAt = Infinity
   fetchedAt = 0
@@ -74,6 +76,7 @@ export class ClientWatch {
     this.isShareGroup ||= isOwn && api.startsWith('Share')
     if (isOwn) this.leftAt = api === 'LeaveGroup' || body.memberEpoch < 0 ? now() : Infinity
     if (api === 'Produce') this.writers.add(connection)
+    if (api === 'Produce' && (body.acks === 0 || body.acks === 1)) this.weakAcks = body.acks
 
     const isFetch = api === 'Fetch' || api === 'ShareFetch'
     if (isFetch) this.fetchedAt = now()

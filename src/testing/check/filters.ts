@@ -18,7 +18,7 @@ import { withNewKey } from './workload.js'
 
 const CONTROLS_MAX = 40
 const UNCLEAR = 'a filter cannot be told from a loss'
-const USE_DONE = 'If it filters, let it report all records with --done, or pass only records that give a result'
+const NO_FILTER = 'If every record must give a result, add --no-filter, which counts such records as lost'
 
 /** Counts the filtered records among `unfinished`, and returns the lost ones. Throws NotShown if that is unclear. */
 export async function withoutFiltered(trial: Trial, unfinished: readonly Entry[]): Promise<Entry[]> {
@@ -42,7 +42,8 @@ export async function withoutFiltered(trial: Trial, unfinished: readonly Entry[]
   const erratic = ledger.seen.hasFinishedLate ? undefined : controls.find(isErratic)
   if (erratic !== undefined) {
     const facts = `the record ${shown(erratic.key)} gave no result before any fault, but gave one when written again`
-    throw new NotShown(`${UNCLEAR}: ${facts}. The consumer drops records, or samples them. ${USE_DONE}`)
+    const sampling = 'If it samples on purpose, turn that off for the check'
+    throw new NotShown(`${UNCLEAR}: ${facts}. The consumer drops records at random. ${NO_FILTER}. ${sampling}`)
   }
   const dependsOnKey = (entry: Entry) => !same.has(entry) && copy.has(entry)
   if (controls.some(dependsOnKey)) ledger.onFilterByKey()
@@ -52,7 +53,8 @@ export async function withoutFiltered(trial: Trial, unfinished: readonly Entry[]
   // The user's function may give each record an id that our copy does not change.
   if (lost.size + controls.length + ledger.counts.filtered === 0 && typeof plan.records === 'function') {
     const facts = `the record ${shown(suspects[0]!.key)} gives no result, unlike all records before the first fault`
-    throw new NotShown(`${UNCLEAR}: ${facts}. The consumer may mark records as seen too early. ${USE_DONE}`)
+    const advice = `${NO_FILTER}. If the consumer filters, pass only records that give a result`
+    throw new NotShown(`${UNCLEAR}: ${facts}. The consumer may mark records as seen too early. ${advice}`)
   }
   for (const entry of suspects) if (!lost.has(entry)) ledger.countFiltered(entry)
   return [...lost]

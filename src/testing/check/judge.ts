@@ -57,6 +57,12 @@ export class Judge {
     if (ledger.counts.lost + ledger.counts.stalled === 0) throw new NotShown(`no record gave a result: ${stall}`)
   }
 
+  reportSkippedAtStart(): void {
+    const { ledger, plan } = this.#trial
+    if (plan.allow.includes('start-at-end')) return
+    for (const entry of ledger.skippedAtStart) ledger.report('lost', entry, entry.passed!.cause, entry.passed!.scenario)
+  }
+
   /**
    * Lists the unfinished records that the group will not receive again. We read the committed offsets from the broker,
    * because the broker may have rejected a commit that we saw. We read the results afterwards, so that they include
@@ -74,13 +80,12 @@ export class Judge {
     return candidates.filter(entry => ledger.open.has(entry))
   }
 
-  async #reportLost(undeliverable: readonly Entry[]): Promise<void> {
+  async #reportLost(suspects: readonly Entry[]): Promise<void> {
     const trial = this.#trial
     const { ledger, plan } = trial
-    if (undeliverable.length === 0) return
-    const topics = await this.#otherTopics()
-    const suspects = undeliverable.filter(entry => !this.#acceptDeadLetter(entry, topics))
     if (suspects.length === 0) return
+    const topics = await this.#otherTopics()
+    for (const entry of suspects) this.#expectNoDeadLetter(entry, topics)
     this.#expectSoundSetup(suspects, topics)
 
     let lost = suspects
@@ -99,20 +104,13 @@ export class Judge {
   }
 
   /**
-   * Counts a record as finished if we made its work fail, and the consumer moved it to another topic. A topic that also
-   * has the finished records, such as an audit log, is no dead letter queue. The topic may also be a mere error log, so
-   * we ask the user, unless that would take the verdict from a check with only an output topic.
+   * Throws NotShown if we made a record's work fail, and the consumer moved it to another topic. That topic may be a
+   * dead letter queue or a mere error log, so we ask the user. A topic that also has the finished records is neither.
    */
-  #acceptDeadLetter(entry: Entry, topics: readonly OtherTopic[]): boolean {
-    const { ledger, warnings, relays } = this.#trial
-    if (entry.passed?.scenario !== 'work-error' && entry.fault !== 'error' && entry.errorStatus === undefined)
-      return false
+  #expectNoDeadLetter(entry: Entry, topics: readonly OtherTopic[]): void {
+    if (entry.passed?.scenario !== 'work-error' && entry.fault !== 'error' && entry.errorStatus === undefined) return
     const topic = topics.find(each => each.has(entry) && !this.#hasAllRecords(each))
-    if (topic === undefined) return false
-    if (relays.length > 0) throw unnamedTopicError('failed records', topic.name)
-    warnings.add(`The consumer moved failed records to ${topic.name}. The check counts them as finished.`)
-    ledger.handOver(`${entry.key} ${entry.offset}`)
-    return true
+    if (topic !== undefined) throw unnamedTopicError('failed records', topic.name)
   }
 
   #hasAllRecords({ size }: OtherTopic): boolean {

@@ -38,9 +38,10 @@ export interface Passing {
    * - 'early': it committed the record before it had finished processing;
    * - 'dropped': it crashed during the processing. After the restart it committed the record without processing it,
    *   probably because it took the record for a duplicate;
-   * - 'skipped': after a restart, it began to fetch at a later offset.
+   * - 'skipped': after a restart, it began to fetch at a later offset;
+   * - 'unread': the partition had no committed offset, and the consumer began to fetch at its end.
    */
-  readonly kind: 'early' | 'dropped' | 'skipped'
+  readonly kind: 'early' | 'dropped' | 'skipped' | 'unread'
   readonly scenario: CheckScenario
   readonly cause: string
   readonly at: Millis
@@ -90,14 +91,13 @@ class Sightings {
   /** True once the newest record of a commit was finished after that commit. */
   commitsBeforeWork = false
   hasSkipped = false
-  /** True if the consumer starts at the log end offset when a partition has no committed offset. */
-  startsAtEnd = false
 
   deadLetterCount = 0
   /** True if failing work has led to a dead letter that names none of our records. */
   hasStrangeDeadLetter = false
   filtersByKey = false
   firstFiltered: Entry | null = null
+  /** The first lost record, apart from those that were skipped at the start. */
   firstLost: Entry | null = null
 
   firstFaultAt = Infinity
@@ -128,6 +128,7 @@ export class Ledger {
   /** The `backlog` of each partition, oldest first. */
   readonly #backlogs = new Map<number, Set<OwnEntry>>()
   #waiting: OwnEntry[] = []
+  readonly #skippedAtStart: OwnEntry[] = []
   /** The highest finished offset of each partition. */
   readonly #newest = new Map<number, number>()
   #newestWrittenAt = -Infinity
@@ -157,6 +158,11 @@ export class Ledger {
   /** The unfinished records that the consumer has committed or skipped. */
   get passed(): Entry[] {
     return [...this.#open].filter(entry => entry.passed !== undefined)
+  }
+
+  /** The records that the consumer never read, because it started behind them in a partition without a commit. */
+  get skippedAtStart(): Entry[] {
+    return this.#skippedAtStart.filter(entry => entry.results === undefined)
   }
 
   /** The records that the consumer probably has yet to work on, whether or not it has committed them. */
@@ -230,9 +236,8 @@ export class Ledger {
 
   countFiltered(entry: Entry): void {
     this.#seemsToFilter = true
-    if (entry.results !== undefined) return
     this.#seen.firstFiltered ??= entry
-    this.#counts.filtered++
+    if (entry.results === undefined) this.#counts.filtered++
   }
 
   /** Learns whether the consumer filters, and how many results a record gives. Does nothing after the first fault. */
@@ -397,17 +402,17 @@ export class Ledger {
    */
   resume(partition: number, offset: number, at: Millis): void {
     const commit = this.#commits.get(partition)?.text
-    const cause = `the restarted consumer began at offset ${offset}; its last commit was ${commit}`
+    const cause =
+      commit === undefined
+        ? `the group had no committed offset, and the consumer began at offset ${offset}`
+        : `the restarted consumer began at offset ${offset}; its last commit was ${commit}`
     for (const entry of this.#takeFromBacklog(partition, 0, offset)) {
+      entry.passed = { kind: commit === undefined ? 'unread' : 'skipped', scenario: this.#scenario, cause, at }
       if (commit === undefined) {
-        // Do not count the record as lost. The group has no committed offset, and the user may have set
-        // auto.offset.reset=latest on purpose.
-        this.#seen.startsAtEnd = true
+        // Most clients start at the end by default. The check goes on, so that this loss does not hide other bugs.
+        this.#skippedAtStart.push(entry)
         this.#open.delete(entry)
-      } else {
-        this.#seen.hasSkipped = true
-        entry.passed = { kind: 'skipped', scenario: this.#scenario, cause, at }
-      }
+      } else this.#seen.hasSkipped = true
     }
   }
 
@@ -423,7 +428,7 @@ export class Ledger {
 
   report(kind: CheckFinding['kind'], entry: Entry, cause: string, scenario = this.#scenario): void {
     const { key, partition, offset } = entry
-    if (kind === 'lost') this.#seen.firstLost ??= entry
+    if (kind === 'lost' && entry.passed?.kind !== 'unread') this.#seen.firstLost ??= entry
     entryOf(this.#kinds, scenario, () => new Set()).add(kind)
     if (++this.#counts[kind] <= FINDINGS_MAX) this.#findings.push({ kind, scenario, key, partition, offset, cause })
   }

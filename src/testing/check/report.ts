@@ -4,11 +4,12 @@ import { shown } from '../../base/place.js'
 import type { Millis } from '../../runtime/ports.js'
 import { counted, printable } from '../../runtime/text.js'
 import { adviceFor } from './advice.js'
-import { SCENARIO_NAMES, SINK_SCENARIOS } from './check-plan.js'
+import { type CheckPlan, SCENARIO_NAMES, SINK_SCENARIOS } from './check-plan.js'
 import type { CheckedScenario, CheckFinding, CheckReport, CheckScenario } from './check-types.js'
 import { recognize } from './client-advice.js'
 import { isConcurrent } from './observations.js'
 import type { Relay } from './relay.js'
+import { findRisks } from './risks.js'
 import type { Trial } from './trial.js'
 
 /** Whether a scenario was carried out, with a note for the report. The `Ledger` holds the problems that it found. */
@@ -20,18 +21,8 @@ export interface Outcome {
 }
 
 const KINDS: readonly CheckFinding['kind'][] = ['lost', 'stalled', 'repeated', 'out of order']
-const STARTS_AT_END =
-  'The consumer starts at the end of a partition that has no committed offset. So it loses records if it crashes ' +
-  'before its first commit, if partitions are added, or if its offsets expire. Set auto.offset.reset=earliest ' +
-  "(kafkajs: fromBeginning: true; @platformatic/kafka: fallbackMode: 'earliest')."
 const SAVES =
   'The consumer commits records before it has finished them. It finished them after a crash, so it seems to save them.'
-const OVERLAPS =
-  'The work on the records of a partition seems to overlap, and it was never held up. If each worker commits its own ' +
-  'offset, a crash loses a slow record. Add --dependency, or let a stub wait for a random time of up to 500 ms.'
-const UNTIMED =
-  'Without --dependency, the check cannot slow the work down. If a record takes under 25 ms, a commit before the ' +
-  'work can go unnoticed.'
 const NOT_RUN = 'not run'
 const FINDINGS_SHOWN = 3
 const OUTPUT_LINES_SHOWN = 15
@@ -41,7 +32,8 @@ const BUSY_LAG_MS = 2
 
 export function reportOf(trial: Trial, outcomes: ReadonlyMap<CheckScenario, Outcome>, durationMs: Millis): CheckReport {
   const { plan, ledger } = trial
-  const failing = KINDS.slice(0, plan.exactlyOnce ? 3 : 2)
+  const isAccepted = { repeated: !plan.exactlyOnce, 'out of order': plan.allow.includes('out-of-order') }
+  const failing = KINDS.filter(kind => kind === 'lost' || kind === 'stalled' || !isAccepted[kind])
   const hasFailed = (name: CheckScenario) => failing.some(kind => ledger.hasFound(kind, name))
   const counting = plan.scenarios.filter(name => !outcomes.get(name)?.isLeftOut || hasFailed(name))
   const scenarios = counting.map((name): CheckedScenario => {
@@ -51,6 +43,8 @@ export function reportOf(trial: Trial, outcomes: ReadonlyMap<CheckScenario, Outc
   const verdicts = scenarios.map(({ verdict }) => verdict)
   // A consumer that bypasses a relay has not been checked as the user has asked, whichever scenarios ran.
   if (trial.relays.some(({ requests }) => requests === 0)) verdicts.push('not shown')
+  const risks = findRisks(trial)
+  if (risks.length > 0) verdicts.push('not shown')
   const verdict = (['fail', 'not shown'] as const).find(each => verdicts.includes(each)) ?? 'pass'
   const report: Omit<CheckReport, 'text'> = {
     verdict,
@@ -60,12 +54,12 @@ export function reportOf(trial: Trial, outcomes: ReadonlyMap<CheckScenario, Outc
     findings: ledger.findings,
     client: recognize(trial.watch.signs)?.name ?? null,
     advice: adviceFor(trial),
-    warnings: [...warningsOnWork(trial, verdict === 'pass'), ...warningsOf(trial, durationMs)],
+    warnings: [...risks, ...warningsOnWork(trial, verdict === 'pass'), ...warningsOf(trial, durationMs)],
     untried: untriedOf(trial, outcomes),
     output: outputOf(trial),
     durationMs: Math.round(durationMs),
   }
-  return { ...report, text: textOf(report, plan.topic) }
+  return { ...report, text: textOf(report, plan, risks) }
 }
 
 /** Hides the relays' values that may hold a password. CI systems mask only the original value, with its own port. */
@@ -77,13 +71,20 @@ function outputOf({ instances, relays }: Trial): string {
   return output
 }
 
-function untriedOf({ plan, untried, ledger }: Trial, outcomes: ReadonlyMap<CheckScenario, Outcome>): string[] {
+function untriedOf(trial: Trial, outcomes: ReadonlyMap<CheckScenario, Outcome>): string[] {
+  const { plan, untried, ledger, watch } = trial
   const hasSink = plan.relayed.length > 0 || plan.output !== undefined
   const others = SCENARIO_NAMES.filter(
     name => !plan.scenarios.includes(name) && (hasSink || !SINK_SCENARIOS.includes(name)),
   )
   return [
     plan.relayed.length === 0 && 'failing and slow work in a database or service. Name its address with --dependency.',
+    plan.doneCommand !== undefined && plan.relayed.length === 0 && 'a commit before work that takes under 25 ms.',
+    isConcurrent(trial) && !hasSink && !watch.isShareGroup && 'a record that is much slower than those after it.',
+    // A share group does not guarantee any order.
+    ledger.seen.overtaking !== null &&
+      !watch.isShareGroup &&
+      `the order within a key. The consumer finished ${ledger.seen.overtaking}, so check it with --keys.`,
     others.length > 0 && `${others.join(', ')}.`,
     ...[...outcomes].map(([name, { isLeftOut, note }]) => isLeftOut === true && `${name}, because ${note}.`),
     ledger.seen.filtersByKey &&
@@ -94,16 +95,14 @@ function untriedOf({ plan, untried, ledger }: Trial, outcomes: ReadonlyMap<Check
 }
 
 function warningsOnWork(trial: Trial, hasPassed: boolean): string[] {
-  const { ledger, plan, watch, sinks, relays } = trial
+  const { ledger, plan, relays } = trial
   const { firstFiltered, resultsPerRecord } = ledger.seen
   return [
     ...relays.map(relay => problemOf(relay, trial)),
     hasPassed && trial.savesRecords && SAVES,
-    hasPassed && isConcurrent(trial) && sinks.length === 0 && !watch.isShareGroup && OVERLAPS,
-    hasPassed && plan.doneCommand !== undefined && relays.length === 0 && UNTIMED,
-    firstFiltered !== null &&
-      `The check counts ${counted(ledger.counts.filtered, 'record')} as filtered, such as ${shown(firstFiltered.key)}. ` +
-        'They give no result even without faults. If the consumer has no filter, add --no-filter.',
+    plan.filter === true &&
+      firstFiltered !== null &&
+      `The check counts ${counted(ledger.counts.filtered, 'record')} as filtered, such as ${shown(firstFiltered.key)}.`,
     resultsPerRecord > 1 &&
       `Each record gave ${resultsPerRecord} results without faults, so the check expects that many.`,
   ].filter(text => text !== false)
@@ -128,14 +127,8 @@ function problemOf(relay: Relay, { ledger, startedAt }: Trial): string | false {
   )
 }
 
-function warningsOf({ warnings, ledger, target, waits, watch, lagMs }: Trial, durationMs: Millis): string[] {
+function warningsOf({ warnings, target, waits, lagMs }: Trial, durationMs: Millis): string[] {
   const all = [...warnings, ...target.kafka.trace({ api: 'Produce' }).warnings]
-  if (ledger.seen.startsAtEnd) all.push(STARTS_AT_END)
-  // Do not warn about the order for a share group, which does not guarantee any.
-  if (ledger.seen.overtaking !== null && !watch.isShareGroup) {
-    const advice = 'To check the order within a key, let the records share a few keys (--keys).'
-    all.push(`The consumer finished ${ledger.seen.overtaking}. ${advice}`)
-  }
   if (durationMs > USUAL_MS_MAX) {
     const longest = sortedBy(waits, ([, ms]) => -ms).slice(0, 3)
     const reasons = longest.map(([what, ms]) => `${Math.round(ms / 1000)} s for ${what}`)
@@ -145,7 +138,7 @@ function warningsOf({ warnings, ledger, target, waits, watch, lagMs }: Trial, du
   return all
 }
 
-function textOf(report: Omit<CheckReport, 'text'>, topic: string): string {
+function textOf(report: Omit<CheckReport, 'text'>, { topic, filter }: CheckPlan, risks: readonly string[]): string {
   const { verdict, counts, findings, scenarios } = report
   // Leave out the scenarios that did not run, so that the one that ended the check stands out.
   const rows = scenarios.filter(({ note }) => note !== NOT_RUN)
@@ -163,13 +156,14 @@ function textOf(report: Omit<CheckReport, 'text'>, topic: string): string {
     const lines = report.output.trimEnd().split(/\r?\n/).slice(-OUTPUT_LINES_SHOWN)
     blocks.push(['The last output of the command:', ...lines.map(line => `  ${shown(line)}`)])
   }
-  const notes = [...report.advice.map(text => `Fix: ${text}`), ...report.warnings.map(text => `Warning: ${text}`)]
+  const labelled = (text: string) => `${risks.includes(text) ? 'Not shown' : 'Warning'}: ${text}`
+  const notes = [...report.advice.map(text => `Fix: ${text}`), ...report.warnings.map(labelled)]
   if (verdict === 'pass') notes.push(...report.untried.map(text => `Not tried: ${text}`))
   blocks.push(notes.flatMap(wrapped))
 
   const found = [...KINDS, 'filtered' as const]
     .filter(kind => kind === 'lost' || counts[kind] > 0)
-    .map(kind => `${counts[kind]} ${kind}`)
+    .map(kind => `${counts[kind]} ${kind === 'filtered' && !filter ? 'without a result' : kind}`)
   const summary = `${counted(counts.written, 'record')}, ${found.join(', ')}`
   blocks.push([`${verdict.toUpperCase()}: ${summary} (seed ${report.seed}, ${Math.round(report.durationMs / 1000)} s)`])
   return blocks.flatMap(lines => (lines.length === 0 ? [] : lines.map(printable).join('\n'))).join('\n\n')

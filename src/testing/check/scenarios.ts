@@ -39,9 +39,6 @@ const REPEAT_MS = 4000
 /** How often and how long we poll for the best moment to crash the consumer. After the timeout, we crash it anyway. */
 const AIMING = { tickMs: 1, timeoutMs: 3000 }
 const FRESH_MS = 5
-const FEW_COMMITS =
-  'The consumer finishes records out of order, and commits rarely. So the check may have missed a commit that ' +
-  'passes an unfinished record. Check again with a commit interval of 100 ms.'
 /** How long we hold a request, so that work is in progress. A member hears of a rebalance at its next heartbeat. */
 const HOLD_MS = { sigterm: 1000, rebalance: 3500 }
 /** A second instance may join the group, and only then find that its port is taken. We watch it for this long. */
@@ -84,11 +81,11 @@ async function crashDuringCommit(trial: Trial): Promise<string> {
   }
   const isRare = trial.examiner.commitCount < (now() - trial.startedAt) / 1000
   const note = `killed during a commit, after ${counted(trial.examiner.commitCount, 'commit')} were examined`
-  if (isRare && ledger.seen.overtaking !== null && !willHold) trial.warnings.add(FEW_COMMITS)
+  trial.hasFewCommits = isRare && ledger.seen.overtaking !== null && !willHold
   await trial.restart('a crash during a commit')
   if (ledger.seen.fastestMs >= RECORD_MS_MIN || willHold) return note
   if (isRare && !trial.needsBatches) throw tooFast()
-  trial.warnings.add(`A commit in the background could go unnoticed, because ${tooFast().message}.`)
+  trial.untried.add(`commits in the background, because ${tooFast().message}.`)
   return note
 }
 
@@ -169,7 +166,7 @@ async function untilEndOfWork(trial: Trial): Promise<string> {
   trial.strike = ({ isProduce }) => (isProduce && trial.plan.output !== undefined ? 'crash' : null)
   const isFresh = () => trial.instances.running.length === 0 || now() - trial.examiner.reportedAfter < FRESH_MS
   if (!(await trial.until('work', isFresh, AIMING))) {
-    trial.warnings.add(`A crash came more than ${FRESH_MS} ms after a record was finished, so it may miss a repeat.`)
+    trial.untried.add(`a crash within ${FRESH_MS} ms after a record was finished.`)
   }
   return 'a crash right after its work'
 }

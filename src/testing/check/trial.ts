@@ -79,6 +79,8 @@ export class Trial {
   members = 0
   /** True if the consumer has committed unfinished records, and yet finished them after a crash. */
   savesRecords = false
+  /** True if records overtake each other, and we saw too few commits to tell whether one passes a slow record. */
+  hasFewCommits = false
   /** When the consumer first fetched all partitions; 0 before that. */
   startedAt = 0
   readonly #recordAt: (index: number) => WorkRecord

@@ -8,6 +8,7 @@ import { WITH_DATABASE } from './services.js'
 import { consumerWith, QUICK, type Situation } from './situations.js'
 
 const REBALANCE = '--done done.txt --scenario rebalance'
+const COMMIT_CRASH = '--done done.txt --scenario commit-crash'
 const PRODUCER = 'const producer = new Kafka({ brokers }).producer(); await producer.connect()'
 
 /** Bash replaces itself with the program, which then gets the signals that npm forwards. Dash stays in between. */
@@ -44,11 +45,46 @@ export const PITFALLS: Readonly<Record<string, Situation>> = {
     assert.equal(verdict, 'pass', text)
   },
 
-  async 'eight workers with a stub fail, or get a warning that their work overlaps'(create) {
+  async 'eight workers with a stub fail, or are not shown'(create) {
     const project = create()
-    const flags = '--done done.txt --scenario commit-crash'
-    const { verdict, warnings, text } = await project.check(project.commandOf('workers.mjs'), flags)
-    assert.ok(verdict === 'fail' || (verdict === 'pass' && /overlap/.test(warnings.join())), text)
+    const { verdict, warnings, text } = await project.check(project.commandOf('workers.mjs'), COMMIT_CRASH)
+    assert.ok(verdict === 'fail' || (verdict === 'not shown' && /--allow overlap/.test(warnings.join())), text)
+  },
+
+  async 'a batch of overlapping work passes if its stub waits for a random time'(create) {
+    const project = create(
+      consumerWith(`eachBatch: ({ batch }) =>
+        Promise.all(batch.messages.map(({ key }) => setTimeout(500 * Math.random()).then(() => work(key))))`),
+    )
+    const { verdict, text } = await project.check(project.commandOf('app.mjs'), COMMIT_CRASH)
+    assert.equal(verdict, 'pass', text)
+  },
+
+  async 'an exception that is swallowed for one order in ten is not shown'(create) {
+    const project = create(
+      consumerWith(`eachMessage: async ({ message: { key, value } }) => {
+      try {
+        if (JSON.parse(value).index % 10 === 3) throw new Error('no price')
+        await work(key)
+      } catch {}
+    }`),
+    )
+    const flags = ['--done-command', 'cat done.txt', '--scenario', 'lost-response']
+    const { verdict, text } = await project.check(project.commandOf('app.mjs'), flags)
+    assert.equal(verdict, 'not shown', text)
+    assert.match(text, /Not shown: \d+ records? gave no result.*--no-filter.*--filter/s)
+  },
+
+  async 'an output with acks=1 is not shown, unless that is allowed'(create) {
+    const handler = `eachMessage: ({ message: { key } }) =>
+      producer.send({ topic: 'receipts', messages: [{ key, value: '' }], acks: 1 })`
+    const project = create(consumerWith(handler, PRODUCER))
+    const check = (flags: string) =>
+      project.check(project.commandOf('app.mjs'), `--output receipts --scenario sigterm${flags}`)
+    const [undeclared, declared] = [await check(''), await check(' --allow weak-acks')]
+    assert.equal(undeclared.verdict, 'not shown', undeclared.text)
+    assert.match(undeclared.text, /Not shown: The consumer writes with acks=1/)
+    assert.equal(declared.verdict, 'pass', declared.text)
   },
 
   async 'a swallowed database error is a loss'(create, databases) {
@@ -63,9 +99,9 @@ export const PITFALLS: Readonly<Record<string, Situation>> = {
   'npm start with bash gets one SIGTERM, and its loss is found': stopThroughNpm('bash'),
   'npm start with dash gets one SIGTERM, and its loss is found': stopThroughNpm('dash'),
 
-  async 'records that a pipeline filters out are counted, and not lost'(create) {
+  async 'with --filter, records that a pipeline filters out are counted, and not lost'(create) {
     const project = create()
-    const flags = '--output receipts --scenario work-crash'
+    const flags = '--output receipts --filter --scenario work-crash'
     const { verdict, counts, text } = await project.check(project.commandOf('filter.py exit'), flags)
     assert.equal(verdict, 'pass', text)
     assert.ok(counts.filtered > 0, text)
@@ -111,7 +147,8 @@ export const PITFALLS: Readonly<Record<string, Situation>> = {
     const flags = ['--done-command', 'cat done.txt', '--scenario', 'lost-response', '--partitions', '1']
     const { verdict, text } = await project.check(project.commandOf('app.mjs'), flags)
     assert.equal(verdict, 'not shown', text)
-    assert.match(text, /a filter cannot be told from a loss/)
+    assert.match(text, /a filter cannot be told from a loss.*add --no-filter/)
+    assert.doesNotMatch(text, /--done/)
   },
 
   async 'a dependency that the consumer never uses is not shown'(create) {

@@ -11,6 +11,8 @@ interface Pair {
   readonly advice: RegExp
   /** True if the service writes to the topic `receipts` instead of PostgreSQL. */
   readonly isPipeline?: boolean
+  /** True if the service gives no result for some records, on purpose. */
+  readonly filters?: boolean
   /** True if the pair also runs without `--long`. */
   readonly isShort?: boolean
 }
@@ -30,7 +32,7 @@ export const PAIRS: readonly Pair[] = [
   { file: 'commit.py', bug: 'before', fix: 'after', advice: EARLY_COMMIT },
   { file: 'batch.py', bug: 'drop', fix: 'retry', advice: SWALLOWED_ERROR },
   { file: 'shutdown.py', bug: 'abandon', fix: 'drain', advice: SHUTDOWN },
-  { file: 'filter.py', bug: 'ignore', fix: 'exit', advice: SWALLOWED_ERROR, isPipeline: true, isShort: true },
+  { file: 'filter.py', bug: 'ignore', fix: 'exit', advice: SWALLOWED_ERROR, isPipeline: true, filters: true, isShort: true },
   { file: 'forward.py', bug: 'poll', fix: 'flush', advice: MISSING_FLUSH, isPipeline: true },
   { file: 'franz_pool.go', bug: 'own-offset', fix: 'barrier', advice: OVERTAKING },
   { file: 'sarama_pool.go', bug: 'own-offset', fix: 'in-order', advice: OVERTAKING },
@@ -53,7 +55,7 @@ export async function checkService(
 ): Promise<string> {
   const command = project.commandOf(`${pair.file} ${variant}`)
   const report = pair.isPipeline
-    ? await project.check(command, '--output receipts')
+    ? await project.check(command, `--output receipts${pair.filters ? ' --filter' : ''}`)
     : await databases.use(env => project.check(command, WITH_DATABASE, env))
   const shown = `${report.text}\n${report.output}`
   const { written, lost } = report.counts

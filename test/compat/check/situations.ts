@@ -28,7 +28,7 @@ export function consumerWith(options: string, setup = ''): Record<string, string
       ${setup}
       const consumer = new Kafka({ brokers }).consumer({ groupId: 'billing' })
       await consumer.connect()
-      await consumer.subscribe({ topic: 'orders' })
+      await consumer.subscribe({ topic: 'orders', fromBeginning: true })
       await consumer.run({ ${options} })`,
   }
 }
@@ -49,15 +49,17 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
     assert.deepEqual([verdict, findings[0]?.kind, findings[0]?.offset, counts.lost], ['fail', 'stalled', 9, 0], text)
   },
 
-  async 'records of one key that overtake each other are out of order'(create) {
+  async 'records of one key that overtake each other fail, unless that is allowed'(create) {
     const project = create(
       consumerWith(`eachBatch: async ({ batch }) => {
         for (const { key, offset } of batch.messages.toReversed()) await work(key + ' ' + offset)
       }`),
     )
-    const { verdict, counts, text } = await project.check(project.commandOf('app.mjs'), `${QUICK} --keys 2`)
-    assert.equal(verdict, 'pass', text)
-    assert.ok(counts['out of order'] > 0, text)
+    for (const [flags, expected] of [['', 'fail'], [' --allow out-of-order', 'pass']]) {
+      const { verdict, counts, text } = await project.check(project.commandOf('app.mjs'), `${QUICK} --keys 2${flags}`)
+      assert.equal(verdict, expected, text)
+      assert.ok(counts['out of order'] > 0, text)
+    }
   },
 
   async 'an early commit is no loss if the consumer has saved the record'(create) {
@@ -120,7 +122,6 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
     assert.match(unknown.text, /add --dead-letter later/)
     const declared = await second.check(second.commandOf('main.mjs'), `${flags} --dead-letter later`)
     assert.equal(declared.verdict, 'pass', declared.text)
-    assert.match(declared.warnings.join(), /starts at the end of a partition/)
   },
 
   async 'an input of three records with a schema is reused with new ids'(create) {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import type { Project } from './project.js'
+import { QUICK } from './situations.js'
 
 /** A consumer, and the verdict that `ottla check` must give. If `fix` is absent, the consumer must pass. */
 export interface Case {
@@ -26,6 +27,8 @@ export const CASES: readonly Case[] = [
   { consumer: 'platformatic.mjs commit', isLong: true },
   { consumer: 'pipeline.py default', flags: PIPELINE },
   { consumer: 'share.mjs default' },
+  { consumer: 'kafkajs.mjs latest', flags: `${QUICK} --allow start-at-end` },
+  { consumer: 'kafkajs.mjs latest', flags: QUICK, fix: /fromBeginning: true/, cause: /had no committed offset/ },
   { consumer: 'pipeline.py outside', flags: PIPELINE, fix: /one Kafka transaction/, cause: /finished again after/ },
   { consumer: 'batches.mjs default', flags: STOPS, isLong: true },
   { consumer: 'batches.mjs auto-resolve', flags: STOPS, fix: /eachBatchAutoResolve: false/, cause: /OffsetCommit/ },

@@ -4,7 +4,7 @@ import { brokers, variant, work } from './work.mjs'
 
 const consumer = new Kafka({ brokers }).consumer({ groupId: 'billing' })
 process.once('SIGTERM', () => consumer.disconnect())
-await consumer.subscribe({ topic: 'orders' })
+await consumer.subscribe({ topic: 'orders', fromBeginning: true })
 await consumer.run({
   eachBatchAutoResolve: variant === 'auto-resolve',
   eachBatch: async ({ batch, isRunning, resolveOffset }) => {

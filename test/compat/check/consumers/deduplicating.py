@@ -9,7 +9,8 @@ from confluent_kafka import Consumer
 from work import SERVERS, VARIANT, work
 
 signal.signal(signal.SIGTERM, lambda *_: sys.exit())
-consumer = Consumer({"bootstrap.servers": SERVERS, "group.id": "billing", "enable.auto.commit": False})
+group = {"group.id": "billing", "auto.offset.reset": "earliest", "enable.auto.commit": False}
+consumer = Consumer({"bootstrap.servers": SERVERS, **group})
 consumer.subscribe(["orders"])
 while True:
     message = consumer.poll(1)

@@ -6,7 +6,8 @@ import time
 from confluent_kafka import Consumer, Producer
 from work import SERVERS, VARIANT
 
-consumer = Consumer({"bootstrap.servers": SERVERS, "group.id": "billing", "enable.auto.commit": False})
+group = {"group.id": "billing", "auto.offset.reset": "earliest", "enable.auto.commit": False}
+consumer = Consumer({"bootstrap.servers": SERVERS, **group})
 # With its default recovery, librdkafka can hang after all brokers were down: confluentinc/librdkafka#5511.
 settings = {"transactional.id": f"billing-{os.getpid()}", "metadata.recovery.strategy": "none"}
 producer = Producer({"bootstrap.servers": SERVERS, **settings})

@@ -10,6 +10,7 @@ consumer = Consumer(
         "group.id": "billing",
         "group.protocol": "consumer" if VARIANT.startswith("kip848") else "classic",
         "enable.auto.offset.store": not stores,
+        "auto.offset.reset": "earliest" if stores else "latest",
     }
 )
 consumer.subscribe(["orders"])

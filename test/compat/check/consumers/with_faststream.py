@@ -7,7 +7,7 @@ from faststream.kafka import KafkaBroker, KafkaMessage
 from work import SERVERS, VARIANT, work_async
 
 broker = KafkaBroker(SERVERS)
-policy = {"ack_policy": AckPolicy.NACK_ON_ERROR} if VARIANT == "nack" else {}
+policy = {"ack_policy": AckPolicy.NACK_ON_ERROR, "auto_offset_reset": "earliest"} if VARIANT == "nack" else {}
 
 
 @broker.subscriber("orders", group_id="billing", **policy)

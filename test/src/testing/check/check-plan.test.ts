@@ -28,6 +28,8 @@ test('invalid options are refused with their name', () => {
     [{ exactlyonce: true }, /did you mean exactlyOnce/],
     [{ scenarios: ['rebalanse'] }, /did you mean rebalance/],
     [{ deadLetters: ['t'] }, /deadLetters: expected another topic/],
+    [{ allow: ['start-at-ent'] }, /did you mean start-at-end/],
+    [{ filter: true }, /filter: does not apply to a done file/],
     [{ scenarios: [] }, /at least one scenario/],
     [{ scenarios: ['slow-work'] }, /needs a dependency/],
     [{ doneCommand: 'ls' }, /exactly one of/],

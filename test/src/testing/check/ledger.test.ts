@@ -64,12 +64,19 @@ test('with unique keys, overtaking is only noted', () => {
   assert.deepEqual([ledger.findings, ledger.seen.overtaking], [[], 'offset 1 of partition 0 before offset 0'])
 })
 
-test('a consumer that resumes behind an unfinished record has skipped it, unless it had no commit', () => {
+test('a record that was skipped at the start does not count if the consumer seeks back to it', () => {
+  const ledger = ledgerOf('ab')
+  ledger.resume(0, 2, 0)
+  ledger.finish('b', 1)
+  assert.equal(keysOf(ledger.skippedAtStart), 'a')
+})
+
+test('a consumer that resumes behind an unfinished record has skipped it, at the start or after a commit', () => {
   const ledger = ledgerOf('abc')
   ledger.resume(0, 0, 0)
-  assert.deepEqual([ledger.seen.hasSkipped, ledger.seen.startsAtEnd], [false, false])
+  assert.deepEqual([ledger.seen.hasSkipped, keysOf(ledger.skippedAtStart)], [false, ''])
   ledger.resume(0, 1, 0)
-  assert.deepEqual([ledger.seen.hasSkipped, ledger.seen.startsAtEnd, keysOf([...ledger.open])], [false, true, 'bc'])
+  assert.deepEqual([ledger.seen.hasSkipped, keysOf(ledger.skippedAtStart), keysOf([...ledger.open])], [false, 'a', 'bc'])
   ledger.commit(upTo(1), TIME)
   ledger.resume(0, 2, 0)
   assert.deepEqual([ledger.seen.hasSkipped, keysOf(ledger.backlog), keysOf([...ledger.open])], [true, 'c', 'bc'])

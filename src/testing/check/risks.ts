@@ -1,0 +1,52 @@
+/**
+ * Finds the reasons why a check without findings is still no pass. Each risk is something that the consumer was seen to
+ * do, and that may lose records. Only the user knows whether it is intended, so each has a flag that declares it.
+ */
+import { shown } from '../../base/place.js'
+import { counted } from '../../runtime/text.js'
+import { RECORD_MS_MIN } from './scenarios.js'
+import type { Trial } from './trial.js'
+
+const OVERLAPS =
+  'Records of one partition finish at nearly the same time, and the check could not hold one of them up. If each ' +
+  'worker commits its own offset, a crash loses a slow record. Add --dependency, or let a stub wait for a random time ' +
+  'of up to 500 ms. To pass without that test, add --allow overlap.'
+const FEW_COMMITS =
+  'The consumer finishes records out of order, and commits rarely. So the check may have missed a commit that ' +
+  'passes an unfinished record. Add --dependency, or check again with a commit interval of 100 ms. To pass without ' +
+  'that test, add --allow overlap.'
+
+export function findRisks(trial: Trial): string[] {
+  const { plan, watch } = trial
+  return [
+    plan.filter !== true && describeMissingResults(trial),
+    watch.weakAcks !== null &&
+      !plan.allow.includes('weak-acks') &&
+      `The consumer writes with acks=${watch.weakAcks}, so it can commit a record whose result a failing leader then ` +
+        'loses. Set acks=all. If such a loss is acceptable, add --allow weak-acks.',
+    !plan.allow.includes('overlap') && describeOverlap(trial),
+  ].filter(text => text !== false)
+}
+
+/** A record whose work always fails looks exactly like a filtered one. */
+function describeMissingResults({ ledger }: Trial): string | false {
+  const { firstFiltered } = ledger.seen
+  if (firstFiltered === null) return false
+  const { filtered } = ledger.counts
+  const fact = filtered > 0 ? `${counted(filtered, 'record')} gave no result` : 'A record gave only some of its results'
+  return (
+    `${fact}, even without faults, such as ${shown(firstFiltered.key)}. The consumer filters such records, or swallows ` +
+    'an error. If every record must give a result, add --no-filter, which counts them as lost. If the consumer ' +
+    'filters on purpose, add --filter.'
+  )
+}
+
+/** A commit can pass an unfinished record only if that record is slow. Without a sink, we cannot make it slow. */
+function describeOverlap(trial: Trial): string | false {
+  const { plan, ledger, examiner, watch, sinks } = trial
+  if (!plan.scenarios.includes('commit-crash') || trial.savesRecords || watch.isShareGroup) return false
+  if (trial.hasFewCommits) return FEW_COMMITS
+  const { overtaking, fastestMs } = ledger.seen
+  const finishTogether = fastestMs >= RECORD_MS_MIN && examiner.closestMs < Math.min(RECORD_MS_MIN, fastestMs / 2)
+  return sinks.length === 0 && overtaking === null && finishTogether && OVERLAPS
+}
