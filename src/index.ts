@@ -14,11 +14,11 @@ export type {
   TraceOptions,
 } from './services/trace/trace-types.js'
 export type {
+  CheckAllowance,
   CheckedScenario,
   CheckFinding,
   CheckOptions,
   CheckReport,
-  CheckAllowance,
   CheckScenario,
   CheckVerdict,
 } from './testing/check/check-types.js'

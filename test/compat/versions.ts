@@ -25,6 +25,8 @@ export const versions = {
   aiokafka: '0.14.0',
   faststream: '0.7.8',
   kafkaPython: '3.0.13',
+  /** It contains protoc. */
+  grpcioTools: '1.86.1',
   pg: '8.23.1',
   psycopg: '3.3.11',
   postgresJdbc: '42.7.8',

@@ -368,7 +368,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     },
     registry: {
       question: 'Does the schema registry answer like others, and work with real serializers?',
-      short: ['--only answers,topic,serializers,avro,protobuf'],
+      short: ['--only answers,topic,serializers,avro,protobuf,protoc'],
       budget: 55,
       load: 'cpu',
     },

@@ -55,7 +55,10 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
         for (const { key, offset } of batch.messages.toReversed()) await work(key + ' ' + offset)
       }`),
     )
-    for (const [flags, expected] of [['', 'fail'], [' --allow out-of-order', 'pass']]) {
+    for (const [flags, expected] of [
+      ['', 'fail'],
+      [' --allow out-of-order', 'pass'],
+    ]) {
       const { verdict, counts, text } = await project.check(project.commandOf('app.mjs'), `${QUICK} --keys 2${flags}`)
       assert.equal(verdict, expected, text)
       assert.ok(counts['out of order'] > 0, text)

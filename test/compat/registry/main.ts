@@ -1,12 +1,14 @@
 import { startCluster } from '#src/index.js'
 import { part, type SuiteContext } from '../../harness/checks.js'
-import { choice, type FlagValues, text, toggle, UsageError } from '../../harness/flags.js'
+import { choice, type FlagValues, number, text, toggle, UsageError } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
+import { testSeed } from '../../support/random.js'
 import { checkAnswers, printSideBySide } from './answers.js'
 import { checkAvroValues } from './avro-values.js'
 import { checkConverters } from './converters.js'
 import { runScript } from './exchange.js'
 import { checkProtobufValues } from './protobuf-values.js'
+import { checkLiterals } from './protoc.js'
 import { readRecorded, writeRecorded } from './recorded.js'
 import { SCRIPT } from './script/chapters.js'
 import { checkLogins, checkSerializers, installClients, topicsOf } from './serializers.js'
@@ -17,6 +19,8 @@ const FLAGS = {
   start: text('COMMAND', 'topic: hand a topic to the registry that this shell command starts, and take it back'),
   kind: choice(Object.keys(KINDS), 'what the other registry is', 'confluent'),
   record: toggle('write the answers of --against and the topic of --start to test/compat/registry/recorded/'),
+  seed: number('protoc: the seed of the first random file; default: a new one'),
+  files: number('protoc: the number of random files', 3),
   classpath: text('PATH', 'also test the Java serializers and Connect converters in these jars of Confluent'),
 }
 
@@ -51,6 +55,7 @@ const PARTS: Readonly<Record<string, (context: SuiteContext, flags: FlagValues<t
     const clients = await installClients(undefined)
     await withBroker({ registry: true }, broker => checkProtobufValues(context, clients, broker.registryUrl!))
   },
+  protoc: (context, { seed, files }) => checkLiterals(context, seed ?? testSeed(), files),
 }
 
 export const suite = defineSuite({
@@ -63,6 +68,7 @@ The registry of --start must use the broker at $BOOTSTRAP and listen on 127.0.0.
     logins: 'does the same with users and ACLs',
     avro: "compares Ottla's codec with these serializers, for logical types, unions and references",
     protobuf: "does the same for Protobuf's well-known types and nested messages, and for JSON Schema",
+    protoc: 'compares how Ottla and protoc read random literals in .proto text',
   },
   flags: FLAGS,
   async run(parent, { flags, parts }) {

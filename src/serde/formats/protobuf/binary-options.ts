@@ -6,7 +6,7 @@ import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire'
 import { groupBy } from '../../../base/lists.js'
 import { shortestFloat } from '../java-numbers.js'
 import { budget, checkNesting, TOKENS_MAX } from './limits.js'
-import { bytesOf, floatText, parseDouble, parseInteger } from './literals.js'
+import { bytesOf, floatText, parseDouble, parseInteger, textOf } from './literals.js'
 import type { NameScope, ProtoExtension, ProtoType, Symbols } from './symbols.js'
 import {
   type Aggregate,
@@ -87,6 +87,8 @@ export class BinaryOptions {
       if (field.mapKey !== undefined) type = { scope, file: owner.file, message: entryMessage(field) }
       const member = { key, field, type, rank: members.size }
       members.set(key, member)
+      // The path of an option names a group by its field, and a value in braces names it by its type.
+      if (field.group !== undefined) members.set(field.name, member)
       if (!members.has(field.number)) members.set(field.number, member)
     }
     for (const field of owner.message === undefined ? [] : allFields(owner.message)) {
@@ -136,8 +138,7 @@ export class BinaryOptions {
       )
     }
     if (member.field.type === 'string' || member.field.type === 'bytes') {
-      const encoding = member.field.type === 'string' ? 'utf8' : 'latin1'
-      return chunks.map(data => ({ text: Buffer.from(data).toString(encoding), quoted: true }))
+      return chunks.map(data => ({ text: textOf(data), quoted: true }))
     }
     const values: Literal[] = []
     for (const reader = new BinaryReader(Buffer.concat(chunks)); reader.pos < reader.len; ) {
@@ -189,9 +190,8 @@ export class BinaryOptions {
   #writeScalar(writer: BinaryWriter, { type, field }: Member, text: string): void {
     const name = type === undefined ? field.type : 'int32'
     const tagged = () => writer.tag(field.number, wireTypeOf(SCALARS.get(name)!))
-    if (name === 'string') tagged().string(text)
-    else if (name === 'bytes') tagged().bytes(bytesOf(text))
-    else if (name === 'bool') tagged().bool(/^(true|t|1)$/i.test(text))
+    if (name === 'string' || name === 'bytes') tagged().bytes(bytesOf(text))
+    else if (name === 'bool') tagged().bool(/^(true|t)$/i.test(text) || parseInteger(text) === 1n)
     else if (name === 'float' || name === 'double') {
       const value = parseDouble(text)
       if (value !== undefined) tagged()[name](name === 'float' ? Math.fround(value) : value)

@@ -12,6 +12,7 @@ import { BinaryOptions } from './binary-options.js'
 import { incompatibilities } from './compatibility.js'
 import { fromDescriptor } from './from-descriptor.js'
 import { budget, DESCRIPTOR_BYTES_MAX, PAYLOAD_VALUES_MAX, type Spend, TOKENS_MAX, withFormatErrors } from './limits.js'
+import { withRawBytes } from './literals.js'
 import { MessageTypes } from './message-types.js'
 import { normalize } from './normalize.js'
 import { parseProto } from './parse.js'
@@ -47,7 +48,7 @@ function readFile(text: string, references: Files, spend: Spend): ProtoFile {
   if (descriptor === undefined) return parseProto(text, spend)
   const options = new BinaryOptions(new Symbols(fromDescriptor(descriptor), references))
   const file = withFormatErrors('Invalid options in the descriptor', () =>
-    fromDescriptor(descriptor, (typeName, bytes) => options.decode(typeName, bytes)),
+    withRawBytes(() => fromDescriptor(descriptor, (typeName, bytes) => options.decode(typeName, bytes))),
   )
   // Print and reparse, to get the same tree as parsing the stored text will give after a restart.
   return parseProto(printProto(file), spend)
@@ -63,7 +64,7 @@ function descriptorIn(text: string): FileDescriptorProto | undefined {
   try {
     // Validate with our own reader first, because the library trusts the input and has no memory limit.
     readMessage(new MessageTypes(createRegistry()).of(FileDescriptorProtoSchema), bytes, spend)
-    return fromBinary(FileDescriptorProtoSchema, bytes)
+    return withRawBytes(() => fromBinary(FileDescriptorProtoSchema, bytes))
   } catch (cause) {
     const problem = 'Could not parse Protobuf - neither .proto text nor a FileDescriptorProto in base64'
     throw new FormatError(`${problem}: ${(cause as Error).message.slice(0, 1000)}`, { cause })
@@ -95,8 +96,8 @@ function createSchema(symbols: Symbols): ParsedProtobuf {
       if (format === 'ignore_extensions') return printProto(withoutExtensions(file))
       if (format !== 'serialized') return text
       serialized ??= withFormatErrors('Invalid Protobuf schema', () => {
-        const { descriptor } = new DescriptorBuilder(symbols).build(file, FILE_NAME)
-        return Buffer.from(toBinary(FileDescriptorProtoSchema, descriptor)).toString('base64')
+        const build = () => new DescriptorBuilder(symbols).build(file, FILE_NAME).descriptor
+        return Buffer.from(withRawBytes(() => toBinary(FileDescriptorProtoSchema, build()))).toString('base64')
       })
       return serialized
     },

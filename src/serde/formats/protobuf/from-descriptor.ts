@@ -4,7 +4,7 @@ import * as wkt from '@bufbuild/protobuf/wkt'
 import { groupBy } from '../../../base/lists.js'
 import { FormatError } from '../format.js'
 import { checkNesting, NAME_LENGTH_MAX } from './limits.js'
-import { unescapeText } from './literals.js'
+import { textOf, unescapeBytes } from './literals.js'
 import {
   type Enum,
   type Extend,
@@ -95,7 +95,7 @@ class TreeBuilder {
     const type = word(node.typeName || (ScalarType[node.type]?.toLowerCase() ?? ''))
     const options = this.#options(wkt.FieldOptionsSchema, node.options)
     if (Object.hasOwn(node, 'defaultValue') && this.#file.syntax !== 'proto3') {
-      const text = type === 'bytes' ? unescapeText(node.defaultValue) : node.defaultValue
+      const text = type === 'bytes' ? textOf(unescapeBytes(node.defaultValue)) : node.defaultValue
       const quoted = type === 'bytes' || type === 'string'
       options.push(standardOption('default', quoted ? text : word(text.replace('+', '')), quoted))
     }

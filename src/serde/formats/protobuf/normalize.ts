@@ -6,10 +6,10 @@ import { groupBy, sortedBy } from '../../../base/lists.js'
 import { FormatError } from '../format.js'
 import { budget, TOKENS_MAX } from './limits.js'
 import { floatText, parseDouble, parseInteger } from './literals.js'
-import { printValue } from './print.js'
-import { enter, type NameScope, type Symbols } from './symbols.js'
+import { enter, type NameScope, type ProtoExtension, type Symbols } from './symbols.js'
 import {
   type Aggregate,
+  allFields,
   type Container,
   type Enum,
   type FieldNode,
@@ -31,6 +31,8 @@ import {
 export function normalize(symbols: Symbols): ProtoFile {
   return new Normalizer(symbols).file()
 }
+
+type DeclaredField = Pick<ProtoExtension, 'field' | 'scope'>
 
 class Normalizer {
   readonly #symbols: Symbols
@@ -148,11 +150,38 @@ class Normalizer {
     })
     // Merge the statements that set the same non-repeated extension into one value.
     const merged = [...groupBy(resolved, entry => entry.single ?? entry).values()].map(same => {
-      const value = mergeValues(same.map(({ option }) => option.value))
+      const values = same.map(({ option }) => option.value)
+      const value = same[0]!.single === undefined ? values[0]! : this.#merge(values, same[0]!.single, scope)
       const normal = Array.isArray(value) ? value.map(item => this.#value(item, scope)) : this.#value(value, scope)
       return { ...same[0]!.option, value: normal }
     })
     return sortedBy(merged, option => option.name)
+  }
+
+  /**
+   * Merges the values of one field as protoc does: a repeated field keeps all of them, and a message is merged field by
+   * field. Confluent drops equal values, and turns the parts of a message into a list.
+   */
+  #merge(values: ProtoOptionValue[], { field, scope }: DeclaredField, from: NameScope): ProtoOptionValue {
+    if (values.length === 1) return values[0]!
+    if (field.label === 'repeated' || field.mapKey !== undefined) return values.flatMap(listOf)
+    const type = SCALARS.has(field.type) ? undefined : this.#symbols.findType(field.type, scope)
+    if (type?.message === undefined || !values.every(value => value instanceof Map)) return values.at(-1)!
+
+    const fields = allFields(type.message)
+    const merged: Aggregate = new Map()
+    for (const [key, same] of groupBy(
+      values.flatMap(value => [...value]),
+      ([name]) => name,
+    )) {
+      this.#spend(fields.length / 256)
+      const own = fields.find(({ name }) => name === key)
+      const extension = key.startsWith('[') ? this.#symbols.findExtension(key.slice(1, -1), from) : undefined
+      const member = own === undefined ? extension : { field: own, scope: type.scope }
+      const items = same.map(([, value]) => value)
+      merged.set(key, member === undefined ? items.flatMap(listOf) : this.#merge(items, member, from))
+    }
+    return merged
   }
 
   #value(value: ProtoOptionValue, scope: NameScope): ProtoOptionValue {
@@ -170,20 +199,10 @@ class Normalizer {
   }
 }
 
-/** Merges option values. Aggregates are joined, with a list for each repeated key. Otherwise the last value wins. */
-export function mergeValues(values: readonly ProtoOptionValue[]): ProtoOptionValue {
-  if (values.length === 1 || !values.every(value => value instanceof Map)) return values.at(-1)!
-  const merged: Aggregate = new Map()
-  const entries = values.flatMap(value => [...value])
-  for (const [key, same] of groupBy(entries, ([name]) => name)) {
-    const items = same.flatMap(([, value]) => listOf(value))
-    merged.set(key, same.length === 1 ? same[0]![1] : [...groupBy(items, printValue).values()].map(equal => equal[0]!))
-  }
-  return merged
-}
-
 /** Rewrites a number in decimal notation without rounding. Confluent rounds, and so corrupts values like 0.0001. */
 function decimal(text: string): string {
+  // Whether an integer zero keeps its sign depends on the type of its field.
+  if (text.startsWith('-') && parseInteger(text) === 0n) return '-0'
   const value = /^(\d|-[\d.])/.test(text) ? (parseInteger(text) ?? parseDouble(text)) : undefined
   return typeof value === 'number' ? floatText(value) : String(value ?? text)
 }

@@ -47,7 +47,7 @@ function value(scanner: Scanner, depth: number): ProtoOptionValue {
   if (scanner.atString) return { text: scanner.string(), quoted: true }
   if (scanner.accept('{')) return aggregate(scanner, '}', depth + 1)
   if (scanner.accept('<')) return aggregate(scanner, '>', depth + 1)
-  if (!scanner.accept('[')) return { text: scanner.word(), quoted: false }
+  if (!scanner.accept('[')) return { text: scanner.signedWord(), quoted: false }
   const items: ProtoOptionValue[] = []
   while (!scanner.accept(']')) {
     items.push(value(scanner, depth + 1))
@@ -61,7 +61,7 @@ function aggregate(scanner: Scanner, close: string, depth: number): Aggregate {
   const entries: Aggregate = new Map()
   while (!scanner.accept(close)) {
     const key = scanner.accept('[') ? `[${wordBefore(scanner, ']')}]` : scanner.word()
-    if (scanner.token !== '{' && scanner.token !== '<') scanner.expect(':')
+    if (!['{', '<', '['].includes(scanner.token)) scanner.expect(':')
     const next = value(scanner, depth)
     if (entries.has(key)) {
       const items = listOf(entries.get(key))

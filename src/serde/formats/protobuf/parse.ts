@@ -10,7 +10,6 @@ import {
   type Enum,
   emptyContainer,
   emptyMessage,
-  FIELD_NUMBER_MAX,
   type FieldNode,
   isMapKey,
   type MessageNode,
@@ -21,6 +20,7 @@ import {
   type RangeNode,
   type Reserved,
   type RpcNode,
+  rangeMax,
   type Service,
   standardOption,
 } from './syntax-tree.js'
@@ -101,6 +101,7 @@ class Parser {
         message.extensionRanges.push({ ranges: this.#list(() => this.#range()), options: trailingOptions(scanner) })
       } else message.fields.push(this.#fieldOrGroup(this.#label()))
     })
+    resolveMax(message, [...message.reserved, ...message.extensionRanges.map(({ ranges }) => ranges)])
     return message
   }
 
@@ -179,7 +180,7 @@ class Parser {
   #range(): RangeNode {
     const start = this.#scanner.integer()
     if (!this.#scanner.accept('to')) return { start }
-    return { start, end: this.#scanner.accept('max') ? FIELD_NUMBER_MAX : this.#scanner.integer() }
+    return { start, end: this.#scanner.accept('max') ? Infinity : this.#scanner.integer() }
   }
 
   #enum(): Enum {
@@ -190,6 +191,7 @@ class Parser {
       if (scanner.accept('reserved')) result.reserved.push(this.#reserved())
       else result.values.push({ ...this.#nameAndNumber(), options: trailingOptions(scanner) })
     })
+    resolveMax(result, result.reserved)
     return result
   }
 
@@ -221,6 +223,12 @@ class Parser {
     this.#scanner.expect(')')
     return parameter
   }
+}
+
+/** Replaces each `max` by its number, which can depend on an option that follows the range. */
+function resolveMax(node: MessageNode | Enum, statements: readonly Reserved[]): void {
+  const max = rangeMax(node)
+  for (const item of statements.flat()) if (typeof item !== 'string' && item.end === Infinity) item.end = max
 }
 
 /** Rewrites field options as Confluent stores them: `default` and `json_name` last, and string defaults quoted. */

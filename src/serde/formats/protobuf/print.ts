@@ -5,7 +5,6 @@ import {
   type Container,
   type Enum,
   type Extend,
-  FIELD_NUMBER_MAX,
   type FieldNode,
   IMPORT_KINDS,
   isLiteral,
@@ -15,6 +14,7 @@ import {
   type ProtoOptionValue,
   type Reserved,
   type RpcNode,
+  rangeMax,
 } from './syntax-tree.js'
 
 /** One line of output, or a nested block of lines that is indented one level deeper. */
@@ -68,16 +68,17 @@ function types({ messages, enums }: Container): Line[] {
 }
 
 function message(node: MessageNode): Line[] {
+  const max = rangeMax(node)
   return block(
     `message ${node.name}`,
-    node.reserved.map(reserved),
+    reserved(node.reserved, max),
     optionStatements(node.options),
     fields(node.fields),
     node.oneofs.flatMap(oneof =>
       block(`oneof ${oneof.name}`, optionStatements(oneof.options), fields(oneof.fields), groups(oneof.fields)),
     ),
     groups(node.fields),
-    node.extensionRanges.flatMap(({ ranges, options }) => statement(`extensions ${rangeList(ranges)}`, options)),
+    node.extensionRanges.flatMap(({ ranges, options }) => statement(`extensions ${rangeList(ranges, max)}`, options)),
     node.extends.flatMap(extend),
     types(node),
   )
@@ -85,7 +86,7 @@ function message(node: MessageNode): Line[] {
 
 function enumeration(node: Enum): Line[] {
   return block(`enum ${node.name}`, [
-    ...node.reserved.map(reserved),
+    ...reserved(node.reserved, rangeMax(node)),
     ...optionStatements(node.options),
     ...node.values.flatMap(({ name, number, options }) => statement(`${name} = ${number}`, options)),
   ])
@@ -125,14 +126,14 @@ function groups(all: readonly FieldNode[]): Line[] {
   )
 }
 
-function reserved(items: Reserved): string {
-  return `reserved ${rangeList(items)};`
+function reserved(statements: readonly Reserved[], max: number): string[] {
+  return statements.map(items => `reserved ${rangeList(items, max)};`)
 }
 
-function rangeList(items: Reserved): string {
+function rangeList(items: Reserved, max: number): string {
   const texts = items.map(item => {
     if (typeof item === 'string') return `"${escapeText(item)}"`
-    return item.end === undefined ? item.start : `${item.start} to ${item.end < FIELD_NUMBER_MAX ? item.end : 'max'}`
+    return item.end === undefined ? item.start : `${item.start} to ${item.end < max ? item.end : 'max'}`
   })
   return texts.join(', ')
 }

@@ -2,7 +2,7 @@
 import { lineAndColumn } from '../../../base/document.js'
 import { FormatError } from '../format.js'
 import { NAME_LENGTH_MAX, type Spend } from './limits.js'
-import { unescapeText } from './literals.js'
+import { parseInteger, textOf, unescapeBytes } from './literals.js'
 
 const SPACE = /[ \t\r\n\f\v\ufeff]*/y
 /** Matches a dotted name or a number. */
@@ -62,23 +62,27 @@ export class Scanner {
     return this.word()
   }
 
+  /** Reads a number or an identifier. A minus sign may stand apart from it. */
+  signedWord(): string {
+    return this.accept('-') ? `-${this.word()}` : this.word()
+  }
+
   integer(): number {
-    const match = /^(-?)(\d+|0x[\da-f]+)$/i.exec(this.token)
-    const value = Number(match?.[2]) * (match?.[1] === '-' ? -1 : 1)
+    const value = Number(parseInteger((this.accept('-') ? '-' : '') + this.token))
     if (value !== (value | 0)) throw this.expected('an integer')
     this.#advance()
-    return value | 0
+    return value
   }
 
   /** Reads a string literal, and joins any literals that follow it directly. */
   string(): string {
     if (!this.atString) throw this.expected('a string')
-    let text = ''
+    const parts: Buffer[] = []
     do {
-      text += unescapeText(this.token.slice(1, -1))
+      parts.push(unescapeBytes(this.token.slice(1, -1)))
       this.#advance()
     } while (this.atString)
-    return text
+    return textOf(Buffer.concat(parts))
   }
 
   expected(what: string): FormatError {

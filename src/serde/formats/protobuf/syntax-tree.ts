@@ -98,7 +98,7 @@ export type ProtoOptionValue = Literal | ProtoOptionValue[] | Aggregate
 /** An option value in braces, by field name. The name of an extension is in square brackets. */
 export type Aggregate = Map<string, ProtoOptionValue>
 
-/** A literal. `text` is the content of a string, or the source text of a number or identifier. */
+/** A literal. `text` is the content of a string (see `literals.ts`), or the source text of a number or identifier. */
 export interface Literal {
   text: string
   quoted: boolean
@@ -124,6 +124,12 @@ export function allFields(message: MessageNode): FieldNode[] {
   return [...message.fields, ...message.oneofs.flatMap(oneof => oneof.fields)]
 }
 
+/** The number for which `max` stands in the ranges of a message or an enum. */
+export function rangeMax(node: MessageNode | Enum): number {
+  if ('values' in node) return 2 ** 31 - 1
+  return optionText(node.options, 'message_set_wire_format') === 'true' ? 2 ** 31 - 2 : FIELD_NUMBER_MAX
+}
+
 export function isLiteral(value: ProtoOptionValue): value is Literal {
   return 'text' in value
 }
@@ -144,9 +150,11 @@ export function optionText(options: readonly OptionNode[], name: string): string
 
 /** Turns `(a).b.c = 1` into the value of `(a) = { b: { c: 1 } }`. */
 export function wholeValue(option: OptionNode): ProtoOptionValue {
+  // Outside braces, protoc reads -0 as an integer, so even a floating-point option loses the sign.
+  const isZero = isLiteral(option.value) && !option.value.quoted && /^-0x?0*$/i.test(option.value.text)
   return option.path.reduceRight<ProtoOptionValue>(
     (value, part) => new Map([[part.startsWith('(') ? `[${part.slice(1, -1)}]` : part, value]]),
-    option.value,
+    isZero ? { text: '0', quoted: false } : option.value,
   )
 }
 

@@ -3,7 +3,7 @@
 import { groupBy } from '../../../base/lists.js'
 import { FormatError, type TagChange } from '../format.js'
 import { budget, type Spend, TOKENS_MAX } from './limits.js'
-import { mergeValues } from './normalize.js'
+import { printValue } from './print.js'
 import {
   type Aggregate,
   allFields,
@@ -13,6 +13,7 @@ import {
   type MessageNode,
   type OptionNode,
   type ProtoFile,
+  type ProtoOptionValue,
   wholeValue,
 } from './syntax-tree.js'
 
@@ -55,6 +56,18 @@ function metaOf(node: MessageNode | FieldNode) {
   const meta: Aggregate = value instanceof Map ? value : new Map()
   const tags = new Set(listOf(meta.get('tags')).flatMap(tag => (isLiteral(tag) ? [tag.text] : [])))
   return { name, meta, tags, others: node.options.filter(option => !isMeta(option)) }
+}
+
+/** Merges option values. Aggregates are joined, with a list for each repeated key. Otherwise the last value wins. */
+function mergeValues(values: readonly ProtoOptionValue[]): ProtoOptionValue {
+  if (values.length === 1 || !values.every(value => value instanceof Map)) return values.at(-1)!
+  const merged: Aggregate = new Map()
+  const entries = values.flatMap(value => [...value])
+  for (const [key, same] of groupBy(entries, ([name]) => name)) {
+    const items = same.flatMap(([, value]) => listOf(value))
+    merged.set(key, same.length === 1 ? same[0]![1] : [...groupBy(items, printValue).values()].map(equal => equal[0]!))
+  }
+  return merged
 }
 
 /** Finds the message or field to change. A path omits the package, and may include the oneof of a field. */

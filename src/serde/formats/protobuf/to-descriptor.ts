@@ -16,7 +16,7 @@ import { type FileDescriptorProto, FileDescriptorSetSchema } from '@bufbuild/pro
 import { FormatError } from '../format.js'
 import { BinaryOptions } from './binary-options.js'
 import { checkNesting } from './limits.js'
-import { escapeBytes, parseInteger } from './literals.js'
+import { escapeBytes, parseDouble, parseInteger } from './literals.js'
 import { enter, type NameScope, type ProtoType, type Symbols } from './symbols.js'
 import {
   allFields,
@@ -200,7 +200,10 @@ export class DescriptorBuilder {
 
 function defaultValue(type: string, text: string): string {
   if (type === 'string') return text
-  return type === 'bytes' ? escapeBytes(text) : String(parseInteger(text) ?? text)
+  if (type === 'bytes') return escapeBytes(text)
+  const isFloat = type === 'float' || type === 'double'
+  if (isFloat && Object.is(parseDouble(text), -0)) return '-0'
+  return isFloat && text === '-nan' ? 'nan' : String(parseInteger(text) ?? text)
 }
 
 /**

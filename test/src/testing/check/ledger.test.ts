@@ -76,7 +76,10 @@ test('a consumer that resumes behind an unfinished record has skipped it, at the
   ledger.resume(0, 0, 0)
   assert.deepEqual([ledger.seen.hasSkipped, keysOf(ledger.skippedAtStart)], [false, ''])
   ledger.resume(0, 1, 0)
-  assert.deepEqual([ledger.seen.hasSkipped, keysOf(ledger.skippedAtStart), keysOf([...ledger.open])], [false, 'a', 'bc'])
+  assert.deepEqual(
+    [ledger.seen.hasSkipped, keysOf(ledger.skippedAtStart), keysOf([...ledger.open])],
+    [false, 'a', 'bc'],
+  )
   ledger.commit(upTo(1), TIME)
   ledger.resume(0, 2, 0)
   assert.deepEqual([ledger.seen.hasSkipped, keysOf(ledger.backlog), keysOf([...ledger.open])], [true, 'c', 'bc'])
