@@ -5,6 +5,8 @@ import { addImportOptions } from '../admin/records/import-options.js'
 import { duration, integer, listed, nonEmpty, once, timeout } from '../flag-values.js'
 import type { CheckFlags } from './run-check.js'
 
+const ALLOW = 'behaviour that is intended, and may pass: start-at-end, out-of-order, weak-acks, overlap'
+
 export function addCheck(program: Command): void {
   const text = once(nonEmpty)
   const separator = (given: string) => nonEmpty(given).replaceAll('\\t', '\t')
@@ -46,11 +48,7 @@ export function addCheck(program: Command): void {
     .option('--exactly-once', 'fail if a record is finished twice')
     .option('--filter', 'the consumer filters on purpose: accept records that give no result even without faults')
     .option('--no-filter', 'every record must give a result: count those without one as lost')
-    .option(
-      '--allow <names>',
-      'behaviour that is intended, and may pass: start-at-end, out-of-order, weak-acks, overlap',
-      listed(nonEmpty),
-    )
+    .option('--allow <names>', ALLOW, listed(nonEmpty))
     .option('--scenario <names>', scenarios, listed(nonEmpty))
     .option('--random-seed <number>', 'repeat the order and timing of an earlier check', once(integer(0)))
     .option('--keys <count>', "use only this many keys; the consumer must then report 'KEY OFFSET'", once(integer(1)))

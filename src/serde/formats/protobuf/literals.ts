@@ -1,8 +1,8 @@
 /**
  * Strings, bytes and numbers in .proto text, as protoc reads them.
  *
- * A string literal is a sequence of bytes, which need not be UTF-8. The syntax tree holds it as text, in which each byte
- * that is not part of a UTF-8 character is a lone surrogate from U+DC80 to U+DCFF.
+ * A string literal is a sequence of bytes, which need not be UTF-8. The syntax tree holds it as text, in which each
+ * byte that is not part of a UTF-8 character is a lone surrogate from U+DC80 to U+DCFF.
  */
 import { isUtf8 } from 'node:buffer'
 import { configureTextEncoding, getTextEncoding } from '@bufbuild/protobuf/wire'
@@ -12,12 +12,23 @@ const LETTERS = 'abfnrtv'
 const RAW_BYTE_BASE = 0xdc00
 const RAW_BYTES = /([\udc80-\udcff]+)/u
 const CODE_POINT_MAX = 0x10ffff
-/** Matches, in Latin-1, the UTF-8 of a character beyond ASCII, or else one byte beyond ASCII. */
-const WIDE_CHARACTER_OR_BYTE =
-  /(?:[\xc2-\xdf]|\xe0[\xa0-\xbf]|\xed[\x80-\x9f]|(?:[\xe1-\xec\xee\xef]|\xf0[\x90-\xbf]|[\xf1-\xf3][\x80-\xbf]|\xf4[\x80-\x8f])[\x80-\xbf])[\x80-\xbf]|[\x80-\xff]/g
+const anyOf = (...patterns: RegExp[]) => new RegExp(patterns.map(({ source }) => source).join('|'), 'gs')
+
+/** Matches, in Latin-1, the UTF-8 of a character with two to four bytes, or else one byte beyond ASCII. */
+const WIDE_CHARACTER_OR_BYTE = anyOf(
+  /[\xc2-\xdf][\x80-\xbf]/,
+  /(?:\xe0[\xa0-\xbf]|\xed[\x80-\x9f]|[\xe1-\xec\xee\xef][\x80-\xbf])[\x80-\xbf]/,
+  /(?:\xf0[\x90-\xbf]|\xf4[\x80-\x8f]|[\xf1-\xf3][\x80-\xbf])[\x80-\xbf]{2}/,
+  /[\x80-\xff]/,
+)
 /** Matches a surrogate pair, a code point, a hexadecimal byte, an octal byte, or any other escape. */
-const ESCAPE =
-  /\\(?:(?:u|U0000)([dD][89abAB][\da-fA-F]{2})\\u([dD][c-fC-F][\da-fA-F]{2})|(u[\da-fA-F]{4}|U00[01][\da-fA-F]{5})|[xX]([\da-fA-F]{1,2})|([0-7]{1,3})|(.))/gs
+const ESCAPE = anyOf(
+  /\\(?:u|U0000)([dD][89abAB][\da-fA-F]{2})\\u([dD][c-fC-F][\da-fA-F]{2})/,
+  /\\(u[\da-fA-F]{4}|U00[01][\da-fA-F]{5})/,
+  /\\[xX]([\da-fA-F]{1,2})/,
+  /\\([0-7]{1,3})/,
+  /\\(.)/,
+)
 
 /** Resolves the escapes in a string. protoc refuses an unknown escape, but Confluent only drops its backslash. */
 export function unescapeBytes(text: string): Buffer {
