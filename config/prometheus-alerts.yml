@@ -117,8 +117,8 @@ groups:
           summary: >-
             {{ $labels.instance }} had to drop records that may exist nowhere else, and has set them aside.
           description: >-
-            On that machine, run "ottla set-aside list {{ $labels.directory }}". Export the records before they expire,
-            by default after seven days. Then delete them there, which ends this alert.
+            On that machine, run "ottla set-aside list {{ $labels.directory }}". Export the records that you need.
+            Then delete them there, which ends this alert.
 
       - alert: OttlaSetAsideRecordsDeleted
         expr: increase(ottla_set_aside_given_up_total[1h]) > 0

@@ -68,10 +68,14 @@ export const logOptions = {
     { rule: atLeast(1), importance: 'MEDIUM', mode: 'cluster-wide' },
   ),
   'num.partitions': int(1, 'Default number of partitions of new topics.', { rule: atLeast(1), importance: 'MEDIUM' }),
-  'log.dir': list('/tmp/kafka-logs', 'Directories of the logs when log.dirs is not set.', {
-    rule: FILLED_LIST,
-    importance: 'HIGH',
-  }),
+  'log.dir': list(
+    '/tmp/kafka-logs',
+    'Directories of the logs when log.dirs is not set. A properties file must set one of the two.',
+    {
+      rule: FILLED_LIST,
+      importance: 'HIGH',
+    },
+  ),
   'log.dirs': list(null, 'Directories of the logs, one for each disk.', { rule: FILLED_LIST, importance: 'HIGH' }),
   'log.dir.io.mode': string(
     'adaptive',
@@ -94,15 +98,16 @@ export const logOptions = {
     { rule: atLeast(0), importance: 'MEDIUM', internal: true },
   ),
   'log.set.aside.retention.ms': long(
-    604_800_000,
-    'Time after which records that a replica has set aside are deleted; -1: no limit. Not in Kafka.',
+    null,
+    'Time after which records that a replica has set aside are deleted; -1: no limit. By default, those that are ' +
+      'kept as a precaution expire after seven days, and lost records never do. Not in Kafka.',
     { rule: atLeast(-1), importance: 'MEDIUM', internal: true },
   ),
   'log.set.aside.retention.bytes': long(
     null,
     'Size of the records that are set aside in each log directory, above which the oldest are deleted; -1: no ' +
-      'limit. By default half of the file system, and only for those that are kept as a precaution. All are ' +
-      'deleted when the disk is nearly full. Not in Kafka.',
+      'limit. By default half of the file system, and lost records are then deleted only if the disk is also nearly ' +
+      'full. Not in Kafka.',
     { rule: atLeast(-1), importance: 'MEDIUM', internal: true },
   ),
   'log.scrub.bytes.per.second': long(

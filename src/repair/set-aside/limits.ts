@@ -1,11 +1,11 @@
 import type { SetAsideEntry } from '#storage/set-aside/entry.js'
 
 export interface SetAsideLimits {
-  /** How long set-aside records are kept (`log.set.aside.retention.ms`); -1 for no limit. */
-  readonly retentionMs: number
+  /** `log.set.aside.retention.ms`; -1 for no limit. If it is unset (null), only precautions expire. */
+  readonly retentionMs: number | null
   /**
-   * `log.set.aside.retention.bytes`; -1 for no limit. If it is unset (null), the limit is half the disk. Exceeding that
-   * default deletes only records that were kept as a precaution, not records that the cluster has probably lost.
+   * `log.set.aside.retention.bytes`; -1 for no limit. If it is unset (null), the limit is half the disk. Above that
+   * default, records that the cluster has probably lost are deleted only if the disk is also nearly full.
    */
   readonly retentionBytes: number | null
 }
@@ -17,6 +17,7 @@ interface Space {
 }
 
 const MIB = 1024 * 1024
+const PRECAUTION_RETENTION_MS = 7 * 24 * 3_600_000
 const ENTRIES_MAX = 20_000
 /**
  * A disk is nearly full if its free space is below all three limits: FREE_SHARE_MIN, FREE_BYTES_MIN, and the total size
@@ -30,6 +31,9 @@ const MARGIN_BYTES = 256 * MIB
  * Selects the set-aside entries to delete when a directory exceeds a limit, and gives a reason for each. Expired
  * entries go first, then records kept as a `precaution`, then records from a probable data `loss`; within each group,
  * the oldest first. Stray logs are never deleted.
+ *
+ * A loss may be the last copy of its records. Unless the user has set a limit, it goes only if the entries exceed their
+ * budget and the disk is nearly full. A disk that other data has filled is no reason to delete it.
  */
 export function entriesToGiveUp(
   entries: readonly SetAsideEntry[],
@@ -37,7 +41,10 @@ export function entriesToGiveUp(
   { totalBytes, usableBytes }: Space,
   nowMs: number,
 ): { readonly entry: SetAsideEntry; readonly why: string }[] {
-  const isOld = ({ timeMs }: SetAsideEntry): boolean => retentionMs >= 0 && nowMs - timeMs > retentionMs
+  const isOld = ({ kind, timeMs }: SetAsideEntry): boolean => {
+    const ageMsMax = retentionMs ?? (kind === 'precaution' ? PRECAUTION_RETENTION_MS : -1)
+    return ageMsMax >= 0 && nowMs - timeMs > ageMsMax
+  }
   const rank = (entry: SetAsideEntry): number => (isOld(entry) ? 0 : entry.kind === 'precaution' ? 1 : 2)
   const ordered = entries
     .filter(({ kind }) => kind !== 'stray')
@@ -50,11 +57,15 @@ export function entriesToGiveUp(
 
   const exceededLimit = (entry: SetAsideEntry, count: number): string | null => {
     if (isOld(entry)) return 'they are older than log.set.aside.retention.ms'
-    const hasSizeLimit = bytesMax >= 0 && (retentionBytes !== null || entry.kind === 'precaution')
-    if (hasSizeLimit && bytes > bytesMax) return 'the directory exceeds log.set.aside.retention.bytes'
+    const isTooLarge = bytesMax >= 0 && bytes > bytesMax
+    const isNearlyFull = freeBytes < Math.min(totalBytes * FREE_SHARE_MIN, FREE_BYTES_MIN, bytes + MARGIN_BYTES)
+    if (entry.kind === 'loss' && retentionBytes === null) {
+      return isTooLarge && isNearlyFull ? 'the disk is nearly full, and set-aside records take over half of it' : null
+    }
+    if (isTooLarge) return 'the directory exceeds log.set.aside.retention.bytes'
+    if (entry.kind === 'loss') return null
     if (count > ENTRIES_MAX) return `the directory has more than ${ENTRIES_MAX} entries`
-    const freeBytesMin = Math.min(totalBytes * FREE_SHARE_MIN, FREE_BYTES_MIN, bytes + MARGIN_BYTES)
-    return freeBytes < freeBytesMin ? 'the disk is nearly full' : null
+    return isNearlyFull ? 'the disk is nearly full' : null
   }
 
   const found = []

@@ -133,7 +133,7 @@ export function* setAsideFindings(nodeId: number, response: DescribeLogDirsRespo
     const fix = `${look} Export what you need, and then delete it there.`
     yield kind === 'loss'
       ? newWarning('records-set-aside', {
-          problem: `Node ${nodeId} has set records of ${what} aside. This may be their last copy, and it expires.`,
+          problem: `Node ${nodeId} has set records of ${what} aside. This may be their last copy.`,
           fix,
         })
       : newWarning('stray-logs', {
