@@ -53,6 +53,11 @@ export interface ObjectStore {
   abortUnfinished(upload: UnfinishedUpload, signal?: AbortSignal): Promise<void>
   /** Returns a view of the same folder or bucket under another prefix. Closing this store closes the view. */
   withPrefix(prefix: string): ObjectStore
+  /**
+   * Tells a folder store how to find out whether it must have objects. While it must, a missing or empty folder is
+   * taken for a share that is not mounted: every call rejects as 'unavailable', and the folder is not created.
+   */
+  expectObjects?(isExpected: () => boolean): void
   /** Rejects the calls in progress and all later ones. */
   close(): void
 }

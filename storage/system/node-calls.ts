@@ -19,7 +19,13 @@ interface Calls {
   ftruncate(descriptor: number, size: number): void
   fsync(descriptor: number): void
   fdatasync(descriptor: number): void
-  stat(path: string): { readonly size: number; readonly mtimeMs: number; readonly mode: number; readonly dev: number }
+  stat(path: string): {
+    readonly size: number
+    readonly mtimeMs: number
+    readonly mode: number
+    readonly dev: number
+    readonly ino: number
+  }
   lstat(path: string): { readonly mode: number; readonly size: number; readonly mtimeMs: number }
   statfs(path: string): FileSystemStats
   utimes(path: string, accessedSeconds: number, modifiedSeconds: number): void

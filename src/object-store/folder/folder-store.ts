@@ -124,6 +124,10 @@ class FolderStore implements ObjectStore {
     return new FolderStore(this.#folder, prefix)
   }
 
+  expectObjects(isExpected: () => boolean): void {
+    this.#root.expectsObjects = isExpected
+  }
+
   close(): void {
     this.#folder.calls.close()
     this.#folder.removeLanes()

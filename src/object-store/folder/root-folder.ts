@@ -10,8 +10,12 @@ const WITHOUT_FOLDER_SYNC = ['EINVAL', 'ENOTSUP', 'EISDIR', 'EACCES', 'EPERM', '
 
 export class RootFolder {
   readonly path: string
+  /** Whether the user of the store knows of objects in it. */
+  expectsObjects = (): boolean => false
   /** The id of the folder's device (`stat.dev`), or null until the folder is first found. */
   #device: number | null = null
+  /** The device and inode of the folder when it was last found with content, so that it is not listed at each call. */
+  #filledId: string | null = null
 
   constructor(path: string) {
     this.path = path
@@ -22,21 +26,37 @@ export class RootFolder {
   }
 
   /**
-   * Whether the folder exists. Throws if it has vanished, or has become an empty folder on another device. Both are
-   * signs of an unmounted share, whose objects must not be reported as missing or written to the local disk.
+   * Whether the folder exists. Throws if it has vanished, has become an empty folder on another device, or has nothing
+   * although objects are expected. These are signs of an unmounted share, whose objects must not be reported as missing
+   * or written to the local disk.
    */
   async exists(calls: FolderIo): Promise<boolean> {
     const wasSeen = this.wasSeen
+    // Ask before looking, because the first upload may finish in between.
+    const isExpected = this.expectsObjects()
     const found = await unlessAbsent(calls.run('stat', this.path))
-    if (found === null && !wasSeen) return false
+    if (found === null && !wasSeen) {
+      if (isExpected) throw this.#objectsAbsent()
+      return false
+    }
     const isOther = found !== null && wasSeen && found.dev !== this.#device
     if (found === null || (isOther && (await isEmpty(calls, this.path)))) {
       throw new StoreFailure('unavailable', `${this.path}: the folder has vanished; is its file system mounted?`)
     }
     if ((found.mode & constants.S_IFMT) !== constants.S_IFDIR)
       throw new StoreFailure('refused', `${this.path} is not a folder`)
+    const id = `${found.dev}:${found.ino}`
+    if (isExpected && id !== this.#filledId) {
+      if (await isEmpty(calls, this.path)) throw this.#objectsAbsent()
+      this.#filledId = id
+    }
     this.#device = found.dev
     return true
+  }
+
+  #objectsAbsent(): StoreFailure {
+    const cause = `${this.path}: the folder is missing or empty, but should have objects; is its file system mounted?`
+    return new StoreFailure('unavailable', `${cause} If they are lost for good, create the folder with any file in it`)
   }
 
   async create(calls: FolderIo): Promise<void> {

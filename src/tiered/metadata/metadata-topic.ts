@@ -87,6 +87,16 @@ export class MetadataTopic implements Catalog {
     return this.exists && this.#counts.length > 0 && this.#sources.every(({ isLoaded }) => isLoaded)
   }
 
+  /** Whether the store may have segments of an existing topic: one is listed, or the list is not read yet. */
+  get mayHaveUploads(): boolean {
+    if (!this.isComplete) return true
+    const { topics } = this.#parts.image()
+    for (const source of this.#sources) {
+      for (const { of, finished } of source.all()) if (finished.size > 0 && topics.byId(of.topicId)) return true
+    }
+    return false
+  }
+
   #sourceOf(of: TieredPartitionId): MetadataPartition | undefined {
     if (!this.exists || this.#counts.length === 0 || (this.#isCountInDoubt && !this.isComplete)) return undefined
     return this.#sources[hashPartition(of) % this.#counts[0]!]

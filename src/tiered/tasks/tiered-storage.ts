@@ -73,6 +73,7 @@ export class TieredStorage implements MetadataSubscriber {
       onChange: record => this.#onRecord(record),
       onLoaded: () => this.#chores.hurry(this.#visiting, 0),
     })
+    parts.store.expectObjects?.(() => this.catalog.mayHaveUploads)
     this.#context = this.#makeContext()
     const sweepIntervalMs = settings.sweepIntervalMs < 0 ? Infinity : settings.sweepIntervalMs
     this.#sweep = new Sweep(this.#context, { image: parts.image, intervalMs: sweepIntervalMs, signal })

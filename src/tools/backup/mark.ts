@@ -1,5 +1,6 @@
 /** Records a completed backup in the cluster, as offsets of a group. See kafka-client/admin/backup-groups.ts. */
 
+import { isAbsolute } from 'node:path'
 import { ErrorCode } from '#protocol/errors.js'
 import { batches, unique } from '../../base/lists.js'
 import {
@@ -7,10 +8,12 @@ import {
   backupGroupOf,
   decodeBackupMark,
   encodeBackupMark,
+  latestBackupMark,
 } from '../../kafka-client/admin/backup-groups.js'
 import { commitOffsets, fetchOffsets } from '../../kafka-client/admin/group-offsets.js'
 import type { Client } from '../../kafka-client/client.js'
-import { nullIfFailure } from '../../kafka-client/failure.js'
+import { Failure, nullIfFailure } from '../../kafka-client/failure.js'
+import type { ObjectStore } from '../../object-store/object-store.js'
 import type { BackupManifest } from './format/manifest.js'
 
 /** The most offsets to commit per request, so that they fit into one `__consumer_offsets` batch. */
@@ -43,6 +46,22 @@ export async function findMark(client: Client, name: string, { completedMs }: Ba
   if (group === null) return 'unknown'
   const texts = unique(group.topics.flatMap(({ partitions }) => partitions.map(({ metadata }) => metadata)))
   return texts.some(text => decodeBackupMark(text)?.completedMs === completedMs) ? 'found' : 'missing'
+}
+
+/**
+ * Rejects if the store is a missing or empty folder, although the cluster's last backup went there. Its share is then
+ * probably not mounted, and a new backup would lie on the local disk, hidden by the next mount.
+ */
+export async function expectEarlierBackups(client: Client, name: string, store: ObjectStore, signal: AbortSignal) {
+  if (!isAbsolute(store.url)) return
+  for await (const page of store.list('', signal)) if (page.length > 0) return
+  const topics = (await fetchMarks(client, name))?.topics ?? []
+  const mark = latestBackupMark(topics.flatMap(({ partitions }) => partitions.map(({ metadata }) => metadata)))
+  if (mark?.destination !== store.url) return
+  throw new Failure(
+    `${store.url} is missing or empty, but this cluster was backed up there. Mount its file system. To begin again ` +
+      'without the earlier backups, add --full',
+  )
 }
 
 /** Reads the offsets of a backup's group. Resolves with null if they cannot be read. */

@@ -27,7 +27,7 @@ export function addBackup(backup: Command, run: RunTask, runAlone: RunTask): voi
         .preset('1m'),
     )
     .option('--keep <duration>', KEEP, once(parseKeep))
-    .option('--full', 'make a full backup instead of an incremental one')
+    .option('--full', 'make a full backup instead of an incremental one, also in a folder that has lost its backups')
     .option('--take-over', 'continue the backups of another cluster that this cluster replaces')
     .option(
       '--name <name>',

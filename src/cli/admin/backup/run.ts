@@ -10,7 +10,7 @@ import { FULL_REMEDY, isDamage } from '../../../tools/backup/format/document.js'
 import { type BackupManifest, NewerFormatError } from '../../../tools/backup/format/manifest.js'
 import { BackupJob, PruneError } from '../../../tools/backup/job.js'
 import { type Keep, monthsAdvice } from '../../../tools/backup/keep.js'
-import { commitMark } from '../../../tools/backup/mark.js'
+import { commitMark, expectEarlierBackups } from '../../../tools/backup/mark.js'
 import type { PrunePlan } from '../../../tools/backup/prune.js'
 import type { AdminSession } from '../session.js'
 import { counted, sizeText } from '../table.js'
@@ -43,6 +43,7 @@ export async function run(session: AdminSession, options: Options, destination: 
     signal.addEventListener('abort', () => session.client.close())
     const rounds = new BackupRunner(session, options, store, signal)
     try {
+      await rounds.checkDestination()
       if (options.follow !== undefined) return await rounds.follow(options.follow)
       const { problems } = await rounds.next()
       if (problems.length === 0) return
@@ -82,6 +83,12 @@ class BackupRunner {
         onPruned: plan => this.#announcePrune(plan),
       },
     )
+  }
+
+  async checkDestination(): Promise<void> {
+    const name = this.#markName
+    if (name === undefined || this.#options.full) return
+    await expectEarlierBackups(this.#session.client, name, this.#store, this.#signal)
   }
 
   /**

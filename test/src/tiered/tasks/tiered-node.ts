@@ -30,7 +30,7 @@ type Options = Readonly<Record<string, string | number | boolean>>
 export const METADATA_PARTITIONS = 'rlmm.config.remote.log.metadata.topic.num.partitions'
 export const RECORD_BYTES = 1000
 
-/** One node with a store in memory and the topic `orders`. Its tasks run every few milliseconds. */
+/** One node with the topic `orders` and, by default, a store in memory. Its tasks run every few milliseconds. */
 export class TieredNode {
   readonly bucket = new MemoryBucket()
   readonly logger = keepingLogger()
@@ -68,8 +68,9 @@ export class TieredNode {
     }
     const given = new Map(Object.entries(all).map(([name, value]) => [name, String(value)]))
     const config = validConfig(singleNodeOptions(given, profile))
-    const openObjectStore = async () => new MemoryStore(this.bucket)
-    this.broker = createBroker(config, { ...embeddedPorts(true), logger: this.logger, openObjectStore })
+    const inMemory =
+      'remote.log.storage.url' in options ? {} : { openObjectStore: async () => new MemoryStore(this.bucket) }
+    this.broker = createBroker(config, { ...embeddedPorts(true), logger: this.logger, ...inMemory })
     await this.broker.start()
   }
 

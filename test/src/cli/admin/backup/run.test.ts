@@ -229,3 +229,14 @@ test('what the user may not read is named, and schemas then come from their regi
   await admin.fails(other, 0, /--registry is not used, because the schemas are read from _schemas/)
   await admin.fails(`${other} --exclude _schemas`, 0, /--registry is not used, because --exclude/)
 })
+
+test('a folder that has lost its backups is not created again, except by --full', async () => {
+  const folder = join(path, 'share', 'nightly')
+  await ok('topics create mounted')
+  await ok(`backup ${folder} --topics mounted`)
+  rmSync(folder, { recursive: true })
+  await fails(`backup ${folder} --topics mounted`, 1, /is missing or empty, but this cluster was backed up there/)
+  assert.deepEqual(readdirSync(join(path, 'share')), [])
+  await ok(`backup ${folder} --topics mounted --full`)
+  await ok(`backup ${join(path, 'elsewhere', 'nightly')} --topics mounted`)
+})
