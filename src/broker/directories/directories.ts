@@ -11,6 +11,7 @@ import { StorageFormatError } from '../../metadata/format/format-error.js'
 import { expectMounted } from '../../metadata/format/mount-points.js'
 import { buildFormatOptions, expectNeverRan, type FormatChoices } from '../../metadata/format/node-format.js'
 import type { BrokerPorts } from '../ports.js'
+import { expectNoAbsentDisk } from './absent-disk.js'
 
 /** The log directories of a node. Those that are online are locked, and their meta.properties name this node. */
 export interface NodeDirectories {
@@ -166,6 +167,7 @@ function formatIfEmpty(config: BrokerConfig, ports: BrokerPorts, path: string, c
     const properties = readMetaProperties(disk, path)
     if (properties !== null) return properties.clusterId === null ? noClusterId(path) : null
     expectNeverRan(disk, [path])
+    expectNoAbsentDisk(config, disk, path)
     formatDirectories(config, ports, [path], clusterId)
     logger.info({ directory: path }, 'formatted an empty log directory')
     return null
@@ -257,7 +259,7 @@ export function suggestRemedy(error: Error): string {
   switch ((error.cause as NodeJS.ErrnoException | undefined)?.code) {
     case 'ENOSPC':
     case 'EDQUOT':
-      return 'Free space on the disk'
+      return 'Free space on the disk (`ottla set-aside list` shows records that you could export and delete)'
     case 'EMFILE':
     case 'ENFILE':
       return 'Raise the limit of open files (ulimit -n)'

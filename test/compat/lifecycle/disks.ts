@@ -26,11 +26,13 @@ export async function replaceDisk(site: Site, node: TestNode): Promise<void> {
 }
 
 /** The node crashes, and returns with an empty disk in place of one with replicas. */
-export async function loseDisk(node: TestNode): Promise<void> {
+export async function loseDisk(site: Site, node: TestNode): Promise<void> {
   const disk = node.directories[1]!
   assert.notDeepEqual(await replicasIn(node, disk), [])
   await node.kill()
   rmSync(disk, { recursive: true })
+  // No disk is mounted there, so the node does not format the folder by itself.
+  await runOrThrow(process.execPath, [site.program, 'format', node.file, '--ignore-formatted'])
   await node.start()
 }
 

@@ -46,7 +46,7 @@ export function stepsForOttla(earlier: string | null): readonly Step[] {
     ...(earlier === null ? [SAFE_TO_STOP] : versions(earlier)),
     ...GROW,
     step('disk', 'a disk is drained and replaced', site => replaceDisk(site, site.cluster.node(2))),
-    step('lost-disk', 'a disk is lost', site => loseDisk(site.cluster.node(5))),
+    step('lost-disk', 'a disk is lost', site => loseDisk(site, site.cluster.node(5))),
     step('lost-static', 'the active controller of the static quorum loses its metadata disk', loseStaticVoter),
     FACTOR,
     ADD_VOTER,

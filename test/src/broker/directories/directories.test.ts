@@ -121,6 +121,57 @@ test('a directory whose disk is not mounted is offline and stays empty, until th
   assert.deepEqual(await startWithout(t, back), [[0], [1]])
 })
 
+/** The disk of a stopped node whose directory /one, with partition 0, has given way to an empty folder. */
+async function withoutFirst(t: TestContext): Promise<SimDisk> {
+  const disk = (await usedDisk(t)).crashed(1)
+  disk.rename('/one', '/unmounted')
+  disk.makeDirectory('/one')
+  return disk
+}
+
+test('without any config, an empty folder in place of a disk with replicas is not formatted', async t => {
+  let disk = await withoutFirst(t)
+  for (const _ of ['first start', 'second start']) {
+    assert.deepEqual(await start(t, disk), [null, [1]])
+    assert.deepEqual(disk.list('/one'), [])
+    disk = disk.killed()
+  }
+  disk.removeDirectory('/one')
+  disk.rename('/unmounted', '/one')
+  assert.deepEqual(await start(t, disk), [[0], [1]])
+})
+
+test('a new disk that is mounted in place of the old one is formatted', async t => {
+  const disk = Object.assign(await withoutFirst(t), { isMountPoint: (path: string) => ['/', '/one'].includes(path) })
+  await start(t, disk)
+  assert.ok(disk.exists('/one/meta.properties'))
+})
+
+test('the file system underneath is not taken for a new disk', async t => {
+  const disk = Object.assign(await withoutFirst(t), { isMountPoint: (path: string) => path === '/' })
+  assert.deepEqual(await start(t, disk), [null, [1]])
+})
+
+test('an added directory is formatted', async t => {
+  assert.deepEqual(await start(t, (await usedDisk(t)).crashed(1), { 'log.dirs': '/one,/two,/three' }), [[0], [1], []])
+})
+
+test('a new node does not start while a disk of /etc/fstab is not mounted', async t => {
+  const withFstab = (line: string, mounted: string[]): SimDisk => {
+    const disk = new SimDisk('posix')
+    disk.makeDirectory('/etc')
+    disk.writeFile('/etc/fstab', Buffer.from(`/dev/sda / ext4 defaults 0 1\n/dev/sdc /other xfs nofail\n${line}\n`))
+    return Object.assign(disk, { isMountPoint: (path: string) => ['/', ...mounted].includes(path) })
+  }
+  const options = { 'log.dirs': '/disk/data', 'metadata.log.dir': '/disk/data' }
+  const line = 'UUID=1234\t/disk  ext4 nofail 0 2'
+  const unmounted = withFstab(line, [])
+  await assert.rejects(start(t, unmounted, options), /lists for \/disk is not mounted/)
+  assert.equal(unmounted.exists('/disk'), false)
+  for (const disk of [withFstab(line, ['/disk']), withFstab(`#${line}`, []), withFstab('/srv /disk none bind', [])])
+    assert.deepEqual(await start(t, disk, options), [[]])
+})
+
 test('files that lie underneath a mount point are not used', async t => {
   assert.deepEqual(await startWithout(t, (await usedDisk(t)).crashed(1), '/one'), [null, [1]])
 })
