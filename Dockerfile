@@ -41,14 +41,15 @@ ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
     NODE_ENV=production \
     HOME=/home/ottla
 # Folders have the owners and modes of the apache/kafka image, and a new volume inherits them. Group 0 may write, because
-# OpenShift runs a container with that group and an arbitrary user id. Every user may use the default data folders.
+# OpenShift runs a container with that group and an arbitrary user id. Every user may use the data folders.
 RUN ["sh", "-ec", "\
     mkdir -p /home/appuser /etc/kafka/secrets /mnt/shared/config /usr/logs /var/lib/kafka/data; \
     chown -hR appuser:appuser /home/appuser /mnt/shared/config /opt/kafka /usr/logs; \
     chown -hR appuser:root /home/ottla /etc/kafka /var/lib/kafka; \
-    chmod 775 /home/ottla /etc/kafka /etc/kafka/secrets /var/lib/kafka /var/lib/kafka/data; \
+    chmod 775 /home/ottla /etc/kafka /etc/kafka/secrets /var/lib/kafka; \
+    chmod 1777 /var/lib/kafka/data; \
     mkdir -p -m 700 /root; \
-    mkdir -m 1777 /tmp/kraft-combined-logs /tmp/kafka-logs; \
+    mkdir -p -m 1777 /tmp/kraft-combined-logs /tmp/kafka-logs /bitnami/kafka /var/lib/ottla; \
     chown appuser:appuser /tmp/kraft-combined-logs /tmp/kafka-logs"]
 # The build fails here if the base image's Node.js needs files that were not copied.
 RUN ["node", "-e", "os.userInfo(); new Intl.DateTimeFormat(); new Headers()"]

@@ -143,7 +143,7 @@ function addStart(program: Command, around: ProgramContext): void {
   program
     .command('start')
     .description('start a node: a broker, a KRaft controller, or both')
-    .argument('[properties]', 'a Kafka server.properties file; default: a single node on localhost:9092')
+    .argument('[properties]', 'a Kafka server.properties file with log.dirs; default: a single node on localhost:9092')
     .option('--override <key=value>', 'override a broker config of the file (repeatable)', override, {})
     .option('--host <address>', 'bind the non-loopback listeners to this address, such as localhost', hostName)
     .option('--port <number>', 'port for clients (0: any free port)', portNumber)

@@ -1,12 +1,15 @@
 import { readFileSync } from 'node:fs'
+import type { Disk } from '#storage/disk.js'
+import { nodeDisk } from '#storage/system/node-disk.js'
 import { singleNodeProfile } from '../../config/profiles.js'
-import type { ConfigSource, Environment } from '../../config/sources.js'
+import { type ConfigSource, type Environment, mergeSources } from '../../config/sources.js'
 import { decodeText } from '../../config/text-file.js'
+import { chooseImageDirectory, IMAGE_VOLUME, namesLogDirectory } from '../node/data-directory.js'
 import { buildConfig, devProfile, type LoadedConfig } from '../node/load-config.js'
 import { type ImageOptions, readImageOptions } from './image-environment.js'
 
-/** Where the apache/kafka image keeps its data by default. */
-const DATA_DIRECTORY = '/tmp/kraft-combined-logs'
+/** The options that keep the image's default node: those of the HTTP servers, and the log directory. */
+const BESIDE_DEFAULTS = /^((http|registry|console|metrics\.otlp)\.|log\.dirs?$)/
 
 export interface ImageConfig {
   readonly options: ImageOptions & { readonly ok: true }
@@ -17,12 +20,16 @@ export interface ImageConfig {
 export function loadImageConfig(
   environment: Environment,
   assignments: readonly string[],
+  disk: Disk = nodeDisk(),
 ): { readonly ok: true; readonly config: ImageConfig } | { readonly ok: false; readonly lines: readonly string[] } {
   const options = readImageOptions(environment, assignments, { read: readIfThere })
   if (!options.ok) return options
-  // As in the apache/kafka image, the image's defaults apply only if the user sets no Kafka option at all.
-  const usesDefaults = options.sources.every(isOnlyForServers) && options.bitnamiWarnings.length === 0
-  const profile = usesDefaults ? { ...singleNodeProfile, 'log.dirs': DATA_DIRECTORY } : {}
+  // As in the apache/kafka image, the image's defaults apply only if the user does not configure the node.
+  const usesDefaults = options.sources.every(keepsDefaults) && options.bitnamiWarnings.length === 0
+  const { properties } = mergeSources(options.sources)
+  const choice = namesLogDirectory(properties) ? null : chooseImageDirectory(disk, properties)
+  if (choice?.ok === false) return { ok: false, lines: [...options.bitnamiWarnings, ...choice.lines] }
+  const profile = { ...(usesDefaults && singleNodeProfile), ...(choice !== null && { 'log.dirs': choice.path }) }
   const loaded = buildConfig(options.sources, options.dev ? { ...profile, ...devProfile } : profile)
   if (!loaded.ok) return { ok: false, lines: [...options.bitnamiWarnings, ...loaded.lines] }
   return { ok: true, config: { options, loaded } }
@@ -35,17 +42,17 @@ export function loadImageConfig(
  */
 export function loadRunningConfig(environment: Environment): ReturnType<typeof loadImageConfig> {
   const { KAFKA_LISTENERS: listeners = '', KAFKA_ADVERTISED_LISTENERS: advertised = '' } = environment
+  // The node may have got its log directory in the same way. Do not search for one, because that could be refused.
+  const known = environment.KAFKA_LOG_DIR === undefined ? [`KAFKA_LOG_DIR=${IMAGE_VOLUME}`] : []
   if (listeners === '' || advertised !== '' || environment.KAFKA_PROCESS_ROLES === 'controller') {
-    return loadImageConfig(environment, [])
+    return loadImageConfig(environment, known)
   }
   const reachable = listeners.replaceAll('://0.0.0.0:', '://localhost:')
-  return loadImageConfig(environment, [`KAFKA_ADVERTISED_LISTENERS=${reachable}`])
+  return loadImageConfig(environment, [...known, `KAFKA_ADVERTISED_LISTENERS=${reachable}`])
 }
 
-function isOnlyForServers({ properties }: ConfigSource): boolean {
-  return (
-    properties.size > 0 && [...properties.keys()].every(name => /^(http|registry|console|metrics\.otlp)\./.test(name))
-  )
+function keepsDefaults({ properties }: ConfigSource): boolean {
+  return properties.size > 0 && [...properties.keys()].every(name => BESIDE_DEFAULTS.test(name))
 }
 
 function readIfThere(path: string): string | null {

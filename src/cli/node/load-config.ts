@@ -1,4 +1,6 @@
 import { readFileSync } from 'node:fs'
+import type { Disk } from '#storage/disk.js'
+import { nodeDisk } from '#storage/system/node-disk.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import type { Problem } from '../../config/problem.js'
 import { noWaitingProfile, singleNodeProfile } from '../../config/profiles.js'
@@ -10,9 +12,7 @@ import { decodeText } from '../../config/text-file.js'
 import { storeOptionsOf } from '../../config/tiering/tiering-settings.js'
 import { isLocal } from '../../kafka-client/address.js'
 import { nodeProviderSources } from '../../runtime/node/system-properties.js'
-
-/** The default data directory of `ottla start`, relative to the working directory. */
-const DATA_DIRECTORY_DEFAULT = 'ottla-data'
+import { chooseFileDirectory, chooseOwnDirectory, namesLogDirectory } from './data-directory.js'
 
 /** The defaults of --dev. */
 export const devProfile: Readonly<Record<string, string>> = {
@@ -57,7 +57,7 @@ function readFile(path: string): ReturnType<typeof parseProperties> {
  * Reads the options of a node. --override takes precedence over the other flags, and flags over the file. Without a
  * file, the defaults of a single node apply.
  */
-export function loadConfig(file: string | undefined, choices: ConfigChoices): LoadedConfig {
+export function loadConfig(file: string | undefined, choices: ConfigChoices, disk: Disk = nodeDisk()): LoadedConfig {
   const sources: ConfigSource[] = []
   let warnings: readonly string[] = []
   if (file !== undefined) {
@@ -77,9 +77,12 @@ export function loadConfig(file: string | undefined, choices: ConfigChoices): Lo
     sources.push(optionSource(new Map(Object.entries(storeOptionsOf(choices.tieredStorage))), '--tiered-storage'))
   }
   const dev = choices.dev === true ? devProfile : {}
+  const { properties, origins } = mergeSources([...sources, overrides])
   if (file === undefined) {
-    const { properties, origins } = mergeSources([...sources, overrides])
-    const profile = { ...singleNodeProfile, ...dev, ...portProfile(choices.port), 'log.dirs': DATA_DIRECTORY_DEFAULT }
+    const choice = namesLogDirectory(properties) ? null : chooseOwnDirectory(disk, properties)
+    if (choice?.ok === false) return choice
+    const data = choice === null ? {} : { 'log.dirs': choice.path }
+    const profile = { ...singleNodeProfile, ...dev, ...portProfile(choices.port), ...data }
     const listeners = properties.get('listeners') ?? singleNodeOptions(properties, profile).profile.listeners
     const bound = new Map([...properties, ...hostOptions(choices.host, listeners)])
     return checked({ ...singleNodeOptions(bound, profile), origins })
@@ -91,14 +94,16 @@ export function loadConfig(file: string | undefined, choices: ConfigChoices): Lo
   }
   sources.push(overrides)
   sources.push(optionSource(hostOptions(choices.host, mergeSources(sources).properties.get('listeners')), '--host'))
-  const loaded = buildConfig(sources, dev)
+  const choice = namesLogDirectory(properties) ? null : chooseFileDirectory(disk, properties, file)
+  const loaded = buildConfig(sources, choice?.ok ? { ...dev, 'log.dirs': choice.path } : dev)
+  if (loaded.ok && choice?.ok === false) return choice
   if (loaded.ok) return { ...loaded, warnings: [...warnings, ...loaded.warnings] }
   // --host and --port rewrite the listeners. If those are wrong without the flags too, show them as they were written.
   const plain = buildConfig(asWritten, dev)
   if (plain.ok) return loaded
-  const { origins } = mergeSources(sources)
+  const rewritten = mergeSources(sources).origins
   const lines = loaded.problems!.map(({ option }, at) => {
-    const isRewritten = ['--host', '--port'].includes(origins.get(option)!)
+    const isRewritten = ['--host', '--port'].includes(rewritten.get(option)!)
     const own = isRewritten ? plain.lines[plain.problems!.findIndex(found => found.option === option)] : undefined
     return own ?? loaded.lines[at]!
   })

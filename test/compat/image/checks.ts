@@ -29,6 +29,11 @@ const LOOKUPS = `
     server.close()
   })`
 
+/** Returns a script that starts a node with `command`, runs `work` and stops the node. */
+function whileRunning(command: string, work: string): string {
+  return `${command} >&2 & until nc -z 127.0.0.1 9092; do kill -0 $!; sleep 0.2; done; ${work}; kill $!; wait $!`
+}
+
 export async function imageChecks(context: SuiteContext, run: RunInImage): Promise<void> {
   const serves = async (user: string, variables: string) => {
     const script = `
@@ -50,7 +55,7 @@ export async function imageChecks(context: SuiteContext, run: RunInImage): Promi
     const writable = async (user: string) => (await run(user, script)).split('\n').slice(0, -1)
     assert.deepEqual(await writable('1000:1000'), USER_FOLDERS)
     assert.deepEqual(await writable(ARBITRARY), GROUP_FOLDERS)
-    assert.deepEqual(await writable('1234:1234'), [])
+    assert.deepEqual(await writable('1234:1234'), ['/var/lib/kafka/data'])
   })
   for (const user of ['root', 'appuser', ARBITRARY]) {
     await check(context, `the user ${user} runs a node in the data volume`, () =>
@@ -60,6 +65,29 @@ export async function imageChecks(context: SuiteContext, run: RunInImage): Promi
   await check(context, 'a user of any group runs a node in the default folders', async () => {
     for (const variables of ['', OPTIONS]) await serves('1234:1234', variables)
   })
+  await check(context, 'without KAFKA_LOG_DIRS, every way to start uses the volume', async () => {
+    for (const command of ['/etc/kafka/docker/run', `/etc/confluent/docker/run ${OPTIONS}`, 'entrypoint start']) {
+      const script = `${whileRunning(command, 'true')}; ls /var/lib/kafka/data/meta.properties; ls -A /tmp/k*-logs/`
+      const output = await run('appuser', script)
+      assert.deepEqual(
+        output.split('\n').filter(line => /^[^/]|meta/.test(line)),
+        ['/var/lib/kafka/data/meta.properties'],
+      )
+    }
+  })
+  await check(
+    context,
+    'data in the folder of earlier versions is found, and data in two folders is refused',
+    async () => {
+      const start = '/etc/kafka/docker/run'
+      const script = `
+      ${whileRunning(`${start} KAFKA_LOG_DIRS=/tmp/kafka-logs`, 'ottla topics create t >&2; echo kept | ottla produce t >&2')}
+      ${whileRunning(start, 'ottla consume t')}
+      cat /tmp/kafka-logs/meta.properties > /var/lib/kafka/data/meta.properties
+      ${start} 2>&1 || echo refused`
+      assert.match(await run('appuser', script), /^kept\n.*Set KAFKA_LOG_DIRS.*\nrefused\n$/s)
+    },
+  )
   await check(context, 'names are looked up in /etc/hosts, and then in DNS', async () => {
     const files = 'echo nameserver 127.0.0.1 > /etc/resolv.conf; echo 192.0.2.2 listed.test >> /etc/hosts'
     assert.equal(await run('0:0', `${files}; node -e '${LOOKUPS}'`), '192.0.2.1\n192.0.2.2\n')

@@ -14,6 +14,7 @@ export async function checkUnit(site: Site): Promise<void> {
   const first = await pid()
   assert.match(await shell(`cat /proc/${first}/status`), /^Uid:\t[1-9].*^CapBnd:\t0+$.*^Seccomp:\t2$/ms)
   await assert.rejects(shell(`nsenter --target ${first} --mount touch /etc/ottla/new`), /Read-only file system/)
+  await assert.rejects(shell(`nsenter --target ${first} --mount mkdir /tmp/kafka-logs`), /Read-only|Permission denied/)
   // The library for sendfile and mincore has been loaded despite the filter of system calls.
   assert.match(await shell('cat /proc/*/maps 2> /dev/null || true'), /koffi/)
 

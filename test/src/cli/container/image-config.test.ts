@@ -3,9 +3,10 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { loadImageConfig, loadRunningConfig } from '#src/cli/container/image-config.js'
 import { tieringSettingsOf } from '#src/config/tiering/tiering-settings.js'
+import { SimDisk } from '../../../support/disks/sim-disk.js'
 
 function load(environment: Readonly<Record<string, string>>) {
-  const read = loadImageConfig(environment, [])
+  const read = loadImageConfig(environment, [], new SimDisk('posix'))
   assert.ok(read.ok, read.ok ? '' : read.lines.join('\n'))
   return read.config
 }
@@ -16,10 +17,10 @@ function variablesIn(yaml: string): Readonly<Record<string, string>> {
   return Object.fromEntries(lines.map(([, name = '', value = '']) => [name, value.replace(/^\$\{\w+:-(.*)\}$/, '$1')]))
 }
 
-test('without a variable there is the node of the apache/kafka image, where that keeps its data', () => {
+test('without a variable there is the node of the apache/kafka image, with its data in the volume', () => {
   const { node } = load({ PATH: '/bin' }).loaded.config
   assert.deepEqual([node.nodeId, node.roles], [1, { broker: true, controller: true }])
-  assert.deepEqual(node.logDirs, ['/tmp/kraft-combined-logs'])
+  assert.deepEqual(node.logDirs, ['/var/lib/kafka/data'])
 })
 
 test('one variable puts that node aside, and what is missing is named', () => {
@@ -80,7 +81,7 @@ test('the variables for tests and monitoring keep the default node', () => {
   const own = { OTTLA_SEED: '/seed.json', OTTLA_DEV: 'TRUE', OTTLA_CONTROLS: '1', OTTLA_CLOCK: 'virtual' }
   const { options, loaded } = load({ ...own, KAFKA_HTTP_TOKEN: 'secret', KAFKA_METRICS_OTLP_INTERVAL_MS: '1000' })
   assert.deepEqual([options.seed, options.clock, options.warnings], ['/seed.json', 'virtual', []])
-  assert.deepEqual(loaded.config.node.logDirs, ['/tmp/kraft-combined-logs'])
+  assert.deepEqual(loaded.config.node.logDirs, ['/var/lib/kafka/data'])
   assert.equal(loaded.config.get('http.controls.enable'), true)
   assert.equal(loaded.config.get('consumer.fetch.max.wait.ms'), 100)
   assert.equal(load({ ...own, OTTLA_TRANSIENT_ERRORS: 'true' }).options.transientErrors, true)
