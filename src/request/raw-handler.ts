@@ -67,6 +67,8 @@ export interface Channel extends WorkSource {
   readonly closed: boolean
   /** Registers `forget` to be called once when the connection closes. Returns a function that unregisters it. */
   onceClosed(forget: () => void): () => void
+  /** Like `onceClosed`, but `forget` is already called when the client has half-closed, because it may be dead. */
+  onceLeft(forget: () => void): () => void
   /** Closes the connection and logs `why` as the reason. */
   refuse(why: string): void
   /**

@@ -38,8 +38,8 @@ export interface RequestContext {
   /** The id of the connection, unique within this process; OWN_PROCESS for a request that a node sends to itself. */
   readonly connectionId: number
   /**
-   * Calls `forget` once when the connection is closed, and returns a function that unsubscribes. `isByClient` is false
-   * if this node closed the connection. `isReset` is true if it has ended with an error.
+   * Calls `forget` once when the connection is closed or half-closed, and returns a function that unsubscribes.
+   * `isByClient` is false if this node closed the connection. `isReset` is true if it has ended with an error.
    */
   onClose(forget: (isByClient?: boolean, isReset?: boolean) => void): () => void
 }

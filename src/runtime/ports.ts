@@ -54,6 +54,11 @@ export interface ConnectionHandler {
   /** Called after `write` has returned false, once the operating system has accepted all queued bytes. */
   onDrain(): void
   /**
+   * Called after all input, when the peer has closed its sending side. The peer may be gone, or may still read. Return
+   * true to keep the connection open for more writes, until `end` or `destroy`. Otherwise it is closed.
+   */
+  onEnd?(): boolean
+  /**
    * Called exactly once, when the connection has closed. `error` is null if the peer closed it normally. Such a close
    * comes after all input, so it is not reported while the handler has stopped the reading.
    */

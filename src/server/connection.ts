@@ -171,6 +171,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   /** A listener that has no others before it. Each waiting fetch adds one, and a Set would be slow for that. */
   #firstCloseListener: (() => void) | null = null
   readonly #closeListeners = new Set<() => void>()
+  readonly #leaveListeners = new Set<() => void>()
 
   constructor(id: number, transport: Connection, listenerName: string, kind: ListenerKind, host: ConnectionHost) {
     this.id = id
@@ -297,6 +298,12 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     }
   }
 
+  onceLeft(forget: () => void): () => void {
+    if (this.closed || this.isClosedByClient) forget()
+    else this.#leaveListeners.add(forget)
+    return () => this.#leaveListeners.delete(forget)
+  }
+
   onData(buffer: Buffer, start: number, end: number): boolean {
     if (this.closed || this.#refused) return false
     const { turn } = this.#host
@@ -339,6 +346,26 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     this.onMemory()
   }
 
+  /**
+   * A client that has half-closed still reads, so its requests get their responses. A dead process looks the same, so
+   * whatever waits for the client to leave learns of it now.
+   */
+  onEnd(): boolean {
+    if (this.closed || (this.responses.pending === 0 && this.responses.unsentBytes === 0)) return false
+    const { turn } = this.#host
+    turn.enter()
+    this.isClosedByClient = true
+    this.#tellLeft()
+    this.closeAfterResponses()
+    turn.leave()
+    return true
+  }
+
+  #tellLeft(): void {
+    for (const forget of this.#leaveListeners) forget()
+    this.#leaveListeners.clear()
+  }
+
   onClose(error: Error | null): void {
     if (!this.closed) {
       this.isClosedByClient = true
@@ -364,6 +391,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     this.responses.close()
     this.#partial.release()
     this.#held.release(budget)
+    this.#tellLeft()
     this.#firstCloseListener?.()
     this.#firstCloseListener = null
     for (const forget of this.#closeListeners) forget()
@@ -536,6 +564,9 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   }
 
   #closeIfDone(): void {
-    if (this.responses.pending === 0 && this.responses.unsentBytes === 0) this.close()
+    if (this.responses.pending > 0 || this.responses.unsentBytes > 0) return
+    // A client that reads to the end of a TLS stream needs its closing message.
+    if (this.isClosedByClient) this.transport.end()
+    else this.close()
   }
 }

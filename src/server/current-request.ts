@@ -72,7 +72,7 @@ export class CurrentRequest implements RawRequest {
       connection: channel,
       isForwarded: false,
       connectionId: channel.id,
-      onClose: forget => channel.onceClosed(() => forget(channel.isClosedByClient, channel.isReset)),
+      onClose: forget => channel.onceLeft(() => forget(channel.isClosedByClient, channel.isReset)),
     }
   }
 }

@@ -108,7 +108,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
     this.deadline = clock.now() + replicas.fetchHandler.consumerWaitMs(maxWaitMs)
     replicas.parking.park(this)
     for (const { share } of this.#led) share!.waiters.add(this)
-    this.#stopWatching = this.#channel.onceClosed(() => this.onDeadline())
+    this.#stopWatching = this.#channel.onceLeft(() => this.onDeadline())
   }
 
   #open(shares: SharePartitions): void {

@@ -45,7 +45,7 @@ interface SessionConnection {
   groupId: string
 }
 
-type SessionChannel = Pick<Channel, 'id' | 'onceClosed'>
+type SessionChannel = Pick<Channel, 'id' | 'onceLeft'>
 
 /** The share sessions of a broker. A session ends with the connection on which it was opened. */
 export class ShareSessions {
@@ -87,7 +87,7 @@ export class ShareSessions {
     }
     const connection: SessionConnection = { sessions: new Set(), groupId }
     this.#connections.set(channel.id, connection)
-    channel.onceClosed(() => {
+    channel.onceLeft(() => {
       this.#connections.delete(channel.id)
       for (const session of connection.sessions) this.close(session)
       this.#partitions.disconnect(connection.groupId)

@@ -183,7 +183,7 @@ export class SimConnection implements Connection {
       if (segment.kind === 'end') {
         this.#received.shift()
         this.#peerHasEnded = true
-        this.end()
+        if (this.#hasEnded || this.#handler!.onEnd?.() !== true) this.end()
         return
       }
       this.#deliverBytes(segment.bytes)

@@ -36,6 +36,10 @@ export class OwnChannel implements Channel, Responses, Response {
     return () => this.#onClose.delete(forget)
   }
 
+  onceLeft(forget: () => void): () => void {
+    return this.onceClosed(forget)
+  }
+
   refuse(why: string): void {
     if (this.closed) return
     this.closed = true

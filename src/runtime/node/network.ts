@@ -316,17 +316,13 @@ class NodeConnection implements Connection {
       return
     }
     this.#reading = true
+    this.#socket.allowHalfOpen = true
     if (this.#usesData) {
       this.#socket.on('data', (chunk: Buffer) => {
         if (!this.#handler!.onData(chunk, 0, chunk.length)) this.#stop()
       })
-      // The stream ends even while it is paused, but the handler must process its input before we close too.
-      this.#socket.allowHalfOpen = true
-      this.#socket.on('end', () => this.#endAfterPeer())
-    } else {
-      // With nothing left to send, skip the shutdown that Node.js would wait for before it closes the socket.
-      this.#socket.on('end', () => this.#idleDescriptor() >= 0 && this.destroy())
     }
+    this.#socket.on('end', () => this.#endAfterPeer())
     this.#socket.resume()
     this.#socket.read(0)
   }
@@ -374,7 +370,11 @@ class NodeConnection implements Connection {
   }
 
   #endAfterPeer(): void {
-    if (this.#reading) this.end()
+    // A stream of 'data' events ends even while it is paused, but the handler must first process its input.
+    if ((this.#usesData && !this.#reading) || this.#handler!.onEnd?.() === true) return
+    // With nothing left to send, skip the shutdown that Node.js would wait for before it closes the socket.
+    if (!this.#usesData && this.#idleDescriptor() >= 0) this.destroy()
+    else this.end()
   }
 
   resume(): void {

@@ -83,7 +83,7 @@ export class TlsConnection implements Connection {
     })
     socket.on('end', () => {
       if (this.#reader === null) socket.destroy()
-      else this.#reader.finish(() => this.end())
+      else this.#reader.finish(() => this.#handler?.onEnd?.() || this.end())
     })
     socket.on('close', () => this.#onSocketClose())
   }

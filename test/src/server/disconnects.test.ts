@@ -1,4 +1,4 @@
-/** A job sends its records with acks=0 and disconnects, while its connection waits for something. */
+/** A job sends its records and closes or half-closes, while its connection waits for something. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import net from 'node:net'
@@ -6,12 +6,15 @@ import { test } from 'node:test'
 import tls from 'node:tls'
 import { encodeRequest } from '#protocol/frame.js'
 import { AlterClientQuotas } from '#protocol/messages/alter-client-quotas.js'
+import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { SaslAuthenticate } from '#protocol/messages/sasl-authenticate.js'
 import { SaslHandshake } from '#protocol/messages/sasl-handshake.js'
 import type { Api, Encodable, Fields } from '#protocol/schema.js'
+import { FrameCounter } from '#src/base/frame-counter.js'
 import { type EmbeddedBroker, startBroker } from '#src/index.js'
 import { valuesOf } from '../../support/plain-requests.js'
+import { scratchFolder } from '../../support/system/scratch-folder.js'
 import { eventually } from '../../support/wait.js'
 import { batchOf, produceRequest } from '../handlers/replica-support.js'
 
@@ -85,5 +88,19 @@ for (const [protocol, security] of Object.entries(LISTENERS)) {
       await sendAndDisconnect(socket, 'throttled', ['second', 'third'])
       await assertStored(kafka, 'throttled', [first, 'second', 'third'])
     })
+  })
+
+  test(`${protocol}: a job that has half-closed gets a response to each request`, async t => {
+    await using kafka = await startBroker({ topics: ['t'], dataDirectory: scratchFolder(t), ...security })
+    const write = frameOf(Produce, 9, produceRequest(batchOf(['a'], { timestamp: Date.now() }), { acks: -1 }))
+    const topics = [{ name: 'new', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }]
+    const create = frameOf(CreateTopics, 5, { topics, timeoutMs: 10_000, validateOnly: false })
+    for (const requests of [Array<Buffer>(200).fill(write), [create]]) {
+      const socket = await connect(kafka, protocol)
+      const responses = new FrameCounter()
+      socket.on('data', (bytes: Buffer) => responses.add(bytes, 0, bytes.length)).end(Buffer.concat(requests))
+      await once(socket, 'close')
+      assert.deepEqual([responses.begun, responses.isBetweenFrames], [requests.length, true])
+    }
   })
 }

@@ -37,6 +37,7 @@ export class MovableConnection implements Connection {
       onData: (buffer, start, end) => this.#onData(buffer, start, end),
       nextBuffer: () => this.#handler?.nextBuffer?.() ?? null,
       onDrain: () => this.#handler?.onDrain(),
+      onEnd: () => this.#onEnd(),
       onClose: error => {
         this.#isClosed = true
         this.#handler?.onClose(error)
@@ -50,6 +51,11 @@ export class MovableConnection implements Connection {
     // A request has arrived during the restart. Close the connection, as it may refer to the state before the reset.
     this.destroy()
     return false
+  }
+
+  #onEnd(): boolean {
+    this.#isEnding = true
+    return this.#handler?.onEnd?.() ?? false
   }
 
   write(chunks: readonly Uint8Array[], done?: () => void): boolean {
