@@ -18,6 +18,7 @@ export type LogErrorCode =
   | 'RECORD_LIST_TOO_LARGE'
   | 'TRANSACTION_COORDINATOR_FENCED'
   | 'UNEXPECTED_APPEND_OFFSET'
+  | 'UNKNOWN_PRODUCER_ID'
   | 'UNKNOWN_TOPIC_OR_PARTITION'
 
 /** The error that logs and log directories throw for all expected failures. */

@@ -126,13 +126,24 @@ export class ProducerState {
     return state
   }
 
-  /** Whether the log has this batch already. If so, the `duplicate...` properties describe it. */
+  /**
+   * Whether the log has this batch already. If so, the `duplicate...` properties describe it.
+   *
+   * Throws LogError UNKNOWN_PRODUCER_ID if the sequence belongs to a transaction that has ended. A client that aborts
+   * while a response is lost may give that sequence to a new record. Acknowledging it as a duplicate would leave it out
+   * of the next transaction. Appending it is no better, because it could also be a late copy of the aborted batch.
+   */
   findDuplicate(buffer: Uint8Array, position: number): boolean {
     const entry = this.#entries.get(batch.producerId(buffer, position))
     if (entry === undefined || entry.epoch !== batch.producerEpoch(buffer, position)) return false
     const first = batch.baseSequence(buffer, position)
     const slot = entry.slotOf(first, batch.lastSequence(buffer, position))
     if (slot < 0) return false
+    const isEnded = entry.transactionStart < 0 || entry.lastOffsetAt(slot) < entry.transactionStart
+    if (isEnded && batch.isTransactional(buffer, position)) {
+      const text = `Sequence ${first} of producer ${entry.producerId} was used in a transaction that has ended`
+      throw new LogError('UNKNOWN_PRODUCER_ID', text)
+    }
     this.duplicateLastOffset = entry.lastOffsetAt(slot)
     this.duplicateBaseOffset = this.duplicateLastOffset - entry.offsetDeltaAt(slot)
     this.duplicateTimestamp = entry.timestampAt(slot)

@@ -57,6 +57,16 @@ async function overHttp(nodes: StartedNodes, command: string, args: readonly str
 
 export const faultChecks: Checks = {
   'faults over HTTP from Python': async nodes => overHttp(nodes, await confluentPython(), ['-B', 'faults.py']),
+  'librdkafka commits no transaction without its record after it has aborted a retry': async nodes => {
+    const { bootstrap, url } = await nodes.single(['--dev', '--controls'])
+    const { stdout } = await runOrThrow(await confluentPython(), ['-B', 'aborted-retry.py', bootstrap, url], { cwd })
+    const { committed, records }: { committed: string[]; records: unknown } = JSON.parse(stdout)
+    assert.deepEqual(
+      records,
+      committed.map(value => ({ key: null, value })),
+    )
+    assert.equal(committed.at(-1), 'third', 'the producer goes on')
+  },
   'faults over HTTP from Java': async nodes => {
     const classpath = await compileJava('controls', [join(cwd, 'Faults.java')], await kafkaClasspath())
     await overHttp(nodes, 'java', [...JAVA_FLAGS, ...classpathFlags(classpath), 'Faults'])

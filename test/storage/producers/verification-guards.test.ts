@@ -118,11 +118,12 @@ test('with transaction version 2, an unknown producer begins with sequence 0', (
   assert.equal(older.logEndOffset, 1)
 })
 
-test('a repeated batch needs no guard, even after its transaction', () => {
+test('a repeated batch needs no guard, but is refused after its transaction', () => {
   const { log } = rig()
   write(log, begin(log))
-  marker(log, 'COMMIT', 1)
   assert.equal(write(log, null).isDuplicate, true)
+  marker(log, 'COMMIT', 1)
+  assert.throws(() => write(log, null), { code: 'UNKNOWN_PRODUCER_ID' })
 })
 
 test('without verification, no guard is needed', () => {

@@ -265,3 +265,33 @@ test('a large batch is verified first', async () => {
   assert.deepEqual(await receive(), ['NONE', 'NONE'])
   assert.equal(partition.log.logEndOffset, 24)
 })
+
+test('a sequence of an ended transaction is refused in the next one, and not taken for a duplicate', async () => {
+  const { client, calls, receive, partition, end } = await setting()
+  const send = (sequence: number) => {
+    const asked = calls.length
+    client.send(Produce, VERSION_1, requestFor([sequence]))
+    calls[asked]?.answer('NONE')
+    return receive()
+  }
+  assert.deepEqual(await send(0), ['NONE'])
+  end('ABORT')
+  assert.deepEqual(await send(0), ['UNKNOWN_PRODUCER_ID'])
+  end('ABORT')
+
+  assert.deepEqual(await send(1), ['NONE'])
+  assert.deepEqual(await send(0), ['UNKNOWN_PRODUCER_ID'], 'also once the next transaction has a batch')
+  assert.equal(partition.log.logEndOffset, 4)
+})
+
+for (const version of [VERSION_1, VERSION_2]) {
+  test(`a retry within its transaction is a duplicate in version ${version}`, async () => {
+    const { client, calls, receive, partition } = await setting()
+    for (const sequence of [0, 1, 0, 1]) {
+      client.send(Produce, version, requestFor([sequence]))
+      calls[0]!.answer('NONE')
+      assert.deepEqual(await receive(version), ['NONE'])
+    }
+    assert.equal(partition.log.logEndOffset, 2)
+  })
+}
