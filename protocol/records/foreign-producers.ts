@@ -1,6 +1,6 @@
 /*
- * The producer ids of batches that were copied from another cluster. Clusters count their own ids from 0, so a copied
- * id is moved to a range that none of them reaches:
+ * The producer ids of batches that were copied from another cluster. A cluster's own ids are below 2^44, so a copied
+ * id is moved to a range that no cluster reaches:
  *
  *   bits 52-63: 0 | bits 44-51: the generation, 1 to 255 | bits 0-43: as in the source
  *

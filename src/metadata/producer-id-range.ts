@@ -1,13 +1,12 @@
 /*
- * Keeps the producer ids of two clusters apart when topics move from one to the other.
+ * Keeps the producer ids of two clusters apart.
  *
- * A producer that switches to another cluster without a restart keeps its producer id. If the new cluster gives the
- * same id to a second producer, it mistakes one producer's batches for duplicates of the other producer's batches. The
- * cluster then acknowledges those batches without storing them.
+ * A running producer keeps its producer id when it switches to another cluster, or when its cluster is wiped. If the
+ * new cluster gives the same id to a second producer, it mistakes one producer's batches for duplicates of the other
+ * producer's batches. The cluster then acknowledges those batches without storing them.
  *
- * Every cluster counts its ids from 0. So a cluster that receives topics from another cluster jumps, once, to a range
- * of its own. The other cluster may have jumped too, so the start of the range is not fixed, but derived from a hash.
- * All ranges start below 2^44, because the ids from 2^44 on are reserved for foreign producers.
+ * Kafka counts its ids from 0. Ottla's controller jumps, with the first block that it allocates, to a random range of
+ * its own. All ranges start below 2^44, because the ids from 2^44 on are reserved for foreign producers.
  */
 import { createHash } from 'node:crypto'
 

@@ -30,7 +30,7 @@ import {
   USER_RECORDS_MAX,
 } from '../command.js'
 import { topicNameProblem } from '../topic-name.js'
-import { checkCopyChanges, producerIdJump } from '../topics/copy-guard.js'
+import { checkCopyChanges } from '../topics/copy-guard.js'
 import { checkRegistryOptions } from '../topics/registry-guard.js'
 
 /** The fields that AlterConfigs and IncrementalAlterConfigs share. */
@@ -114,7 +114,6 @@ function alter<Entry extends NamedValue>(
     })
     if (isElrEnabled(context.image)) for (const record of clearElrRecords(records)) records.push(record)
     if (records.length > USER_RECORDS_MAX) throw batchTooLargeError()
-    records.unshift(...producerIdJump(context, records))
     return { records: validateOnly ? [] : records, response: { throttleTimeMs: 0, responses } }
   }
 }

@@ -3,6 +3,7 @@ import type {
   AllocateProducerIdsRequest,
   AllocateProducerIdsResponse,
 } from '#protocol/messages/allocate-producer-ids.js'
+import { OWN_PRODUCER_ID_MIN, ownRangeStart } from '../../metadata/producer-id-range.js'
 import type { Command } from '../command.js'
 import { checkBrokerEpoch } from './register-broker.js'
 
@@ -14,7 +15,12 @@ export function allocateProducerIds(request: AllocateProducerIdsRequest): Comman
   return context => {
     const { brokerId, brokerEpoch } = request
     checkBrokerEpoch(context, brokerId, brokerEpoch)
-    const producerIdStart = context.image.producerIds.nextProducerId
+    const { producerIds, cluster } = context.image
+    // The incarnation id is random for each process, whereas a wiped cluster often gets its cluster id back.
+    const producerIdStart =
+      producerIds.nextProducerId >= OWN_PRODUCER_ID_MIN
+        ? producerIds.nextProducerId
+        : ownRangeStart(cluster.broker(brokerId)!.incarnationId)
     const nextProducerId = producerIdStart + PRODUCER_ID_BLOCK_SIZE
     if (!Number.isSafeInteger(nextProducerId)) {
       throw new ApiError(ErrorCode.UNKNOWN_SERVER_ERROR, 'No producer ids are left')

@@ -17,11 +17,8 @@ import {
 import type { ConfigMap } from '../../config/layers.js'
 import { REMOTE_METADATA_TOPIC } from '../../config/tiering/tiering-settings.js'
 import { type MetadataImage, ResourceType } from '../../metadata/image.js'
-import { OWN_PRODUCER_ID_MIN, ownRangeStart } from '../../metadata/producer-id-range.js'
-import type { MetadataRecord } from '../../metadata/record.js'
 import { copySupportProblem } from '../../metadata/registration/copy-feature.js'
 import type { Permissions } from '../../security/acl/authorizer.js'
-import type { ControllerContext } from '../command.js'
 import { INTERNAL_TOPICS } from '../internal-topics.js'
 import { expectNoRegistry } from './registry-guard.js'
 
@@ -65,26 +62,6 @@ export function checkCopyChanges(
     throw new ApiError(ErrorCode.INVALID_CONFIG, message)
   }
   return changes
-}
-
-/**
- * Returns the record that moves producer ids to this cluster's own range (see producer-id-range.ts), if `records`
- * create, claim or release a topic that a mirror or a restore writes. A cluster makes this jump only once.
- */
-export function producerIdJump(
-  { image, identity }: ControllerContext,
-  records: readonly MetadataRecord[],
-): MetadataRecord[] {
-  if (image.producerIds.nextProducerId >= OWN_PRODUCER_ID_MIN) return []
-  for (const record of records) {
-    if (record.type !== 'ConfigRecord') continue
-    const { resourceType, name, value: writer } = record.value
-    if (resourceType !== ResourceType.TOPIC || name !== COPY_WRITER_OPTION) continue
-    // Clusters that were created from one template have the same cluster id, so the seed includes the writer's nonce.
-    const nextProducerId = ownRangeStart(`${identity.clusterId} ${writer}`)
-    return [{ type: 'ProducerIdsRecord', version: 0, value: { brokerId: -1, brokerEpoch: -1, nextProducerId } }]
-  }
-  return []
 }
 
 /** Throws POLICY_VIOLATION if the topic is a copy. For changes that only its writer may make. */

@@ -22,7 +22,7 @@ import {
 } from '../command.js'
 import { clearElrRecords } from '../configs/alter-configs.js'
 import { topicNameProblem } from '../topic-name.js'
-import { checkNewCopy, producerIdJump } from './copy-guard.js'
+import { checkNewCopy } from './copy-guard.js'
 import { checkRegistryOptions, checkRegistryPartitions } from './registry-guard.js'
 import { activeReplicas, checkManualAssignment, newPartition } from './replica-assignment.js'
 import { ReplicaPlacer } from './replica-placement.js'
@@ -75,7 +75,7 @@ export function createTopics(
 
     if (records.length > USER_RECORDS_MAX) throw batchTooLargeError()
     return {
-      records: request.validateOnly ? [] : [...producerIdJump(context, records), ...records],
+      records: request.validateOnly ? [] : records,
       response: { throttleTimeMs: quota.throttleMs, topics: [...topics, ...refused] },
     }
   }

@@ -459,8 +459,8 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     seed: 1,
     edits: [
       {
-        file: 'src/controller/topics/copy-guard.js',
-        find: 'image.producerIds.nextProducerId >= OWN_PRODUCER_ID_MIN',
+        file: 'src/controller/nodes/allocate-producer-ids.js',
+        find: 'producerIds.nextProducerId >= OWN_PRODUCER_ID_MIN',
         put: 'true',
       },
     ],

@@ -414,7 +414,7 @@ test('uncommitted records of a lost epoch have no effect, and producer ids are n
   const next = world.ask(ids)
   await settled()
   const starts = [first, next].map(({ answer }) => (answer as { producerIdStart: number }).producerIdStart)
-  assert.deepEqual([starts, lost.error], [[0, 1000], 41])
+  assert.deepEqual([starts[1]! - starts[0]!, lost.error], [1000, 41])
 })
 
 test('after a stall of this process, broker sessions are extended', async () => {

@@ -21,6 +21,7 @@ import { APIS } from '#protocol/messages/index.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { controllerHandlers } from '#src/handlers/controller.js'
 import { ResourceType } from '#src/metadata/image.js'
+import { OWN_PRODUCER_ID_MIN } from '#src/metadata/producer-id-range.js'
 import type { MetadataRecord } from '#src/metadata/record.js'
 import { errorResponse } from '#src/request/error-response.js'
 import type { Handler } from '#src/request/handler.js'
@@ -69,8 +70,14 @@ for (const name of visibleNames(folder).sort()) {
       .toString()
       .trimEnd()
       .split('\n')
-    for (const line of steps) await check(cluster, side, JSON.parse(line) as Step)
+    for (const line of steps) await check(cluster, side, JSON.parse(line, inOwnRange) as Step)
   })
+}
+
+/** Kafka counts producer ids from 0, and our controller from the start of its own range. */
+function inOwnRange(this: { errorCode?: number }, key: string, value: Json): Json {
+  const isId = key === 'nextProducerId' || (key === 'producerIdStart' && this.errorCode === 0)
+  return isId ? OWN_PRODUCER_ID_MIN + Number(value) : value
 }
 
 /** A controller without broker role, in the state at the start of a recording. */
@@ -84,6 +91,8 @@ function controllerOnItsOwn(metadataVersion: number, elr: number): TestCluster {
   const cluster = new TestCluster({ metadataVersion, elr, options }, [])
   const minIsr = { resourceType: ResourceType.BROKER, resourceName: '', name: 'min.insync.replicas', value: '2' }
   if (elr > 0) cluster.controller.append([{ type: 'ConfigRecord', version: 0, value: minIsr }])
+  const ids = { brokerId: -1, brokerEpoch: -1, nextProducerId: OWN_PRODUCER_ID_MIN }
+  cluster.controller.append([{ type: 'ProducerIdsRecord', version: 0, value: ids }])
   // Start high enough that the stale broker epochs of the recording are below all real ones.
   const noOp: MetadataRecord = { type: 'NoOpRecord', version: 0, value: {} }
   cluster.controller.append(Array.from({ length: 10 }, () => noOp))

@@ -2,9 +2,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import { buildBatch } from '#protocol/records/build.js'
+import { startBroker } from '#src/index.js'
 import type { Client } from '#src/kafka-client/client.js'
 import { produceToLeader } from '#src/kafka-client/leader-requests.js'
 import { ownRangeStart } from '#src/metadata/producer-id-range.js'
+import { clientOf } from '../../support/clients/kafka-client.js'
 import { readRecords, startPair } from '../tools/mirror/mirroring.js'
 
 async function newProducerId(client: Client): Promise<number> {
@@ -23,8 +25,7 @@ async function send(client: Client, producerId: number, baseSequence: number, va
 test('the record of a producer that is not restarted at the switch is stored', async t => {
   const { source, target, connect, start, promote } = await startPair(t, { topics: { t: { partitions: 1 } } })
   const [old, fresh] = [await connect(source.bootstrapServers), await connect(target.bootstrapServers)]
-  // Make the target's broker allocate a block of producer ids before mirroring starts. The next id in that block equals
-  // `moving`, the id that the source assigns below.
+  // If both clusters counted from 0, the target's next id would equal `moving`, the id that the source assigns below.
   for (const client of [old, fresh]) await newProducerId(client)
   const moving = await newProducerId(old)
   await send(old, moving, 0, 'before')
@@ -34,6 +35,20 @@ test('the record of a producer that is not restarted at the switch is stored', a
   for (const sequence of [0, 1]) await send(fresh, restarted, sequence, 'new')
   await send(fresh, moving, 1, 'moved')
   assert.deepEqual(await readRecords(target, 't'), ['0:before', '1:new', '2:new', '3:moved'])
+})
+
+test('the record of a producer that survives a wiped cluster is stored', async t => {
+  const start = async () => {
+    const kafka = await startBroker({ topics: ['t'] })
+    const client = await clientOf(kafka.bootstrapServers)
+    t.after(() => Promise.all([client.close(), kafka.close()]))
+    return { kafka, client }
+  }
+  const survivor = await newProducerId((await start()).client)
+  const { kafka, client } = await start()
+  await send(client, await newProducerId(client), 0, 'new')
+  await send(client, survivor, 0, 'survivor')
+  assert.deepEqual(await readRecords(kafka, 't'), ['0:new', '1:survivor'])
 })
 
 test('ranges begin far apart, between 2^40 and 2^43', () => {

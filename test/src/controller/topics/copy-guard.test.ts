@@ -40,7 +40,7 @@ test('the option precedes the partitions, so that no broker ever serves a new co
   const { records } = setting().create()
   assert.deepEqual(
     records.map(({ type }) => type),
-    ['ProducerIdsRecord', 'TopicRecord', 'ConfigRecord', 'PartitionRecord'],
+    ['TopicRecord', 'ConfigRecord', 'PartitionRecord'],
   )
 })
 
@@ -84,30 +84,4 @@ test(`a damaged fence never lets a request pass (seed ${seed})`, () => {
     data[random.below(data.length)]! ^= 1 + random.below(255)
     assert.throws(() => applyCopyFence(services, request, ALL_PERMISSIONS), ApiError)
   }
-})
-
-test('the first copy moves the producer ids to a range of their own, once', () => {
-  const { controller, create } = setting()
-  const nextId = () => controller.image.producerIds.nextProducerId
-  const run = (name: string, configs: Record<string, string>, validateOnly = false) =>
-    controller.run(createTopics({ topics: [newTopic(name, 1, 1, configs)], timeoutMs: 1, validateOnly }))
-  run('plain', { 'retention.ms': '1' })
-  run('tried', { [COPY_WRITER_OPTION]: WRITER }, true)
-  assert.equal(nextId(), 0)
-  create()
-  const jumped = nextId()
-  assert.ok(jumped >= 2 ** 40 && jumped < 2 ** 43, String(jumped))
-  controller.run(setWriter('promotion:2:m:east'))
-  assert.equal(nextId(), jumped)
-})
-
-test('a copy of an earlier version gets the jump when it is claimed or released', () => {
-  const ids = ['mirror:2:m:east', 'promotion:2:m:east', ''].map(writer => {
-    const { records } = setting().create()
-    const { controller } = setting()
-    controller.run(() => ({ records: records.filter(({ type }) => type !== 'ProducerIdsRecord'), response: null }))
-    controller.run(setWriter(writer))
-    return controller.image.producerIds.nextProducerId
-  })
-  assert.equal(new Set(ids.filter(id => id >= 2 ** 40)).size, 3)
 })
