@@ -141,7 +141,7 @@ export const PITFALLS: Readonly<Record<string, Situation>> = {
   async 'a consumer that samples records is not shown'(create) {
     const project = create(
       consumerWith(`eachMessage: async ({ message: { key, offset } }) => {
-      if (offset > 2 || offset === '0') await work(key)
+      if (offset > 2) await work(key)
     }`),
     )
     const flags = ['--done-command', 'cat done.txt', '--scenario', 'lost-response', '--partitions', '1']
