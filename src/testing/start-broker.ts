@@ -127,7 +127,7 @@ async function start(options: StartBrokerOptions): Promise<EmbeddedBroker> {
     await servers.start({ config, logger, broker: () => own.broker }, own.controls.forHttp(own.controls.forTests))
     await own.start()
     await security.store([own.broker])
-    for (const text of await applySeed(seed, () => own.running(), servers.registry)) warn(text)
+    await applySeed(seed, () => own.running(), servers.registry)
     own.controls.lifecycle.saveInitial()
     servers.ready()
     logger.info({}, readyLine(own.broker, now() - startedAt))

@@ -38,6 +38,8 @@ export interface RecordsWithOptions extends WritingOptions {
   readonly records: readonly (RecordToProduce | string)[]
   /** Gives the records the current time in place of their own, so that retention does not delete old ones. */
   readonly newTimestamps?: boolean
+  /** Accepts records that are older than the topic's retention. Otherwise the broker refuses to start with them. */
+  readonly allowExpiry?: boolean
   /** Ignores the partitions that the records name, and chooses them by the key. */
   readonly repartition?: boolean
 }

@@ -1,4 +1,4 @@
-import { topicConfigOf } from '../../../config/topic-config.js'
+import { type TopicConfig, topicConfigOf } from '../../../config/topic-config.js'
 import { ImportCheck, type ImportTarget, type ImportWarning } from '../../../kafka-client/imports/import-check.js'
 import { ResourceType } from '../../../metadata/image.js'
 import { choosePartition } from './batches.js'
@@ -15,19 +15,28 @@ export async function findWarnings(
   input: TopicRecords,
   remedies: ImportTarget['remedies'],
 ): Promise<ImportWarning[]> {
-  const { topic, records, place } = input
+  const { topic } = input
   const partitionCount = (await operation.retry(() => existingTopic(operation, topic))).partitions.length
   const rules = topicConfigOf(operation.config, operation.image.configs.of(ResourceType.TOPIC, topic))
+  return findWarningsFor(operation, input, { partitionCount, rules, remedies })
+}
+
+/** Like `findWarnings`, for a topic that need not exist yet. */
+export function findWarningsFor(
+  operation: Operation,
+  { topic, records, place }: TopicRecords,
+  target: Pick<ImportTarget, 'partitionCount' | 'remedies'> & { readonly rules: TopicConfig },
+): ImportWarning[] {
   const warnings: ImportWarning[] = []
   let index = 0
-  const check = new ImportCheck({ topic, partitionCount, rules, remedies }, ({ kind, message }) => {
+  const check = new ImportCheck({ topic, ...target }, ({ kind, message }) => {
     warnings.push({ kind, message: (kind === 'partition' ? place : place.at(index)).describe(message) })
   })
   // Use real time even if the clock is virtual. Advancing that clock before the write does not make a record older.
   const wallTime = operation.node.parts!.ports.clock.wallTime()
   for (const record of records) {
     index = record.index
-    check.add(record, choosePartition(record, partitionCount), wallTime)
+    check.add(record, choosePartition(record, target.partitionCount), wallTime)
   }
   check.finish()
   return warnings

@@ -12,7 +12,7 @@ import type { SchemaSupport } from '../data/encoding-input.js'
 import { configureGroups } from '../data/group-config.js'
 import { NotYet, Operation } from '../data/operation.js'
 import type { TopicRecords } from '../data/record-input.js'
-import { findWarnings } from '../data/record-warnings.js'
+import { findWarnings, findWarningsFor } from '../data/record-warnings.js'
 import type { Seed } from './seed.js'
 import { applyAccess, checkAccess } from './seed-access.js'
 import { needsRecords, writeRecords } from './seed-records.js'
@@ -30,19 +30,15 @@ const TIMEOUTS: SeedTimeouts = { stepMs: 120_000, leadersMs: 10_000 }
  * Validates a seed against the running cluster, then adds what is missing. Every step is idempotent, even if several
  * nodes run it at once. An invalid seed rejects with TypeError before anything changes. Only an incompatible schema is
  * detected later, during registration; by then, other schemas may have been registered.
- *
- * Warnings are logged. Those about expiring records are also returned, because an embedded broker logs nothing by
- * default, and records that vanish after a while make a test flaky.
  */
 export async function applySeed(
   seed: Seed,
   brokers: () => readonly Broker[],
   registry: SchemaSupport['registry'],
   timeouts = TIMEOUTS,
-): Promise<string[]> {
+): Promise<void> {
   const { topics, groups, config, users, acls } = seed
-  if (topics.length + groups.length + config.size + users.length + acls.length === 0 && !seed.schemas) return []
-  const expiries: string[] = []
+  if (topics.length + groups.length + config.size + users.length + acls.length === 0 && !seed.schemas) return
   const title = seed.file === null ? 'creating topics and records' : `applying ${printable(seed.file)}`
   const begin = (timeoutMs: Millis): Operation => new Operation(title, brokers, { timeoutMs })
   await begin(timeouts.stepMs).run(async operation => {
@@ -72,16 +68,16 @@ export async function applySeed(
     for (const input of missing) {
       const isNew = created.has(input.topic)
       if (!isNew && !stillMissing.has(input)) continue
-      const example = (option: string) => `${input.topic}: { ${option}: true, records: [...] }`
-      const remedies = { newTimestamps: example('newTimestamps'), repartition: example('repartition') }
-      for (const { kind, message } of await findWarnings(operation, input, remedies)) {
-        warn(operation, message)
-        if (kind === 'expiry') expiries.push(message)
-      }
+      const warnings = await findWarnings(operation, input, remediesFor(input))
+      for (const { kind, message } of warnings) if (kind !== 'expiry') warn(operation, message)
       await writeRecords(operation, input, isNew)
     }
   })
-  return expiries
+}
+
+function remediesFor({ topic }: TopicRecords) {
+  const example = (option: string) => `${topic}: { ${option}: true, records: [...] }`
+  return { newTimestamps: example('newTimestamps'), repartition: example('repartition') }
 }
 
 /**
@@ -150,7 +146,13 @@ async function check(operation: Operation, seed: Seed, missing: readonly TopicRe
     const existing = image.topics.byName(topic.name)?.partitions.length ?? 0
     const partitions = Math.max(existing, topic.partitions ?? 0) || config.get('num.partitions')
     const input = inputs.get(topic.name)
-    if (input !== undefined) checkRecords(input, partitions, topicConfigOf(config, overrides), operation.wallTime)
+    if (input === undefined) continue
+    const rules = topicConfigOf(config, overrides)
+    checkRecords(input, partitions, rules, operation.wallTime)
+    if (seed.mayExpire.has(topic.name)) continue
+    const target = { partitionCount: partitions, rules, remedies: remediesFor(input) }
+    const expiry = findWarningsFor(operation, input, target).find(({ kind }) => kind === 'expiry')
+    if (expiry !== undefined) throw new TypeError(`${expiry.message}. To let them expire, set allowExpiry: true there`)
   }
   if (seed.file !== null) await waitForBrokers(operation, seed, config)
   await checkTopics(operation, seed.topics)

@@ -21,7 +21,7 @@ const YAML_LENGTH_MAX = 4 * MIB
 const NAME_BYTES_MAX = 32_000
 const SECTIONS = ['topics', 'schemas', 'records', 'groups', 'config', 'users', 'acls'] as const
 /** The options beside a topic's records that are numbers or booleans. */
-const TYPED_OPTION = /Version$|^(newTimestamps|repartition)$/
+const TYPED_OPTION = /Version$|^(newTimestamps|allowExpiry|repartition)$/
 const RULE_FIELDS = ['user', 'allow', 'deny', 'topic', 'group', 'transactionalId', 'cluster', 'host'] as const
 
 /** Parses and checks a seed file. Rejects with a TypeError that begins with 'path:line:column'. */

@@ -22,6 +22,8 @@ export interface Seed {
   readonly acls: readonly SeedAcl[]
   /** The encoded records. Their schema ids are placeholders until `schemas.register` has run. */
   readonly records: readonly TopicRecords[]
+  /** The topics whose records may be older than the retention. */
+  readonly mayExpire: ReadonlySet<string>
   /** The schemas to register; null if the seed has no `schemas` section. */
   readonly schemas: SeedSchemas | null
 }
@@ -56,7 +58,7 @@ export interface SeedAcl {
   readonly place: Place
 }
 
-const ENTRY_FIELDS = ['records', 'newTimestamps', 'repartition', ...WRITING_FIELDS]
+const ENTRY_FIELDS = ['records', 'newTimestamps', 'allowExpiry', 'repartition', ...WRITING_FIELDS]
 
 type Sections = { readonly [N in keyof SeedOptions]?: unknown }
 
@@ -78,16 +80,18 @@ export function parseContent(
   { topics: givenTopics, records: givenRecords, schemas, groups: givenGroups }: Sections,
   root: Place,
   unwrap = (entry: unknown): unknown => entry,
-): Pick<GivenSeed, 'topics' | 'records' | 'schemas' | 'groups'> {
+): Pick<GivenSeed, 'topics' | 'records' | 'mayExpire' | 'schemas' | 'groups'> {
   const topics = new Map(parseTopics(givenTopics ?? {}, root.at('topics')).map(topic => [topic.name, topic]))
   const entries = root.at('records').entries(givenRecords ?? {}, "{ orders: [{ value: 'a' }] }")
+  const mayExpire = new Set<string>()
   const records = entries.map(([topic, given]): SeedRecords => {
     const optionsPlace = root.at('records').at(topic)
     if (!topics.has(topic)) topics.set(topic, parseTopic(topic, null, optionsPlace))
     const entry = unwrap(given)
     const hasOptions = kindOf(entry) === 'Object' && 'records' in (entry as object)
     const fields = optionsPlace.fields(hasOptions ? entry : { records: entry }, ENTRY_FIELDS)
-    const { records: all, newTimestamps, repartition, ...options } = fields
+    const { records: all, newTimestamps, allowExpiry, repartition, ...options } = fields
+    if (optionsPlace.at('allowExpiry').flag(allowExpiry)) mayExpire.add(topic)
     const place = hasOptions ? optionsPlace.at('records') : optionsPlace
     const ignored = {
       ...(optionsPlace.at('newTimestamps').flag(newTimestamps) && { timestamp: undefined }),
@@ -99,5 +103,11 @@ export function parseContent(
     return { topic, records: parseRecords(list ?? [], place, mayHaveSchema), place, options, optionsPlace }
   })
   const groups = parseGroups(givenGroups ?? {}, root.at('groups'))
-  return { topics: [...topics.values()], groups, records: records.filter(each => each.records.length > 0), schemas }
+  return {
+    topics: [...topics.values()],
+    groups,
+    records: records.filter(each => each.records.length > 0),
+    mayExpire,
+    schemas,
+  }
 }

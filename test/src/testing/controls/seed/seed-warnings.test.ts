@@ -8,12 +8,22 @@ import { ownNodes } from '../data/own-nodes.js'
 
 const RECORDS = ['anna', 'ben', 'cleo'].map(key => ({ key, value: 'a', partition: 0, timestamp: '2020-01-31' }))
 
-test('a seed file warns of old times and unfit partitions when it writes them, by the defaults that it sets', async t => {
+test('a seed file is refused for old times, and warns of unfit partitions, by the defaults that it sets', async t => {
   const kafka = await ownNodes(t, 1, { 'num.partitions': 3 })
   const yaml = `config: { log.retention.ms: 2d }
 records:
-  kept: ${JSON.stringify(RECORDS)}
+  kept: { allowExpiry: true, records: ${JSON.stringify(RECORDS)} }
   renewed: { newTimestamps: true, repartition: true, records: ${JSON.stringify(RECORDS)} }`
+  const expiring = await parseSeedFile('s.yaml', Buffer.from(yaml.replace('allowExpiry: true, ', '')))
+  await assert.rejects(
+    applySeed(
+      expiring,
+      () => kafka.nodes,
+      () => null,
+    ),
+    /s.yaml:3:\d+: records.kept.records\[0\]: .*\(2 days\).*newTimestamps: true.*allowExpiry: true/,
+  )
+
   const seed = await parseSeedFile('s.yaml', Buffer.from(yaml))
   for (let start = 0; start < 2; start++)
     await applySeed(
@@ -22,22 +32,23 @@ records:
       () => null,
     )
   const warnings = kafka.warnings.filter(text => text.startsWith('s.yaml'))
-  assert.equal(warnings.length, 2)
-  assert.match(warnings[0]!, /^s.yaml:3:\d+: records.kept\[0\]: .*\(2 days\).*newTimestamps: true/)
-  assert.match(warnings[1]!, /records.kept: .*do not fit.*repartition: true/)
+  assert.equal(warnings.length, 1)
+  assert.match(warnings[0]!, /records.kept.records: .*do not fit.*repartition: true/)
   const mistaken = Buffer.from(yaml.replace('repartition: true', 'repartition: key'))
   await assert.rejects(parseSeedFile('s.yaml', mistaken), /repartition: expected true or false/)
 })
 
-test('an embedded broker warns of expiring records without a logger, and the options replace time and partition', async t => {
-  const emitted = t.mock.method(process, 'emitWarning', () => {})
+test('an embedded broker refuses expiring records, unless the topic keeps them or an option replaces the time', async t => {
+  const old = [{ value: 'a', timestamp: 5 }]
+  await assert.rejects(startBroker({ records: { old } }), /records.old\[0\]: .*7 days/)
+
   const start = Date.now()
   const records = [{ value: 'a', partition: 7, timestamp: 5 }]
   const kafka = await startBroker({
-    records: { old: [{ value: 'a', timestamp: 5 }], renewed: { newTimestamps: true, repartition: true, records } },
+    topics: { old: { config: { 'retention.ms': -1 } } },
+    records: { old, renewed: { newTimestamps: true, repartition: true, records } },
   })
   t.after(() => kafka.close())
-  assert.match(emitted.mock.calls.map(call => call.arguments[0]).join('\n'), /^records.old\[0\]: .*7 days.*$/)
   const { partition, timestamp } = JSON.parse(await commandsFor(kafka).ok('consume renewed --json'))
   assert.deepEqual([partition, timestamp >= start], [0, true])
 })
