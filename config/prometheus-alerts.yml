@@ -298,7 +298,7 @@ groups:
             They take up space there, and outlive their retention. Check that the credentials may delete, and that the
             bucket has no object lock. If deletions are only slow, raise remote.log.manager.expiration.thread.pool.size.
 
-      # The cluster forgets a backup offsets.retention.minutes after its last run, so the rule looks back 14 days.
+      # By default, the cluster forgets a backup 7 days after its last run, so the rule looks back 14 days.
       - alert: OttlaBackupOld
         expr: time() - max by (job, backup) (last_over_time(ottla_backup_overdue_timestamp_seconds[14d])) > 0
         for: 5m
@@ -325,7 +325,7 @@ groups:
             Run `kubectl describe` and `kubectl logs` for the pods with the label app.kubernetes.io/component=backup.
             If a large first backup is still copying, wait for it. A backup without any topic does not count.
 
-      # The cluster forgets the reports of a mirror after offsets.retention.minutes, so the rule starts from its topics.
+      # By default, the cluster forgets the reports of a mirror after 7 days, so the rule starts from its topics.
       - alert: OttlaMirrorDown
         expr: >-
           max by (job, mirror) (ottla_topic_copy{state="mirrored"} or ottla_mirror_silent_seconds) unless on (job, mirror)

@@ -1,4 +1,5 @@
 import { ProtocolError } from './errors.js'
+import { clampLong, type Long } from './records/long.js'
 
 /** The maximum number of array elements per message, so that a small frame cannot decode to a huge object. */
 export const ELEMENTS_MAX = 2_000_000
@@ -93,6 +94,12 @@ export class Reader {
     return (BigInt(this.int32()) << 32n) | BigInt(this.uint32())
   }
 
+  /** An int64 whose values beyond 2^53 become a bigint. */
+  int64Long(): Long {
+    const value = this.int64Rounded()
+    return Number.isSafeInteger(value) ? value : this.buffer.readBigInt64BE(this.position - 8)
+  }
+
   /** An int64 whose values beyond 2^53 become the nearest number. */
   int64Rounded(): number {
     const high = this.int32()
@@ -107,7 +114,7 @@ export class Reader {
 
   /** An int64 whose values beyond 2^53 become the nearest safe integer. */
   int64Clamped(): number {
-    return Math.max(Number.MIN_SAFE_INTEGER, Math.min(this.int64Rounded(), Number.MAX_SAFE_INTEGER))
+    return clampLong(this.int64Rounded())
   }
 
   float64(): number {

@@ -5,6 +5,7 @@
  * Every field has three type parameters: `Out` is the decoded type, `In` is the type for encoding (fields with a
  * default are optional), and `Optional` says whether the field itself may be omitted when encoding.
  */
+import type { Long } from './records/long.js'
 
 export type FieldKind =
   | 'bool'
@@ -18,6 +19,7 @@ export type FieldKind =
   | 'int64Clamped'
   | 'int64Rounded'
   | 'int64Exact'
+  | 'int64Long'
   | 'float64'
   | 'string'
   | 'bytes'
@@ -172,6 +174,8 @@ export const int64Clamped: Field<number> = field(plain('int64Clamped', null, nul
 export const int64Rounded: Field<number> = field(plain('int64Rounded', null, null))
 /** A 64-bit integer as a bigint, for values such as hashes that must not be rounded. */
 export const int64Exact: Field<bigint> = field(plain('int64Exact', null, null))
+/** A 64-bit integer that a client chooses and must get back unchanged. Beyond 2^53 it is a bigint. */
+export const int64Long: Field<Long> = field(plain('int64Long', null, null))
 export const float64: Field<number> = field(plain('float64', null, null))
 export const string: Field<string> = field(plain('string', null, null))
 /** A byte field, decoded as a view into the frame. Copy the bytes if they must outlive the frame. */

@@ -1,5 +1,17 @@
 /** Records of `__consumer_offsets`: classic groups and committed offsets. */
-import { array, bytes, int32, int64, int64Clamped, message, recordKey, string, struct, uuid } from '../schema.js'
+import {
+  array,
+  bytes,
+  int32,
+  int64,
+  int64Clamped,
+  int64Long,
+  message,
+  recordKey,
+  string,
+  struct,
+  uuid,
+} from '../schema.js'
 
 const MemberMetadata = struct({
   memberId: string,
@@ -35,7 +47,7 @@ export const LegacyOffsetCommitValue = message({
   key: 0,
   versions: '0',
   flexible: 'none',
-  fields: { offset: int64Clamped, metadata: string, commitTimestamp: int64Clamped },
+  fields: { offset: int64Long, metadata: string, commitTimestamp: int64Clamped },
 })
 export const LegacyOffsetCommitKey = recordKey(LegacyOffsetCommitValue, {
   group: string,
@@ -50,7 +62,7 @@ export const OffsetCommitValue = message({
   versions: '0-4',
   flexible: '4+',
   fields: {
-    offset: int64Clamped,
+    offset: int64Long,
     leaderEpoch: int32.versions('3+').default(-1),
     metadata: string,
     commitTimestamp: int64Clamped,

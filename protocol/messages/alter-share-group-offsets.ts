@@ -1,4 +1,4 @@
-import { api, array, int16, int32, int64Clamped, string, struct, uuid } from '../schema.js'
+import { api, array, int16, int32, int64Long, string, struct, uuid } from '../schema.js'
 
 /** Changes the start offsets of a share group. */
 export const AlterShareGroupOffsets = api({
@@ -10,7 +10,7 @@ export const AlterShareGroupOffsets = api({
   request: () => ({
     groupId: string,
     topics: array(
-      struct({ topicName: string, partitions: array(struct({ partitionIndex: int32, startOffset: int64Clamped })) }),
+      struct({ topicName: string, partitions: array(struct({ partitionIndex: int32, startOffset: int64Long })) }),
     ),
   }),
   response: () => ({

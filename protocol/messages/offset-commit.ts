@@ -1,4 +1,4 @@
-import { api, array, int16, int32, int64Clamped, string, struct, uuid } from '../schema.js'
+import { api, array, int16, int32, int64Clamped, int64Long, string, struct, uuid } from '../schema.js'
 
 /** Stores the offsets that a group has consumed up to. */
 export const OffsetCommit = api({
@@ -20,7 +20,7 @@ export const OffsetCommit = api({
         partitions: array(
           struct({
             partitionIndex: int32,
-            committedOffset: int64Clamped,
+            committedOffset: int64Long,
             committedLeaderEpoch: int32.versions('6+').default(-1),
             committedMetadata: string.nullable(),
           }),

@@ -1,4 +1,8 @@
-import { api, array, bool, int16, int32, int64Clamped, string, struct, uuid } from '../schema.js'
+import type { Long } from '../records/long.js'
+import { api, array, bool, type Field, int16, int32, int64Clamped, string, struct, uuid } from '../schema.js'
+
+/** A broker sends the exact offset. Our own clients compute with numbers. */
+const committedOffset = int64Clamped as Field<number, Long>
 
 /** Reads the offsets that groups have committed. */
 export const OffsetFetch = api({
@@ -32,7 +36,7 @@ export const OffsetFetch = api({
         partitions: array(
           struct({
             partitionIndex: int32,
-            committedOffset: int64Clamped,
+            committedOffset,
             committedLeaderEpoch: int32.versions('5-7').default(-1),
             metadata: string.nullable(),
             errorCode: int16,
@@ -51,7 +55,7 @@ export const OffsetFetch = api({
             partitions: array(
               struct({
                 partitionIndex: int32,
-                committedOffset: int64Clamped,
+                committedOffset,
                 committedLeaderEpoch: int32.default(-1),
                 metadata: string.nullable(),
                 errorCode: int16,

@@ -1,4 +1,4 @@
-import { api, array, int16, int32, int64Clamped, int64Rounded, string, struct, uuid } from '../schema.js'
+import { api, array, int16, int32, int64Long, int64Rounded, string, struct, uuid } from '../schema.js'
 
 /** Commits offsets as part of a transaction. */
 export const TxnOffsetCommit = api({
@@ -22,7 +22,7 @@ export const TxnOffsetCommit = api({
         partitions: array(
           struct({
             partitionIndex: int32,
-            committedOffset: int64Clamped,
+            committedOffset: int64Long,
             committedLeaderEpoch: int32.versions('2+').default(-1),
             committedMetadata: string.nullable(),
           }),

@@ -6,7 +6,7 @@
 /** A number if the value is a safe integer, and otherwise a bigint. So `===`, `<` and `>` work on any two of them. */
 export type Long = number | bigint
 
-const LONG_MAX = 2n ** 63n - 1n
+export const LONG_MAX = 2n ** 63n - 1n
 
 /** Wraps around beyond 64 bits, as Java does. */
 export function toLong(value: bigint): Long {
@@ -17,6 +17,11 @@ export function toLong(value: bigint): Long {
 /** Converts a whole number to 64 bits. Long.MAX_VALUE is rounded to 2^63 as a number, which must not wrap around. */
 export function toInt64(value: Long): bigint {
   return value > LONG_MAX ? LONG_MAX : BigInt(value)
+}
+
+/** Returns the nearest safe integer. */
+export function clampLong(value: Long): number {
+  return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number(value), Number.MAX_SAFE_INTEGER))
 }
 
 export function addLongs(left: Long, right: Long): Long {

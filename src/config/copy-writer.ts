@@ -5,6 +5,9 @@ export const COPY_WRITER_OPTION = 'ottla.copy.writer'
 
 /** A mirror stores its state in a topic whose name is this prefix followed by the mirror's name. */
 export const MIRROR_TOPIC_PREFIX = '__ottla_mirror.'
+/** Backups and mirrors commit their progress to groups whose ids begin like this. */
+export const BACKUP_GROUP_PREFIX = 'ottla-backup.'
+export const MIRROR_GROUP_PREFIX = 'ottla-mirror.'
 export const STAGING_PARTITION = 1
 
 /**

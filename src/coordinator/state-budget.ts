@@ -25,6 +25,7 @@ export class StateBudget {
       get bytes() {
         return own
       },
+      bytesMax: this.bytesMax,
       fullMessage:
         `groups and transactions have reached their memory limit of ${this.bytesMax} bytes, ` +
         'half of the Node.js heap; raise --max-old-space-size',
@@ -40,6 +41,8 @@ export class StateBudget {
 /** Tracks how much of the memory budget one shard uses. */
 export interface StateAccount {
   readonly bytes: number
+  /** The limit of all accounts together. */
+  readonly bytesMax: number
   /** The text to log when `hasRoomFor` returns false. */
   readonly fullMessage: string
   hasRoomFor(bytes: number): boolean

@@ -9,7 +9,8 @@ import { outcomeOf, type ShareGroupServices, standardError } from './support/sha
 /**
  * AlterShareGroupOffsets 0 (KIP-932).
  * Behaviour: sets start offsets of an empty share group, and forgets what it has acknowledged in these partitions.
- *            Creates the group if there is none. Refused topics come first in the response.
+ *            Creates the group if there is none. Refused topics come first in the response. An offset beyond 2^53
+ *            gets OFFSET_OUT_OF_RANGE.
  * Needs:     share.version 1, READ on the group and the topic.
  */
 export const alterShareGroupOffsets = handler(
@@ -34,7 +35,7 @@ export const alterShareGroupOffsets = handler(
     const offsets = new Map<string, Map<number, number>>()
     for (const { topicId, partitionCount, partitions } of allowed) {
       for (const { partitionIndex, startOffset } of partitions) {
-        if (partitionIndex < 0 || partitionIndex >= partitionCount) continue
+        if (partitionIndex < 0 || partitionIndex >= partitionCount || typeof startOffset === 'bigint') continue
         offsets.set(topicId, (offsets.get(topicId) ?? new Map()).set(partitionIndex, startOffset))
       }
     }
@@ -50,11 +51,12 @@ export const alterShareGroupOffsets = handler(
     ]) {
       const response = entryOf(responses, topicName, () => ({ topicName, topicId, partitions: [] }))
       const refusal = isAllowed ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.TOPIC_AUTHORIZATION_FAILED
-      for (const { partitionIndex } of partitions) {
-        response.partitions.push({
-          partitionIndex,
-          ...outcomeOf(results.get(topicId)?.get(partitionIndex)?.errorCode ?? refusal),
-        })
+      for (const { partitionIndex, startOffset } of partitions) {
+        const errorCode =
+          isAllowed && typeof startOffset === 'bigint'
+            ? ErrorCode.OFFSET_OUT_OF_RANGE
+            : (results.get(topicId)?.get(partitionIndex)?.errorCode ?? refusal)
+        response.partitions.push({ partitionIndex, ...outcomeOf(errorCode) })
       }
     }
 

@@ -5,7 +5,7 @@ import { committedPartitions, type OffsetServices } from './support/committed-pa
 /**
  * OffsetCommit 2-10.
  * Behaviour: stores offsets of a group. Unknown partitions fail alone and come first in the response; the others are
- *            stored together or not at all.
+ *            stored together or not at all. An offset beyond 2^53, except Long.MAX_VALUE, gets OFFSET_OUT_OF_RANGE.
  * Needs:     READ on the group and the topic.
  * Versions:  3 throttle time, 5 no retention time, 6 leader epoch, 7 static members (KIP-345), 8 flexible,
  *            9 GROUP_ID_NOT_FOUND for an unknown group (before: ILLEGAL_GENERATION), 10 topic ids instead of names.

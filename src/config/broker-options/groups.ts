@@ -1,5 +1,8 @@
 import { atLeast, boolean, FILLED_LIST, int, list, listOf, long, oneOfIgnoringCase, short, string } from '../option.js'
 
+/** 400 days, so that a yearly job finds its offsets. Kafka's default is 7 days. */
+export const OFFSETS_RETENTION_MINUTES = 576_000
+
 const INT_MAX = 2_147_483_647
 
 /** Broker options of the group coordinator, of offsets, and of classic and consumer groups. */
@@ -61,10 +64,11 @@ export const groupsOptions = {
   'offset.metadata.max.bytes': int(4096, 'Longest metadata that a client may store with an offset.', {
     importance: 'HIGH',
   }),
-  'offsets.retention.minutes': int(10_080, 'How long offsets of an empty group are kept.', {
-    rule: atLeast(1),
-    importance: 'HIGH',
-  }),
+  'offsets.retention.minutes': int(
+    OFFSETS_RETENTION_MINUTES,
+    'How long offsets of an empty group are kept. With the default, 400 days, at most 10,000 groups keep them beyond 7 days.',
+    { rule: atLeast(1), importance: 'HIGH' },
+  ),
   'offsets.retention.check.interval.ms': long(600_000, 'Pause between two checks for expired offsets.', {
     rule: atLeast(1),
     importance: 'HIGH',

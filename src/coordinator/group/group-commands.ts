@@ -2,7 +2,9 @@
  * The commands of the group machine and their responses. Commands have no API version: handlers translate differences
  * between versions into fields. The machine keeps the byte arrays of a command, so callers must not reuse them.
  */
+
 import type { ApiError, ErrorCode } from '#protocol/errors.js'
+import type { Long } from '#protocol/records/long.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { VerifiedProducer } from '../shard-machine.js'
 import type { GroupProtocol } from './classic/group.js'
@@ -106,7 +108,7 @@ interface OffsetsToCommit {
     readonly topicId: string
     readonly partitions: readonly {
       readonly partitionIndex: number
-      readonly committedOffset: number
+      readonly committedOffset: Long
       readonly committedLeaderEpoch: number
       readonly committedMetadata: string | null
     }[]
@@ -154,7 +156,7 @@ export interface FetchedOffsets {
     readonly topicId: string
     readonly partitions: readonly {
       readonly partitionIndex: number
-      readonly committedOffset: number
+      readonly committedOffset: Long
       readonly committedLeaderEpoch: number
       readonly metadata: string
       readonly errorCode: ErrorCode

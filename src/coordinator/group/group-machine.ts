@@ -27,7 +27,8 @@ import {
   write,
 } from './group-turn.js'
 import { type Group, modernRulesOf, rulesOf } from './group-types.js'
-import { commit, deleteOffsets, expire, fetch, topicsDeleted } from './offset-commands.js'
+import { commit, deleteOffsets, fetch, topicsDeleted } from './offset-commands.js'
+import { expire } from './offset-expiry.js'
 import { OffsetStore } from './offset-store.js'
 import type { TableContent } from './record-table.js'
 import type { GroupRecord } from './records.js'

@@ -1,5 +1,6 @@
-/** OffsetCommit, TxnOffsetCommit, OffsetFetch and OffsetDelete, and the expiration of offsets. */
+/** OffsetCommit, TxnOffsetCommit, OffsetFetch and OffsetDelete. */
 import { ErrorCode } from '#protocol/errors.js'
+import { LONG_MAX } from '#protocol/records/long.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { javaHash, timelineMapOrder } from '../../base/java-order.js'
 import { entryOf } from '../../base/lists.js'
@@ -17,7 +18,7 @@ import type {
 } from './group-commands.js'
 import { groupBytes } from './group-table.js'
 import { append, appendInTransaction, type GroupTurn, log, refuse, response } from './group-turn.js'
-import { type Group, rulesOf } from './group-types.js'
+import { rulesOf } from './group-types.js'
 import {
   OFFSET_LEVEL_BYTES,
   type OffsetStore,
@@ -121,9 +122,15 @@ function commitTopic(
     if (metadata.length > turn.config.offsetMetadataBytesMax) {
       return { partitionIndex, errorCode: ErrorCode.OFFSET_METADATA_TOO_LARGE }
     }
+    // No log reaches 2^53, and backups, mirrors and commands would round such an offset. Long.MAX_VALUE is a common
+    // way to say "after everything", which survives rounding.
+    const offset = partition.committedOffset
+    if (typeof offset === 'bigint' && offset !== LONG_MAX) {
+      return { partitionIndex, errorCode: ErrorCode.OFFSET_OUT_OF_RANGE }
+    }
 
     const value: CommittedOffset = {
-      offset: partition.committedOffset,
+      offset,
       leaderEpoch: partition.committedLeaderEpoch,
       metadata,
       commitTimestampMs: turn.wallTimeMs,
@@ -286,47 +293,4 @@ export function topicsDeleted(turn: GroupTurn, ticket: Ticket, command: TopicsDe
     rulesOf(group).onTopicsDeleted?.(turn, group, topicIds)
   }
   response(turn, 'topicsDeleted', ticket, {})
-}
-
-/** Removes expired offsets, and empty groups without offsets. */
-export function expire(turn: GroupTurn): void {
-  const records: GroupRecord[] = []
-  for (const group of turn.groups.values()) {
-    const isBare = expireOffsets(turn, group, records)
-    if (
-      isBare &&
-      group.state === 'Empty' &&
-      rulesOf(group).expires(group) &&
-      !turn.offsets.hasOpenTransaction(group.groupId)
-    ) {
-      for (const record of rulesOf(group).tombstones(group)) records.push(record)
-    }
-  }
-  append(turn, records, false)
-  if (records.length > 0) {
-    log(turn, 'info', { records: records.length }, `removed ${records.length} expired offsets and groups`)
-  }
-}
-
-/** Adds tombstones for expired offsets. Returns whether the group has no offsets left. */
-function expireOffsets(turn: GroupTurn, group: Group, records: GroupRecord[]): boolean {
-  const offsets = turn.offsets.of(group.groupId)
-  if (offsets.size === 0) return true
-  const expiryMs = turn.wallTimeMs - (turn.limits.expiryLagMs ?? 0)
-  const rules = rulesOf(group)
-  let isBare = true
-  for (const [topic, partitions] of offsets) {
-    const isRead = rules.isSubscribedTo(group, topic)
-    for (const [partition, value] of partitions) {
-      const sinceMs = rules.retentionStartMs(group, value)
-      if (sinceMs === null) return false
-      const isExpired =
-        value.expireTimestampMs === -1
-          ? expiryMs - sinceMs >= turn.config.offsetsRetentionMs
-          : expiryMs >= value.expireTimestampMs
-      if (isRead || !isExpired || turn.offsets.isUnstable(group.groupId, topic, partition)) isBare = false
-      else records.push(offsetRecord(group.groupId, topic, partition, null))
-    }
-  }
-  return isBare
 }

@@ -13,6 +13,7 @@ import {
   OffsetCommitValue,
 } from '#protocol/internal/group-records.js'
 import type { Reader } from '#protocol/reader.js'
+import type { Long } from '#protocol/records/long.js'
 import { type DecodedFields, type Encodable, type Fields, type Message, ZERO_UUID } from '#protocol/schema.js'
 import { keptBytes, prefixedBytes, readerOf } from '../record-codec.js'
 import type { ShardRecord } from '../shard-machine.js'
@@ -23,7 +24,7 @@ import { streamsRecords } from './streams/records.js'
 
 /** An offset that a group has committed for a partition. */
 export interface CommittedOffset {
-  readonly offset: number
+  readonly offset: Long
   /** The leader epoch of the last consumed record, or -1 if the client did not send it. */
   readonly leaderEpoch: number
   readonly metadata: string

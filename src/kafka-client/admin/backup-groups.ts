@@ -3,8 +3,8 @@
  * The group's lag therefore shows how many records are not backed up. Each offset's metadata holds a "mark" with the
  * backup's time. Topics that are no longer saved keep an old mark, so readers use the newest mark.
  */
+import { BACKUP_GROUP_PREFIX } from '../../config/copy-writer.js'
 
-const PREFIX = 'ottla-backup.'
 /** The longest destination URL in a mark. The mark must fit into the 4096 bytes of offset metadata. */
 const DESTINATION_LENGTH_MAX = 200
 const HOUR_MS = 3_600_000
@@ -21,12 +21,12 @@ export interface BackupMark {
 }
 
 export function backupGroupOf(name: string): string {
-  return PREFIX + name
+  return BACKUP_GROUP_PREFIX + name
 }
 
 /** The name of the backup that commits to this group, or null if it is not the group of a backup. */
 export function backupNameOf(group: string): string | null {
-  return group.startsWith(PREFIX) ? group.slice(PREFIX.length) : null
+  return group.startsWith(BACKUP_GROUP_PREFIX) ? group.slice(BACKUP_GROUP_PREFIX.length) : null
 }
 
 export function encodeBackupMark(mark: BackupMark): string {

@@ -3,10 +3,9 @@
  * summary, its "mark", as the metadata of one offset of the group `ottla-mirror.NAME`. So metrics, the doctor and the
  * console know the mirror without reading that topic. A promotion deletes the group.
  */
-import { MIRROR_TOPIC_PREFIX } from '../../config/copy-writer.js'
+import { MIRROR_GROUP_PREFIX, MIRROR_TOPIC_PREFIX } from '../../config/copy-writer.js'
 import { isCount } from './backup-groups.js'
 
-const GROUP_PREFIX = 'ottla-mirror.'
 /** The longest text in a mark. The mark must fit into the 4096 characters of offset metadata. */
 const TEXT_LENGTH_MAX = 300
 
@@ -35,7 +34,7 @@ export interface MirrorMark {
 }
 
 export function mirrorGroupOf(name: string): string {
-  return GROUP_PREFIX + name
+  return MIRROR_GROUP_PREFIX + name
 }
 
 export function mirrorTopicOf(name: string): string {
@@ -44,7 +43,7 @@ export function mirrorTopicOf(name: string): string {
 
 /** The name of the mirror that commits to this group, or null if it is not the group of a mirror. */
 export function mirrorOfGroup(group: string): string | null {
-  return group.startsWith(GROUP_PREFIX) ? group.slice(GROUP_PREFIX.length) : null
+  return group.startsWith(MIRROR_GROUP_PREFIX) ? group.slice(MIRROR_GROUP_PREFIX.length) : null
 }
 
 /** The name of the mirror whose state is in this topic, or null if it is another topic. */

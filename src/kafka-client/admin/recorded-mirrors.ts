@@ -25,7 +25,7 @@ export interface RecordedMirror {
   /** The state is 'unknown' if the mark cannot be read, because of a failed broker or a missing permission. */
   readonly state: 'first copy' | 'following' | 'lagging' | 'not running' | 'promoting' | 'unknown'
   readonly topics: number
-  /** The last report of the mirror. The cluster forgets it after offsets.retention.minutes. */
+  /** The last report of the mirror. By default, the cluster forgets it after 7 days. */
   readonly mark: MirrorMark | null
   /** The age of the source's state that this cluster has. It keeps growing while the mirror does not run. */
   readonly lagMs: number | null

@@ -14,7 +14,7 @@ export function* reportBackups(shards: readonly GroupMachine[], ends: HighWaterm
       for (const [topic, partitions] of [...offsets.of(group)]) {
         for (const [partition, committed] of partitions) {
           metadata.add(committed.metadata)
-          unsaved += Math.max(0, (ends.of(topic, partition) ?? Number.NaN) - committed.offset)
+          unsaved += Math.max(0, (ends.of(topic, partition) ?? Number.NaN) - Number(committed.offset))
         }
         yield
       }

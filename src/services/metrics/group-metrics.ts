@@ -1,3 +1,4 @@
+import type { Long } from '#protocol/records/long.js'
 import type { GroupMachine } from '../../coordinator/group/group-machine.js'
 import type { Group } from '../../coordinator/group/group-types.js'
 import { isToolGroup } from '../../kafka-client/admin/tool-groups.js'
@@ -13,7 +14,7 @@ const STATES: { readonly [G in Group as G['type']]: readonly G['state'][] } = {
 
 export interface GroupPosition {
   /** The committed offset, or the start offset of a share group. */
-  readonly offset: number
+  readonly offset: Long
   /** The number of records after `offset` that a share group has acknowledged or archived. */
   readonly finished?: number
 }
@@ -74,7 +75,7 @@ export function* reportLag(topics: Iterable<ConsumedTopic>, ends: HighWatermarks
         unknown++
         continue
       }
-      const { offset, finished = 0 } = position
+      const offset = Number(position.offset)
       // Some clients commit -1 for "no offset".
       if (offset < 0) continue
       report('kafka_consumergroup_current_offset', offset, group, topic, partition)
@@ -84,7 +85,7 @@ export function* reportLag(topics: Iterable<ConsumedTopic>, ends: HighWatermarks
         continue
       }
       // Clamp the lag at 0, because the group may have committed a higher offset since we read the high watermark.
-      const lag = Math.max(0, end - offset - finished)
+      const lag = Math.max(0, end - offset - (position.finished ?? 0))
       report('kafka_consumergroup_lag', lag, group, topic, partition)
       sum = (sum ?? 0) + lag
     }

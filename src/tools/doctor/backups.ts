@@ -28,6 +28,6 @@ function oldBackup({ name, destination, ageMs }: RecordedBackup): Finding {
     problem: `The backup ${name} to ${destination} was last completed ${ageText(ageMs)} ago.`,
     fix:
       'Find out why the job that runs ottla backup has stopped or fails. This warning ends by itself after ' +
-      `offsets.retention.minutes. If the backup is no longer needed, run: ottla groups delete ${shellWord(backupGroupOf(name))}`,
+      `7 days, or offsets.retention.minutes if you set it. If the backup is no longer needed, run: ottla groups delete ${shellWord(backupGroupOf(name))}`,
   })
 }

@@ -99,10 +99,12 @@ function shorten(config: DescribedConfig): RecordedConfig {
   return [...start, config.configSource, Number(config.isSensitive), synonyms]
 }
 
-/** Replaces the one default that differs from Kafka's: Ottla syncs every write. */
+/** Replaces the defaults that differ from Kafka's: Ottla syncs every write, and keeps offsets longer. */
 function withOwnDefault(configs: unknown): unknown {
   return JSON.parse(
-    JSON.stringify(configs).replace(/(flush(?:\.interval)?\.messages"),"9223372036854775807"/g, '$1,"1"'),
+    JSON.stringify(configs)
+      .replace(/(flush(?:\.interval)?\.messages"),"9223372036854775807"/g, '$1,"1"')
+      .replaceAll('"offsets.retention.minutes","10080"', '"offsets.retention.minutes","576000"'),
   )
 }
 

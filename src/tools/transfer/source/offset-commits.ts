@@ -1,5 +1,6 @@
 import { messageCodec } from '#protocol/codec.js'
 import { OffsetCommitKey, OffsetCommitValue } from '#protocol/internal/group-records.js'
+import { clampLong } from '#protocol/records/long.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { entryOf } from '../../../base/lists.js'
 import { readerOf } from '../../../coordinator/record-codec.js'
@@ -64,7 +65,7 @@ export class OffsetCommits {
     const value = found && {
       topic,
       partition,
-      offset: found.offset,
+      offset: clampLong(found.offset),
       leaderEpoch: found.leaderEpoch,
       metadata: found.metadata,
     }

@@ -351,7 +351,7 @@ export class SourceBroker {
         const errorCode = this.#findGroupError(group.id)
         if (errorCode !== 0) return { partitionIndex, errorCode }
         this.#cluster.commit(group, log, {
-          offset,
+          offset: Number(offset),
           metadata: committedMetadata ?? '',
           transaction: null,
           inputs: [],

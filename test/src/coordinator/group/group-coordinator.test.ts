@@ -361,7 +361,7 @@ async function stableOffset({ clock, groups }: ReturnType<typeof setUp>, groupId
   const fetched = groups.fetch({ groupId, topics, requireStable: true })
   await clock.settle()
   const { committedOffset, errorCode } = (await fetched).topics[0]!.partitions[0]!
-  return errorCode === ErrorCode.NONE ? committedOffset : errorName(errorCode)
+  return errorCode === ErrorCode.NONE ? Number(committedOffset) : errorName(errorCode)
 }
 
 test('offsets of a transaction count from its marker on, also for the next coordinator', async () => {

@@ -170,10 +170,10 @@ test('older versions can be read, with defaults for missing fields', () => {
   })
 })
 
-test('offsets and expiration times beyond the safe integers are limited to them', () => {
+test('beyond the safe integers, offsets stay exact and expiration times are limited', () => {
   const key = '0001 000167 000174 00000000'
-  const far = decode(key, '0003 1000000000000000 ffffffff 0000 0000000000000064')
-  assert.equal(far?.type === 'offset' && far.value?.offset, Number.MAX_SAFE_INTEGER)
+  const far = decode(key, '0003 1000000000000001 ffffffff 0000 0000000000000064')
+  assert.equal(far?.type === 'offset' && far.value?.offset, 2n ** 60n + 1n)
   const never = decode(key, '0001 0000000000000005 0000 0000000000000064 1000000000000000')
   assert.equal(never?.type === 'offset' && never.value?.expireTimestampMs, Number.MAX_SAFE_INTEGER)
   // The retention was so long that the sum has become negative.

@@ -25,7 +25,7 @@ test('compaction keeps young records, and tombstones until their retention is ov
   assert.deepEqual(await valuesOf(kafka, 'state'), ['4'])
 })
 
-test('sessions end, and a week later the offsets expire, also within one advance', async () => {
+test('sessions end, and 400 days later the offsets expire, also within one advance', async () => {
   await using kafka = await startBroker({ clock, topics: ['orders'], options: kafkaTimingProfile })
   const offset = () => committedOffset(() => kafka.brokers, 'jobs', 'orders', 0)
   await joinAndCommit(kafka.bootstrapServers, 'jobs', 'orders')
@@ -36,6 +36,9 @@ test('sessions end, and a week later the offsets expire, also within one advance
   assert.equal(await offset(), 1)
   await joinAndCommit(kafka.bootstrapServers, 'jobs', 'orders')
   await kafka.clock.advance('8d')
+  assert.equal(await offset(), 1)
+  await joinAndCommit(kafka.bootstrapServers, 'jobs', 'orders')
+  await kafka.clock.advance('401d')
   assert.equal(await offset(), -1)
 })
 

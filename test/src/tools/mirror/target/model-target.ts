@@ -108,7 +108,7 @@ export class ModelTarget {
         this.changed.push(groupId)
         for (const { name: topic, partitions } of topics) {
           for (const { partitionIndex: partition, committedOffset: offset } of partitions) {
-            const one = { topic: topic!, partition, offset, leaderEpoch: -1, metadata: '' }
+            const one = { topic: topic!, partition, offset: Number(offset), leaderEpoch: -1, metadata: '' }
             groups.set(groupId, [...without(groupId, topic!, partition), one])
           }
         }
