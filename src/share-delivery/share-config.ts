@@ -25,7 +25,7 @@ export function deliveryConfigOf(values: GroupValues, hasDeadLetters: boolean): 
   }
 }
 
-const LATEST = -1
+export const LATEST = -1
 const EARLIEST = -2
 const UNIT_MS: Readonly<Record<string, Millis>> = { D: 86_400_000, H: 3_600_000, M: 60_000, S: 1000 }
 

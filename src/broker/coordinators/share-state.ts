@@ -16,6 +16,7 @@ import type { Clock } from '../../runtime/ports.js'
 import { hasDeadLetterTopic, resolveDestination } from '../../share-delivery/dead-letter/dead-letter-topics.js'
 import { DeadLetterWriter } from '../../share-delivery/dead-letter/dead-letter-writer.js'
 import type { DeadLetters } from '../../share-delivery/dead-letter/dead-letters.js'
+import { DroppedRecords } from '../../share-delivery/dead-letter/dropped-records.js'
 import { ShareLeader, type ShareLeaderOptions } from '../../share-delivery/share-leader.js'
 import { type BrokerConnectionParts, connectBrokers } from '../network/broker-connections.js'
 import { createShardLog } from './partition-shard-log.js'
@@ -37,7 +38,9 @@ export class ShareState implements MetadataSubscriber {
   readonly deadLetters: DeadLetters = {
     isEnabled: groupId => hasDeadLetterTopic(this.#cluster, groupId),
     write: (key, range, owner) => this.#openWriter().write(key, range, owner),
+    drop: (key, topicName, range) => this.dropped.report(key, topicName, range),
   }
+  readonly dropped: DroppedRecords
   readonly #parts: ShareStateParts
   readonly #cluster: ClusterView
   readonly #connections: ConnectedBrokers[] = []
@@ -54,6 +57,11 @@ export class ShareState implements MetadataSubscriber {
   constructor(parts: ShareStateParts) {
     this.#parts = parts
     this.#cluster = new ClusterView(parts.config, parts.image)
+    this.dropped = new DroppedRecords(parts.ports.clock, parts.ports.logger.child({ component: 'dead-letters' }))
+  }
+
+  get deadLettersWaiting(): number {
+    return this.#writer?.waiting ?? 0
   }
 
   get deadLetterCounts(): Readonly<DeadLetterWriter['counts']> {
@@ -149,6 +157,7 @@ export class ShareState implements MetadataSubscriber {
     const topics = { cluster: this.#cluster, image, config, topicMaker: topicMaker(), clients: this.#connect() }
     this.#writer = new DeadLetterWriter({
       resolveDestination: key => resolveDestination(topics, key),
+      drop: this.deadLetters.drop,
       sourceOf: key => {
         const partition = replicas().topics.byId(key.topicId)?.hosted[key.partition]
         if (partition?.isLeader !== true) return null

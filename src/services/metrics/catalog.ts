@@ -266,8 +266,13 @@ export const METRICS = {
   ottla_consumergroup_unknown_lags: metric('Partitions of groups whose consumer lag could not be determined.'),
 
   ottla_dead_letters_total: metric(
-    'Share group records that were written to a dead letter topic, or whose write failed permanently.',
+    'Dead letters that were written, and attempts that failed because the topic refused them.',
     'result',
+  ),
+  ottla_dead_letters_waiting: metric('Dead letters that their topic has not taken yet.'),
+  ottla_share_dropped_records_total: metric(
+    'Records that share groups gave up without a dead letter: rejected, or at the delivery-limit.',
+    'cause',
   ),
 
   // Client metrics

@@ -35,6 +35,10 @@ export function reportNode(parts: NodeParts, report: ReportSeries): void {
   report('ottla_delayed_requests', broker.replicas.parking.size)
   report('ottla_dead_letters_total', broker.shareState.deadLetterCounts.written, 'written')
   report('ottla_dead_letters_total', broker.shareState.deadLetterCounts.failed, 'failed')
+  report('ottla_dead_letters_waiting', broker.shareState.deadLettersWaiting)
+  for (const [cause, count] of Object.entries(broker.shareState.dropped.counts)) {
+    report('ottla_share_dropped_records_total', count, cause)
+  }
   report('ottla_client_metrics_dropped_total', broker.telemetry.metrics?.dropped ?? 0)
   reportIntegrity(broker.additions.repairs.status(), report)
 }

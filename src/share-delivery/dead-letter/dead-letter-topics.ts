@@ -33,14 +33,19 @@ export interface DeadLetterTopicsParts {
 
 /**
  * Finds or creates the dead-letter topic. Rejects with INVALID_CONFIG if the group may not use it. The broker writes
- * with its own permissions, so without these checks a group could write to any topic.
+ * with its own permissions, so without these checks a group could write to any topic. Returns null if the group
+ * has none.
  */
-export async function resolveDestination(parts: DeadLetterTopicsParts, key: ShareKey): Promise<DeadLetterDestination> {
+export async function resolveDestination(
+  parts: DeadLetterTopicsParts,
+  key: ShareKey,
+): Promise<DeadLetterDestination | null> {
   const { image, config, topicMaker, clients } = parts
   const groupOptions = parts.cluster.optionsOf(key.groupId)
   const name = groupOptions[TOPIC_OPTION]
+  if (name === '') return null
   const refusal = (reason: string) => new ApiError(ErrorCode.INVALID_CONFIG, `topic ${JSON.stringify(name)} ${reason}`)
-  if (name === '' || name.startsWith('__')) throw refusal('cannot be a dead-letter topic')
+  if (name.startsWith('__')) throw refusal('cannot be a dead-letter topic')
   if (!name.startsWith(config().get('errors.deadletterqueue.topic.name.prefix'))) {
     throw refusal('does not begin with errors.deadletterqueue.topic.name.prefix')
   }

@@ -19,8 +19,11 @@ export interface DeadLetters {
   isEnabled(groupId: string): boolean
   /**
    * Writes one dead letter for each offset in the range. Call this on the partition's leader, after the ARCHIVING state
-   * is stored. Resolves with true once the letters are written or have failed for good; the records may then be
-   * archived. Resolves with false if the broker stops or loses leadership first, or if `owner` closes. Never rejects.
+   * is stored. Resolves with true once the letters are written, or the group no longer has a dead-letter topic; the
+   * records may then be archived. Resolves with false if the broker stops or loses leadership first, or if `owner`
+   * closes. Never rejects.
    */
   write(key: ShareKey, range: DeadLetterRange, owner?: LetterOwner): Promise<boolean>
+  /** Reports records that were archived without dead letters. */
+  drop(key: ShareKey, topicName: string, range: DeadLetterRange): void
 }

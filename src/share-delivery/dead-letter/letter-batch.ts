@@ -28,7 +28,7 @@ export interface LetterBatchParts {
 export interface LetterBatch {
   readonly bytes: Buffer
   readonly count: number
-  /** The number of dead letters without a key and value, because the original record is gone or too large. */
+  /** The number of dead letters without a key and value, because the original record is gone or unreadable. */
   readonly uncopied: number
 }
 
@@ -44,12 +44,15 @@ export async function buildLetters(ranges: readonly DeadLetterRange[], parts: Le
       const headers = buildHeaders(parts, range, offset)
       const bareBytes = headers.reduce((sum, { key, value }) => sum + key.length + value.length, FRAME_BYTES)
       const original = source === null ? null : await source.recordAt(offset)
-      const fullBytes = bareBytes + (original?.key?.length ?? 0) + (original?.value?.length ?? 0)
-      const copied = BATCH_HEADER_BYTES + fullBytes <= bytesMax ? original : null
-      bytes += copied === null ? bareBytes : fullBytes
+      bytes += bareBytes + (original?.key?.length ?? 0) + (original?.value?.length ?? 0)
       if (records.length > 0 && bytes > Math.min(bytesMax, BATCH_BYTES_MAX)) return batch()
-      if (source !== null && copied === null) uncopied++
-      records.push({ timestamp, key: copyBytes(copied?.key ?? null), value: copyBytes(copied?.value ?? null), headers })
+      if (source !== null && original === null) uncopied++
+      records.push({
+        timestamp,
+        key: copyBytes(original?.key ?? null),
+        value: copyBytes(original?.value ?? null),
+        headers,
+      })
     }
   }
   return batch()

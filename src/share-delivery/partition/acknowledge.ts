@@ -71,7 +71,7 @@ export function acknowledge(
       }
 
       run.nextState = stateAfter(type, run, config)
-      run.isRejected = type === AcknowledgeType.REJECT
+      run.acknowledgeType = type
       changed.push(run)
     }
   }

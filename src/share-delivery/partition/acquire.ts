@@ -32,13 +32,21 @@ export interface LogBatch extends InclusiveRange {
   readonly isAborted: boolean
 }
 
-/** Whether the record lock limit permits acquiring records. The limit never blocks redeliveries. */
+/** Delivery pauses while this many records wait for their dead letters, because each of them takes memory. */
+const WAITING_MAX = 10_000
+
+/** The number of further records that may be in flight. */
+function roomOf(inFlight: InFlight, config: DeliveryConfig): number {
+  return inFlight.waitingCount >= WAITING_MAX ? 0 : config.recordLocksMax - inFlight.size
+}
+
+/** Whether the limits permit acquiring records. They never block redeliveries. */
 export function canAcquire(inFlight: InFlight, config: DeliveryConfig): boolean {
-  return inFlight.size < config.recordLocksMax || inFlight.fetchOffset < inFlight.endOffset
+  return roomOf(inFlight, config) > 0 || inFlight.fetchOffset < inFlight.endOffset
 }
 
 function limitsOf(inFlight: InFlight, { recordsMax }: Demand, config: DeliveryConfig) {
-  const room = config.recordLocksMax - inFlight.size
+  const room = roomOf(inFlight, config)
   if (room > 0) return { recordsMax: Math.min(recordsMax, room), lastOffset: Infinity }
   return { recordsMax, lastOffset: inFlight.endOffset - 1 }
 }

@@ -12,6 +12,9 @@ import { expectNothingSkipped } from './invariants.js'
 export const RecordState = { AVAILABLE: 0, ACQUIRED: 1, ACKNOWLEDGED: 2, ARCHIVING: 3, ARCHIVED: 4 } as const
 export type RecordState = (typeof RecordState)[keyof typeof RecordState]
 
+/** The delivery count of a sealed run. The highest count wins in the share coordinator, so it replaces all others. */
+const SEALED = 0x7fff
+
 /** A range of offsets, including `lastOffset`. */
 export interface InclusiveRange {
   readonly firstOffset: number
@@ -38,7 +41,8 @@ export interface RecordRun {
   memberId: string
   /** The time at which the lock expires or, after a failed state write, at which the write is retried. */
   deadline: Millis
-  isRejected: boolean
+  /** How a member last acknowledged the records, if it did. */
+  acknowledgeType: number | null
 }
 
 export function sizeOf({ firstOffset, lastOffset }: InclusiveRange): number {
@@ -54,6 +58,10 @@ function isComplete(state: RecordState): boolean {
  *
  *             startOffset                                        endOffset
  *   complete  | acquired | acknowledged | available | acquired  |  never delivered
+ *
+ * A record whose dead letter is refused stays in ARCHIVING, and holds the start offset back, perhaps for good. The runs
+ * at the front that are archiving or complete are *settled*: they are never delivered again, so they do not count
+ * towards the limit of record locks, and the queue goes on behind them.
  */
 export class InFlight {
   readonly runs: RecordRun[] = []
@@ -62,6 +70,9 @@ export class InFlight {
   endOffset: number
   /** A lower bound for the deadlines of all runs. */
   deadline: Millis = Infinity
+  /** The number of settled records that wait for their dead letters. */
+  waitingCount = 0
+  #settledRuns = 0
 
   constructor(startOffset: number, stored: readonly StateBatch[]) {
     this.startOffset = startOffset
@@ -80,8 +91,9 @@ export class InFlight {
     this.compact()
   }
 
+  /** The number of offsets after the settled runs. */
   get size(): number {
-    return this.endOffset - this.startOffset
+    return this.endOffset - (this.runs[this.#settledRuns]?.firstOffset ?? this.endOffset)
   }
 
   /** The first offset that a member could acquire. */
@@ -109,7 +121,7 @@ export class InFlight {
       deliveryCount: 0,
       memberId: '',
       deadline: Infinity,
-      isRejected: false,
+      acknowledgeType: null,
     })
     this.endOffset = endOffset
   }
@@ -175,15 +187,44 @@ export class InFlight {
   compact(): void {
     const { runs } = this
     let kept = 0
+    this.#settledRuns = 0
+    this.waitingCount = 0
     for (const run of runs) {
+      const isSettled = kept === this.#settledRuns && run.state >= RecordState.ACKNOWLEDGED
       if (kept === 0 && isComplete(run.state)) {
         expectNothingSkipped(this.startOffset, run)
         this.startOffset = run.lastOffset + 1
+      } else if (isSettled && isComplete(run.state) && isComplete(runs[kept - 1]!.state)) {
+        joinComplete(runs[kept - 1]!, run)
       } else if (kept > 0 && areAlike(runs[kept - 1]!, run)) runs[kept - 1]!.lastOffset = run.lastOffset
       else runs[kept++] = run
+
+      if (isSettled) this.#settledRuns = kept
+      if (isSettled && run.state === RecordState.ARCHIVING) this.waitingCount += sizeOf(run)
     }
     runs.length = kept
   }
+
+  /**
+   * Returns the settled, complete runs that have grown since the last call. Storing each as one range keeps the share
+   * coordinator's state small. It would otherwise keep a range for each change of delivery count, until it is full.
+   */
+  seal(): RecordRun[] {
+    const grown = this.runs
+      .slice(0, this.#settledRuns)
+      .filter(run => isComplete(run.state) && run.deliveryCount !== SEALED)
+    for (const run of grown) {
+      run.state = RecordState.ARCHIVED
+      run.deliveryCount = SEALED
+    }
+    return grown
+  }
+}
+
+function joinComplete(run: RecordRun, next: RecordRun): void {
+  run.lastOffset = next.lastOffset
+  run.batch = { firstOffset: run.firstOffset, lastOffset: run.lastOffset, isSplit: true }
+  run.deliveryCount = 0
 }
 
 function areAlike(a: RecordRun, b: RecordRun): boolean {

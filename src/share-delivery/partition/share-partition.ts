@@ -9,9 +9,9 @@ import { apiError, errorCodeOf, isExpectedError } from '../../replication/replic
 import type { OnceLog } from '../../runtime/once-log.js'
 import type { Parkable, ParkingPlace } from '../../runtime/parked.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
-import type { DeadLetters } from '../dead-letter/dead-letters.js'
-import { type DeliveryConfig, parseOffsetReset } from '../share-config.js'
-import { type Acknowledgement, acknowledge, notInFlight } from './acknowledge.js'
+import type { DeadLetterRange, DeadLetters } from '../dead-letter/dead-letters.js'
+import { type DeliveryConfig, LATEST, parseOffsetReset } from '../share-config.js'
+import { type Acknowledgement, AcknowledgeType, acknowledge, notInFlight } from './acknowledge.js'
 import {
   type AcquiredRange,
   acquire,
@@ -28,13 +28,18 @@ import { archive, commit, expire, releaseAll, rollBack } from './transitions.js'
 export const SHARE_PARTITION_BYTES = 1000
 const RUN_BYTES = 150
 
+/** The pause before a failed write of the start offset is repeated. */
+const START_RETRY_MS: Millis = 1000
+/** How often a share partition that stays loaded only for its dead letters checks that its group still exists. */
+const VERIFY_INTERVAL_MS: Millis = 60_000
+
 const INT32_MAX = 2 ** 31 - 1
 
 export const SUCCESS: StateResult = { errorCode: ErrorCode.NONE, errorMessage: null }
 
 export interface SharePartitionHost {
   readonly state: Pick<ShareStateClient, 'read' | 'write'>
-  readonly deadLetters: Pick<DeadLetters, 'write'>
+  readonly deadLetters: Pick<DeadLetters, 'write' | 'drop'>
   /** The clock for the expiry of record locks. */
   readonly clock: Clock
   readonly locks: ParkingPlace
@@ -131,6 +136,7 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
       // The cause is not stored, so infer it: records below the delivery limit must have been rejected by a member.
       if (run.state === RecordState.ARCHIVING) this.#writeDeadLetters(run, run.deliveryCount < deliveryCountLimit)
     }
+    if (this.#mustStoreStart) this.#store([])
     this.#afterChange()
     for (const waiter of [...this.waiters]) waiter.onChanged(this)
   }
@@ -150,8 +156,12 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
   async #resetOffset(): Promise<number> {
     const { offsetReset } = this.#config
     const timestamp = parseOffsetReset(offsetReset, this.#host.clock.wallTime())
-    const query = { timestamp, currentLeaderEpoch: -1, reader: 'uncommitted', onlyLeader: true } as const
-    const { offset } = await findOffset(this.partition, query)
+    const query = { currentLeaderEpoch: -1, reader: 'uncommitted', onlyLeader: true } as const
+    const find = async (timestamp: number) => (await findOffset(this.partition, { ...query, timestamp })).offset
+    // If no record is recent enough, start at the end. Read it first, because records may arrive during the search.
+    const end = timestamp >= 0 ? await find(LATEST) : -1
+    const found = await find(timestamp)
+    const offset = found === -1 ? end : found
     if (offset === -1) throw apiError('OFFSET_NOT_AVAILABLE')
     this.#mustStoreStart = offsetReset !== 'earliest'
     return offset
@@ -210,7 +220,6 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
 
   acquire(batches: readonly LogBatch[], demand: Demand, config: DeliveryConfig): AcquiredRange[] {
     const acquired = acquire(this.inFlight!, batches, demand, config, this.#host.clock.now())
-    if (this.#mustStoreStart && !this.#isWriting) this.#store([])
     this.#afterChange()
     return acquired
   }
@@ -248,7 +257,8 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
   onDeadline(): void {
     this.deadline = Infinity
     const runs = expire(this.inFlight!, this.#config, this.#host.clock.now())
-    if (runs.length > 0) this.#store(runs)
+    if (runs.length > 0 || (this.#mustStoreStart && !this.#isWriting)) this.#store(runs)
+    else if (!this.#isUsed) void this.verify()
     this.#afterChange()
   }
 
@@ -270,18 +280,23 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
       leaderEpoch: this.#leaderEpoch,
       startOffset,
       deliveryCompleteCount: Math.min(this.inFlight!.completeCount, INT32_MAX),
-      stateBatches: runs.map(({ firstOffset, lastOffset, nextState, deliveryCount }) => ({
-        firstOffset,
-        lastOffset,
-        deliveryState: nextState!,
-        deliveryCount,
-      })),
+      stateBatches: [...this.inFlight!.seal(), ...runs].map(
+        ({ firstOffset, lastOffset, state, nextState, deliveryCount }) => ({
+          firstOffset,
+          lastOffset,
+          deliveryState: nextState ?? state,
+          deliveryCount,
+        }),
+      ),
     })
 
     void written.then(stored => {
       const result = stored.errorCode === ErrorCode.NONE ? SUCCESS : this.#failure('write', stored)
       this.#isWriting = false
-      if (result === SUCCESS) this.#storedStart = startOffset
+      if (result === SUCCESS) {
+        this.#storedStart = startOffset
+        this.#reportDropped(runs)
+      }
 
       // INVALID_REQUEST means that the state was deleted. Do not retry: that could hit a new group of the same name.
       if (stored.errorCode === ErrorCode.INVALID_REQUEST) this.close(result.errorCode)
@@ -298,18 +313,24 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
     if (errorCode === ErrorCode.NONE) {
       this.#mustStoreStart = false
       commit(this.inFlight!, runs)
-      for (const run of runs) if (run.state === RecordState.ARCHIVING) this.#writeDeadLetters(run, run.isRejected)
+      for (const run of runs) if (run.state === RecordState.ARCHIVING) this.#writeDeadLetters(run, wasRejected(run))
     } else if (errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE || errorCode === ErrorCode.UNKNOWN_SERVER_ERROR) {
       rollBack(this.inFlight!, runs, this.#host.clock.now())
     } else this.close(errorCode)
   }
 
+  /** Reports the records that a stored change archives although they were neither accepted nor sent as dead letters. */
+  #reportDropped(runs: readonly RecordRun[]): void {
+    for (const run of runs) {
+      const isArchived = run.state === RecordState.ACQUIRED && run.nextState === RecordState.ARCHIVED
+      if (!isArchived || run.acknowledgeType === AcknowledgeType.GAP) continue
+      this.#host.deadLetters.drop(this.key, this.partition.topic.name, rangeOf(run, wasRejected(run)))
+    }
+  }
+
   #writeDeadLetters(run: RecordRun, isRejected: boolean): void {
-    const { firstOffset, lastOffset, deliveryCount } = run
-    const cause = isRejected ? 'rejected' : 'delivery-limit'
     this.#deadLetterWrites++
-    const range = { firstOffset, lastOffset, deliveryCount, cause } as const
-    void this.#host.deadLetters.write(this.key, range, this).then(isDone => {
+    void this.#host.deadLetters.write(this.key, rangeOf(run, isRejected), this).then(isDone => {
       this.#deadLetterWrites--
       // If the dead letters were not written, leave the records in ARCHIVING. The next load of the partition retries.
       if (!isDone) this.close(ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -334,12 +355,16 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
   /* ---- Timer, memory and closing ---- */
 
   #afterChange(): void {
-    if (this.errorCode !== ErrorCode.NONE) return
-    if (!this.#isUsed && !this.#isWriting && this.#deadLetterWrites === 0) {
+    // Finish loading even without members, because the first fetch decides where the group starts.
+    if (this.errorCode !== ErrorCode.NONE || this.inFlight === null) return
+    if (!this.#isUsed && !this.#isWriting && this.#deadLetterWrites === 0 && !this.#mustStoreStart) {
       this.close(ErrorCode.NOT_LEADER_OR_FOLLOWER)
       return
     }
-    if (this.inFlight === null) return
+    if (!this.#isWriting && (this.#mustStoreStart || !this.#isUsed)) {
+      const dueAt = this.#host.clock.now() + (this.#mustStoreStart ? START_RETRY_MS : VERIFY_INTERVAL_MS)
+      this.inFlight.deadline = Math.min(this.inFlight.deadline, dueAt)
+    }
     this.#account(SHARE_PARTITION_BYTES + this.inFlight.runs.length * RUN_BYTES)
     if (this.inFlight.deadline >= this.deadline) return
     this.#host.locks.leave(this)
@@ -375,6 +400,14 @@ export class SharePartition implements WaitingFetch, Parkable, LoadWaiter {
     for (const { done } of this.#queued.splice(0)) done?.({ errorCode, errorMessage: null })
     for (const waiter of [...this.waiters]) waiter.onChanged(this)
   }
+}
+
+function wasRejected(run: RecordRun): boolean {
+  return run.acknowledgeType === AcknowledgeType.REJECT
+}
+
+function rangeOf({ firstOffset, lastOffset, deliveryCount }: RecordRun, isRejected: boolean): DeadLetterRange {
+  return { firstOffset, lastOffset, deliveryCount, cause: isRejected ? 'rejected' : 'delivery-limit' }
 }
 
 /** Translates an error of the share coordinator into the error code for the member. */

@@ -58,7 +58,7 @@ export function commit(inFlight: InFlight, runs: readonly RecordRun[]): void {
 export function rollBack(inFlight: InFlight, runs: readonly RecordRun[], now: Millis): void {
   for (const run of runs) {
     run.nextState = null
-    run.isRejected = false
+    run.acknowledgeType = null
     inFlight.setDeadline(run, run.deadline > now ? run.deadline : now + RETRY_MS)
   }
 }

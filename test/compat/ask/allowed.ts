@@ -16,6 +16,16 @@ export const syncingByDefault: AllowedDifference = {
 export const allowedDifferences: readonly AllowedDifference[] = [
   syncingByDefault,
   {
+    step: /"api":"DescribeConfigs"/,
+    field: /\/value: "576000" \| "10080"$/,
+    reason: 'offsets.retention.minutes defaults to 400 days; Kafka keeps offsets for 7 days.',
+  },
+  {
+    step: /"api":"DescribeShareGroupOffsets".*"groupId":"queue-(members|topics|offsets|guarded)"/,
+    field: /\/(startOffset|lag): \d+ \| -1$/,
+    reason: 'A share group has its start offsets once it subscribes; in Kafka, only after its first acknowledgement.',
+  },
+  {
     step: /"about":"an empty salted password"/,
     field: /errorCode: 93 |errorMessage/,
     reason: 'An empty salted password is an UNACCEPTABLE_CREDENTIAL; Kafka says UNKNOWN_SERVER_ERROR.',

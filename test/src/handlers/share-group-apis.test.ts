@@ -112,3 +112,16 @@ test('with fast rebalances, a member of a vanished group is told to join again',
     assert.equal(committed.topics[0]!.partitions[0]!.errorCode, expected)
   }
 })
+
+test('jobs that arrive after the only worker has left are waiting for the group', async t => {
+  const { ask, client, beat, offsets } = await setUp(t)
+  const records = buildBatch({ records: Array(3).fill({ timestamp: -1, key: null, value: null }) })
+  const topicData = [{ name: 't', partitionData: [{ index: 0, records }] }]
+  const produce = () => ask(client, Produce, 9, { acks: -1, timeoutMs: 1000, topicData })
+  await produce()
+  while (!(await beat('a')).assignment?.topicPartitions.length);
+  await beat('a', -1)
+  await produce()
+  const { startOffset, lag } = (await offsets(0)).topics[0]!.partitions[0]!
+  assert.deepEqual({ startOffset, lag }, { startOffset: 3, lag: 3 })
+})

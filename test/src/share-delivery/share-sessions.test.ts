@@ -40,8 +40,9 @@ test('the state of a group is read again after its last connection was closed', 
 })
 
 /** Member 'a' locks two records of partition 0, and then keeps only partition 1 in its session. */
-async function withForgottenLocks(t: TestContext, group: Readonly<Record<string, string>> = {}) {
+async function withForgottenLocks(t: TestContext, group: Readonly<Record<string, string>> = {}, holdsWrites = false) {
   const setting = await shareSetting(t, { group })
+  setting.state.holdsWrites = holdsWrites
   const { a, produce, topicId } = setting
   await a.fetch()
   await produce([2])
@@ -72,8 +73,7 @@ test('the locks of a forgotten partition end also if a former member is still co
 })
 
 test('the locks of a forgotten partition end also if the next member arrives during a write', async t => {
-  const { a, b, state, forget } = await withForgottenLocks(t, { 'share.auto.offset.reset': 'by_duration:PT1H' })
-  state.holdsWrites = true
+  const { a, b, state, forget } = await withForgottenLocks(t, { 'share.auto.offset.reset': 'latest' }, true)
   assert.equal(await a.fetch(), '0-1x1')
   assert.equal(state.held.length, 1)
   await forget()

@@ -117,6 +117,7 @@ export async function shareSetting(t: TestContext, options: SettingOptions = {})
   const topicId = broker.createTopic('t', 2, { replicas: [1, 2], isr: [1] })
   const state = new FakeState()
   const letters: { range: DeadLetterRange; end: (isWritten: boolean) => void }[] = []
+  const dropped: DeadLetterRange[] = []
   const stateBudget = new StateBudget(options.stateBytesMax ?? Infinity)
   const config = nodeConfig(options.broker)
   const leader: ShareLeader = new ShareLeader({
@@ -125,6 +126,7 @@ export async function shareSetting(t: TestContext, options: SettingOptions = {})
     deadLetters: {
       isEnabled: () => options.hasDeadLetters === true,
       write: (_, range) => new Promise(end => letters.push({ range, end })),
+      drop: (_key, _topic, range) => void dropped.push(range),
     },
     config: () => config,
     image: () => broker.metadata,
@@ -216,6 +218,6 @@ export async function shareSetting(t: TestContext, options: SettingOptions = {})
     broker.changePartition('t', 0, { leader: id, isr: [id] })
     await clock.settle()
   }
-  const parts = { broker, clock, logger, leader, state, stateBudget, letters, topicId }
+  const parts = { broker, clock, logger, leader, state, stateBudget, letters, dropped, topicId }
   return { ...parts, a: member('a'), b: member('b'), member, partition, batch, produce, copy, lead, setLevel }
 }

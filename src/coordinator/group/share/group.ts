@@ -53,6 +53,8 @@ export class ShareGroup implements GroupBase {
   readonly sessions = new Map<string, Alarm<GroupDue>>()
   /** The `TopicView.version` at which the group's topics were last checked, or -1 to force a check. */
   checkedVersion = -1
+  /** Subscribed topics that did not exist when members asked for them. All their records are new to the group. */
+  readonly awaitedTopics = new Set<string>()
   /** When a heartbeat may next trigger the initialization of missing share state. Infinity if none is missing. */
   initializeAt: Millis = Infinity
   /** The state epoch of an InitializeShareGroupState request that may still be in flight, or -1. */

@@ -30,6 +30,8 @@ export type StartOffsets = ReadonlyMap<string, ReadonlyMap<number, number>>
 export interface Initialization {
   readonly stateEpoch: number
   readonly offsets: StartOffsets
+  /** The partitions that start at their current end, which only their leaders know. */
+  readonly atEnd: Assignment
 }
 
 /** The pause before a failed initialization of share state is retried. */
@@ -42,6 +44,9 @@ export function raiseEpoch(turn: GroupTurn, group: ShareGroup, metadataHash = gr
 /** Marks subscribed partitions as initializing if they have no share state yet. Returns false if out of memory. */
 export function markSubscribedPartitions(turn: GroupTurn, group: ShareGroup): boolean {
   const { initializing, initialized } = partitionsOf(group)
+  for (const name of group.awaitedTopics) if (!group.subscribers.has(name)) group.awaitedTopics.delete(name)
+  for (const name of group.subscribers.keys()) if (!turn.cluster.topics.byName(name)) group.awaitedTopics.add(name)
+
   const topics = [...group.subscribers.keys()].flatMap(name => turn.cluster.topics.byName(name) ?? [])
   const missing = without(allPartitionsOf(topics), initialized)
   const unmarked = without(missing, initializing)
@@ -71,15 +76,19 @@ export function beginInitialization(turn: GroupTurn, groupId: string): Initializ
   const group = requireShareGroup(turn, groupId)
   const { initializing, initialized } = partitionsOf(group)
   const offsets = new Map<string, Map<number, number>>()
+  const atEnd = new Map<string, ReadonlySet<number>>()
+  const isLatest = turn.cluster.optionsOf(groupId)['share.auto.offset.reset'] === 'latest'
   for (const [topicId, partitions] of without(initializing, initialized)) {
-    if (turn.cluster.topics.byId(topicId) === undefined) continue
-    // If the group already consumes the topic, these partitions were added later. Start them at 0 to skip no record.
-    const startOffset = initialized.has(topicId) ? 0 : -1
-    offsets.set(topicId, new Map(Array.from(partitions, partition => [partition, startOffset])))
+    const topic = turn.cluster.topics.byId(topicId)
+    if (topic === undefined) continue
+    // Partitions that were created after the group had subscribed start at 0, to skip no record.
+    const isNew = initialized.has(topicId) || (isLatest && group.awaitedTopics.has(topic.name))
+    offsets.set(topicId, new Map(Array.from(partitions, partition => [partition, isNew ? 0 : -1])))
+    if (isLatest && !isNew) atEnd.set(topicId, partitions)
   }
   if (offsets.size === 0) return null
   group.initializeAt = turn.now + turn.cluster.broker['group.share.initialize.retry.interval.ms']
-  return { stateEpoch: nextStateEpoch(turn, group), offsets }
+  return { stateEpoch: nextStateEpoch(turn, group), offsets, atEnd }
 }
 
 /** The first step of AlterShareGroupOffsets. Creates the group if needed, and returns any state to initialize. */
@@ -90,7 +99,7 @@ export function beginAlteration(turn: GroupTurn, groupId: string, offsets: Start
   if (partitions.size === 0) return null
   requireRoom(turn, groupId, [], assignmentBytes(partitions) + (known === undefined ? shareGroupBytes(groupId) : 0))
   markInitializing(turn, known ?? new ShareGroup(groupId), partitions)
-  return { stateEpoch: nextStateEpoch(turn, requireShareGroup(turn, groupId)), offsets }
+  return { stateEpoch: nextStateEpoch(turn, requireShareGroup(turn, groupId)), offsets, atEnd: new Map() }
 }
 
 function nextStateEpoch(turn: GroupTurn, group: ShareGroup): number {

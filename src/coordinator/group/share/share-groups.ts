@@ -165,10 +165,20 @@ export class ShareGroups {
     logger.warn({ group: groupId, code: errorName(error) }, 'cannot initialize the state of a share group; retrying')
   }
 
-  #initialize(groupId: string, { stateEpoch, offsets }: Initialization): Promise<ByPartition<StateResult>> {
-    return callEach(groupId, partitionsIn(offsets), key =>
-      this.#parts.state.initialize(key, stateEpoch, offsets.get(key.topicId)!.get(key.partition)!),
-    )
+  /**
+   * Stores where partitions start. 'latest' is resolved here, because a member may leave before it has fetched every
+   * partition. If a leader cannot be asked, it chooses the start itself at the first fetch.
+   */
+  async #initialize(
+    groupId: string,
+    { stateEpoch, offsets, atEnd }: Initialization,
+  ): Promise<ByPartition<StateResult>> {
+    const ends = atEnd.size === 0 ? null : await this.#parts.endOffsets(atEnd)
+    return callEach(groupId, partitionsIn(offsets), key => {
+      const end = ends?.get(key.topicId)?.get(key.partition)
+      const startOffset = end?.errorCode === ErrorCode.NONE ? end.offset : offsets.get(key.topicId)!.get(key.partition)!
+      return this.#parts.state.initialize(key, stateEpoch, startOffset)
+    })
   }
 
   #run<Result>(groupId: string, operation: GroupOperation<Result>): Promise<Result> {

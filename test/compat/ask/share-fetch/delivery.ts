@@ -64,11 +64,6 @@ export function deliverySteps(): Step[] {
         ...queue.stored(),
       ]),
     ),
-    ...scene('too-old', (queue, a) => [
-      ...queue.create({ 'share.auto.offset.reset': 'by_duration:PT1M' }, -1),
-      ...queue.produce([2], 0, HOUR_MS),
-      a.open({ maxWaitMs: 100 }, { retry: { pointer: '/responses/0/partitions/0/partitionIndex', until: 0 } }),
-    ]),
     ...scene('deleted-records', (queue, a, b) => [
       ...queue.create(),
       ...queue.produce([3, 3, 3]),

@@ -49,7 +49,7 @@ test('state is pruned on all replicas, and survives the loss of each node', asyn
   }
 })
 
-test('dead letters reach a new topic from every node, and no topic that does not allow them', async t => {
+test('dead letters wait while their topic does not allow them, and reach a new topic from every node', async t => {
   const config = { 'errors.deadletterqueue.group.enable': true }
   const cluster = await startCluster({
     brokers: 2,
@@ -64,6 +64,7 @@ test('dead letters reach a new topic from every node, and no topic that does not
     const node = cluster.nodes.find(({ nodeId }) => nodeId === leader)!
     const { shareState } = partsOf(node).broker!
     assert.equal(shareState.deadLetters.isEnabled('others'), false)
+    let written: Promise<boolean> | undefined
     for (const value of ['dlq.closed', 'payments', 'dlq.no name', 'dlq.jobs']) {
       const configs = [
         { name: 'errors.deadletterqueue.topic.name', value, configOperation: 0 },
@@ -73,9 +74,17 @@ test('dead letters reach a new topic from every node, and no topic that does not
       await askAddress(node.bootstrapServers, IncrementalAlterConfigs, { resources, validateOnly: false })
       assert.ok(shareState.deadLetters.isEnabled('workers'))
       const range = { firstOffset: 0, lastOffset: 0, deliveryCount: 5, cause: 'delivery-limit' } as const
-      assert.ok(await shareState.deadLetters.write({ groupId: 'workers', topicId, partition }, range))
+      written ??= shareState.deadLetters.write({ groupId: 'workers', topicId, partition }, range)
+      if (value === 'dlq.jobs') break
+      const { failed } = shareState.deadLetterCounts
+      await until(
+        async () => shareState.deadLetterCounts.failed,
+        count => count > failed,
+      )
+      assert.equal(shareState.deadLettersWaiting, 1)
     }
-    assert.deepEqual(shareState.deadLetterCounts, { written: 1, failed: 3 })
+    assert.ok(await written)
+    assert.equal(shareState.deadLetterCounts.written, 1)
   }
   const letters = await cluster.records('dlq.jobs', { count: 2, metadata: true, timeout: '60s' })
   assert.deepEqual(

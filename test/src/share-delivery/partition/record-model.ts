@@ -69,7 +69,8 @@ export class RecordModel {
 
   acquire(log: readonly LogBatch[], demand: Demand, now: number): ModelRecord[] {
     const { recordLocksMax, deliveryCountLimit: limit, lockDurationMs } = this.#config
-    const room = recordLocksMax - (this.end - this.start)
+    const open = this.inFlight.find(({ state }) => state === AVAILABLE || state === ACQUIRED)
+    const room = recordLocksMax - (this.end - (open?.offset ?? this.end))
     const wanted = room > 0 ? Math.min(room, demand.recordsMax) : demand.recordsMax
     const last = room > 0 ? log.at(-1)!.lastOffset : this.end - 1
     const half = Math.max(2, Math.ceil(limit / 2))

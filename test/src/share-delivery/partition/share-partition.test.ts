@@ -236,3 +236,91 @@ test('a request cannot repeat the acknowledgements of a partition without limit'
   }
   assert.deepEqual([await renew(2), await renew(200)], ['', 'INVALID_REQUEST'])
 })
+
+for (const reset of ['latest', 'by_duration:PT1M']) {
+  test(`jobs that arrive after a first, empty fetch at ${reset} reach the next worker and the next leader`, async t => {
+    const { a, b, produce, lead, clock } = await shareSetting(t, { group: { 'share.auto.offset.reset': reset } })
+    await produce([2])
+    await clock.advance(120_000)
+    assert.equal(await a.fetch(), '')
+    await a.disconnect()
+    await produce([3])
+    await lead(2)
+    await lead(1)
+    await clock.advance(120_000)
+    assert.equal(await b.fetch(), '2-4x1')
+  })
+}
+
+test('a failed write of the start offset is repeated after the worker has left', async t => {
+  const { a, produce, state, clock, stateBudget } = await shareSetting(t, {
+    group: { 'share.auto.offset.reset': 'latest' },
+  })
+  state.holdsWrites = true
+  await a.fetch()
+  await a.disconnect()
+  await produce([3])
+  state.holdsWrites = false
+  state.errorCode = ErrorCode.NOT_COORDINATOR
+  state.held.shift()!()
+  await clock.advance(2500)
+  state.errorCode = ErrorCode.NONE
+  await clock.advance(1000)
+  assert.deepEqual([state.stored[0]!.startOffset, stateBudget.bytes], [0, 0])
+})
+
+test('without a dead-letter topic, rejected and exhausted records are reported, and no others', async t => {
+  const { a, produce, clock, dropped } = await shareSetting(t, { group: { 'share.delivery.count.limit': '2' } })
+  await produce([5])
+  await a.fetch()
+  await a.acknowledge([0, 4, ACCEPT, REJECT, GAP, RELEASE, RELEASE])
+  await a.fetch()
+  await a.acknowledge([3, 3, RELEASE])
+  await clock.advance(30_000)
+  assert.deepEqual(dropped, [
+    { firstOffset: 1, lastOffset: 1, deliveryCount: 1, cause: 'rejected' },
+    { firstOffset: 3, lastOffset: 3, deliveryCount: 2, cause: 'delivery-limit' },
+    { firstOffset: 4, lastOffset: 4, deliveryCount: 2, cause: 'delivery-limit' },
+  ])
+})
+
+test('the queue goes on behind a dead letter that waits, and its state does not grow', async t => {
+  const options = { hasDeadLetters: true, group: { 'share.partition.max.record.locks': '100' } }
+  const { a, produce, state, letters, lead, clock, dropped } = await shareSetting(t, options)
+  await produce([1])
+  await a.fetch()
+  await a.acknowledge([0, 0, REJECT])
+  for (let first = 1; first < 300; first += 20) {
+    if (first === 201) for (const leader of [2, 1]) await lead(leader)
+    await produce([20])
+    assert.equal(await a.fetch(), `${first}-${first + 19}x1`)
+    await a.acknowledge([first, first, RELEASE], [first + 1, first + 19, ACCEPT])
+    await a.fetch()
+    await a.acknowledge([first, first, ACCEPT])
+  }
+  assert.equal(state.stored[0]!.startOffset, 0)
+  assert.ok(state.stored[0]!.batches.length <= 4)
+
+  letters.at(-1)!.end(true)
+  await clock.settle()
+  await produce([1])
+  await a.fetch()
+  await a.acknowledge([301, 301, ACCEPT])
+  assert.deepEqual([state.stored[0]!.startOffset, dropped], [301, []])
+})
+
+test('delivery pauses while 10,000 dead letters wait, and the letters of a deleted group stop waiting', async t => {
+  const { a, produce, state, clock, stateBudget } = await shareSetting(t, { hasDeadLetters: true })
+  await produce(Array(6).fill(2000))
+  for (let first = 0; first < 10_000; first += 2000) {
+    await a.fetch()
+    assert.equal(await a.acknowledge([first, first + 1999, REJECT]), 'NONE')
+  }
+  assert.equal(await a.fetch(), '')
+  await a.disconnect()
+  await clock.advance(120_000)
+  assert.ok(stateBudget.bytes > 0)
+  state.errorCode = ErrorCode.INVALID_REQUEST
+  await clock.advance(60_000)
+  assert.equal(stateBudget.bytes, 0)
+})

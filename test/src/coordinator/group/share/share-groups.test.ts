@@ -21,6 +21,42 @@ function hold(world: ShareWorld): () => Promise<void> {
   }
 }
 
+test('a new group starts at the ends that it found when it subscribed, and in later partitions at 0', async () => {
+  const world = new ShareWorld()
+  world.ends = [7, 0]
+  await world.beat('a')
+  await world.beat('a', -1)
+  world.cluster.setTopic('t', 3)
+  world.ends = [10, 3, 3]
+  await world.beat('b')
+  assert.deepEqual(world.startOffsets, [7, 0, 0])
+})
+
+test('a leader that cannot be asked holds no partition back, and chooses the start itself', async () => {
+  const world = new ShareWorld()
+  world.ends = [7]
+  await world.beat('a')
+  assert.deepEqual(world.startOffsets, [7, -1])
+  assert.deepEqual((await world.beat('a')).partitions, [0, 1])
+})
+
+test('a group that is set to start earlier does not start at the ends', async () => {
+  const world = new ShareWorld()
+  world.cluster.setGroupOptions('g', { 'share.auto.offset.reset': 'earliest' })
+  world.ends = [7, 7]
+  await world.beat('a')
+  assert.deepEqual(world.startOffsets, [-1, -1])
+})
+
+test('a topic that is created while a member waits for it is read from its first record', async () => {
+  const world = new ShareWorld()
+  const { memberEpoch } = await world.beat('a', 0, ['later'])
+  world.cluster.setTopic('later', 1)
+  world.ends = [3]
+  await world.beat('a', memberEpoch)
+  assert.deepEqual(world.startOffsets, [0])
+})
+
 test('a failed initialization is repeated with a higher epoch and the same start offset', async () => {
   const world = new ShareWorld()
   world.intercept = failPartition1

@@ -1,4 +1,3 @@
-import assert from 'node:assert/strict'
 import { ErrorCode } from '#protocol/errors.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { readRecords } from '#protocol/records/reader.js'
@@ -26,6 +25,8 @@ export class ShareWorld {
   readonly shares
   log = new MemoryLog()
   states: StoredStates = new Map()
+  /** The end offsets by partition. The leaders of other partitions cannot be asked. */
+  ends: number[] = []
   /** Runs before each change of share state, and can delay or fail it. */
   intercept: (key: ShareKey) => ErrorCode | Promise<ErrorCode> = () => ErrorCode.NONE
 
@@ -56,9 +57,20 @@ export class ShareWorld {
     this.shares = new ShareGroups({
       groups: this.groups,
       state: state as ShareStateClient,
-      endOffsets: () => assert.fail(),
+      endOffsets: async partitions =>
+        new Map(
+          Array.from(partitions, ([id, indexes]) => [
+            id,
+            new Map(Array.from(indexes, index => [index, this.#endOf(index)])),
+          ]),
+        ),
       logger,
     })
+  }
+
+  #endOf(partition: number) {
+    const offset = this.ends[partition] ?? -1
+    return { errorCode: offset === -1 ? ErrorCode.NETWORK_EXCEPTION : ErrorCode.NONE, offset }
   }
 
   async #change(key: ShareKey, epoch: number, change: () => void): Promise<StateResult> {
