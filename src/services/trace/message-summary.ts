@@ -78,7 +78,8 @@ function plainValue(value: unknown, spec: FieldSpec, walk: Walk): unknown {
     case 'records':
       return { bytes: (value as Uint8Array).length, count: recordCount(value as Uint8Array) }
     default:
-      // Replace Infinity, which JSON cannot represent.
+      // Replace a bigint and Infinity, which JSON cannot represent.
+      if (typeof value === 'bigint') return String(value)
       return value === Infinity ? Number.MAX_SAFE_INTEGER : value
   }
 }

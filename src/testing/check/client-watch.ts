@@ -104,7 +104,7 @@ export class ClientWatch {
     const ranges = this.#partitionsOf(body).map(({ partitionIndex, committedOffset }) => ({
       partition: partitionIndex,
       from: 0,
-      to: committedOffset,
+      to: Number(committedOffset),
       text: `${api} of offset ${committedOffset}`,
     }))
     if (api === 'OffsetCommit') return ranges

@@ -203,14 +203,17 @@ test('offsets beyond 2^53 are out of range', async () => {
     const topics = [{ name, partitions: [{ partitionIndex: 0, offset }] }]
     const deleted = (await ask('DeleteRecords', 2, { topics, timeoutMs: 1000 })).topics[0].partitions[0]
     const { OFFSET_OUT_OF_RANGE } = ErrorCode
+    const starts = [{ topicName: name, partitions: [{ partitionIndex: 0, startOffset: offset }] }]
+    const altered = (await ask('AlterShareGroupOffsets', 0, { groupId: name, topics: starts })).responses[0]
+      .partitions[0]
     assert.deepEqual(
-      [(await fetch(name, offset)).errorCode, deleted.errorCode],
-      [OFFSET_OUT_OF_RANGE, OFFSET_OUT_OF_RANGE],
+      [(await fetch(name, offset)).errorCode, deleted.errorCode, altered.errorCode],
+      [OFFSET_OUT_OF_RANGE, OFFSET_OUT_OF_RANGE, OFFSET_OUT_OF_RANGE],
     )
   }
 })
 
-for (const startOffset of [LONG_MAX, LONG_MIN]) {
+for (const startOffset of [2n ** 53n - 1n, 1n - 2n ** 53n]) {
   test(`a share group with the start offset ${startOffset} can be read and described`, async () => {
     const groupId = await createTopic()
     const metadata = await askAddress(kafka.bootstrapServers, Metadata, { topics: [{ name: groupId }] }, 12)

@@ -80,7 +80,7 @@ test('the locks of a forgotten partition end also if the next member arrives dur
   await a.disconnect()
   assert.equal(await b.fetch(), '0-1x1')
   state.holdsWrites = false
-  state.held[0]!()
+  for (const end of state.held) end()
   assert.equal(await b.acknowledge([0, 1, 1]), 'NONE')
 })
 
