@@ -1,9 +1,10 @@
 import { X509Certificate } from 'node:crypto'
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { decodeText } from '../config/text-file.js'
 import { Failure, Status, usage } from '../kafka-client/failure.js'
 import { CertificateAuthority } from '../security/tls/certificate-authority.js'
+import { SECRET_MODE, writeDurableFile } from './durable-file.js'
 import { say } from './output.js'
 
 export interface CertificatesOptions {
@@ -20,8 +21,7 @@ const DAYS_DEFAULT = 365
 const DAYS_MAX = 36_500
 const AUTHORITY_DAYS_MIN = 3650
 const LOOPBACK = ['localhost', '127.0.0.1', '::1']
-const SECRET = 0o600
-const PUBLIC = 0o644
+const PUBLIC_MODE = 0o644
 
 interface CertificateSubject {
   readonly name: string
@@ -56,16 +56,16 @@ export function writeCertificates(options: CertificatesOptions, now: number): st
   const lines = [`${existing === null ? 'Created' : 'Using'} the certificate authority ${caPath}`]
   const files: NewFile[] = []
   if (existing === null) {
-    files.push({ path: caKeyPath, text: authority.key, mode: SECRET })
-    files.push({ path: caPath, text: authority.certificate, mode: PUBLIC })
+    files.push({ path: caKeyPath, text: authority.key, mode: SECRET_MODE })
+    files.push({ path: caPath, text: authority.certificate, mode: PUBLIC_MODE })
   }
   for (const { name, hosts } of holders) {
     const { key, certificate, chain } = authority.issue({ name, hosts, now, days })
     const base = join(out, name)
     const own = [
-      { path: `${base}.key`, text: key, mode: SECRET },
-      { path: `${base}.crt`, text: certificate, mode: PUBLIC },
-      { path: `${base}.pem`, text: key + chain, mode: SECRET },
+      { path: `${base}.key`, text: key, mode: SECRET_MODE },
+      { path: `${base}.crt`, text: certificate, mode: PUBLIC_MODE },
+      { path: `${base}.pem`, text: key + chain, mode: SECRET_MODE },
     ]
     const present = own.filter(({ path }) => existsSync(path))
     if (present.length > 0 && options.renew !== true) {
@@ -83,8 +83,7 @@ export function writeCertificates(options: CertificatesOptions, now: number): st
       `${present.length === 0 ? 'Created' : 'Replaced'} ${base}.pem, .crt and .key for ${what}, until ${until}`,
     )
   }
-  mkdirSync(out, { recursive: true })
-  for (const file of files) replaceFile(file)
+  for (const { path, text, mode } of files) writeDurableFile(path, text, { mode })
   return lines
 }
 
@@ -132,16 +131,5 @@ function keepProblem(wanted: NewFile, authority: CertificateAuthority, now: numb
     return hostsOf(existing) === hostsOf(new X509Certificate(wanted.text)) ? null : 'is for other hosts'
   } catch {
     return 'cannot be read'
-  }
-}
-
-/** Replaces a file atomically, so that a running node never reads half of it. */
-function replaceFile({ path, text, mode }: NewFile): void {
-  const temporary = `${path}.${process.pid}.tmp`
-  try {
-    writeFileSync(temporary, text, { mode, flag: 'wx', flush: true })
-    renameSync(temporary, path)
-  } finally {
-    rmSync(temporary, { force: true })
   }
 }

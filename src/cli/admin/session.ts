@@ -148,6 +148,7 @@ export async function runSession(
   try {
     session = new AdminSession(await resolveTarget(options, env, options.timeout), terminal, options, env)
     await command(session)
+    terminal.sync()
     return Status.OK
   } catch (error) {
     const status = reportFailure(terminal, error, withJsonError)

@@ -1,14 +1,16 @@
+import { fstatSync, type Stats } from 'node:fs'
 import { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { type Readable, Writable } from 'node:stream'
 import { Failure, Status, usage } from '../../kafka-client/failure.js'
 import { printable } from '../../runtime/text.js'
+import { syncOpenFile } from '../durable-file.js'
 import { sizeText } from './table.js'
 
 /** The standard streams of `process`. Tests pass their own. */
 export interface Stdio {
   readonly stdin: Readable & { readonly isTTY?: boolean }
-  readonly stdout: Writable & { readonly isTTY?: boolean }
+  readonly stdout: Writable & { readonly isTTY?: boolean; readonly fd?: number }
   readonly stderr: Writable & { readonly isTTY?: boolean; readonly columns?: number }
 }
 
@@ -18,6 +20,9 @@ const ERASE_LINE = '\r\x1b[K'
 /** A command's input and output. Results go to standard output; progress, questions and errors to standard error. */
 export class Terminal {
   readonly stdio: Stdio
+  /** What standard output is connected to. Null for a terminal, and for a stream without a descriptor. */
+  readonly #output: Stats | null
+  #isSynced = true
   #isClosed = false
   #hasOutput = false
   #showsProgress = false
@@ -26,6 +31,8 @@ export class Terminal {
 
   constructor(stdio: Stdio) {
     this.stdio = stdio
+    const { fd, isTTY } = stdio.stdout
+    this.#output = typeof fd === 'number' && !isTTY ? fstatSync(fd) : null
     // Ignore 'error' events: `write` handles errors of stdout, and errors of stderr cannot be reported anywhere.
     for (const stream of [stdio.stdout, stdio.stderr]) stream.on('error', () => {})
   }
@@ -43,19 +50,32 @@ export class Terminal {
   /** Whether standard output is piped to another program, whose own output could mix with the progress line. */
   get isPiped(): boolean {
     const { stdout } = this.stdio
-    return !stdout.isTTY && stdout instanceof Socket
+    // On Bun and Deno, the stream of a pipe need not be a Socket.
+    return !stdout.isTTY && Boolean(stdout instanceof Socket || this.#output?.isFIFO() || this.#output?.isSocket())
   }
 
   /** Writes to standard output and waits until the bytes are accepted, so that a slow reader slows the command. */
   async write(data: string | Uint8Array): Promise<void> {
     if (this.#isClosed || data.length === 0) return
     this.#hasOutput = true
+    this.#isSynced = false
     if (this.stdio.stdout.isTTY || this.isPiped) this.endProgress()
     const error = await new Promise<NodeJS.ErrnoException | null | undefined>(done =>
       this.stdio.stdout.write(data, done),
     )
     if (error?.code === 'EPIPE' || error?.code === 'ECONNRESET') this.#isClosed = true
     else if (error) throw new Failure(`cannot write to standard output: ${error.message}`)
+  }
+
+  /** If standard output is a file, makes what was written to it survive a power failure. */
+  sync(): void {
+    if (this.#isSynced || !this.#output?.isFile() || this.isPiped) return
+    try {
+      syncOpenFile(this.stdio.stdout.fd!)
+    } catch (error) {
+      throw new Failure(`cannot write to standard output: ${(error as Error).message}`)
+    }
+    this.#isSynced = true
   }
 
   print(lines: readonly string[]): Promise<void> {

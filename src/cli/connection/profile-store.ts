@@ -6,17 +6,18 @@
  *   profile                    the name of the profile in use
  */
 
-import { randomBytes } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
-import { dirname, join, posix, win32 } from 'node:path'
+import { join, posix, win32 } from 'node:path'
 import type { ConfigMap } from '../../config/layers.js'
 import { parseProperties, renderProperties } from '../../config/properties.js'
 import type { Environment } from '../../config/sources.js'
 import { decodeText } from '../../config/text-file.js'
 import { suggestion, usage } from '../../kafka-client/failure.js'
+import { removeDurably, SECRET_MODE, writeDurableFile } from '../durable-file.js'
 
 const EXTENSION = '.properties'
+const PRIVATE = { mode: SECRET_MODE, folderMode: 0o700 }
 /** Valid profile names, which must be file names on every system. Windows reserves device names such as con. */
 const NAME = /^(?!(con|prn|aux|nul|com\d|lpt\d)(\.|$))[a-z\d][\w.-]{0,63}$/i
 
@@ -64,11 +65,12 @@ export class Profiles {
   }
 
   write(name: string, properties: ConfigMap): void {
-    replaceFile(this.pathOf(name), renderProperties(properties, ['A profile of Ottla. It may contain passwords.']))
+    const text = renderProperties(properties, ['A profile of Ottla. It may contain passwords.'])
+    writeDurableFile(this.pathOf(name), text, PRIVATE)
   }
 
   remove(name: string): void {
-    rmSync(this.existing(name))
+    removeDurably(this.existing(name))
   }
 
   /** The name of the profile in use. */
@@ -77,8 +79,8 @@ export class Profiles {
   }
 
   choose(name: string | null): void {
-    if (name === null) rmSync(this.#path('profile'), { force: true })
-    else replaceFile(this.#path('profile'), `${name}\n`)
+    if (name === null) removeDurably(this.#path('profile'))
+    else writeDurableFile(this.#path('profile'), `${name}\n`, PRIVATE)
   }
 
   #path(...parts: string[]): string {
@@ -95,17 +97,5 @@ function unlessAbsent<T>(read: () => T): T | null {
     const isHidden = (code === 'EACCES' || code === 'EPERM') && !existsSync(path ?? '')
     if (isHidden || ['ENOENT', 'ENOTDIR', 'ERR_SYSTEM_ERROR'].includes(code) || name === 'NotCapable') return null
     throw error
-  }
-}
-
-/** Replaces a file atomically. Only its owner can read it, even while it is being written. */
-function replaceFile(path: string, text: string): void {
-  mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
-  const temporary = `${path}.${randomBytes(6).toString('hex')}.tmp`
-  try {
-    writeFileSync(temporary, text, { flag: 'wx', mode: 0o600, flush: true })
-    renameSync(temporary, path)
-  } finally {
-    rmSync(temporary, { force: true })
   }
 }

@@ -1,5 +1,5 @@
 /** The steps of every command that moves replicas: show the plan, ask, carry it out, and show the progress. */
-import { writeFile } from 'node:fs/promises'
+
 import { Failure } from '../../../kafka-client/failure.js'
 import type { Plan } from '../../../planner/goal.js'
 import { now } from '../../../runtime/node/real-time.js'
@@ -16,6 +16,7 @@ import type { MoveProgress } from '../../../tools/balance/progress.js'
 import { type ClusterLayout, readLayout } from '../../../tools/balance/read-layout.js'
 import { DEFAULT_THROTTLE } from '../../../tools/balance/settings.js'
 import { summarizePlan } from '../../../tools/balance/summary.js'
+import { writeDurableFile } from '../../durable-file.js'
 import { type AdminSession, interruptible } from '../session.js'
 import { counted, sizeText } from '../table.js'
 import type { Terminal } from '../terminal.js'
@@ -56,7 +57,7 @@ export async function runPlan(session: AdminSession, flags: MoveFlags, job: Job)
   const summary = { ...summarizePlan(layout, agreed, throttle), steps, warnings, shortfalls: imbalance }
   if (flags.dryRun && agreed.blockers.some(({ reason }) => reason !== 'moving')) await session.show(summary, [])
   expectNoBlockers(agreed)
-  if (flags.savePlan !== undefined) await savePlan(flags.savePlan, agreed)
+  if (flags.savePlan !== undefined) savePlan(flags.savePlan, agreed)
   const isTaken = await isClaimed(client)
   const hasWork = agreed.moves.length + summary.inProgress + steps.length > 0
   if (!hasWork && flags.dryRun) return session.show(summary, [...warnings, `${done} ${idle}`])
@@ -79,10 +80,12 @@ export async function runPlan(session: AdminSession, flags: MoveFlags, job: Job)
   await session.show({ ...summary, result }, lines)
 }
 
-async function savePlan(path: string, { moves }: Plan): Promise<void> {
-  await writeFile(path, assignmentText(moves.map(move => ({ ...move, replicas: move.to })))).catch(error => {
-    throw new Failure(`nothing was changed: cannot write the plan: ${error.message}`)
-  })
+function savePlan(path: string, { moves }: Plan): void {
+  try {
+    writeDurableFile(path, assignmentText(moves.map(move => ({ ...move, replicas: move.to }))))
+  } catch (error) {
+    throw new Failure(`nothing was changed: cannot write the plan: ${(error as Error).message}`)
+  }
 }
 
 function resultText({ moves, copiedBytes, elections, leftMoves }: MoveTotals, done: string): string {

@@ -58,6 +58,8 @@ async function exportRecords(terminal: Terminal, options: Options, paths: readon
     if (terminal.isClosed) return
   }
   await printer.flush()
+  // The user's next step may be to delete the entries, which makes this output the last copy.
+  terminal.sync()
   terminal.note(`Exported ${counted(count, 'record')} of ${topics[0]}.`)
   for (const note of exportNotes(entries, reader)) terminal.note(note)
   const [first] = reader.damages

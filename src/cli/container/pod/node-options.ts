@@ -1,8 +1,9 @@
 /** Writes the properties files of a pod: one for its node, and others for commands that connect to the cluster. */
-import { existsSync, readdirSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync } from 'node:fs'
 import { jaasString } from '../../../config/java-text.js'
 import { renderProperties } from '../../../config/properties.js'
 import { addressText } from '../../../runtime/host-addresses.js'
+import { SECRET_MODE, writeDurableFile } from '../../durable-file.js'
 import type { PodPlacement } from './placement.js'
 import { CONTROLLERS, hostOf, idsBelow, PORTS, type Pod, type PodSettings } from './settings.js'
 
@@ -16,8 +17,7 @@ const SCRAM = 'org.apache.kafka.common.security.scram.ScramLoginModule required;
 /** Atomically writes a file into the pod's folder for generated files. Returns its path. */
 export function writeRunFile(pod: Pod, name: string, text: string): string {
   const path = `${pod.run}/${name}`
-  writeFileSync(`${path}.new`, text, { mode: 0o600 })
-  renameSync(`${path}.new`, path)
+  writeDurableFile(path, text, { mode: SECRET_MODE })
   return path
 }
 

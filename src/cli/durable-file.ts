@@ -1,0 +1,61 @@
+/** Writes the files that commands promise. When a function here returns, its work survives a power failure. */
+import { randomBytes } from 'node:crypto'
+import * as fs from 'node:fs'
+import { dirname, resolve } from 'node:path'
+import { hasCode } from '#storage/disk.js'
+import { makeDurableDirectory } from '#storage/durable-directory.js'
+import { nodeDisk } from '#storage/system/node-disk.js'
+import { withMethods } from '../base/objects.js'
+
+/** The mode of a file with passwords or keys. */
+export const SECRET_MODE = 0o600
+
+interface FileModes {
+  readonly mode?: number
+  /** The mode of the folders that are created for the file. */
+  readonly folderMode?: number
+}
+
+/**
+ * Creates or replaces a file, and its missing folders. A reader or a crash finds either the old or the new content, and
+ * the file has its mode from the first byte on. Unlike `Disk.replaceFile`, which serves the locked directories of a
+ * node, this expects the paths of a user: links, devices, and other commands that write at the same time.
+ */
+export function writeDurableFile(given: string, text: string, { mode, folderMode }: FileModes = {}): void {
+  const existing = fs.statSync(given, { throwIfNoEntry: false })
+  // A rename would replace a pipe or a device such as /dev/stdout, instead of writing to it.
+  if (existing?.isFile() === false) return void fs.writeFileSync(given, text)
+  const path = existing === undefined ? resolve(given) : fs.realpathSync(given)
+  const folder = dirname(path)
+  const disk = nodeDisk()
+  const makeDirectory = () => void fs.mkdirSync(folder, { recursive: true, mode: folderMode ?? 0o777 })
+  if (!disk.exists(folder)) makeDurableDirectory(withMethods(disk, { makeDirectory }), folder)
+
+  const temporary = `${path}.${randomBytes(6).toString('hex')}.tmp`
+  try {
+    fs.writeFileSync(temporary, text, { mode: mode ?? 0o666, flag: 'wx', flush: true })
+    fs.renameSync(temporary, path)
+  } finally {
+    fs.rmSync(temporary, { force: true })
+  }
+  disk.syncDirectory(folder)
+}
+
+/** Removes a file, if it exists. */
+export function removeDurably(path: string): void {
+  if (fs.lstatSync(path, { throwIfNoEntry: false }) === undefined) return
+  fs.rmSync(path)
+  nodeDisk().syncDirectory(dirname(path))
+}
+
+/** Syncs a file that the shell has opened for us. Only Linux tells its path, so only there its folder is synced too. */
+export function syncOpenFile(descriptor: number): void {
+  fs.fsyncSync(descriptor)
+  if (process.platform !== 'linux') return
+  try {
+    nodeDisk().syncDirectory(dirname(fs.readlinkSync(`/proc/self/fd/${descriptor}`)))
+  } catch (error) {
+    // The shell may have more permissions than we have, as with sudo, or may see other folders, as with a container.
+    if (!hasCode(error, 'EACCES', 'EPERM', 'ENOENT', 'EINVAL')) throw error
+  }
+}
