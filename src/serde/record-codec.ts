@@ -1,9 +1,10 @@
 import { HttpError } from '../base/http.js'
-import { FormatError, isSchemaType, type ParsedSchema } from './formats/format.js'
+import { FormatError, isSchemaType, type ParsedSchema, unlessInvalid } from './formats/format.js'
 import type { Value } from './formats/values.js'
 import { framed, ID_HEADERS, prefixBytesOf, readSchemaId, type SchemaId } from './framing.js'
 import { bufferOf, cut, plainBytes, plainContent, plainText, plainValue, Undecodable } from './plain.js'
 import { OwnSchemaIds } from './registry/own-schema-ids.js'
+import { NO_REGISTRY } from './registry/registry-calls.js'
 import { type SearchedSchemas, searchRelatedSchemas } from './registry/related-schemas.js'
 import type { SchemaLookup } from './registry/schema-lookup.js'
 import type { Content, ContentInput, Decoding, Part, RecordBytes } from './types.js'
@@ -25,7 +26,7 @@ const KEPT_SCHEMAS_MAX = 1000
 export interface PartChoice {
   /** The format for reading; 'auto' by default. For writing, each input names its own format. */
   readonly decoding?: Decoding | undefined
-  /** A schema from a file, used instead of the registry. It decodes payloads with or without a schema id. */
+  /** A schema from a file. It decodes payloads without a schema id, and is the reader's schema for those with one. */
   readonly schema?: ParsedSchema | undefined
   /** The schema id to write before payloads encoded with `schema`. If unset, no prefix is written. */
   readonly schemaId?: number | undefined
@@ -38,6 +39,8 @@ export interface PartChoice {
 export interface CodecOptions {
   readonly key?: PartChoice | undefined
   readonly value?: PartChoice | undefined
+  /** The user's word that the Avro records with a schema id were written with the schema files. */
+  readonly trustsFiles?: boolean
 }
 
 /** A payload without its id prefix, and the schema that decodes it. */
@@ -68,13 +71,16 @@ export class RecordCodec {
   }
   readonly #unknownIds = { key: 0, value: 0 }
   readonly #ownIds: Readonly<Record<Part, OwnSchemaIds>>
+  /** With `trustsFiles`, the schema id for which each file stands. */
+  readonly #trustedIds: Map<Part, SchemaId> | null
   readonly #withoutSchema = new Set<Part>()
   readonly #writers = new Map<string, Promise<{ readonly id: number; readonly schema: ParsedSchema }>>()
 
-  constructor(topic: string, lookup: SchemaLookup, { key = {}, value = {} }: CodecOptions = {}) {
+  constructor(topic: string, lookup: SchemaLookup, { key = {}, value = {}, trustsFiles }: CodecOptions = {}) {
     this.topic = topic
     this.#lookup = lookup
     this.#choices = { key, value }
+    this.#trustedIds = trustsFiles ? new Map() : null
     const ownIds = (part: Part) => new OwnSchemaIds(lookup, topic, this.subjectOf(part))
     this.#ownIds = { key: ownIds('key'), value: ownIds('value') }
   }
@@ -179,7 +185,12 @@ export class RecordCodec {
 
   /** Returns the schema that `content` uses to decode the key or value. Call `load` first. */
   schemaIn(record: RecordBytes, part: Part): ParsedSchema | undefined {
-    const found = this.#choices[part].schema ?? this.#schemas[part].get(this.#idOf(record, part) ?? -1)
+    return this.#choices[part].schema ?? this.writerOf(record, part)
+  }
+
+  /** Returns the registry's schema for the id of the key or value, if it has one. Call `load` first. */
+  writerOf(record: RecordBytes, part: Part): ParsedSchema | undefined {
+    const found = this.#schemas[part].get(this.#idOf(record, part) ?? -1)
     return typeof found === 'string' ? undefined : found
   }
 
@@ -242,7 +253,7 @@ export class RecordCodec {
   }
 
   #load(record: RecordBytes, part: Part): Promise<void> | undefined {
-    if (this.#choices[part].schema !== undefined || this.#lookup.failure !== null) return undefined
+    if (this.#lookup.failure !== null) return undefined
     const id = this.#idOf(record, part)
     if (id === null) return undefined
     const own = this.#ownIds[part]
@@ -261,6 +272,7 @@ export class RecordCodec {
 
   /** Whether the bytes could be a plain long or double that only happens to start like a schema id prefix. */
   #mayBeNumber(record: RecordBytes, part: Part): boolean {
+    if (this.#choices[part].schema !== undefined) return false
     return record[part]!.length === NUMBER_BYTES && this.decodingOf(part) === 'auto' && !headerOf(record, part)
   }
 
@@ -311,19 +323,46 @@ export class RecordCodec {
   #withFile<T>(schema: ParsedSchema, record: RecordBytes, part: Part, use: (reading: Payload) => T): T | string {
     const bytes = record[part]!
     if (bytes.length > PARSED_BYTES_MAX) return `More than ${PARSED_BYTES_MAX} bytes are not decoded.`
-    const id = bytes[0] === 0 ? (readSchemaId(bytes) as number | null) : null
+    const { message } = this.#choices[part]
+    const id = this.#idOf(record, part)
+    const header = headerOf(record, part)
     let problem: string | undefined
-    try {
-      if (id) return use({ schema, payload: bytes.subarray(prefixBytesOf(id)), schemaId: id })
-    } catch (error) {
-      problem = reasonOf(error)
+    if (id) {
+      const payload = (header ? Buffer.concat([header, bytes]) : bytes).subarray(prefixBytesOf(id))
+      const schemaId = typeof id === 'number' && !header ? id : undefined
+      try {
+        const result = use({ schema, payload: this.#resolve(schema, id, payload, part), schemaId })
+        this.#trustedIds?.set(part, id)
+        return result
+      } catch (error) {
+        problem = `Schema ${id}: ${reasonOf(error)}`
+      }
+      // A payload without an id may happen to begin like one. That is ruled out if the id's schema decodes the rest.
+      if (header || unlessInvalid(() => this.writerOf(record, part)?.decode(payload, message))) return problem
     }
     try {
-      const indexes = schema.indexesOf?.(this.#choices[part].message)
+      const indexes = schema.indexesOf?.(message)
       return use({ schema, payload: indexes ? Buffer.concat([indexes, bytes]) : bytes, schemaId: undefined })
     } catch (error) {
       return problem ?? reasonOf(error)
     }
+  }
+
+  /** Converts a payload of the schema with this id to one of the reader's schema. Throws FormatError. */
+  #resolve(reader: ParsedSchema, id: SchemaId, payload: Uint8Array, part: Part): Uint8Array {
+    const writer = this.#schemas[part].get(id) ?? this.#lookup.failure?.message ?? this.#whyNotLookedUp(part)
+    if (typeof writer !== 'string') {
+      if (writer.type !== reader.type) throw new FormatError(`it is ${writer.type}, but the file is ${reader.type}`)
+      return reader.resolve?.(writer, payload, this.#choices[part].message) ?? payload
+    }
+    if (writer !== NO_REGISTRY) throw new FormatError(writer)
+    // JSON names its fields, and Protobuf numbers them. Avro has only values, so another version of the schema may read
+    // them into the wrong fields without any error.
+    if (reader.type !== 'AVRO') return payload
+    if (this.#trustedIds === null) throw new FormatError(`the file may be another version, and ${NO_REGISTRY}`)
+    const trusted = this.#trustedIds.get(part) ?? id
+    if (trusted !== id) throw new FormatError(`the file already stands for schema ${trusted}, and ${NO_REGISTRY}`)
+    return payload
   }
 }
 

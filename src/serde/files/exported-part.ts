@@ -32,9 +32,11 @@ export function exportedPart(record: RecordBytes, codec: RecordCodec, part: Part
 function withSchema(record: RecordBytes, codec: RecordCodec, part: Part, content: Content): ExportedPart | undefined {
   const bytes = record[part]!
   const { schemaId, message } = content
-  const schema = codec.schemaIn(record, part)!
-  const stored = { schema, message, schemaId, header: idHeaderOf(record.headers, part) }
-  const isNamed = schemaId !== undefined || stored.header !== undefined
+  const writer = codec.writerOf(record, part)
+  const header = idHeaderOf(record.headers, part)
+  const isNamed = schemaId !== undefined || header !== undefined
+  const schema = (isNamed && writer) || codec.schemaIn(record, part)!
+  const stored = { schema, message, schemaId, header }
   // An export cannot express a GUID prefix, or ids in both the prefix and a header. Fall back to Base64 for those.
   if (isNamed ? schemaId !== undefined && stored.header !== undefined : !codec.choiceOf(part).schema) return undefined
   const text = printable(compact(content.text))
@@ -44,8 +46,10 @@ function withSchema(record: RecordBytes, codec: RecordCodec, part: Part, content
   if (isNamed) marks.push([`${part}SchemaHash`, `"${hashSchema(schema)}"`])
   if (message !== undefined) marks.push([`${part}Message`, JSON.stringify(message)])
   if (!unlessInvalid(() => storedBytes(stored, text))?.equals(bytes)) {
-    if (!decodesTo(stored, bytes, text)) return undefined
-    marks.push(original(part, bytes))
+    if (decodesTo(stored, bytes, text)) marks.push(original(part, bytes))
+    else if (schema === codec.schemaIn(record, part)) return undefined
+    // A reader's schema has changed the content, so the id no longer describes it. An import encodes it anew.
+    else if (schemaId !== undefined) marks.splice(0, 2, [`${part}Format`, '"schema"'])
   }
   return { kind: 'json', text, marks }
 }

@@ -202,8 +202,8 @@ export class RecordEncoder {
   /** Translates an exported schema id to the id in this registry, by comparing the hashes of the schemas. */
   async #idHere(id: number, hash: string | undefined, part: Part): Promise<number> {
     const { schema, schemaId } = this.#codec.choiceOf(part)
-    if (hash === undefined) return id
     if (schema !== undefined) return schemaId ?? id
+    if (hash === undefined) return id
     if (await this.#hasHash(id, hash, part)) return id
     const name = `${part}/${hash}`
     if (!this.#movedIds.has(name)) {

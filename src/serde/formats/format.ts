@@ -84,6 +84,11 @@ export interface ParsedSchema {
   decode(payload: Uint8Array, message?: string): DecodedPayload
   /** Decodes a payload to a typed value. If the payload has all the top-level `fields`, the rest may be skipped. */
   read(payload: Uint8Array, fields?: ReadonlySet<string>, message?: string): Value
+  /**
+   * Converts a payload that was written with `writer`, a schema of the same type, to one of this schema. Throws
+   * FormatError if this schema cannot read it. A format whose payloads name their own fields needs no conversion.
+   */
+  resolve?(writer: ParsedSchema, payload: Uint8Array, message?: string): Uint8Array
   /** The reverse of `decode`. `message` selects a Protobuf message; the default is the first one. */
   encode(json: string, message?: string): Uint8Array
   /** Returns the type of the field at a path of names, or undefined if the schema does not specify it. */

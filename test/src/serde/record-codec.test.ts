@@ -128,7 +128,7 @@ test('a schema from a file reads and writes payloads with and without a schema i
     [(await loadFormat('AVRO')).parse(KEY), undefined, '54', '000000000754'],
     [(await loadFormat('PROTOBUF')).parse(proto), 'Key', '082a', '00000000070202082a'],
   ] as const) {
-    const codec = codecOf('t', { key: { schema, message } }, null)
+    const codec = codecOf('t', { key: { schema, message }, trustsFiles: true }, null)
     for (const hex of [bare, framed]) {
       const content = await keyOf(codec, hex)
       assert.equal(content.text, '{"id":42}')

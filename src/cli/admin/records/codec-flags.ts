@@ -9,11 +9,11 @@ const FORMATS: readonly Decoding[] = ['auto', 'schema', ...PLAIN_FORMATS]
 export function addCodecOptions(command: Command): Command {
   const add = (option: Option) => command.addOption(option.helpGroup('Formats and schemas (docs/use/records.md):'))
   add(registryOption())
-  add(new Option('--no-registry', 'do not use the registry of the profile or the environment'))
+  add(new Option('--no-registry', 'use no registry, and take a schema file as the schema of the records'))
   for (const part of ['key', 'value']) {
     const name = (flag: string, about: string) => add(new Option(`--${part}-${flag}`, about).argParser(once(nonEmpty)))
     add(new Option(`--${part}-format <format>`, `the format of ${part}s`).choices(FORMATS).argParser(format))
-    name('schema <file>', `an .avsc, .proto or .json file for ${part}s, instead of a registry`)
+    name('schema <file>', `an .avsc, .proto or .json file for ${part}s; when reading, the reader's schema`)
     name('subject <subject>', `the subject of ${part}s (default: TOPIC-${part})`)
     name('message <name>', `the Protobuf message of ${part}s (default: the first one)`)
   }

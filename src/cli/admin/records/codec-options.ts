@@ -21,6 +21,8 @@ export interface CodecFlags {
   readonly keyMessage?: string
   readonly valueMessage?: string
   readonly protoPath?: readonly string[]
+  /** The value of --registry; false for --no-registry. */
+  readonly registry?: string | false
   /** Only `produce` has this flag. */
   readonly allowUnencrypted?: boolean
 }
@@ -49,7 +51,10 @@ export async function codecOf(session: AdminSession, flags: CodecFlags, topic: s
   const registry = await session.registry()
   if (!shared.has(flags)) shared.set(flags, readChoices(flags, registry !== null))
   const { parsed, ...choices } = await shared.get(flags)!
-  return new RecordCodec(topic, new SchemaLookup(registry, parsed), choices)
+  return new RecordCodec(topic, new SchemaLookup(registry, parsed), {
+    ...choices,
+    trustsFiles: flags.registry === false,
+  })
 }
 
 /**

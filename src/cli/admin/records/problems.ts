@@ -48,8 +48,10 @@ export class Problems {
     const undecoded = this.#tallies.get('undecoded') ?? this.#tallies.get('unreadable')
     if (undecoded !== undefined) {
       const advice = undecoded.first.includes(NO_REGISTRY)
-        ? 'add --registry URL or --value-schema FILE'
-        : 'if they have no schema, name their format with --key-format or --value-format'
+        ? 'add --registry URL. If all have one schema, --no-registry with --value-schema FILE or --key-schema FILE works too'
+        : undecoded.first.includes("reader's schema")
+          ? 'to decode each with its own schema, leave out the schema file'
+          : 'if they have no schema, name their format with --key-format or --value-format'
       throw new Failure(`some records could not be decoded; ${advice}`)
     }
     if (printed === 0 && this.#tallies.size > 0) {

@@ -41,7 +41,7 @@ const DESCRIPTIONS = {
 }
 
 /** Avro's type promotions: maps a writer's type to the other reader types that can read it. */
-const PROMOTIONS: Partial<Record<AvroType['kind'], readonly string[]>> = {
+export const PROMOTIONS: Partial<Record<AvroType['kind'], readonly string[]>> = {
   int: ['long', 'float', 'double'],
   long: ['float', 'double'],
   float: ['double'],

@@ -73,6 +73,7 @@ function descriptorIn(text: string): FileDescriptorProto | undefined {
 
 interface ParsedProtobuf extends ParsedSchema {
   readonly symbols: Symbols
+  payloads(): Payloads
 }
 
 function createSchema(symbols: Symbols): ParsedProtobuf {
@@ -85,6 +86,7 @@ function createSchema(symbols: Symbols): ParsedProtobuf {
   return {
     type: 'PROTOBUF',
     symbols,
+    payloads,
     text,
     recordName: firstName === undefined || file.package === '' ? firstName : `${file.package}.${firstName}`,
     get messages() {
@@ -110,6 +112,7 @@ function createSchema(symbols: Symbols): ParsedProtobuf {
     allowedTexts: path => payloads().allowedTexts(path),
     decode: (payload, message) => payloads().decode(payload, message),
     read: (payload, _fields, message) => payloads().read(payload, message),
+    resolve: (writer, payload, message) => payloads().resolve((writer as ParsedProtobuf).payloads(), payload, message),
     fieldType: (path, message) => payloads().fieldType(path, message),
     template: message => payloads().template(message),
     indexesOf: message => payloads().indexesOf(message),

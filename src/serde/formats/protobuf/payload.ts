@@ -26,6 +26,7 @@ import { budget, LISTED_NAMES_MAX, NESTING_MAX, PAYLOAD_VALUES_MAX, type Spend, 
 import { MessageInput } from './message-input.js'
 import { type MessageData, type MessageType, MessageTypes } from './message-types.js'
 import { MessageReader, readMessage } from './read-message.js'
+import { expectReadable } from './resolve.js'
 import { Display } from './show-message.js'
 import { enter, type NameScope, type Symbols } from './symbols.js'
 import type { Container } from './syntax-tree.js'
@@ -45,6 +46,8 @@ export class Payloads {
   readonly #candidates: string[] = []
   /** Whether the indexes of some message begin with a byte that could be a tag. */
   #hasDeepTypes = false
+  /** The types of other schemas whose payloads this one has been found to read. */
+  readonly #readable = new WeakSet<MessageType>()
   /** The types, built on first use. A failure is cached too, so that it is not repeated for each record. */
   #types: MessageTypes | Error | undefined
 
@@ -66,6 +69,16 @@ export class Payloads {
   read(payload: Uint8Array, unindexed?: string): Value {
     const spend = valueBudget()
     return new Display(VALUE_OUTPUT, spend).message(this.#message(payload, unindexed, spend))
+  }
+
+  /** Converts a payload of another schema. Its indexes count the messages of that schema, so they are replaced. */
+  resolve(writer: Payloads, payload: Uint8Array, unindexed?: string): Uint8Array {
+    const written = writer.#message(payload, unindexed, valueBudget())
+    const { name } = written.type
+    const own = this.#fullName(this.#indexes.has(name) ? name : name.slice(name.lastIndexOf('.') + 1))
+    if (!this.#readable.has(written.type)) expectReadable(this.#type(own), written.type)
+    this.#readable.add(written.type)
+    return Buffer.concat([this.indexesOf(own), writeMessage(written)])
   }
 
   indexesOf(message?: string): Uint8Array {

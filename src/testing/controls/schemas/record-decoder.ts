@@ -36,7 +36,9 @@ export class RecordDecoder {
   /** Creates the decoder for a call's options. Rejects with TypeError if they are invalid. */
   static async open(operation: Operation, topic: string, options: GivenOptions, support: SchemaSupport) {
     const { choices, lookup } = await openCall(operation, options, support)
-    const codec = new RecordCodec(topic, lookup, { key: choices.key ?? {}, value: choices.value ?? {} })
+    // A test whose broker has no registry names the schema with which its own code has written the records.
+    const trustsFiles = lookup.failure !== null
+    const codec = new RecordCodec(topic, lookup, { key: choices.key ?? {}, value: choices.value ?? {}, trustsFiles })
     return new RecordDecoder(operation, codec, {
       choices,
       filter: options.filter === undefined ? null : await filterOf(options.filter),
