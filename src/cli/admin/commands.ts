@@ -37,7 +37,7 @@ import { addAlter, addAssigning, addBalancing } from './moves/commands.js'
 import { addNodeCommands } from './nodes/commands.js'
 import * as profiles from './profiles.js'
 import * as quotas from './quotas.js'
-import { addConsume } from './records/consume-command.js'
+import { addConsume, addReplay } from './records/consume-command.js'
 import { addProduce } from './records/produce-command.js'
 import { addSchemas, listSubjects } from './schemas/commands.js'
 import { reportFailure, runSession } from './session.js'
@@ -86,6 +86,7 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
   addTopics(family('topics', 'list, describe, create and delete topics', topics.list), run)
   addProduce(add, run)
   addConsume(add, run)
+  addReplay(add, run)
   const schemas = bare('schemas', 'list, register, check, compare and delete the schemas of a registry')
   withConnectionFlags(schemas, host, undefined, registryOption()).configureHelp({ showGlobalOptions: true })
   addSchemas(listByDefault(schemas, run(listSubjects)), run)
@@ -319,6 +320,7 @@ function addProfiles(parent: Command, host: Host): void {
       try {
         const { data, lines } = await task(new Profiles(host.env), options as never, this.processedArgs[0] as never)
         await terminal.print(options.json ? [JSON.stringify(data)] : lines)
+        terminal.sync()
         host.exitCode = Status.OK
       } catch (error) {
         host.exitCode = reportFailure(terminal, error, wantsJsonError(this))

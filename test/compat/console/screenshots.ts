@@ -61,7 +61,17 @@ async function photographCluster({ check, defer }: ConsoleSuite): Promise<void> 
       await produceToAll(client, topic, Array(length).fill('ink '.repeat(250)))
     }
     if (second % 25 === 0) {
-      const consume = ['consume', 'orders', '--group', 'billing', '--key', 'none', '-b', kafka.bootstrapServers]
+      const consume = [
+        'consume',
+        'orders',
+        '--commit',
+        '--group',
+        'billing',
+        '--key',
+        'none',
+        '-b',
+        kafka.bootstrapServers,
+      ]
       await runOrThrow(process.execPath, [OTTLA, ...consume])
     }
     await setTimeout(1000)
@@ -91,11 +101,11 @@ async function photographCluster({ check, defer }: ConsoleSuite): Promise<void> 
 export async function checks(suite: ConsoleSuite): Promise<void> {
   const { check, ottla, registryUrl } = suite
   await (await createPayments(suite, 'payments'))(0, 2000)
-  await ottla(['consume', 'payments', '--group', 'billing', '--count', '800'])
+  await ottla(['consume', 'payments', '--commit', '--group', 'billing', '--count', '800'])
   for (const [at, topic] of ['orders', 'shipments', 'invoices', 'returns'].entries()) {
     await ottla(['topics', 'create', topic, '-p', '3'])
     await ottla(['produce', topic, '--json'], orders(Math.round(4000 / (at + 1))))
-    await ottla(['consume', topic, '--group', 'billing', '--count', '800'])
+    await ottla(['consume', topic, '--commit', '--group', 'billing', '--count', '800'])
   }
   const texts = ['customer', 'item'].map(name => ({ name, type: 'string' }))
   const later = [

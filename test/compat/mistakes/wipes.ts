@@ -29,7 +29,7 @@ async function startWithGroup(site: Site, brokers: readonly number[]): Promise<s
 }
 
 async function expectGroupReads(site: Site, topic: string, values: readonly string[]): Promise<void> {
-  const read = await site.ottla(`consume ${topic} --group billing`)
+  const read = await site.ottla(`consume ${topic} --group billing --commit`)
   assert.deepEqual(read.split('\n').slice(0, -1).sort(), values.toSorted())
 }
 

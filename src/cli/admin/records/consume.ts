@@ -4,16 +4,22 @@ import { groupOffsets } from '../../../kafka-client/admin/group-offsets.js'
 import { expectNoMembers, findGroup } from '../../../kafka-client/admin/groups.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { Consumer, type PartitionCursor } from '../../../kafka-client/consumer.js'
-import { Failure } from '../../../kafka-client/failure.js'
+import { Failure, usage } from '../../../kafka-client/failure.js'
 import { type LogPosition, listRanges, offsetsAt } from '../../../kafka-client/offsets.js'
 import { getPartitions, nameOf } from '../../../kafka-client/partitions.js'
 import { type AdminSession, interruptible } from '../session.js'
 import { counted } from '../table.js'
+import { findFilterFlag } from './filter.js'
 import { MissingRecords } from './missing-records.js'
 import { type HiddenRange, hiddenWarning, TransactionWatch } from './open-transactions.js'
+import { RecordPrinter } from './printer.js'
+import type { RecordOutput } from './record-output.js'
 import { Selection, type SelectionOptions } from './selection.js'
 
-interface ConsumeOptions extends SelectionOptions {
+export interface ConsumeOptions extends SelectionOptions {
+  readonly group?: string
+  /** True for --commit, and false for --no-commit. */
+  readonly commit?: boolean
   readonly partition?: readonly number[]
   readonly from?: LogPosition
   readonly until?: LogPosition
@@ -22,18 +28,53 @@ interface ConsumeOptions extends SelectionOptions {
 }
 
 export function consume(session: AdminSession, options: ConsumeOptions, topics: readonly string[]): Promise<void> {
-  const work = (signal: AbortSignal) => read(session, options, topics, signal)
-  // Without a group there are no offsets to commit, so Ctrl-C may end the process at once.
-  return options.group === undefined ? work(new AbortController().signal) : interruptible(work)
+  const { terminal } = session
+  const { group, commit } = options
+  if (commit && group === undefined) throw usage('--commit needs --group')
+  const doubt = findCommitDoubt(options, terminal.isPiped)
+  if (group !== undefined && commit === undefined && doubt !== null) {
+    terminal.note(
+      `Note: group '${group}' keeps its offsets, because ${doubt}. To commit all that is read, add --commit.`,
+    )
+  }
+  const committingGroup = (commit ?? doubt === null) ? group : undefined
+  return readInto(new RecordPrinter(terminal, options), session, { ...options, committingGroup }, topics)
 }
 
-async function read(session: AdminSession, options: ConsumeOptions, topics: readonly string[], signal: AbortSignal) {
+/** Says why a commit could pass records that nobody has seen. Returns null if it cannot. */
+function findCommitDoubt(options: ConsumeOptions, isPiped: boolean): string | null {
+  const filter = findFilterFlag(options)
+  if (filter !== undefined) return `${filter} leaves records out`
+  // A write to a pipe succeeds as soon as the bytes are in its buffer. The reader may exit without looking at them.
+  return isPiped ? 'the reader of a pipe may drop records' : null
+}
+
+/** Reads the topics, and passes the selected records to the output. */
+export function readInto(
+  output: RecordOutput,
+  session: AdminSession,
+  options: ConsumeOptions,
+  topics: readonly string[],
+): Promise<void> {
+  const work = (signal: AbortSignal) => read(output, session, options, topics, signal)
+  // Without offsets to commit, Ctrl-C may end the process at once.
+  return options.committingGroup === undefined ? work(new AbortController().signal) : interruptible(work)
+}
+
+async function read(
+  output: RecordOutput,
+  session: AdminSession,
+  options: ConsumeOptions,
+  topics: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
   const { client, terminal } = session
   const warn = (message: string) => terminal.note(`Warning: ${message}`)
-  const selection = new Selection(session, options, signal)
+  const selection = new Selection(session, options, output, signal)
   await selection.open(topics)
-  const { cursors, hidden } = await openCursors(client, options, topics, warn)
+  const { cursors, hidden, isOvertaken } = await openCursors(client, options, topics, warn)
   const missing = new MissingRecords(client, warn)
+  if (isOvertaken && !options.allowGaps) missing.onOvertaken()
   const consumer = new Consumer(client, cursors, {
     isCommitted: !options.uncommitted,
     takesNewPartitions: options.follow === true && options.partition === undefined,
@@ -42,17 +83,16 @@ async function read(session: AdminSession, options: ConsumeOptions, topics: read
     ...(!options.allowGaps && { onGap: missing.onGap, onOvertaken: missing.onOvertaken }),
   })
   const transactions = options.follow && !options.uncommitted ? new TransactionWatch(warn) : null
-  const commit = committer(client, consumer, options.group)
+  const commit = committer(client, consumer, output, options.committingGroup)
   await commit()
   try {
     for await (const portions of consumer.responses()) {
-      await selection.print(portions)
-      if (!terminal.isClosed) await commit()
+      await selection.print(portions).finally(commit)
       if (selection.isDone) break
       transactions?.check(consumer.cursors)
       const left = sum(consumer.cursors.map(({ offset, end }) => Math.max(end - offset, 0)))
       if (!options.follow && !terminal.isPiped) {
-        terminal.progress(`${counted(selection.printed, 'record')} printed, ${left} left to read`)
+        terminal.progress(`${counted(selection.printed, 'record')} ${output.verb}, ${left} left to read`)
       }
     }
   } finally {
@@ -72,12 +112,12 @@ async function openCursors(
   options: ConsumeOptions,
   topics: readonly string[],
   warn: (message: string) => void,
-): Promise<{ readonly cursors: PartitionCursor[]; readonly hidden: HiddenRange[] }> {
+): Promise<{ readonly cursors: PartitionCursor[]; readonly hidden: HiddenRange[]; readonly isOvertaken: boolean }> {
   const { group, from = { offset: 0 }, until = { beforeEnd: 0 } } = options
   const partitions = await getPartitions(client, topics, options.partition)
   const found = group === undefined ? null : await findGroup(client, group)
   if (found?.type === 'share') throw new Failure(`group '${group}' is a share group, which commits no offsets`)
-  expectNoMembers(found)
+  if (options.committingGroup !== undefined) expectNoMembers(found)
   const committed = group === undefined ? [] : await groupOffsets(client, group).read()
   const resumed = new Map(committed.map(one => [nameOf(one), one.offset]))
   // Request the high watermarks before the last stable offsets. In the other order, records that arrive between the two
@@ -100,23 +140,26 @@ async function openCursors(
     offset: resumed.get(nameOf({ topic, partition })) ?? starts[at]!,
     end: options.follow ? Infinity : ends[at]!,
   }))
-  if (options.follow || ranges.every((range, at) => range.end === existing[at]!.end)) return { cursors, hidden: [] }
+  // Retention may have deleted records that the group had not read yet.
+  const isOvertaken = cursors.some(({ offset, end }, at) => offset < Math.min(ranges[at]!.start, end))
+  const hidesNothing = options.follow || ranges.every((range, at) => range.end === existing[at]!.end)
+  if (hidesNothing) return { cursors, hidden: [], isOvertaken }
   const wantedStarts = await offsetsAt(client, existing, start)
   const wantedEnds = await offsetsAt(client, existing, end)
   const hidden = ranges.map((range, at) => {
     const wantedStart = resumed.get(nameOf(range)) ?? wantedStarts[at]!
     return { ...range, start: Math.max(range.end, wantedStart), end: wantedEnds[at]! }
   })
-  return { cursors, hidden }
+  return { cursors, hidden, isOvertaken }
 }
 
-/** Returns a function that commits the cursors that have moved since its last call. */
-function committer(client: Client, consumer: Consumer, group: string | undefined): () => Promise<void> {
-  const committed = new Map<PartitionCursor, number>()
-  return async () => {
+/** Returns a function that commits the cursors that have moved since its last call, as far as the output confirms. */
+function committer(client: Client, consumer: Consumer, output: RecordOutput, group: string | undefined) {
+  const committed = new Map<string, number>()
+  return async (): Promise<void> => {
     if (group === undefined) return
-    const moved = consumer.cursors.filter(cursor => committed.get(cursor) !== cursor.offset)
+    const moved = output.confirm(consumer.cursors).filter(cursor => committed.get(nameOf(cursor)) !== cursor.offset)
     if (moved.length > 0) await groupOffsets(client, group).write(moved)
-    for (const cursor of moved) committed.set(cursor, cursor.offset)
+    for (const cursor of moved) committed.set(nameOf(cursor), cursor.offset)
   }
 }

@@ -104,3 +104,9 @@ async function valueFilter(source: string): Promise<Filter> {
     return stored !== shown && pattern.test(stored)
   }
 }
+
+/** Returns the name of a filter flag that the user has given, if there is one. */
+export function findFilterFlag(options: FilterOptions): string | undefined {
+  const name = (['key', 'header', 'grep', 'filter'] as const).find(one => options[one] !== undefined)
+  return name && `--${name}`
+}

@@ -35,7 +35,7 @@ export class MissingRecords {
   /** Throws Failure if the output lacks records. */
   check(): void {
     if (this.#isOvertaken)
-      throw new Failure('records were deleted while they were read. To accept that, add --allow-gaps')
+      throw new Failure('records were deleted before they were read. To accept that, add --allow-gaps')
     if (this.#gaps === 0) return
     const advice = 'If the topic was compacted earlier, add --allow-gaps'
     throw new Failure(`records are missing in ${counted(this.#gaps, 'range')} of offsets. ${advice}`)

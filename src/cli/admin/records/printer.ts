@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer'
+import type { PartitionCursor } from '../../../kafka-client/consumer.js'
 import { usage } from '../../../kafka-client/failure.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
 import { printable } from '../../../runtime/text.js'
@@ -11,6 +12,7 @@ import { bufferOf, plainContent } from '../../../serde/plain.js'
 import type { RecordCodec } from '../../../serde/record-codec.js'
 import type { Part, PlacedRecord } from '../../../serde/types.js'
 import type { Terminal } from '../terminal.js'
+import type { RecordOutput } from './record-output.js'
 
 export interface PrintOptions {
   readonly json?: boolean
@@ -29,7 +31,8 @@ const NULL = Buffer.from('null')
  * Formats records and joins them into large writes. Without a codec, files and pipes get the exact bytes. Terminals
  * always get escaped text.
  */
-export class RecordPrinter {
+export class RecordPrinter implements RecordOutput {
+  readonly verb = 'printed'
   readonly #terminal: Terminal
   readonly #options: PrintOptions
   readonly #isTerminal: boolean
@@ -38,6 +41,7 @@ export class RecordPrinter {
   #problem: string | undefined
   #parts: Uint8Array[] = []
   #bytes = 0
+  #hasFailed = false
 
   constructor(terminal: Terminal, options: PrintOptions) {
     this.#terminal = terminal
@@ -62,8 +66,8 @@ export class RecordPrinter {
     return this.#unseenColumns.map(({ text }) => text)
   }
 
-  /** Buffers a record for output. Returns an error message if its key or value could not be decoded. */
-  add(record: PlacedRecord, codec: RecordCodec | null): string | undefined {
+  add(record: PlacedRecord, codec: RecordCodec | null, isStrict = false): string | undefined {
+    const [partCount, bytes] = [this.#parts.length, this.#bytes]
     const { json, verbose, raw, keySeparator } = this.#options
     this.#problem = undefined
     if (keySeparator !== undefined) {
@@ -75,6 +79,10 @@ export class RecordPrinter {
     else if (!raw) this.#pushPart(record, codec, 'value')
     else if (record.value !== null) this.#push(this.#isTerminal ? Buffer.from(escaped(record.value)) : record.value)
     if (!raw) this.#push(NEWLINE)
+    if (isStrict && this.#problem !== undefined) {
+      this.#parts.length = partCount
+      this.#bytes = bytes
+    }
     return this.#problem
   }
 
@@ -82,7 +90,16 @@ export class RecordPrinter {
     const bytes = Buffer.concat(this.#parts)
     this.#parts = []
     this.#bytes = 0
-    return this.#terminal.write(bytes)
+    return this.#terminal.write(bytes).catch(error => {
+      this.#hasFailed = true
+      throw error
+    })
+  }
+
+  confirm(cursors: readonly PartitionCursor[]): readonly PartitionCursor[] {
+    if (this.#hasFailed || this.#terminal.isClosed) return []
+    this.#terminal.sync()
+    return cursors
   }
 
   #exported(record: PlacedRecord, codec: RecordCodec | null): string {

@@ -8,7 +8,6 @@ import { addImportOptions } from './import-options.js'
 
 export function addProduce(add: AddCommand, run: RunTask): void {
   const json = 'read records as `consume --json`, `kcat -J` or rpk prints them, and print JSON'
-  const partitioners = 'hash keys like Java (default), librdkafka or Sarama'
   const command = add('produce <topic>', 'write records from lines, JSON or CSV', json)
     .option('--file <file>', 'read this file instead of standard input', once(nonEmpty))
     .option('-k, --key <text>', 'the key of all records', once(String))
@@ -22,19 +21,26 @@ export function addProduce(add: AddCommand, run: RunTask): void {
     .addOption(
       new Option('--repartition', 'choose partitions by the key, and ignore those in the input').conflicts('partition'),
     )
-    .addOption(new Option('--partitioner <hash>', partitioners).choices(PARTITIONER_NAMES).conflicts('partition'))
+    .addOption(partitionerOption().conflicts('partition'))
     .addOption(
       new Option('--new-timestamps', 'use the current time instead of the timestamps in the input').conflicts(
         'timestampColumn',
       ),
     )
-    .addOption(
-      new Option('--compression <type>', 'compression of the batches').choices(compressionTypes).default('none'),
-    )
+    .addOption(compressionOption())
     .addOption(new Option('--raw', 'the whole input is the value of one record').conflicts('json'))
     .option('--allow-unencrypted', 'write records unencrypted even if their schema has an encryption rule')
     .option('--dry-run', 'check all of the input, but write nothing')
   addCodecOptions(addImportOptions(withUnneededYes(command))).action(
     run(lazy(async () => (await import('./produce.js')).produce)),
   )
+}
+
+export function partitionerOption(): Option {
+  const about = 'hash keys like Java (default), librdkafka or Sarama'
+  return new Option('--partitioner <hash>', about).choices(PARTITIONER_NAMES)
+}
+
+export function compressionOption(): Option {
+  return new Option('--compression <type>', 'compression of the batches').choices(compressionTypes).default('none')
 }

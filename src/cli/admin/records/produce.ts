@@ -34,8 +34,6 @@ interface ProduceOptions extends CodecFlags, ImportFlags {
   readonly newTimestamps?: boolean
   readonly compression: CompressionType
   readonly dryRun?: boolean
-  /** The value of --registry; false for --no-registry. */
-  readonly registry?: string | false
 }
 
 /** One run of the command. */
@@ -98,7 +96,7 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
 }
 
 /** Describes the topic. A missing one is not created, even if the brokers would do so, because it may be a typo. */
-async function findTarget(session: AdminSession, name: string): Promise<Topic> {
+export async function findTarget(session: AdminSession, name: string): Promise<Topic> {
   const [topic] = await findTopics(session.client, [name])
   if (topic !== undefined) return topic
   const problem = missing('topic', name, await topicNames(session.client)).message.replace(/[^?]$/, '$&.')

@@ -1,4 +1,4 @@
-/** Decodes, filters and prints the records that `consume` reads. */
+/** Decodes and filters the records that `consume` and `replay` read, and passes them to the output. */
 import type { ConsumedBatch } from '../../../kafka-client/consumer.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import type { RecordCodec } from '../../../serde/record-codec.js'
@@ -7,15 +7,15 @@ import type { AdminSession } from '../session.js'
 import { type CodecFlags, wantsCodec } from './codec-options.js'
 import { seemsToHaveSchema, TopicCodecs } from './decoding.js'
 import { compileFilters, type Filter, type FilterOptions, type FilterResult } from './filter.js'
-import { type PrintOptions, RecordPrinter } from './printer.js'
-import { Problems, placeOf } from './problems.js'
+import type { PrintOptions } from './printer.js'
+import { type ProblemKind, Problems, placeOf } from './problems.js'
+import type { RecordOutput } from './record-output.js'
 
 export interface SelectionOptions extends FilterOptions, PrintOptions, CodecFlags {
   readonly follow?: boolean
   readonly count?: number
-  readonly group?: string
-  /** The value of --registry; false for --no-registry. */
-  readonly registry?: string | false
+  /** The group whose offsets are committed, if any. */
+  readonly committingGroup?: string | undefined
 }
 
 export class Selection {
@@ -25,19 +25,19 @@ export class Selection {
   readonly #session: AdminSession
   readonly #options: SelectionOptions
   readonly #signal: AbortSignal
-  readonly #printer: RecordPrinter
+  readonly #output: RecordOutput
   readonly #problems: Problems
   readonly #decoding: TopicCodecs | null
   #filter: Filter = () => true
   #wantsHint: boolean
 
-  constructor(session: AdminSession, options: SelectionOptions, signal: AbortSignal) {
+  constructor(session: AdminSession, options: SelectionOptions, output: RecordOutput, signal: AbortSignal) {
     const { terminal } = session
     const { follow = false, raw, key, grep, filter, csv } = options
     this.#session = session
     this.#options = options
     this.#signal = signal
-    this.#printer = new RecordPrinter(terminal, options)
+    this.#output = output
     this.#problems = new Problems(message => terminal.note(`Warning: ${message}`), follow)
     const needsContent = !raw || key !== undefined || grep !== undefined
     const decodes = filter !== undefined || csv || (wantsCodec(session, options) && needsContent)
@@ -66,21 +66,21 @@ export class Selection {
         if (this.isDone) return
       }
     } finally {
-      await this.#printer.flush()
+      await this.#output.flush()
     }
   }
 
   /** Warns of the records and columns that had problems. */
   report(): void {
     this.#problems.report()
-    for (const column of this.printed > 0 ? this.#printer.unseenColumns : []) {
+    for (const column of this.printed > 0 ? (this.#output.unseenColumns ?? []) : []) {
       this.#session.terminal.note(`Warning: none of the printed records has ${column}`)
     }
   }
 
   /** Flushes the output, which may be just a CSV header. Rejects if records may be missing from the output. */
   async finish(): Promise<void> {
-    await this.#printer.flush()
+    await this.#output.flush()
     if (this.failure !== null) throw this.failure
     if (!this.#signal.aborted) this.#problems.check(this.printed)
   }
@@ -96,16 +96,16 @@ export class Selection {
         if (codec !== null) codec.problem = undefined
         const result = this.#filter(record, codec)
         if (!this.#passes(record, codec, typeof result === 'object' ? await result : result)) continue
+        const problem = this.#output.add(record, codec, this.#options.committingGroup !== undefined)
+        if (problem !== undefined) this.#addProblem('unreadable', record, problem)
       } catch (error) {
-        if (!(error instanceof Failure)) throw error
         cursor.offset = offset
+        if (!(error instanceof Failure)) throw error
         this.failure = error
         return
       }
-      const problem = this.#printer.add(record, codec)
-      if (problem !== undefined) this.#problems.add('unreadable', record, problem)
       this.printed++
-      if (this.#printer.isFull) await this.#printer.flush()
+      if (this.#output.isFull) await this.#output.flush()
       if (this.isDone) return
     }
   }
@@ -119,11 +119,14 @@ export class Selection {
       this.#session.terminal.note(`Hint: ${hint}`)
     }
     if (typeof result === 'boolean') return result
-    const { group } = this.#options
-    // With --group, stop at a record that the filter cannot evaluate. The record might match, and committing a later
-    // offset would skip it for good.
-    if (group !== undefined) throw new Failure(`group '${group}' stays at ${placeOf(record)}: ${result}`)
-    this.#problems.add(codec?.problem === undefined ? 'unfiltered' : 'undecoded', record, result)
+    this.#addProblem(codec?.problem === undefined ? 'unfiltered' : 'undecoded', record, result)
     return false
+  }
+
+  /** Counts a record that cannot be decoded or filtered. A group stops there, because a commit would skip it. */
+  #addProblem(kind: ProblemKind, record: PlacedRecord, reason: string): void {
+    const group = this.#options.committingGroup
+    if (group !== undefined) throw new Failure(`group '${group}' stays at ${placeOf(record)}: ${reason}`)
+    this.#problems.add(kind, record, reason)
   }
 }

@@ -176,7 +176,7 @@ async function checkInvisible({ check, ottla }: ConsoleSuite): Promise<void> {
   })
 
   await check('the other views escape names and errors, and their links still work', async tab => {
-    await ottla(['consume', 'display-hidden', '--group', `display-${OVERRIDE}puorg`, '--count', '1'])
+    await ottla(['consume', 'display-hidden', '--commit', '--group', `display-${OVERRIDE}puorg`, '--count', '1'])
     await tab.open('/groups?filter=display-')
     await tab.click('display-\\u202epuorg')
     await seeEscaped(tab, 'display-hidden')

@@ -8,7 +8,7 @@ export async function checks({ check, ottla, registryUrl }: ConsoleSuite): Promi
     const produce = () => ottla(['produce', 'topics-busy'], 'x\n'.repeat(10))
     await ottla(['topics', 'create', 'topics-busy'])
     await produce()
-    await ottla(['consume', 'topics-busy', '--group', `topics-${MARKUP}`, '--count', '3'])
+    await ottla(['consume', 'topics-busy', '--commit', '--group', `topics-${MARKUP}`, '--count', '3'])
     await tab.open('/topics?filter=topics-busy')
     await tab.seeRows('Topics', [['topics-busy', 'Healthy', '1', '1', '10', /^1\d\d\sB$/, /.*/, '7']])
     await tab.audit('topics')
@@ -26,7 +26,7 @@ export async function checks({ check, ottla, registryUrl }: ConsoleSuite): Promi
     const configs = ['retention.ms=259200000', 'retention.bytes=1073741824'].flatMap(one => ['--config', one])
     await ottla(['topics', 'create', 'topics-full', '--partitions', '2', ...configs])
     await ottla(['produce', 'topics-full'], 'x\n'.repeat(10))
-    await ottla(['consume', 'topics-full', '--group', 'topics-slow', '--count', '3'])
+    await ottla(['consume', 'topics-full', '--commit', '--group', 'topics-slow', '--count', '3'])
     const headers = { 'content-type': 'application/json' }
     const body = JSON.stringify({ schema: '"string"' })
     assert.ok((await fetch(`${registryUrl}/subjects/topics-full-value/versions`, { method: 'POST', headers, body })).ok)

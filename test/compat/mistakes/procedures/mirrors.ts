@@ -23,7 +23,7 @@ async function startClusters(operator: Operator, page: string): Promise<Guide> {
   operator.clientNodes = [FIRST]
   await operator.ledger.create('orders', 3, 1)
   const [first, second] = [site.node(FIRST).address, site.node(SECOND).address]
-  await operator.ottla(`consume orders --group billing -b ${first}`)
+  await operator.ottla(`consume orders --group billing --commit -b ${first}`)
   return new Guide(operator, page, {
     OLD: first,
     NEW: second,

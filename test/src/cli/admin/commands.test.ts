@@ -42,10 +42,20 @@ test('a closed pipe ends the command quietly, and other write errors commit noth
   assert.equal(await ok('consume many -g lost -n 1'), '0\n')
 })
 
+test('a pipe commits only with --commit, and a file without it', async () => {
+  const next = (group: string) => ok(`consume many -g ${group} -n 1 --no-commit`)
+  assert.match(await shell('ottla consume many -g piped -n 1000 | head -1'), /keeps its offsets.*--commit.\n0\n$/)
+  assert.equal(await next('piped'), '0\n')
+  assert.equal(await shell('ottla consume many -g piped -n 2 --commit | cat'), '0\n1\n')
+  assert.equal(await next('piped'), '2\n')
+  assert.equal(await shell('ottla consume many -g filed -n 3 > many.txt'), '')
+  assert.equal(await next('filed'), '3\n')
+})
+
 test('after Ctrl-C, produce reports its records and consume has committed', async context => {
   await ok('topics create live')
   const producer = spawn('ottla', ['produce', 'live'], { env })
-  const consumer = spawn('ottla', ['consume', 'live', '-f', '-g', 'watcher'], { env })
+  const consumer = spawn('ottla', ['consume', 'live', '-f', '-g', 'watcher', '--commit'], { env })
   for (const child of [producer, consumer]) context.after(() => child.kill('SIGKILL'))
   const summary = once(producer.stdout, 'data')
   producer.stdin.write('whole\nhal')

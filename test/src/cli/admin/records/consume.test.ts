@@ -80,8 +80,31 @@ test('a group continues after the last printed record, and is told of deleted on
   assert.equal(await ok('consume queue --raw -g worker -n 2'), '01')
   assert.equal(await ok('consume queue --raw -g worker -n 2'), '23')
   await ok('topics truncate queue --before 6 -y')
-  const { stdout, stderr } = await run('consume queue --raw -g worker')
-  assert.deepEqual([stdout, stderr], ['67', 'Warning: queue-0: offsets 4 to 5 were deleted before they were read\n'])
+  assert.equal(await ok('consume queue --raw -g worker --no-commit --allow-gaps'), '67')
+  const deleted = /^Warning: queue-0: offsets 4 to 5 were deleted before they were read\n.*--allow-gaps/
+  assert.equal((await fails('consume queue --raw -g worker', 1, deleted)).stdout, '67')
+  assert.equal(await ok('consume queue --raw -g worker'), '')
+})
+
+test('a group commits the records that a filter leaves out only with --commit', async () => {
+  await ok('topics create sieve')
+  await ok('produce sieve --key k --header h=1', { input: numbered(8) })
+  for (const filter of ['--grep 3', '--key other', '--header h=2', '--filter offset==3']) {
+    await fails(`consume sieve -g picky ${filter}`, 0, /group 'picky' keeps its offsets.*add --commit/)
+    assert.equal(await ok('consume sieve --raw -g picky --no-commit'), '01234567')
+  }
+  assert.equal(await ok('consume sieve --raw -g picky --grep 3 -n 1 --commit'), '3')
+  assert.equal(await ok('consume sieve --raw -g picky'), '4567')
+  await fails('consume sieve --commit', 2, /--commit needs --group/)
+})
+
+test('a group stays at a record that cannot be decoded, without printing it', async () => {
+  await ok('topics create longs')
+  await ok('produce longs', { input: '\0\0\0\0\0\0\0\x07\nshort\n' })
+  const read = () => fails('consume longs -g strict --value-format long', 1, /'strict' stays at longs-0@1/)
+  assert.equal((await read()).stdout, '7\n')
+  assert.equal((await read()).stdout, '')
+  assert.equal(await ok('consume longs -g strict'), 'short\n')
 })
 
 test('--follow prints new records, also of new partitions', async () => {

@@ -90,7 +90,7 @@ test('records that are deleted after earlier ones were read are missing', async 
     }
     missing.check()
   }
-  await assert.rejects(read(), /deleted while they were read/)
+  await assert.rejects(read(), /deleted before they were read. To accept/)
   await read()
 })
 

@@ -103,7 +103,10 @@ test('records are printed and chosen as they are shown', async () => {
 test('a schema file replaces the registry, and each topic has its own subjects', async t => {
   const folder = scratchFolder(t)
   writeFileSync(join(folder, 'p.avsc'), PAYMENT)
-  assert.equal(await ok(`consume payments --value-schema ${join(folder, 'p.avsc')} --grep Meier`), `${LARGE}\n`)
+  assert.equal(
+    await ok(`consume payments --value-schema ${join(folder, 'p.avsc')} --no-registry --grep Meier`),
+    `${LARGE}\n`,
+  )
   const key = await register('users-key', '"string"')
   for (const topic of ['users', 'clicks']) {
     await ok(`topics create ${topic}`)
@@ -157,10 +160,11 @@ test('a record that cannot be decoded is reported, and a group does not pass it 
     assert.match((await fails(`consume broken ${REGISTRY} ${options}`, 1, first)).stdout, /00000003e76162|AAAAA\+dhYg/)
   }
   await fails('consume mixed --json --value-format long', 1, /printed 2 records without decoding/)
-  const inGroup = () => fails(`consume broken ${REGISTRY} -g audit --grep name`, 1, /'audit' stays at broken-0@1/)
+  const inGroup = () =>
+    fails(`consume broken ${REGISTRY} -g audit --commit --grep name`, 1, /'audit' stays at broken-0@1/)
   assert.equal((await inGroup()).stdout, `${SMALL}\n`)
   assert.equal((await inGroup()).stdout, '')
-  await fails(`consume payments ${REGISTRY} -g audit --filter value.amout>1`, 1, /stays at payments-0@0/)
+  await fails(`consume payments ${REGISTRY} -g audit --commit --filter value.amout>1`, 1, /stays at payments-0@0/)
 })
 
 test('a registry that is down ends the command before the first record that needs it', async t => {
@@ -241,7 +245,7 @@ test('a text that is no symbol of an enum is reported, and a group does not skip
   const status = { name: 'status', type: { type: 'enum', name: 'Status', symbols: ['PAID', 'FAILED'] } }
   const order = await register('states-value', JSON.stringify({ type: 'record', name: 'Order', fields: [status] }))
   await topicWith('states', [order('{"status":"PAID"}'), order('{"status":"FAILED"}')])
-  for (const options of ['--count 2', '--grep status', '--group states']) {
+  for (const options of ['--count 2', '--grep status', '--group states --commit']) {
     const { status, stdout, stderr } = await run(`consume states ${REGISTRY} ${options} --filter value.status!="FAILD"`)
     assert.deepEqual([status, stdout], [1, ''])
     assert.match(stderr, /states-0@0: value.status has no symbol "FAILD"; did you mean "FAILED"\?/)

@@ -1,0 +1,94 @@
+import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import fs from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import { join, relative } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { Command } from 'commander'
+import { addAdminCommands } from '#src/cli/admin/commands.js'
+import { writeCertificates } from '#src/cli/certificates.js'
+import { Profiles } from '#src/cli/connection/profile-store.js'
+import { SECRET_MODE, writeDurableFile } from '#src/cli/durable-file.js'
+import { startBroker } from '#src/index.js'
+import { scratchFolder } from '../../support/system/scratch-folder.js'
+import { commandsFor } from './admin/run.js'
+
+const onLinux = { skip: process.platform !== 'linux' }
+
+/** Creates a folder, and collects the paths in it that are synced. Syncing the path `failing` fails. */
+function watchedFolder(context: TestContext, failing?: string) {
+  const folder = fs.realpathSync(scratchFolder(context))
+  const synced: string[] = []
+  const { fsyncSync } = fs
+  const spy = context.mock.method(fs, 'fsyncSync', (descriptor: number) => {
+    const path = relative(folder, fs.readlinkSync(`/proc/self/fd/${descriptor}`)).replace(/\.\w+\.tmp$/, '') || '.'
+    if (path === failing) throw new Error('EIO: i/o error, fsync')
+    if (!path.startsWith('..')) synced.push(path)
+    fsyncSync(descriptor)
+  })
+  syncBuiltinESMExports()
+  context.after(() => {
+    spy.mock.restore()
+    syncBuiltinESMExports()
+  })
+  return { folder, synced }
+}
+
+test('a file is synced, then its folder, and so are the parents of new folders', onLinux, context => {
+  const { folder, synced } = watchedFolder(context)
+  writeDurableFile(join(folder, 'a/b/file'), 'text')
+  assert.deepEqual(synced, ['a', '.', 'a/b/file', 'a/b'])
+  assert.deepEqual(fs.readdirSync(join(folder, 'a/b')), ['file'])
+})
+
+test('a link stays a link, a secret gets its mode, and a pipe is written to', onLinux, context => {
+  const folder = scratchFolder(context)
+  const [file, link, pipe] = ['file', 'link', 'pipe'].map(name => join(folder, name)) as [string, string, string]
+  writeDurableFile(file, 'old')
+  fs.symlinkSync(file, link)
+  writeDurableFile(link, 'new', { mode: SECRET_MODE })
+  assert.deepEqual([fs.readFileSync(file, 'utf8'), fs.statSync(file).mode & 0o777], ['new', SECRET_MODE])
+  spawnSync('mkfifo', [pipe])
+  const reader = fs.openSync(pipe, fs.constants.O_RDONLY | fs.constants.O_NONBLOCK)
+  context.after(() => fs.closeSync(reader))
+  writeDurableFile(pipe, 'piped')
+  assert.equal(fs.readFileSync(reader, 'utf8'), 'piped')
+})
+
+test('certificates and profiles sync their folders', onLinux, context => {
+  const { folder, synced } = watchedFolder(context)
+  writeCertificates({ out: join(folder, 'tls') }, Date.now())
+  assert.deepEqual([synced[0], synced.at(-1)], ['.', 'tls'])
+  const profiles = new Profiles({ OTTLA_CONFIG_DIR: folder })
+  synced.length = 0
+  profiles.write('prod', new Map())
+  profiles.remove('prod')
+  assert.deepEqual(synced, ['.', 'profiles/prod.properties', 'profiles', 'profiles'])
+})
+
+test('a redirected output is synced, and a group commits nothing if that fails', onLinux, async context => {
+  await using kafka = await startBroker({ topics: ['orders'] })
+  await kafka.produce('orders', 'tea')
+  const { folder, synced } = watchedFolder(context, 'broken')
+  const statusOf = async (line: string, name: string) => {
+    const stdout = fs.createWriteStream('', { fd: fs.openSync(join(folder, name), 'w') })
+    const stderr = fs.createWriteStream(join(folder, 'errors'))
+    const host = {
+      stdin: process.stdin,
+      stdout,
+      stderr,
+      env: { OTTLA_CONFIG_DIR: folder },
+      exitCode: -1,
+      exit: process.exit,
+    }
+    const program = new Command('ottla')
+    addAdminCommands(program, program.command('cluster'), host)
+    await program.parseAsync([...line.split(' '), '-b', kafka.bootstrapServers], { from: 'user' })
+    await Promise.all([stdout, stderr].map(stream => new Promise(done => stream.close(done))))
+    return host.exitCode
+  }
+  assert.equal(await statusOf('consume orders', 'plain'), 0)
+  assert.deepEqual(synced, ['plain', '.'])
+  assert.equal(await statusOf('consume orders --group export', 'broken'), 1)
+  assert.equal(await commandsFor(kafka).ok('consume orders --group export'), 'tea\n')
+})
