@@ -584,6 +584,20 @@ test('every test stands where its subject stands', () => {
   expectNone(problems, 'test/<path of the subject>.test.ts')
 })
 
+/** The files of src/ that may write with node:fs: the helper, the folder store, temporary data, and the build. */
+const WRITERS =
+  /^src\/(cli\/(durable-file|make-code-cache|packaging\/.*)|object-store\/folder\/.*|runtime\/node\/temporary-directory)\.ts$/
+const WRITING_CALLS = /\b((writeFile|appendFile|copyFile|cp|rename|mkdir)(Sync)?|createWriteStream)\b/
+
+test('files are written through the helper that syncs them', () => {
+  const imported = ({ text }: Source) => text.match(/^import [^']* from 'node:fs(\/promises)?'/gm) ?? []
+  const problems = layers
+    .filter(({ path }) => path.startsWith('src/') && !WRITERS.test(path))
+    .filter(source => imported(source).some(line => WRITING_CALLS.test(line) || !/^import (type )?\{/.test(line)))
+    .map(({ path }) => path)
+  expectNone(problems, 'Use writeDurableFile in a command, and the Disk port in a node.')
+})
+
 /** Lists the folders that contain these sources, directly or in a subfolder. */
 function listFolders(sources: readonly Source[]): string[] {
   const parents = (path: string) => [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index))

@@ -80,6 +80,16 @@ function fail(message: string): never {
 const logLevel = () =>
   new Option('--log-level <level>', 'lowest log level that is printed').choices(LOG_LEVELS).default('info')
 
+const unset = () =>
+  new Option('--unset <key>', 'remove a config that an earlier --override has set (repeatable)').argParser(
+    (key: string, previous: readonly string[] = []) => {
+      if (key.includes('=')) fail('--unset: allowed is the name of a config, without a value')
+      return [...previous, key.trim()]
+    },
+  )
+
+const unsetAll = () => new Option('--unset-all', 'use no configs of earlier starts, and forget them')
+
 const service = (flag: string, description: string, port: number) =>
   new Option(`--${flag} [address]`, description).preset(String(port)).argParser(httpAddress(`--${flag}`))
 
@@ -144,7 +154,14 @@ function addStart(program: Command, around: ProgramContext): void {
     .command('start')
     .description('start a node: a broker, a KRaft controller, or both')
     .argument('[properties]', 'a Kafka server.properties file with log.dirs; default: a single node on localhost:9092')
-    .option('--override <key=value>', 'override a broker config of the file (repeatable)', override, {})
+    .option(
+      '--override <key=value>',
+      'set a broker config, also for later starts on this data (repeatable)',
+      override,
+      {},
+    )
+    .addOption(unset())
+    .addOption(unsetAll())
     .option('--host <address>', 'bind the non-loopback listeners to this address, such as localhost', hostName)
     .option('--port <number>', 'port for clients (0: any free port)', portNumber)
     .option('--data <directory>', 'data directory (log.dirs)')
@@ -189,7 +206,14 @@ function addCluster(program: Command, around: ProgramContext): Command {
     .summary('start several nodes on this machine, or operate a running cluster')
     .description('start several nodes on this machine and print their logs side by side; Ctrl-C stops them')
     .argument('[properties...]', 'one properties file for each node; default: config/broker-{1,2,3}.properties')
-    .option('--override <key=value>', 'override a broker config on all nodes (repeatable)', override, {})
+    .option(
+      '--override <key=value>',
+      'set a broker config on all nodes, also for later starts (repeatable)',
+      override,
+      {},
+    )
+    .addOption(unset())
+    .addOption(unsetAll())
     .option('--tiered-storage <url>', TIERED_STORAGE)
     .option(
       '--nodes <number>',

@@ -4,10 +4,21 @@ import type { Disk } from '#storage/disk.js'
 import { parseFolderName } from '#storage/file-names.js'
 import { expectOwner, metaPropertiesName, readMetaProperties } from '#storage/meta-properties.js'
 import { listContent } from '#storage/system-entries.js'
+import { parseProperties } from '../../config/properties.js'
 import { decodeText } from '../../config/text-file.js'
 import { compareSnapshots } from '../../metadata/snapshot-file.js'
+import { type KeptConfigs, NOTHING_KEPT, readKeptConfigs, updateKeptConfigs } from '../node/kept-configs.js'
 import { readStoredMetadata, type StoredMetadataLog } from '../recovery/stored-metadata.js'
-import { type ClusterShape, controllersOf, NODES_MAX, type NodesLayout, nodeIdOf, VOTERS } from './cluster-layout.js'
+import {
+  type ClusterShape,
+  controllersOf,
+  NODES_MAX,
+  type NodesLayout,
+  nodeIdOf,
+  nodeOptionsOf,
+  RESERVED,
+  VOTERS,
+} from './cluster-layout.js'
 
 /** The content of nodes.json, which describes the cluster in a data directory. */
 export interface NodesFile extends ClusterShape {
@@ -61,6 +72,22 @@ export function parseNodesFile(text: string): NodesFile | null {
 
 export function writeNodesFile(disk: Disk, directory: string, file: NodesFile): void {
   disk.replaceFile(join(directory, NODES_FILE), Buffer.from(`${JSON.stringify(file, null, 2)}\n`))
+}
+
+/**
+ * Reads the overrides of earlier starts. Older versions left them only in the generated properties files. There, they
+ * are the configs that differ from what this command generates.
+ */
+export function readClusterConfigs(disk: Disk, directory: string, shape: ClusterShape): KeptConfigs {
+  const kept = readKeptConfigs(directory)
+  const path = `${folderOf(directory, shape, 0)}.properties`
+  if (kept !== null || !disk.exists(path)) return kept ?? NOTHING_KEPT
+  const file = parseProperties(decodeText(disk.readFile(path)), path)
+  if (!file.ok) throw new Error(`${path} is damaged. Restore it, or add --unset-all and give all configs again`)
+  const host = /\/\/(.*):/.exec(file.properties.get('advertised.listeners') ?? '')?.[1] ?? ''
+  const generated = nodeOptionsOf({ nodes: 1, host, port: 0, http: null, shape }, 0)
+  const overrides = [...file.properties].filter(([name, value]) => !RESERVED.has(name) && value !== generated[name])
+  return updateKeptConfigs(NOTHING_KEPT, { override: Object.fromEntries(overrides) })
 }
 
 /**

@@ -5,10 +5,11 @@ import { closestName } from '../../config/closest-name.js'
 import { isLocal, PORT_MAX } from '../../kafka-client/address.js'
 import { usage } from '../../kafka-client/failure.js'
 import { parseAddress } from '../../services/http/address.js'
+import type { KeepingFlags } from '../node/kept-configs.js'
 import type { PlannedPort } from './cluster-ports.js'
 
 /** The flags, as the user wrote them. */
-export interface NodesFlags extends ServiceFlags {
+export interface NodesFlags extends ServiceFlags, KeepingFlags {
   readonly nodes?: string
   readonly data?: string
   readonly port?: string
@@ -16,7 +17,6 @@ export interface NodesFlags extends ServiceFlags {
   readonly machines?: string
   readonly http?: string
   readonly clusterId?: string
-  readonly override: Readonly<Record<string, string>>
 }
 
 export interface NodesLayout {
@@ -54,7 +54,7 @@ export const VOTERS = 3
 const HTTP_HOST = '127.0.0.1'
 
 /** Maps each option that --override must not change to the flag that sets it. */
-const RESERVED = new Map([
+export const RESERVED = new Map([
   ['node.id', '--nodes'],
   ['broker.id', '--nodes'],
   ['process.roles', '--nodes'],

@@ -1,6 +1,5 @@
 /** Prepares the processes of `ottla cluster --nodes`. */
 
-import { rmSync, writeFileSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
 import type { Disk, Lock } from '#storage/disk.js'
 import { makeDurableDirectory } from '#storage/durable-directory.js'
@@ -9,9 +8,17 @@ import { renderProperties } from '../../config/properties.js'
 import { usage } from '../../kafka-client/failure.js'
 import { availableMemory, HEAP_SHARE, heapLimit } from '../../runtime/node/memory.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
+import { SECRET_MODE, writeDurableFile } from '../durable-file.js'
 import { clusterIdOfVoters, formatNewNode } from '../node/first-format.js'
+import {
+  describeKeptConfigs,
+  NOTHING_KEPT,
+  updateKeptConfigs,
+  valuesOf,
+  writeKeptConfigs,
+} from '../node/kept-configs.js'
 import { buildConfig } from '../node/load-config.js'
-import { checkedStart, folderOf, readNodesFile, writeNodesFile } from './cluster-directory.js'
+import { checkedStart, folderOf, readClusterConfigs, readNodesFile, writeNodesFile } from './cluster-directory.js'
 import {
   type ClusterShape,
   type NodesFlags,
@@ -41,7 +48,7 @@ export interface PreparedNodes {
 
 const MIB = 1024 * 1024
 const NODE_MIB_MIN = 128
-const HEADER = ' `ottla cluster --nodes` replaces this file at every start. Change configs with --override.'
+const HEADER = ' `ottla cluster --nodes` replaces this file at every start. Change configs with --override and --unset.'
 
 /** Checks the flags and the directory, formats new nodes and writes all properties files. */
 export function prepareNodes(flags: NodesFlags): PreparedNodes {
@@ -53,7 +60,7 @@ export function prepareNodes(flags: NodesFlags): PreparedNodes {
   const lock = disk.lock(join(directory, '.lock'))
   if (lock === null) throw new Error(`another process is using ${directory}. Stop it, or change --data`)
   try {
-    const { nodes: written, ports } = writeNodes(disk, directory, layout, flags)
+    const { nodes: written, ports, notes } = writeNodes(disk, directory, layout, flags)
     const { http } = layout
     const nodes = written.map(({ folder }, index) => ({
       name: basename(folder),
@@ -69,7 +76,7 @@ export function prepareNodes(flags: NodesFlags): PreparedNodes {
     const summary =
       `data in ${directory}; voters ${voters.map(({ nodeId }) => nodeId).join(', ')}; ` +
       `replication factor ${config.get('default.replication.factor')}; ${env.OTTLA_MEMORY_MIB} MiB for each node`
-    return { nodes, ports, summary, lock }
+    return { nodes, ports, summary: [summary, ...notes].join('; '), lock }
   } catch (error) {
     lock.release()
     throw error
@@ -113,7 +120,7 @@ export function configuredNodes(directory: string, layout: NodesLayout, override
 }
 
 function writeNodes(disk: Disk, directory: string, layout: NodesLayout, flags: NodesFlags) {
-  const { override, clusterId } = flags
+  const { clusterId } = flags
   const fresh = { clusterId: clusterId ?? newClusterId(layout.shape), nodes: 0, ...layout.shape }
   const found = readNodesFile(disk, directory) ?? fresh
   if (clusterId !== undefined && clusterId !== found.clusterId) {
@@ -122,18 +129,18 @@ function writeNodes(disk: Disk, directory: string, layout: NodesLayout, flags: N
   const kept = checkedStart(disk, directory, found, layout)
   const ports = portsOfLayout({ ...layout, shape: kept }, flags)
   checkPortPlan(ports)
-  const nodes = configuredNodes(directory, { ...layout, shape: kept }, override)
+  const configs = updateKeptConfigs(flags.unsetAll ? NOTHING_KEPT : readClusterConfigs(disk, directory, found), flags)
+  const nodes = configuredNodes(directory, { ...layout, shape: kept }, valuesOf(configs))
+  writeKeptConfigs(directory, configs, true)
   // Save the cluster id before formatting any node, and the node count only after formatting all of them. With this
   // order, the next start can finish the job after a crash at any point.
   if (kept.nodes === 0) writeNodesFile(disk, directory, kept)
   for (const { folder, properties, config } of nodes) {
     formatNewNode(config, kept.clusterId)
-    // Recreate the file with mode 0600, because overrides may contain passwords. An existing file would keep its mode.
-    rmSync(`${folder}.properties`, { force: true })
-    writeFileSync(`${folder}.properties`, renderProperties(properties, [HEADER]), { mode: 0o600 })
+    writeDurableFile(`${folder}.properties`, renderProperties(properties, [HEADER]), { mode: SECRET_MODE })
   }
   if (kept.nodes !== layout.nodes) writeNodesFile(disk, directory, { ...kept, nodes: layout.nodes })
-  return { nodes, ports }
+  return { nodes, ports, notes: describeKeptConfigs(configs, flags) }
 }
 
 /** Creates a cluster id: random on one machine, else derived from the voters' hosts so that all machines agree. */

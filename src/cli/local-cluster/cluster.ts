@@ -6,9 +6,9 @@ import { fileURLToPath } from 'node:url'
 import { storeOptionsOf } from '../../config/tiering/tiering-settings.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { printable } from '../../runtime/text.js'
-import { loadConfig } from '../node/load-config.js'
 import type { LogLevelName } from '../node/logger.js'
 import type { ReadyMessage } from '../node/start.js'
+import { loadStartConfig } from '../node/start-config.js'
 import { complain, complainOfUsage } from '../output.js'
 import { connectAdvice, inQuotes, ownCommand, quotedIfNeeded } from '../own-command.js'
 import { onSignals, STOP_MESSAGE } from '../signals.js'
@@ -23,7 +23,7 @@ export interface ClusterOptions extends NodesFlags {
   readonly tieredStorage?: string
 }
 
-interface Supervision extends Pick<ClusterOptions, 'override' | 'logLevel'> {
+interface Supervision extends Pick<ClusterOptions, 'override' | 'unset' | 'unsetAll' | 'logLevel'> {
   readonly stopTimeoutMs: number
   /** A line that is printed before the nodes start. */
   readonly summary?: string
@@ -85,7 +85,8 @@ export async function cluster(given: readonly string[], flags: ClusterOptions, c
 
 /** Returns the ports of the node with this properties file. An invalid file has none: its node reports the mistake. */
 function portsOfFile(file: string, index: number, options: ClusterOptions): PlannedPort[] {
-  const loaded = loadConfig(file, { override: options.override })
+  const { override, unset, unsetAll } = options
+  const loaded = loadStartConfig(file, { override, unset, unsetAll })
   if (!loaded.ok) return []
   const { listeners, roles } = loaded.config.node
   const node = basename(file, '.properties')
@@ -111,7 +112,7 @@ async function runNodes(options: ClusterOptions): Promise<number> {
   }
   const { nodes, ports, summary, lock } = prepared
   // The overrides are already in the properties files, so that they also apply to a node that is restarted by hand.
-  const supervision = { override: {}, logLevel: options.logLevel, stopTimeoutMs: NODES_STOP_TIMEOUT_MS, summary }
+  const supervision = { ...options, override: {}, stopTimeoutMs: NODES_STOP_TIMEOUT_MS, summary }
   return superviseIfFree(nodes, ports, supervision).finally(() => lock.release())
 }
 
@@ -213,7 +214,8 @@ function startCommand({ args, env }: NodeProcess): string {
 /** Starts a node in its own process group. Otherwise Ctrl-C would reach it twice: from the terminal and from us. */
 function startNode(node: NodeProcess, options: Supervision, hasColours: boolean): ChildProcess {
   const overrides = Object.entries(options.override).flatMap(([name, value]) => ['--override', `${name}=${value}`])
-  const args = ['start', ...node.args, '--log-level', options.logLevel, '--log-format', 'text', ...overrides]
+  const unset = [...(options.unset ?? []).map(name => `--unset=${name}`), ...(options.unsetAll ? ['--unset-all'] : [])]
+  const args = ['start', ...node.args, '--log-level', options.logLevel, '--log-format', 'text', ...overrides, ...unset]
   return fork(process.argv[1]!, args, {
     detached: true,
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],

@@ -23,6 +23,8 @@ export const devProfile: Readonly<Record<string, string>> = {
 
 export interface ConfigChoices {
   readonly override: Readonly<Record<string, string>>
+  /** The overrides of earlier starts. They take precedence over the file, but not over flags. */
+  readonly kept?: Readonly<Record<string, string>>
   readonly host?: string
   readonly port?: number
   readonly data?: string
@@ -53,20 +55,17 @@ function readFile(path: string): ReturnType<typeof parseProperties> {
   return parseProperties(text, path)
 }
 
-/**
- * Reads the options of a node. --override takes precedence over the other flags, and flags over the file. Without a
- * file, the defaults of a single node apply.
- */
-export function loadConfig(file: string | undefined, choices: ConfigChoices, disk: Disk = nodeDisk()): LoadedConfig {
+/** Reads the properties file, and converts the flags that stand for one option. Later sources take precedence. */
+function readSources(file: string | undefined, choices: ConfigChoices) {
   const sources: ConfigSource[] = []
   let warnings: readonly string[] = []
   if (file !== undefined) {
     const read = readFile(file)
-    if (!read.ok) return { ok: false, lines: read.problems.map(String) }
+    if (!read.ok) return { ok: false, lines: read.problems.map(String) } as const
     sources.push(fileSource(file, read))
     warnings = read.warnings
   }
-  const overrides = optionSource(new Map(Object.entries(choices.override)), '--override')
+  sources.push(optionSource(new Map(Object.entries(choices.kept ?? {})), 'an earlier --override'))
   if (choices.data !== undefined) sources.push(optionSource(new Map([['log.dirs', choices.data]]), '--data'))
   for (const flag of ['http', 'registry', 'console'] as const) {
     const address = choices[flag]
@@ -76,7 +75,40 @@ export function loadConfig(file: string | undefined, choices: ConfigChoices, dis
   if (choices.tieredStorage !== undefined) {
     sources.push(optionSource(new Map(Object.entries(storeOptionsOf(choices.tieredStorage))), '--tiered-storage'))
   }
+  return { ok: true, sources, warnings } as const
+}
+
+/**
+ * Returns the options that the file and flags other than --override name, unchecked, and the directory of the metadata
+ * log. Returns null if the file cannot be read, or if there is no such directory.
+ */
+export function readNamedOptions(file: string | undefined, choices: ConfigChoices) {
+  const read = readSources(file, choices)
+  if (!read.ok) return null
+  const { properties } = mergeSources(read.sources)
+  const paths = ['metadata.log.dir', 'log.dirs', 'log.dir'].map(name => choices.override[name] ?? properties.get(name))
+  const named = paths.find(Boolean)
+  if (named !== undefined) return { properties, metadataLogDir: named.split(',')[0]!.trim() }
+  const choice = file === undefined ? chooseOwnDirectory(nodeDisk(), properties) : null
+  return choice?.ok ? { properties, metadataLogDir: choice.path } : null
+}
+
+/**
+ * Reads the options of a node. --override takes precedence over the other flags, and flags over the file. Without a
+ * file, the defaults of a single node apply.
+ */
+export function loadConfig(file: string | undefined, choices: ConfigChoices, disk: Disk = nodeDisk()): LoadedConfig {
+  const read = readSources(file, choices)
+  if (!read.ok) return read
+  const { sources, warnings } = read
+  const overrides = optionSource(new Map(Object.entries(choices.override)), '--override')
   const dev = choices.dev === true ? devProfile : {}
+  if (file === undefined && choices.port !== undefined && choices.kept?.listeners !== undefined) {
+    // Kept listeners replace the default ones, so --port must change them instead.
+    const known = new Map([...Object.entries(singleNodeProfile), ...mergeSources(sources).properties])
+    const moved = [...portOptions(choices.port, known)].filter(([name]) => name in choices.kept!)
+    sources.push(optionSource(new Map(moved), '--port'))
+  }
   const { properties, origins } = mergeSources([...sources, overrides])
   if (file === undefined) {
     const choice = namesLogDirectory(properties) ? null : chooseOwnDirectory(disk, properties)

@@ -28,15 +28,20 @@ import { connectAdvice } from '../own-command.js'
 import { onSignals } from '../signals.js'
 import { exposureWarnings, whoCanConnect } from './exposure.js'
 import { advertisedHostName } from './host-name.js'
+import type { KeepingFlags } from './kept-configs.js'
 import { type ConfigChoices, loadConfig } from './load-config.js'
 import { createLogger, type LogFormat, type Logging, type LogLevelName } from './logger.js'
 import { type ClusterIdChoice, ClusterMembership, type OtherCluster } from './membership.js'
 import { PARENT_ENDED, ParentWatch } from './parent-watch.js'
 import { portAdvice } from './port-advice.js'
 import { type NodeChoices, openNode, type ProcessNode, readyFields } from './process-node.js'
+import { loadStartConfig, type StartConfig } from './start-config.js'
 import { noteSlowSyncs, syncNotes, syncTimesOf } from './sync-notes.js'
 
-export interface StartOptions extends ConfigChoices, Pick<NodeChoices, 'seed' | 'clock' | 'transientErrors'> {
+export interface StartOptions
+  extends ConfigChoices,
+    KeepingFlags,
+    Pick<NodeChoices, 'seed' | 'clock' | 'transientErrors'> {
   readonly ephemeral?: boolean
   readonly stopWithParent?: boolean
   readonly clusterId?: string
@@ -74,16 +79,19 @@ export async function start(file: string | undefined, options: StartOptions, onR
   }
   const parent = options.stopWithParent === true ? new ParentWatch(stopRequests.ask) : null
   try {
-    const loaded = loadConfig(file, temporary === null ? options : { ...options, data: temporary.path })
+    const loaded: StartConfig =
+      temporary === null ? loadStartConfig(file, options) : loadConfig(file, { ...options, data: temporary.path })
     if (!loaded.ok) return complain(loaded.lines)
     const logging = await createLogger(options.logLevel, options.logFormat, () => parent?.outputClosed())
     for (const warning of loaded.warnings) logging.logger.warn({}, warning)
+    for (const note of loaded.notes ?? []) logging.logger.info({}, note)
     const ready = (): void => {
       parent?.ready()
       onReady?.()
     }
     const { seed, clock, transientErrors } = options
     const choices = {
+      onStarted: loaded.keep,
       onReady: ready,
       seed,
       clock,
@@ -137,6 +145,8 @@ export interface ReadyActions {
 }
 
 interface RunChoices extends ReadyActions, NodeChoices {
+  /** Called when the node has started. If it throws, the start fails. */
+  readonly onStarted?: (() => void) | undefined
   /** The directory of --ephemeral. */
   readonly temporary?: string | undefined
 }
@@ -168,6 +178,7 @@ export async function runBroker(
       membership.format(joinId)
       await node.start()
       membership.started()
+      choices.onStarted?.()
     }
     const started = start().then(() => null, problemOf)
     const otherCluster = membership.watch(() => node.broker, ports.clock).catch(problemOf)

@@ -11,7 +11,9 @@ import { NODES_FILE, writeNodesFile } from '../local-cluster/cluster-directory.j
 import { type NodesFlags, nodeIdOf, parseLayout } from '../local-cluster/cluster-layout.js'
 import { clusterDirectoryOf, configuredNodes } from '../local-cluster/cluster-nodes.js'
 import { chooseInitialQuorum, type QuorumFlags } from '../node/format.js'
+import { NOTHING_KEPT, updateKeptConfigs, writeKeptConfigs } from '../node/kept-configs.js'
 import { type LoadedConfig, loadConfig } from '../node/load-config.js'
+import { loadStartConfig } from '../node/start-config.js'
 
 export interface RestoreTargetFlags
   extends QuorumFlags,
@@ -26,6 +28,8 @@ export interface RestoreTarget
   extends Pick<RestoreOptions, 'nodes' | 'brokers' | 'folder' | 'label' | 'salt' | 'sharesLabel'> {
   /** The command that starts the nodes. */
   readonly startCommand: string
+  /** Stores --override and --config with the restored data, as a start does. */
+  keepConfigs(): void
 }
 
 export async function resolveRestoreTarget(flags: RestoreTargetFlags): Promise<RestoreTarget> {
@@ -66,7 +70,9 @@ async function oneNode(flags: RestoreTargetFlags) {
   const brokers = flags.brokers === undefined ? [{ id: nodeId, rack: null }] : parseBrokers(flags.brokers)
   const words = [...(flags.config === undefined ? [] : [flags.config]), ...wordsOf(flags, 'data')]
   const startCommand = flags.container ? 'ottla docker-start' : commandOf('start', words, flags)
-  return { nodes: [{ config, quorum }], brokers, isAlone, startCommand }
+  const choices = { override: flags.override, unsetAll: true, ...(flags.data && { data: flags.data }) }
+  const keepConfigs = () => (flags.container ? undefined : loadStartConfig(flags.config, choices).keep?.())
+  return { nodes: [{ config, quorum }], brokers, isAlone, startCommand, keepConfigs }
 }
 
 function configOfNode(flags: RestoreTargetFlags): BrokerConfig {
@@ -105,7 +111,8 @@ function severalNodes(flags: RestoreTargetFlags) {
   }
   const startCommand = commandOf('cluster', wordsOf(flags, 'nodes', 'data', 'machines', 'host'), flags)
   const brokers = flags.brokers === undefined ? all : parseBrokers(flags.brokers)
-  return { nodes, brokers, folder, isAlone: false, startCommand }
+  const keepConfigs = () => writeKeptConfigs(path, updateKeptConfigs(NOTHING_KEPT, flags))
+  return { nodes, brokers, folder, isAlone: false, startCommand, keepConfigs }
 }
 
 function parseBrokers(text: string): RestoredBroker[] {

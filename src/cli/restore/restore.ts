@@ -85,6 +85,7 @@ async function carryOut(restore: Restore, target: RestoreTarget, flags: RestoreF
     terminal.note('The restore has not finished, so no node starts with these directories. It can be run again.')
     throw error
   }
+  target.keepConfigs()
   const further = restore.expiringTopics(Date.now()).filter(({ name }) => !known.some(one => one.name === name))
   warnOfRetention(further, terminal)
   await terminal.print([`Restored. To start: ${target.startCommand}`])

@@ -97,6 +97,17 @@ test('a start says whether writes are synced', async context => {
   assert.ok(unsynced.includes(`; writes are not synced (${off})`), unsynced)
 })
 
+test('a node keeps its overrides for the next start, until --unset', async context => {
+  const data = temporaryDirectory()
+  const printedWith = async (...flags: string[]) => {
+    const node = ottla(context, ['start', '--port', '0', '--data', data, ...flags])
+    return node.printed(/ready in/).finally(node.stop)
+  }
+  await printedWith('--override', 'log.flush.interval.messages=9223372036854775807')
+  assert.match(await printedWith(), /kept from an earlier start: log.flush.interval.messages.*writes are not synced/s)
+  assert.match(await printedWith('--unset', 'log.flush.interval.messages'), /writes are synced to disk/)
+})
+
 test('a start after a kill says that it has replayed the journal', async context => {
   const [data, port] = [temporaryDirectory(), String(await freePort())]
   const first = ottla(context, ['start', '--port', port, '--data', data])

@@ -158,6 +158,35 @@ test('invalid flags decide nothing, and overrides go into private files', contex
   assert.equal(statSync(join(data, 'node-1.properties')).mode & 0o777, 0o600)
 })
 
+test('overrides stay in effect until they are changed or unset', context => {
+  const { data, prepare } = directory(context)
+  const valuesWith = (flags: Partial<NodesFlags>) => {
+    const config = prepare(2, flags)[1]!
+    return [config.get('log.retention.hours'), config.get('num.partitions')]
+  }
+  prepare(1, { override: { 'log.retention.hours': '-1', 'num.partitions': '7' } })
+  assert.equal(statSync(join(data, 'kept-configs.json')).mode & 0o777, 0o600)
+  assert.deepEqual(valuesWith({}), [-1, 7])
+  assert.throws(() => valuesWith({ override: { 'num.partitions': 'many' } }))
+  assert.deepEqual(valuesWith({}), [-1, 7])
+  assert.deepEqual(valuesWith({ override: { 'num.partitions': '8' } }), [-1, 8])
+  assert.deepEqual(valuesWith({ unset: ['num.partitions'] }), [-1, 1])
+  assert.deepEqual(valuesWith({}), [-1, 1])
+  writeFileSync(join(data, 'kept-configs.json'), '{')
+  assert.throws(() => valuesWith({}), /kept-configs.json is damaged.*--unset-all/)
+  assert.deepEqual(valuesWith({ unsetAll: true }), [168, 1])
+})
+
+test('the directory of an older version keeps the overrides of its properties files', context => {
+  const { data, prepare } = directory(context)
+  prepare(3, { host: '127.0.0.2', override: { 'log.retention.hours': '-1' } })
+  rmSync(join(data, 'kept-configs.json'))
+  const config = prepare(3, { port: '7000' })[2]!
+  assert.deepEqual([config.get('log.retention.hours'), config.get('broker.rack')], [-1, 'localhost'])
+  const { overrides } = JSON.parse(readFileSync(join(data, 'kept-configs.json'), 'utf8'))
+  assert.deepEqual(Object.keys(overrides), ['log.retention.hours'])
+})
+
 test('nodes share the memory', context => {
   const variables = memoryVariables(4, 1024 * MIB, '--no-warnings')
   assert.deepEqual(variables, { OTTLA_MEMORY_MIB: '256', NODE_OPTIONS: '--max-old-space-size=128 --no-warnings' })

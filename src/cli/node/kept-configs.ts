@@ -1,0 +1,91 @@
+/**
+ * Keeps the configs of a command line with the data. A restart that forgets --override would otherwise fall back to the
+ * defaults: it would serve anonymous clients, and delete the records that a longer retention has kept.
+ */
+import { existsSync, readFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { isObject } from '../../base/objects.js'
+import type { ConfigMap } from '../../config/layers.js'
+import { decodeText } from '../../config/text-file.js'
+import { SECRET_MODE, writeDurableFile } from '../durable-file.js'
+
+const KEPT_CONFIGS_FILE = 'kept-configs.json'
+
+/** These configs say where the data is, so they cannot be found there. */
+const LOCATIONS = ['log.dir', 'log.dirs', 'metadata.log.dir']
+
+export interface KeepingFlags {
+  readonly override: Readonly<Record<string, string>>
+  readonly unset?: readonly string[] | undefined
+  readonly unsetAll?: boolean | undefined
+}
+
+export interface KeptConfigs {
+  /** The properties file of the last start, if it had one. */
+  readonly file?: string
+  readonly overrides: Readonly<Record<string, KeptOverride>>
+}
+
+interface KeptOverride {
+  readonly value: string
+  /** The value that the properties file or another flag gave this config when it was overridden. */
+  readonly replaced?: string
+}
+
+export const NOTHING_KEPT: KeptConfigs = { overrides: {} }
+
+/** Reads the kept configs of a directory. Returns null if it has none. Throws if they are damaged. */
+export function readKeptConfigs(directory: string): KeptConfigs | null {
+  const path = join(directory, KEPT_CONFIGS_FILE)
+  if (!existsSync(path)) return null
+  const text = decodeText(readFileSync(path))
+  try {
+    const kept = JSON.parse(text) as KeptConfigs
+    const isValid =
+      isObject(kept.overrides) && Object.values(kept.overrides).every(one => typeof one.value === 'string')
+    if (isValid) return kept
+  } catch {
+    // The parser's message is dropped, because it may quote a password.
+  }
+  throw new Error(`${path} is damaged. Restore it, or add --unset-all and give all configs again`)
+}
+
+/**
+ * Applies a command line to the kept configs. `named` has the configs of the properties file and of flags such as
+ * --http. If one of those has changed since it was overridden, it is the user's later word, and ends the override.
+ */
+export function updateKeptConfigs(
+  { overrides: earlier }: KeptConfigs,
+  { override, unset = [] }: KeepingFlags,
+  named: ConfigMap = new Map(),
+  file?: string,
+): KeptConfigs {
+  const remaining = Object.entries(earlier).filter(
+    ([name, { replaced }]) => !unset.includes(name) && (named.get(name) ?? replaced) === replaced,
+  )
+  const given = Object.entries(override)
+    .filter(([name]) => !LOCATIONS.includes(name))
+    .map(([name, value]) => [name, { value, replaced: named.get(name) }])
+  return { ...(file !== undefined && { file: resolve(file) }), overrides: Object.fromEntries([...remaining, ...given]) }
+}
+
+export function valuesOf({ overrides }: KeptConfigs): Record<string, string> {
+  return Object.fromEntries(Object.entries(overrides).map(([name, { value }]) => [name, value]))
+}
+
+/**
+ * Stores the configs. A start that changes none of them writes nothing, so that it also works on a full disk. With
+ * `isRequired`, the file is created even if there is nothing to keep.
+ */
+export function writeKeptConfigs(directory: string, kept: KeptConfigs, isRequired = false): void {
+  const path = join(directory, KEPT_CONFIGS_FILE)
+  const textOf = (content: KeptConfigs) => `${JSON.stringify(content, null, 2)}\n`
+  const stored = existsSync(path) ? readFileSync(path, 'utf8') : isRequired ? '' : textOf(NOTHING_KEPT)
+  if (stored !== textOf(kept)) writeDurableFile(path, textOf(kept), { mode: SECRET_MODE })
+}
+
+/** Names the configs that apply although the command line lacks them. It omits the values, which may be secrets. */
+export function describeKeptConfigs(kept: KeptConfigs, { override }: KeepingFlags): string[] {
+  const names = Object.keys(kept.overrides).filter(name => !Object.hasOwn(override, name))
+  return names.length === 0 ? [] : [`kept from an earlier start: ${names.join(', ')} (--unset KEY removes one)`]
+}

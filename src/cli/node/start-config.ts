@@ -1,0 +1,46 @@
+/** The configs of `ottla start`: those of its command line, and those that its data has kept from earlier starts. */
+import { storeOptionsOf } from '../../config/tiering/tiering-settings.js'
+import { quotedIfNeeded } from '../own-command.js'
+import {
+  describeKeptConfigs,
+  type KeepingFlags,
+  NOTHING_KEPT,
+  readKeptConfigs,
+  updateKeptConfigs,
+  valuesOf,
+  writeKeptConfigs,
+} from './kept-configs.js'
+import { type ConfigChoices, type LoadedConfig, loadConfig, readNamedOptions } from './load-config.js'
+
+export type StartConfig = LoadedConfig & {
+  /** Lines for the log. */
+  readonly notes?: readonly string[]
+  /** Stores the configs for later starts. Call it when the node has started: it owns the data, and its configs work. */
+  readonly keep?: () => void
+}
+
+export function loadStartConfig(file: string | undefined, choices: ConfigChoices & KeepingFlags): StartConfig {
+  const plain = loadConfig(file, choices)
+  const { tieredStorage, ...others } = choices
+  const named = readNamedOptions(file, others)
+  if (named === null) return plain
+  // Without the kept configs, the others may be invalid. Then only their text says where the data is.
+  const directory = plain.ok ? plain.config.node.metadataLogDir : named.metadataLogDir
+  try {
+    const earlier = (choices.unsetAll ? null : readKeptConfigs(directory)) ?? NOTHING_KEPT
+    if (earlier.file !== undefined && file === undefined) {
+      throw new Error(
+        `${directory} last ran with a properties file, whose security and retention would no longer apply. Run: ottla ` +
+          `start ${quotedIfNeeded(earlier.file)}. To use the defaults from now on, add --unset-all`,
+      )
+    }
+    const override = { ...(tieredStorage !== undefined && storeOptionsOf(tieredStorage)), ...choices.override }
+    const kept = updateKeptConfigs(earlier, { ...choices, override }, named.properties, file)
+    const notes = describeKeptConfigs(kept, { override })
+    const loaded = notes.length === 0 ? plain : loadConfig(file, { ...choices, kept: valuesOf(kept) })
+    if (!loaded.ok) return { ...loaded, lines: [...loaded.lines, ...notes] }
+    return { ...loaded, notes, keep: () => writeKeptConfigs(directory, kept) }
+  } catch (error) {
+    return { ok: false, lines: [(error as Error).message] }
+  }
+}
