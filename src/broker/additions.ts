@@ -3,6 +3,7 @@ import type { BrokerConfig } from '../config/broker-config.js'
 import type { DirectoryWatches } from '../health/directory-watches.js'
 import { HandOver } from '../health/hand-over.js'
 import { PeerWatch, type PeerWatchParts } from '../health/peer-watch.js'
+import { PlannedHandOver } from '../health/planned-hand-over.js'
 import { ServingStates } from '../health/serving-states.js'
 import { Succession } from '../health/succession.js'
 import { isFastFailover } from '../metadata/demotion.js'
@@ -35,6 +36,7 @@ export class Additions {
   readonly repairs: Repairs
   readonly absent: AbsentReplicas
   readonly handOver: HandOver
+  readonly plannedHandOver: PlannedHandOver
   readonly peerWatch: PeerWatch
 
   constructor(parts: AdditionParts) {
@@ -43,6 +45,13 @@ export class Additions {
     const repairs = (this.repairs = new Repairs(replicas, options))
     const absent = (this.absent = new AbsentReplicas(replicas, directories.metadata.path, ports))
     const handOver = (this.handOver = this.#makeHandOver(parts))
+    this.plannedHandOver = new PlannedHandOver({
+      clock: ports.clock,
+      logger: parts.repair.logger,
+      replicas,
+      dropFollowers: (partition, ids) => replicas.cluster!.isrManager.drop(partition, ids),
+      sendHeartbeat: parts.peerWatch.sendHeartbeat,
+    })
     const logger = ports.logger.child({ component: 'peers' })
     const watched = { replicas, watches, handOver, repairs }
     this.peerWatch = new PeerWatch({
@@ -60,6 +69,7 @@ export class Additions {
   close(): void {
     this.absent.close()
     this.handOver.close()
+    this.plannedHandOver.close()
     this.repairs.close()
   }
 
@@ -88,11 +98,16 @@ export class Additions {
   }
 
   #makeHealthHooks(watches: DirectoryWatches): HealthHooks {
-    const { handOver, peerWatch } = this
+    const { handOver, plannedHandOver, peerWatch } = this
     return {
-      newSuccession: inheritedEnd => new Succession(inheritedEnd),
+      newSuccession(inheritedEnd) {
+        const succession = new Succession(inheritedEnd)
+        plannedHandOver.onLeading(succession)
+        return succession
+      },
       onAppended: partition => peerWatch.onAppended(partition),
       isAway: partition => handOver.isAway(partition),
+      mayHaveMoved: partition => plannedHandOver.isInDoubt(partition),
       isPaused: partition => handOver.isPaused(partition),
       adopt(partition) {
         handOver.adopt(partition)

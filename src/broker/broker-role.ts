@@ -19,6 +19,7 @@ import { ProducerIdBlocks } from '../metadata/producer-id-blocks.js'
 import type { MetadataPublisher } from '../metadata/publisher.js'
 import { BrokerLifecycle } from '../metadata/registration/broker-lifecycle.js'
 import { COPY_FEATURE } from '../metadata/registration/copy-feature.js'
+import { HAND_OVER_FEATURE } from '../metadata/registration/hand-over-feature.js'
 import { findLineageId, integrityFeature, lineageOf } from '../metadata/registration/integrity-feature.js'
 import { PauseWatch } from '../metadata/registration/pause-watch.js'
 import { reportingFeature } from '../metadata/registration/recovery-features.js'
@@ -312,10 +313,12 @@ export class BrokerRole {
     this.lifecycle.controllerChanged()
   }
 
-  /** Controlled shutdown: moves leadership to other brokers. Never rejects. */
+  /** Controlled shutdown: lets the followers catch up, then moves leadership to other brokers. Never rejects. */
   async leave(): Promise<void> {
-    await waitForControlledShutdown(this.#parts.leaving, this.lifecycle.stop(CONTROLLED_SHUTDOWN_MS_MAX))
+    const stop = () => this.lifecycle.stop(CONTROLLED_SHUTDOWN_MS_MAX)
+    await waitForControlledShutdown(this.#parts.leaving, this.additions.plannedHandOver.drain()?.then(stop) ?? stop())
     this.lifecycle.close()
+    this.additions.plannedHandOver.close()
     this.additions.peerWatch.close()
     this.#tiering.close()
   }
@@ -390,6 +393,8 @@ export class BrokerRole {
     if (own.epoch !== this.lifecycle.epoch) return
     if (own.fenced) this.lifecycle.seenFenced()
     else this.#seenUnfenced.resolve()
+    // The controller asks for a heartbeat with a record that changes nothing (see PlannedMoves).
+    if (!own.fenced && brokers.get(nodeId)!.before?.fenced === false) this.lifecycle.reportSoon()
   }
 
   #makeShareDelivery(): ShareDelivery {
@@ -543,6 +548,7 @@ export class BrokerRole {
         ...syncFeatures(this.#syncClaims.inherited),
         COPY_FEATURE,
         DEMOTION_FEATURE,
+        HAND_OVER_FEATURE,
         integrity(),
       ],
       rack: node.rack,
@@ -555,6 +561,7 @@ export class BrokerRole {
       registration,
       logEnds: this.#logEnds,
       health: this.additions.peerWatch,
+      moves: this.additions.plannedHandOver,
       controller: {
         register: async () => {
           await this.#clusterKnown.promise

@@ -6,6 +6,7 @@ import type { Millis, Random } from '../runtime/ports.js'
 import type { SickBrokers } from './health/sick-brokers.js'
 import type { BrokerSessions } from './nodes/broker-sessions.js'
 import type { Notable } from './notable-records.js'
+import type { PlannedMoves } from './partitions/planned-moves.js'
 import type { ReplicaReports } from './recovery/replica-reports.js'
 
 /** Facts about the active controller that never change. */
@@ -34,6 +35,7 @@ export interface ControllerContext {
   readonly sessions: BrokerSessions
   readonly reports: ReplicaReports
   readonly health: Pick<SickBrokers, 'hear' | 'asksForHandOver' | 'minInsyncReplicas'>
+  readonly moves: Pick<PlannedMoves, 'admit' | 'isWaiting' | 'hear'>
   /** This node's configuration, including the dynamic options stored in `image`. */
   readonly config: BrokerConfig
   readonly kraftVersion: number
@@ -50,11 +52,13 @@ export interface CommandResult<Response> {
   readonly response: Response
   /** Extra log lines, besides those that the driver derives from the records. */
   readonly notes?: readonly Notable[]
+  /** Set if the response is not final. The driver runs this after the next periodic task, and uses its result. */
+  readonly rest?: Command<Response>
 }
 
 /**
- * One controller operation. It returns metadata records instead of changing state, and may modify only broker sessions
- * and reports directly. It throws ApiError to reject the whole request.
+ * One controller operation. It returns metadata records instead of changing state, and may modify only broker sessions,
+ * reports and planned moves directly. It throws ApiError to reject the whole request.
  */
 export type Command<Response> = (context: ControllerContext) => CommandResult<Response>
 

@@ -67,7 +67,7 @@ export interface ControllerRequests {
 }
 
 interface Request extends Parkable {
-  readonly command: Command<unknown>
+  command: Command<unknown>
   readonly untilPublished: boolean
   readonly resolve: (response: unknown) => void
   readonly reject: (error: Error) => void
@@ -97,6 +97,8 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
   #controller: Controller | null = null
   /** Requests that arrived while the controller was loading its state. */
   #waiting: Request[] = []
+  /** Requests whose commands go on after the next periodic task. */
+  readonly #unfinished = new Set<Request>()
   /** Requests that wait for a commit. */
   readonly #held = new Set<Request>()
   /** The start of the commit wait that `#extendSessions` has not yet added to the broker sessions. */
@@ -152,7 +154,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
     if (this.#epoch === -1) return Promise.reject(new ApiError(ErrorCode.NOT_CONTROLLER))
     const now = clock.now()
     const { timeoutMs = Number.POSITIVE_INFINITY, untilPublished = false } = options
-    const isFull = this.#waiting.length + this.#held.size >= requestsMax
+    const isFull = this.#waiting.length + this.#unfinished.size + this.#held.size >= requestsMax
     if (timeoutMs <= 0 || isFull) return Promise.reject(new ApiError(ErrorCode.REQUEST_TIMED_OUT))
     return new Promise<Response>((resolve, reject) => {
       const request: Request = {
@@ -231,6 +233,10 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
       if (outcome.records.length > 0) this.#append(controller, outcome.records)
       for (const { level, message, ...details } of outcome.notes ?? []) logger[level](details, message)
       response = outcome.response
+      if (outcome.rest !== undefined) {
+        request.command = outcome.rest
+        this.#unfinished.add(request)
+      } else this.#unfinished.delete(request)
     } catch (error) {
       this.#settle(request, () => request.reject(refusal(error)))
       if (!(error instanceof ApiError || error instanceof RecordBatchTooLargeError)) {
@@ -243,6 +249,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
     }
 
     this.#arm()
+    if (this.#unfinished.has(request)) return
     if (this.#appendedOffset <= this.#committedOffset && !request.untilPublished) {
       this.#settle(request, () => request.resolve(response))
       return
@@ -315,6 +322,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
       this.#resign(error)
       return
     }
+    for (const request of this.#unfinished) this.#execute(controller, request)
     this.#arm()
   }
 
@@ -322,6 +330,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
     if (request.done) return
     request.done = true
     this.#parking.leave(request)
+    this.#unfinished.delete(request)
     this.#held.delete(request)
     request.publishing?.cancel()
     respond()
@@ -349,7 +358,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
     this.#timerAt = Number.POSITIVE_INFINITY
     const waiting = this.#waiting
     this.#waiting = []
-    for (const request of [...waiting, ...this.#held]) {
+    for (const request of [...waiting, ...this.#unfinished, ...this.#held]) {
       this.#settle(request, () => request.reject(new ApiError(ErrorCode.NOT_CONTROLLER)))
     }
   }

@@ -11,6 +11,7 @@ import { SickBrokers } from './health/sick-brokers.js'
 import { fenceBroker } from './nodes/broker-changes.js'
 import { BrokerSessions } from './nodes/broker-sessions.js'
 import { balanceLeaders, electUncleanLeaders } from './partitions/elect-leaders.js'
+import { PlannedMoves } from './partitions/planned-moves.js'
 import { ReplicaReports } from './recovery/replica-reports.js'
 
 /**
@@ -34,7 +35,7 @@ export interface ControllerParts {
 
 /**
  * The active controller of one epoch: a machine that turns commands into records. Its state changes only when it
- * replays records and when brokers send heartbeats (sessions, reports). It is dropped when the epoch ends.
+ * replays records, and in memory for sessions, reports and planned moves. It is dropped when the epoch ends.
  */
 export class Controller {
   readonly #parts: ControllerParts
@@ -42,6 +43,7 @@ export class Controller {
   readonly #sessions: BrokerSessions
   readonly #reports: ReplicaReports
   readonly #health: SickBrokers
+  readonly #moves: PlannedMoves
   #config: BrokerConfig
   /** The dynamic options from which `#config` was built. */
   #clusterOptions: ReadonlyMap<string, string> | null = null
@@ -58,6 +60,7 @@ export class Controller {
     this.#sessions = new BrokerSessions(parts.state, now)
     this.#reports = new ReplicaReports(parts.state)
     this.#health = new SickBrokers(parts.state, now)
+    this.#moves = new PlannedMoves(parts.state, now)
     this.#config = parts.staticConfig
     this.#updateConfig()
     this.#balanceAt = now + this.#balanceIntervalMs
@@ -90,6 +93,7 @@ export class Controller {
     this.#state.setPosition(lastOffset, epoch)
     const delta = this.#state.takeDelta()
     this.#health.replayed(delta, this.#state, now)
+    this.#moves.replayed(delta, now)
     this.#updateConfig()
     this.#idleAt = now + this.#idleIntervalMs
     return delta
@@ -101,6 +105,7 @@ export class Controller {
     return Math.min(
       this.#sessions.firstExpiry(this.#state, sessionTimeoutMs),
       this.#health.deadline,
+      this.#moves.deadline,
       this.#balanceAt,
       this.#uncleanAt,
       this.#idleAt,
@@ -124,6 +129,7 @@ export class Controller {
     const [expired] = this.#sessions.expired(this.#state, now, this.#config.get('broker.session.timeout.ms'))
     if (expired !== undefined) return fenceExpired(expired)
     if (now >= this.#health.deadline) return this.#health.task
+    if (now >= this.#moves.deadline) return this.#moves.task
 
     if (now >= this.#balanceAt) {
       this.#balanceAt = now + this.#balanceIntervalMs
@@ -164,6 +170,7 @@ export class Controller {
       sessions: this.#sessions,
       reports: this.#reports,
       health: this.#health,
+      moves: this.#moves,
       config: this.#config,
       kraftVersion: kraftVersion(),
       random,

@@ -6,6 +6,9 @@ import type { Millis } from '../runtime/ports.js'
 /** New writes are held until this long after the followers last had all records. */
 const HOLD_MS_MAX: Millis = 1000
 
+/** Why writes are held: by HandOver for a fault, or by PlannedHandOver. Each cause ends only its own hold. */
+type HoldCause = 'fault' | 'move' | 'shutdown'
+
 /**
  * What a leader needs to give its partition away without losing an accepted record.
  *
@@ -14,21 +17,22 @@ const HOLD_MS_MAX: Millis = 1000
  * followers copy the rest. A held write is appended if the leader stays, and otherwise gets NOT_LEADER_OR_FOLLOWER.
  */
 export class Succession implements SuccessionHooks {
-  #hold: Deferred<void> | null = null
+  #hold: { readonly causes: Set<HoldCause>; readonly released: Deferred<void> } | null = null
   /**
    * True once a producer has written with acks=0, even if that write still waits. Such a producer learns of a new
    * leader only by losing a request, and kafkajs loses them for five minutes.
    */
   #hasAcksNoneProducer = false
-  #acksLeaderEnd: number
+  /** The end of the records with acks=0 or acks=1, including those that are not stored yet. */
+  #acceptedEnd: number
 
   /** The records before `inheritedEnd` may have been accepted by an earlier leader. */
   constructor(inheritedEnd: number) {
-    this.#acksLeaderEnd = inheritedEnd
+    this.#acceptedEnd = inheritedEnd
   }
 
   get hold(): Promise<void> | null {
-    return this.#hold?.promise ?? null
+    return this.#hold?.released.promise ?? null
   }
 
   get hasAcksNoneProducer(): boolean {
@@ -39,13 +43,19 @@ export class Succession implements SuccessionHooks {
     this.#hasAcksNoneProducer = true
   }
 
-  onAcksLeader(endOffset: number): void {
-    if (endOffset > this.#acksLeaderEnd) this.#acksLeaderEnd = endOffset
+  onAccepted(endOffset: number): void {
+    if (endOffset > this.#acceptedEnd) this.#acceptedEnd = endOffset
+  }
+
+  /** Whether a replica has all accepted records, and also those whose acknowledgements only wait for this disk. */
+  hasAll({ leader, leaderId, highWatermark, isr }: Partition, id: number): boolean {
+    if (id === leaderId || (highWatermark >= this.#acceptedEnd && isr.includes(id))) return true
+    return Math.max(0, leader!.follower(id)?.logEndOffset ?? 0) >= this.#acceptedEnd
   }
 
   /** Whether each follower that could be elected has all accepted records, or may have them within a moment. */
   readiness({ leader, log, durability, highWatermark }: Partition, now: Millis): 'ready' | 'soon' | 'behind' {
-    const acknowledgedEnd = Math.min(this.#acksLeaderEnd, durability.storedEnd(0))
+    const acknowledgedEnd = Math.min(this.#acceptedEnd, durability.storedEnd(0))
     const acceptedEnd = this.hasAcksNoneProducer ? log.logEndOffset : acknowledgedEnd
     const lacking = [...leader!.followers()].filter(
       ([id, { logEndOffset }]) => leader!.isr.mayHave(id) && Math.max(logEndOffset, highWatermark) < acceptedEnd,
@@ -54,12 +64,15 @@ export class Succession implements SuccessionHooks {
     return lacking.every(([, { caughtUpAt }]) => now - caughtUpAt < HOLD_MS_MAX) ? 'soon' : 'behind'
   }
 
-  holdWrites(): void {
-    this.#hold ??= deferred()
+  holdWrites(cause: HoldCause = 'fault'): void {
+    this.#hold ??= { causes: new Set(), released: deferred() }
+    this.#hold.causes.add(cause)
   }
 
-  release(): void {
-    this.#hold?.resolve()
+  release(cause: HoldCause = 'fault'): void {
+    this.#hold?.causes.delete(cause)
+    if (this.#hold?.causes.size !== 0) return
+    this.#hold.released.resolve()
     this.#hold = null
   }
 }

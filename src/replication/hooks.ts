@@ -23,6 +23,8 @@ export interface Hooks {
 export interface HealthHooks extends LeaderHooks {
   /** Whether the replica is handed over: the controller knows it, or is about to, as being in no directory. */
   isAway(partition: Partition): boolean
+  /** Whether a planned move may have given the partition another leader, although the metadata does not show it. */
+  mayHaveMoved(partition: Partition): boolean
   /** Whether a replica that is handed over must not fetch, because its disk is stalled. */
   isPaused(partition: Partition): boolean
   /** Offers a replica that an earlier process has handed over. Returns false if the caller must take it back. */
@@ -73,6 +75,8 @@ interface ExpiryClock {
 export type Drop =
   | { readonly type: 'truncation'; readonly offset: number }
   | { readonly type: 'restart' }
+  /** A replica that is reassigned away ends in accepted records that the new leader is not known to have. */
+  | { readonly type: 'unshared'; readonly leaderId: number }
   | { readonly type: 'removal'; readonly isPassedOver: boolean; readonly isFromSnapshot: boolean }
 
 /** `src/tiered/`: the records in the object store. */
@@ -99,6 +103,7 @@ export const NO_HOOKS: Hooks = {
     newSuccession: () => NO_SUCCESSION,
     onAppended() {},
     isAway: () => false,
+    mayHaveMoved: () => false,
     isPaused: () => false,
     adopt: () => false,
     refusesWrite: () => false,

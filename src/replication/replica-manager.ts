@@ -383,7 +383,8 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
   }
 
   mayBeDeposed(partition: Partition): boolean {
-    return this.#options.pauses?.isInDoubt === true || this.hooks.health.isAway(partition)
+    const { health } = this.hooks
+    return this.#options.pauses?.isInDoubt === true || health.isAway(partition) || health.mayHaveMoved(partition)
   }
 
   isSidelined(partition: Partition): boolean {

@@ -160,11 +160,22 @@ export class ReplicaUpdater {
       if (partition === undefined) return
       const { isFromSnapshot } = this.#step!
       const drop = { type: 'removal', isPassedOver: this.#isPassedOver(partition), isFromSnapshot } as const
-      this.#removeReplica(partition, this.#parts.hooks.repair.causeToKeep(partition, drop))
+      const cause = this.#parts.hooks.repair.causeToKeep(partition, drop)
+      if (cause === null) this.#keepUnshared(partition, image.leader)
+      this.#removeReplica(partition, cause)
       return
     }
     if (partition === undefined) this.#missing.push({ topic, index, image })
     else this.#changeReplica(partition, image, false, isCurrent)
+  }
+
+  /** Sets aside the end of a log that is about to be deleted, if its leader was replaced without a hand-over. */
+  #keepUnshared(partition: Partition, leaderId: number): void {
+    const { log, leader, highWatermark, acceptedEnd, isOffline } = partition
+    const sharedEnd = Math.max(highWatermark, leader?.follower(leaderId)?.logEndOffset ?? 0)
+    if (sharedEnd >= acceptedEnd || isOffline) return
+    const cause = this.#parts.hooks.repair.causeToKeep(partition, { type: 'unshared', leaderId })
+    if (cause !== null) ignoreLogError(() => log.truncateTo(sharedEnd, cause))
   }
 
   /**

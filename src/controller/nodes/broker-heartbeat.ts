@@ -2,6 +2,8 @@ import { ErrorCode } from '#protocol/errors.js'
 import type { BrokerHeartbeatRequest, BrokerHeartbeatResponse } from '#protocol/messages/broker-heartbeat.js'
 import { BROKER_HEALTH_TAG, HAND_OVER_TAG } from '#protocol/ottla/broker-health-tag.js'
 import { LOG_ENDS_TAG } from '#protocol/ottla/log-ends-tag.js'
+import { PLANNED_MOVES_TAG, READY_MOVES_TAG } from '#protocol/ottla/planned-moves-tag.js'
+import { joinTags, type Tagged } from '#protocol/ottla/private-tag.js'
 import { sortedUuids } from '../../metadata/directory-id.js'
 import type { BrokerRegistration } from '../../metadata/image.js'
 import { metadataAllows } from '../../metadata/metadata-version.js'
@@ -49,6 +51,8 @@ export function processHeartbeat(
     // A fenced broker may not know that it has lost its partitions, and then it blames its former followers.
     if (!broker.fenced) context.health.hear(context, brokerId, BROKER_HEALTH_TAG.read(request))
 
+    const moves = exchangeMoves(context, request)
+
     const session = ensureSession(context, broker)
     const state = stateOf(broker, session)
     const next = nextState(context, broker, request, session, state)
@@ -87,10 +91,22 @@ export function processHeartbeat(
         isCaughtUp: currentMetadataOffset >= session.registrationOffset,
         isFenced: next === 'FENCED' || next === 'SHUTDOWN_NOW',
         shouldShutDown: next === 'SHUTDOWN_NOW',
-        ...(BROKER_HEALTH_TAG.isIn(request) && HAND_OVER_TAG.write(context.health.asksForHandOver(context, brokerId))),
+        ...joinTags(
+          BROKER_HEALTH_TAG.isIn(request) ? HAND_OVER_TAG.write(context.health.asksForHandOver(context, brokerId)) : {},
+          moves,
+        ),
       },
     }
   }
+}
+
+function exchangeMoves({ moves, image, now }: ControllerContext, request: BrokerHeartbeatRequest): Tagged {
+  const ready = READY_MOVES_TAG.read(request)
+  if (ready === null) return {}
+  return PLANNED_MOVES_TAG.write({
+    moves: moves.hear(request.brokerId, ready.moves, now),
+    metadataOffset: image.offset,
+  })
 }
 
 function ensureSession({ sessions, image, now }: ControllerContext, broker: BrokerRegistration): BrokerSession {

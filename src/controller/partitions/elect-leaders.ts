@@ -8,13 +8,16 @@ import { type Command, type ControllerContext, type ItemError, itemError, NO_ERR
 import { shownTopicName } from '../topic-name.js'
 import type { ElectionType } from './partition-change.js'
 import { type PartitionChanger, partitionChanger } from './partition-changer.js'
+import { type AwaitedMove, afterMoves } from './planned-moves.js'
 
 /** The most elections in one pass of `balanceLeaders`. If more are needed, the next pass follows at once. */
 const BALANCE_ELECTIONS_MAX = 1000
 
+const NOT_AVAILABLE = itemError(ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE, 'The preferred leader was not available.')
+
 /**
  * Elects leaders on demand: preferred leaders (type 0), or unclean leaders for partitions without one (type 1). A
- * request for all partitions omits those that need no election from the response.
+ * request for all partitions omits those that need no election from the response. The response waits for hand-overs.
  */
 export function electLeaders(request: ElectLeadersRequest): Command<ElectLeadersResponse> {
   return context => {
@@ -24,10 +27,18 @@ export function electLeaders(request: ElectLeadersRequest): Command<ElectLeaders
 
     const change = partitionChanger(context)
     const records: MetadataRecord[] = []
-    const elect = (topic: string, partitionId: number): { partitionId: number } & ItemError => ({
-      partitionId,
-      ...electOne(context, change, election, topic, partitionId, records),
-    })
+    const awaited: AwaitedMove[] = []
+    const elect = (topic: string, partitionId: number): { partitionId: number } & ItemError => {
+      const error = electOne(context, change, election, topic, partitionId, records)
+      const result = { partitionId, ...error }
+      const topicId = error === NOT_AVAILABLE ? context.image.topics.byName(topic)!.id : null
+      const settle = (partition: PartitionImage | undefined): void => {
+        if (partition !== undefined && hasPreferredLeader(partition)) Object.assign(result, NO_ERROR)
+      }
+      if (topicId !== null && context.moves.isWaiting(topicId, partitionId))
+        awaited.push({ topicId, partitionId, settle })
+      return result
+    }
 
     let replicaElectionResults: ElectLeadersResponse['replicaElectionResults']
     if (topicPartitions !== null) {
@@ -46,7 +57,8 @@ export function electLeaders(request: ElectLeadersRequest): Command<ElectLeaders
       }))
     }
 
-    return { records, response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, replicaElectionResults } }
+    const response = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, replicaElectionResults }
+    return afterMoves({ records, response }, awaited)
   }
 }
 
@@ -85,7 +97,7 @@ function electOne(
     return NO_ERROR
   }
   return election === 'preferred'
-    ? itemError(ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE, 'The preferred leader was not available.')
+    ? NOT_AVAILABLE
     : itemError(ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE, 'Eligible topic partition leaders are not available.')
 }
 

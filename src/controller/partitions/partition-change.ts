@@ -55,6 +55,8 @@ export interface PartitionChangeInput {
   readonly uncleanShutdownReplicas?: readonly number[]
   /** Whether the ISR may become empty even without the ELR feature, because unclean recovery will find a leader. */
   readonly mayEmptyIsr?: boolean
+  /** Whether a reassignment must stay open, because its end would replace a leader that has not handed over. */
+  readonly keepsReassignment?: boolean
   readonly recovery: LogBasedElection
 }
 
@@ -100,8 +102,8 @@ export function changePartition(input: PartitionChangeInput): MetadataRecord | n
 
   // Complete a reassignment only if the partition has a leader or is about to get one. Completion drops the old
   // replicas, and in a leaderless partition one of them may hold the only copy of committed records.
-  if (partition.leader !== NO_LEADER || draft.isr.some(replica => isCleanLeader(input, draft, replica)))
-    completeReassignment(draft)
+  const hasLeader = partition.leader !== NO_LEADER || draft.isr.some(replica => isCleanLeader(input, draft, replica))
+  if (hasLeader && input.keepsReassignment !== true) completeReassignment(draft)
   if (input.elrEnabled) draft.elr = targetElr(input, draft)
 
   const change: Change = { ...NO_PARTITION_CHANGE }

@@ -1,7 +1,8 @@
 import { demotionIn } from '../../metadata/demotion.js'
 import { NO_LEADER, type PartitionImage, type TopicImage } from '../../metadata/image.js'
 import type { MetadataRecord } from '../../metadata/record.js'
-import { changedPartition } from '../../metadata/state/partition-state.js'
+import { handsOver } from '../../metadata/registration/hand-over-feature.js'
+import { changedPartition, NO_LEADER_CHANGE } from '../../metadata/state/partition-state.js'
 import {
   allowsUncleanElection,
   defaultDirectory,
@@ -12,7 +13,12 @@ import {
 } from '../cluster-view.js'
 import type { ControllerContext } from '../command.js'
 import { UncleanRecovery } from '../recovery/unclean-recovery.js'
-import { changePartition, type ElectionType, type PartitionTarget } from './partition-change.js'
+import {
+  changePartition,
+  type ElectionType,
+  type PartitionChangeInput,
+  type PartitionTarget,
+} from './partition-change.js'
 
 export interface IntendedChange {
   readonly target: PartitionTarget
@@ -30,7 +36,7 @@ export type PartitionChanger = (topic: TopicImage, partitionId: number, change: 
 
 /**
  * Returns a function that builds the record for a partition change, or null if nothing changes. Call it topic by topic,
- * because it caches the options of the last topic.
+ * because it caches the options of the last topic. The record leaves out a move that needs a hand-over first.
  */
 export function partitionChanger(context: ControllerContext): PartitionChanger {
   const { image } = context
@@ -53,7 +59,7 @@ export function partitionChanger(context: ControllerContext): PartitionChanger {
 
     const partition = rest.partition ?? topic.partitions[partitionId]!
     const reports = partition.leader === NO_LEADER ? context.reports.get(topic.id, partitionId) : undefined
-    return changePartition({
+    return changeOrPlan(context, {
       topicId: topic.id,
       partitionId,
       partition,
@@ -69,6 +75,34 @@ export function partitionChanger(context: ControllerContext): PartitionChanger {
       ...(uncleanShutdownReplicas === undefined ? {} : { uncleanShutdownReplicas }),
     })
   }
+}
+
+/**
+ * Builds the record of a change, unless it replaces a leader that could stay and has not handed over. Then the move is
+ * planned (see PlannedMoves), and the record has only the part of the change that keeps the leader.
+ */
+function changeOrPlan(context: ControllerContext, input: PartitionChangeInput): MetadataRecord | null {
+  const { topicId, partitionId, partition, target, election } = input
+  const { leader } = partition
+  const record = changePartition(input)
+  const successorId = leaderIn(record, partition)
+  if (successorId === leader || !input.isAcceptableLeader(leader)) return record
+  if (!handsOver(context.image.cluster.broker(leader))) return record
+
+  // A cancellation has no such part, because it removes the leader's replica itself.
+  const keeping = changePartition({ ...input, election: 'online', keepsReassignment: true })
+  const isDivisible = leaderIn(keeping, partition) === leader
+  // A replica outside the ISR is elected only if the user has accepted the loss.
+  if (!(isDivisible ? (target.isr ?? partition.isr) : partition.isr).includes(successorId)) return record
+
+  const move = { topicId, partition: partitionId, successorId }
+  if (context.moves.admit(context, move, partition, { target: isDivisible ? {} : target, election })) return record
+  return isDivisible ? keeping : null
+}
+
+function leaderIn(record: MetadataRecord | null, { leader }: PartitionImage): number {
+  const changed = record?.type === 'PartitionChangeRecord' ? record.value.leader : NO_LEADER_CHANGE
+  return changed === NO_LEADER_CHANGE ? leader : changed
 }
 
 /** Changes partitions one after the other: each change starts from the result of the previous one. */

@@ -16,6 +16,7 @@ import {
   type Command,
   type ControllerContext,
   type ItemError,
+  itemError,
   NO_ERROR,
   toItemError,
   USER_RECORDS_MAX,
@@ -23,10 +24,17 @@ import {
 import { shownTopicName } from '../topic-name.js'
 import { checkManualAssignment } from '../topics/replica-assignment.js'
 import { type SequentialChanges, sequentialChanges } from './partition-changer.js'
+import { type AwaitedMove, afterMoves } from './planned-moves.js'
+
+const NOT_CANCELLED = itemError(
+  ErrorCode.REQUEST_TIMED_OUT,
+  'The reassignment was not cancelled, because its leader could not hand over to one of the old replicas. Try again.',
+)
 
 /**
  * Starts, changes or cancels the reassignment of partitions. For example, while a partition moves from brokers [1, 2]
  * to [2, 3], its replicas are [2, 3, 1]. They become [2, 3] once broker 3 is in sync, or [2, 1] after a cancellation.
+ * If the request itself replaces a leader, the response waits for the hand-over.
  */
 export function alterPartitionReassignments(
   request: AlterPartitionReassignmentsRequest,
@@ -34,6 +42,7 @@ export function alterPartitionReassignments(
   return context => {
     const records: MetadataRecord[] = []
     const changes = sequentialChanges(context)
+    const awaited: AwaitedMove[] = []
     const { allowReplicationFactorChange } = request
 
     const responses = request.topics.map(({ name, partitions }) => ({
@@ -42,22 +51,31 @@ export function alterPartitionReassignments(
         const result = alterOne(context, changes, name, partitionIndex, replicas, allowReplicationFactorChange)
         if (result.record !== null) records.push(result.record)
         if (records.length > USER_RECORDS_MAX) throw batchTooLargeError()
-        return { partitionIndex, ...result.error }
+        const response = { partitionIndex, ...result.error }
+        const topic = result.error === NO_ERROR ? context.image.topics.byName(name)! : null
+        if (topic === null || !context.moves.isWaiting(topic.id, partitionIndex)) return response
+
+        // A reassignment goes on without its request. A cancellation that has to wait has changed nothing yet.
+        const { addingReplicas } = topic.partitions[partitionIndex]!
+        const settle = (partition: PartitionImage | undefined): void => {
+          const isKept = replicas === null && addingReplicas.some(id => partition?.replicas.includes(id))
+          if (isKept) Object.assign(response, NOT_CANCELLED)
+        }
+        awaited.push({ topicId: topic.id, partitionId: partitionIndex, settle })
+        return response
       }),
     }))
 
     // Kafka responds to an empty request with an empty message instead of null.
     const isForNothing = request.topics.length === 0
-    return {
-      records,
-      response: {
-        throttleTimeMs: 0,
-        allowReplicationFactorChange: isForNothing || allowReplicationFactorChange,
-        errorCode: ErrorCode.NONE,
-        errorMessage: isForNothing ? '' : null,
-        responses,
-      },
+    const response = {
+      throttleTimeMs: 0,
+      allowReplicationFactorChange: isForNothing || allowReplicationFactorChange,
+      errorCode: ErrorCode.NONE,
+      errorMessage: isForNothing ? '' : null,
+      responses,
     }
+    return afterMoves({ records, response }, awaited)
   }
 }
 

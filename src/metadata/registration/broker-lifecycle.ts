@@ -4,6 +4,7 @@ import type { BrokerRegistrationRequest, BrokerRegistrationResponse } from '#pro
 import { BROKER_HEALTH_TAG, type HealthReport } from '#protocol/ottla/broker-health-tag.js'
 import type { LogEnds } from '#protocol/ottla/log-ends-tag.js'
 import { LOG_ENDS_TAG } from '#protocol/ottla/log-ends-tag.js'
+import { type PlannedMove, READY_MOVES_TAG } from '#protocol/ottla/planned-moves-tag.js'
 import { joinTags } from '#protocol/ottla/private-tag.js'
 import { BackOff, backOffMs, doubling } from '../../base/back-off.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
@@ -26,6 +27,7 @@ interface LogEndSource {
 export interface BrokerLifecycleParts {
   readonly logEnds?: LogEndSource
   readonly health?: { report(): HealthReport | null; onHeartbeat(response: BrokerHeartbeatResponse): void }
+  readonly moves?: { readyMoves(): PlannedMove[]; onHeartbeat(response: BrokerHeartbeatResponse): void }
   /** Creates the registration for each attempt, because finalized features may have changed. */
   readonly registration: () => BrokerRegistrationRequest
   readonly controller: BrokerToController
@@ -188,7 +190,7 @@ export class BrokerLifecycle {
     if (this.#state === 'running') this.#sendSoon()
   }
 
-  /** Sends a heartbeat early, because it has news about log ends or about the health of brokers. */
+  /** Sends a heartbeat early, because it has news about log ends, the health of brokers or planned moves. */
   reportSoon(): void {
     if (this.#state === 'running') this.#sendSoon()
   }
@@ -297,7 +299,7 @@ export class BrokerLifecycle {
   }
 
   async #heartbeat(): Promise<Millis> {
-    const { controller, metadataOffset, heartbeatIntervalMs, logEnds } = this.#parts
+    const { controller, metadataOffset, heartbeatIntervalMs, logEnds, moves } = this.#parts
     const logs = logEnds?.take(this.#state === 'running') ?? { ends: [], damaged: [] }
     const wantFence = !this.#isReady || this.#isWithdrawn || logs.damaged.length > 0
     const wantsUnfence = !wantFence && !this.#wantsStop
@@ -316,12 +318,14 @@ export class BrokerLifecycle {
       ...joinTags(
         logs.ends.length + logs.damaged.length === 0 ? {} : LOG_ENDS_TAG.write(logs),
         health === null ? {} : BROKER_HEALTH_TAG.write(health),
+        moves === undefined ? {} : READY_MOVES_TAG.write({ moves: moves.readyMoves() }),
       ),
     })
     if (response.errorCode !== ErrorCode.NONE) throw new ApiError(response.errorCode as ErrorCode)
 
     logEnds?.confirm(logs)
     if (health !== null) this.#parts.health?.onHeartbeat(response)
+    moves?.onHeartbeat(response)
     for (const resolve of this.#onRenewed.splice(0, renewals)) resolve()
 
     if (this.#state === 'stopping') {

@@ -12,6 +12,7 @@ import type { Partition } from '../../replication/partition/partition.js'
 
 export function causeToKeep(partition: Partition, drop: Drop, nodeId: number, timeMs: number): SetAsideCause | null {
   if (drop.type === 'truncation') return truncationCause(partition, nodeId, drop.offset, timeMs)
+  if (drop.type === 'unshared') return acceptedCause(drop.leaderId, timeMs)
   if (drop.type === 'restart') return restartCause(partition, timeMs)
   return removalCause(drop.isPassedOver, drop.isFromSnapshot, timeMs)
 }
@@ -28,13 +29,20 @@ export function truncationCause(
   const leader = `leader ${partition.leaderId}`
   if (partition.isPassedOver) return loss(`${leader} lacks them after an unclean election`)
   if (Math.max(offset, logStartOffset) < partition.highWatermark) return loss(`${leader} lacks committed records`)
-  // An ISR member simply deletes a truncated tail: keeping it would need syncs, which delay producers. The tail cannot
+  if (offset < partition.acceptedEnd) return acceptedCause(partition.leaderId, timeMs)
+  // An ISR member simply deletes any other tail: keeping it would need syncs, which delay producers. The tail cannot
   // be committed, because only an unclean election loses committed records, and that puts followers outside the ISR.
   const isInSync = partition.isr.includes(nodeId)
   const dropsAll = offset <= logStartOffset
   // A leader that fast failover has replaced keeps its tail, because Kafka would have kept those acks=1 records.
   if (isInSync && !dropsAll && !partition.isSidelined) return null
   return { kind: 'precaution', reason: `${leader} lacks them; they are not known to be committed`, timeMs }
+}
+
+/** Producers with acks=0 or acks=1 do not send these records again, so this replica may have their only copy. */
+function acceptedCause(leaderId: number, timeMs: number): SetAsideCause {
+  const reason = `leader ${leaderId} may lack them; this node has accepted them with acks=0 or acks=1`
+  return { kind: 'precaution', reason, timeMs }
 }
 
 /**

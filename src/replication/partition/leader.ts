@@ -28,11 +28,11 @@ export interface SuccessionHooks {
   /** Resolves when new writes may go on; null unless they are held. */
   readonly hold: Promise<void> | null
   onAcksNone(): void
-  onAcksLeader(endOffset: number): void
+  onAccepted(endOffset: number): void
   release(): void
 }
 
-export const NO_SUCCESSION: SuccessionHooks = { hold: null, onAcksNone() {}, onAcksLeader() {}, release() {} }
+export const NO_SUCCESSION: SuccessionHooks = { hold: null, onAcksNone() {}, onAccepted() {}, release() {} }
 
 export interface LeaderOptions {
   readonly nodeId: number

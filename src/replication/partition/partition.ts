@@ -104,6 +104,7 @@ export class Partition {
   #leader: LeaderState | null = null
   #leaderEpochStartOffset = -1
   #highWatermark: number
+  #acceptedEnd = 0
   #isOffline = false
   #isRemoved = false
   #isPassedOver = false
@@ -176,6 +177,11 @@ export class Partition {
   /** Always between the log start offset and the log end offset. Only the truncation of a follower lowers it. */
   get highWatermark(): number {
     return this.#highWatermark
+  }
+
+  /** The end of the records that this process has accepted as leader with acks=0 or acks=1, and still has. */
+  get acceptedEnd(): number {
+    return this.#acceptedEnd
   }
 
   /** True once the log or its directory has failed. It never becomes false again. */
@@ -380,6 +386,12 @@ export class Partition {
     this.log.writeGathered()
   }
 
+  /** Call this when the leader has appended records whose producer does not wait for the followers. */
+  onAccepted(endOffset: number): void {
+    if (endOffset > this.#acceptedEnd) this.#acceptedEnd = endOffset
+    this.leader!.succession.onAccepted(endOffset)
+  }
+
   /** Applies the controller's response to an ISR change that this leader proposed. */
   settleIsr(proposal: IsrProposal, response: IsrResponse): IsrOutcome {
     const { leader } = this
@@ -523,6 +535,7 @@ export class Partition {
   #afterTruncation(): void {
     const { localStartOffset, logEndOffset } = this.log
     this.durability.onTruncated(logEndOffset)
+    this.#acceptedEnd = Math.min(this.#acceptedEnd, logEndOffset)
     const highWatermark = Math.min(Math.max(this.highWatermark, localStartOffset), logEndOffset)
     this.durability.isCatchingUp ||= highWatermark > this.highWatermark
     if (highWatermark !== this.highWatermark) {

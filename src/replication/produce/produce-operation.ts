@@ -570,8 +570,7 @@ export class ProduceOperation {
     }
 
     try {
-      const { succession } = partition.leader!
-      if (acks === ACKS_NONE) succession.onAcksNone()
+      if (acks === ACKS_NONE) partition.leader!.succession.onAcksNone()
       if (this.#skips(raw, i, partition)) return
       const records = findings?.records.get(i)
       const checked = records !== undefined && records.policy === partition.appender.policy ? records.checked : null
@@ -590,7 +589,7 @@ export class ProduceOperation {
       )
 
       const end = info.lastOffset + 1
-      if (acks === ACKS_LEADER) succession.onAcksLeader(end)
+      if (acks !== ACKS_ALL) partition.onAccepted(end)
       partition.topic.traffic.produces++
       pending.results.set(i, ErrorCode.NONE, info.baseOffset, info.logAppendTimeMs, info.logStartOffset)
       pending.partitions[i] = partition

@@ -110,8 +110,17 @@ export class IsrManager {
     const { leader } = partition
     if (leader === null || partition.isOffline || this.#isClosed) return
     const proposal = leader.shrink(partition.log.logEndOffset, this.#parts.clock.now())
-    if (proposal === null) return
-    expectShrunk(partition.name, partition.leaderId, leader.isr.committed, proposal.isr)
+    if (proposal !== null) this.#shrink(partition, proposal)
+  }
+
+  /** Proposes to remove these followers from the ISR, however short their lag. No other change may be pending. */
+  drop(partition: Partition, followerIds: readonly number[]): void {
+    const { isr } = partition.leader!
+    this.#shrink(partition, isr.propose(isr.committed.filter(id => !followerIds.includes(id))))
+  }
+
+  #shrink(partition: Partition, proposal: IsrProposal): void {
+    expectShrunk(partition.name, partition.leaderId, partition.leader!.isr.committed, proposal.isr)
     this.#log(partition, proposal, 'shrinking the ISR')
     this.#submit(partition, proposal)
   }
