@@ -7,27 +7,32 @@ import { installPrograms, withoutJava } from '../mixed/programs.js'
 import { installLibraries } from './clients/application.js'
 import { Day, type DayPlan } from './day.js'
 import { findWorse } from './outcome.js'
+import { checkPlannedMoves, installAiokafka, PLANNED_MOVES } from './planned-moves.js'
 import { readRecording, writeRecording } from './recording.js'
 import { STORIES } from './stories/all.js'
 import type { Story } from './story.js'
 
 /** Stories mostly wait, so several run at once. Kafka needs far more CPU time and memory for each. */
 const JOBS = { ottla: 6, kafka: 2 }
+const ROUNDS = { short: 3, long: 30 }
 
 export const suite = defineSuite({
   about: `Runs stories in which nothing is broken, while producers and consumers of kafkajs and librdkafka keep running.
 Ottla's outcome may not be worse than the recorded outcome of Apache Kafka, and Ottla may raise no false alarm.`,
-  parts: Object.fromEntries(STORIES.map(story => [story.name, story])),
+  parts: Object.fromEntries([...STORIES, PLANNED_MOVES].map(story => [story.name, story])),
   flags: {
     long: toggle('first run the stories on Kafka, and check that it does no better than its recording'),
     record: toggle('first run the stories on Kafka, and write its outcomes into test/compat/ordinary/recorded'),
     release: text('VERSION', 'test an earlier release, such as 0.15.0, which fails'),
     ottla: text('FILE', 'test another build'),
     patience: number('after this many seconds, something counts as not happening', 90),
+    rounds: number(
+      `the restarts and elections of ${PLANNED_MOVES.name} (default ${ROUNDS.short}, and ${ROUNDS.long} with --long)`,
+    ),
     jobs: number(`run this many stories at once (default ${JOBS.ottla}, and ${JOBS.kafka} on Kafka)`),
   },
   async install({ flags }) {
-    await installLibraries()
+    await Promise.all([installLibraries(), installAiokafka()])
     if (flags.long || flags.record) await installPrograms()
   },
   async run(context, { flags, parts }) {
@@ -44,6 +49,12 @@ Ottla's outcome may not be worse than the recorded outcome of Apache Kafka, and 
     const ottla = flags.release ? await installCommit(flags.release) : flags.ottla && resolve(flags.ottla)
     const plan = { ...common, kind: 'ottla', programs: withoutJava(ottla) } as const
     await runAll(JOBS.ottla, (own, story) => runOnOttla(own, story, plan))
+
+    // This part measures pauses, so it runs alone.
+    if (!parts.includes(PLANNED_MOVES.name)) return
+    const kafka = flags.long ? ({ kind: 'kafka', programs: await installPrograms() } as const) : null
+    const rounds = flags.rounds ?? (flags.long ? ROUNDS.long : ROUNDS.short)
+    await part(context, PLANNED_MOVES.name, own => checkPlannedMoves(own, rounds, plan, kafka))
   },
 })
 

@@ -5,7 +5,7 @@ import type { SuiteContext } from '../../harness/checks.js'
 import type { Kind, Launch, Programs } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
 import { CLUSTER_ID, NodeGroup } from '../node-group.js'
-import { brokerConfigsOf, type Story } from './story.js'
+import { brokerConfigsOf, type Setup } from './story.js'
 
 /** The broker on which a story runs. */
 export interface Target {
@@ -27,11 +27,11 @@ export class Nodes {
   readonly ca: string | null
   /** The properties file for `--command-config`. */
   readonly commandConfig: string
-  readonly #story: Story
+  readonly #story: Setup
   readonly #httpPort: number
   #clusterId = CLUSTER_ID
 
-  private constructor(story: Story, kind: Kind, group: NodeGroup, httpPort: number) {
+  private constructor(story: Setup, kind: Kind, group: NodeGroup, httpPort: number) {
     this.kind = kind
     this.ids = group.plan.nodes.map(({ id }) => id)
     this.group = group
@@ -43,7 +43,7 @@ export class Nodes {
   }
 
   /** Formats the nodes. They are removed when the current part of the suite ends. */
-  static async create(context: SuiteContext, story: Story, { kind, programs }: Target): Promise<Nodes> {
+  static async create(context: SuiteContext, story: Setup, { kind, programs }: Target): Promise<Nodes> {
     const plan = {
       name: `ordinary/${story.name}/${kind}`,
       nodes: Array.from({ length: story.nodes }, (_, at) => ({

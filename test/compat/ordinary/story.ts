@@ -21,6 +21,9 @@ export interface Story {
   readonly run: (day: Day) => Promise<void>
 }
 
+/** What the nodes of a story depend on. */
+export type Setup = Omit<Story, 'run'>
+
 /** Broker configs with which retention, compaction and deletion take seconds instead of minutes. */
 export const QUICK_CLEANUP: Configs = {
   'log.initial.task.delay.ms': 500,
@@ -29,7 +32,7 @@ export const QUICK_CLEANUP: Configs = {
   'log.segment.delete.delay.ms': 500,
 }
 
-export function brokerConfigsOf({ nodes, configs }: Story): Configs {
+export function brokerConfigsOf({ nodes, configs }: Setup): Configs {
   return {
     'num.partitions': PARTITIONS,
     'default.replication.factor': nodes,
