@@ -101,6 +101,15 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       load: 'background',
       isSimulated: true,
     },
+    'sim-moves': {
+      script: 'sim',
+      question: 'Does every planned leader move keep every accepted record?',
+      short: ['--moves yes --seed $SEED --runs 16 --brief'],
+      long: ['--moves yes --seed $SEED --runs 500 --brief'],
+      budget: 60,
+      load: 'background',
+      isSimulated: true,
+    },
     'sim-sick': {
       script: 'sim',
       question: 'Does a cluster go on while one node or link is sick?',

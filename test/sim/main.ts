@@ -15,12 +15,16 @@ import { CONDITION_NAMES } from './sick/conditions.js'
 /** With this many runs, report expected events that never occurred. */
 const COVERING_RUNS = 50
 const SICK_EVENTS = CONDITION_NAMES.map(name => `sick: ${name}`)
+const MOVE_EVENTS = ['leader moved', 'restart', 'restart of the active controller', 'elected', 'reassignment'].map(
+  what => `moves: ${what}`,
+)
 
 /** A seed, and the options that flags have chosen for it. */
 interface ChosenRun extends Omit<Wanted, 'isSmall'> {
   readonly seed: number
   readonly mistake: string | null
   readonly sick: string | null
+  readonly moves: boolean | null
   readonly threads: boolean | null
 }
 
@@ -52,6 +56,7 @@ const FLAGS = {
   threads: yesOrNo('whether nodes validate batches on threads; with --sick, they never do'),
   mistake: drawn(text('NAME', "the operator's mistake, or no"), String),
   sick: drawn(choice(['yes', ...CONDITION_NAMES], 'keep one node or link sick, and demand progress'), String),
+  moves: yesOrNo('whether leaders move in every planned way, instead of faults; by default, they do not'),
   debug: toggle('add debug lines to the trace'),
   dump: text('FOLDER', 'write the files of all nodes to FOLDER when a run fails'),
   brief: toggle('print failures without the last lines of the trace'),
@@ -73,7 +78,7 @@ await runSimulator<typeof FLAGS, ChosenRun>({
   runOf: (seed, { nodes, faults, dirs, io, sync, ...flags }) => {
     const { transactions, groups, drill, balance, tiered, damage, mistake, sick, demotion, threads } = flags
     const features = { transactions, groups, drill, balance, tiered, damage, mistake, sick, demotion, threads }
-    return { seed, nodes, faults, directories: dirs, io: io ?? 'mixed', sync, ...features }
+    return { seed, nodes, faults, directories: dirs, io: io ?? 'mixed', sync, moves: flags.moves, ...features }
   },
   flagsOf: ({ seed: _seed, directories, groups, io, ...same }, flags) => ({
     ...same,
@@ -107,7 +112,8 @@ await runSimulator<typeof FLAGS, ChosenRun>({
   },
   summarize: (runs, totals) => {
     const isSick = SICK_EVENTS.some(what => totals.has(what))
-    const missing = (isSick ? SICK_EVENTS : WANTED).filter(what => !totals.has(what))
+    const wanted = isSick ? SICK_EVENTS : totals.has(MOVE_EVENTS[0]!) ? MOVE_EVENTS : WANTED
+    const missing = wanted.filter(what => !totals.has(what))
     return runs >= COVERING_RUNS && missing.length > 0 ? [`never occurred: ${missing.join('; ')}`] : []
   },
 })

@@ -22,6 +22,8 @@ import { DEAD_LETTER_TOPIC, type GroupKind } from './group-plan.js'
 import { GroupRun } from './groups.js'
 import type { IoChoice } from './io-plan.js'
 import { runWorld, startNodes } from './life-cycle.js'
+import { drawMovesPlan } from './moves/plan.js'
+import { MovesRun } from './moves/run.js'
 import { drawMistake, type Mistake } from './operator/mistakes.js'
 import { Operator } from './operator/operator.js'
 import { drawPlan, type Plan } from './plan.js'
@@ -69,6 +71,8 @@ export interface RunOptions {
   readonly mistake?: string | null
   /** Makes this a run with one lasting fault or with hiccups: the name of one, or 'yes' to let the seed choose. */
   readonly sick?: string | null
+  /** Makes this a run with planned leader moves, and without faults. */
+  readonly moves?: boolean | null
   /** Duration of the fault phase instead of the seed's, ms. */
   readonly safetyMs?: number
 }
@@ -93,6 +97,7 @@ const TAIL_LINES = 60
 
 /** Runs one seed. Never rejects: the result contains the failure. */
 export async function runSeed(seed: number, options: RunOptions = {}): Promise<RunResult> {
+  if (options.moves) return runPlan(seed, drawMovesPlan(seed, options), options, world => new MovesRun(world))
   if (options.sick) {
     const plan = drawSickPlan(seed, options.sick, options)
     return runPlan(seed, plan, options, world => new SickRun(world, plan))

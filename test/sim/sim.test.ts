@@ -54,6 +54,11 @@ test('a cluster goes on while one node is cut off, and the run is deterministic'
   assert.ok(run.coverage.counts.has('broker demoted'))
 })
 
+test('planned leader moves drop no record, and the run is deterministic', async () => {
+  const run = await runTwice(1, { nodes: 3, moves: true })
+  assert.ok(run.coverage.counts.has('moves: leader moved'))
+})
+
 test('a former controller that lost its SYN packets for five seconds reconnects before its session ends', async () => {
   const run = await runSeed(864, { sick: 'yes' })
   assert.equal(run.failure, null, run.failure?.message)

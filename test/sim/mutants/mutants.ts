@@ -7,6 +7,7 @@ import { DAMAGE_MUTANTS } from './damage-mutants.js'
 import { GROUP_MUTANTS } from './group-mutants.js'
 import { IO_MUTANTS } from './io-mutants.js'
 import { JOURNAL_MUTANTS } from './journal-mutants.js'
+import { MOVE_MUTANTS } from './move-mutants.js'
 import type { Edit } from './mutable-build.js'
 import { SICK_MUTANTS } from './sick-mutants.js'
 import { TIERED_MUTANTS } from './tiered-mutants.js'
@@ -338,6 +339,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DAMAGE_MUTANTS,
   ...OPERATOR_MUTANTS,
   ...SICK_MUTANTS,
+  ...MOVE_MUTANTS,
   ...JOURNAL_MUTANTS,
 ]
 

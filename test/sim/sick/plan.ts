@@ -34,7 +34,7 @@ export interface SickPlan extends Plan {
   readonly isFastFailover: boolean
 }
 
-interface Choices {
+export interface Choices {
   readonly nodes?: number | null
   readonly io?: IoChoice
   readonly safetyMs?: number
@@ -58,7 +58,7 @@ export function drawSickPlan(seed: number, condition: string, choices: Choices):
   const name = condition === 'yes' ? CONDITION_NAMES[seed % CONDITION_NAMES.length]! : condition
   const initialVoters = random.pick([null, controllerIds.length])
   const metadataDirectory = random.pick(['/data', '/data', '/meta'])
-  const tight = random.pick([topic(TIGHT_TOPIC, 1, 3, 3), topic(TIGHT_TOPIC, 1, 2, 1)])
+  const tight = random.pick([planTopic(TIGHT_TOPIC, 1, 3, 3), planTopic(TIGHT_TOPIC, 1, 2, 1)])
   const isFlushed = random.below(4) > 0 || CONDITIONS[name]?.isInSyncs === true
   return {
     condition: name,
@@ -71,7 +71,7 @@ export function drawSickPlan(seed: number, condition: string, choices: Choices):
     directories: ['/data'],
     metadataDirectory,
     io: drawIo(seed, Math.max(nodes, ...controllerIds), io, false),
-    topics: [topic(PROBE_TOPIC, nodes, 3, 2), topic(LOOSE_TOPIC, nodes, 3, 2), tight],
+    topics: [planTopic(PROBE_TOPIC, nodes, 3, 2), planTopic(LOOSE_TOPIC, nodes, 3, 2), tight],
     transactions: { inputPartitions: 0, outputPartitions: 0, processors: [], options: new Map() },
     racks: 0,
     isFlushed,
@@ -87,7 +87,13 @@ export function drawSickPlan(seed: number, condition: string, choices: Choices):
   }
 }
 
-function topic(name: string, partitions: number, replicationFactor: number, minIsr: number): TopicPlan {
+/** The cluster of a run with a sick node, with default failover, for a run that has no fault. */
+export function drawCalmPlan(seed: number, choices: Choices): Plan {
+  const plan = drawSickPlan(seed, 'none', choices)
+  return { ...plan, options: new Map([...OPTIONS, ...(plan.isFlushed ? [] : UNSYNCED)]) }
+}
+
+export function planTopic(name: string, partitions: number, replicationFactor: number, minIsr: number): TopicPlan {
   const configs = [{ name: 'min.insync.replicas', value: String(minIsr) }]
   return { name, partitions, replicationFactor, configs, allowsUnclean: false, deletes: 'never' }
 }
