@@ -18,10 +18,11 @@ for (const hasSource of [true, false]) {
     const options = { 'offsets.retention.minutes': 2 ** 31 - 1 }
     await using source = await startBroker({ dataDirectory: join(path, 'source'), options })
     await using target = await startBroker({ dataDirectory: join(path, 'target') })
-    const { ok, json } = commandsFor(target)
+    const { ok, run } = commandsFor(target)
     await assert.rejects(target.produce('a', 'early'), /mirror/)
     const flags = hasSource ? `--source ${source.bootstrapServers}` : '--no-wait'
-    assert.equal((await json(`mirror promote --yes ${flags}`)).isCaughtUp, hasSource)
+    const { status, stdout } = await run(`mirror promote --yes --json ${flags}`)
+    assert.deepEqual([status, JSON.parse(stdout).isCaughtUp], [hasSource ? 0 : 4, hasSource])
     await target.produce('a', 'new')
     const committed = hasSource ? 'whole\nhalf\n' : 'whole\n'
     assert.deepEqual([await ok('consume a'), await ok('consume b')], [`${committed}plain\nnew\n`, committed])

@@ -5,7 +5,8 @@
  *   1. Become the only writer of the mirrored topics and of the topic with the mirror's state. This fences the mirror.
  *   2. Append the batches that still wait in the state topic. If the last checkpoint does not include a transaction,
  *      turn its COMMIT markers into ABORT markers. If a source log ends with an offset gap, pad the mirrored log too.
- *   3. Abort the open transactions, and apply the checkpoint's log start offsets and consumer group offsets.
+ *   3. Abort the open transactions, and apply the checkpoint's log start offsets and consumer group offsets. Move
+ *      back each offset that is beyond the end of its log.
  *   4. Unlock the mirrored topics, then the state topic. Producers can now write, so step 3 is never repeated.
  */
 
@@ -155,8 +156,9 @@ async function settle({ groupOffsets }: PromotionJob, target: MirrorTarget): Pro
   const writer = new GroupWriter(target, groupOffsets === 'source')
   const refusals = await writer.write()
   if (groupOffsets === 'source') await writer.removeSurplus()
+  const uncapped = await writer.capOffsets()
   const groups = await compareGroups(target.client, async () => target.state)
-  const problems = [...refusals, ...describeGroups(groups, groupOffsets).map(withoutRemedy)]
+  const problems = [...refusals, ...uncapped, ...describeGroups(groups, groupOffsets).map(withoutRemedy)]
   const result = withProblems({ ...target.state.values.promotion!.result, groupsAhead: groups.ahead }, problems)
   await target.update(() => ({ promotion: { result, isSettled: true } }))
   target.staging.neededOffset = target.staging.endOffset

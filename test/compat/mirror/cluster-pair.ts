@@ -71,7 +71,10 @@ export class ClusterPair {
   }
 
   async promote(): Promise<Promotion> {
-    const promotion: Promotion = JSON.parse(await ottla(this.target, 'mirror promote --yes --json'))
+    const { code, stdout, stderr } = await attempt(this.target, 'mirror promote --yes --json')
+    assert(code === 0 || code === 4, stderr)
+    const promotion: Promotion = JSON.parse(stdout)
+    assert.equal(code, promotion.missing.length + promotion.unprovenProducers.length > 0 ? 4 : 0, stderr)
     const lines = [...promotion.missing, `${promotion.abortedTransactions} parts of transactions were aborted`]
     for (const line of lines) process.stdout.write(`     ${line}\n`)
     return promotion

@@ -54,8 +54,9 @@ export async function promote(session: AdminSession, options: Options): Promise<
       await session.confirm(first + describeAction(result), result, describePlan(result))
     } else await session.show(result, describeResult(result))
     isShown = true
-    if (isStrict && result.missing.length > 0) {
-      throw new Failure('the topics are writable, but something may be missing (--strict)', INCOMPLETE_STATUS)
+    if (!isDryRun && result.missing.length + result.unprovenProducers.length > 0) {
+      const advice = 'The warnings say what. The promotion is complete, so repeating it changes nothing'
+      throw new Failure(`the topics are writable, but something may be missing. ${advice}`, INCOMPLETE_STATUS)
     }
   }).catch(error => {
     if (!isInterruption(error)) throw error

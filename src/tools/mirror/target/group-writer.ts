@@ -1,7 +1,7 @@
 import { mapConcurrently } from '../../../base/concurrency.js'
 import { groupBy, unique } from '../../../base/lists.js'
 import { groupOffsets } from '../../../kafka-client/admin/group-offsets.js'
-import { findGroup } from '../../../kafka-client/admin/groups.js'
+import { findGroup, groupNames } from '../../../kafka-client/admin/groups.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { readTargetOffsets, writeTargetOffsets } from '../../transfer/group-offsets.js'
@@ -60,6 +60,34 @@ export class GroupWriter {
     for (const [group, partitions] of groupBy(surplus, one => one.group)) {
       await groupOffsets(client, group).remove(partitions).catch(explainRefusal)
     }
+  }
+
+  /**
+   * Moves each offset that is beyond the end of a mirrored log back to that end, whoever has committed it. Otherwise
+   * the group would skip the first records that producers write. Returns a problem for each group that stays ahead.
+   */
+  async capOffsets(): Promise<Problem[]> {
+    const { client, copies } = this.#target
+    const problems = await mapConcurrently(await groupNames(client), async (id): Promise<Problem[]> => {
+      // A group that this user may not describe is not one that the mirror could have written.
+      const found = await findGroup(client, id).catch(explainRefusal)
+      if (typeof found === 'string') return []
+      const group = { id, type: found?.type ?? 'classic' }
+      const offsets = await readTargetOffsets(client, group).catch(explainRefusal)
+      const capped = (typeof offsets === 'string' ? [] : offsets).flatMap(one => {
+        const endOffset = copies.get(nameOf(one))?.endOffset ?? Infinity
+        return one.offset > endOffset ? { ...one, offset: endOffset } : []
+      })
+      const outcome = await writeTargetOffsets(client, group, capped).catch(explainRefusal)
+      if (outcome === 'written') return []
+      const cause = outcome === 'active' ? 'It has members.' : `The target refuses the offsets of ${outcome}`
+      return capped.map(({ topic, partition, offset }) => {
+        const fact = `Group '${id}' is beyond the end of ${nameOf({ topic, partition })}, and would skip new records.`
+        const text = `${fact} ${cause} Stop it, and move it to offset ${offset} with \`ottla groups reset-offsets\`.`
+        return { kind: 'group-ahead', group: id, topic, partition, text }
+      })
+    })
+    return problems.flat()
   }
 
   async #writeGroup(rows: readonly OffsetRow[]): Promise<void> {

@@ -65,7 +65,7 @@ async function failOver(operator: Operator): Promise<Guide> {
   assert.equal((await operator.runClient('produce orders', `${LOST}\n`)).code, 0)
   await site.kill(FIRST)
   assert.match(await operator.ottla(`mirror promote --dry-run -b ${site.node(SECOND).address}`), /may be missing/)
-  await guide.confirm('failover')
+  await assert.rejects(guide.confirm('failover'), /the topics are writable, but something may be missing/)
   await moveClients(guide, SECOND)
   await operator.start(FIRST)
   return guide
