@@ -39,6 +39,7 @@ export function findLacks(manifest: BackupManifest, scope: RestoreScope): Proble
   return problems.filter(({ kind, topic }) => {
     // The source cluster had already deleted these records when the backup was made, so the restore lacks nothing.
     if (kind === 'records-deleted') return false
+    if (kind === 'schemas-unknown' && !restoresSchemas) return false
     return topic === undefined ? (concerns[kind] ?? true) : restored.has(topic) || isSelected(selection, topic)
   })
 }

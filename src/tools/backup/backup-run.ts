@@ -9,9 +9,11 @@ import {
   isOtherCluster,
   readIdentity,
 } from '../../kafka-client/cluster-identity.js'
-import { Failure } from '../../kafka-client/failure.js'
+import { Failure, nullIfFailure } from '../../kafka-client/failure.js'
 import type { Report } from '../transfer/report.js'
 import type { SavedTopic } from '../transfer/saved.js'
+import { findUnknownIds, listSchemaIds } from '../transfer/schema-ids.js'
+import { SchemasReader } from '../transfer/schemas-reader.js'
 import { findHiddenGroups } from '../transfer/source/hidden.js'
 import { UNLISTED_NOTE } from '../transfer/source/registry.js'
 import { isSelected } from '../transfer/source/selection.js'
@@ -22,6 +24,7 @@ import { sequenceOf } from './format/keys.js'
 import type { BackupManifest } from './format/manifest.js'
 import { startOffsetsOf } from './format/read-batches.js'
 import type { RunStart } from './format/receipt.js'
+import { findSchemasTopic } from './format/saved-schemas.js'
 import { IndexWriter } from './index-writer.js'
 import type { Lease } from './lease.js'
 import { fetchMarks, type MarkState } from './mark.js'
@@ -119,6 +122,7 @@ export class BackupRun {
     const groups = options.without.includes('groups') ? null : savedGroups(snapshot, saved, base, report)
     const groupsAndOptions = await readClusterOptions(client, groups, previous, report)
     const topics = [...saved, ...(await this.#saveSchemas(saved))]
+    await this.#reportUnknownSchemas({ topics, ...groupsAndOptions })
     const expected = [...(previous?.topics.map(({ name }) => name) ?? []), ...(previous?.refusedTopics ?? [])]
     const refusedTopics = await reportAbsentTopics(partitions, options, topics, expected, report)
     if (groups !== null) report.add(await findHiddenGroups(client))
@@ -132,6 +136,7 @@ export class BackupRun {
       producerIdMax: logs.reduce((most, log) => Math.max(most, log.producerIdMax), base?.producerIdMax ?? -1),
       topics,
       ...(options.allowGaps && { allowGaps: options.allowGaps }),
+      ...(options.allowUnknownSchemas && { allowUnknownSchemas: options.allowUnknownSchemas }),
       refusedTopics,
       ...groupsAndOptions,
       hasExactOffsets: snapshot.hasExactOffsets,
@@ -159,6 +164,21 @@ export class BackupRun {
       report.problem('schemas-not-copied', `The schemas are ${extent}: ${error.message}`)
       return before === undefined ? [] : [before]
     }
+  }
+
+  /** Reports the topics whose records name schemas that this backup lacks. */
+  async #reportUnknownSchemas(contents: Pick<Contents, 'topics' | 'brokerOptions'>): Promise<void> {
+    const { client, options, report } = this.#parts
+    const topics = contents.topics.filter(({ schemaIds }) => schemaIds !== undefined)
+    if (topics.length === 0 || !isSelected(options, SCHEMAS_TOPIC)) return
+    const saved = findSchemasTopic(contents)
+    // The user has named this registry, or the source is so old that we cannot tell its topic from such a registry.
+    if (saved?.id === null) return
+    const reader = new SchemasReader(client, saved?.name ?? SCHEMAS_TOPIC, options.signal)
+    // If the topic cannot be read, its partition has a problem already.
+    if (saved !== undefined && (await reader.read().catch(nullIfFailure)) === null) return
+    const known = listSchemaIds(reader.log.content)
+    for (const { name, schemaIds } of topics) report.add(findUnknownIds(name, schemaIds!, known, '--registry'))
   }
 
   /**

@@ -12,6 +12,7 @@ import {
   type SavedPartition,
   type SavedTopic,
 } from '../transfer/saved.js'
+import { joinIds } from '../transfer/schema-ids.js'
 import { describeGap } from '../transfer/source/losses.js'
 import { SavedLog } from '../transfer/source/saved-log.js'
 import type { DataObject, SavedChunk } from './format/index-pages.js'
@@ -62,7 +63,10 @@ export function savedTopics(
       const isRight = skipped === undefined && !holes.mayLackTombstones && !holes.areNew && !log.isOvertaken
       return isRight ? log.saved(cut.late, timeMs) : log.savedAsStale(cut.late)
     })
-    return { ...topic, partitions }
+    // The ids that earlier backups have found count as long as this backup has any of their records.
+    const hasEarlier = before?.partitions.some(({ endOffset }, at) => endOffset > partitions[at]!.startOffset)
+    const schemaIds = joinIds((hasEarlier && before?.schemaIds) || [], ...logs.map(log => log.schemaIds.ids))
+    return { ...topic, ...(schemaIds.length > 0 && { schemaIds }), partitions }
   })
 }
 

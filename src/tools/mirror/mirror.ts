@@ -197,9 +197,11 @@ class Mirror {
     const schemas = copiesSchemas
       ? new SchemaFollower(job.source, target.client, session.signal, job.clock, note, confirmLabel)
       : null
-    const syncSchemas = sharedRuns(async () =>
-      session.report('schemas', 'schemas-not-copied', (await schemas?.sync()) ?? []),
-    )
+    const syncSchemas = sharedRuns(async () => {
+      const { schemaIds } = session
+      session.report('schemas', 'schemas-not-copied', (await schemas?.sync()) ?? [])
+      session.problems.set('schema ids', schemas?.findUnknownIds(schemaIds) ?? [])
+    })
     const checkpointer = new Checkpointer(session, topics, settings, {
       sync: syncSchemas,
       catchUp: since => schemas?.catchUp(since) ?? true,

@@ -2,9 +2,12 @@ import { ErrorCode } from '#protocol/errors.js'
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import type { Client } from '../../kafka-client/client.js'
 import { fallback } from '../../kafka-client/failure.js'
+import type { SchemaId } from '../../serde/framing.js'
 import type { RegistryState } from '../../serde/registry/state/registry-state.js'
 import type { RegistryRecord } from '../../serde/registry/stored/records.js'
 import type { JobClock } from '../transfer/clock.js'
+import type { Problem } from '../transfer/report.js'
+import { findUnknownIds, listSchemaIds } from '../transfer/schema-ids.js'
 import { SchemasReader } from '../transfer/schemas-reader.js'
 import { openSchemasWriter, type SchemasWriter } from '../transfer/schemas-writer.js'
 import { UNLISTED_NOTE } from '../transfer/source/registry.js'
@@ -38,6 +41,8 @@ export class SchemaFollower {
   /** When the poll began whose result the last `sync` has used. */
   #polledAtMs = -Infinity
   #problems: string[] = []
+  /** The ids in `_schemas` at a revision of its reader. */
+  #known: { readonly revision: number; readonly ids: ReadonlySet<SchemaId> } | null = null
 
   constructor(
     source: MirrorSource,
@@ -75,6 +80,19 @@ export class SchemaFollower {
     const problems = state === null ? [] : await this.#merge(state)
     this.#polledAtMs = readAtMs
     return failure === null ? problems : [`The source's schemas cannot be read: ${failure}`, ...problems]
+  }
+
+  /**
+   * Returns a problem for each topic with ids that the source's `_schemas` lacked at the last `sync`. The ids must have
+   * been found before that call. A registry that the user has named is trusted, because it is polled with a delay.
+   */
+  findUnknownIds(idsByTopic: ReadonlyMap<string, readonly SchemaId[]>): Problem[] {
+    const hasTopic = this.#reader.partition !== null
+    if (idsByTopic.size === 0 || (!hasTopic && (this.#poller !== null || this.#refusal?.reason))) return []
+    const { revision, log } = this.#reader
+    if (this.#known?.revision !== revision) this.#known = { revision, ids: listSchemaIds(log.content) }
+    const known = this.#known.ids
+    return [...idsByTopic].flatMap(([topic, ids]) => findUnknownIds(topic, ids, known, '--source-registry'))
   }
 
   /**

@@ -1,8 +1,10 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { BackOff } from '../../base/back-off.js'
-import { entryOf } from '../../base/lists.js'
+import { entryOf, groupBy } from '../../base/lists.js'
 import { Failure, hasCode, isOutage } from '../../kafka-client/failure.js'
+import type { SchemaId } from '../../serde/framing.js'
 import type { Problem, ProblemKind } from '../transfer/report.js'
+import { joinIds } from '../transfer/schema-ids.js'
 import { Silences } from './source/silences.js'
 import type { SourceLog } from './source/source-log.js'
 import type { MirrorTarget } from './target/mirror-target.js'
@@ -56,6 +58,15 @@ export class MirrorSession {
   add(log: SourceLog): void {
     entryOf(this.topics, log.topic, () => []).push(log)
     this.#logs = null
+  }
+
+  /** The schema ids that were found in each topic, without the topics that have none. */
+  get schemaIds(): Map<string, SchemaId[]> {
+    const named = groupBy(
+      this.logs.filter(log => log.history.schemaIds),
+      log => log.topic,
+    )
+    return new Map([...named].map(([topic, logs]) => [topic, joinIds(...logs.map(log => log.history.schemaIds!))]))
   }
 
   /** The size of the staged batches, as a share of their limit. */

@@ -2,6 +2,7 @@
  * Finds the newest backup that has the wanted topics. All of them come from one backup, so that transactions across
  * them stay whole. The search then looks further back, for backups that the user may have meant instead.
  */
+
 import { sum } from '../../base/lists.js'
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import { Failure, suggestion } from '../../kafka-client/failure.js'
@@ -12,6 +13,7 @@ import { findOmissions, omissionsText, selectionOf } from '../backup/coverage.js
 import { type BackupName, isNamedBy } from '../backup/format/keys.js'
 import { type BackupManifest, listSequences } from '../backup/format/manifest.js'
 import { ahead } from '../backup/format/read-batches.js'
+import { findSchemasTopic } from '../backup/format/saved-schemas.js'
 import { type ChosenBackup, describeBackup, isWider } from '../backup/restore/choice.js'
 import { areOfDifferentClusters } from '../backup/saved-identity.js'
 import type { SavedTopic } from '../transfer/saved.js'
@@ -27,12 +29,6 @@ type Entry = Pick<ChosenBackup, 'name' | 'manifest'>
 export interface FoundBackup extends ChosenBackup {
   /** Messages about other backups that have more of the topics, or earlier topics of the same names. */
   readonly warnings: readonly string[]
-}
-
-/** The topic in which the backup's cluster kept its schemas. */
-export function findSchemasTopic({ topics, brokerOptions }: BackupManifest): SavedTopic | undefined {
-  const named = (wanted: string | undefined) => topics.find(({ name }) => name === wanted)
-  return named(brokerOptions?.node['registry.topic']) ?? named(SCHEMAS_TOPIC)
 }
 
 /** Selects the wanted topics. Schemas are merged instead of copied, so no wildcard selects their topic. */

@@ -1,22 +1,18 @@
 /** Finds the schemas that the restored records name, in a prefix of a key or value, or in a header. */
-import { batchPositions } from '#protocol/records/batch.js'
-import { loadCompression } from '#protocol/records/compression/compression.js'
-import { InvalidRecordError } from '#protocol/records/error.js'
-import { describeBatch, readRecords, type StoredRecord } from '#protocol/records/reader.js'
+import type { StoredRecord } from '#protocol/records/reader.js'
 import { sum } from '../../base/lists.js'
+import { isOtherCluster, readIdentity } from '../../kafka-client/cluster-identity.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { ID_HEADERS, readSchemaId, type SchemaId } from '../../serde/framing.js'
-import { bufferOf } from '../../serde/plain.js'
-import { formerDigestOf, guidOfDigest } from '../../serde/registry/state/content.js'
-import { decodeRecord } from '../../serde/registry/stored/decode.js'
-import type { RegistryRecord } from '../../serde/registry/stored/records.js'
 import { isDamage } from '../backup/format/document.js'
 import type { BackupManifest } from '../backup/format/manifest.js'
-import { readBatches } from '../backup/format/read-batches.js'
+import { readSavedSchemas, visitRecords } from '../backup/format/saved-schemas.js'
 import type { Source } from '../backup/restore/source.js'
-import { listVersionsIn, replayRecords } from '../transfer/schema-merge.js'
+import { savedIdentityOf } from '../backup/saved-identity.js'
+import { listSchemaIds } from '../transfer/schema-ids.js'
+import { replayRecords } from '../transfer/schema-merge.js'
 import { planSchemas, type SchemaPlan } from '../transfer/schemas.js'
-import { findSchemasTopic } from './find-backup.js'
+import { openSchemasWriter } from '../transfer/schemas-writer.js'
 import type { TopicRestoreJob } from './job.js'
 
 const SHOWN_CONFLICTS_MAX = 5
@@ -30,7 +26,7 @@ export async function planNamedSchemas(
 ): Promise<SchemaPlan> {
   const topics = source.manifest.topics.map(({ name }) => ({ name, as: job.as ?? name }))
   const saved = await readSavedSchemas(job, whole).catch(error => {
-    throw isDamage(error) ? new Failure(`${error.message}. ${REMEDY}`) : error
+    throw isDamage(error) ? new Failure(`${error.message}. ${REMEDY}`) : addRemedy(error)
   })
   const plan = (wanted: readonly SchemaId[]) => {
     const ids = new Set(wanted.filter(id => typeof id === 'number'))
@@ -41,30 +37,15 @@ export async function planNamedSchemas(
       job.clock,
     )
   }
-  const known = listVersionsIn(replayRecords(saved), null).flatMap(version => [
-    version.id,
-    guidOfDigest(version.digest),
-    guidOfDigest(formerDigestOf(version) ?? version.digest),
-  ])
+  const known = listSchemaIds(replayRecords(saved))
+  await expectNoForeignIds(job, source, known)
   // Usually the cluster still has all schemas. The records are read only if they can make a difference.
-  const [least, most] = [await plan([]), await plan(known)]
+  const [least, most] = [await plan([]), await plan([...known])]
   const isSame = least.additions.length === most.additions.length && least.conflicts.length === most.conflicts.length
-  const chosen = isSame ? least : await plan(await findNamed(job, source, new Set(known)))
+  const chosen = isSame ? least : await plan(await findNamed(job, source, known))
   if (chosen.conflicts.length === 0) return chosen
   const conflicts = chosen.conflicts.slice(0, SHOWN_CONFLICTS_MAX).join(' ')
   throw new Failure(`a restore never overwrites a schema. ${conflicts} ${REMEDY}`)
-}
-
-async function readSavedSchemas(job: TopicRestoreJob, manifest: BackupManifest): Promise<RegistryRecord[]> {
-  const topic = findSchemasTopic(manifest)
-  if (topic === undefined) return []
-  const records: RegistryRecord[] = []
-  const toText = (bytes: Uint8Array | null) => bytes && bufferOf(bytes).toString()
-  await visitRecords(job, { ...manifest, topics: [topic] }, ({ key, value, timestamp }) => {
-    const record = decodeRecord(toText(key), toText(value), timestamp)
-    if (record !== null && record.type !== 'UNREADABLE') records.push(record)
-  })
-  return records
 }
 
 /** Collects only `known` ids, because any bytes can look like an id. */
@@ -80,33 +61,29 @@ async function findNamed(job: TopicRestoreJob, source: Source, known: ReadonlySe
       add(record.headers.findLast(({ key }) => key === ID_HEADERS[part])?.value ?? record[part])
     }
   }
-  await visitRecords(job, source.manifest, visit, bytes => job.onProgress({ step: 'schemas', bytes, totalBytes }))
+  const onBytes = (bytes: number) => job.onProgress({ step: 'schemas', bytes, totalBytes })
+  await visitRecords(job, source.manifest, visit, onBytes).catch(error => Promise.reject(addRemedy(error)))
   return [...named]
 }
 
-async function visitRecords(
-  { store, signal }: TopicRestoreJob,
-  manifest: BackupManifest,
-  visit: (record: StoredRecord) => void,
-  onBytes?: (total: number) => void,
-): Promise<void> {
-  let total = 0
-  for await (const { topic, partition, bytes } of readBatches(store, manifest, signal)) {
-    signal.throwIfAborted()
-    const { startOffset, endOffset } = topic.partitions[partition]!
-    try {
-      for (const at of batchPositions(bytes)) {
-        const { isControl, compressionType } = describeBatch(bytes, at)
-        if (isControl) continue
-        await loadCompression(compressionType)
-        for (const record of readRecords(bytes, at))
-          if (record.offset >= startOffset && record.offset < endOffset) visit(record)
-      }
-    } catch (error) {
-      if (!(error instanceof InvalidRecordError)) throw error
-      throw new Failure(`cannot look for schemas in ${topic.name}-${partition}: ${error.message}. ${REMEDY}`)
-    }
-    total += bytes.length
-    onBytes?.(total)
-  }
+/** Throws if the records have ids that the backup lacks, and that another cluster uses for its own schemas. */
+async function expectNoForeignIds(job: TopicRestoreJob, { manifest }: Source, known: ReadonlySet<SchemaId>) {
+  const { client, clock, signal } = job
+  const unknown = manifest.topics.flatMap(({ name, schemaIds = [] }) =>
+    schemaIds.filter(id => typeof id === 'number' && !known.has(id)).map(id => ({ name, id })),
+  )
+  if (unknown.length === 0 || !isOtherCluster(savedIdentityOf(manifest), await readIdentity(client))) return
+  const { reader } = await openSchemasWriter(client, clock, signal)
+  await reader.read()
+  const taken = listSchemaIds(reader.log.content)
+  const clash = unknown.find(({ id }) => taken.has(id))
+  if (clash === undefined) return
+  throw new Failure(
+    `topic '${clash.name}' has records with the schema id ${clash.id}. The backup lacks that schema, and the id may ` +
+      `mean another one in this cluster. ${REMEDY}`,
+  )
+}
+
+function addRemedy(error: unknown): unknown {
+  return error instanceof Failure ? new Failure(`${error.message}. ${REMEDY}`, error.status, error.code) : error
 }

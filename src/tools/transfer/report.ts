@@ -10,6 +10,7 @@ export type ProblemKind =
   | `${'topic' | 'group' | 'groups' | 'configs' | 'schemas' | 'security'}-not-copied`
   | `unproven-${'tombstones' | 'values' | 'transaction' | 'offsets'}`
   | `topic-${'unfinished' | 'left-out'}`
+  | 'schemas-unknown'
   | 'transaction-open'
   | 'group-ahead'
   | 'staging-full'
@@ -50,6 +51,8 @@ export function partitionOf({ topic, partition }: Required<Pick<ProblemSubject, 
 export interface Acceptances {
   /** The patterns of --allow-gaps. */
   readonly allowGaps?: readonly string[] | undefined
+  /** The patterns of --allow-unknown-schemas. */
+  readonly allowUnknownSchemas?: readonly string[] | undefined
   /** Whether `--without hidden` was given, which accepts that ACLs may hide topics and groups from the user. */
   readonly acceptsHidden?: boolean | undefined
 }
@@ -60,6 +63,7 @@ export function allowsGaps({ allowGaps = [] }: Acceptances, topic: string): bool
 
 function isAccepted({ kind, topic = '' }: Problem, acceptances: Acceptances): boolean {
   if (kind === 'records-missing' || kind === 'records-deleted') return allowsGaps(acceptances, topic)
+  if (kind === 'schemas-unknown') return acceptances.allowUnknownSchemas?.some(one => matches(one, topic)) ?? false
   return acceptances.acceptsHidden === true && (kind === 'source-hides-topics' || kind === 'source-hides-groups')
 }
 

@@ -2,6 +2,7 @@
 
 import type { StateBatch } from '../../coordinator/share/share-state.js'
 import type { OffsetRange } from '../../kafka-client/gaps.js'
+import type { SchemaId } from '../../serde/framing.js'
 
 export interface SavedTopic {
   readonly name: string
@@ -12,6 +13,8 @@ export interface SavedTopic {
   readonly options: Readonly<Record<string, string>>
   /** The defaults that the topic inherits from its brokers. Old manifests have only eight of them. */
   readonly inherited: Readonly<Record<string, string>>
+  /** Some of the schema ids that the records have. Absent if none were found, and in manifests before 0.27.0. */
+  readonly schemaIds?: readonly SchemaId[]
   /** The partitions, indexed by their number. */
   readonly partitions: readonly SavedPartition[]
 }

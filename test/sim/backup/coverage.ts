@@ -30,6 +30,7 @@ export const OCCURRENCES = [
   'source: acknowledgement of a share group',
   'source: repartition topic purged',
   'source: tombstone or marker cleaned',
+  'source: key deleted under a passing config',
   ...CHANGE_NAMES.map(name => `source: ${name}` as const),
   ...CHANGE_NAMES.map(name => `during a backup: ${name}` as const),
   ...HABIT_OCCURRENCES,

@@ -183,6 +183,13 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     edits: [{ file: 'src/tools/transfer/source/holes.js', find: 'ageMs >= tombstoneMs / 2', put: 'false' }],
   },
   {
+    name: "judges the past by today's delete.retention.ms",
+    breaks: 'tables',
+    episode: 'tombstone',
+    seed: 1,
+    edits: [{ file: 'src/tools/transfer/source/saved-log.js', find: 'this.holes.distrustTombstones()', put: '' }],
+  },
+  {
     name: 'restores commits from after the cut',
     breaks: 'transactions',
     episode: 'single',

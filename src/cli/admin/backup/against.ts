@@ -32,7 +32,11 @@ export async function verifyAgainst(
   // Closing the client ends the requests in progress.
   signal.addEventListener('abort', () => client.close())
   const onProgress = showProgress(terminal, now)
-  const comparison = await compareBackup(client, store, manifest, { signal, onProgress, allowGaps }).catch(error => {
+  const { lacksOnlySchemas, ...comparison } = await compareBackup(client, store, manifest, {
+    signal,
+    onProgress,
+    allowGaps,
+  }).catch(error => {
     throw signal.aborted ? signal.reason : error
   })
   const { wrong, changed, isComplete, records, clusterId, isSource } = comparison
@@ -44,7 +48,9 @@ export async function verifyAgainst(
   ])
   if (wrong.length > 0) {
     throw new Failure(
-      `the backup does not match the cluster. ${isSource ? SOURCE_REMEDY : OTHER_REMEDY}`,
+      lacksOnlySchemas
+        ? 'the backup lacks the schemas of some records'
+        : `the backup does not match the cluster. ${isSource ? SOURCE_REMEDY : OTHER_REMEDY}`,
       DIFFERENT_STATUS,
     )
   }

@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { duration, listed, nonEmpty, once, parseKeep } from '../../flag-values.js'
 import { lazy, type RunTask, refuseParentFlags, registryOption, withConfirmationFlags } from '../definition.js'
 
-const PARTS = ['groups', 'acls', 'quotas', 'users', 'hidden']
+const PARTS = ['groups', 'acls', 'quotas', 'users', 'schemas', 'hidden']
 const PLACE = 'a directory, or s3://BUCKET/PREFIX?endpoint=URL&region=NAME'
 const KEEP = 'delete backups older than this, such as 30d, unless they hold data that newer ones lack'
 const INTERVAL_MS_MAX = 7 * 86_400_000
@@ -17,10 +17,15 @@ export function addBackup(backup: Command, run: RunTask, runAlone: RunTask): voi
     .option('--exclude <topics>', 'leave out these topics', listed(nonEmpty))
     .option(
       '--without <parts>',
-      'leave out groups, acls, quotas or users; hidden accepts that ACLs may hide topics or groups',
+      'leave out groups, acls, quotas, users or schemas; hidden accepts that ACLs may hide topics or groups',
       listed(parsePart),
     )
     .option('--allow-gaps <topics>', 'accept missing offsets in these topics', listed(nonEmpty))
+    .option(
+      '--allow-unknown-schemas <topics>',
+      'accept schema ids in these topics whose schemas are not saved',
+      listed(nonEmpty),
+    )
     .addOption(
       new Option('-f, --follow [interval]', 'keep running, and make a backup at this interval')
         .argParser(parseInterval)

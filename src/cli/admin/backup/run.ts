@@ -24,6 +24,7 @@ interface Options {
   readonly exclude?: readonly string[]
   readonly without?: readonly string[]
   readonly allowGaps?: readonly string[]
+  readonly allowUnknownSchemas?: readonly string[]
   readonly follow?: number
   readonly keep?: Keep
   readonly full?: boolean
@@ -54,6 +55,11 @@ export async function run(session: AdminSession, options: Options, destination: 
   })
 }
 
+/** Schemas are saved as a topic, so `--without schemas` excludes that topic. */
+function listExcluded({ exclude = [], without = [] }: Options): readonly string[] {
+  return without.includes('schemas') && !exclude.includes(SCHEMAS_TOPIC) ? [...exclude, SCHEMAS_TOPIC] : exclude
+}
+
 class BackupRunner {
   readonly #session: AdminSession
   readonly #options: Options
@@ -68,9 +74,10 @@ class BackupRunner {
     this.#options = options
     this.#store = store
     this.#signal = signal
-    const { topics = [], exclude = [], full = false, takeOver = false, keep, allowGaps } = options
-    const without = options.without?.filter(part => part !== 'hidden') ?? []
-    const acceptances = { allowGaps, acceptsHidden: options.without?.includes('hidden') }
+    const { topics = [], full = false, takeOver = false, keep, allowGaps, allowUnknownSchemas } = options
+    const exclude = listExcluded(options)
+    const without = options.without?.filter(part => part !== 'hidden' && part !== 'schemas') ?? []
+    const acceptances = { allowGaps, allowUnknownSchemas, acceptsHidden: options.without?.includes('hidden') }
     const flags = { topics, exclude, without, isFull: full, takesOver: takeOver, keep, markName: this.#markName }
     const onProgress = (bytes: number) => session.terminal.progress(`Saved ${sizeText(bytes)}`)
     const ports = { registry: () => session.registry(), signal, wallTime, onProgress }
@@ -132,10 +139,11 @@ class BackupRunner {
   }
 
   #explainUnusedRegistry({ topics }: BackupManifest): string[] {
-    const { registry, exclude } = this.#options
+    const { registry } = this.#options
     if (typeof registry !== 'string') return []
     const unused = '--registry is not used, because'
-    if (exclude?.includes(SCHEMAS_TOPIC)) return [`${unused} --exclude ${SCHEMAS_TOPIC} leaves out all schemas.`]
+    if (listExcluded(this.#options).includes(SCHEMAS_TOPIC))
+      return [`${unused} --exclude ${SCHEMAS_TOPIC} leaves out all schemas.`]
     // If the schemas came from the registry's REST API, the backup has a synthetic `_schemas` topic without an id.
     const isRead = topics.some(({ name, id }) => name === SCHEMAS_TOPIC && id !== null)
     return isRead ? [`${unused} the schemas are read from ${SCHEMAS_TOPIC}.`] : []

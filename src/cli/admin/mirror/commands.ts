@@ -29,6 +29,11 @@ export function addMirror(mirror: Command, run: RunTask): void {
       'accept missing or already deleted records in these source topics',
       listed(nonEmpty),
     )
+    .option(
+      '--allow-unknown-schemas <topics>',
+      'accept schema ids in these topics whose schemas are not mirrored',
+      listed(nonEmpty),
+    )
     .option('--acls', 'also mirror the ACLs of the topics, groups and transactional ids')
     .option(
       '-r, --replication-factor <count>',
@@ -59,7 +64,7 @@ export function addMirror(mirror: Command, run: RunTask): void {
     .option('--name <mirror>', 'name of the mirror, if the target has several')
     .addOption(new Option('--wait <duration>', 'how long to wait for a lag of 0 (default: 1m)').argParser(parseWait))
     .option('--no-wait', 'promote at once with what has arrived, even if the source is still up')
-    .option('--strict', 'do not promote if any data may be missing; exit status 4 then')
+    .option('--strict', 'do not promote if any data may be missing (default: promote, and exit with 4)')
     .addOption(
       new Option(
         '--group-offsets <side>',

@@ -19,6 +19,7 @@ interface Options extends SourceFlags {
   readonly exclude?: readonly string[]
   readonly without?: readonly string[]
   readonly allowGaps?: readonly string[]
+  readonly allowUnknownSchemas?: readonly string[]
   readonly acls?: boolean
   readonly replicationFactor?: number
   readonly throttle?: number | 'none'
@@ -59,7 +60,12 @@ function chooseSettings(options: Options): Omit<MirrorSettings, 'source'> {
   if (!copiesSchemas && options.sourceRegistry) throw usage('--source-registry has no effect if schemas are left out')
   const limit = options.stagingLimit === undefined ? {} : { stagedBytesMax: options.stagingLimit }
   const copiesGroups = !without.includes('groups')
-  const acceptances = { allowGaps: options.allowGaps ?? [], acceptsHidden: without.includes('hidden') }
+  const { allowGaps = [], allowUnknownSchemas } = options
+  const acceptances = {
+    allowGaps,
+    acceptsHidden: without.includes('hidden'),
+    ...(allowUnknownSchemas && { allowUnknownSchemas }),
+  }
   const parts = { copiesGroups, copiesSchemas, copiesAcls: acls }
   return { selection: { topics, exclude }, ...parts, replicationFactor, ...limit, ...acceptances }
 }

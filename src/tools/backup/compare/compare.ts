@@ -11,11 +11,13 @@ import type { ObjectStore } from '../../../object-store/object-store.js'
 import { wallTime } from '../../../runtime/node/real-time.js'
 import { type Comparison, Findings } from '../../transfer/compare/findings.js'
 import { KEYS_MAX } from '../../transfer/compare/log-comparison.js'
+import { textOf } from '../../transfer/report.js'
 import type { BackupManifest } from '../format/manifest.js'
 import { savedIdentityOf } from '../saved-identity.js'
 import type { Context } from './context.js'
 import { compareGroups } from './groups.js'
 import { compareRecords } from './records.js'
+import { findMissingSchemas } from './schemas.js'
 import { compareSecurity } from './security.js'
 import { compareTopics } from './topics.js'
 
@@ -30,7 +32,9 @@ export async function compareBackup(
   store: ObjectStore,
   manifest: BackupManifest,
   options: CompareOptions = {},
-): Promise<Comparison & { readonly clusterId: string; readonly isSource: boolean }> {
+): Promise<
+  Comparison & { readonly clusterId: string; readonly isSource: boolean; readonly lacksOnlySchemas: boolean }
+> {
   const { signal = new AbortController().signal, keysMax = KEYS_MAX } = options
   const findings = new Findings()
   const cluster = await readIdentity(client)
@@ -44,9 +48,12 @@ export async function compareBackup(
     isSuspect: isSource && manifest.selection === undefined,
     wallTime: options.wallTime ?? wallTime,
     allowGaps: [options.allowGaps ?? [], manifest.allowGaps ?? []].flat(),
+    schemaIds: new Map(),
     onProgress: options.onProgress ?? (() => {}),
   }
-  for (const text of manifest.problems)
+  // The comparison looks for unknown schemas itself, because earlier versions have not reported them.
+  const ofSchemas = manifest.problemDetails?.filter(({ kind }) => kind === 'schemas-unknown').map(textOf) ?? []
+  for (const text of manifest.problems.filter(one => !ofSchemas.includes(one)))
     findings.add(isSource ? 'wrong' : 'unchecked', `The backup has a problem: ${text}`)
   const without = manifest.selection?.without ?? []
   if (without.length > 0) findings.add('unchecked', `The backup was made --without ${without.join(',')}.`)
@@ -54,6 +61,9 @@ export async function compareBackup(
   await compareSecurity(context, without)
   if (!without.includes('groups')) await compareGroups(context, pairs)
   await compareRecords(context, store, pairs, keysMax)
+  const isEqual = findings.sentences.wrong.size === 0
+  await findMissingSchemas(context, store)
+  const lacksOnlySchemas = isEqual && findings.sentences.wrong.size > 0
   signal.throwIfAborted()
-  return { clusterId: cluster.clusterId ?? '', isSource, ...findings.comparison }
+  return { clusterId: cluster.clusterId ?? '', isSource, lacksOnlySchemas, ...findings.comparison }
 }

@@ -1,4 +1,5 @@
 import type { Reading } from '../../transfer/compare/findings.js'
+import type { SchemaIdSampler } from '../../transfer/schema-ids.js'
 import type { BackupManifest } from '../format/manifest.js'
 
 /** The state shared by all steps of one comparison. */
@@ -13,6 +14,8 @@ export interface Context extends Reading {
   readonly isSuspect: boolean
   /** Name patterns of the topics whose offset gaps are accepted even if they are not compacted. `*` is a wildcard. */
   readonly allowGaps: readonly string[]
+  /** The schema ids in the saved records that were compared, by topic. */
+  readonly schemaIds: Map<string, SchemaIdSampler>
   wallTime(): number
   onProgress(equalRecords: number): void
 }

@@ -1,4 +1,5 @@
 /** Compares the records of all partitions, in the order in which the backup has stored them. */
+import { entryOf } from '../../../base/lists.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { listTopics, offsetsText, surveyRanges } from '../../transfer/compare/findings.js'
@@ -6,6 +7,7 @@ import { LiveLog } from '../../transfer/compare/live-log.js'
 import { CLOCK_MARGIN_MS, LogComparison } from '../../transfer/compare/log-comparison.js'
 import type { LogEntry } from '../../transfer/compare/log-entries.js'
 import type { SavedPartition } from '../../transfer/saved.js'
+import { SchemaIdSampler } from '../../transfer/schema-ids.js'
 import { matches } from '../../transfer/source/selection.js'
 import { ahead, readBatches } from '../format/read-batches.js'
 import type { Context } from './context.js'
@@ -30,6 +32,7 @@ export async function compareRecords(
   for await (const { topic, partition, bytes } of readBatches(store, { ...manifest, topics }, signal)) {
     const log = logs.get(nameOf({ topic: topic.name, partition }))?.log
     if (log === undefined) continue
+    await entryOf(context.schemaIds, topic.name, () => new SchemaIdSampler()).add(bytes)
     log.parts.original.fetchBytes = Math.max(bytes.length, readAheadBytes)
     await log.attempt(() => log.compare(bytes))
     log.parts.original.keepAtMost(readAheadBytes)

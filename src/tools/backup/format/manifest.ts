@@ -39,6 +39,8 @@ export interface BackupManifest {
   readonly selection?: SavedSelection
   /** The patterns of --allow-gaps. Gaps in these topics are not reported as problems. */
   readonly allowGaps?: readonly string[]
+  /** The patterns of --allow-unknown-schemas. */
+  readonly allowUnknownSchemas?: readonly string[]
   /** The selected topics that the user may not read. The next backup asks for them again. */
   readonly refusedTopics?: readonly string[]
   /** The sequence number of the latest `--full` backup among this one and its ancestors, or 0 if none. */
@@ -144,6 +146,7 @@ const TOPIC = recordOf<SavedTopic>({
   replicationFactor: count,
   options: mapOf(text),
   inherited: mapOf(text),
+  schemaIds: optional(listOf((id): id is number | string => count(id) || text(id))),
   partitions: listOf(PARTITION),
 })
 
@@ -191,6 +194,7 @@ const MANIFEST = recordOf<BackupManifest>({
   ),
   selection: optional(SELECTION),
   allowGaps: optional(listOf(text)),
+  allowUnknownSchemas: optional(listOf(text)),
   refusedTopics: optional(listOf(text)),
   fullSequence: optional(count),
   producerIdMax: number,

@@ -220,7 +220,11 @@ export class Copier {
         }
       }
       next = this.#fetch(queue)
-      for (const [log, one] of taken) if (log.topic !== OFFSETS_TOPIC) await store(log, one)
+      for (const [log, one] of taken) {
+        if (log.topic === OFFSETS_TOPIC) continue
+        await log.schemaIds.add(one.bytes)
+        await store(log, one)
+      }
       if (taken.length > 0) recycleFrame(taken[0]![1].bytes)
       hasProgress ||= taken.length > 0
       onProgress()

@@ -6,6 +6,7 @@ import { sortedBy } from '../../../base/lists.js'
 import type { Failure } from '../../../kafka-client/failure.js'
 import { type Gap, GapFinder } from '../../../kafka-client/gaps.js'
 import { leaderless, type TopicPartition } from '../../../kafka-client/partitions.js'
+import { joinIds, SchemaIdSampler } from '../../transfer/schema-ids.js'
 import { mayHaveExpired } from '../../transfer/source/holes.js'
 import { isHole, isLoss, REPARTITION_TOPIC, widen } from '../../transfer/source/losses.js'
 import type { Copy } from '../target/mirror-target.js'
@@ -18,6 +19,8 @@ import { producerOf, type TrackedPart, TransactionTracker } from './transaction-
 
 /** How many leader epochs before those of the newest chunk are kept, in case the target loses its last records. */
 const EPOCHS_KEPT = 4
+/** A mirror keeps up with a partition if a fetch has reached its end within this time. */
+const KEEPING_UP_MS = 2000
 
 export interface TakenChunk extends Chunk {
   readonly log: SourceLog
@@ -64,6 +67,7 @@ export class SourceLog implements TopicPartition {
   sourceEndOffset: number
   /** The offset that the last attempt at a checkpoint has waited for. */
   neededOffset = 0
+  readonly #schemaIds = new SchemaIdSampler()
   #history: HistoryRow
   #stage: SourceStage = { name: 'checking', outage: null }
   #leader: { readonly id: number | null; readonly epoch: number; readonly highestEpoch: number }
@@ -207,6 +211,14 @@ export class SourceLog implements TopicPartition {
   remember(change: Partial<HistoryRow>): void {
     const isNew = Object.entries(change).some(([name, value]) => this.#history[name as keyof HistoryRow] !== value)
     if (isNew) this.#history = { ...this.#history, ...change }
+  }
+
+  /** Looks for schema ids in fetched batches. */
+  async sampleSchemaIds(records: Uint8Array): Promise<void> {
+    await this.#schemaIds.add(records)
+    const known = this.#history.schemaIds ?? []
+    const { ids } = this.#schemaIds
+    if (ids.some(id => !known.includes(id))) this.remember({ schemaIds: joinIds(known, ids) })
   }
 
   setLeader(id: number | null, epoch: number, now: number): void {
@@ -408,10 +420,12 @@ export class SourceLog implements TopicPartition {
     else this.#gapCounts = { ...this.#gapCounts, ofTransactions: this.#gapCounts.ofTransactions + 1 }
     if (!isHole(gap, this.compaction.isOn || this.#history.wasCompacted === true)) return
 
-    // If records were removed although the topic config shows no compaction, we may have missed tombstones too.
-    // Compaction may have been on briefly, between two of our reads of the config.
-    const isUnexpected = isRemoval && !this.compaction.isOn && this.hasCaughtUp && this.#endOffset > this.#start.offset
-    if (isUnexpected || this.#readsUnwatched || this.#mayMissRemovals(nowMs)) this.suspectTombstones()
+    // The configs that we have read prove nothing here. Between two reads, compaction may have been on, or
+    // delete.retention.ms may have been lower. A gap that transactions explain is spared while we keep up, because on
+    // some brokers every transaction would cause a check.
+    const isLate = this.compaction.isOn && Math.abs(nowMs - this.#completeMs) >= KEEPING_UP_MS
+    const isSuspect = (isRemoval || isLate) && this.#endOffset > this.#start.offset
+    if (isSuspect || this.#readsUnwatched || this.#mayMissRemovals(nowMs)) this.suspectTombstones()
   }
 
   #beginCopy(sentMs: number): void {

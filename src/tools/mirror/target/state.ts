@@ -7,6 +7,7 @@ import type { ClusterTraits } from '../../../kafka-client/cluster-identity.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import type { OffsetRange } from '../../../kafka-client/gaps.js'
 import type { TopicPartition } from '../../../kafka-client/partitions.js'
+import type { SchemaId } from '../../../serde/framing.js'
 import { type Problem, textOf } from '../../transfer/report.js'
 import type { TopicSelection } from '../../transfer/source/selection.js'
 import type { MirrorSettings, Promotion } from '../types.js'
@@ -99,6 +100,8 @@ export interface HistoryRow extends TopicPartition {
   readonly mayLackTombstones: boolean
   /** Whether the mirror has ever seen compaction enabled for the topic. If so, offset gaps do not count as losses. */
   readonly wasCompacted?: boolean
+  /** Some of the schema ids that the copied records have. */
+  readonly schemaIds?: readonly SchemaId[]
   /** One offset range that spans all gaps where the source may have lost records. */
   readonly missing?: OffsetRange | null
   /** The range of the records that the source deleted before they were copied. */

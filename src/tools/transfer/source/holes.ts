@@ -7,9 +7,9 @@
  *
  * Second, the removed record was a tombstone, and the backup has an earlier value of its key. The broker keeps a
  * tombstone for `delete.retention.ms` after it has removed the earlier values. So we cannot miss a tombstone for that
- * long after the backup last had all records of the partition. We rely on only half of that time, because clocks
- * differ. During a partition's first copy, the time counts from the start of copying, and a leader change ends it
- * early, because each replica is compacted independently.
+ * long after copying began. We rely on only half of that time, because clocks differ. During a partition's first copy,
+ * a leader change ends it early, because each replica is compacted independently. Between two runs, nobody sees the
+ * topic's configs, which may change and change back. So any hole after the records of an earlier run is suspect.
  *
  * If we cannot rule out both cases, we cannot trust the saved records. During the first copy, we verify them: we reread
  * the source, which must still have exactly the same batches. In later backups, we copy the partition from scratch.
@@ -82,8 +82,13 @@ export class Holes {
     this.#holeAgeMs = Math.max(this.#holeAgeMs, this.#responseAgeMs)
   }
 
+  /** Records a hole that may have arisen under configs that we have not seen. */
+  distrustTombstones(): void {
+    this.#holeAgeMs = FOREVER_MS
+  }
+
   changeLeader(isCompacted: boolean): void {
-    if (this.#needsLaterValues || (isCompacted && this.digest !== null)) this.#holeAgeMs = FOREVER_MS
+    if (this.#needsLaterValues || (isCompacted && this.digest !== null)) this.distrustTombstones()
   }
 
   /** Records that no tombstone can be missing, because the saved records were just verified or discarded. */

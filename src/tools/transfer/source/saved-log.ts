@@ -10,6 +10,7 @@ import { type Gap, GapFinder } from '../../../kafka-client/gaps.js'
 import type { FetchPosition } from '../../../kafka-client/leader-requests.js'
 import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import type { LastBatch, SavedPartition, SavedTopic } from '../saved.js'
+import { SchemaIdSampler } from '../schema-ids.js'
 import type { TxnPart } from './cut.js'
 import { Holes } from './holes.js'
 import { isHole, isLoss, trim, widen } from './losses.js'
@@ -54,6 +55,7 @@ export class SavedLog implements TopicPartition {
   readonly partition: number
   readonly name: string
   readonly holes: Holes
+  readonly schemaIds = new SchemaIdSampler()
   leader: number | null = null
   leaderEpoch = -1
   isCompacted = false
@@ -280,6 +282,7 @@ export class SavedLog implements TopicPartition {
       return null
     }
     let [start, end, maxTimestamp, nextGap] = [-1, 0, -1, 0]
+    let mayHaveShortHole = false
     for (const at of batch.batchPositions(bytes)) {
       const found = describeBatch(bytes, at)
       if (found.endOffset <= this.fetchOffset) continue
@@ -299,7 +302,13 @@ export class SavedLog implements TopicPartition {
 
       const isRegular = !isLegacy && this.#isRegularGap(bytes, at)
       for (; (gaps[nextGap]?.startOffset ?? Infinity) < found.endOffset; nextGap++) {
-        if (gaps[nextGap]!.endOffset > this.#gapEnd) this.#addGap(gaps[nextGap]!, isRegular)
+        if (gaps[nextGap]!.endOffset <= this.#gapEnd) continue
+        // Only the whole response shows whether the broker skips an offset before every transaction.
+        const isShort = gaps[nextGap]!.cause === 'transactions'
+        if (this.#addGap(gaps[nextGap]!, isRegular)) {
+          if (isShort) mayHaveShortHole = true
+          else this.#suspectTombstones()
+        }
       }
       if (!isLegacy) this.#follow(bytes, at)
       maxTimestamp = Math.max(maxTimestamp, maxTimestampAt(bytes, at))
@@ -309,6 +318,7 @@ export class SavedLog implements TopicPartition {
       this.#lastBatch = found
       this.#offset = found.endOffset
     }
+    if (this.regularGaps.count < REGULAR_GAPS_MIN && mayHaveShortHole) this.#suspectTombstones()
     if (start < 0) return null
     this.#bytes += end - start
     const { endOffset, leaderEpoch, crc } = this.#lastBatch!
@@ -368,7 +378,7 @@ export class SavedLog implements TopicPartition {
 
   /** Notes that the source has no batch between the last saved one and the target. */
   #endWithGap(gap: Gap): void {
-    if (this.target > this.endOffset) this.#addGap({ ...gap, endOffset: this.target })
+    if (this.target > this.endOffset && this.#addGap({ ...gap, endOffset: this.target })) this.#suspectTombstones()
     this.#gapEnd = Math.max(this.#gapEnd, this.target)
     this.#isGapShown = true
   }
@@ -391,10 +401,17 @@ export class SavedLog implements TopicPartition {
     return regularGaps.count >= REGULAR_GAPS_MIN
   }
 
-  #addGap(gap: Gap, isRegular = false): void {
+  /** Returns whether the gap is a hole. */
+  #addGap(gap: Gap, isRegular = false): boolean {
     const mayBeCompaction = this.isCompacted || this.wasCompacted
     if (isHole(gap, mayBeCompaction)) this.holes.addHole(!isRegular || gap.cause !== 'transactions')
     if (isLoss(gap, mayBeCompaction)) this.#missing = widen(this.#missing, gap)
+    return isHole(gap, mayBeCompaction)
+  }
+
+  /** A new hole may have been the tombstone of a value that an earlier run has saved. See holes.ts. */
+  #suspectTombstones(): void {
+    if ((this.#previous?.lastBatch?.endOffset ?? 0) > this.#startOffset) this.holes.distrustTombstones()
   }
 
   #check(found: SourceBatch | null): 'same' | OtherHistory {

@@ -138,11 +138,11 @@ export class Activity {
     )
   }
 
-  compact(log = this.#pickLog('compact', true)): string | null {
+  compact(log = this.#pickLog('compact', true), deleteRetentionMs?: number): string | null {
     if (log === undefined) return null
     const activeSegment = log.batches[log.batches.length - this.#random.below(4)]?.baseOffset ?? log.end
     const until = Math.max(log.cleanedUntil, Math.min(activeSegment, log.stableOffset))
-    log.compact(until, Number(this.#cluster.option(log.topic, 'delete.retention.ms')))
+    log.compact(until, deleteRetentionMs ?? Number(this.#cluster.option(log.topic, 'delete.retention.ms')))
     return `${log.name} before ${until}`
   }
 
@@ -277,6 +277,11 @@ export class Activity {
     if (log === undefined || row === undefined) return
     log.write([{ key: row.key, value: null }])
     for (let count = 0; count < 4; count++) this.workload.produce(log)
+    if (this.#random.below(2) === 0) {
+      // As if delete.retention.ms was 0 for a moment, which no reader of the configs has seen.
+      for (let pass = 0; pass < 2; pass++) this.compact(log, 0)
+      return world.count('source: key deleted under a passing config', `${row.key} of ${log.name}`)
+    }
     this.compact(log)
     await world.sleep(Number(this.#cluster.option(log.topic, 'delete.retention.ms')) + 1)
     world.count('source: key deleted without a trace', `${row.key} of ${this.compact(log)}`)

@@ -131,7 +131,8 @@ test('a key does not come back if its tombstone was cleaned between two backups'
   for (const text of ['c=1', 'c=2']) log.write([text])
   log.compact()
   cluster.nowMs += HOUR_MS
-  assert.equal((await cluster.backUp(store)).addedBytes, log.batches.at(-1)!.bytes.length)
+  await cluster.backUp(store)
+  assert.deepEqual(await savedRecords(store), { 't-0': ['0:a=1', '1:b=1', '3:c=2'] })
   for (const text of ['a=', 'd=1']) log.write([text])
   log.compact()
   cluster.nowMs += 25 * HOUR_MS

@@ -83,3 +83,24 @@ test('tombstones that vanish during each copy are a problem, and the next calm b
   assert.deepEqual((await cluster.backUp(store)).problems, [])
   assert.equal((await savedRecords(store))['t-0']!.length, 3)
 })
+
+for (const policy of ['compact', 'delete']) {
+  test(`configs that changed and changed back bring no key back to a topic with the policy ${policy}`, async () => {
+    const { cluster, options, log, store } = setUp(24 * HOUR_MS, 'a=1', 'b=1')
+    options['cleanup.policy'] = policy
+    await cluster.backUp(store)
+    for (const text of ['a=', 'c=1']) log.write([text])
+    log.compact()
+    cluster.nowMs += 1000
+    await cluster.backUp(store)
+    assert.deepEqual(await savedRecords(store), { 't-0': ['1:b=1', '3:c=1'] })
+  })
+}
+
+test('compaction of records that are saved already causes no second upload', async () => {
+  const { cluster, log, store } = setUp(24 * HOUR_MS, 'a=1', 'a=2', 'b=1', 'b=', 'c=1')
+  await cluster.backUp(store)
+  log.compact()
+  log.write(['d=1'])
+  assert.equal((await cluster.backUp(store)).addedBytes, log.batches.at(-1)!.bytes.length)
+})

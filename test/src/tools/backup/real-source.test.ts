@@ -82,6 +82,7 @@ test('the table of a single node is right after a crash has taken its tail, and 
   assert.deepEqual(await savedRecords(store), { 't-0': ['0:a=v', '1:x=v', '3:y=v', '4:z=v'] })
 
   await write('zz')
+  await backUpAndMark()
   const third = await compactAndBackUp()
   assert.equal(third.topics[0]!.partitions[0]!.log, second.topics[0]!.partitions[0]!.log)
 })

@@ -109,14 +109,18 @@ function begun(start: Start = {}): SourceLog {
   return log
 }
 
-test('a gap in a first copy without compaction may hide a tombstone only after the copy has caught up', () => {
-  assert.deepEqual(tombstonesAfter(begun(), '2'), TRUSTED)
+test('a gap in a first copy may hide a tombstone, although the configs show no compaction', () => {
+  assert.deepEqual(tombstonesAfter(begun(), '2'), SUSPECT)
   assert.deepEqual(tombstonesAfter(catchUp(begun()), '2'), SUSPECT)
 })
 
-test('a gap in a compacted topic may hide a tombstone only if the mirror is late', () => {
-  assert.deepEqual(tombstonesAfter(begun(COMPACTED), '2', LATE_MS - 1), TRUSTED)
-  assert.deepEqual(tombstonesAfter(begun(COMPACTED), '2', LATE_MS), SUSPECT)
+test('a gap that transactions explain may hide a tombstone only if the mirror is late', () => {
+  const after = (nowMs: number, tombstoneMs: number) => {
+    const log = Object.assign(catchUp(logAt(1)), { compaction: { isOn: true, tombstoneMs } })
+    return tombstonesAfter(log, '1p7C 3p7', nowMs)
+  }
+  assert.deepEqual([after(LATE_MS - 1, 1000), after(LATE_MS, 1000)], [TRUSTED, SUSPECT])
+  assert.deepEqual([after(1999, Infinity), after(2000, Infinity)], [TRUSTED, SUSPECT])
 })
 
 test('an empty copy needs no tombstones', () => {
@@ -136,9 +140,9 @@ test('an empty tail from the time when no mirror ran may hide a tombstone', () =
   assert.equal(log.history.mayLackTombstones, true)
 })
 
-test('a new gap may hide a tombstone if the known configs allow no compaction', () => {
+test('a new gap may hide a tombstone, whatever the known configs are', () => {
   assert.deepEqual(tombstonesAfter(catchUp(logAt(10)), '20'), SUSPECT)
-  assert.deepEqual(tombstonesAfter(catchUp(logAt(10, COMPACTED)), '20'), TRUSTED)
+  assert.deepEqual(tombstonesAfter(catchUp(logAt(10, COMPACTED)), '20'), SUSPECT)
 })
 
 test('a copy without a stored history and without gaps lacks no tombstones', () => {
