@@ -370,6 +370,11 @@ function addRestore(program: Command): void {
       'for all topics; default: as in the backup, capped at the broker count',
     )
     .option('--keep-old-records', 'turn retention off, so that old restored records are not deleted')
+    .addOption(
+      new Option('--allow-expiry', 'restore even if retention will soon delete old records').conflicts(
+        'keepOldRecords',
+      ),
+    )
     .option('--dry-run', 'show what would be restored, but write nothing')
     .optionsGroup('To restore topics into a running cluster (name it with -b, --profile or --command-config):')
   withTargetFlags(command, bootstrapOption('bootstrap servers, separated by commas'), false)

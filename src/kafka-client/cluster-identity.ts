@@ -142,3 +142,9 @@ async function lacksTopicOf(client: Client, own: ClusterMetadata, other: Cluster
     one => one.errorCode !== ErrorCode.TOPIC_AUTHORIZATION_FAILED && one.topicId !== unlisted.get(one.name!),
   )
 }
+
+/** Returns a text that stays the same for one cluster. It tells Ottla clusters apart even if they have the same id. */
+export async function readClusterName(client: Client): Promise<string> {
+  const { clusterId, traits } = identityOf(await readIdentifyingMetadata(client, []))
+  return [clusterId ?? 'unknown', traits?.foundedMs ?? []].flat().join('@')
+}

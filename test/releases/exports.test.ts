@@ -7,6 +7,7 @@ import { commandsFor } from '../src/cli/admin/run.js'
 
 const FOLDER = 'test/releases/exports'
 const SCHEMAS = 'test/releases/seed-with-schemas'
+const withoutCluster = (lines: string) => lines.replaceAll(/,"schemaCluster":"[^"]+"/g, '')
 
 for (const file of ['mixed.jsonl', 'mixed.csv', 'mixed.bytes.jsonl']) {
   test(`release with exports: ${file} gives the bytes that were exported`, async () => {
@@ -15,7 +16,7 @@ for (const file of ['mixed.jsonl', 'mixed.csv', 'mixed.bytes.jsonl']) {
     const { ok } = commandsFor(kafka)
     const registry = file.includes('bytes') ? '' : ` --registry ${kafka.registryUrl}`
     await ok(`produce mixed --file ${FOLDER}/${file}${registry}`)
-    assert.equal(await ok('consume mixed --json'), readFileSync(`${FOLDER}/mixed.bytes.jsonl`, 'utf8'))
+    assert.equal(withoutCluster(await ok('consume mixed --json')), readFileSync(`${FOLDER}/mixed.bytes.jsonl`, 'utf8'))
   })
 }
 
@@ -31,6 +32,16 @@ for (const file of ['unions.jsonl', 'unions.csv']) {
     await using kafka = await startBroker({ schemas: { 'unions-value': `${FOLDER}/unions.avsc` }, topics })
     const { ok } = commandsFor(kafka)
     await ok(`produce unions --file ${FOLDER}/${file} --registry ${kafka.registryUrl}`)
-    assert.equal(await ok('consume unions --json'), readFileSync(`${FOLDER}/unions.bytes.jsonl`, 'utf8'))
+    assert.equal(
+      withoutCluster(await ok('consume unions --json')),
+      readFileSync(`${FOLDER}/unions.bytes.jsonl`, 'utf8'),
+    )
   })
 }
+
+test('release 0.27.0: foreign-ids.jsonl names the cluster of its schema ids', async () => {
+  await using kafka = await startBroker({ topics: { t: { config: { 'retention.ms': -1 } } } })
+  const { ok, fails } = commandsFor(kafka)
+  await fails(`produce t --file ${FOLDER}/foreign-ids.jsonl`, 4, /nothing was written.*another cluster/)
+  await ok(`produce t --file ${FOLDER}/foreign-ids.jsonl --allow-unknown-schemas`)
+})

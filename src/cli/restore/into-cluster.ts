@@ -6,6 +6,7 @@ import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import { Failure, hasCode, usage } from '../../kafka-client/failure.js'
 import { REAL_TIME } from '../../runtime/node/real-time.js'
 import { isDamage } from '../../tools/backup/format/document.js'
+import { expectNoOverdueRecords } from '../../tools/backup/restore/expiry.js'
 import type { RestoreProgress, TopicRestoreJob } from '../../tools/restore/job.js'
 import { planTopicRestore } from '../../tools/restore/plan.js'
 import { restoreTopics } from '../../tools/restore/restore-topics.js'
@@ -83,6 +84,8 @@ async function run(session: AdminSession, source: string, choices: Choices, flag
   const { terminal } = session
   const plan = await withJob(session, source, choices, async job => {
     const planned = await planTopicRestore(job)
+    if (!flags.allowExpiry && planned.stage !== 'sealed')
+      await expectNoOverdueRecords(job, planned.source, planned.topics, planned.target.defaults, Date.now())
     job.signal.throwIfAborted()
     return planned
   })

@@ -11,6 +11,7 @@ export interface RestoreFlags extends RestoreTargetFlags, Omit<SessionOptions, '
   readonly exclude?: readonly string[]
   readonly replicationFactor?: string
   readonly keepOldRecords?: boolean
+  readonly allowExpiry?: boolean
   readonly addScram?: readonly string[]
   readonly as?: string
   readonly without?: readonly string[]

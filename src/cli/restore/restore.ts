@@ -73,6 +73,7 @@ async function carryOut(restore: Restore, target: RestoreTarget, flags: RestoreF
     ...summaryOf(restore, target),
     ...restore.notes.map(note => `Note: ${note.replace(/\.?$/, '.')}`),
   ])
+  if (!flags.allowExpiry) await restore.expectNoOverdueRecords(Date.now())
   const known = restore.expiringTopics(Date.now())
   warnOfRetention(known, terminal)
   if (flags.dryRun) return terminal.print(['Dry run: nothing was written.'])

@@ -6,6 +6,8 @@ import { describeRetention, findRefusal, type IncomingRecord, recordBytes, type 
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
+/** The retention that we assume if we may not read the topic's. It is Kafka's default. */
+const DEFAULT_RETENTION_MS = 7 * DAY_MS
 /** The check for repeated keys remembers this many. */
 const KEYS_MAX = 100_000
 
@@ -21,7 +23,7 @@ export interface ImportTarget {
   readonly rules: TopicRules | null
   readonly partitioner?: PartitionerName | undefined
   /** How the user turns on each remedy, such as '--repartition'. */
-  readonly remedies: { readonly newTimestamps: string; readonly repartition: string }
+  readonly remedies: { readonly newTimestamps: string; readonly repartition: string; readonly allowExpiry?: string }
 }
 
 /**
@@ -34,6 +36,7 @@ export class ImportCheck {
   readonly #warned = new Set<ImportWarning['kind']>()
   readonly #placement: KeyPlacement
   readonly #bytesByPartition = new Map<number, number>()
+  readonly #storedBytes = new Map<number, number>()
   readonly #keyHashes = new Set<number>()
 
   constructor(target: ImportTarget, onWarning: (warning: ImportWarning) => void) {
@@ -48,6 +51,31 @@ export class ImportCheck {
     const refusal = rules && findRefusal(record, rules, nowMs)
     if (refusal === null || (record.key === null && rules!.cleanupPolicy.compact)) return refusal
     return `${refusal}: it is ${describeTime(record.timestamp!)}. ${this.#timeRemedy}`
+  }
+
+  /**
+   * Says why retention would delete the record or an earlier one of this import, and what helps. Null if it would not.
+   * Call it once for each record. A record counts for the size limit only if it `isStored`: it comes from a file or
+   * from the past. A stream of new records is an ordinary producer, whose records are meant to displace each other.
+   */
+  explainLoss(record: IncomingRecord, partition: number, nowMs: number, isStored: boolean): string | null {
+    const { topic, rules, remedies } = this.#target
+    if (rules?.cleanupPolicy.delete === false) return null
+    const accept = `To let them expire, use ${remedies.allowExpiry}`
+    const retentionMs = rules?.retentionMs ?? DEFAULT_RETENTION_MS
+    const timestamp = rules?.messageTimestampType === 'LogAppendTime' ? null : record.timestamp
+    if (timestamp !== null && timestamp >= 0 && retentionMs >= 0 && nowMs - timestamp > retentionMs) {
+      const cause =
+        rules === null
+          ? `so retention may delete such records at once. ${describeUnknown(topic)}`
+          : `but ${topic} has ${describeRetention(retentionMs)}, so retention would delete such records at once. ` +
+            'To keep their times, raise retention.ms first'
+      return `the timestamp is ${describeTime(timestamp)}, ${cause}. ${this.#timeRemedy}. ${accept}`
+    }
+    if (rules === null || rules.retentionBytes < 0 || !isStored) return null
+    const bytes = (this.#storedBytes.get(partition) ?? 0) + recordBytes(record)
+    this.#storedBytes.set(partition, bytes)
+    return bytes > rules.retentionBytes ? `${this.#describeExcess(partition, rules.retentionBytes)}. ${accept}` : null
   }
 
   /** Checks a record that goes to `partition`. */
@@ -82,8 +110,7 @@ export class ImportCheck {
       const fate = 'so retention may soon delete such records. To keep their times, raise retention.ms first'
       warn('expiry', () => `, but ${topic} has ${describeRetention(rules.retentionMs)}, ${fate}`)
     } else if (rules === null && ageMs > DAY_MS) {
-      const reason = `The retention.ms of ${topic} is unknown; reading it needs the permission DescribeConfigs`
-      warn('expiry', () => `, so retention may soon delete the record. ${reason}`)
+      warn('expiry', () => `, so retention may soon delete the record. ${describeUnknown(topic)}`)
     } else if (ageMs < -HOUR_MS) warn('timestamp', () => ', which is in the future')
     else if (guessUnit(timestamp) !== null) warn('timestamp', () => '')
   }
@@ -92,12 +119,13 @@ export class ImportCheck {
     if (limit < 0 || limit === Infinity) return
     const bytes = (this.#bytesByPartition.get(partition) ?? 0) + recordBytes(record)
     this.#bytesByPartition.set(partition, bytes)
-    if (bytes <= limit) return
-    this.#warn(
-      'size',
-      () =>
-        `the records for partition ${partition} of ${this.#target.topic} exceed retention.bytes=${limit} before ` +
-        'compression, so retention may delete the first of them. To keep all, raise retention.bytes',
+    if (bytes > limit) this.#warn('size', () => this.#describeExcess(partition, limit))
+  }
+
+  #describeExcess(partition: number, limit: number): string {
+    return (
+      `the records for partition ${partition} of ${this.#target.topic} exceed retention.bytes=${limit} before ` +
+      'compression, so retention may delete the first of them. To keep all, raise retention.bytes'
     )
   }
 
@@ -124,6 +152,10 @@ export class ImportCheck {
     this.#warned.add(kind)
     this.#onWarning({ kind, message: describe() })
   }
+}
+
+function describeUnknown(topic: string): string {
+  return `The retention.ms of ${topic} is unknown; reading it needs the permission DescribeConfigs`
 }
 
 /** Whether a record has less than an hour left. With a short retention, the margin is a tenth of that. */

@@ -22,7 +22,7 @@ const MARKS = ['Format', 'Subject', 'SchemaId', 'SchemaHash', 'Message', 'Origin
 const FIELDS = new Set([
   ...MAIN_FIELDS,
   ...['Base64', ...MARKS].flatMap(suffix => [`key${suffix}`, `value${suffix}`]),
-  ...['headersBase64', 'headerOrder', 'topic', 'offset'],
+  ...['headersBase64', 'headerOrder', 'topic', 'offset', 'schemaCluster'],
 ])
 /** Maps kcat's field names to ours, or to null if an import ignores the field. */
 const KCAT_FIELDS = new Map([
@@ -84,6 +84,7 @@ export function buildRecord(given: Members, remedy = CHOOSE_JSONL): RecordInput 
     headers: readHeaders(members),
     partition: field(members, 'partition', readInteger),
     timestamp: field(members, 'timestamp', json => parseTime(json[0] === '"' ? unquote(json) : `${Number(json)}`)),
+    ...(members.get('schemaCluster')?.[0] === '"' && { schemaCluster: unquote(members.get('schemaCluster')!) }),
   }
 }
 

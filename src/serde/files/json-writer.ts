@@ -2,6 +2,7 @@
 import { isUtf8 } from 'node:buffer'
 import { groupBy } from '../../base/lists.js'
 import { printable } from '../../runtime/text.js'
+import { guessSchemaId } from '../framing.js'
 import { bufferOf } from '../plain.js'
 import type { RecordCodec } from '../record-codec.js'
 import type { Part, PlacedRecord, RecordBytes } from '../types.js'
@@ -10,13 +11,17 @@ import { findLongNumbers } from './long-numbers.js'
 
 /**
  * Formats a record as one JSON line, without the newline. Without a codec, keys and values are text or Base64. With a
- * codec, first call `codec.loadSubjects` once, and `codec.load` for each record.
+ * codec, first call `codec.loadSubjects` once, and `codec.load` for each record. A record with an undecoded schema id
+ * also gets the name of its `cluster`, so that an import can tell whether the id is valid in its own.
  */
-export function recordToJson(record: PlacedRecord, codec: RecordCodec | null): string {
+export function recordToJson(record: PlacedRecord, codec: RecordCodec | null, cluster?: string): string {
   const { topic, partition, offset, timestamp } = record
   let line = `{"topic":${JSON.stringify(topic)},"partition":${partition},"offset":${offset}`
   if (timestamp >= 0) line += `,"timestamp":${record.exactTimestamp ?? timestamp}`
   const members = [...partMembers(record, codec, 'key'), ...partMembers(record, codec, 'value')]
+  const hasBareId = (part: Part) =>
+    typeof guessSchemaId(record, part) === 'number' && !members.some(([name]) => name === `${part}SchemaHash`)
+  if (cluster && (hasBareId('key') || hasBareId('value'))) members.push(['schemaCluster', JSON.stringify(cluster)])
   for (const [name, json] of members.concat(headerMembers(record.headers))) line += `,"${name}":${json}`
   return printable(`${line}}`)
 }

@@ -30,6 +30,8 @@ export interface RecordInput {
   readonly headers: RecordBytes['headers']
   readonly partition?: number | undefined
   readonly timestamp?: number | undefined
+  /** The cluster from which the record was exported, if it has a schema id that was not decoded. */
+  readonly schemaCluster?: string | undefined
 }
 
 /** Runs `work`, and prefixes the message of any FormatError with the field or column name. */

@@ -53,7 +53,8 @@ export async function measureWaits(node: BusyNode, filter: string, rounds: numbe
     'console: filter batches of 30 MB': () => search('large', { filter: 'size(value.numbers) == 1' }),
     'console: export batches of 30 MB': () => save('large', 'jsonl'),
     'consume --filter': () => run(node.ottla('consume', 'payments', '--filter', filter)),
-    'produce, JSON Lines': () => run(node.ottla('produce', 'copies', '--file', join(folder, 'payments.jsonl'))),
+    'produce, JSON Lines': () =>
+      run(node.ottla('produce', 'copies', '--allow-expiry', '--file', join(folder, 'payments.jsonl'))),
   }
   const figures = new Figures()
   for (let round = 0; round < rounds; round++) {

@@ -3,6 +3,7 @@ import { checkStart, offsetOrTime, warnBeyondEnd } from '../../../kafka-client/a
 import { groupOffsets } from '../../../kafka-client/admin/group-offsets.js'
 import { expectNoMembers, findGroup } from '../../../kafka-client/admin/groups.js'
 import type { Client } from '../../../kafka-client/client.js'
+import { readClusterName } from '../../../kafka-client/cluster-identity.js'
 import { Consumer, type PartitionCursor } from '../../../kafka-client/consumer.js'
 import { Failure, usage } from '../../../kafka-client/failure.js'
 import { type LogPosition, listRanges, offsetsAt } from '../../../kafka-client/offsets.js'
@@ -27,7 +28,11 @@ export interface ConsumeOptions extends SelectionOptions {
   readonly allowGaps?: boolean
 }
 
-export function consume(session: AdminSession, options: ConsumeOptions, topics: readonly string[]): Promise<void> {
+export async function consume(
+  session: AdminSession,
+  options: ConsumeOptions,
+  topics: readonly string[],
+): Promise<void> {
   const { terminal } = session
   const { group, commit } = options
   if (commit && group === undefined) throw usage('--commit needs --group')
@@ -38,7 +43,9 @@ export function consume(session: AdminSession, options: ConsumeOptions, topics: 
     )
   }
   const committingGroup = (commit ?? doubt === null) ? group : undefined
-  return readInto(new RecordPrinter(terminal, options), session, { ...options, committingGroup }, topics)
+  const printer = new RecordPrinter(terminal, options)
+  if (options.json) printer.cluster = await readClusterName(session.client)
+  return readInto(printer, session, { ...options, committingGroup }, topics)
 }
 
 /** Says why a commit could pass records that nobody has seen. Returns null if it cannot. */

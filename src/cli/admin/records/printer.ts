@@ -33,6 +33,8 @@ const NULL = Buffer.from('null')
  */
 export class RecordPrinter implements RecordOutput {
   readonly verb = 'printed'
+  /** The name of the cluster, for JSON records with undecoded schema ids. */
+  cluster: string | undefined
   readonly #terminal: Terminal
   readonly #options: PrintOptions
   readonly #isTerminal: boolean
@@ -103,9 +105,9 @@ export class RecordPrinter implements RecordOutput {
   }
 
   #exported(record: PlacedRecord, codec: RecordCodec | null): string {
-    if (codec === null) return recordToJson(record, null)
+    if (codec === null) return recordToJson(record, null, this.cluster)
     codec.problem = undefined
-    const line = this.#csv?.row(record, codec) ?? recordToJson(record, codec)
+    const line = this.#csv?.row(record, codec) ?? recordToJson(record, codec, this.cluster)
     this.#problem = codec.problem
     for (const part of ['key', 'value'] as const) {
       // `codec.problem` reports only schema errors, so check keys and values with a fixed format, such as long, here.

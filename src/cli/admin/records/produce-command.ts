@@ -29,6 +29,8 @@ export function addProduce(add: AddCommand, run: RunTask): void {
     )
     .addOption(compressionOption())
     .addOption(new Option('--raw', 'the whole input is the value of one record').conflicts('json'))
+    .option('--allow-expiry', "write records even if the topic's retention will delete them at once")
+    .option('--allow-unknown-schemas', 'write undecoded schema ids from another cluster unchanged')
     .option('--allow-unencrypted', 'write records unencrypted even if their schema has an encryption rule')
     .option('--dry-run', 'check all of the input, but write nothing')
   addCodecOptions(addImportOptions(withUnneededYes(command))).action(

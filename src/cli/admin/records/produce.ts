@@ -1,6 +1,7 @@
-import { createReadStream } from 'node:fs'
+import { createReadStream, statSync } from 'node:fs'
 import type { Readable } from 'node:stream'
 import type { CompressionType } from '#protocol/records/compression/compression.js'
+import { readClusterName } from '../../../kafka-client/cluster-identity.js'
 import { Failure, missing, shellWord } from '../../../kafka-client/failure.js'
 import { ImportCheck } from '../../../kafka-client/imports/import-check.js'
 import { readTopicRules } from '../../../kafka-client/imports/read-rules.js'
@@ -32,6 +33,8 @@ interface ProduceOptions extends CodecFlags, ImportFlags {
   readonly repartition?: boolean
   readonly partitioner?: PartitionerName
   readonly newTimestamps?: boolean
+  readonly allowExpiry?: boolean
+  readonly allowUnknownSchemas?: boolean
   readonly compression: CompressionType
   readonly dryRun?: boolean
 }
@@ -48,21 +51,28 @@ interface Import {
   readonly encoder: RecordEncoder
   readonly reading: InputOptions
   readonly progress: ImportProgress
+  /** The name of the target cluster, if the input's schema ids must come from there. */
+  readonly cluster: string | null
+  /** Records with earlier timestamps existed before the import. For a file, it is Infinity. */
+  readonly storedBeforeMs: number
 }
 
 /** The destination of imported records. */
 interface Sink {
   add(record: ImportedRecord, partition: number): void
   /** Handles an invalid record. It may throw to end the import. */
-  refuse(message: string): void
+  refuse(message: string, error: FormatError): void
   /** Called after each chunk of the input. */
   pause(): Promise<void> | void
 }
 
 /** A dry run lists this many invalid records, and counts the others. */
 const LISTED_PROBLEMS_MAX = 20
-const REMEDIES = { newTimestamps: '--new-timestamps', repartition: '--repartition' }
+const REMEDIES = { newTimestamps: '--new-timestamps', repartition: '--repartition', allowExpiry: '--allow-expiry' }
 const OTHER_SUBJECT = '--value-subject names another subject'
+const FOREIGN_ID =
+  'the record has a schema id of another cluster, which may mean another schema here. To translate the ids, give ' +
+  'both `consume` and `produce` their --registry. If the clusters have the same schemas, add --allow-unknown-schemas'
 
 export async function produce(session: AdminSession, options: ProduceOptions, name: string): Promise<void> {
   const note = (message: string) => session.terminal.note(`Note: ${message}.`)
@@ -91,7 +101,29 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
     session.terminal.note(`${kind === 'compaction' ? 'Note' : 'Warning'}: ${place}${message}.`)
   })
   const choosePartition = createPartitionChooser(topic, partitioner)
-  const run = { session, options, topic, rules, warnings, choosePartition, codec, encoder, reading, progress }
+  const cluster = format === 'lines' || options.allowUnknownSchemas ? null : await readClusterName(session.client)
+  const isFile = options.file !== undefined && statSync(options.file, { throwIfNoEntry: false })?.isFile() === true
+  const storedBeforeMs = isFile ? Infinity : Date.now()
+  const run = {
+    session,
+    options,
+    topic,
+    rules,
+    warnings,
+    choosePartition,
+    codec,
+    encoder,
+    reading,
+    progress,
+    cluster,
+    storedBeforeMs,
+  }
+  const mayExpire = rules?.cleanupPolicy.delete !== false && !options.allowExpiry
+  const hasLimit =
+    format !== 'lines' || (rules !== null && rules.retentionBytes >= 0 && rules.retentionBytes < Infinity)
+  if (isFile && mayExpire && hasLimit && !options.dryRun && !options.raw) {
+    await expectNoLoss({ ...run, warnings: new ImportCheck(target, () => {}) })
+  }
   await (options.dryRun ? check(run) : write(run))
 }
 
@@ -104,6 +136,26 @@ export async function findTarget(session: AdminSession, name: string): Promise<T
   throw new Failure(`${problem} To create it, run: ${command}`)
 }
 
+/** Reads a file once without writing, so that it is refused as a whole. A stream can only stop at such a record. */
+async function expectNoLoss(run: Import): Promise<void> {
+  const { options, topic, reading } = run
+  const progress = new ImportProgress(options.startLine)
+  const choosePartition = createPartitionChooser(topic, options.partitioner)
+  const input = inputOf(run)
+  const refuse = (message: string, error: FormatError) => {
+    throw error.cause instanceof Failure ? new Failure(`nothing was written. ${message}`, error.cause.status) : error
+  }
+  const trial = { ...run, progress, choosePartition, reading: { ...reading, note: () => {} } }
+  try {
+    await copy(trial, input, { add: () => {}, refuse, pause: () => {} })
+  } catch (error) {
+    // The import itself stops at the same invalid record, and tells how to continue.
+    if (!(error instanceof FormatError)) throw error
+  } finally {
+    input.destroy()
+  }
+}
+
 async function write(run: Import): Promise<void> {
   const { session, options, topic, progress } = run
   const producer = await Producer.open(session.client, topic, options.compression)
@@ -111,8 +163,8 @@ async function write(run: Import): Promise<void> {
   const summary = () => `Wrote ${counted(producer.acknowledged, 'record')} to ${topic.name}.`
   const sink: Sink = {
     add: (record, partition) => producer.add(record, partition),
-    refuse: message => {
-      throw new Failure(message)
+    refuse: (message, error) => {
+      throw new Failure(message, error.cause instanceof Failure ? error.cause.status : undefined)
     },
     pause: async () => {
       await producer.send()
@@ -193,7 +245,7 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
         if (!(error instanceof FormatError)) throw error
         // If the registry is down, stop the import instead of reporting this record as invalid.
         if (run.codec.outage !== null) throw progress.stoppedBy(run.codec.outage)
-        sink.refuse(options.raw ? error.message : progress.invalid(error))
+        sink.refuse(options.raw ? error.message : progress.invalid(error), error)
       }
     }
     await sink.pause()
@@ -216,11 +268,21 @@ function deliver(run: Import, given: RecordInput, { key, value, headers }: Recor
     const refusal = warnings.explainRefusal(incoming, nowMs) ?? (excess && `the record ${excess}`)
     if (refusal !== null) throw new FormatError(refusal)
   }
+  if (run.cluster !== null && (given.schemaCluster ?? run.cluster) !== run.cluster) throw refuseLoss(FOREIGN_ID, 4)
   const { line, item } = progress
-  const record = { key, value, headers, timestamp: timestamp ?? nowMs, line, item, index: progress.count++ }
+  const record = { key, value, headers, timestamp: timestamp ?? nowMs, line, item, index: progress.count }
   const partition = options.partition ?? incoming.partition ?? run.choosePartition(record)
+  const isStored = run.storedBeforeMs === Infinity || (timestamp ?? Infinity) < run.storedBeforeMs
+  const loss = options.allowExpiry ? null : warnings.explainLoss(incoming, partition, nowMs, isStored)
+  if (loss !== null) throw refuseLoss(loss)
+  progress.count++
   warnings.add(incoming, partition, nowMs)
   sink.add(record, partition)
+}
+
+/** Refuses a record that the broker would accept, but that consumers would not get as it was meant. */
+function refuseLoss(message: string, status?: number): FormatError {
+  return new FormatError(message, { cause: new Failure(message, status) })
 }
 
 function isUnmarked(input: PartInput): boolean {

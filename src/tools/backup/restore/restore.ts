@@ -10,7 +10,7 @@ import type { BackupManifest } from '../format/manifest.js'
 import { readBatches, type SavedBatches } from '../format/read-batches.js'
 import type { BackupChoices } from './choice.js'
 import { type ClusterFolder, RestoreDirectories } from './destination.js'
-import { type ExpiringTopic, findExpiringTopics } from './expiry.js'
+import { type ExpiringTopic, expectNoOverdueRecords, findExpiringTopics } from './expiry.js'
 import { checkLabelIsNew } from './identity.js'
 import { type PlanChoices, planRestore } from './plan.js'
 import type { RestorePlan } from './plan-types.js'
@@ -84,6 +84,11 @@ export class Restore {
    */
   expiringTopics(nowMs: number): ExpiringTopic[] {
     return findExpiringTopics(this.plan.topics, this.#broker, name => this.#source.oldestMs.get(name), nowMs)
+  }
+
+  /** Rejects if retention would delete restored records that a running cluster would have deleted long ago. */
+  expectNoOverdueRecords(nowMs: number): Promise<void> {
+    return expectNoOverdueRecords(this.#options, this.#source, this.plan.topics, this.#broker, nowMs)
   }
 
   /** Writes the nodes' directories. It reports progress by calling `onBytes` with the size of each chunk. */

@@ -27,7 +27,7 @@ test('a restore into a cluster does its work, and ends with 4 if a chosen topic 
 
 test('so does a restore into directories, and an embedded broker still starts', async () => {
   const restore = (name: string, flags = '') =>
-    runRestore(`${backups.folder} --data ${join(folder.path, name)} ${flags}`.trim())
+    runRestore(`${backups.folder} --data ${join(folder.path, name)} --allow-expiry ${flags}`.trim())
   const { status, text } = await restore('all')
   assert.match(text, /Restored\. To start/)
   assert.match(text, FAILURE)

@@ -165,7 +165,11 @@ test('after a damaged object, the other topics are finished, and the damaged one
 test('old records cause a warning, unless retention is turned off', async () => {
   const backups = await newBackups()
   await backups.save({ old: { ...holding('x'), inherited: { 'retention.ms': '60000' } } })
-  await backups.expect('--topics old --as aged --dry-run', 0, /retention will soon delete old records of aged/)
+  await backups.expect(
+    '--topics old --as aged --dry-run --allow-expiry',
+    0,
+    /retention will soon delete old records of aged/,
+  )
   assert.equal((await backups.expect('--topics old --keep-old-records --yes')).stderr, '')
   assert.match(await ok('configs list --topic old'), /retention.ms +topic +-1/)
 })
@@ -277,7 +281,7 @@ test('the documented permissions are enough, and a forbidden group is reported',
       { user, group: 'own', allow: 'read' },
     ],
   })
-  const { status, text } = await runRestore(`${folder} -b ${guarded.bootstrapServers} --topics t --yes`)
+  const { status, text } = await runRestore(`${folder} -b ${guarded.bootstrapServers} --topics t --yes --allow-expiry`)
   assert.match(text, /Restored t, with the offsets of 1 group\.\nGroup 'foreign' .*GROUP_AUTHORIZATION_FAILED/)
   assert.equal(status, 4)
 })
@@ -288,7 +292,7 @@ test('only a flag chooses a running cluster, and flags of the other mode are ref
   const env = { OTTLA_BOOTSTRAP_SERVER: kafka.bootstrapServers, OTTLA_PROFILE: 'prod' }
   const directory = `--data ${backups.folder}-data`
   for (const [flags, status, message] of [
-    [`${directory} --dry-run`, 0, /New cluster/],
+    [`${directory} --dry-run --allow-expiry`, 0, /New cluster/],
     ['', 2, /-b or --profile for a running cluster/],
     ['--yes', 2, /--yes is for a restore into a running cluster/],
     [`${directory} --as x`, 2, /--as is for/],

@@ -93,13 +93,13 @@ async function threeNodes(name: string, quorum: 'static' | 'dynamic') {
 
 test('a dry run tells all and writes nothing, and an unfinished restore neither starts nor stays', async context => {
   const data = join(folder.path, 'single')
-  const dry = await ottla(['restore', source, '--data', data, '--dry-run'])
+  const dry = await ottla(['restore', source, '--data', data, '--dry-run', '--allow-expiry'])
   assert.match(dry.text, /1 topic, 3 partitions, 1 group.*replication factor is 1 instead of 3.*old records of t\./s)
   assert.match(dry.text, /retention.ms=604800000 \(7 days\).*--keep-old-records/)
   assert.deepEqual([dry.code, existsSync(data)], [0, false])
   const object = join(source, 'data', `${id}-1.batches`)
   renameSync(object, `${object}.away`)
-  const failed = await ottla(['restore', source, '--data', data])
+  const failed = await ottla(['restore', source, '--data', data, '--allow-expiry'])
   await restore(['--data', `${data}-rest`, '--exclude', 't'])
   renameSync(`${object}.away`, object)
   assert.deepEqual([failed.code, failed.text.includes(`data/${id}-1.batches`)], [1, true], failed.text)
@@ -117,7 +117,7 @@ test('a dry run tells all and writes nothing, and an unfinished restore neither 
 
 test('a restore that has finished is a success, even if Ctrl-C came in its last moment', async () => {
   const stdout = new PassThrough().on('data', text => String(text).startsWith('Restored') && process.emit('SIGINT'))
-  const flags = { data: join(folder.path, 'late'), override: {} }
+  const flags = { data: join(folder.path, 'late'), override: {}, allowExpiry: true }
   assert.equal(await restoreHere(source, flags, { stdin: new PassThrough(), stdout, stderr: new PassThrough() }), 0)
 })
 

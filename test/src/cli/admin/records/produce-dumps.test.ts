@@ -6,7 +6,10 @@ import { PARTITIONER_NAMES } from '#src/kafka-client/partitioners.js'
 import { commandsFor } from '../run.js'
 
 const DUMPS = 'test/src/cli/admin/records/dumps'
-const kafka = await startBroker({ topics: { scratch: 3, five: 5 } })
+const KEPT = { 'retention.ms': -1 }
+const kafka = await startBroker({
+  topics: { scratch: { partitions: 3, config: KEPT }, five: { partitions: 5, config: KEPT } },
+})
 after(() => kafka.close())
 const { run, ok, fails } = commandsFor(kafka)
 const parsed = (lines: string) =>
@@ -23,7 +26,7 @@ async function imported(flags: string, input = '') {
   const { status, stderr } = await run(`produce ${name} ${flags}`, { input })
   assert.equal(status, 0, stderr)
   const all = parsed(await ok(`consume ${name} --json`)).sort((a, b) => a.partition - b.partition)
-  return { stderr, records: all.map(({ topic, offset, ...record }) => record) }
+  return { stderr, records: all.map(({ topic, offset, schemaCluster, ...record }) => record) }
 }
 
 /** A record with the fields of `rpk topic consume`, in the order of its source code. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { startBroker } from '#src/index.js'
+import { testFolder } from '../folder.js'
 import { commandsFor, numbered } from '../run.js'
 
 const DAY_MS = 86_400_000
@@ -9,6 +10,8 @@ const OLD = START - 10 * DAY_MS
 const kafka = await startBroker({
   topics: {
     week: 1,
+    untouched: 1,
+    streamed: 1,
     renewed: 1,
     wide: 3,
     replayed: 3,
@@ -22,6 +25,7 @@ const kafka = await startBroker({
 })
 after(() => kafka.close())
 const { run, ok, fails } = commandsFor(kafka)
+const { file: testFile } = testFolder()
 const lines = (...records: object[]) => ({
   input: records.map(one => JSON.stringify({ key: 'k', value: 'v', ...one })).join('\n'),
 })
@@ -34,11 +38,35 @@ async function messages(target: string, ...records: object[]): Promise<string> {
   return stderr
 }
 
-test('records that retention will delete get one warning, which names the retention and the flag', async () => {
+const EXPIRED = /line 2: .*retention.ms=604800000 \(7 days\).*--new-timestamps.*--allow-expiry/
+
+test('a file with a record that retention would delete is refused before anything is written', async () => {
+  const file = testFile('old.jsonl', lines({}, { timestamp: OLD }).input)
+  for (const flags of ['--json', '--json --dry-run'])
+    await fails(`produce untouched --file ${file} ${flags}`, 1, EXPIRED)
+  await fails('produce untouched --timestamp-column at', 1, EXPIRED, { input: 'at,n\n2020-01-31,1\n' })
+  assert.equal(await ok('consume untouched'), '')
+})
+
+test('a stream stops before its first expired record, and tells how to continue', async () => {
+  const input = lines({ value: 'new' }, { timestamp: OLD }, {})
+  const { stderr } = await fails('produce streamed --json', 1, EXPIRED, input)
+  assert.match(stderr, /--start-line 2/)
+  assert.equal(await ok('consume streamed'), 'new\n')
+})
+
+test('an import that exceeds retention.bytes is refused, but a stream of new records is not', async () => {
+  const large = { key: null, value: 'x'.repeat(600), partition: 1 }
+  const refusal = /line 2: .*retention.bytes=1000.*--allow-expiry/
+  await fails(`produce small --json --file ${testFile('large.jsonl', lines(large, large).input)}`, 1, refusal)
+  await fails('produce small --json', 1, refusal, lines(...Array(2).fill({ ...large, timestamp: START - 60_000 })))
+  await fails('produce small --json', 0, /^Warning/, lines(large, large))
+})
+
+test('records near the end of their life, or whose expiry is accepted, get one warning', async () => {
   const warning = /^Warning: line 2: .*retention.ms=604800000 \(7 days\).*--new-timestamps\.\n$/
-  assert.match(await messages('week', {}, { timestamp: OLD }, { timestamp: OLD }), warning)
+  assert.match(await messages('week --allow-expiry', {}, { timestamp: OLD }, { timestamp: OLD }), warning)
   assert.match(await messages('both', { key: 'a' }, { timestamp: START - 7 * DAY_MS + 600_000 }), warning)
-  await fails('produce week --timestamp-column at', 0, warning, { input: 'at,n\n2020-01-31,1\n' })
   assert.equal(await messages('renewed --new-timestamps', { timestamp: OLD }), '')
   assert.ok(JSON.parse(await ok('consume renewed --json')).timestamp >= START)
 })
@@ -55,7 +83,8 @@ test('records that will stay get no warning', async () => {
 })
 
 test('timestamps that have another unit, lie in the future or will be replaced get a warning', async () => {
-  for (const topic of ['week', 'forever']) assert.match(await messages(topic, { timestamp: 1738324800 }), /in seconds/)
+  for (const topic of ['week --allow-expiry', 'forever'])
+    assert.match(await messages(topic, { timestamp: 1738324800 }), /in seconds/)
   assert.match(await messages('forever', { timestamp: START + DAY_MS }), /in the future/)
   assert.match(await messages('stamped', {}, { timestamp: OLD }), /^Warning: line 2: .*LogAppendTime.*input\.\n$/)
 })
@@ -83,9 +112,10 @@ test('repeated keys of a compacted topic and more bytes than a partition keeps a
 })
 
 test('a user who may not read the options can write, and learns that the retention is unknown', async () => {
-  kafka.fault({ api: 'DescribeConfigs', error: 'TOPIC_AUTHORIZATION_FAILED', times: 4 })
+  kafka.fault({ api: 'DescribeConfigs', error: 'TOPIC_AUTHORIZATION_FAILED', times: 5 })
   assert.equal(await messages('week', { timestamp: START }), '')
-  assert.match(await messages('week', { timestamp: OLD }), /unknown.*DescribeConfigs.*--new-timestamps/)
+  assert.match(await messages('week', { timestamp: START - 2 * DAY_MS }), /unknown.*DescribeConfigs.*--new-timestamps/)
+  await fails('produce week --json', 1, /unknown.*--allow-expiry/, lines({ timestamp: OLD }))
 })
 
 test('the export of one partition gets a warning in a topic with three, unless a flag chooses', async () => {

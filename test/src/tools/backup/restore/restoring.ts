@@ -25,6 +25,6 @@ export async function restoreWith(source: string, flags: Partial<RestoreFlags>) 
   let text = ''
   const output = new PassThrough().on('data', more => (text += more))
   const stdio = { stdin: new PassThrough(), stdout: output, stderr: output }
-  const status = await restore(source, { override: {}, ...flags }, stdio)
+  const status = await restore(source, { override: {}, allowExpiry: true, ...flags }, stdio)
   return { status, text }
 }
