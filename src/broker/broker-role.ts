@@ -41,6 +41,7 @@ import type { Authorizer } from '../security/acl/authorizer.js'
 import type { Tier } from '../tiered/tier.js'
 import { Additions } from './additions.js'
 import { type ControlledShutdownParts, waitForControlledShutdown } from './controlled-shutdown.js'
+import { StaticMinIsr } from './controller/static-min-isr.js'
 import { TopicRequests } from './controller/topic-requests.js'
 import {
   CoordinatorLeadership,
@@ -239,6 +240,8 @@ export class BrokerRole {
         this.#onRegistration(delta, image)
       },
     }
+    const { forwarder, controllerChannel: channel } = this.#parts
+    const minIsr = new StaticMinIsr({ config, image: this.#image, forwarder, channel, logger: ports.logger })
     const { absent, peerWatch } = this.additions
     const logs = [
       loader,
@@ -250,7 +253,10 @@ export class BrokerRole {
       this.#logEnds,
     ]
     const acting = [...logs, this.#coordinators, this.shareState, ...this.transactions.subscribers]
-    return [...gateUntilRegistered(config.node.nodeId, incarnationId, [...acting, this.#tiering, peerWatch]), own]
+    return [
+      ...gateUntilRegistered(config.node.nodeId, incarnationId, [...acting, this.#tiering, peerWatch, minIsr]),
+      own,
+    ]
   }
 
   /** The services for request handlers. */

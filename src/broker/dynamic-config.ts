@@ -1,4 +1,5 @@
 import type { BrokerConfig } from '../config/broker-config.js'
+import { MIN_ISR } from '../config/replica-defaults.js'
 import { REMOTE_METADATA_TOPIC } from '../config/tiering/tiering-settings.js'
 import { type TopicConfig, topicConfigOf } from '../config/topic-config.js'
 import { changeWarnings } from '../config/warnings.js'
@@ -6,6 +7,7 @@ import { INTERNAL_TOPICS } from '../controller/internal-topics.js'
 import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
 import { type ConfigResource, type MetadataImage, ResourceType } from '../metadata/image.js'
 import type { MetadataRecord } from '../metadata/record.js'
+import { hasDynamicMinIsr, hasKafkaController } from '../metadata/replica-marks.js'
 import type { PartitionConfig } from '../replication/partition/partition-config.js'
 import { ThrottledReplicas } from '../replication/replication-quota.js'
 import type { Logger } from '../runtime/ports.js'
@@ -73,9 +75,15 @@ export class DynamicConfig implements MetadataSubscriber {
     if (delta.configs.some(mayOverride)) this.#warnOfOverridden(image)
   }
 
-  #warnOfOverridden({ configs }: MetadataImage): void {
-    const { node, staticConfig, clusterConfig, brokerConfig } = this.#current
-    const minIsrOf = (topic: string) => configs.of(ResourceType.TOPIC, topic).get('min.insync.replicas')
+  #warnOfOverridden(image: MetadataImage): void {
+    const { configs, cluster } = image
+    const { node, staticConfig, brokerConfig } = this.#current
+    const clusterConfig = new Map(this.#current.clusterConfig)
+    // A minimum that nobody has chosen needs no warning, because this node replaces it by its own.
+    if (clusterConfig.has(MIN_ISR) && !hasDynamicMinIsr(image) && !hasKafkaController(cluster)) {
+      clusterConfig.delete(MIN_ISR)
+    }
+    const minIsrOf = (topic: string) => configs.of(ResourceType.TOPIC, topic).get(MIN_ISR)
     const found = findOverriddenSettings({ nodeId: node.nodeId, staticConfig, clusterConfig, brokerConfig, minIsrOf })
     const lines = found.map(
       ({ setting, winner, commands }) =>

@@ -4,6 +4,7 @@ import { inHashOrder, isInt } from './java-text.js'
 import type { ConfigMap } from './layers.js'
 import type { AnyOption, OptionScope } from './option.js'
 import { brokerOptionOf, brokerSynonyms, findOption, optionsOf } from './options.js'
+import { MIN_ISR, MIN_ISR_DEFAULT, STORED_MIN_ISR_DEFAULT } from './replica-defaults.js'
 import { TOPIC_OPTION_NAMES, topicDefaults } from './topic-config.js'
 import { CONFIG_TYPE_IDS, parseValue } from './values.js'
 
@@ -222,7 +223,20 @@ export function describeTopic(
   return withKeys(extras.length === 0 ? entries : [...extras, ...entries], question)
 }
 
+/** Whether the controller has stored this topic config as a default. Tools must not take it for a user's override. */
+function isStoredDefault(name: string, text: string | undefined): boolean {
+  return name === MIN_ISR && text === STORED_MIN_ISR_DEFAULT
+}
+
+/** Describes an option whose default depends on the cluster, and is now `number`. */
+export function withDefault(described: DescribedConfig, number: number): DescribedConfig {
+  const [value, source] = [String(number), CONFIG_SOURCES.default]
+  const synonyms = described.synonyms.slice(0, 1).map(({ name }) => ({ name, value, source }))
+  return { ...described, value, configSource: source, synonyms }
+}
+
 function overridden(name: string, base: DescribedConfig | null, text: string): DescribedConfig {
+  if (base !== null && isStoredDefault(name, text)) return withDefault(base, MIN_ISR_DEFAULT)
   const option = findOption('topic', name)
   const value = isSecret(option) ? null : canonicalText(name, option, text)
   const own = { name, value, source: CONFIG_SOURCES.topic }
@@ -321,7 +335,10 @@ export function describeCreatedTopic(broker: BrokerConfig, overrides: ConfigMap)
     const own = overrides.get(name)
     if (option.internal && own === undefined) continue
     const given = own === undefined ? givenInBroker(broker, option) : { value: own, source: CONFIG_SOURCES.topic }
-    const { value, source } = given ?? { value: option.defaultText, source: CONFIG_SOURCES.default }
+    const byDefault = { value: option.defaultText, source: CONFIG_SOURCES.default }
+    const { value, source } = isStoredDefault(name, own)
+      ? { ...byDefault, value: String(MIN_ISR_DEFAULT) }
+      : (given ?? byDefault)
     created.push({ name, value, readOnly: false, configSource: source, isSensitive: false })
   }
   return created.sort((a, b) => (a.name < b.name ? -1 : 1))

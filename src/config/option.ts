@@ -31,6 +31,8 @@ export interface Option<T extends TypedValue> {
   readonly type: OptionType
   /** The default in the notation of DescribeConfigs; null if there is none. */
   readonly defaultText: string | null
+  /** For a default that depends on the cluster: how the reference describes it. `defaultText` is then Kafka's. */
+  readonly varyingDefault: string | null
   /** The option has no default and must be set. */
   readonly required: boolean
   readonly rule: OptionRule | null
@@ -79,6 +81,7 @@ interface Details {
   /** Whether Ottla acts on the option; true by default. A test checks that the code reads each such option. */
   readonly effective?: boolean | 'partly'
   readonly note?: string
+  readonly varyingDefault?: string
   readonly rule?: OptionRule
   readonly mode?: DynamicMode
   readonly internal?: boolean
@@ -98,6 +101,7 @@ function option<T extends TypedValue>(
   return {
     type,
     defaultText: byDefault === null || byDefault === REQUIRED ? null : defaultText(type, byDefault),
+    varyingDefault: details.varyingDefault ?? null,
     required: byDefault === REQUIRED,
     rule: details.rule ?? null,
     importance: details.importance,

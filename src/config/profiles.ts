@@ -13,11 +13,6 @@ export const singleNodeProfile: Readonly<Record<string, string>> = {
   'controller.listener.names': 'CONTROLLER',
   'listener.security.protocol.map':
     'CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL',
-  'offsets.topic.replication.factor': '1',
-  'share.coordinator.state.topic.replication.factor': '1',
-  'share.coordinator.state.topic.min.isr': '1',
-  'transaction.state.log.replication.factor': '1',
-  'transaction.state.log.min.isr': '1',
 }
 
 /** Shortens the waits of clients in tests and with `--dev`. See docs/testing/speed.md. */
@@ -39,6 +34,7 @@ export const embeddedProfile: Readonly<Record<string, string>> = {
   listeners: 'PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0',
   'inter.broker.listener.name': 'PLAINTEXT',
   'controller.listener.names': 'CONTROLLER',
+  'default.replication.factor': '1',
   'offsets.topic.replication.factor': '1',
   'offsets.topic.num.partitions': '4',
   'share.coordinator.state.topic.replication.factor': '1',

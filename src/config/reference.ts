@@ -60,6 +60,7 @@ function code(text: string): string {
 
 function defaultOf(option: AnyOption): string {
   if (option.required) return '_must be set_'
+  if (option.varyingDefault !== null) return `default ${option.varyingDefault}`
   if (option.defaultText === null) return 'no default'
   return option.defaultText === '' ? 'default empty' : `default ${code(option.defaultText)}`
 }

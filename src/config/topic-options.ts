@@ -116,6 +116,7 @@ export const topicOptions = {
   ),
   'min.insync.replicas': int(1, 'In-sync replicas that a write with acks=all needs.', {
     rule: atLeast(1),
+    varyingDefault: '2 with three or more replicas, otherwise 1',
     importance: 'MEDIUM',
     synonyms: ['min.insync.replicas'],
   }),

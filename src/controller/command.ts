@@ -2,7 +2,7 @@ import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import type { MetadataImage, SupportedFeature } from '../metadata/image.js'
 import type { MetadataRecord } from '../metadata/record.js'
-import type { Millis, Random } from '../runtime/ports.js'
+import type { Clock, Millis, Random } from '../runtime/ports.js'
 import type { SickBrokers } from './health/sick-brokers.js'
 import type { BrokerSessions } from './nodes/broker-sessions.js'
 import type { Notable } from './notable-records.js'
@@ -41,6 +41,7 @@ export interface ControllerContext {
   readonly kraftVersion: number
   readonly random: Random
   readonly formerTopics?: FormerTopics | undefined
+  readonly clock: Pick<Clock, 'wallTime'>
   readonly now: Millis
   /** The offset of this command's first record. */
   readonly nextOffset: number

@@ -189,7 +189,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
     this.#controller = controller
     this.#appendedOffset = this.#committedOffset
     const records = this.#firstRecords(state)
-    if (records.length > 0) this.#append(controller, records)
+    this.#append(controller, records)
     logger.info({ epoch, records: records.length }, 'this node is the active controller')
     this.#parts.watcher?.replayed(state, controller.config, null)
     const waiting = this.#waiting
@@ -271,8 +271,19 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
     await request.publishing.reached
   }
 
-  /** Appends records, then replays them. Up to `APPEND_RECORDS_MAX` records share one batch. */
+  /** Appends a command's records and those of its follow-ups, so that the response waits for all of them. */
   #append(controller: Controller, records: readonly MetadataRecord[]): void {
+    const { log, clock, logger } = this.#parts
+    this.#appendBatches(controller, records)
+    for (let next = controller.nextFollowUp(); next !== null; next = controller.nextFollowUp()) {
+      const outcome = controller.evaluate(next, clock.now(), log.endOffset)
+      this.#appendBatches(controller, outcome.records)
+      for (const { level, message, ...details } of outcome.notes ?? []) logger[level](details, message)
+    }
+  }
+
+  /** Appends records, then replays them. Up to `APPEND_RECORDS_MAX` records share one batch. */
+  #appendBatches(controller: Controller, records: readonly MetadataRecord[]): void {
     const { log, clock, logger } = this.#parts
     const notable = notableIn(records, controller.state)
     for (let at = 0; at < records.length; at += APPEND_RECORDS_MAX) {

@@ -13,6 +13,7 @@ import { BrokerSessions } from './nodes/broker-sessions.js'
 import { balanceLeaders, electUncleanLeaders } from './partitions/elect-leaders.js'
 import { PlannedMoves } from './partitions/planned-moves.js'
 import { ReplicaReports } from './recovery/replica-reports.js'
+import { DefaultUpkeep } from './topics/default-upkeep.js'
 
 /**
  * The grace period is the session timeout divided by this number. If this process stalls for longer than the grace
@@ -29,7 +30,7 @@ export interface ControllerParts {
   readonly kraftVersion: () => number
   readonly random: Random
   readonly formerTopics?: FormerTopics | undefined
-  /** The clock for the expiry of delegation tokens. */
+  /** The clock for the times that the metadata stores, such as the expiry of delegation tokens. */
   readonly clock: Pick<Clock, 'wallTime'>
 }
 
@@ -44,6 +45,7 @@ export class Controller {
   readonly #reports: ReplicaReports
   readonly #health: SickBrokers
   readonly #moves: PlannedMoves
+  readonly #upkeep = new DefaultUpkeep()
   #config: BrokerConfig
   /** The dynamic options from which `#config` was built. */
   #clusterOptions: ReadonlyMap<string, string> | null = null
@@ -94,9 +96,15 @@ export class Controller {
     const delta = this.#state.takeDelta()
     this.#health.replayed(delta, this.#state, now)
     this.#moves.replayed(delta, now)
+    this.#upkeep.replayed(delta)
     this.#updateConfig()
     this.#idleAt = now + this.#idleIntervalMs
     return delta
+  }
+
+  /** Returns a command that must follow the replayed records before any other runs, or null. */
+  nextFollowUp(): Command<void> | null {
+    return this.#upkeep.take()
   }
 
   /** The time at which `nextTask` will next have work; Infinity if never. */
@@ -163,7 +171,7 @@ export class Controller {
   }
 
   #context(now: Millis, nextOffset: number): ControllerContext {
-    const { identity, kraftVersion, random, formerTopics } = this.#parts
+    const { identity, kraftVersion, random, formerTopics, clock } = this.#parts
     return {
       identity,
       image: this.#state,
@@ -175,6 +183,7 @@ export class Controller {
       kraftVersion: kraftVersion(),
       random,
       formerTopics,
+      clock,
       now,
       nextOffset,
     }

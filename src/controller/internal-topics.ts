@@ -1,7 +1,10 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { CreateTopicsRequest, CreateTopicsResponse } from '#protocol/messages/create-topics.js'
 import type { BrokerConfig } from '../config/broker-config.js'
-import type { MetadataImage } from '../metadata/image.js'
+import { configuredFactor, defaultMinIsrFor, MIN_ISR, REPLICAS_DEFAULT } from '../config/replica-defaults.js'
+import { REMOTE_METADATA_TOPIC } from '../config/tiering/tiering-settings.js'
+import type { ClusterImage, MetadataImage } from '../metadata/image.js'
+import { hasKafkaController } from '../metadata/replica-marks.js'
 import type { RequestContext } from '../request/request-context.js'
 import type { Millis } from '../runtime/ports.js'
 
@@ -14,14 +17,45 @@ export const SHARE_TOPIC = '__share_group_state'
 /** Topics that brokers create for themselves. Clients cannot write to them. */
 export const INTERNAL_TOPICS: readonly string[] = [OFFSETS_TOPIC, TRANSACTION_TOPIC, SHARE_TOPIC]
 
-/** Builds the CreateTopics entry for an internal topic from the requesting broker's configuration. */
-export function internalTopic(name: string, config: BrokerConfig): NewTopic {
+/** Whether the nodes keep their own state in this topic. `default.replication.factor` does not lower its factor. */
+export function isSystemTopic(name: string, config: BrokerConfig): boolean {
+  return INTERNAL_TOPICS.includes(name) || name === REMOTE_METADATA_TOPIC || name === config.get('registry.topic')
+}
+
+/**
+ * The replication factor that a broker requests for a system topic if the user has set none. It is 3 if the cluster
+ * has three brokers, or if `default.replication.factor` shows that it will. Otherwise it is -1, for the controller's
+ * default. Kafka's controller would turn -1 into a single replica, so it is always asked for 3.
+ */
+export function systemFactor(config: BrokerConfig, cluster: ClusterImage): number {
+  const expected = Math.max(cluster.brokers.size, config.get('default.replication.factor'))
+  return expected >= REPLICAS_DEFAULT || hasKafkaController(cluster) ? REPLICAS_DEFAULT : -1
+}
+
+/** Returns a system topic's min.insync.replicas as a config. With fewer than three replicas it has none by default. */
+export function systemMinIsr(configured: number | null, factor: number): Record<string, number> {
+  return configured === null && factor < REPLICAS_DEFAULT ? {} : { [MIN_ISR]: configured ?? defaultMinIsrFor(factor) }
+}
+
+/** Fills in this broker's `default.replication.factor`, because an isolated controller may have another file. */
+export function withConfiguredFactor(topic: NewTopic, config: BrokerConfig): NewTopic {
+  if (topic.replicationFactor !== -1 || topic.assignments.length > 0 || isSystemTopic(topic.name, config)) return topic
+  return { ...topic, replicationFactor: configuredFactor(config, 'default.replication.factor') ?? -1 }
+}
+
+/**
+ * Builds the CreateTopics entry for an internal topic from the requesting broker's configuration. `factorByDefault`
+ * applies if that has no replication factor for the topic.
+ */
+export function internalTopic(name: string, config: BrokerConfig, factorByDefault: number): NewTopic {
+  const minIsr = (option: 'transaction.state.log.min.isr' | 'share.coordinator.state.topic.min.isr', factor: number) =>
+    systemMinIsr(config.effective.has(option) ? config.get(option) : null, factor)
   switch (name) {
     case OFFSETS_TOPIC:
       return {
         name,
         numPartitions: config.get('offsets.topic.num.partitions'),
-        replicationFactor: config.get('offsets.topic.replication.factor'),
+        replicationFactor: configuredFactor(config, 'offsets.topic.replication.factor') ?? factorByDefault,
         assignments: [],
         configs: entries({
           'compression.type': 'producer',
@@ -29,22 +63,25 @@ export function internalTopic(name: string, config: BrokerConfig): NewTopic {
           'segment.bytes': config.get('offsets.topic.segment.bytes'),
         }),
       }
-    case TRANSACTION_TOPIC:
+    case TRANSACTION_TOPIC: {
+      const replicationFactor = configuredFactor(config, 'transaction.state.log.replication.factor') ?? factorByDefault
       return {
         name,
         numPartitions: config.get('transaction.state.log.num.partitions'),
-        replicationFactor: config.get('transaction.state.log.replication.factor'),
+        replicationFactor,
         assignments: [],
         configs: entries({
           'unclean.leader.election.enable': 'false',
           'compression.type': 'uncompressed',
           'cleanup.policy': 'compact',
-          'min.insync.replicas': config.get('transaction.state.log.min.isr'),
+          ...minIsr('transaction.state.log.min.isr', replicationFactor),
           'segment.bytes': config.get('transaction.state.log.segment.bytes'),
         }),
       }
+    }
     case SHARE_TOPIC: {
-      const { replicationFactor, minIsr } = shareTopicReplicas(config)
+      const replicationFactor =
+        configuredFactor(config, 'share.coordinator.state.topic.replication.factor') ?? factorByDefault
       return {
         name,
         numPartitions: config.get('share.coordinator.state.topic.num.partitions'),
@@ -54,7 +91,7 @@ export function internalTopic(name: string, config: BrokerConfig): NewTopic {
           'cleanup.policy': 'delete',
           'compression.type': 'producer',
           'retention.ms': -1,
-          'min.insync.replicas': minIsr,
+          ...minIsr('share.coordinator.state.topic.min.isr', replicationFactor),
           'segment.bytes': config.get('share.coordinator.state.topic.segment.bytes'),
         }),
       }
@@ -64,35 +101,12 @@ export function internalTopic(name: string, config: BrokerConfig): NewTopic {
   }
 }
 
-/**
- * Chooses the replication factor and minimum ISR of `__share_group_state`. By default the factor is capped at that of
- * `__consumer_offsets`. Small clusters often configure only the latter, and Kafka's default of 3 would break their
- * share groups.
- */
-function shareTopicReplicas(config: BrokerConfig): { replicationFactor: number; minIsr: number } {
-  const own = config.get('share.coordinator.state.topic.replication.factor')
-  const minIsr = config.get('share.coordinator.state.topic.min.isr')
-  const ofOffsets = config.get('offsets.topic.replication.factor')
-  if (own <= ofOffsets || config.effective.has('share.coordinator.state.topic.replication.factor')) {
-    return { replicationFactor: own, minIsr }
-  }
-  return {
-    replicationFactor: ofOffsets,
-    minIsr: config.effective.has('share.coordinator.state.topic.min.isr') ? minIsr : 1,
-  }
-}
-
-/**
- * Defines an auto-created user topic. The partition count and replication factor come from this broker's configuration
- * if set there, and otherwise from the controller's.
- */
+/** Defines an auto-created user topic. The partition count is this broker's if set, and otherwise the controller's. */
 function userTopic(name: string, config: BrokerConfig): NewTopic {
   return {
     name,
     numPartitions: config.effective.has('num.partitions') ? config.get('num.partitions') : -1,
-    replicationFactor: config.effective.has('default.replication.factor')
-      ? config.get('default.replication.factor')
-      : -1,
+    replicationFactor: -1,
     assignments: [],
     configs: [],
   }
@@ -133,7 +147,12 @@ export class TopicMaker {
    */
   ensureInternalTopic(name: string): Promise<void> {
     if (this.#parts.image().topics.byName(name) !== undefined) return Promise.resolve()
-    return this.ensureTopic(internalTopic(name, this.#parts.config()))
+    return this.ensureTopic(internalTopic(name, this.#parts.config(), this.systemFactor))
+  }
+
+  /** The replication factor to request for a system topic if the user has set none. */
+  get systemFactor(): number {
+    return systemFactor(this.#parts.config(), this.#parts.image().cluster)
   }
 
   /** Creates a topic with this broker's permissions, unless the topic already exists. */
@@ -152,7 +171,8 @@ export class TopicMaker {
    */
   autoCreate(names: readonly string[], client: TopicClient): ReadonlyMap<string, Promise<void>> {
     const config = this.#parts.config()
-    const topicOf = (name: string) => (INTERNAL_TOPICS.includes(name) ? internalTopic : userTopic)(name, config)
+    const topicOf = (name: string) =>
+      INTERNAL_TOPICS.includes(name) ? internalTopic(name, config, this.systemFactor) : userTopic(name, config)
     return this.#make(names.map(topicOf), client)
   }
 
@@ -176,8 +196,11 @@ export class TopicMaker {
   }
 
   #ask(topics: readonly NewTopic[], client: TopicClient | null): Promise<CreateTopicsResponse> {
-    const { create, timeoutMs } = this.#parts
-    return create({ topics: [...topics], timeoutMs, validateOnly: false }, client)
+    const { create, config, timeoutMs } = this.#parts
+    return create(
+      { topics: topics.map(topic => withConfiguredFactor(topic, config())), timeoutMs, validateOnly: false },
+      client,
+    )
   }
 }
 

@@ -17,7 +17,7 @@ import { consumerGroupHeartbeat } from './consumer-group-heartbeat.js'
 import { createAcls } from './create-acls.js'
 import { createDelegationToken } from './create-delegation-token.js'
 import { createPartitions } from './create-partitions.js'
-import { createTopics } from './create-topics.js'
+import { createTopics, splitCreateTopics } from './create-topics.js'
 import { deleteAcls } from './delete-acls.js'
 import { deleteGroups } from './delete-groups.js'
 import { deleteRecords } from './delete-records.js'
@@ -102,7 +102,7 @@ export const brokerHandlers = [
   saslHandshake,
   saslAuthenticate,
   apiVersions,
-  forwarded(createTopics),
+  forwarded(createTopics, splitCreateTopics),
   forwarded(deleteTopics),
   deleteRecords,
   initProducerId,

@@ -1,8 +1,11 @@
-import { CreateTopics } from '#protocol/messages/create-topics.js'
+import { CreateTopics, type CreateTopicsRequest } from '#protocol/messages/create-topics.js'
+import type { BrokerConfig } from '../config/broker-config.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
+import { withConfiguredFactor } from '../controller/internal-topics.js'
 import { createTopics as createTopicsCommand } from '../controller/topics/create-topics.js'
 import { handler } from '../request/handler.js'
 import type { QuotaServices } from '../security/quota/client-quotas.js'
+import type { SplitRequest } from './support/forwarded.js'
 
 export interface MutationServices extends QuotaServices {
   readonly controller: ControllerRequests
@@ -23,3 +26,12 @@ export const createTopics = handler(
     return controller.run(command, { timeoutMs: request.timeoutMs, untilPublished: true })
   },
 )
+
+/** Forwards the whole request, with the replication factor that the user has set on this broker in place of -1. */
+export function splitCreateTopics(
+  request: CreateTopicsRequest,
+  { config }: { config: () => BrokerConfig },
+): SplitRequest {
+  const topics = request.topics.map(topic => withConfiguredFactor(topic, config()))
+  return { forController: { ...request, topics }, forThisNode: null, merge: remote => remote! }
+}

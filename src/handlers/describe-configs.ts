@@ -16,10 +16,14 @@ import {
   describeGroup,
   describeTopic,
   undescribable,
+  withDefault,
 } from '../config/describe.js'
+import { configuredFactor, defaultMinIsrFor, FACTOR_OPTIONS } from '../config/replica-defaults.js'
+import { systemFactor } from '../controller/internal-topics.js'
 import { topicNameProblem } from '../controller/topic-name.js'
+import { defaultFactorIn } from '../controller/topics/default-factor.js'
 import type { PublishedMetadata } from '../metadata/delta.js'
-import { ResourceType } from '../metadata/image.js'
+import { type ClusterImage, ResourceType } from '../metadata/image.js'
 import { handler } from '../request/handler.js'
 import { configDenial } from '../security/acl/config-resources.js'
 import type { BrokerLoggers } from './support/broker-loggers.js'
@@ -101,7 +105,7 @@ function describe(services: DescribeConfigsServices, resource: Resource, questio
   }
   const problem = undescribable(resourceType, resourceName, brokerId)
   if (problem !== null) return failure(resource, ErrorCode.INVALID_REQUEST, problem)
-  const { configs, topics } = metadata.image
+  const { configs, topics, cluster } = metadata.image
   const overrides = configs.of(resourceType, resourceName)
   switch (resourceType) {
     case ResourceType.TOPIC: {
@@ -111,7 +115,8 @@ function describe(services: DescribeConfigsServices, resource: Resource, questio
       return success(describeTopic(config(), overrides, question))
     }
     case ResourceType.BROKER:
-      return success((resourceName === '' ? describeClusterDefault : describeBroker)(config(), question))
+      if (resourceName === '') return success(describeClusterDefault(config(), question))
+      return success(withReplicaDefaults(describeBroker(config(), question), config(), cluster))
     case ResourceType.BROKER_LOGGER:
       return success(describeLoggers(loggers, question))
     case ResourceType.CLIENT_METRICS:
@@ -119,6 +124,25 @@ function describe(services: DescribeConfigsServices, resource: Resource, questio
     default:
       return success(describeGroup(config(), overrides, question))
   }
+}
+
+/** Replaces the defaults that depend on the number of brokers by the values that a new topic would get now. */
+function withReplicaDefaults(entries: readonly DescribedConfig[], config: BrokerConfig, cluster: ClusterImage) {
+  const [ofTopics, ofOffsets, ofTransactions, ofShares] = FACTOR_OPTIONS
+  const factor = defaultFactorIn(cluster)
+  const system = Math.max(factor, systemFactor(config, cluster))
+  const defaults = new Map([
+    [ofTopics, factor],
+    [ofOffsets, system],
+    [ofTransactions, system],
+    [ofShares, system],
+    ['transaction.state.log.min.isr', defaultMinIsrFor(configuredFactor(config, ofTransactions) ?? system)],
+    ['share.coordinator.state.topic.min.isr', defaultMinIsrFor(configuredFactor(config, ofShares) ?? system)],
+  ])
+  return entries.map(entry => {
+    const value = entry.configSource === CONFIG_SOURCES.default ? defaults.get(entry.name) : undefined
+    return value === undefined ? entry : withDefault(entry, value)
+  })
 }
 
 function describeLoggers(loggers: BrokerLoggers, { keys }: DescribeQuestion): readonly DescribedConfig[] {

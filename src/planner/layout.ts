@@ -1,4 +1,5 @@
 /** The planner's view of a cluster. Commands read it over the protocol; the controller uses its metadata. */
+import { defaultMinIsrFor } from '../config/replica-defaults.js'
 
 export interface Layout {
   /** Each node that is registered as a broker. A node that has a replica but is not listed counts as down. */
@@ -35,10 +36,17 @@ export interface PartitionLayout {
   readonly leader: number | null
   readonly isr: readonly number[]
   readonly minIsr: number
+  /** True if nobody has set the minimum, so that it falls to 1 when the partition has fewer than three replicas. */
+  readonly isMinIsrDefault?: boolean
   /** The size of one replica. */
   readonly bytes: number
   /** Whether a move is in progress. The planner leaves moving partitions alone. */
   readonly isMoving: boolean
+}
+
+/** The min.insync.replicas that a partition has after a change to `factor` replicas. */
+export function minIsrWith(partition: Pick<PartitionLayout, 'minIsr' | 'isMinIsrDefault'>, factor: number): number {
+  return partition.isMinIsrDefault ? Math.min(partition.minIsr, defaultMinIsrFor(factor)) : partition.minIsr
 }
 
 /**
@@ -47,10 +55,11 @@ export interface PartitionLayout {
  * for them.
  */
 export function endsBelowMinIsr(
-  partition: Pick<PartitionLayout, 'replicas' | 'isr' | 'minIsr'>,
+  partition: Pick<PartitionLayout, 'replicas' | 'isr' | 'minIsr' | 'isMinIsrDefault'>,
   replicas: readonly number[],
 ): boolean {
-  const { isr, minIsr } = partition
+  const { isr } = partition
+  const minIsr = minIsrWith(partition, replicas.length)
   const inSync = replicas.filter(id => isr.includes(id) || !partition.replicas.includes(id)).length
   return inSync < Math.max(Math.min(minIsr, isr.length), 1)
 }

@@ -3,7 +3,7 @@ import { sortedBy, sum, unique } from '../base/lists.js'
 import { isPause, type Steps } from '../base/slices.js'
 import { keepsRacks, openDirectory, placeFor, type SpaceLimit } from './candidates.js'
 import type { Goal, MoveBlocker } from './goal.js'
-import { endsBelowMinIsr } from './layout.js'
+import { endsBelowMinIsr, minIsrWith } from './layout.js'
 import {
   directoryOf,
   hasBit,
@@ -42,7 +42,7 @@ function replaceReplicas(
 ): MoveBlocker['reason'] | null {
   const { source, nodes } = partition
   if (partition.isFixed) return source.isMoving ? 'moving' : 'offline'
-  if (factor < nodes.length && factor < source.minIsr) return 'min-isr'
+  if (factor < nodes.length && factor < minIsrWith(source, factor)) return 'min-isr'
   while (nodes.length > factor) placement.remove(partition, leastNeeded(partition))
   let lacksRoom = false
   for (const node of nodes.filter(one => directoryOf(partition, one).isLeaving)) {

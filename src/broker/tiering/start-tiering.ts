@@ -1,5 +1,5 @@
 import { REMOTE_METADATA_TOPIC, type TieringSettings } from '../../config/tiering/tiering-settings.js'
-import type { TopicMaker } from '../../controller/internal-topics.js'
+import { systemMinIsr, type TopicMaker } from '../../controller/internal-topics.js'
 import type { MetadataSubscriber } from '../../metadata/delta.js'
 import { OWN_CLIENT_ID } from '../../peers/broker-clients.js'
 import type { ReplicaManager } from '../../replication/replica-manager.js'
@@ -37,7 +37,7 @@ export async function openTiering(parts: TieringParts): Promise<RunningTiering> 
 
   const reading = connectBrokers(parts, OWN_CLIENT_ID)
   const writing = connectBrokers(parts, OWN_CLIENT_ID)
-  const createMetadataTopic = () => topicMaker.ensureTopic(defineMetadataTopic(settings))
+  const createMetadataTopic = () => topicMaker.ensureTopic(defineMetadataTopic(settings, topicMaker.systemFactor))
   const tasks = new TieredStorage({ ...parts, store, reading, writing, createMetadataTopic, clock, random, logger })
 
   const { catalog, counts, totals, count } = tasks
@@ -73,20 +73,24 @@ export async function openTiering(parts: TieringParts): Promise<RunningTiering> 
  * Defines the topic for remote segment metadata. Unlike in Kafka, it syncs every record, forbids unclean elections and
  * has no size limit. No record may be lost, because a local segment is deleted once a record marks it as copied.
  */
-function defineMetadataTopic({ metadataTopic }: TieringSettings): Parameters<TopicMaker['ensureTopic']>[0] {
+function defineMetadataTopic(
+  { metadataTopic }: TieringSettings,
+  factorByDefault: number,
+): Parameters<TopicMaker['ensureTopic']>[0] {
+  const replicationFactor = metadataTopic.replicationFactor ?? factorByDefault
   const configs = {
     'retention.ms': metadataTopic.retentionMs,
     'retention.bytes': -1,
     'cleanup.policy': 'delete',
     'remote.storage.enable': false,
-    'min.insync.replicas': metadataTopic.minInsyncReplicas,
+    ...systemMinIsr(metadataTopic.minInsyncReplicas, replicationFactor),
     'flush.messages': 1,
     'unclean.leader.election.enable': false,
   }
   return {
     name: REMOTE_METADATA_TOPIC,
     numPartitions: metadataTopic.partitions,
-    replicationFactor: metadataTopic.replicationFactor,
+    replicationFactor,
     assignments: [],
     configs: Object.entries(configs).map(([name, value]) => ({ name, value: String(value) })),
   }

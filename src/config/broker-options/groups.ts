@@ -41,6 +41,7 @@ export const groupsOptions = {
   }),
   'offsets.topic.replication.factor': short(3, 'Replicas of __consumer_offsets.', {
     rule: atLeast(1),
+    varyingDefault: 'the number of brokers, up to 3',
     importance: 'HIGH',
   }),
   'offsets.topic.num.partitions': int(50, 'Partitions of __consumer_offsets; do not change it once the topic exists.', {

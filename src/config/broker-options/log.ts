@@ -269,6 +269,7 @@ export const logOptions = {
   ),
   'min.insync.replicas': int(1, 'In-sync replicas that a write with acks=all needs.', {
     rule: atLeast(1),
+    varyingDefault: '2 with three or more replicas, otherwise 1',
     importance: 'HIGH',
     mode: 'cluster-wide',
   }),

@@ -5,7 +5,10 @@ export const replicationOptions = {
     importance: 'MEDIUM',
     effective: false,
   }),
-  'default.replication.factor': int(1, 'Default replication factor of new topics.', { importance: 'MEDIUM' }),
+  'default.replication.factor': int(1, 'Default replication factor of new topics.', {
+    varyingDefault: 'the number of brokers, up to 3',
+    importance: 'MEDIUM',
+  }),
   'replica.lag.time.max.ms': long(30_000, 'How long a follower may lag before it leaves the in-sync replicas.', {
     importance: 'HIGH',
   }),

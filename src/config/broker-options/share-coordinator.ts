@@ -62,13 +62,14 @@ export const shareCoordinatorOptions = {
     'Partitions of __share_group_state; do not change it once the topic exists.',
     { rule: atLeast(1), importance: 'HIGH' },
   ),
-  'share.coordinator.state.topic.replication.factor': short(
-    3,
-    'Replicas of __share_group_state; if not set, at most offsets.topic.replication.factor.',
-    { rule: atLeast(1), importance: 'HIGH' },
-  ),
+  'share.coordinator.state.topic.replication.factor': short(3, 'Replicas of __share_group_state.', {
+    rule: atLeast(1),
+    varyingDefault: 'the number of brokers, up to 3',
+    importance: 'HIGH',
+  }),
   'share.coordinator.state.topic.min.isr': short(2, 'In-sync replicas that a write to __share_group_state needs.', {
     rule: atLeast(1),
+    varyingDefault: '2 with three or more replicas, otherwise 1',
     importance: 'HIGH',
   }),
   'share.coordinator.state.topic.segment.bytes': int(104_857_600, 'Size of one segment of __share_group_state.', {

@@ -4,6 +4,7 @@ import { atLeast, boolean, int, short } from '../option.js'
 export const transactionOptions = {
   'transaction.state.log.min.isr': int(2, 'In-sync replicas that a write to __transaction_state needs.', {
     rule: atLeast(1),
+    varyingDefault: '2 with three or more replicas, otherwise 1',
     importance: 'HIGH',
   }),
   'transaction.state.log.load.buffer.size': int(5_242_880, 'Bytes read at a time when transaction state is loaded.', {
@@ -12,6 +13,7 @@ export const transactionOptions = {
   }),
   'transaction.state.log.replication.factor': short(3, 'Replicas of __transaction_state.', {
     rule: atLeast(1),
+    varyingDefault: 'the number of brokers, up to 3',
     importance: 'HIGH',
   }),
   'transaction.state.log.num.partitions': int(

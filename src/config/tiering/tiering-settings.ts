@@ -23,8 +23,9 @@ export interface TieringSettings {
   readonly location: StoreLocation
   readonly metadataTopic: {
     readonly partitions: number
-    readonly replicationFactor: number
-    readonly minInsyncReplicas: number
+    /** Null if the user has not set it, as for `minInsyncReplicas`. */
+    readonly replicationFactor: number | null
+    readonly minInsyncReplicas: number | null
     readonly retentionMs: number
   }
   /** How long a broker waits to read back a record that it has written to `__remote_log_metadata`. */
@@ -127,14 +128,11 @@ function metadataSettingsOf(config: BrokerConfig, options: PluginOptions) {
     throw new UnusableOption(pluginOption, `names a Java class, but Ottla knows only ${REMOTE_METADATA_TOPIC}`)
   }
   const integer = (name: string, min: number, max?: number) => options.integer(`remote.log.metadata.${name}`, min, max)
-  // Default to Kafka's 3 replicas, or to fewer if offsets.topic.replication.factor shows that the cluster is small.
-  const replicationFactor =
-    integer('topic.replication.factor', 1, 2 ** 15 - 1) ?? Math.min(3, config.get('offsets.topic.replication.factor'))
   return {
     metadataTopic: {
       partitions: integer('topic.num.partitions', 1, 2 ** 31 - 1) ?? 50,
-      replicationFactor,
-      minInsyncReplicas: integer('topic.min.isr', 1, 2 ** 15 - 1) ?? (replicationFactor >= 3 ? 2 : 1),
+      replicationFactor: integer('topic.replication.factor', 1, 2 ** 15 - 1) ?? null,
+      minInsyncReplicas: integer('topic.min.isr', 1, 2 ** 15 - 1) ?? null,
       retentionMs: integer('topic.retention.ms', -1) ?? -1,
     },
     consumeWaitMs: integer('consume.wait.ms', 0) ?? 120_000,

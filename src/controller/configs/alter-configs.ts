@@ -13,9 +13,11 @@ import {
   unknownResourceType,
 } from '../../config/alter.js'
 import type { OptionScope } from '../../config/option.js'
+import { MIN_ISR, STORED_MIN_ISR_DEFAULT } from '../../config/replica-defaults.js'
 import { type MetadataImage, ResourceType } from '../../metadata/image.js'
 import { configRecord } from '../../metadata/image-to-records.js'
 import type { MetadataRecord } from '../../metadata/record.js'
+import { minIsrConfiguredRecord } from '../../metadata/replica-marks.js'
 import { ALL_PERMISSIONS, type Permissions } from '../../security/acl/authorizer.js'
 import { configDenial } from '../../security/acl/config-resources.js'
 import { isCordoned, isElrEnabled } from '../cluster-view.js'
@@ -31,6 +33,7 @@ import {
 } from '../command.js'
 import { topicNameProblem } from '../topic-name.js'
 import { checkCopyChanges } from '../topics/copy-guard.js'
+import { hasDefaultMinIsr, needsDefaultMinIsr } from '../topics/default-min-isr.js'
 import { checkRegistryOptions } from '../topics/registry-guard.js'
 
 /** The fields that AlterConfigs and IncrementalAlterConfigs share. */
@@ -174,6 +177,7 @@ function alterOne<Entry extends NamedValue>(
     if (scope === 'topic') {
       checkRegistryOptions(context, resourceName, altered.config)
       changes = checkCopyChanges(image, resourceName, changes, apply === alterLegacy, permissions)
+      changes = keepDefaultMinIsr(context, resourceName, changes)
     }
   } catch (error) {
     if (error instanceof ApiError) return toItemError(error)
@@ -182,8 +186,21 @@ function alterOne<Entry extends NamedValue>(
 
   for (const { name, value } of changes) {
     records.push(configRecord(resourceType, resourceName, name, value))
+    if (scope !== 'broker' || resourceName !== '' || name !== MIN_ISR || value !== '1') continue
+    // AlterConfigs must repeat every stored value, so only a new value shows that the user has chosen it.
+    if (apply !== alterLegacy || target.current.get(name) !== value) records.push(minIsrConfiguredRecord())
   }
   return NO_ERROR
+}
+
+/** Returns the changes of a topic, in which a deletion of min.insync.replicas leads to the default instead of to 1. */
+function keepDefaultMinIsr(context: ControllerContext, topic: string, changes: readonly NamedValue[]) {
+  const { topics, configs } = context.image
+  return changes.flatMap(change => {
+    const isDeletion = change.name === MIN_ISR && change.value === null
+    if (!isDeletion || !needsDefaultMinIsr(context, topics.byName(topic)!.partitions)) return change
+    return hasDefaultMinIsr(configs.of(ResourceType.TOPIC, topic)) ? [] : { ...change, value: STORED_MIN_ISR_DEFAULT }
+  })
 }
 
 function refused({ name, message }: AlterError): ItemError {
@@ -213,7 +230,7 @@ function isOtherNode({ image, identity }: ControllerContext, scope: OptionScope,
 export function clearElrRecords(records: readonly MetadataRecord[]): readonly MetadataRecord[] {
   const topicNames = new Set<string>()
   for (const record of records) {
-    if (record.type !== 'ConfigRecord' || record.value.name !== 'min.insync.replicas') continue
+    if (record.type !== 'ConfigRecord' || record.value.name !== MIN_ISR) continue
     const { resourceType, resourceName } = record.value
     if (resourceType === ResourceType.TOPIC) topicNames.add(resourceName)
     else if (resourceType === ResourceType.BROKER && resourceName === '') topicNames.add('')

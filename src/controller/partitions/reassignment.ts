@@ -22,6 +22,7 @@ import {
   USER_RECORDS_MAX,
 } from '../command.js'
 import { shownTopicName } from '../topic-name.js'
+import { endGrowth } from '../topics/default-factor.js'
 import { checkManualAssignment } from '../topics/replica-assignment.js'
 import { type SequentialChanges, sequentialChanges } from './partition-changer.js'
 import { type AwaitedMove, afterMoves } from './planned-moves.js'
@@ -44,12 +45,16 @@ export function alterPartitionReassignments(
     const changes = sequentialChanges(context)
     const awaited: AwaitedMove[] = []
     const { allowReplicationFactorChange } = request
+    const changedIds = new Set<string>()
 
     const responses = request.topics.map(({ name, partitions }) => ({
       name,
       partitions: partitions.map(({ partitionIndex, replicas }) => {
         const result = alterOne(context, changes, name, partitionIndex, replicas, allowReplicationFactorChange)
-        if (result.record !== null) records.push(result.record)
+        if (result.record !== null) {
+          records.push(result.record)
+          changedIds.add(context.image.topics.byName(name)!.id)
+        }
         if (records.length > USER_RECORDS_MAX) throw batchTooLargeError()
         const response = { partitionIndex, ...result.error }
         const topic = result.error === NO_ERROR ? context.image.topics.byName(name)! : null
@@ -65,6 +70,9 @@ export function alterPartitionReassignments(
         return response
       }),
     }))
+
+    // The user has chosen the replicas of these topics, so the controller must add no more.
+    for (const id of changedIds) records.push(...endGrowth(context, id))
 
     // Kafka responds to an empty request with an empty message instead of null.
     const isForNothing = request.topics.length === 0

@@ -5,6 +5,7 @@ import { configsOfNewTopic } from '../../config/alter.js'
 import { describeCreatedTopic } from '../../config/describe.js'
 import { inHashOrder } from '../../config/java-text.js'
 import type { ConfigMap } from '../../config/layers.js'
+import { MIN_ISR, STORED_MIN_ISR_DEFAULT } from '../../config/replica-defaults.js'
 import { type PartitionImage, ResourceType } from '../../metadata/image.js'
 import { configRecord, partitionRecord } from '../../metadata/image-to-records.js'
 import { METADATA_TOPIC } from '../../metadata/metadata-log.js'
@@ -21,8 +22,11 @@ import {
   USER_RECORDS_MAX,
 } from '../command.js'
 import { clearElrRecords } from '../configs/alter-configs.js'
+import { isSystemTopic } from '../internal-topics.js'
 import { topicNameProblem } from '../topic-name.js'
 import { checkNewCopy } from './copy-guard.js'
+import { configuredFactorOf, defaultFactorIn, startGrowth } from './default-factor.js'
+import { defaultMinIsrRecord, needsDefaultMinIsr } from './default-min-isr.js'
 import { checkRegistryOptions, checkRegistryPartitions } from './registry-guard.js'
 import { activeReplicas, checkManualAssignment, newPartition } from './replica-assignment.js'
 import { ReplicaPlacer } from './replica-placement.js'
@@ -41,6 +45,8 @@ const UNDESCRIBED = {
 
 interface NewTopic {
   readonly records: readonly MetadataRecord[]
+  /** The records for defaults. They do not count towards Kafka's limit on the records of a request. */
+  readonly defaults: readonly MetadataRecord[]
   readonly response: ResponseTopic
 }
 
@@ -58,6 +64,7 @@ export function createTopics(
     checkPartitionCount(context, valid)
 
     const records: MetadataRecord[] = []
+    const defaults: MetadataRecord[] = []
     const cases = context.identity.ignoresCase === true ? new TopicCases(context.image.topics) : null
     const topics = valid.map(topic => {
       try {
@@ -65,6 +72,7 @@ export function createTopics(
         const created = createTopic(context, topic, permissions, quota, request.validateOnly)
         cases?.add(topic.name)
         records.push(...created.records)
+        defaults.push(...created.defaults)
         const mayDescribe = permissions.allowsQuietly('DESCRIBE_CONFIGS', 'TOPIC', topic.name)
         return mayDescribe ? created.response : { ...created.response, ...UNDESCRIBED }
       } catch (error) {
@@ -75,7 +83,7 @@ export function createTopics(
 
     if (records.length > USER_RECORDS_MAX) throw batchTooLargeError()
     return {
-      records: request.validateOnly ? [] : records,
+      records: request.validateOnly ? [] : [...records, ...defaults],
       response: { throttleTimeMs: quota.throttleMs, topics: [...topics, ...refused] },
     }
   }
@@ -142,7 +150,9 @@ function createTopic(
   const { name } = topic
   const altered = configsOfNewTopic(config, topic.configs)
   if (!altered.ok) throw new ApiError(ErrorCode[altered.error.name], altered.error.message ?? '')
-  const partitions = topic.assignments.length > 0 ? assigned(context, topic) : placed(context, topic)
+  const isAssigned = topic.assignments.length > 0
+  const factor = topic.replicationFactor === -1 ? configuredFactorOf(context, name) : topic.replicationFactor
+  const partitions = isAssigned ? assigned(context, topic) : placed(context, topic, factor)
   checkRegistryPartitions(image, name, partitions.length)
   checkRegistryOptions(context, name, altered.config)
   checkNewCopy(image, name, altered.config, permissions)
@@ -157,7 +167,14 @@ function createTopic(
   for (const [number, partition] of partitions.entries()) {
     records.push(partitionRecord(topicId, number, { ...partition, leaderEpoch }, metadataVersion))
   }
-  return { records, response: createdTopic(context, name, topicId, partitions, altered.config) }
+
+  const defaults = isAssigned || factor !== null ? [] : startGrowth(context, topicId, partitions[0]!.replicas.length)
+  const overrides = new Map(altered.config)
+  if (!overrides.has(MIN_ISR) && needsDefaultMinIsr(context, partitions)) {
+    overrides.set(MIN_ISR, STORED_MIN_ISR_DEFAULT)
+    defaults.push(defaultMinIsrRecord(name))
+  }
+  return { records, defaults, response: createdTopic(context, name, topicId, partitions, overrides) }
 }
 
 function checkName({ image }: ControllerContext, name: string, cases: TopicCases | null): void {
@@ -210,8 +227,12 @@ export function allInactive(partition: number): string {
   )
 }
 
-/** Builds a new topic's partitions with automatic replica placement. */
-function placed({ image, config, random }: ControllerContext, topic: RequestTopic): readonly PartitionImage[] {
+/** Builds a new topic's partitions with automatic replica placement. `wanted` is null for the default factor. */
+function placed(
+  { image, config, random }: ControllerContext,
+  topic: RequestTopic,
+  wanted: number | null,
+): readonly PartitionImage[] {
   if (topic.replicationFactor < -1 || topic.replicationFactor === 0) {
     const message = 'Replication factor must be larger than 0, or -1 to use the default value.'
     throw new ApiError(ErrorCode.INVALID_REPLICATION_FACTOR, message)
@@ -221,11 +242,13 @@ function placed({ image, config, random }: ControllerContext, topic: RequestTopi
     throw new ApiError(ErrorCode.INVALID_PARTITIONS, message)
   }
   const count = topic.numPartitions === -1 ? config.get('num.partitions') : topic.numPartitions
-  const factor = topic.replicationFactor === -1 ? config.get('default.replication.factor') : topic.replicationFactor
+  const factor = wanted ?? defaultFactorIn(image.cluster)
   const cannot = `Unable to replicate the partition ${factor} time(s): `
   let placements: readonly (readonly number[])[]
   try {
-    placements = new ReplicaPlacer(image.cluster, random).place(count, factor)
+    placements = new ReplicaPlacer(image.cluster, random, {
+      usesStopping: wanted === null || isSystemTopic(topic.name, config),
+    }).place(count, factor)
   } catch (error) {
     if (error instanceof ApiError) throw new ApiError(error.code, cannot + error.message)
     throw error

@@ -35,20 +35,24 @@ export class ReplicaPlacer {
   #firstRack = 0
   #placed = 0
 
-  /** Places replicas only on registered brokers that are not shutting down and have an uncordoned directory. */
-  constructor(cluster: ClusterImage, random: Random) {
+  /**
+   * Places replicas only on registered brokers that have an uncordoned directory. Brokers that are shutting down are
+   * skipped, unless `usesStopping` lets them count as fenced.
+   */
+  constructor(cluster: ClusterImage, random: Random, { usesStopping = false } = {}) {
     this.#random = random
     const byRack = new Map<string | null, { unfenced: number[]; fenced: number[] }>()
     let total = 0
     let unfenced = 0
     for (const broker of cluster.brokers.values()) {
-      // Skip brokers that are shutting down. A fenced broker has finished its shutdown, even if the flag is still set.
-      if (broker.inControlledShutdown && !broker.fenced) continue
+      // A fenced broker has finished its shutdown, even if the flag is still set.
+      if (broker.inControlledShutdown && !broker.fenced && !usesStopping) continue
       if (isCordoned(cluster, broker.id)) continue
       const rack = entryOf(byRack, broker.rack, () => ({ unfenced: [], fenced: [] }))
-      ;(broker.fenced ? rack.fenced : rack.unfenced).push(broker.id)
+      const isFenced = broker.fenced || broker.inControlledShutdown
+      ;(isFenced ? rack.fenced : rack.unfenced).push(broker.id)
       total++
-      if (!broker.fenced) unfenced++
+      if (!isFenced) unfenced++
     }
     this.#total = total
     this.#unfenced = unfenced

@@ -1,8 +1,10 @@
 /** Reads and changes selected options of topics, of a node, or of the cluster. */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { batches } from '../../base/lists.js'
 import type { ConfigOperation } from '../../config/alter.js'
+import { CONFIG_SOURCES } from '../../config/describe.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { describeConfigs, RESOURCES_PER_REQUEST } from '../../kafka-client/admin/configs.js'
 import type { Client } from '../../kafka-client/client.js'
@@ -23,6 +25,8 @@ export interface ResourceOptions {
   readonly effective: ConfigMap
   /** The dynamic options of the resource itself. */
   readonly own: ConfigMap
+  /** The options that nobody has set. */
+  readonly defaults: ConfigMap
 }
 
 /**
@@ -37,7 +41,8 @@ export async function readOptions(client: Client, scope: Scope, names: readonly 
     const { configs } = checked(result, subjectOf(scope, result.resourceName))
     const mapOf = (some: typeof configs) => new Map(some.map(({ name, value }) => [name, value ?? '']))
     const own = mapOf(configs.filter(({ configSource }) => configSource === source))
-    found.set(result.resourceName, { effective: mapOf(configs), own })
+    const defaults = mapOf(configs.filter(({ configSource }) => configSource === CONFIG_SOURCES.default))
+    found.set(result.resourceName, { effective: mapOf(configs), own, defaults })
   }
   return found
 }

@@ -81,11 +81,13 @@ export async function readLayout(client: Client, only?: readonly TopicPartition[
   const failed = new Map(nodes.map(({ id, directories }) => [id, directories.find(one => !one.isOnline)?.path]))
   const partitions = topics.flatMap(topic => {
     const minIsr = Number(options.get(topic.name!)?.effective.get(MIN_ISR) ?? UNKNOWN_MIN_ISR)
+    const isMinIsrDefault = minIsr > 1 && options.get(topic.name!)?.defaults.has(MIN_ISR) === true
     return topic.partitions.flatMap(one => {
       const name = nameOf({ topic: topic.name!, partition: one.partitionIndex })
       if (wanted?.has(name) === false) return []
       const logs = stored.get(topic.name!)?.get(one.partitionIndex) ?? []
-      return buildPartition(topic, one, { minIsr, stored: logs, reassignment: reassignments.get(name), failed })
+      const built = buildPartition(topic, one, { minIsr, stored: logs, reassignment: reassignments.get(name), failed })
+      return isMinIsrDefault ? { ...built, isMinIsrDefault } : built
     })
   })
   for (const name of names) stored.delete(name)

@@ -1,8 +1,10 @@
 /** Chooses the options and the replication factor that a topic gets in a running target cluster. */
+
 import assert from 'node:assert/strict'
 import { BrokerConfig } from '../../config/broker-config.js'
 import { EMPTY_CONFIG } from '../../config/layers.js'
 import { singleNodeProfile } from '../../config/profiles.js'
+import { configuredFactor, REPLICAS_DEFAULT } from '../../config/replica-defaults.js'
 import { brokerConfigFrom } from '../../config/start.js'
 import { storeOptionsOf } from '../../config/tiering/tiering-settings.js'
 import { configResource } from '../../kafka-client/admin/configs.js'
@@ -75,7 +77,10 @@ export function adaptTopic(
   changes: Changes,
 ): TopicSettings {
   const note = (change: string) => changes.add('topic', topic.name, change)
-  const wanted = Math.max(topic.replicationFactor, broker.get('default.replication.factor'))
+  const wanted = Math.max(
+    topic.replicationFactor,
+    configuredFactor(broker, 'default.replication.factor') ?? REPLICAS_DEFAULT,
+  )
   const replicationFactor = choices.replicationFactor ?? Math.min(wanted, brokerCount)
   if (replicationFactor > brokerCount) {
     throw usage(`--replication-factor ${replicationFactor}: the cluster has ${counted(brokerCount, 'broker')}`)

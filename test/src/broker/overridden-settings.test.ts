@@ -37,6 +37,7 @@ async function start(dataDirectory: string, options: Record<string, string>) {
 test('the log and the doctor name overridden durability settings, at the start and later', async context => {
   const directory = makeTemporaryDirectory()
   const first = await start(directory.path, {})
+  await first.ok('configs set --cluster min.insync.replicas=1 -y')
   await first.kafka.close()
   const { kafka, ok, logger, expectOverridden } = await start(directory.path, {
     'min.insync.replicas': '2',

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { internalTopic, TopicMaker } from '#src/controller/internal-topics.js'
 import { createTopics } from '#src/controller/topics/create-topics.js'
 import { anonymousSession } from '#src/security/session.js'
-import { nodeConfig, TestController } from './support.js'
+import { directoryOf, nodeConfig, TestController } from './support.js'
 
 const client = { session: anonymousSession('127.0.0.1'), clientId: 'test', correlationId: 1 }
 
@@ -61,14 +61,14 @@ const internal: readonly (readonly [string, number, number, Readonly<Record<stri
 
 for (const [name, numPartitions, replicationFactor, configs] of internal) {
   test(`${name} is created with its own options`, () => {
-    const topic = internalTopic(name, nodeConfig())
+    const topic = internalTopic(name, nodeConfig(), 3)
     assert.deepEqual([topic.numPartitions, topic.replicationFactor], [numPartitions, replicationFactor])
     assert.deepEqual(Object.fromEntries(topic.configs.map(entry => [entry.name, entry.value])), configs)
   })
 }
 
 test('no other topic is internal', () => {
-  assert.throws(() => internalTopic('t', nodeConfig()), /not an internal topic/)
+  assert.throws(() => internalTopic('t', nodeConfig(), 3), /not an internal topic/)
 })
 
 test('concurrent requests for an internal topic create it once', async () => {
@@ -83,7 +83,7 @@ test('concurrent requests for an internal topic create it once', async () => {
 })
 
 test('after a failure, the next call tries to create the topic again', async () => {
-  const { world, maker } = begin()
+  const { world, maker } = begin({ 'offsets.topic.replication.factor': '3' })
   for (let i = 0; i < 2; i++) await assert.rejects(maker.ensureInternalTopic('__consumer_offsets'), { code: 38 })
   assert.equal(world.asked, 2)
 })
@@ -118,13 +118,25 @@ test('an auto-created topic has the defaults of the controller where the broker 
   )
 })
 
-test('the share topic has no more replicas than the offsets topic, unless its own option is set', () => {
-  const replicasWith = (options: Readonly<Record<string, string>>) => {
-    const { replicationFactor, configs } = internalTopic('__share_group_state', nodeConfig(options))
-    return [replicationFactor, configs.find(({ name }) => name === 'min.insync.replicas')!.value]
-  }
-  const single = { 'offsets.topic.replication.factor': '1' }
-  assert.deepEqual(replicasWith(single), [1, '1'])
-  assert.deepEqual(replicasWith({ 'offsets.topic.replication.factor': '5' }), [3, '2'])
-  assert.deepEqual(replicasWith({ ...single, 'share.coordinator.state.topic.replication.factor': '3' }), [3, '2'])
+test('an internal topic with two replicas needs only one in sync, unless its own option is set', () => {
+  const minIsrWith = (options: Readonly<Record<string, string>>) =>
+    internalTopic('__transaction_state', nodeConfig(options), 3).configs.find(one => one.name === 'min.insync.replicas')
+  const pair = { 'transaction.state.log.replication.factor': '2' }
+  assert.equal(minIsrWith(pair), undefined)
+  assert.equal(minIsrWith({ ...pair, 'transaction.state.log.min.isr': '2' })?.value, '2')
+})
+
+test('a low default.replication.factor does not keep the offsets topic from growing', async () => {
+  const single = { 'default.replication.factor': '1' }
+  const { maker, controller } = begin(single, single, [1])
+  await maker.ensureInternalTopic('__consumer_offsets')
+  controller.addBrokers(2, 3)
+  assert.deepEqual(controller.image.topics.partition('__consumer_offsets', 0)!.replicas, [1, 2, 3])
+})
+
+test("a broker asks Kafka's controller for three replicas, because its default is one", async () => {
+  const { maker, controller } = begin({}, {}, [1])
+  const value = { controllerId: 9, incarnationId: directoryOf(9), zkMigrationReady: false, endPoints: [], features: [] }
+  controller.append([{ type: 'RegisterControllerRecord', version: 0, value }])
+  await assert.rejects(maker.ensureInternalTopic('__consumer_offsets'), { code: 38 })
 })

@@ -104,6 +104,7 @@ export class TestController {
     this.controller = activate()
     this.failOver = () => {
       this.controller = activate()
+      this.#followUp()
     }
   }
 
@@ -116,7 +117,16 @@ export class TestController {
     const outcome = this.controller.evaluate(command, this.now, this.log.length)
     this.append(outcome.records)
     this.notable.push(...(outcome.notes ?? []))
+    this.#followUp()
     return outcome
+  }
+
+  #followUp(): void {
+    for (let next = this.controller.nextFollowUp(); next !== null; next = this.controller.nextFollowUp()) {
+      const { records, notes = [] } = this.controller.evaluate(next, this.now, this.log.length)
+      if (records.length > 0) this.append(records)
+      this.notable.push(...notes)
+    }
   }
 
   append(records: readonly MetadataRecord[]): void {

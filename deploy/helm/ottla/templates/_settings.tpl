@@ -53,7 +53,9 @@
 {{/* The broker configs that follow from values, overridden by `options`, as JSON. */}}
 {{- define "ottla.options" -}}
 {{- $factor := int .Values.replicationFactor | default (min 3 (int .Values.replicas)) -}}
-{{- $options := dict "min.insync.replicas" 2 "connections.max.reauth.ms" 3600000 -}}
+{{- $options := dict "connections.max.reauth.ms" 3600000 -}}
+{{- /* With two replicas, a minimum of two would block writes at every restart. */ -}}
+{{- if ge (int $factor) 3 }}{{ $_ := set $options "min.insync.replicas" 2 }}{{ end -}}
 {{- range list "default" "offsets.topic" "transaction.state.log" "share.coordinator.state.topic" -}}
 {{- $_ := set $options (print . ".replication.factor") $factor -}}
 {{- end -}}

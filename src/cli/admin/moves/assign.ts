@@ -1,4 +1,5 @@
 /** `ottla cluster assignment`, `reassign` and `move`, and `ottla topics alter --replication-factor`. */
+
 import { createReadStream } from 'node:fs'
 import { ErrorCode } from '#protocol/errors.js'
 import { unique } from '../../../base/lists.js'
@@ -6,6 +7,7 @@ import { Failure, Status } from '../../../kafka-client/failure.js'
 import { getPartitions, getTopics, nameOf } from '../../../kafka-client/partitions.js'
 import type { Plan } from '../../../planner/goal.js'
 import type { Layout } from '../../../planner/layout.js'
+import { minIsrWith } from '../../../planner/layout.js'
 import { plan } from '../../../planner/plan.js'
 import { type AssignmentFile, assignmentText, parseAssignmentFile } from '../../../tools/balance/assignment-file.js'
 import { planAssignments, sharingRacks, type WantedReplicas } from '../../../tools/balance/assignments.js'
@@ -143,7 +145,7 @@ export async function changeFactor(
       if (factor > nodes.length) {
         throw new Failure(`a replication factor of ${factor} needs ${factor} brokers, and there are ${nodes.length}`)
       }
-      const { minIsr } = changing[0]!
+      const minIsr = minIsrWith(changing[0]!, factor)
       if (minIsr !== UNKNOWN_MIN_ISR && factor < minIsr) {
         const remedy = `ottla configs set --topic ${topic} min.insync.replicas=${factor}`
         throw new Failure(

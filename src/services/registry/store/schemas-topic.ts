@@ -3,7 +3,9 @@ import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { LATE, sharedRuns, within } from '../../../base/waits.js'
 import type { Broker } from '../../../broker/create-broker.js'
 import type { NodeParts } from '../../../broker/node-parts.js'
+import { configuredFactor } from '../../../config/replica-defaults.js'
 import { type TopicConfig, topicConfigOf } from '../../../config/topic-config.js'
+import { systemFactor } from '../../../controller/internal-topics.js'
 import {
   EARLIEST,
   fetchFromLeader,
@@ -96,9 +98,12 @@ export class SchemasTopic {
 
   async create(): Promise<void> {
     const config = this.#parts.config()
+    const { cluster } = this.#parts.image()
     const replicationFactor =
-      config.get('registry.topic.replication.factor') ?? config.get('offsets.topic.replication.factor')
-    const brokers = this.#parts.image().cluster.brokers.size
+      config.get('registry.topic.replication.factor') ??
+      configuredFactor(config, 'offsets.topic.replication.factor') ??
+      systemFactor(config, cluster)
+    const brokers = cluster.brokers.size
     if (brokers < replicationFactor) {
       throw new Error(
         `it needs ${replicationFactor} brokers (registry.topic.replication.factor), but the cluster has ${brokers}`,

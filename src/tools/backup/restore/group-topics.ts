@@ -1,8 +1,10 @@
 /** Builds the internal topics that hold the offsets of groups, as their coordinators would write them. */
+
 import { buildBatch } from '#protocol/records/build.js'
 import { partitionOf } from '../../../base/java-order.js'
 import { groupBy, sum } from '../../../base/lists.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
+import { defaultFactorFor } from '../../../config/replica-defaults.js'
 import { internalTopic, OFFSETS_TOPIC, SHARE_TOPIC } from '../../../controller/internal-topics.js'
 import { offsetRecord } from '../../../coordinator/group/records.js'
 import { shareRecords } from '../../../coordinator/group/share/records.js'
@@ -26,6 +28,7 @@ const NEVER = Number.MAX_SAFE_INTEGER
 
 export interface GroupPlace {
   readonly broker: BrokerConfig
+  readonly brokerCount: number
   readonly topicIds: ReadonlyMap<string, string>
   readonly timeMs: number
   readonly random: Random
@@ -80,8 +83,12 @@ function shareStateRecords({ id: groupId, offsets }: SavedGroup, { topicIds, tim
   })
 }
 
-function buildTopic(name: string, routed: readonly Routed[], { broker, timeMs, random }: GroupPlace): UnplacedTopic {
-  const { numPartitions, replicationFactor, configs } = internalTopic(name, broker)
+function buildTopic(
+  name: string,
+  routed: readonly Routed[],
+  { broker, brokerCount, timeMs, random }: GroupPlace,
+): UnplacedTopic {
+  const { numPartitions, replicationFactor, configs } = internalTopic(name, broker, defaultFactorFor(brokerCount))
   const byPartition = groupBy(routed, ([route]) => partitionOf(route, numPartitions))
   const partitions = Array.from({ length: numPartitions }, (_, partition) =>
     partitionWith(byPartition.get(partition)?.map(([, record]) => record) ?? [], timeMs),

@@ -9,6 +9,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { isForeignProducerId } from '#protocol/records/foreign-producers.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
+import { MIN_ISR, REPLICAS_DEFAULT, STORED_MIN_ISR_DEFAULT } from '../../../config/replica-defaults.js'
 import { topicConfigOf } from '../../../config/topic-config.js'
 import { createAcls } from '../../../controller/access/create-acls.js'
 import type { Command } from '../../../controller/command.js'
@@ -57,7 +58,11 @@ export function clusterRecords(brokers: readonly RestoredBroker[], broker: Broke
 }
 
 export function topicRecords(topic: RestoredTopic, broker: BrokerConfig): MetadataRecord[] {
-  const { name, id, options } = topic
+  const { name, id } = topic
+  const options = new Map(topic.options)
+  if (topic.replicationFactor >= REPLICAS_DEFAULT && !options.has(MIN_ISR) && !broker.effective.has(MIN_ISR)) {
+    options.set(MIN_ISR, STORED_MIN_ISR_DEFAULT)
+  }
   const { minInsyncReplicas } = topicConfigOf(broker, options)
   const partitions = topic.replicas.map((replicas, index) => {
     const partition = {

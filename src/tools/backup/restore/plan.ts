@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { uuidOfHash } from '../../../base/hashes.js'
 import { sortedBy, unique } from '../../../base/lists.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
+import { configuredFactor, REPLICAS_DEFAULT } from '../../../config/replica-defaults.js'
 import { ReplicaPlacer } from '../../../controller/topics/replica-placement.js'
 import { usage } from '../../../kafka-client/failure.js'
 import { scramRecord } from '../../../metadata/format/add-scram.js'
@@ -90,12 +91,18 @@ function planContents(source: Source, broker: BrokerConfig, choices: PlanChoices
   const brokers = sortedBy(choices.brokers, ({ id }) => id)
   const changes = new Changes()
   const saved = manifest.topics.map((topic): UnplacedTopic => {
-    const replicationFactor = chooseFactor(topic, choices, changes)
+    const replicationFactor = chooseFactor(topic, broker, choices, changes)
     const options = adaptTopicOptions(topic, { ...choices, broker, replicationFactor }, changes)
     return { name: topic.name, id: random.uuid(), options, replicationFactor, partitions: partitionsOf(topic, source) }
   })
   const topicIds = new Map(saved.map(({ name, id }) => [name, id]))
-  const internal = buildGroupTopics(manifest.groups, { broker, topicIds, timeMs, random }).map(topic => ({
+  const internal = buildGroupTopics(manifest.groups, {
+    broker,
+    brokerCount: brokers.length,
+    topicIds,
+    timeMs,
+    random,
+  }).map(topic => ({
     ...topic,
     replicationFactor: Math.min(topic.replicationFactor, brokers.length),
   }))
@@ -121,10 +128,16 @@ function planContents(source: Source, broker: BrokerConfig, choices: PlanChoices
   }
 }
 
-function chooseFactor({ name, replicationFactor }: SavedTopic, choices: PlanChoices, changes: Changes): number {
+function chooseFactor(
+  { name, replicationFactor }: SavedTopic,
+  broker: BrokerConfig,
+  choices: PlanChoices,
+  changes: Changes,
+): number {
   if (choices.replicationFactor !== undefined) return choices.replicationFactor
-  const factor = Math.min(Math.max(replicationFactor, 1), choices.brokers.length)
-  if (factor < replicationFactor) {
+  const byDefault = configuredFactor(broker, 'default.replication.factor') ?? REPLICAS_DEFAULT
+  const factor = Math.min(Math.max(replicationFactor, byDefault), choices.brokers.length)
+  if (factor !== replicationFactor) {
     changes.add('topic', name, `the replication factor is ${factor} instead of ${replicationFactor}`)
   }
   return factor

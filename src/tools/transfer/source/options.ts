@@ -5,7 +5,9 @@ import { ConsumerGroupHeartbeat } from '#protocol/messages/consumer-group-heartb
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { batches } from '../../../base/lists.js'
 import { COPY_WRITER_OPTION, type CopyWriter, parseCopyWriter } from '../../../config/copy-writer.js'
+import { CONFIG_SOURCES } from '../../../config/describe.js'
 import { findOption } from '../../../config/options.js'
+import { MIN_ISR } from '../../../config/replica-defaults.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, isTemporary, refusal } from '../../../kafka-client/failure.js'
 import type { SavedTopic } from '../saved.js'
@@ -54,9 +56,12 @@ export async function readOptions(client: Client, kind: keyof typeof KINDS, name
         Object.fromEntries(
           configs.filter(one => one.value !== null && isWanted(one)).map(one => [one.name, one.value!]),
         )
+      // The default minimum ISR follows from the topic's replicas, so the target must choose its own.
+      const varies = ({ name, configSource, value }: (typeof configs)[number]) =>
+        name === MIN_ISR && configSource === CONFIG_SOURCES.default && value !== '1'
       found.set(resourceName, {
         options: valuesOf(({ configSource, name }) => configSource === ownSource && name !== COPY_WRITER_OPTION),
-        inherited: valuesOf(({ configSource, name }) => configSource !== ownSource && hasBrokerDefault(name)),
+        inherited: valuesOf(one => one.configSource !== ownSource && hasBrokerDefault(one.name) && !varies(one)),
       })
     }
   }

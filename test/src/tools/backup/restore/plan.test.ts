@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { batchPositions } from '#protocol/records/batch.js'
 import { readRecords } from '#protocol/records/reader.js'
+import { hasDefaultMinIsr } from '#src/controller/topics/default-min-isr.js'
 import { decodeShareRecord } from '#src/coordinator/share/records.js'
 import { ResourceType } from '#src/metadata/image.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
@@ -95,8 +96,14 @@ test('nodes agree on the cluster id exactly if they agree on the plan', async ()
   const plan = await planWith({})
   const second = nodeWith({ 'node.id': '2', 'controller.quorum.voters': '2@localhost:9093', 'log.dirs': '/other' })
   assert.deepEqual(await planWith({ nodes: [second], brokers: three.toReversed() }), plan)
-  const others = [{ label: 'b' }, { topics: ['t'] }, { replicationFactor: 3 }, { atMs: THEN }, scram('y')]
+  const others = [{ label: 'b' }, { topics: ['t'] }, { replicationFactor: 2 }, { atMs: THEN }, scram('y')]
   for (const other of others) assert.notEqual((await planWith(other)).clusterId, plan.clusterId, JSON.stringify(other))
+})
+
+test('a topic of a single node gets three replicas and a minimum of two on three brokers', async () => {
+  const { image } = await planned({ t: ONE }, { brokers: three })
+  assert.equal(image.topics.partition('t', 0)!.replicas.length, 3)
+  assert.equal(hasDefaultMinIsr(image.configs.of(ResourceType.TOPIC, 't')), true)
 })
 
 test('replicas are spread over racks, and no epoch or producer id is used again', async () => {
