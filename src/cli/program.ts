@@ -367,7 +367,7 @@ function addRestore(program: Command): void {
     .option('--exclude <names>', 'leave out these topics (repeatable)', all)
     .option(
       '-r, --replication-factor <number>',
-      'for all topics; default: as in the backup, capped at the broker count',
+      'for all topics; default: as in the backup or 3, up to the broker count',
     )
     .option('--keep-old-records', 'turn retention off, so that old restored records are not deleted')
     .addOption(

@@ -159,6 +159,9 @@ export class NodeGroup {
       ...node.placeIn(this.nodes.filter(other => other.roles !== 'broker')),
       'broker.rack': nodes[at]!.rack,
       'advertised.listeners': node.roles === 'controller' ? undefined : Object.keys(listeners).map(shown).join(),
+      // The suites of other projects expect Kafka's defaults.
+      'default.replication.factor': 1,
+      'min.insync.replicas': 1,
       'offsets.topic.num.partitions': 5,
       'offsets.topic.replication.factor': replicas,
       'transaction.state.log.num.partitions': 5,

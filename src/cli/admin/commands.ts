@@ -183,7 +183,7 @@ function addTopics(parent: Command, run: RunTask): void {
     .option('-p, --partitions <count>', "default: the broker's num.partitions", integer(1))
     .option(
       '-r, --replication-factor <count>',
-      "default: the broker's default.replication.factor",
+      'default: up to 3, or default.replication.factor if set',
       integer(1, INT16_MAX),
     )
     .option('-c, --config <name=value>', 'a topic config, such as retention.ms=7d (repeatable)', repeated(pair))

@@ -25,8 +25,8 @@ export const registryOptions = {
   }),
   'registry.topic.replication.factor': short(
     null,
-    'Replication factor of a new schemas topic; by default offsets.topic.replication.factor. Nothing can be ' +
-      'registered until the cluster has that many brokers. Not in Kafka.',
+    'Replication factor of a new schemas topic; by default that of __consumer_offsets. Nothing can be ' +
+      'registered until the cluster has as many brokers as are set here. Not in Kafka.',
     { ...OWN, rule: atLeast(1) },
   ),
   'registry.compatibility.level': string(

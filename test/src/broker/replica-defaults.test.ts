@@ -1,4 +1,5 @@
 /** Whole nodes whose configuration names only their roles and addresses, as in a user's own properties files. */
+
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
@@ -7,6 +8,8 @@ import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { type Broker, createBroker } from '#src/broker/create-broker.js'
 import { CONFIG_SOURCES } from '#src/config/describe.js'
+import { format } from '#src/metadata/format/bootstrap.js'
+import { buildFormatOptions } from '#src/metadata/format/node-format.js'
 import { ResourceType } from '#src/metadata/image.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
@@ -16,6 +19,7 @@ import { keepingLogger } from '../../support/quiet-logger.js'
 import { until } from '../../support/wait.js'
 import { commandsFor, numbered } from '../cli/admin/run.js'
 import { started } from '../config/recorded.js'
+import { CLUSTER_ID } from '../controller/support.js'
 
 const MIN_ISR = 'min.insync.replicas'
 
@@ -40,7 +44,14 @@ async function begin(t: TestContext) {
       'transaction.state.log.num.partitions': '2',
       ...options,
     })
-    nodes.set(id, createBroker(config, { ...embeddedPorts(false), logger: keepingLogger() }))
+    const ports = { ...embeddedPorts(true), logger: keepingLogger() }
+    const formatting = buildFormatOptions(config, {
+      clusterId: CLUSTER_ID,
+      quorum: { kind: 'static' },
+      ignoreFormatted: true,
+    })
+    format(formatting, { disk: ports.disk, wallTime: () => ports.clock.wallTime(), uuid: () => ports.random.uuid() })
+    nodes.set(id, createBroker(config, ports))
     return nodes.get(id)!.start()
   }
   await start(0)
@@ -88,7 +99,7 @@ test('records written while the brokers come one by one survive the loss of the 
 
   await stop(1)
   const survivor = commandsFor({ bootstrapServers: address.replace(/\d+$/, port => String(Number(port) + 1)) })
-  assert.equal(await survivor.ok('consume orders --from-beginning --max-records 5'), numbered(5))
+  assert.equal(await survivor.ok('consume orders --count 5'), numbered(5))
 })
 
 test('two brokers keep writing while one of them is stopped', async t => {

@@ -145,7 +145,7 @@ test('without a file a single node starts, and its defaults cause no warnings', 
   assert.deepEqual(short(start.config.node.brokerListeners), [['PLAINTEXT', null, 9092]])
   assert.deepEqual(short(start.config.node.advertisedListeners), [['PLAINTEXT', 'localhost', 9092]])
   assert.deepEqual(short(start.config.node.controllerListeners), [['CONTROLLER', null, 9093]])
-  assert.equal(start.config.get('offsets.topic.replication.factor'), 1)
+  assert.equal(start.config.effective.has('offsets.topic.replication.factor'), false)
   assert.equal(start.config.get('offsets.topic.num.partitions'), 50)
 })
 

@@ -108,7 +108,13 @@ class Side {
 async function check(cluster: TestCluster, side: Side, step: Step): Promise<void> {
   const from = cluster.controller.log.length
   const answer = plain(await ask(cluster, step, filledIn(step.request, side.ours)))
-  const records = cluster.controller.log.slice(from).map(record => withoutStrangers(asKafkaShowsIt(record)))
+  // Ottla's own marks use a resource type that Kafka never writes.
+  const isMark = ({ type, value }: MetadataRecord) =>
+    type === 'ConfigRecord' && value.resourceType === ResourceType.BROKER_LOGGER
+  const records = cluster.controller.log
+    .slice(from)
+    .filter(record => !isMark(record))
+    .map(record => withoutStrangers(asKafkaShowsIt(record)))
   for (const [name, place] of Object.entries(step.save ?? {})) {
     side.ours.set(name, at(answer, place))
     side.kafkas.set(name, at(step.answer, place))

@@ -43,12 +43,12 @@ function started(options: Options): { config: BrokerConfig; warnings: readonly s
 
 const tiered = (options: Options) => new Map(Object.entries({ 'remote.storage.enable': 'true', ...options }))
 
-test('one URL is enough, and the metadata topic fits a single node', () => {
+test('one URL is enough, and the cluster chooses the replicas of the metadata topic', () => {
   const { config, warnings } = started(FOLDER)
   assert.deepEqual(warnings, [])
   assert.deepEqual(tieringSettingsOf(config), {
     location: { kind: 'folder', path: '/store', prefix: '' },
-    metadataTopic: { partitions: 50, replicationFactor: 1, minInsyncReplicas: 1, retentionMs: -1 },
+    metadataTopic: { partitions: 50, replicationFactor: null, minInsyncReplicas: null, retentionMs: -1 },
     consumeWaitMs: 120_000,
     initializationTimeoutMs: 120_000,
     sweepIntervalMs: 3_600_000,
@@ -56,10 +56,8 @@ test('one URL is enough, and the metadata topic fits a single node', () => {
   })
 })
 
-test("the metadata topic has Kafka's defaults in a cluster, and options with another prefix", () => {
+test('the metadata topic takes options with another prefix', () => {
   const topicOf = (options: Options) => tieringSettingsOf(started({ ...FOLDER, ...options }).config)!.metadataTopic
-  const inCluster = { partitions: 50, replicationFactor: 3, minInsyncReplicas: 2, retentionMs: -1 }
-  assert.deepEqual(topicOf({ 'offsets.topic.replication.factor': '5' }), inCluster)
   const options = {
     'remote.log.metadata.manager.impl.prefix': 'm.',
     'm.remote.log.metadata.topic.num.partitions': '7',
