@@ -2,11 +2,11 @@ import { ErrorCode } from '#protocol/errors.js'
 import type { ShareFetchRequest } from '#protocol/messages/share-fetch.js'
 import { REFERENCE_BYTES_MIN } from '#protocol/writer.js'
 import { ColdRead } from '#storage/directory-io.js'
-import { suspectOffset } from '#storage/integrity/checked-batches.js'
 import type { ReadLocation } from '#storage/log/log-types.js'
-import { LogError } from '#storage/log-error.js'
 import { LATE, within } from '../base/waits.js'
-import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
+import { readErrorCode } from '../replication/fetch/fetch-reading.js'
+import { shortRead } from '../replication/fetch/record-load.js'
+import { isExpectedError } from '../replication/replication-error.js'
 import type { Channel } from '../request/raw-handler.js'
 import type { Parkable } from '../runtime/parked.js'
 import type { Millis } from '../runtime/ports.js'
@@ -223,7 +223,8 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
     if (!log.isCached(location)) return false
     const buffer = this.#takeBuffer(location.length)
     try {
-      const read = () => this.#batchesIn(share, buffer, log.readInto(location, buffer, 0), share.inFlight!.fetchOffset)
+      const read = () =>
+        this.#batchesIn(share, location, buffer, log.readInto(location, buffer, 0), share.inFlight!.fetchOffset)
       this.#acquire(fetched, buffer, log.io.withoutWaiting(read))
     } finally {
       this.#keepOrRelease(fetched, buffer)
@@ -244,7 +245,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
     const buffer = this.#takeBuffer(bytes)
     try {
       load.copy(buffer, 0, 0, bytes)
-      const batches = parseBatches(buffer, bytes, fetchOffset, nextOffset)
+      const batches = parseBatches(buffer, bytes, fetchOffset)
       const { firstOffset } = batches[0]!
       if (firstOffset > fetchOffset) skipGap(inFlight, { firstOffset: fetchOffset, lastOffset: firstOffset - 1 })
       const aborted = { abortedTransactions: () => load.abortedBefore(nextOffset) }
@@ -295,7 +296,9 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
     try {
       const length = await log.readIntoAsync(location, buffer, 0)
       const batches = await log.readWithoutBlocking(() =>
-        isOver() || fetchOffset < log.localStartOffset ? [] : this.#batchesIn(share, buffer, length, fetchOffset),
+        isOver() || fetchOffset < log.localStartOffset
+          ? []
+          : this.#batchesIn(share, location, buffer, length, fetchOffset),
       )
       if (!isOver()) this.#acquire(fetched, buffer, batches)
     } finally {
@@ -327,14 +330,17 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
     }
   }
 
-  #batchesIn(share: SharePartition, buffer: Buffer, length: number, fetchOffset: number): readonly ReadBatch[] {
+  /** Returns the intact batches among the `length` bytes that were read from `location`. Throws LogError. */
+  #batchesIn(
+    share: SharePartition,
+    location: ReadLocation,
+    buffer: Buffer,
+    length: number,
+    fetchOffset: number,
+  ): readonly ReadBatch[] {
     const { log } = share.partition
-    const batches = parseBatches(buffer, length, fetchOffset, log.logEndOffset)
-    // The log locates its recent batches from memory, so it has not seen the first header yet.
-    if (batches.length > 0 && batches[0]!.firstOffset > fetchOffset) {
-      suspectOffset(log, fetchOffset)
-      throw new LogError('KAFKA_STORAGE_ERROR', `The batch at offset ${fetchOffset} has a damaged base offset`)
-    }
+    if (length < location.length) throw shortRead(length, location.length)
+    const batches = parseBatches(buffer, log.countIntactBytes(location, buffer, 0), fetchOffset)
     if (this.config.isReadCommitted) markAborted(batches, buffer, log)
     return batches
   }
@@ -351,7 +357,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
 
   #fail(fetched: FetchedPartition, error: unknown): void {
     if (!isExpectedError(error)) this.#options.logger.error({ err: error }, 'unexpected error in ShareFetch')
-    const errorCode = errorCodeOf(error)
+    const errorCode = readErrorCode(error, fetched.share?.partition)
     // OFFSET_OUT_OF_RANGE means that the segment was deleted during the read. The next fetch continues after it.
     if (errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) fetched.errorCode = errorCode
   }

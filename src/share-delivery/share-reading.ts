@@ -91,26 +91,17 @@ export function trimToDemand(location: ReadLocation, share: SharePartition, dema
   location.length = Math.min(location.length, last.position + last.length - location.position)
 }
 
-/**
- * Parses the complete batches in `buffer[0, length)`, read at `fetchOffset` from a log that ends at `endOffset`. Throws
- * InvalidRecordError.
- *
- * No checksum covers a base offset, and a raised one looks like a gap, whose records the group would skip for good. So
- * the list ends before offsets that cannot be right. The next read begins there, and the log then finds the damage.
- */
-export function parseBatches(buffer: Buffer, length: number, fetchOffset: number, endOffset: number): ReadBatch[] {
+/** Parses the checked batches in `buffer[0, length)`, which were read at `fetchOffset`. */
+export function parseBatches(buffer: Buffer, length: number, fetchOffset: number): ReadBatch[] {
   const batches: ReadBatch[] = []
-  for (let start = 0; ; ) {
-    const end = start + batch.batchSizeAt(buffer, start, length)
-    if (end === start) return batches
+  for (let start = 0; start < length; ) {
+    const end = start + batch.sizeInBytes(buffer, start)
     const nextOffset = start === 0 ? fetchOffset : batches.at(-1)!.lastOffset + 1
     const firstOffset = batch.magic(buffer, start) === batch.CURRENT_MAGIC ? baseOffsetAt(buffer, start) : nextOffset
-    const lastOffset = lastOffsetAt(buffer, start)
-    if (start > 0 && lastOffset >= endOffset) return batches
-    if (start > 0 && firstOffset < nextOffset) return batches.slice(0, Math.max(1, batches.length - 1))
-    batches.push({ firstOffset, lastOffset, isAborted: false, start, end })
+    batches.push({ firstOffset, lastOffset: lastOffsetAt(buffer, start), isAborted: false, start, end })
     start = end
   }
+  return batches
 }
 
 /** Sets `isAborted` on the data batches of aborted transactions. Skips control batches. Throws LogError. */

@@ -47,6 +47,8 @@ export class BatchScan {
   nextOffset: number
   /** Whether consecutive batches agree on a leader epoch that `epochOf` contradicts, in the part without gaps. */
   hasOtherEpochs = false
+  /** The offset after the last batch that counts as intact although `epochOf` contradicts its leader epoch. */
+  oddEpochsBelow = 0
   /** Whether an intact batch follows a gap that neither damage nor the log's known gaps explain. */
   hasUnknownGap = false
   readonly #range: ScanRange
@@ -99,6 +101,7 @@ export class BatchScan {
       this.#closeDamage(position, first)
       if (!visit(batch)) return false
       this.nextOffset = lastOffsetAt(batch.buffer, batch.at) + 1
+      if (this.#wasEpochWrong) this.oddEpochsBelow = this.nextOffset
       position += size
     }
     this.#closeDamage(endPosition, this.#range.toOffset)

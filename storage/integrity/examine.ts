@@ -59,6 +59,7 @@ export async function examineSegment(
   const digest = ranges.reduce((sum, range) => addDigest(sum, range.digest), 0)
 
   const damage = findDamage(reading, scan, digest, files.logBytes)
+  segment.acceptOddEpochs(scan.oddEpochsBelow)
   if (damage.length > 0 && reading.digest !== null) {
     const keptDigest = damage[0]!.endPosition - damage[0]!.position < reading.size ? digest : 0
     damage[0] = { ...damage[0]!, missingDigest: addDigest(reading.digest, -keptDigest) }
@@ -168,19 +169,13 @@ function findDamage(reading: SegmentReading, scan: BatchScan, digest: number, lo
     damage[0] = { ...damage[0]!, reason: describeFile(reading, logBytes), ...(logBytes >= 0 && { cutAt: logBytes }) }
   if (damage.at(-1)?.endPosition === size) return damage
 
-  const lacksEnd = scan.nextOffset < toOffset && (size < expectedSize || mustBeFull(reading))
+  const lacksEnd = scan.nextOffset < toOffset && (size < expectedSize || reading.state.mustBeFull(segment))
   if (lacksEnd) {
     const reason = segment.damage[0]?.reason ?? describeSize(segment, expectedSize)
     damage.push({ kind: 'batches', fromOffset: scan.nextOffset, toOffset, position: size, endPosition: size, reason })
   }
   if (damage.length > 0 || (size === expectedSize && (reading.digest ?? digest) === digest)) return damage
   return [...reading.wholeDamage('batches', `${reading.name} has other batches than were written`)]
-}
-
-/** Whether the segment is known to have no offset gaps, so that its last batch must end at its end offset. */
-function mustBeFull({ state: { integrity, cleanedOffset }, segment, toOffset }: SegmentReading): boolean {
-  const mayHaveGap = segment.baseOffset < Math.max(integrity.contiguousFrom, cleanedOffset)
-  return integrity.isComplete && !mayHaveGap && !segment.isWide(toOffset)
 }
 
 function describeFile({ segment: { baseOffset }, size }: SegmentReading, logBytes: number): string {

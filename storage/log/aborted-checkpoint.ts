@@ -1,6 +1,6 @@
 import { formatAbortedCheckpoint, readAbortedCheckpoint } from '../checkpoints/checkpoint.js'
 import { abortedCheckpointName } from '../file-names.js'
-import type { AbortedDigest } from '../segment/aborted-index.js'
+import { type AbortedDigest, NO_ABORTS } from '../segment/aborted-index.js'
 import type { LogState } from './log-state.js'
 
 /**
@@ -56,10 +56,13 @@ export class AbortedCheckpoint {
   update(): void {
     if (!this.#isOutdated) return
     const { environment, segments } = this.#log
-    // List a damaged segment even if it has no index now. The next start must know that it may have aborts.
-    const indexed = segments.filter(one => one.abortedDigest.count > 0 || (this.hasAborted && one.damage.length > 0))
+    // List a segment without entries if its index may be incomplete. The next start must know that it may have aborts,
+    // and must not take the digest of the damaged index for the right one.
+    const indexed = segments.filter(one => (one.areAbortsKnown ? one.abortedDigest.count > 0 : this.hasAborted))
     const path = this.#log.pathOf(abortedCheckpointName)
-    const content = formatAbortedCheckpoint(indexed.map(segment => [segment.baseOffset, segment.abortedDigest]))
+    const content = formatAbortedCheckpoint(
+      indexed.map(one => [one.baseOffset, one.areAbortsKnown ? one.abortedDigest : NO_ABORTS]),
+    )
     if (indexed.length === 0) environment.disk.remove(path)
     else environment.disk.writeFile(path, content)
     this.#isOutdated = false

@@ -1,6 +1,6 @@
 import { logSuffix, offsetName, txnIndexSuffix } from '../file-names.js'
 import type { ProducerState } from '../producers/producer-state.js'
-import type { AbortedTransaction } from '../segment/aborted-index.js'
+import type { AbortedDigest, AbortedTransaction } from '../segment/aborted-index.js'
 import { isIntactAt } from '../segment/any-batch.js'
 import { wholeDamage } from '../segment/damage.js'
 import { digestBatch } from '../segment/digest.js'
@@ -21,10 +21,10 @@ export interface RepairOptions {
  * Rebuilds missing indexes, and transaction indexes that may be wrong, while a log is opened. It reads only the batches
  * of the affected segments, and never changes a batch.
  *
- * A transaction index is suspect if it is malformed or does not match `txnindex-checkpoint`. An index that the
- * checkpoint does not list is normally trusted, because the checkpoint may just be outdated. But an unlisted index is
- * suspect if somebody seems to have removed files. There are three signs of that: its segment lacks another index, a
- * transaction index that the checkpoint lists is missing, or the checkpoint itself is lost or empty.
+ * A transaction index is suspect if it is malformed, or if `txnindex-checkpoint` does not confirm its entries. A
+ * segment that has neither an index nor a line in the checkpoint normally has no aborts. But it is suspect if somebody
+ * seems to have removed files. There are three signs of that: it lacks another index, a transaction index that the
+ * checkpoint lists is missing, or the checkpoint itself is lost or empty.
  *
  * If the repair crashes, the next start must still see one of these signs. So we make a transaction index durable
  * before we rebuild the other indexes of its segment. We also empty the checkpoint before we restore a listed index.
@@ -42,7 +42,8 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
   for (const segment of state.segments) {
     const listed = digests?.get(segment.baseOffset)
     const isIntact = segment.hasAbortedIndex ? segment.aborted.verify(listed) : listed === undefined
-    const isSuspect = !isIntact || (listed === undefined && (suspectsUnlisted || unindexed.has(segment)))
+    const mayBeRemoved = listed === undefined && (suspectsUnlisted || unindexed.has(segment))
+    const isSuspect = !isIntact || mayBeRemoved || isUnconfirmed(state, segment, listed, recoveryPoint)
     const { count } = segment.abortedDigest
     if (!isIntact || count !== (listed?.count ?? 0)) abortedCheckpoint.noteChange()
     abortedCheckpoint.hasAborted ||= count > 0 || listed !== undefined
@@ -50,6 +51,7 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
     // Skip a damaged segment: its repair rebuilds its indexes, and its batches would give a wrong producer state.
     if (segment.damage.length > 0) {
       abortedCheckpoint.hasAborted ||= digests === null
+      if (isSuspect) segment.distrustAborts()
       producers = null
       continue
     }
@@ -69,14 +71,13 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
         replayed = yield* replay(segment, state.loadProducers(segment.baseOffset))
       const { found, isDamaged } = replayed
       producers = replayed.producers
-      if (!producers.isPartial && differs()) {
-        // The batches may be wrong, and not the index.
-        if (isIntact) yield* markIfDamaged(state, segment)
-        if (segment.damage.length === 0 && !(isDamaged && isIntact && segment.hasAbortedIndex)) {
-          segment.aborted.rewrite(found)
-          abortedCheckpoint.noteChange()
-          notes.push(`Rebuilt ${segment.pathOf(txnIndexSuffix)}, which was missing or damaged`)
-        }
+      const isDifferent = !producers.isPartial && differs()
+      // The batches may be wrong, and not the index. A damaged marker also makes a lost index seem right.
+      if (isIntact && (isDifferent || (isSuspect && producers.hasTransactions))) yield* markIfDamaged(state, segment)
+      if (isDifferent && segment.damage.length === 0 && !(isDamaged && isIntact && segment.hasAbortedIndex)) {
+        segment.aborted.rewrite(found)
+        abortedCheckpoint.noteChange()
+        notes.push(`Rebuilt ${segment.pathOf(txnIndexSuffix)}, which was missing or damaged`)
       }
     } else producers = null
 
@@ -86,6 +87,20 @@ export function* repairIndexes(state: LogState, options: RepairOptions): Generat
       if (end < segment.size) notes.push(segment.damaged(end).message)
     }
   }
+}
+
+/**
+ * Whether an index has entries that the checkpoint does not cover, and that recovery will not rebuild. The checkpoint
+ * may only be outdated, but the file may also be that of another segment. Kafka's indexes have nothing to confirm them.
+ */
+function isUnconfirmed(state: LogState, segment: Segment, listed: AbortedDigest | undefined, recoveryPoint: number) {
+  if (listed?.count === 0) return true
+  const listedCount = listed?.count ?? 0
+  if (state.integrity.isForeign || segment.abortedDigest.count <= listedCount) return false
+  if (segment !== state.active && state.endOffsetOf(segment) <= recoveryPoint) return true
+  const entries: AbortedTransaction[] = []
+  segment.collectAborted(0, Infinity, entries)
+  return entries[listedCount]!.lastOffset < recoveryPoint
 }
 
 interface Replayed {
@@ -100,9 +115,12 @@ function* replay(segment: Segment, producers: ProducerState): Generator<void, Re
   return { producers, found, isDamaged }
 }
 
-/** Checks the batches from which a damaged transaction index would be rebuilt, because they may be damaged too. */
+/**
+ * Checks the batches from which a damaged transaction index would be rebuilt, because they may be damaged too. If the
+ * active segment is marked, recovery scans all of it.
+ */
 function* markIfDamaged(state: LogState, segment: Segment): Generator<void, void, void> {
-  if (state.integrity.isForeign || segment.damage.length > 0 || segment === state.active) return
+  if (!state.integrity.isEnabled || segment.damage.length > 0) return
   let digest = 0
   const { position } = yield* walkHeaders(segment, 0, ({ buffer, at, position, size }) => {
     digest = digestBatch(digest, buffer, at)

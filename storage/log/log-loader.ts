@@ -215,6 +215,7 @@ function* findLogEnd(
   notes: string[],
 ): Generator<void, RecoveryReport | null, void> {
   let from = options.isClean ? Infinity : options.recoveryPoint
+  if (state.active.damage.length > 0) from = Math.min(from, state.active.baseOffset)
   if (from === Infinity) {
     try {
       const { epoch, endOffset } = state.active.readEnd()

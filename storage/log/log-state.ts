@@ -293,6 +293,12 @@ export class LogState {
     return this.#segments[this.segmentIndexOf(baseOffset) + 1]?.baseOffset ?? this.logEndOffset
   }
 
+  /** Whether the segment is known to have no offset gaps, so that its last batch must end at its end offset. */
+  mustBeFull(segment: Segment): boolean {
+    const { isComplete, gapsEnd } = this.integrity
+    return isComplete && segment.baseOffset >= gapsEnd && !segment.isWide(this.endOffsetOf(segment))
+  }
+
   /** The damaged segments that have records from the log start offset on. */
   get damagedSegments(): Segment[] {
     return this.#segments.filter(

@@ -347,6 +347,14 @@ export class PartitionLog {
     return this.#reader.readInto(location, target, at)
   }
 
+  /**
+   * Checks a slice that was read into `buffer` at `at`, and returns the size of the whole, intact batches at its start.
+   * Damage starts its repair. Throws CORRUPT_MESSAGE if the first batch is damaged, and ColdRead like `loadHistory`.
+   */
+  countIntactBytes(location: ReadLocation, buffer: Buffer, at: number): number {
+    return this.#reader.countIntactBytes(location, buffer, at)
+  }
+
   /** Copies a slice that was just located, if it is the last write and still in memory. Returns whether it did. */
   readLastWrite(location: ReadLocation, target: Buffer, at: number, now: number): boolean {
     return this.#appender.lastWrite.readInto(location, target, at, now)
@@ -620,8 +628,8 @@ export class PartitionLog {
   }
 
   /** Caches the header of the batch at the start of `bytes`, so that locating that batch needs no disk read. */
-  rememberBatch({ segment, position }: ReadLocation, bytes: Buffer): void {
-    this.#reader.rememberBatch(segment!, position, bytes)
+  rememberBatch(location: ReadLocation, bytes: Buffer): void {
+    this.#reader.rememberBatch(location, bytes)
   }
 
   /** Returns an upper bound of the offsets in the located slice. It is not exact, because the index is sparse. */
@@ -631,16 +639,18 @@ export class PartitionLog {
 
   /**
    * The aborted transactions with records in [from, to). Throws LogError at a damaged segment, unless the log is not
-   * known to have aborts. Set `isForRemote` for records in the object store, whose aborts the log may have forgotten.
+   * known to have transactions. Set `isForRemote` for records in the object store, whose transactions the log may have
+   * forgotten.
    */
   abortedTransactions(from: number, to: number, isForRemote = false): readonly AbortedTransaction[] {
-    const { segments, environment } = this.state
+    const { segments, environment, abortedCheckpoint } = this.state
     const found: AbortedTransaction[] = []
     environment.reading(this.state.place.path, () => {
       for (let index = Math.max(0, this.state.segmentIndexOf(from)); index < segments.length; index++) {
         // Fail at an incomplete index, because it may lack the marker that aborts some of the requested records.
         const { areAbortsKnown, damage } = segments[index]!
-        if (!areAbortsKnown && (isForRemote || this.state.abortedCheckpoint.hasAborted)) throw knownDamage(damage[0]!)
+        if (!areAbortsKnown && (isForRemote || abortedCheckpoint.hasAborted || this.state.producers.hasTransactions))
+          throw knownDamage(damage[0]!)
         if (segments[index]!.collectAborted(from, to, found)) break
       }
     })

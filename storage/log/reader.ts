@@ -7,6 +7,7 @@ import type { FoundBatch, Segment } from '../segment/segment.js'
 import type { Appender } from './appender.js'
 import type { LogState } from './log-state.js'
 import type { ReadLocation, ReadResult } from './log-types.js'
+import { countIntactBytes } from './read-check.js'
 
 /** A batch usually begins within this distance after its index entry. */
 const INDEX_SLACK_BYTES = 32 * 1024
@@ -92,12 +93,16 @@ export class LogReader {
     const found = this.#found
     let index = Math.max(0, this.#state.segmentIndexOf(offset))
     while (!this.#find(segments[index]!, offset, found)) {
+      if (this.#state.mustBeFull(segments[index]!)) throw segments[index]!.damaged(segments[index]!.size)
       index++
       // Compaction may have removed the end of a segment, so the search continues in the next segment.
       if (index === segments.length || segments[index]!.baseOffset >= limit) return false
     }
     const segment = segments[index]!
     const { position, size, baseOffset } = found
+    // A reader would take damaged offsets for a gap, and skip records.
+    const followsGap = baseOffset > Math.max(offset, segment.baseOffset)
+    if (followsGap && baseOffset > this.#state.integrity.gapsEnd) throw segment.damaged(position)
     // Remember an old batch: a fetch that has to wait for the disk locates it several times.
     if (segment.size - position > maxBytes) {
       this.#known = { segment, truncations: segment.truncations, position, size, baseOffset, lastOffset: offset }
@@ -116,12 +121,15 @@ export class LogReader {
     return true
   }
 
-  /** Caches the position and offsets of a batch, so that locating it needs no disk read. */
-  rememberBatch(segment: Segment, position: number, bytes: Buffer): void {
-    const size = bytes.length < HEADER_BYTES_MAX ? 0 : completeSizeAt(bytes, 0, segment.size - position)
+  /**
+   * Caches the position and offsets of a batch, so that locating it needs no disk read. Ignores a header that does not
+   * have the location's first offset, because it may be damaged.
+   */
+  rememberBatch({ segment, position, firstBatchOffset: baseOffset }: ReadLocation, bytes: Buffer): void {
+    if (segment === null || bytes.length < HEADER_BYTES_MAX || baseOffsetAt(bytes, 0) !== baseOffset) return
+    const size = completeSizeAt(bytes, 0, segment.size - position)
     if (size === 0) return
     const { truncations } = segment
-    const baseOffset = baseOffsetAt(bytes, 0)
     this.#known = { segment, truncations, position, size, baseOffset, lastOffset: lastOffsetAt(bytes, 0) }
   }
 
@@ -192,6 +200,17 @@ export class LogReader {
     try {
       return this.#whole(location, location.segment!.file.readInto(target, at, location.length, location.position))
     } catch (error) {
+      throw this.#failed(error, location.segment)
+    }
+  }
+
+  countIntactBytes(location: ReadLocation, buffer: Buffer, at: number): number {
+    if (isOutdated(location)) throw outdatedError(this.#state)
+    try {
+      return countIntactBytes(this.#state, location, buffer, at)
+    } catch (error) {
+      // The remembered batch may come from the damaged header, and the next read of the disk may be right.
+      this.#known = null
       throw this.#failed(error, location.segment)
     }
   }

@@ -139,8 +139,10 @@ export class LogRecovery {
     }
     const truncated = this.#settle(found)
     while (this.#undoJump(previousEnds.get(state.active) ?? Infinity));
-    if (state.segments.slice(firstUnsynced).some(segment => segment.hasAbortedIndex))
-      state.abortedCheckpoint.noteChange()
+    // A damaged batch may be an abort marker that no index lists. The checkpoint tells that to the next start.
+    const mayHaveAborts = ({ hasAbortedIndex, areAbortsKnown }: Segment): boolean =>
+      hasAbortedIndex || (!areAbortsKnown && this.#producers?.hasTransactions === true)
+    if (state.segments.slice(firstUnsynced).some(mayHaveAborts)) state.abortedCheckpoint.noteChange()
     state.recoveryPoint = Math.min(this.#recoveryPoint, state.logEndOffset)
     if (state.epochFile.isLoaded) state.epochs.truncateStart(state.logStartOffset)
     if (this.#producers !== null) {

@@ -1,3 +1,4 @@
+import { sizeInBytes } from '#protocol/records/batch.js'
 import { InvalidRecordError, LargeBatchError } from '#protocol/records/error.js'
 import { type FoundRecord, findTimestamp, type TimestampQuery } from '#protocol/records/find-timestamp.js'
 import type { RunBatchJob } from '#protocol/records/jobs.js'
@@ -5,13 +6,23 @@ import { SEARCHED_ON_LOOP_BYTES_MAX } from '#protocol/records/loop-limits.js'
 import { runToEnd } from '../control-flow.js'
 import { isMissing } from '../disk.js'
 import { LogError } from '../log-error.js'
-import { lastOffsetAt, leaderEpochAt, maxTimestampAt } from '../segment/any-batch.js'
-import { type ScannedBatch, scanHeaders } from '../segment/header-scan.js'
+import {
+  baseOffsetAt,
+  completeSizeAt,
+  HEADER_BYTES_MAX,
+  lastOffsetAt,
+  leaderEpochAt,
+  maxTimestampAt,
+} from '../segment/any-batch.js'
 import { knownDamage, type Segment } from '../segment/segment.js'
 import type { LogState } from './log-state.js'
 import type { TimestampOffset } from './log-types.js'
+import { countIntactBytes } from './read-check.js'
 
 const ATTEMPTS_MAX = 3
+/** The first read is small, because the index points close to the record. Each further read doubles in size. */
+const READ_BYTES_MIN = 8192
+const READ_BYTES_MAX = 128 * 1024
 
 /** Finds the first record whose timestamp is at least `timestamp`; null if there is none below `maxOffset`. */
 export function offsetForTime(
@@ -95,23 +106,47 @@ async function findRecord(
   const query = { ...wanted, recordBytesMax: state.config.maxDecompressedMessageBytes }
   const { truncations } = segment
   const isStale = (): boolean => state.isClosed || segment.isRemoved || segment.truncations !== truncations
-  let size = 0
-  const isBefore = (batch: ScannedBatch): boolean => {
-    if (batch.position >= endPosition) return false
-    if (isBatch(batch.buffer, batch.at)) size = batch.size
-    return size === 0
-  }
-  for (; position < Math.min(segment.size, endPosition); position += size) {
-    size = 0
-    position = await scanHeaders(segment, position, isBefore, isStale)
+  let wantedBytes = READ_BYTES_MIN
+  for (let nextOffset = -1; !isStale() && position < Math.min(segment.size, endPosition); ) {
+    const left = Math.min(segment.size, endPosition) - position
+    const bytes = Buffer.allocUnsafe(Math.min(wantedBytes, left))
+    const length = await segment.file.readIntoAsync(bytes, 0, bytes.length, position)
     // Check again after the wait. Reading would reopen the file of a removed segment, and leak its descriptor.
-    if (isStale() || size === 0) return null
-    const batch = Buffer.allocUnsafe(size)
-    if ((await segment.file.readIntoAsync(batch, 0, size, position)) < size || isStale()) return null
-    const found = await findInBatch(batch, query, runJob)
-    if (found !== null) return { ...found, leaderEpoch: leaderEpochAt(batch, 0) }
+    if (isStale()) return null
+    const firstSize = length < bytes.length ? 0 : completeSizeAt(bytes, 0, left)
+    if (firstSize === 0) throw segment.damaged(position)
+    const neededBytes = Math.min(firstSize + HEADER_BYTES_MAX, left)
+    wantedBytes = Math.max(neededBytes, Math.min(2 * wantedBytes, READ_BYTES_MAX))
+    if (length < neededBytes) continue
+
+    // Check the skipped batches too, because a lowered timestamp would hide the wanted record.
+    const check = (): number => {
+      if (isStale()) return 0
+      const firstBatchOffset = baseOffsetAt(bytes, 0)
+      if (firstBatchOffset !== nextOffset) requireBatchAt(state, segment, position, firstBatchOffset)
+      return countIntactBytes(state, { segment, truncations, position, length, firstBatchOffset }, bytes, 0)
+    }
+    const intactBytes = await state.environment.io.read(check)
+    if (intactBytes === 0) return null
+
+    for (let at = 0; at < intactBytes; at += sizeInBytes(bytes, at)) {
+      nextOffset = lastOffsetAt(bytes, at) + 1
+      if (!isBatch(bytes, at)) continue
+      // A job may take over the memory of its batch, so it gets a copy.
+      const found = await findInBatch(Buffer.from(bytes.subarray(at, at + sizeInBytes(bytes, at))), query, runJob)
+      if (isStale()) return null
+      if (found !== null) return { ...found, leaderEpoch: leaderEpochAt(bytes, at) }
+    }
+    position += intactBytes
   }
   return null
+}
+
+/** Throws DamageError unless a search for `baseOffset`, which compares neighbouring batches, arrives at `position`. */
+function requireBatchAt(state: LogState, segment: Segment, position: number, baseOffset: number): void {
+  const found = { position: -1, size: 0, baseOffset }
+  segment.find(baseOffset, found, state.endOffsetOf(segment))
+  if (found.position !== position) throw segment.damaged(position)
 }
 
 /** Searches a batch by timestamp. Starts on the event loop, and switches to `runJob` if the search gets long. */

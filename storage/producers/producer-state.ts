@@ -94,6 +94,12 @@ export class ProducerState {
     return this.#entries.size
   }
 
+  /** Whether any known producer has an open transaction, or has ended one. */
+  get hasTransactions(): boolean {
+    for (const entry of this.entries()) if (entry.transactionStart >= 0 || entry.coordinatorEpoch >= 0) return true
+    return false
+  }
+
   entries(): IterableIterator<ProducerEntry> {
     return this.#entries.values()
   }

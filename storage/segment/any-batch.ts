@@ -8,6 +8,7 @@ import {
   magic,
   maxTimestamp,
   partitionLeaderEpoch,
+  recordsCount,
   sizeInBytes,
 } from '#protocol/records/batch.js'
 import { legacyHasValidCrc, legacyMaxTimestamp } from '#protocol/records/legacy.js'
@@ -38,6 +39,16 @@ export const baseOffsetAt = baseOffset
 
 export function lastOffsetAt(buffer: Uint8Array, position: number): number {
   return magic(buffer, position) === CURRENT_MAGIC ? lastOffset(buffer, position) : baseOffset(buffer, position)
+}
+
+/**
+ * Whether a batch has so many records that they reach `offset`. If its last offset says otherwise, one of the two
+ * fields is damaged, and a reader that skips the batch might skip wanted records.
+ */
+export function mayReach(buffer: Uint8Array, position: number, offset: number): boolean {
+  return (
+    magic(buffer, position) === CURRENT_MAGIC && baseOffset(buffer, position) + recordsCount(buffer, position) > offset
+  )
 }
 
 export function maxTimestampAt(buffer: Uint8Array, position: number): number {

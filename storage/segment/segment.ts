@@ -3,7 +3,7 @@ import { deletedSuffix, indexSuffix, logSuffix, offsetName, timeIndexSuffix, txn
 import { LogError } from '../log-error.js'
 import { movedError } from '../system/path-steps.js'
 import { type AbortedDigest, AbortedIndex, type AbortedTransaction, NO_ABORTS } from './aborted-index.js'
-import { baseOffsetAt, lastOffsetAt, leaderEpochAt, maxTimestampAt } from './any-batch.js'
+import { baseOffsetAt, lastOffsetAt, leaderEpochAt, maxTimestampAt, mayReach } from './any-batch.js'
 import { type Damage, DamageError, type DamageEvent, expectTransition, NO_DAMAGE } from './damage.js'
 import { digestBatch, type RecordedSegment } from './digest.js'
 import type { HeaderCursor } from './header-cursor.js'
@@ -62,6 +62,7 @@ export class Segment implements IndexOwner {
   #recorded: RecordedSegment | null = null
   #damage = NO_DAMAGE
   #areAbortsKnown = true
+  #oddEpochsBelow = 0
   #suffix: string
   #hasFiles = true
   #file: File | null = null
@@ -212,6 +213,20 @@ export class Segment implements IndexOwner {
     return this.#areAbortsKnown
   }
 
+  /** Below this offset, an examination has accepted batches whose leader epochs contradict those of the log. */
+  get oddEpochsBelow(): number {
+    return this.#oddEpochsBelow
+  }
+
+  acceptOddEpochs(endOffset: number): void {
+    this.#oddEpochsBelow = endOffset
+  }
+
+  /** Call this if the transaction index of a damaged segment may be wrong too. */
+  distrustAborts(): void {
+    this.#areAbortsKnown = this.damage.length === 0
+  }
+
   /** Whether the `.log` file itself is damaged. False if only the transaction index or the producer state is wrong. */
   get needsRewrite(): boolean {
     return this.damage.length > 0 && this.damage[0]!.kind !== 'derived'
@@ -352,15 +367,21 @@ export class Segment implements IndexOwner {
     if (damage !== undefined && damage.fromOffset <= offset) throw knownDamage(damage)
     if (this.size === 0 && damage === undefined) return false
     const cursor = this.damage.length === 0 ? this.indexes.cursorNear(offset) : this.#cursorBefore(damage, offset)
+    let nextOffset = -1
     while (cursor.next()) {
-      if (lastOffsetAt(cursor.buffer, cursor.at) < offset) continue
+      const lastOffset = lastOffsetAt(cursor.buffer, cursor.at)
+      if (cursor.position === 0) nextOffset = this.baseOffset
+      if (lastOffset < offset) {
+        if (mayReach(cursor.buffer, cursor.at, offset)) throw this.damaged(cursor.position)
+        nextOffset = lastOffset + 1
+        continue
+      }
       into.position = cursor.position
       into.size = cursor.size
       into.baseOffset = baseOffsetAt(cursor.buffer, cursor.at)
-      if (into.baseOffset <= offset) return true
+      if (into.baseOffset <= (nextOffset === -1 ? offset : nextOffset)) return true
       // The batch seems to follow a gap. But if it overlaps the next batch or segment, its base offset is damaged.
-      const isTooLate = lastOffsetAt(cursor.buffer, cursor.at) >= endOffset
-      if (isTooLate || (!cursor.next() && cursor.isDamaged)) throw this.damaged(into.position)
+      if (lastOffset >= endOffset || (!cursor.next() && cursor.isDamaged)) throw this.damaged(into.position)
       return true
     }
     if (cursor.isDamaged) throw this.damaged(cursor.position)

@@ -30,8 +30,9 @@ import {
   sliceLocation,
 } from './fetch-reading.js'
 import { type FetchRequestData, readFetchRequest } from './fetch-request.js'
-import { FetchResponseWriter, type RecordPiece } from './fetch-response.js'
+import { FetchResponseWriter, type RecordPiece, UNSPLIT_BYTES_MAX } from './fetch-response.js'
 import { type FetchContext, type FetchSessions, withoutRepeats } from './fetch-session.js'
+import { FreshRecords } from './fresh-records.js'
 import { LeaderThrottle } from './leader-throttle.js'
 import { PreferredReplicas } from './preferred-replicas.js'
 import { AHEAD_BYTES_MAX, ReadAhead } from './read-ahead.js'
@@ -49,6 +50,8 @@ const READ_COMMITTED = 1
 
 /** The response size that is always allowed, even under memory pressure. */
 const RESPONSE_BYTES_MIN = 64 * 1024
+/** A consumer's records are checked on the event loop, so one response must not have too many of them. */
+const CONSUMER_BYTES_MAX = 16 * 1024 * 1024
 /** The largest share of the free memory that one response may use. */
 const BUDGET_SHARE = 0.5
 /** Memory that a waiting fetch needs per partition. */
@@ -81,6 +84,7 @@ const RANGE_BYTES_MIN = 32 * 1024
 
 /**
  * Handles Fetch requests. Records go from the page cache directly into the buffers of the response, or to the socket.
+ * A consumer's records are checked on the way, unless they were appended a moment ago. Followers check their own.
  * Uncached records are read off the event loop (see FetchPass). A fetch with too few records waits until one of its
  * partitions changes, its disk reads finish, or `maxWaitMs` expires.
  */
@@ -94,6 +98,7 @@ export class FetchHandler {
   readonly #preferred: PreferredReplicas
   readonly #throttle: LeaderThrottle
   readonly #ahead: ReadAhead
+  readonly #fresh = new FreshRecords()
   readonly #waitMsMax: Millis
   /**
    * A scratch ReadLocation in which `bytesReadable` locates records. That method must not use the ReadLocation of the
@@ -273,8 +278,10 @@ export class FetchHandler {
   #readAll(operation: FetchOperation): FetchPass {
     const { budget } = this.#options
     const { parameters } = operation
-    const room = isConsumer(parameters.replicaId) ? budget.leftForConsumers : budget.left
-    const bytesMax = Math.min(parameters.maxBytes, Math.max(RESPONSE_BYTES_MIN, Math.floor(room * BUDGET_SHARE)))
+    const room = isConsumer(parameters.replicaId)
+      ? Math.min(CONSUMER_BYTES_MAX, budget.leftForConsumers * BUDGET_SHARE)
+      : budget.left * BUDGET_SHARE
+    const bytesMax = Math.min(parameters.maxBytes, Math.max(RESPONSE_BYTES_MIN, Math.floor(room)))
     const pass = new FetchPass(this.loads, parameters, bytesMax, this.#onUnexpected)
     for (const asked of operation.partitions) {
       this.#lookUp(asked)
@@ -355,7 +362,8 @@ export class FetchHandler {
     return bytes > 0 && isOnOlderSegment(asked, log, bound) ? parameters.minBytes : Math.min(bytes, asked.maxBytes)
   }
 
-  #respond(operation: FetchOperation, now: Millis): void {
+  /** `buffers` hold the checked records of an earlier attempt. */
+  #respond(operation: FetchOperation, now: Millis, buffers: Buffer[] = []): void {
     const { version, correlationId } = operation
     const { results, sessionId, errorCode, throttleMs } = (operation.outcome ??= this.#outcome(operation, now))
     // Old versions have no top-level error code. They need none, because only fetch sessions cause such errors.
@@ -368,18 +376,59 @@ export class FetchHandler {
     }
     const partitions = errorCode === ErrorCode.NONE ? results : []
     const rangeBytesMin = sendsFiles(operation, partitions) ? RANGE_BYTES_MIN : Infinity
+    if (isConsumer(operation.parameters.replicaId)) {
+      for (const asked of partitions) {
+        if (this.#needsOwnBuffer(asked, rangeBytesMin, now)) this.#readChecked(operation, asked, buffers, now)
+      }
+    }
     const response = new FetchResponseWriter(this.#options.pool, head, partitions, rangeBytesMin)
     this.#options.budget.take(response.bufferBytes)
     if (!this.#fill(operation, response, now)) {
       this.#release(response)
-      this.#respond(operation, now)
+      this.#respond(operation, now, buffers)
       return
     }
     if (operation.parameters.replicaId >= 0) {
       this.#throttle.record(partitions)
       this.#options.hooks.health.onFollowerServed(operation.parameters.replicaId, totalBytes(partitions))
     }
-    this.#sendResponse(operation, response, this.#takeLoads(partitions))
+    this.#sendResponse(operation, response, this.#takeLoads(partitions), buffers)
+  }
+
+  /**
+   * Whether a consumer's records must be read before the response is laid out, because only their check tells how many
+   * bytes are sent. Small records that end with a whole batch are checked inside the response instead.
+   */
+  #needsOwnBuffer(asked: FetchPartition, rangeBytesMin: number, now: Millis): boolean {
+    const { bytes, log, location } = asked
+    if (bytes === 0 || asked.checked !== null || asked.load !== null || asked.remote !== null) return false
+    if (bytes >= rangeBytesMin) return !this.#fresh.includes(log!, location!.firstBatchOffset, now)
+    return asked.mayBeCut || bytes > UNSPLIT_BYTES_MAX
+  }
+
+  /** Reads a partition's records into a new entry of `buffers`, and keeps only their whole, intact batches. */
+  #readChecked(operation: FetchOperation, asked: FetchPartition, buffers: Buffer[], now: Millis): void {
+    const length = asked.bytes
+    const target = this.loads.allocate(length)
+    buffers.push(target)
+    try {
+      asked.bytes = this.#readPiece({ partition: asked, from: 0, length, target, at: 0 }, true, now)
+      asked.checked = target.subarray(0, asked.bytes)
+    } catch (error) {
+      this.#withdraw(operation, asked, error)
+    }
+  }
+
+  /** Reads records from memory or the page cache. Returns how many of the bytes may be sent. */
+  #readPiece({ partition, from, length, target, at }: RecordPiece, mustCheck: boolean, now: Millis): number {
+    const log = partition.log!
+    const slice = sliceLocation(partition.location!, from, length)
+    if (slice !== partition.location || !this.#ahead.take(slice, target, at)) {
+      if (log.readLastWrite(slice, target, at, now)) return length
+      const read = log.io.withoutWaiting(() => log.readInto(slice, target, at))
+      if (read !== length) throw shortRead(read, length)
+    }
+    return mustCheck ? log.countIntactBytes(slice, target, at) : length
   }
 
   /**
@@ -397,15 +446,20 @@ export class FetchHandler {
     return taken
   }
 
-  /** Copies the records into the response. Returns false if the records of a partition could not be read. */
+  /** Copies the records into the response. Returns false if it must be laid out again, with fewer records. */
   #fill(operation: FetchOperation, response: FetchResponseWriter, now: Millis): boolean {
+    const mustCheck = isConsumer(operation.parameters.replicaId)
     let isComplete = true
     for (const piece of response.pieces) {
       const { partition: asked, from, length, target, at } = piece
       try {
-        if (asked.load !== null) asked.load.buffer!.copy(target, at, from, from + length)
+        if (asked.checked !== null) asked.checked.copy(target, at, from, from + length)
+        else if (asked.load !== null) asked.load.buffer!.copy(target, at, from, from + length)
         else if (asked.remote !== null) asked.remote.copy(target, at, from, length)
-        else if (asked.bytes > 0 && !this.#takeAhead(piece)) readPiece(piece, now)
+        else if (asked.bytes > 0 && this.#readPiece(piece, mustCheck, now) < length) {
+          asked.mayBeCut = true
+          isComplete = false
+        }
       } catch (error) {
         isComplete = false
         this.#withdraw(operation, asked, error)
@@ -414,7 +468,7 @@ export class FetchHandler {
     return isComplete
   }
 
-  /** Drops a partition's records from the response after a page cache miss or a disk failure. */
+  /** Drops a partition's records from the response after a page cache miss, damage or a disk failure. */
   #withdraw(operation: FetchOperation, asked: FetchPartition, error: unknown): void {
     if (error instanceof ColdRead) {
       asked.bytes = 0
@@ -437,34 +491,36 @@ export class FetchHandler {
     return { results, sessionId, errorCode, throttleMs }
   }
 
-  #sendResponse(operation: FetchOperation, response: FetchResponseWriter, loads: RecordLoad[] | null): void {
+  #sendResponse(
+    operation: FetchOperation,
+    response: FetchResponseWriter,
+    loads: RecordLoad[] | null,
+    buffers: readonly Buffer[],
+  ): void {
     const release = (): void => {
       this.#release(response)
+      for (const buffer of buffers) this.loads.free(buffer)
       if (loads !== null) for (const load of loads) this.loads.giveBack(load)
     }
     countTraffic(operation)
     this.onTime?.(this.#options.clock.now() - operation.startedAt, operation.parameters.replicaId >= 0)
-    const isBehind = operation.parkedAt === -1 && (response.hasRanges || response.bufferBytes >= CATCHING_UP_BYTES)
+    const { results } = operation.outcome!
+    const isBehind = operation.parkedAt === -1 && totalBytes(results) >= CATCHING_UP_BYTES
     if (isBehind && operation.parameters.replicaId < 0 && operation.channel.expectRequest?.() === true) {
-      if (!response.hasRanges) this.#readAhead(response.pieces)
+      if (!response.hasRanges) this.#readAhead(results, response.pieces)
     }
+    for (const asked of results) asked.checked = null
     if (response.hasRanges) operation.channel.responses.sendFiles!(operation.response, response.parts(), release)
     else if (operation.response !== null) operation.response.send(response.frames(), release)
     else operation.channel.responses.send(response.frames(), release)
   }
 
-  #takeAhead({ partition, from, length, target, at }: RecordPiece): boolean {
-    const location = partition.location!
-    return from === 0 && length === location.length && this.#ahead.take(location, target, at)
-  }
-
   /** Schedules a read-ahead, but only if the response holds exactly one record range, read from the page cache. */
-  #readAhead(pieces: readonly RecordPiece[]): void {
-    const [piece, ...others] = pieces
-    if (piece === undefined || others.length > 0 || piece.partition.load !== null) return
-    if (piece.partition.remote !== null) return
-    const { partition, target, at } = piece
-    this.#ahead.follow(partition.log!, partition.location!, target, at)
+  #readAhead(results: readonly FetchPartition[], [piece]: readonly RecordPiece[]): void {
+    const [asked, ...others] = results.filter(({ bytes }) => bytes > 0)
+    if (asked === undefined || others.length > 0 || asked.load !== null || asked.remote !== null) return
+    const records = asked.checked ?? piece!.target.subarray(piece!.at, piece!.at + piece!.length)
+    this.#ahead.follow(asked.log!, asked.location!, records)
   }
 
   #release(response: FetchResponseWriter): void {
@@ -501,12 +557,4 @@ function totalBytes(partitions: readonly FetchPartition[]): number {
   let bytes = 0
   for (const { bytes: each } of partitions) bytes += each
   return bytes
-}
-
-function readPiece({ partition, from, length, target, at }: RecordPiece, now: Millis): void {
-  const log = partition.log!
-  const slice = sliceLocation(partition.location!, from, length)
-  if (log.readLastWrite(slice, target, at, now)) return
-  const read = log.io.withoutWaiting(() => log.readInto(slice, target, at))
-  if (read !== length) throw shortRead(read, length)
 }

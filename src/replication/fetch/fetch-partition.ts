@@ -56,6 +56,10 @@ export class FetchPartition implements WaitingFetch {
   log: PartitionLog | null = null
   /** The finished background read with the records, used instead of `location`. Valid for one event loop turn. */
   load: RecordLoad | null = null
+  /** The records, if they were read and checked before the response was laid out. Valid for one event loop turn. */
+  checked: Buffer | null = null
+  /** Whether the size limit may cut off the last batch at `location`. */
+  mayBeCut = false
   /** The finished read that holds records from the remote storage. `remoteNextOffset` is the offset after them. */
   remote: RemoteRead | null = null
   remoteNextOffset = -1
@@ -122,6 +126,7 @@ export class FetchPartition implements WaitingFetch {
     this.preferredReadReplica = -1
     this.bytes = 0
     this.load = null
+    this.checked = null
     this.remote = null
     this.isLoading = false
     this.isCommitted = false

@@ -102,6 +102,7 @@ export function locateRecords(
     asked.abortedTransactions = log.abortedTransactions(asked.fetchOffset, log.offsetBehind(location))
   asked.isCommitted = isConsumer(replicaId) || endsBefore(log, location, asked.highWatermark)
   asked.bytes = location.length
+  asked.mayBeCut = location.length === limit
   asked.log = log
   return true
 }

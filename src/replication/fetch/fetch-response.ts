@@ -19,6 +19,8 @@ const LEADER_FROM = 16
 
 /** Size of the buffers for records. A larger response has several buffers. */
 const CHUNK_BYTES = 1024 * 1024
+/** Records up to this size get a single gap, so that their batches can be checked in place. */
+export const UNSPLIT_BYTES_MAX = 128 * 1024
 /** Loaded records below this size are copied into the response, which is cheaper than sending a separate buffer. */
 const LOADED_BYTES_MIN = 16 * 1024
 /** Maximum size of the fields of one partition, without records and aborted transactions. */
@@ -243,12 +245,13 @@ export class FetchResponseWriter {
       return
     }
     if (isInserted(partition, this.#rangeBytesMin, null)) {
-      const { load, log, location, bytes } = partition
-      const records = load === null ? new LogFileRange(log!, location!) : load.buffer!.subarray(0, bytes)
+      const { checked, load, log, location, bytes } = partition
+      const records = checked ?? load?.buffer?.subarray(0, bytes) ?? new LogFileRange(log!, location!)
       this.#inserts.push({ records, chunk: this.#chunk, at: this.#at })
-      this.hasRanges ||= load === null
+      this.hasRanges ||= load === null && checked === null
       return
     }
+    if (partition.bytes <= UNSPLIT_BYTES_MAX) this.#need(partition.bytes)
     for (let from = 0; from < partition.bytes; ) {
       if (this.#at === this.#chunk.length) this.#need(1)
       const length = Math.min(partition.bytes - from, this.#chunk.length - this.#at)
@@ -328,9 +331,9 @@ function borrow(partitions: readonly FetchPartition[]): Loans | null {
 }
 
 function isInserted(partition: FetchPartition, rangeBytesMin: number, loans: Loans | null): boolean {
-  const { bytes, load, remote } = partition
+  const { bytes, checked, load, remote } = partition
   if (remote !== null) return loans?.has(partition) === true
-  return load === null ? partition.isCommitted && bytes >= rangeBytesMin : bytes >= LOADED_BYTES_MIN
+  return load === null && checked === null ? partition.isCommitted && bytes >= rangeBytesMin : bytes >= LOADED_BYTES_MIN
 }
 
 /** Computes an upper bound for the buffer space that the response needs. */

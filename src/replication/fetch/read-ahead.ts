@@ -1,10 +1,10 @@
-import * as batch from '#protocol/records/batch.js'
 import { ColdRead } from '#storage/directory-io.js'
 import { HeldSlice } from '#storage/log/held-slice.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { ReadLocation } from '#storage/log/log-types.js'
 import { LogError } from '#storage/log-error.js'
 import type { Clock } from '../../runtime/ports.js'
+import { wholeBatches } from './record-load.js'
 
 /** The size of the read-ahead buffer. Responses above this size are not read ahead. */
 export const AHEAD_BYTES_MAX = 128 * 1024
@@ -42,18 +42,18 @@ export class ReadAhead {
   }
 
   /**
-   * Schedules a read-ahead of the same size as `location`, starting after its last complete batch. `buffer` holds the
-   * bytes of `location` at position `at`.
+   * Schedules a read-ahead of the same size as `location`. It starts after the last whole batch in `records`, which
+   * are the bytes that were sent from that location.
    */
-  follow(log: PartitionLog, location: ReadLocation, buffer: Buffer, at: number): void {
+  follow(log: PartitionLog, location: ReadLocation, records: Buffer): void {
     if (location.length > AHEAD_BYTES_MAX) return
     if (this.#pause > 0) {
       this.#pause--
       return
     }
     if (this.#wanted === null) this.#clock.soon(this.#read)
-    const position = location.position + wholeBytes(buffer, at, at + location.length)
-    this.#wanted = { log, location: { ...location, position, firstBatchOffset: -1 } }
+    const { bytes, nextOffset } = wholeBatches(records, 0, records.length)
+    this.#wanted = { log, location: { ...location, position: location.position + bytes, firstBatchOffset: nextOffset } }
   }
 
   readonly #read = (): void => {
@@ -74,16 +74,4 @@ export class ReadAhead {
       if (!(error instanceof LogError || error instanceof ColdRead)) this.#onUnexpected(error)
     }
   }
-}
-
-/** Size of the complete batches at the start of `buffer[start, end)`. */
-function wholeBytes(buffer: Buffer, start: number, end: number): number {
-  let at = start
-  while (end - at >= batch.LOG_OVERHEAD_BYTES) {
-    const size = batch.sizeInBytes(buffer, at)
-    // The size may be invalid if the batch was damaged on the disk.
-    if (size < batch.LOG_OVERHEAD_BYTES || size > end - at) break
-    at += size
-  }
-  return at - start
 }

@@ -4,6 +4,7 @@ import type { ReadLocation } from '#storage/log/log-types.js'
 import { isOutdated, readLocation } from '#storage/log/reader.js'
 import { LogError } from '#storage/log-error.js'
 import type { AbortedTransaction } from '#storage/segment/aborted-index.js'
+import { completeSizeAt, lastOffsetAt } from '#storage/segment/any-batch.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { Partition } from '../partition/partition.js'
 import type { RemoteRead } from '../partition/remote-log.js'
@@ -87,7 +88,8 @@ export class RecordLoad {
         const read = await log.readIntoAsync(location, this.buffer, 0)
         if (read !== location.length) throw shortRead(read, location.length)
       }
-      this.bytes = location.length
+      const mustCheck = !this.isPrefetched && isConsumer(this.request.parameters.replicaId)
+      this.bytes = mustCheck ? log.countIntactBytes(location, this.buffer!, 0) : location.length
     } catch (error) {
       // Ignore the error if the log has changed during the read. The fetch then reads the log again.
       if (this.#isIntact) this.error = error
@@ -132,13 +134,23 @@ export class RecordLoad {
     return this.bytes > 0 ? bound >= this.#bound : bound === this.#bound
   }
 
-  /** Returns how many loaded bytes fit within `limit`. The first batch is included whole or not at all. */
+  /** Returns how many loaded bytes fit within `limit`. The first batch and those of a consumer are never cut. */
   bytesWithin(limit: number, minOneBatch: boolean): number {
     if (this.bytes <= limit) return this.bytes
     const firstBytes = Math.min(this.bytes, sizeInBytes(this.buffer!, 0))
-    if (firstBytes <= limit) return limit
-    return minOneBatch ? firstBytes : 0
+    if (firstBytes > limit) return minOneBatch ? firstBytes : 0
+    return isConsumer(this.request.parameters.replicaId) ? wholeBatches(this.buffer!, 0, limit).bytes : limit
   }
+}
+
+/** Returns the size of the whole batches at the start of `buffer[start, end)`, and the offset after them. */
+export function wholeBatches(buffer: Buffer, start: number, end: number): { bytes: number; nextOffset: number } {
+  let nextOffset = -1
+  let at = start
+  for (let size = 0; (size = completeSizeAt(buffer, at, end - at)) > 0; at += size) {
+    nextOffset = lastOffsetAt(buffer, at) + 1
+  }
+  return { bytes: at - start, nextOffset }
 }
 
 export function shortRead(read: number, wanted: number): LogError {

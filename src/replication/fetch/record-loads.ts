@@ -114,6 +114,17 @@ export class RecordLoads {
     const { buffer } = load
     if (--load.owners > 0 || buffer === null) return
     load.buffer = null
+    this.free(buffer)
+  }
+
+  /** Takes a buffer for records from the memory budget. The caller must `free` it. */
+  allocate(bytes: number): Buffer {
+    const buffer = bytes < POOLED_BYTES_MIN ? Buffer.allocUnsafeSlow(bytes) : this.#options.pool.take(bytes)
+    this.#options.budget.take(buffer.length)
+    return buffer
+  }
+
+  free(buffer: Buffer): void {
     this.#options.pool.give(buffer)
     this.#options.budget.give(buffer.length)
   }
@@ -150,7 +161,7 @@ export class RecordLoads {
       queue.queued.delete(load)
       queue.running.add(load)
       queue.bytes += load.request.bytesMax
-      void load.run(bytes => this.#allocate(bytes)).then(() => this.#onDone(queue, load))
+      void load.run(bytes => this.allocate(bytes)).then(() => this.#onDone(queue, load))
     }
   }
 
@@ -163,12 +174,6 @@ export class RecordLoads {
   #hasRoom(queue: LoadQueue, bytes: number): boolean {
     if (queue.bytes === 0 || bytes === 0) return true
     return queue.bytes + bytes <= this.queueBytesMax && this.#options.budget.leftForConsumers > this.queueBytesMax
-  }
-
-  #allocate(bytes: number): Buffer {
-    const buffer = bytes < POOLED_BYTES_MIN ? Buffer.allocUnsafeSlow(bytes) : this.#options.pool.take(bytes)
-    this.#options.budget.take(buffer.length)
-    return buffer
   }
 
   #onDone(queue: LoadQueue, load: RecordLoad): void {

@@ -1,5 +1,15 @@
-import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, lastOffsetAt } from '#storage/segment/any-batch.js'
+import { CURRENT_MAGIC, HEADER_UP_TO_MAGIC_BYTES, LOG_OVERHEAD_BYTES, magic, stamp } from '#protocol/records/batch.js'
+import {
+  baseOffsetAt,
+  completeSizeAt,
+  HEADER_BYTES_MAX,
+  isIntactAt,
+  lastOffsetAt,
+  leaderEpochAt,
+  mayReach,
+} from '#storage/segment/any-batch.js'
 import { StoreFailure } from '../../object-store/object-store.js'
+import { epochAt } from '../metadata/lineage.js'
 import { damaged } from '../objects/damage.js'
 import { positionsAround } from '../objects/indexes.js'
 import type { ChunkLease } from './chunk-lease.js'
@@ -10,9 +20,11 @@ import type { IndexedSegment, SegmentFiles } from './segment-files.js'
 export interface BatchPlace {
   readonly segmentId: string
   readonly position: number
+  /** The batch cannot begin before this offset. */
+  readonly offsetMin: number
 }
 
-/** Iterates over the batches of a remote segment, and validates their headers. */
+/** Iterates over the batches of a remote segment, and checks them. */
 export class BatchCursor {
   readonly of: IndexedSegment
   position = 0
@@ -29,6 +41,10 @@ export class BatchCursor {
   #slackBytes = 0
   /** The highest base offset that the batch at `position` can have, according to the offset index. */
   #offsetMax = Infinity
+  /** Whether the last batch that `skipTo` has passed is damaged. */
+  #hasSkippedDamage = false
+  /** Whether the offset index has an entry for the wanted offset itself, so that it cannot be in a gap. */
+  #isOffsetIndexed = false
 
   constructor(of: IndexedSegment, lease: ChunkLease, readBytesMin: number) {
     this.of = of
@@ -44,9 +60,13 @@ export class BatchCursor {
   /** Seeks to a batch at or before `offset`. Uses the `known` position if possible, otherwise the offset index. */
   async approach(files: SegmentFiles, offset: number, known: BatchPlace | null): Promise<void> {
     const { segment } = this.of
-    if (known?.segmentId === segment.id) this.position = known.position
-    else if (offset > segment.startOffset) {
-      const [from, to] = positionsAround(await files.index(this.of, 'offsetIndex'), segment, offset)
+    if (known?.segmentId === segment.id) {
+      this.position = known.position
+      this.#offsetMin = known.offsetMin
+    } else if (offset > segment.startOffset) {
+      const index = await files.index(this.of, 'offsetIndex')
+      const [from, to] = positionsAround(index, segment, offset)
+      this.#isOffsetIndexed = from > positionsAround(index, segment, offset - 1)[0]
       this.position = from
       this.#slackBytes = to - from
       if (from > 0) this.#offsetMax = offset
@@ -91,19 +111,66 @@ export class BatchCursor {
     return true
   }
 
-  /** Like `peek`, but returns false at a damaged header. */
-  peekIntact(): boolean {
+  /** How many bytes `check` needs. After a gap, they include the next base offset. Call `peek` first. */
+  get checkedBytes(): number {
+    const witnessBytes = this.baseOffset > this.#offsetMin ? LOG_OVERHEAD_BYTES : 0
+    return Math.min(this.size + witnessBytes, this.of.log.size - this.position)
+  }
+
+  /** Whether all that `check` needs is in memory. Call `peek` first. */
+  get isBatchHeld(): boolean {
+    return this.position + this.checkedBytes <= this.held!.end
+  }
+
+  /**
+   * Checks the whole current batch, which must be held. Throws StoreFailure.
+   *
+   * The checksum omits the base offset and the leader epoch. A raised base offset looks like a gap, but overlaps the
+   * next batch. A wrong epoch is corrected in memory from the segment's metadata, because no repair changes an object.
+   */
+  check(): void {
+    const { position, size, lastOffset, checkedBytes } = this
+    const { log, segment } = this.of
+    const bytes = this.held!.slice(position, checkedBytes)
+    if (!isIntactAt(bytes, 0)) throw damaged(log.name, `the checksum of the batch at position ${position} is wrong`)
+    if (checkedBytes >= size + LOG_OVERHEAD_BYTES && baseOffsetAt(bytes, size) <= lastOffset) {
+      throw damaged(log.name, `the batch at position ${position} overlaps the next one`)
+    }
+
+    const epoch = epochAt(segment.epochs, lastOffset)
+    if (epoch < 0 || magic(bytes, 0) !== CURRENT_MAGIC || leaderEpochAt(bytes, 0) === epoch) return
+    stamp(bytes, 0, this.baseOffset, epoch)
+    this.held!.write(position, bytes.subarray(0, HEADER_UP_TO_MAGIC_BYTES))
+  }
+
+  /** Like `peek` and `check`, but returns false unless the batch is held, intact, and has at most `bytesMax`. */
+  peekIntact(bytesMax: number): boolean {
     try {
-      return this.peek()
+      if (!this.peek() || this.size > bytesMax || !this.isBatchHeld) return false
+      this.check()
+      return true
     } catch (error) {
       if (error instanceof StoreFailure) return false
       throw error
     }
   }
 
-  /** Whether the whole current batch is in memory. Call `peek` first. */
-  get isBatchHeld(): boolean {
-    return this.position + this.size <= this.held!.end
+  /**
+   * Skips the held batches that end before `offset`. Throws StoreFailure if a gap follows a damaged one, because a
+   * wrong length or last offset would hide the wanted records. Other damage does not keep a reader from passing.
+   */
+  skipTo(offset: number): void {
+    while (this.peek() && this.lastOffset < offset) {
+      const { held, position, size } = this
+      this.#hasSkippedDamage = this.isBatchHeld
+        ? !isIntactAt(held!.slice(position, size), 0)
+        : mayReach(held!.buffer, held!.at, offset)
+      this.skip()
+    }
+    const isGapSuspect = this.#hasSkippedDamage || this.#isOffsetIndexed
+    if (isGapSuspect && (this.isAtEnd || (this.peek() && this.baseOffset > offset))) {
+      throw damaged(this.of.log.name, `the batch before position ${this.position} may contain offset ${offset}`)
+    }
   }
 
   /** Moves to the next batch. Call `peek` first. */

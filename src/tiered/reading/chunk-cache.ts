@@ -192,6 +192,11 @@ export class ChunkCache {
     }
   }
 
+  /** Evicts those of these chunks that no reader has pinned. */
+  evict(chunks: readonly CachedChunk[]): void {
+    for (const chunk of chunks) if (this.#idle.has(chunk)) this.#remove(chunk)
+  }
+
   #add(chunk: CachedChunk, isNeeded: boolean): void {
     const { id } = chunk.of.segment
     const known = this.#chunks.get(id) ?? []

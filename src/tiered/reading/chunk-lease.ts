@@ -1,3 +1,4 @@
+import { StoreFailure } from '../../object-store/object-store.js'
 import { apiError } from '../../replication/replication-error.js'
 import type { RemoteSegment } from '../remote-segment.js'
 import type { CachedChunk, ChunkCache, ChunkWaiter, OpenSegment } from './chunk-cache.js'
@@ -101,6 +102,13 @@ export class ChunkLease {
 
   release(): void {
     this.#unpin([...this.#pinned])
+  }
+
+  /** Like `release`. After damage, also evicts the chunks, so that the next attempt asks the store again. */
+  releaseAfter(error: unknown): void {
+    const chunks = [...this.#pinned]
+    this.release()
+    if (error instanceof StoreFailure && error.kind === 'damaged') this.#cache.evict(chunks)
   }
 
   /** Throws if the lease is closed, because the buffers of its chunks may have been reused. */

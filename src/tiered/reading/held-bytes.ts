@@ -42,6 +42,25 @@ export class HeldBytes {
     this.at = 0
   }
 
+  /** Returns the bytes of a range. They are copied only if they span two chunks. */
+  slice(position: number, length: number): Buffer {
+    this.seek(position)
+    const { start, end, buffer } = this.#pieces[this.#index]!
+    if (position + length <= end) return buffer!.subarray(position - start, position - start + length)
+    const joined = Buffer.allocUnsafe(length)
+    this.copy(joined, 0, position, length)
+    return joined
+  }
+
+  /** Replaces the bytes at `position` in the chunks themselves. */
+  write(position: number, bytes: Buffer): void {
+    for (const { start, end, buffer } of this.#pieces) {
+      const from = Math.max(start, position)
+      const to = Math.min(end, position + bytes.length)
+      if (from < to) bytes.copy(buffer!, from - start, from - position, to - position)
+    }
+  }
+
   copy(target: Buffer, at: number, position: number, length: number): void {
     for (const { start, end, buffer } of this.#pieces) {
       const from = Math.max(start, position)

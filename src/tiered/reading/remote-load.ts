@@ -1,8 +1,8 @@
 import { CURRENT_MAGIC, isTransactional, magic, sizeInBytes } from '#protocol/records/batch.js'
+import { readChecked } from '#storage/integrity/checked-batches.js'
 import type { PartitionLog } from '#storage/log/log.js'
-import { readRecordsUnblocked } from '#storage/log/unblocked-read.js'
 import type { AbortedTransaction } from '#storage/segment/aborted-index.js'
-import { lastOffsetAt } from '#storage/segment/any-batch.js'
+import { baseOffsetAt, lastOffsetAt } from '#storage/segment/any-batch.js'
 import type { BatchPrefix, RemoteRead, RemoteRequest } from '../../replication/partition/remote-log.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { RemoteSegment } from '../remote-segment.js'
@@ -99,11 +99,11 @@ export class RemoteLoad implements RemoteRead {
       if (isFirst) readAhead(files, this.lease, { ...window, spans, span, position, isReadCommitted })
       await holding
       this.lease.requireOpen()
-      while (cursor.peek() && cursor.lastOffset < offset) cursor.skip()
+      cursor.skipTo(offset)
       if (!cursor.peek()) continue
-      wanted = Math.max(bytesMax, cursor.size)
+      wanted = Math.max(bytesMax, cursor.checkedBytes)
       if (Math.min(cursor.position + wanted, span.segment.size) > cursor.held!.end) continue
-      this.#takeBatches(cursor, Math.min(span.endOffset, boundOffset), wanted)
+      this.#takeBatches(cursor, Math.min(span.endOffset, boundOffset), Math.max(bytesMax, cursor.size))
       return
     }
   }
@@ -113,19 +113,21 @@ export class RemoteLoad implements RemoteRead {
     this.#held = held
     this.segment = cursor.of.segment
     this.position = cursor.position
-    // Stop before damage. The next read reports it.
-    while (cursor.peekIntact() && cursor.lastOffset < endOffset && this.bytes + cursor.size <= bytesMax) {
+    if (cursor.lastOffset >= endOffset) return
+    cursor.check()
+    // Stop before later damage. The next read reports it.
+    do {
       this.#isTransactional ||= magic(held.buffer, held.at) === CURRENT_MAGIC && isTransactional(held.buffer, held.at)
       this.bytes += cursor.size
       this.nextOffset = cursor.lastOffset + 1
       cursor.skip()
-    }
+    } while (cursor.peekIntact(bytesMax - this.bytes) && cursor.lastOffset < endOffset)
   }
 
   /** Reads one local batch, so that a consumer advances when compaction has removed the last remote records. */
   async #readLocal(offset: number): Promise<void> {
-    const result = await readRecordsUnblocked(this.log, offset, 1, this.request.boundOffset)
-    if (result === null) return
+    const result = await readChecked(this.log, offset, 1)
+    if (result === null || lastOffsetAt(result.buffer, 0) >= this.request.boundOffset) return
     const { buffer } = result
     this.#held = new HeldBytes([{ start: 0, end: buffer.length, buffer }])
     this.segment = null
@@ -160,13 +162,16 @@ export class RemoteLoad implements RemoteRead {
     return { bytes, nextOffset }
   }
 
-  /** The size of the batches that end before `offset`. */
-  bytesBefore(offset: number): number {
-    if (offset >= this.nextOffset) return this.bytes
+  /** Returns the place of the first batch that does not end before `offset`. The records must be remote. */
+  placeOf(offset: number): BatchPlace {
+    const segmentId = this.segment!.id
+    if (offset >= this.nextOffset)
+      return { segmentId, position: this.position + this.bytes, offsetMin: this.nextOffset }
     const held = this.#held!
-    for (let bytes = 0; ; bytes += sizeInBytes(held.buffer, held.at)) {
-      held.seek(this.position + bytes)
-      if (lastOffsetAt(held.buffer, held.at) >= offset) return bytes
+    for (let position = this.position; ; position += sizeInBytes(held.buffer, held.at)) {
+      held.seek(position)
+      const offsetMin = baseOffsetAt(held.buffer, held.at)
+      if (lastOffsetAt(held.buffer, held.at) >= offset) return { segmentId, position, offsetMin }
     }
   }
 

@@ -109,9 +109,9 @@ export class RemoteLoads {
     const { segment, log } = load
     const isRemote = segment !== null && nextOffset < Math.min(log.localStartOffset, request.boundOffset)
     if (isRemote && !this.#loads.has(remoteLoadKey(request)) && this.#loads.size < LOADS_MAX) {
-      const bytes = load.bytesBefore(nextOffset)
-      const position = load.position + bytes
-      const place = { segmentId: segment.id, position }
+      const place = load.placeOf(nextOffset)
+      const { position } = place
+      const bytes = position - load.position
       const grown = load.ahead.aheadBytes * (load.waitedMs < WAITED_MS ? 1 : AHEAD_FACTOR)
       const aheadBytes = Math.min(Math.max(grown, AHEAD_FACTOR * bytes), this.#parts.chunks.bytesMax)
       const ahead = { ...load.ahead, place, aheadBytes }
@@ -231,7 +231,7 @@ export class RemoteLoads {
       await load.run(tools, this.#chooseWindow(load))
     } catch (error) {
       load.bytes = 0
-      load.lease.release()
+      load.lease.releaseAfter(error)
       if (!load.lease.isClosed) load.error = onFailure(load.request.partition, error)
     }
     this.#running--

@@ -197,6 +197,7 @@ export class RemoteReader implements RemoteLog {
       const result = spentMs < limitMs ? await within(clock, limitMs - spentMs, work(lease)) : LATE
       if (result !== LATE) return result
     } catch (error) {
+      lease.releaseAfter(error)
       throw this.#report(partition, error)
     } finally {
       this.#leases.delete(lease)

@@ -107,6 +107,10 @@ export class TimeSearch {
     for (let bytes = FIRST_READ_BYTES; !cursor.isAtEnd; bytes = Math.min(READ_BYTES_MAX, 2 * bytes)) {
       await cursor.hold(bytes)
       for (this.#lease.requireOpen(); cursor.peek(); cursor.skip()) {
+        // Check the skipped batches too, because a lowered timestamp would hide the wanted record.
+        if (!cursor.isBatchHeld) await cursor.hold(Math.max(bytes, cursor.checkedBytes))
+        this.#lease.requireOpen()
+        cursor.check()
         if (cursor.lastOffset >= stretch.endOffset) return
         if (cursor.lastOffset < offset || maxTimestampAt(cursor.held!.buffer, cursor.held!.at) < least()) continue
         yield cursor
@@ -116,7 +120,6 @@ export class TimeSearch {
   }
 
   async #findIn(cursor: BatchCursor, timestamp: number, offsetMin: number): Promise<TimestampOffset | null> {
-    if (!cursor.isBatchHeld) await cursor.hold(cursor.size)
     this.#lease.requireOpen()
     const batch = Buffer.allocUnsafe(cursor.size)
     cursor.held!.copy(batch, 0, cursor.position, cursor.size)

@@ -12,6 +12,9 @@ export type Budget = readonly [work: Work, mode: 'default' | 'queued' | 'synced'
  * checksum of a batch of 4 KiB or more copies it once in memory, into WebAssembly. The budgets leave room for the probes
  * of the directory, of which a slow machine has more per request.
  *
+ * A consumer's records are checked in a copy. So the kernel copies them twice too, and their checksum once more. Only
+ * large, fresh records go from the file to the socket.
+ *
  * Only the mode `synced` syncs. There, the kernel copies a batch once more, into the journal, and 100 partitions share
  * one hand-over. A batch of up to 8 KiB gets there by two copies in memory, and a larger one by a read of its segment.
  * A large batch skips the journal.
@@ -29,13 +32,13 @@ export const budgets: readonly Budget[] = [
   ['produce 64 KiB, rolling',            'default',   5.5,        0.9,        135,        115],
   ['produce 100 x 2 KiB',                'default',   140,         10,        420,        190],
   ['produce 100 x 2 KiB',                'queued',    160,          8,        420,        700],
-  ['produce and tail fetch 16 KiB',      'default',   7.5,        0.4,         68,         26],
+  ['produce and tail fetch 16 KiB',      'default',   7.5,        0.4,         68,         52],
   ['produce and tail fetch 1 MiB',       'default',    20,        0.8,       2100,       1900],
-  ['refetch 8 x 16 KiB, start cached',   'default',    30,          1,        400,        150],
-  ['refetch 8 x 16 KiB, all cached',     'default',    30,          1,        400,        150],
-  ['catch-up 8 x 256 KiB, all cached',   'default',    55,          1,        150,        150],
-  ['catch-up 8 x 256 KiB, start cached', 'default',    60,          2,        150,        150],
-  ['catch-up 8 x 256 KiB, cold',         'default',   100,          9,        150,        150],
+  ['refetch 8 x 16 KiB, start cached',   'default',    30,          1,        400,        360],
+  ['refetch 8 x 16 KiB, all cached',     'default',    30,          1,        400,        360],
+  ['catch-up 8 x 256 KiB, all cached',   'default',    55,          1,       4400,       3500],
+  ['catch-up 8 x 256 KiB, start cached', 'default',    60,          2,       4400,       3500],
+  ['catch-up 8 x 256 KiB, cold',         'default',   100,          9,       4400,       3500],
   ['produce 16 KiB',                     'synced',     10,        1.8,         72,         45],
   ['produce 1 MiB',                      'synced',     35,         13,       2100,       1900],
   ['produce 100 x 2 KiB',                'synced',    150,         10,        660,       1000],

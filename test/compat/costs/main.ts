@@ -43,7 +43,7 @@ const setups: readonly Setup[] = [
   {
     title: 'without sendfile',
     missingCall: 'sendfile',
-    proof: { cost: 'KiB via kernel', works: ['catch-up 8 x 256 KiB, all cached'] },
+    proof: { cost: 'KiB via kernel', works: ['produce and tail fetch 1 MiB'] },
   },
 ]
 

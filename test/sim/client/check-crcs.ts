@@ -7,11 +7,8 @@ import { Violation } from '../checkers/history.js'
 import type { World } from '../world.js'
 
 /**
- * Validates a fetch response like a consumer with `check.crcs`, and also checks that its offsets have no gaps. Returns
- * false if the consumer must drop the response and fetch again.
- *
- * Only a replica with a damaged segment may send a bad response, because a broker serves damaged bytes until it detects
- * the damage.
+ * Checks that a fetch response has only whole, undamaged batches, and that its offsets have no gaps. Returns false if
+ * the consumer must fetch again, because a replica with a damaged segment has refused the read.
  */
 export function isUsable(world: World, host: string, apiKey: number, request: unknown, response: unknown): boolean {
   const nodeId = world.nodes.find(({ hostName }) => hostName === host)?.id ?? -1
@@ -23,11 +20,10 @@ export function isUsable(world: World, host: string, apiKey: number, request: un
       if (!world.damage.isScarred(nodeId, name)) return true
       if (acquiredRecords.length === 0) return errorCode !== ErrorCode.CORRUPT_MESSAGE
       const bytes = Buffer.from(records ?? [])
-      const intact = world.logs.scars.intactPart(name, bytes)
-      return (
-        intact.length === bytes.length &&
-        endOfRun(intact, acquiredRecords[0]!.firstOffset) > acquiredRecords.at(-1)!.lastOffset
-      )
+      requireIntact(world, nodeId, name, bytes)
+      const end = endOfRun(bytes, acquiredRecords[0]!.firstOffset)
+      if (end <= acquiredRecords.at(-1)!.lastOffset) throw skipped(nodeId, name, end)
+      return true
     }),
   )
 }
@@ -46,15 +42,23 @@ function isUsableFetch(world: World, nodeId: number, { topics }: FetchRequest, {
   const bytes = Buffer.from(data.records ?? [])
   if (bytes.length === 0) return true
 
-  const intact = isScarred ? world.logs.scars.intactPart(name, bytes) : bytes
-  const last = [...batchPositions(intact)].at(-1)
-  const end = endOfRun(intact, fetchOffset)
-  const hasGap = last === undefined || end !== lastOffset(intact, last) + 1 || end === fetchOffset
-  if (hasGap && !isScarred) {
-    throw new Violation(`no record is skipped: node ${nodeId} leaves out offset ${end} of ${name}`)
-  }
-  Object.assign(data, { records: intact })
-  return !hasGap
+  if (isScarred) requireIntact(world, nodeId, name, bytes)
+  const last = [...batchPositions(bytes)].at(-1)
+  const end = endOfRun(bytes, fetchOffset)
+  if (last === undefined || end !== lastOffset(bytes, last) + 1 || end === fetchOffset) throw skipped(nodeId, name, end)
+  return true
+}
+
+function requireIntact(world: World, nodeId: number, name: string, bytes: Buffer): void {
+  const { length } = world.logs.scars.intactPart(name, bytes)
+  if (length === bytes.length) return
+  throw new Violation(
+    `no damaged batch is served: node ${nodeId} sends one of ${name}, at byte ${length} of a response`,
+  )
+}
+
+function skipped(nodeId: number, name: string, offset: number): Violation {
+  return new Violation(`no record is skipped: node ${nodeId} leaves out offset ${offset} of ${name}`)
 }
 
 /** Returns the end offset of the batches that follow each other without a gap, starting at `offset`. */

@@ -97,13 +97,13 @@ export const DAMAGE_MUTANTS: readonly Mutant[] = [
   },
   {
     ...DAMAGE,
-    name: 'serves the batches of a bad sector that it has found',
+    name: 'serves batches without checking them',
     nodes: 1,
     sync: true,
-    file: 'storage/segment/segment.js',
-    find: 'this.damage.find(one => one.toOffset > offset && !one.isServed)',
-    put: 'undefined',
-    breaks: 'damage that was found is not served',
+    file: 'storage/log/read-check.js',
+    find: ' || !isIntactAt(buffer, at)',
+    put: '',
+    breaks: 'no damaged batch is served',
   },
   {
     ...DAMAGE,

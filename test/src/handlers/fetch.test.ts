@@ -164,7 +164,7 @@ test('the first batch is always whole, later partitions need room for their firs
   assert.deepEqual(lengths([{ maxBytes: 1 }]), [first])
   assert.deepEqual(lengths([{ maxBytes: 0 }]), [first])
   assert.deepEqual(lengths([{}], { maxBytes: 0 }), [first])
-  assert.deepEqual(lengths([{ maxBytes: first + 10 }]), [first + 10])
+  assert.deepEqual(lengths([{ maxBytes: first + 10 }]), [first], 'a consumer gets no batch that is cut off')
   assert.deepEqual(lengths([{}, { partition: 1 }], { maxBytes: 1 }), [first, 0])
   assert.deepEqual(lengths([{}, { partition: 1 }], { maxBytes: all + other - 1 }), [all, 0])
   assert.deepEqual(lengths([{}, { partition: 1 }], { maxBytes: all + other }), [all, other])
@@ -501,7 +501,7 @@ test('when memory is short, responses are smaller', async () => {
   broker.createTopic('t', 1, { config: { maxMessageBytes: 5_000_000 } })
   for (let i = 0; i < 10; i++) produceTo(client, batchOf(['x'.repeat(100_000)]))
   const ask = (): number => fetchFrom(client, [{ maxBytes: 10_000_000 }], { maxBytes: 10_000_000 })[0]!.records.length
-  assert.equal(ask(), 750_000, 'half of what consumers may have')
+  assert.equal(ask(), 7 * batchOf(['x'.repeat(100_000)]).length, 'half of what consumers may have is 750,000 bytes')
   broker.budget.take(1_400_000)
   assert.ok(ask() <= 110_000)
   broker.budget.give(1_400_000)
@@ -577,24 +577,33 @@ function takeFiles({ transport }: WireClient): number[] {
   return sizes
 }
 
-test("large slices of a consumer's response are sent from their files, with the same bytes", async () => {
+test("large, fresh slices of a consumer's response are sent from their files, with the same bytes", async () => {
   const { broker, client, dial, clock } = await settingWithTopic(3)
   const batches = [140_000, 10, 50_000].map(bytes => batchOf(['x'.repeat(bytes)]))
-  const wanted = batches.map((_, partition) => ({ partition }))
+  const produceAll = () => batches.map((batch, partition) => produceTo(client, batch, { partition }))
   const [direct, waiting] = [dial(), dial()]
   const [directSizes, waitingSizes] = [takeFiles(direct), takeFiles(waiting)]
-  waiting.send(Fetch, 12, fetchRequest([{}], { maxWaitMs: 500 }))
-  for (const [partition, batch] of batches.entries()) produceTo(client, batch, { partition })
-  await clock.settle()
-  assert.deepEqual(answersOf(waiting.receive(Fetch, 12)), fetchFrom(client, [{}]))
-  assert.deepEqual(waitingSizes, [batches[0]!.length])
-  assert.equal(fetchFrom(waiting, [{ partition: 1 }]).length, 1, 'the connection continues')
-  for (const version of [4, 12]) {
+  const fetchDirectly = async (offset: number, version = 12): Promise<number[]> => {
+    const wanted = batches.map((_, partition) => ({ partition, offset }))
     direct.send(Fetch, version, fetchRequest(wanted))
     await clock.settle()
     assert.deepEqual(answersOf(direct.receive(Fetch, version)), fetchFrom(client, wanted, { version }))
-    assert.deepEqual(directSizes.splice(0), [batches[0]!.length, batches[2]!.length])
+    return directSizes.splice(0)
   }
+  produceAll()
+  assert.deepEqual(await fetchDirectly(0), [], 'records of unknown age are checked')
+
+  waiting.send(Fetch, 12, fetchRequest([{ offset: 1 }], { maxWaitMs: 500 }))
+  produceAll()
+  await clock.settle()
+  assert.deepEqual(answersOf(waiting.receive(Fetch, 12)), fetchFrom(client, [{ offset: 1 }]))
+  assert.deepEqual(waitingSizes, [batches[0]!.length])
+  assert.equal(fetchFrom(waiting, [{ partition: 1 }]).length, 1, 'the connection continues')
+  for (const version of [4, 12])
+    assert.deepEqual(await fetchDirectly(1, version), [batches[0]!.length, batches[2]!.length])
+
+  await clock.advance(501)
+  assert.deepEqual(await fetchDirectly(1), [], 'older records are checked')
   assert.equal(broker.budget.used, 0)
 })
 

@@ -3,9 +3,9 @@ import { test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { crc32 } from '#protocol/records/checksum/crc32.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
-import { parseBatches } from '#src/share-delivery/share-reading.js'
 import { LogError } from '#storage/log-error.js'
-import { batchOf } from '../../storage/support.js'
+import { overwrite } from '../../storage/integrity/support.js'
+import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { shareSetting, summaryOf } from './support.js'
 
 test('only the batches that a member gets are read', async t => {
@@ -33,15 +33,21 @@ test('gaps of compaction are skipped, also where records were released', async t
   assert.equal(await a.fetch(), '5000000-5000001x1')
 })
 
-test('a read ends before a base offset that cannot be right, so that the group skips no records', () => {
-  const parse = (...baseOffsets: number[]) => {
-    const bytes = Buffer.concat(baseOffsets.map(baseOffset => batchOf({ baseOffset })))
-    return parseBatches(bytes, bytes.length, 0, 10).map(({ firstOffset }) => firstOffset)
-  }
-  assert.deepEqual(parse(0, 1, 5, 9), [0, 1, 5, 9])
-  assert.deepEqual(parse(0, 1, 10), [0, 1])
-  assert.deepEqual(parse(0, 1, 6, 3), [0, 1])
-  assert.deepEqual(parse(0, 0, 2), [0])
+test('the batches before a damaged one are delivered, and the group skips nothing', async t => {
+  const { a, batch, copy, partition } = await shareSetting(t)
+  const batches = [0, 2, 4].map(baseOffset => batch(2, { baseOffset }))
+  copy(...batches)
+  const { file } = partition().log.state.active
+  const position = 2 * batches[0]!.length - 2
+  const intact = file.read(position, 1)[0]!
+  const write = (byte: number) =>
+    overwrite(partition().log.state.environment.disk as SimDisk, file.path, position, Uint8Array.of(byte))
+
+  write(intact ^ 8)
+  assert.equal(await a.fetch(), '0-1x1')
+  assert.equal(await a.fetch(), 'CORRUPT_MESSAGE')
+  write(intact)
+  assert.equal(await a.fetch(), '2-5x1')
 })
 
 test('a recent batch whose base offset has grown on the disk is not delivered', async t => {
@@ -54,7 +60,7 @@ test('a recent batch whose base offset has grown on the disk is not delivered', 
     target[at + 4] = 1
     return length
   })
-  assert.equal(await a.fetch(), 'KAFKA_STORAGE_ERROR')
+  assert.equal(await a.fetch(), 'CORRUPT_MESSAGE')
   damaged.mock.restore()
   assert.equal(await a.fetch(), '0-0x1')
 })
@@ -105,9 +111,17 @@ test('a start offset after the end of the log waits for its record', async t => 
 test('read_committed waits for open transactions and leaves out aborted ones', async t => {
   const { a, batch, copy } = await shareSetting(t, { group: { 'share.isolation.level': 'read_committed' } })
   const data = (baseOffset: number, producerId: number, baseSequence: number) =>
-    batch(2, { baseOffset, producerId, producerEpoch: 0, baseSequence, isTransactional: true })
+    batch(2, { baseOffset, producerId, producerEpoch: 0, baseSequence, isTransactional: true, partitionLeaderEpoch: 0 })
   const marker = (baseOffset: number, producerId: number, type: 'ABORT' | 'COMMIT') =>
-    buildEndTransactionMarker({ type, baseOffset, producerId, producerEpoch: 0, coordinatorEpoch: 0, timestamp: 0 })
+    buildEndTransactionMarker({
+      type,
+      baseOffset,
+      producerId,
+      producerEpoch: 0,
+      coordinatorEpoch: 0,
+      timestamp: 0,
+      partitionLeaderEpoch: 0,
+    })
   copy(data(0, 7, 0), data(2, 8, 0), data(4, 7, 2), marker(6, 8, 'COMMIT'))
   assert.equal(await a.fetch(), '')
   copy(marker(7, 7, 'ABORT'), data(8, 7, 4), marker(10, 7, 'COMMIT'), data(11, 8, 2))

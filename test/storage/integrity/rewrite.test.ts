@@ -60,6 +60,7 @@ test('a rewritten segment has the new batches, and its old file is set aside', a
 test('a lost file is not set aside, and a segment without batches stays', async () => {
   const { log, directory } = await reopen(await filled(), disk => disk.remove(fileOf(4, '.log')))
   await replace(log, [0, 3], [1])
+  log.state.integrity.noteGap(12)
   await directory.setAside.refresh()
   assert.deepEqual([basesOf(log), directory.setAside.entries, values(log).length], [[0, 4, 8, 12], [], 5])
 })

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { stampCrc } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { loadCompression } from '#protocol/records/compression/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
@@ -84,7 +85,11 @@ test('a lookup finds only records from the log start on and below the limit', as
 
 test('a lookup reads the records of no batch that is too old or below the log start', async () => {
   const { log } = rig()
-  const unreadable = (timestamp: number) => batchOf({ timestamp }).fill(0xff, 61)
+  const unreadable = (timestamp: number) => {
+    const bytes = batchOf({ timestamp }).fill(0xff, 61)
+    stampCrc(bytes, 0)
+    return bytes
+  }
   for (const buffer of [unreadable(50), unreadable(10), batchOf({ timestamp: 60 })]) append(log, buffer)
   assert.equal((await log.offsetOfMaxTimestamp())?.offset, 2)
   await assert.rejects(offsetAt(log, 20), { name: 'LogError' })
@@ -153,10 +158,10 @@ for (const [name, search] of Object.entries(lookups)) {
     }
   })
 
-  test(`a lookup ${name} finds nothing in a batch that the file no longer has in full`, async () => {
+  test(`a lookup ${name} fails at a batch that the file no longer has in full`, async () => {
     const { log, device } = descending()
-    device.before(/read 0.log/, () => device.before(/read 0.log/, () => log.state.segments[0]!.file.truncate(62)))
-    assert.notEqual((await search(log))?.offset, 0)
+    device.before(/read 0.log/, () => log.state.segments[0]!.file.truncate(62))
+    await assert.rejects(search(log), { code: 'CORRUPT_MESSAGE' })
   })
 
   test(`a lookup ${name} finds nothing in a missing file, and fails at other disk errors`, async () => {
@@ -170,7 +175,7 @@ for (const [name, search] of Object.entries(lookups)) {
 
   test(`a lookup ${name} does not return a record that is truncated during its read`, async () => {
     const { log, device } = await segmentsOf([0])
-    device.before(/read 0.log/, () => device.before(/read 0.log/, () => queueMicrotask(() => log.truncateTo(0))))
+    device.before(/read 0.log/, () => queueMicrotask(() => log.truncateTo(0)))
     assert.equal(await search(log), null)
   })
 }

@@ -47,7 +47,7 @@ class Consumer {
     if (!wasAhead) this.#log.readInto(location, buffer, 7)
     const answer = buffer.subarray(7)
     assert.deepEqual(answer, log.read(offset, maxBytes, log.logEndOffset, true)!.buffer)
-    this.ahead.follow(this.#log, location, buffer, 7)
+    this.ahead.follow(this.#log, location, answer)
     return { wasAhead, next: Math.max(offset, ...[...batchPositions(answer)].map(at => lastOffset(answer, at) + 1)) }
   }
 

@@ -264,6 +264,50 @@ test('an offset index that points behind the offset is damage, and skips no reco
   assert.match(warnings()[0]!, /The offset index of .* is damaged: it points behind offset 1/)
 })
 
+test('no flipped bit of an object reaches a consumer, or makes it skip a record', async t => {
+  // The base offset, the length, the leader epoch, the magic byte, the last offset and a value, in each batch.
+  for (const [at, mask] of [
+    [7, 1],
+    [7, 2],
+    [7, 8],
+    [11, 1],
+    [15, 1],
+    [16, 2],
+    [26, 1],
+    [500, 8],
+  ] as const) {
+    for (let damaged = 0; damaged < 4; damaged++) {
+      const { fetch, catalog, bucket } = await offloaded(t)
+      let [intact, batchBytes] = [Buffer.alloc(0), 0]
+      changeObject(bucket, keysOf(catalog.segments[1]!).log, bytes => {
+        intact = Buffer.from(bytes)
+        batchBytes = bytes.length / 4
+        bytes[damaged * batchBytes + at]! ^= mask
+        return bytes
+      })
+      let served = Buffer.alloc(0)
+      while (served.length < intact.length) {
+        const { text, parts } = await fetch([[0, 4 + served.length / batchBytes]])
+        if (text === 'KAFKA_STORAGE_ERROR') break
+        served = Buffer.concat([served, parts[0]!.records!])
+      }
+      const expected = at === 15 ? intact : intact.subarray(0, damaged * batchBytes)
+      assert.ok(served.equals(expected), `byte ${at} of batch ${damaged}: ${served.length / batchBytes} were served`)
+    }
+  }
+})
+
+test('damaged bytes leave the cache, so that a restored object is served at once', async t => {
+  const { fetch, catalog, bucket, clock } = await offloaded(t)
+  const flip = () =>
+    changeObject(bucket, keysOf(catalog.segments[0]!).log, bytes => bytes.fill(bytes[500]! ^ 8, 500, 501))
+  flip()
+  assert.equal((await fetch([[0, 0]])).text, 'KAFKA_STORAGE_ERROR')
+  flip()
+  await clock.advance(250)
+  assert.equal((await fetch([[0, 0]])).text, '[0,1,2,3]')
+})
+
 /** Batches of many sizes, times that jump, transactions of three producers, and new epochs. */
 function fillRandomly({ append, broker }: TieredSetting, random: SeededRandom): void {
   const sequences = [0, 0, 0]

@@ -1,0 +1,87 @@
+import { HEADER_UP_TO_MAGIC_BYTES, stamp } from '#protocol/records/batch.js'
+import { logSuffix } from '../file-names.js'
+import { baseOffsetAt, completeSizeAt, isIntactAt, lastOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
+import { DamageError } from '../segment/damage.js'
+import type { Segment } from '../segment/segment.js'
+import type { LogState } from './log-state.js'
+import type { ReadLocation } from './log-types.js'
+
+/**
+ * Checks the bytes of a location, which were read into `buffer` at `start`, before they are served. Returns the size of
+ * the intact batches at their beginning. Reports any damage for repair, and throws DamageError if the first batch is
+ * damaged. May throw ColdRead if the leader epochs are not loaded.
+ *
+ * A batch that is cut off at the end does not count. Its checksum cannot be verified, and some clients, such as
+ * kafka-go, would deliver its complete records.
+ *
+ * The checksum omits four fields. A wrong length or magic byte makes it fail anyway. The leader epoch is compared with
+ * the log's epochs. The base offset must continue the previous batch, and that of the first batch must be the located
+ * one. Where the log may have gaps, a raised base offset looks like a gap. So a batch after a gap counts only once the
+ * next header or the end of the segment has confirmed it.
+ */
+export function countIntactBytes(state: LogState, location: ReadLocation, buffer: Buffer, start: number): number {
+  const segment = location.segment!
+  const endOffset = state.endOffsetOf(segment)
+  const { gapsEnd } = state.integrity
+  const end = start + location.length
+  const segmentEnd = start + segment.size - location.position
+
+  let nextOffset = location.firstBatchOffset
+  let epoch = -1
+  let epochEndOffset = -1
+  let confirmedEnd = start
+  let problem: string | null = null
+  let at = start
+  while (end - at >= HEADER_UP_TO_MAGIC_BYTES) {
+    const firstOffset = baseOffsetAt(buffer, at)
+    if (firstOffset !== nextOffset && (at === start || firstOffset < nextOffset || firstOffset > gapsEnd)) {
+      problem = `a batch has the base offset ${firstOffset}, which does not fit its neighbours`
+      break
+    }
+    confirmedEnd = at
+
+    const size = completeSizeAt(buffer, at, segmentEnd - at)
+    if (at > start && size > end - at) break
+    if (size === 0 || size > end - at || !isIntactAt(buffer, at)) {
+      problem = 'a batch does not match its length or its checksum'
+      break
+    }
+
+    const lastOffset = lastOffsetAt(buffer, at)
+    if (lastOffset >= endOffset) {
+      problem = `a batch has the base offset ${firstOffset}, which is beyond its segment`
+      break
+    }
+
+    if (lastOffset >= epochEndOffset) {
+      epoch = state.epochs.epochOf(lastOffset)
+      epochEndOffset = state.epochs.endOf(epoch, Infinity).endOffset
+    }
+    // Old versions of Kafka wrote runs of batches that contradict the log's epochs. Only an examination can tell such
+    // a run from damage.
+    if (epoch >= 0 && leaderEpochAt(buffer, at) !== epoch && state.epochFile.isComplete) {
+      if (isOnlyEpochDamaged(segment, firstOffset)) stamp(buffer, at, firstOffset, epoch)
+      else if (firstOffset >= segment.oddEpochsBelow) {
+        problem = `a batch has the leader epoch ${leaderEpochAt(buffer, at)} instead of ${epoch}`
+        break
+      }
+    }
+
+    at += size
+    if (firstOffset === nextOffset || lastOffset + 1 === endOffset || at === segmentEnd) confirmedEnd = at
+    nextOffset = lastOffset + 1
+  }
+
+  if (problem === null && confirmedEnd > start) return confirmedEnd - start
+  const path = segment.pathOf(logSuffix)
+  if (confirmedEnd === start) {
+    throw new DamageError(path, `is damaged at byte ${location.position}: ${problem ?? 'a batch is incomplete'}`)
+  }
+  state.environment.suspect(path)
+  return confirmedEnd - start
+}
+
+/** Whether an examination has found that the batch is right except for its leader epoch, and may be served. */
+function isOnlyEpochDamaged({ damage }: Segment, offset: number): boolean {
+  return damage.some(({ isServed, fromOffset, toOffset }) => isServed && fromOffset <= offset && offset < toOffset)
+}
