@@ -63,6 +63,8 @@ export class MovesRun {
     for (let round = 0; round < ROUNDS; round++) await this.#runRound()
     world.isHealed = true
     await Promise.all(writers.map(writer => writer.stop()))
+    // The last records with acks=0 or acks=1 can be read only when they are committed.
+    await this.#director.clock.sleep(1000)
     await this.#settle(() => this.#findUnsettled() ?? world.replicas.expectSameLogs())
     for (const writer of writers) await this.#check(writer)
   }

@@ -27,6 +27,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   {
     ...MOVES,
     name: 'planned move: a leader does not wait for records with acks=0',
+    seed: 2,
     file: 'src/replication/produce/produce-operation.js',
     find: 'partition.onAccepted(end)',
     put: 'acks !== 0 && partition.onAccepted(end)',
