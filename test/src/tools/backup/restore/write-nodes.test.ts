@@ -44,7 +44,7 @@ test('a broker reads and writes only its own partitions, and only a voter gets t
   const voters = { 'controller.quorum.voters': '9@localhost:9093' }
   const broker = nodeWith({ ...voters, 'process.roles': 'broker', listeners: 'PLAINTEXT://localhost:9092' })
   const brokers = [1, 2].map(id => ({ id, rack: null }))
-  const { disk, sizes } = await restored({ nodes: [broker], brokers, topics: ['t'] })
+  const { disk, sizes } = await restored({ nodes: [broker], brokers, topics: ['t'], replicationFactor: 1 })
   const folder = foldersIn(disk, '/data')
   assert.match(folder, /^t-\d$/)
   assert.deepEqual(sizes, [disk.fileSize(`/data/${folder}/${'0'.repeat(20)}.log`)])
