@@ -30,6 +30,7 @@ const SETUPS = {
         }),
       ],
       brokers: [1, 2].map(id => ({ id, rack: null })),
+      replicationFactor: 1,
       folder: {
         path: '/c',
         fileName: NODES_FILE,
