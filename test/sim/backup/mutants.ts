@@ -186,7 +186,7 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     name: "judges the past by today's delete.retention.ms",
     breaks: 'tables',
     episode: 'tombstone',
-    seed: 1,
+    seed: 4,
     edits: [{ file: 'src/tools/transfer/source/saved-log.js', find: 'this.holes.distrustTombstones()', put: '' }],
   },
   {
