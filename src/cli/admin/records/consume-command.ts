@@ -82,5 +82,5 @@ function addReadingOptions(command: Command): Command {
       once(nonEmpty),
     )
     .option('--uncommitted', 'include records of open and aborted transactions')
-    .option('--allow-gaps', 'accept missing offsets, as in a topic that was compacted earlier')
+    .option('--allow-gaps', 'accept missing offsets, as in a topic that is or was compacted')
 }

@@ -11,6 +11,9 @@ const SENTENCES = {
   unreadable: (records: string) => `printed ${records} without decoding`,
 }
 
+/** Matches the filter's error for a record that lacks a field, which is ordinary with several event types. */
+const MISSING_FIELD = / no (field|header|item) /
+
 export type ProblemKind = keyof typeof SENTENCES
 
 interface Tally {
@@ -24,6 +27,8 @@ export class Problems {
   readonly #warn: (message: string) => void
   readonly #follows: boolean
   readonly #tallies = new Map<ProblemKind, Tally>()
+  /** The first record that the filter skipped although it has the fields, so that it may be a match. */
+  #undecided: string | undefined
 
   constructor(warn: (message: string) => void, follows: boolean) {
     this.#warn = warn
@@ -35,6 +40,7 @@ export class Problems {
     const tally = this.#tallies.get(kind) ?? { count: 0, reported: 0, first: `${placeOf(record)}: ${reason}` }
     this.#tallies.set(kind, tally)
     tally.count++
+    if (kind === 'unfiltered' && !MISSING_FIELD.test(reason)) this.#undecided ??= `${placeOf(record)}: ${reason}`
     if (this.#follows && tally.count >= 10 * tally.reported) this.#report(kind, tally)
   }
 
@@ -43,7 +49,7 @@ export class Problems {
     for (const [kind, tally] of this.#tallies) if (tally.count > tally.reported) this.#report(kind, tally)
   }
 
-  /** Throws Failure if records could not be decoded, or if the filter had errors and no record matched. */
+  /** Throws Failure if records were not decoded, if the filter failed on a value, or if it had errors and no match. */
   check(printed: number): void {
     const undecoded = this.#tallies.get('undecoded') ?? this.#tallies.get('unreadable')
     if (undecoded !== undefined) {
@@ -55,9 +61,12 @@ export class Problems {
       throw new Failure(`some records could not be decoded; ${advice}`)
     }
     if (printed === 0 && this.#tallies.size > 0) {
-      const isMissing = / no (field|header|item) /.test(this.#tallies.get('unfiltered')!.first)
+      const isMissing = MISSING_FIELD.test(this.#tallies.get('unfiltered')!.first)
       const advice = isMissing ? '; has() guards an optional field' : ''
       throw new Failure(`no record matched, but the filter did not fit all of them${advice}`)
+    }
+    if (this.#undecided !== undefined) {
+      throw new Failure(`matches may be missing, because the filter failed on ${this.#undecided}`)
     }
   }
 

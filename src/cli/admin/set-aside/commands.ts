@@ -35,6 +35,7 @@ export function addSetAside(parent: Command, host: Host): void {
     .addOption(
       new Option('--open', 'include records of transactions whose outcome is unknown').conflicts('uncommitted'),
     )
+    .addOption(new Option('--no-open', 'leave those records out, and still exit with 0').conflicts('uncommitted'))
     .option('--uncommitted', 'include records of open and aborted transactions')
   withConfirmationFlags(add('delete', 'remove', 'delete records that were set aside, and stray logs'))
 }

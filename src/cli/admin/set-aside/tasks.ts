@@ -63,17 +63,19 @@ async function exportRecords(terminal: Terminal, options: Options, paths: readon
   terminal.note(`Exported ${counted(count, 'record')} of ${topics[0]}.`)
   for (const note of exportNotes(entries, reader)) terminal.note(note)
   const [first] = reader.damages
-  if (first === undefined) return
-  throw new Failure(`skipped damaged bytes in ${counted(reader.damages.size, 'file')}, first in ${first[1]}`)
+  if (first !== undefined) {
+    throw new Failure(`skipped damaged bytes in ${counted(reader.damages.size, 'file')}, first in ${first[1]}`)
+  }
+  // The commit marker of such a transaction may be among the records that were lost.
+  if (reader.leftOut.open > 0 && options.open === undefined) {
+    throw new Failure('the export may lack committed records. Add --open to include them, or --no-open to accept that')
+  }
 }
 
 function* exportNotes(entries: readonly SetAsideEntry[], { leftOut }: EntryReader): Generator<string> {
   const has = (kind: SetAsideKind): boolean => entries.some(entry => entry.kind === kind)
   if (leftOut.aborted > 0) yield `Left out ${counted(leftOut.aborted, 'record')} of aborted transactions.`
-  if (leftOut.open > 0) {
-    const records = counted(leftOut.open, 'record')
-    yield `Warning: left out ${records} of transactions whose end is not known. Add --open to include them.`
-  }
+  if (leftOut.open > 0) yield `Left out ${counted(leftOut.open, 'record')} of transactions whose end is not known.`
   if (has('precaution')) yield 'Entries of the kind precaution may have records that their producers have sent again.'
   if (has('stray')) yield 'Stray logs may have records that the topic still has, or those of a deleted topic.'
   if (entries[0]!.topic === metadataTopic) yield 'The snapshots of the metadata log are not exported.'

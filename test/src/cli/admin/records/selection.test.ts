@@ -256,3 +256,11 @@ test('a text that is no symbol of an enum is reported, and a group does not skip
     '{"status":"PAID"}\n',
   )
 })
+
+test('a filter that fails on a value has status 1, even if other records match', async () => {
+  await ok('topics create typed')
+  await ok('produce typed', { input: '{"a":9}\n{"b":9}\n{"a":"much"}\n' })
+  const { stdout } = await fails('consume typed --filter value.a>5', 1, /matches may be missing.*typed-0@2/)
+  assert.equal(stdout, '{"a":9}\n')
+  await fails('consume typed --filter value.a>5 --until 2', 0, /skipped 1 record/)
+})

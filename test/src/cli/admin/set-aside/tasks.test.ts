@@ -12,7 +12,7 @@ import { append, configOf, load, marker, put, startMs, topicId } from '../../../
 import { testFolder } from '../folder.js'
 import { commandsFor } from '../run.js'
 
-const { run, ok, fails, json } = commandsFor(null)
+const { ok, fails, json } = commandsFor(null)
 const folder = testFolder()
 const cause: SetAsideCause = { kind: 'loss', reason: 'a test', timeMs: startMs }
 
@@ -69,8 +69,9 @@ test('transactions end across the steps of a truncation, and what is left out is
   put(log, ['plain'])
   log.truncateTo(2, cause)
   log.truncateTo(0, cause)
-  const { stdout, stderr } = await run(`set-aside export ${path}`)
+  const { stdout, stderr } = await fails(`set-aside export ${path}`, 1, /may lack committed records.*--no-open/)
   assert.equal(valuesIn(stdout), 'committed again plain')
+  assert.equal(await ok(`set-aside export ${path} --no-open`), stdout)
   assert.match(stderr, /Exported 3 records.*1 record of aborted.*1 record of transactions whose end is not known/s)
   assert.equal(valuesIn(await ok(`set-aside export ${path} --open`)), 'committed again open plain')
   assert.equal(valuesIn(await ok(`set-aside export ${path} --uncommitted`)), 'aborted committed again open plain')
@@ -120,4 +121,13 @@ test('strays are listed and exported, and only what is chosen and confirmed is d
   assert.equal(valuesIn(await ok(`set-aside export ${path}`)), 'b')
   await ok(`set-aside delete ${path} --yes`)
   assert.deepEqual(await json(`set-aside list ${path}`), [])
+})
+
+test('an export that leaves out only aborted records is complete', async t => {
+  const { path, log } = open(t, 'aborted')
+  put(log, ['aborted'], { producerId: 1, producerEpoch: 0, baseSequence: 0, isTransactional: true })
+  marker(log, 'ABORT', 1)
+  put(log, ['plain'])
+  log.truncateTo(0, cause)
+  assert.equal(valuesIn(await ok(`set-aside export ${path}`)), 'plain')
 })
