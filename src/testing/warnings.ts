@@ -3,6 +3,11 @@ import { brokerOptionOf } from '../config/options.js'
 
 const TYPE = 'OttlaWarning'
 const WARNED_MAX = 1000
+/** Without these arguments, data is deleted when the broker closes. */
+const KEEPING_ARGUMENTS = ['dataDirectory', 'tieredStorage']
+/** Matches other names for `dataDirectory`, such as dataPath, logDirs and log.dirs. */
+const DATA_LOCATION =
+  /^(kafka|data|log|storage|state)?[._-]?(dirs?|director(y|ies)|folder)$|^(data|storage)[._-]?path$|^persist/i
 
 /** The keys of the warnings printed so far. They are global, because a test file may start many brokers. */
 const warned = new Set<string>()
@@ -27,15 +32,25 @@ function isHiddenByAccident(): boolean {
   return (NODE_NO_WARNINGS === '1' || flags.includes('--no-warnings')) && !flags.includes(TYPE)
 }
 
-/** Warns about each key of `given` that is not in `known`, and suggests the closest name. */
+/**
+ * Warns about each key of `given` that is not in `known`, and suggests the closest name. Throws TypeError if the key
+ * resembles an argument that keeps data, because a warning would not save that data.
+ */
 export function warnOfUnknownArguments(
   functionName: string,
   given: object,
   known: Readonly<Record<string, true>>,
 ): void {
+  const names = Object.keys(known)
+  const values: Record<string, unknown> = { ...given }
   for (const name of Object.keys(given)) {
     if (name in known) continue
-    const closest = closestName(name, Object.keys(known))
+    const closest = DATA_LOCATION.test(name) && 'dataDirectory' in known ? 'dataDirectory' : closestName(name, names)
+    if (closest !== null && KEEPING_ARGUMENTS.includes(closest) && values[name] && values[closest] === undefined) {
+      throw new TypeError(
+        `${functionName}: argument ${name} is not known, so no data would be kept; did you mean ${closest}?`,
+      )
+    }
     const isOption = brokerOptionOf(name) !== null
     const meant = isOption ? `options: { '${name}': … }` : closest
     warn(

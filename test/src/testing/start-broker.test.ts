@@ -97,15 +97,29 @@ test('unknown options and arguments are printed as warnings of the process, with
   const listen = (warning: Error): void => void printed.push(warning.message)
   process.on('warning', listen)
   context.after(() => process.off('warning', listen))
-  const unknown = { dataDir: '/nowhere', 'num.partitions': 3, options: { 'num.partition': 3 } }
+  const unknown = { keepAlve: true, 'num.partitions': 3, options: { 'num.partition': 3 } }
   await (await startBroker(unknown)).close()
   await (await startCluster({ brokers: 1, option: {} } as StartClusterOptions)).close()
   assert.deepEqual(printed, [
-    'startBroker: argument dataDir is not known and is ignored; did you mean dataDirectory?',
+    'startBroker: argument keepAlve is not known and is ignored; did you mean keepAlive?',
     "startBroker: argument num.partitions is not known and is ignored; did you mean options: { 'num.partitions': … }?",
     'options: config num.partition is not known and is ignored; did you mean num.partitions?',
     'startCluster: argument option is not known and is ignored; did you mean options?',
   ])
+})
+
+test('an unknown argument that seems to keep data is refused', async () => {
+  for (const name of ['dataDir', 'datadirectory', 'data_directory', 'dataPath', 'data', 'logDirs', 'log.dirs', 'dir']) {
+    const refusal = { name: 'TypeError', message: /no data would be kept; did you mean dataDirectory\?/ }
+    await assert.rejects(startBroker({ [name]: '/nowhere' }), refusal, name)
+    await assert.rejects(startCluster({ brokers: 1, [name]: '/nowhere' }), refusal, name)
+  }
+  await assert.rejects(startBroker({ ['tiered' as string]: true }), /did you mean tieredStorage/)
+})
+
+test('options that are shared with other code still start a broker', async () => {
+  const shared = { port: 0, clientId: 'shop', database: 'shop', logLevel: 'warn', dataDir: undefined }
+  await (await startBroker(shared)).close()
 })
 
 test('a broker logs to the console, without lines of the level debug', async () => {
