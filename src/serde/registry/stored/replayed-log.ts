@@ -4,6 +4,7 @@ import { InvalidRecordError } from '#protocol/records/error.js'
 import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { lastOffsetAt, leaderEpochAt } from '#storage/segment/any-batch.js'
 import type { Logger } from '../../../runtime/ports.js'
+import { GLOBAL_SCOPE } from '../state/subject-name.js'
 import { decodeRecord, salvage } from './decode.js'
 import { Inventory } from './inventory.js'
 import type { RegistryRecord } from './records.js'
@@ -48,6 +49,11 @@ export class ReplayedLog<S extends ReplayedState> {
   /** Reserves the ids that were used before a truncation, so that they are not assigned again. */
   keepIdsOf(earlier: ReplayedLog<S>): void {
     for (const used of earlier.inventory.usedIds) this.content.replay(this.inventory.reserve(used)!)
+  }
+
+  /** Reserves one id in every context for each deleted record below `offset`. Call it before the first replay. */
+  reserveDeletedIds(): void {
+    this.content.replay(this.inventory.reserve({ subject: GLOBAL_SCOPE, id: this.offset })!)
   }
 
   /** Replays batches, and yields between records. Each batch is applied in one step, so writes are atomic. */

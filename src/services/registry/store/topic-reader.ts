@@ -105,6 +105,7 @@ export class TopicReader<S extends ReplayedState> {
     if (log.offset > 0) {
       const fields = { startOffset: log.offset, remedy: REMEDY }
       this.#options.logger.warn(fields, 'the first records of the schemas topic were deleted: schemas may be missing')
+      log.reserveDeletedIds()
     }
     if (log.topicId === this.log.topicId) log.keepIdsOf(this.log)
     this.#loading = log

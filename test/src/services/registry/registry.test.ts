@@ -2,8 +2,11 @@ import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
+import { startBroker } from '#src/index.js'
 import { askRegistry, numberedSchema, registryJson } from '../../../support/registry/registry-request.js'
 import { startNodes } from '../../../support/registry/schemas-topic.js'
+import { testFolder } from '../../cli/admin/folder.js'
+import { commandsFor } from '../../cli/admin/run.js'
 
 test('schemas and their validation follow the virtual clock, restarts, snapshots and resets', async t => {
   const topics = { t: { config: { 'confluent.value.schema.validation': true } } }
@@ -46,4 +49,27 @@ test('a registry does not keep the process alive', async () => {
     timeout: 60_000,
   })
   assert.match(stdout, /^http:/)
+})
+
+test('the ids of deleted records of the schemas topic are not assigned again', async () => {
+  const dataDirectory = testFolder().path
+  const register = async (url: string, subject: string, type: string) => {
+    const body = JSON.stringify({ schema: JSON.stringify(type) })
+    const headers = { 'content-type': 'application/json' }
+    const response = await fetch(`${url}/subjects/${subject}/versions`, { method: 'POST', headers, body })
+    return ((await response.json()) as { id: number }).id
+  }
+  const first = await startBroker({ dataDirectory, registry: true })
+  const lostId = await register(first.registryUrl!, 'old', 'int').finally(() => first.close())
+  assert.equal(lostId, 1)
+  {
+    await using unprotected = await startBroker({ dataDirectory })
+    const { ok } = commandsFor(unprotected)
+    await ok('configs set --topic _schemas cleanup.policy=compact,delete --yes')
+    await ok('topics empty _schemas --yes --force')
+    await ok('configs set --topic _schemas cleanup.policy=compact --yes')
+  }
+  await using second = await startBroker({ dataDirectory, registry: true })
+  assert.ok((await register(second.registryUrl!, 'new', 'long')) > lostId)
+  assert.ok((await register(second.registryUrl!, ':.other:new', 'long')) > lostId)
 })
