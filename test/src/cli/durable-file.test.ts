@@ -10,6 +10,9 @@ import { writeCertificates } from '#src/cli/certificates.js'
 import { Profiles } from '#src/cli/connection/profile-store.js'
 import { SECRET_MODE, writeDurableFile } from '#src/cli/durable-file.js'
 import { startBroker } from '#src/index.js'
+import { openLogDirectory } from '#storage/directory/log-directory.js'
+import { nodeDisk } from '#storage/system/node-disk.js'
+import { configOf, load, put, startMs, topicId } from '../../storage/support.js'
 import { scratchFolder } from '../../support/system/scratch-folder.js'
 import { commandsFor } from './admin/run.js'
 
@@ -32,6 +35,25 @@ function watchedFolder(context: TestContext, failing?: string) {
     syncBuiltinESMExports()
   })
   return { folder, synced }
+}
+
+/** Runs a command whose output is redirected to the file `name`, and returns its exit status. */
+async function runRedirected(line: string, folder: string, name: string): Promise<number> {
+  const stdout = fs.createWriteStream('', { fd: fs.openSync(join(folder, name), 'w') })
+  const stderr = fs.createWriteStream(join(folder, 'errors'))
+  const host = {
+    stdin: process.stdin,
+    stdout,
+    stderr,
+    env: { OTTLA_CONFIG_DIR: folder },
+    exitCode: -1,
+    exit: process.exit,
+  }
+  const program = new Command('ottla')
+  addAdminCommands(program, program.command('cluster'), host)
+  await program.parseAsync(line.split(' '), { from: 'user' })
+  await Promise.all([stdout, stderr].map(stream => new Promise(done => stream.close(done))))
+  return host.exitCode
 }
 
 test('a file is synced, then its folder, and so are the parents of new folders', onLinux, context => {
@@ -70,25 +92,32 @@ test('a redirected output is synced, and a group commits nothing if that fails',
   await using kafka = await startBroker({ topics: ['orders'] })
   await kafka.produce('orders', 'tea')
   const { folder, synced } = watchedFolder(context, 'broken')
-  const statusOf = async (line: string, name: string) => {
-    const stdout = fs.createWriteStream('', { fd: fs.openSync(join(folder, name), 'w') })
-    const stderr = fs.createWriteStream(join(folder, 'errors'))
-    const host = {
-      stdin: process.stdin,
-      stdout,
-      stderr,
-      env: { OTTLA_CONFIG_DIR: folder },
-      exitCode: -1,
-      exit: process.exit,
-    }
-    const program = new Command('ottla')
-    addAdminCommands(program, program.command('cluster'), host)
-    await program.parseAsync([...line.split(' '), '-b', kafka.bootstrapServers], { from: 'user' })
-    await Promise.all([stdout, stderr].map(stream => new Promise(done => stream.close(done))))
-    return host.exitCode
-  }
+  const statusOf = (line: string, name: string) => runRedirected(`${line} -b ${kafka.bootstrapServers}`, folder, name)
   assert.equal(await statusOf('consume orders', 'plain'), 0)
   assert.deepEqual(synced, ['plain', '.'])
   assert.equal(await statusOf('consume orders --group export', 'broken'), 1)
   assert.equal(await commandsFor(kafka).ok('consume orders --group export'), 'tea\n')
+})
+
+test('an export of set-aside records is synced, and fails if its sync does', onLinux, async context => {
+  const path = scratchFolder(context)
+  fs.writeFileSync(join(path, 'meta.properties'), `version=1\nnode.id=1\ncluster.id=${topicId}\n`)
+  const directory = openLogDirectory({ disk: nodeDisk(), path })
+  load(directory, configOf())
+  const log = directory.create({ topic: 'events', partition: 0, topicId, config: configOf(), nowMs: startMs })
+  put(log, ['a'])
+  log.truncateTo(0, { kind: 'loss', reason: 'a test', timeMs: startMs })
+  directory.abandon()
+
+  const { folder, synced } = watchedFolder(context, 'broken')
+  assert.equal(await runRedirected(`set-aside export ${path}`, folder, 'export'), 0)
+  assert.deepEqual(synced, ['export', '.'])
+  assert.equal(await runRedirected(`set-aside export ${path}`, folder, 'broken'), 1)
+})
+
+test('a saved plan is synced with its folder', onLinux, async context => {
+  await using kafka = await startBroker({ topics: ['orders'] })
+  const { folder, synced } = watchedFolder(context)
+  await commandsFor(kafka).ok(`cluster balance --dry-run --save-plan ${join(folder, 'plan.json')}`)
+  assert.deepEqual(synced, ['plan.json', '.'])
 })

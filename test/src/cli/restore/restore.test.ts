@@ -121,6 +121,17 @@ test('a restore that has finished is a success, even if Ctrl-C came in its last 
   assert.equal(await restoreHere(source, flags, { stdin: new PassThrough(), stdout, stderr: new PassThrough() }), 0)
 })
 
+test('the overrides of a restore are kept for the start of one node, and of several', async () => {
+  for (const [name, nodes] of Object.entries({ 'kept-alone': {}, 'kept-cluster': { nodes: '2' } })) {
+    const data = join(folder.path, name)
+    const flags = { data, ...nodes, override: { 'log.retention.ms': '-1' }, allowExpiry: true }
+    const stdio = { stdin: new PassThrough(), stdout: new PassThrough(), stderr: new PassThrough() }
+    assert.equal(await restoreHere(source, flags, stdio), 0)
+    const { overrides } = JSON.parse(readFileSync(join(data, 'kept-configs.json'), 'utf8'))
+    assert.equal(overrides['log.retention.ms'].value, '-1', name)
+  }
+})
+
 test('`ottla cluster` starts the nodes that were restored for it, without recovery or copying', async context => {
   const data = join(folder.path, 'cluster')
   const flags = ['--nodes', '3', '--data', data, '--override', 'offsets.topic.num.partitions=2']
