@@ -1,5 +1,6 @@
 import * as batch from './batch.js'
 import { type CompressionType, compress, compressionCodeOf } from './compression/compression.js'
+import { encodeHeaderName, headerNameBytes } from './header-name.js'
 import { type Long, toInt64 } from './long.js'
 import type { RecordCursor, RecordHeader } from './record.js'
 
@@ -84,7 +85,7 @@ function contentBytes(record: NewRecord): number {
   const headers = record.headers ?? []
   let bytes = fieldBytes(record.key) + fieldBytes(record.value) + varintBytes(headers.length)
   for (const header of headers) {
-    const keyBytes = Buffer.byteLength(header.key)
+    const keyBytes = headerNameBytes(header.key)
     bytes += varintBytes(keyBytes) + keyBytes + fieldBytes(header.value)
   }
   return bytes
@@ -96,7 +97,7 @@ function writeContent(buffer: Uint8Array, at: number, record: NewRecord): number
   at = writeField(buffer, at, record.value)
   at = writeVarint(buffer, at, headers.length)
   for (const header of headers) {
-    at = writeField(buffer, at, Buffer.from(header.key))
+    at = writeField(buffer, at, encodeHeaderName(header.key))
     at = writeField(buffer, at, header.value)
   }
   return at

@@ -1,4 +1,5 @@
 import { type InvalidRecordError, invalid } from './error.js'
+import { decodeHeaderName } from './header-name.js'
 import { fromZigzag, type Long } from './long.js'
 
 /*
@@ -245,7 +246,7 @@ export function recordHeaders(cursor: RecordCursor): RecordHeader[] {
     const keyLength = readVarint(buffer, at)
     const keyStart = after
     at = keyStart + keyLength
-    const key = Buffer.from(buffer.buffer, buffer.byteOffset + keyStart, keyLength).toString('utf8')
+    const key = decodeHeaderName(Buffer.from(buffer.buffer, buffer.byteOffset + keyStart, keyLength))
     const valueLength = readVarint(buffer, at)
     headers.push({ key, value: valueLength < 0 ? null : buffer.subarray(after, after + valueLength) })
     at = valueLength > 0 ? after + valueLength : after

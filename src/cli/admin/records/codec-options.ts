@@ -1,4 +1,5 @@
 /** Builds the record codec from the flags that codec-flags.ts defines. */
+import { HttpError } from '../../../base/http.js'
 import { Failure, usage } from '../../../kafka-client/failure.js'
 import { FormatError } from '../../../serde/formats/format.js'
 import { type PartChoice, RecordCodec } from '../../../serde/record-codec.js'
@@ -66,9 +67,17 @@ export async function openWritingCodec(session: AdminSession, flags: CodecFlags,
   const { parsed, ...choices } = await readChoices(flags, registry !== null)
   const lookup = new SchemaLookup(registry, parsed, { allowsUnencrypted: flags.allowUnencrypted ?? false })
   for (const part of PARTS) {
-    const { file } = choices[part]
-    if (registry === null || file === undefined) continue
+    const { file, decoding } = choices[part]
     const subject = `${topic}-${part}`
+    // Binary formats are exempt, because their bytes may be encrypted already.
+    const isPlain = decoding === 'json' || decoding === 'text'
+    if (isPlain && !flags.allowUnencrypted && (await hasEncryptionRule(lookup.fork(), subject))) {
+      throw new Failure(
+        `the subject ${subject} has an encryption rule, but --${part}-format ${decoding} would write the ${part}s ` +
+          'unencrypted. To accept that, add --allow-unencrypted',
+      )
+    }
+    if (registry === null || file === undefined) continue
     const schemaId = await registeredId(registry, subject, file)
     if (schemaId === undefined && (await listVersions(registry, subject, false).catch(nullFor(404)))?.length) {
       const path = flags[`${part}Schema`]
@@ -82,6 +91,16 @@ export async function openWritingCodec(session: AdminSession, flags: CodecFlags,
     choices[part] = { ...choices[part], schema, schemaId }
   }
   return new RecordCodec(topic, lookup, choices)
+}
+
+/** Returns false if the registry does not tell, because a user who names a plain format does not depend on it. */
+async function hasEncryptionRule(lookup: SchemaLookup, subject: string): Promise<boolean> {
+  try {
+    return refusesEncoding((await lookup.latest(subject)).schema)
+  } catch (error) {
+    if (error instanceof HttpError || error instanceof FormatError) return false
+    throw error
+  }
 }
 
 async function readChoices(flags: CodecFlags, hasRegistry: boolean) {

@@ -16,7 +16,7 @@ import {
 import { FormatError } from '../format.js'
 import { excerpt, type Json, type JsonMap, JsonNumber, parseJson, textOf } from '../json-text.js'
 import { decimalAsWritten, twosComplement } from '../readable/decimals.js'
-import { expectedTime, type Long, type TimeType, timeCount } from '../readable/times.js'
+import { expectedTime, findWrongUnit, type Long, type TimeType, timeCount } from '../readable/times.js'
 import { UUID } from '../values.js'
 import { EXPECTED_UUID, expectedBytes, readableBytes, strictBytes } from './binary-input.js'
 import type { AvroLayout, AvroMember } from './layout.js'
@@ -202,6 +202,10 @@ class AvroEncoder {
     if (value instanceof JsonNumber) count = parseInteger(value.text)
     else if (text !== undefined) count = time === undefined ? parseInteger(text) : timeCount(time, text)
     if (typeof count === 'string') return unfit(count)
+    if (time !== undefined && count !== undefined && value instanceof JsonNumber && !this.#isInDefault) {
+      const wrongUnit = findWrongUnit(time, count)
+      if (wrongUnit !== undefined) return unfit(wrongUnit)
+    }
     if (count !== undefined && fits(count, kind === 'int' ? 32 : 64)) return wire.long(count)
     const limit = kind === 'int' ? 2n ** 31n : 2n ** 63n
     const problem =

@@ -1,4 +1,4 @@
-/** Regular expressions in schemas. They run in re2js, which does not backtrack. */
+/** Regular expressions in schemas. By default they run in re2js, which does not backtrack. */
 
 import { RE2JS } from 're2js'
 import { estimateProgramSize } from '../../../base/regex-size.js'
@@ -20,9 +20,9 @@ export function checkPattern(pattern: string, path: string): void {
   if (!isRegExp(withoutAdditions)) throw new FormatError(`${path}: invalid regular expression ${pattern}`)
 }
 
-function isRegExp(pattern: string): boolean {
+function isRegExp(pattern: string, flags = ''): boolean {
   try {
-    new RegExp(pattern)
+    new RegExp(pattern, flags)
     return true
   } catch {
     return false
@@ -34,6 +34,8 @@ export class Patterns {
   /** The size of the largest compiled pattern so far. A match takes at most this many steps per character. */
   largestProgram = 0
   readonly #compiled = new Map<string, RE2JS | undefined>()
+  /** The patterns that `allowBacktracking` has compiled with JavaScript's engine. */
+  readonly backtracking = new Map<string, RegExp>()
   readonly #budget: Budget
 
   constructor(budget: Budget) {
@@ -53,8 +55,20 @@ export class Patterns {
     return this.#compiled.get(pattern) !== undefined
   }
 
+  /**
+   * Lets `test` run a pattern that re2js cannot run, and returns whether that is possible. Such a pattern may take
+   * exponential time, so the caller must enforce a time limit.
+   */
+  allowBacktracking(pattern: string): boolean {
+    // Without the flag `u`, JavaScript would read Java's additions, such as \A, as plain letters.
+    if (isRegExp(pattern, 'u')) this.backtracking.set(pattern, new RegExp(pattern, 'u'))
+    return this.backtracking.has(pattern)
+  }
+
   /** Whether the pattern matches a part of `text`. */
   test(pattern: string, text: string): boolean {
+    const backtracking = this.backtracking.get(pattern)
+    if (backtracking !== undefined) return backtracking.test(text)
     if (!this.canRun(pattern))
       throw new FormatError(`The pattern ${pattern} is outside the RE2 syntax and cannot be evaluated`)
     return this.#compiled.get(pattern)!.test(text)

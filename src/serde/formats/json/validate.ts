@@ -91,7 +91,8 @@ function compile(document: SchemaDocument): Validator {
       },
     })
     .compile(plain(schema) as object)
-  const uses = document.hasPatternProperties ? Infinity : text.split('"pattern":').length - 1
+  const isUnbounded = document.hasPatternProperties || patterns.backtracking.size > 0
+  const uses = isUnbounded ? Infinity : text.split('"pattern":').length - 1
   const size = text.length + uses * (patterns.largestProgram + 1) * PATTERN_STEP_COST
   return { check, size, comparesItems: text.includes('"uniqueItems":true'), clock }
 }
@@ -168,12 +169,13 @@ function selfContained(document: SchemaDocument, patterns: Patterns): Json {
     if (!names.has(target)) names.set(target, `s${names.size}`)
     return `#/$defs/${names.get(target)}`
   }
+  const canRun = (pattern: string) => patterns.canRun(pattern) || patterns.allowBacktracking(pattern)
   const convert = (schema: Json): Json => {
     if (!(schema instanceof Map)) return schema !== false
     const converted: JsonMap = new Map()
     for (const { name, value, group, form } of document.keywords(schema)) {
       if (name === 'enum' && (value as Json[]).length === 0) return false
-      if (group === 'meta' || (name === 'pattern' && !patterns.canRun(value as string))) continue
+      if (group === 'meta' || (name === 'pattern' && !canRun(value as string))) continue
       converted.set(name, mapSchemas(form, value, convert))
     }
     const target = document.target(schema)

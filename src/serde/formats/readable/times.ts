@@ -14,6 +14,7 @@ const DAY_SECONDS = 86_400
 const DAY_MIN = -719_528
 const DAY_MAX = 2_932_896
 const POWERS = [1, 10, 100, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9]
+const UNITS = ['seconds', 'milliseconds', 'microseconds', 'nanoseconds']
 const TWO_DIGITS = Array.from({ length: 100 }, (_, number) => String(number).padStart(2, '0'))
 const DAYS_BEFORE_MONTH = [0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334, 365]
 
@@ -99,6 +100,17 @@ function countInText(type: TimeType, text: string): Long | string {
       ? timeText(type, count) === undefined
       : count === 0n || Math.abs(Number(count)) > 365 * DAY_SECONDS * POWERS[type.digits]!
   return isCount ? count : expectedTime(type)
+}
+
+/** Returns an error message if a timestamp's number is in 1970, but would be between 2001 and 2096 in a larger unit. */
+export function findWrongUnit({ name, digits }: TimeType, count: Long): string | undefined {
+  if (name === 'date' || name === 'time') return undefined
+  for (let given = 0; given < digits; given += 3) {
+    const seconds = Number(count) / POWERS[given]!
+    if (seconds < 1e9 || seconds >= 4e9) continue
+    return `${count} seems to be in ${UNITS[given / 3]}, but the field counts ${UNITS[digits / 3]}. Write a time in 1970 as text`
+  }
+  return undefined
 }
 
 function countOf({ digits }: TimeType, seconds: number, fraction = ''): Long | string {

@@ -144,3 +144,16 @@ test('--allow-unencrypted writes what is refused otherwise', async () => {
     [value, value, value],
   )
 })
+
+test('a plain format is refused where a rule would encrypt, and only there', async () => {
+  await register('bypassed-value', { domainRules: [FIELD] })
+  await register('public-value', {})
+  await ok('topics create bypassed public schemaless --if-not-exists')
+  for (const format of ['json', 'text']) {
+    await fails(`produce bypassed --value-format ${format}`, 1, /encryption rule.*--allow-unencrypted/, { input })
+  }
+  assert.deepEqual(await kafka.records('bypassed'), [])
+  for (const target of ['bypassed --allow-unencrypted', 'public', 'schemaless']) {
+    await ok(`produce ${target} --value-format json`, { input })
+  }
+})

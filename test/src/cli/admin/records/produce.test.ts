@@ -4,9 +4,10 @@ import { join } from 'node:path'
 import { PassThrough, Readable } from 'node:stream'
 import { after, test } from 'node:test'
 import { compressionTypes } from '#protocol/records/compression/compression.js'
+import { startBroker } from '#src/index.js'
 import { codecOfFirstBatch } from '../../../../harness/wire.js'
 import { SeededRandom } from '../../../../support/random.js'
-import { scratchFolder } from '../../../../support/system/scratch-folder.js'
+import { scratchFolder, writeInto } from '../../../../support/system/scratch-folder.js'
 import { registryWith, SCHEMAS } from '../../../serde/files/topics.js'
 import { commandsFor, numbered } from '../run.js'
 
@@ -204,4 +205,25 @@ test('files that have no lines are refused with the cause, and a file needs its 
   await fails(`produce packed ${workbook}`, 2, /Name a file with `--file FILE`/)
   assert.equal(await ok('consume packed'), '')
   for (const flag of ['--raw', '--format lines']) await ok(`produce packed --file ${workbook} ${flag}`)
+})
+
+test('an Avro timestamp in a larger unit is refused, but small numbers and text in 1970 are not', async () => {
+  await using other = await startBroker({ topics: ['times'] })
+  const commands = commandsFor(other)
+  const produce = (unit: string) => {
+    const file = writeInto(folder, `${unit}.avsc`, { type: 'long', logicalType: `timestamp-${unit}` })
+    return `produce times --value-schema ${file}`
+  }
+  await commands.fails(produce('millis'), 1, /seems to be in seconds/, { input: '1738324800' })
+  await commands.fails(produce('micros'), 1, /seems to be in milliseconds/, { input: '1738324800000' })
+  await commands.ok(produce('millis'), { input: '0\n1000\n1738324800000\n"1970-01-21T02:52:04.800Z"' })
+})
+
+test('an Avro map key that is not UTF-8 keeps its bytes in an export', async () => {
+  await using other = await startBroker({ topics: ['maps', 'copy'] })
+  const commands = commandsFor(other)
+  const schema = `--value-schema ${writeInto(folder, 'map.avsc', { type: 'map', values: 'int' })}`
+  await commands.ok('produce maps --value-format hex', { input: '0202ff0200' })
+  await commands.ok(`produce copy --json ${schema}`, { input: await commands.ok(`consume maps --json ${schema}`) })
+  assert.equal(await commands.ok('consume copy --value-format hex'), '0202ff0200\n')
 })

@@ -72,3 +72,15 @@ test('a dead letter without a copy of its record does not become a tombstone', a
   await fails('replay dlq.bare --to jobs -g bare', 1, /no copy of its record/)
   assert.equal(await ok('consume jobs'), '')
 })
+
+test('header names that are not UTF-8 keep their bytes in a replay and in an export', async () => {
+  const headers = { 'a\udcff': '1', 'a\udcfe': '2', 'ä💀\ufffd': '3' }
+  await lettersIn('odd', JSON.stringify({ value: 'v', headers }), ' --json')
+  await ok('topics create odd-replayed odd-json odd-csv')
+  await ok('replay odd --to odd-replayed -g odd')
+  await ok('produce odd-json --json', { input: await ok('consume odd --json') })
+  await ok('produce odd-csv --format csv', { input: await ok('consume odd --csv') })
+  for (const topic of ['odd-replayed', 'odd-json', 'odd-csv']) {
+    assert.deepEqual((await json(`consume ${topic}`)).headers, headers, topic)
+  }
+})

@@ -62,3 +62,12 @@ test('a schema that has validated a value before is still stopped', () => {
     schema.encode('[]')
   }
 })
+
+test('a pattern outside the RE2 syntax is checked too, within the time limit', () => {
+  const name = json({ pattern: '^(?!admin)\\p{L}+$' })
+  name.encode('"Jörg"')
+  refused(() => name.encode('"admin"'), /must match pattern/)
+  const slow = json({ pattern: '^(?=a)(a+)+$' })
+  slow.encode('"a"')
+  refused(() => slow.encode(`"${'a'.repeat(99)}!"`), /takes longer than/)
+})
