@@ -12,10 +12,9 @@ const WARNINGS_MAX = 20
 export class MissingRecords {
   readonly #client: Transport
   readonly #warn: (message: string) => void
-  /** For each topic in which we found a gap: whether it is compacted, or null if we may not read its configs. */
-  readonly #isCompacted = new Map<string, Promise<boolean | null>>()
+  /** For each topic in which we found a gap: true if the topic should have no gaps, so that records are missing. */
+  readonly #expectsNoGaps = new Map<string, Promise<boolean>>()
   #gaps = 0
-  #hasUnexplainedGap = false
   #isOvertaken = false
 
   constructor(client: Transport, warn: (message: string) => void) {
@@ -25,10 +24,8 @@ export class MissingRecords {
 
   readonly onGap = async (id: TopicPartition, { startOffset, endOffset }: OffsetRange): Promise<void> => {
     const fact = `${nameOf(id)}: offsets ${startOffset} to ${endOffset - 1} have no records`
-    const isCompacted = await entryOf(this.#isCompacted, id.topic, () => this.#readIsCompacted(id.topic, fact))
-    this.#hasUnexplainedGap ||= isCompacted === null
-    if (isCompacted === false && ++this.#gaps <= WARNINGS_MAX)
-      this.#warn(`${fact}, although the topic is not compacted`)
+    if (!(await entryOf(this.#expectsNoGaps, id.topic, () => this.#isUncompacted(id.topic, fact)))) return
+    if (++this.#gaps <= WARNINGS_MAX) this.#warn(`${fact}, although the topic is not compacted`)
   }
 
   readonly onOvertaken = (): void => {
@@ -39,21 +36,17 @@ export class MissingRecords {
   check(): void {
     if (this.#isOvertaken)
       throw new Failure('records were deleted before they were read. To accept that, add --allow-gaps')
-    if (this.#gaps === 0) {
-      if (this.#hasUnexplainedGap)
-        throw new Failure('records may be missing. If the topic is compacted, add --allow-gaps')
-      return
-    }
+    if (this.#gaps === 0) return
     const advice = 'If the topic was compacted earlier, add --allow-gaps'
     throw new Failure(`records are missing in ${counted(this.#gaps, 'range')} of offsets. ${advice}`)
   }
 
-  async #readIsCompacted(name: string, fact: string): Promise<boolean | null> {
+  async #isUncompacted(name: string, fact: string): Promise<boolean> {
     const values = await topicValues(this.#client, [{ name }], ['cleanup.policy'])
     const policy = values.get(name)?.get('cleanup.policy')
-    if (typeof policy === 'string') return policy.includes('compact')
-    // Warn only once for each topic, because a compacted topic has many gaps.
+    if (typeof policy === 'string') return !policy.includes('compact')
+    // Only warn: most consumers may not describe configs, and they must still be able to read a compacted topic.
     this.#warn(`${fact}. That is normal only in a compacted topic. To check it, this user needs DescribeConfigs`)
-    return null
+    return false
   }
 }

@@ -94,7 +94,7 @@ test('records that are deleted after earlier ones were read are missing', async 
   await read()
 })
 
-test('configs are read once, at the first gap. A user who may not read them gets one warning, and a failure', async () => {
+test('configs are read once, at the first gap. A user who may not read them gets one warning and no failure', async () => {
   for (const [errorCode, count] of [
     [ErrorCode.NONE, 20],
     [ErrorCode.TOPIC_AUTHORIZATION_FAILED, 1],
@@ -111,13 +111,6 @@ test('configs are read once, at the first gap. A user who may not read them gets
     for (let at = 0; at < 25; at++) await missing.onGap({ topic: 't', partition: at }, { startOffset: 1, endOffset: 2 })
     assert.deepEqual([requests, warnings.length], [1, count])
     if (errorCode === ErrorCode.NONE) assert.throws(() => missing.check(), /25 ranges/)
-    else assert.throws(() => missing.check(), /may be missing.*--allow-gaps/)
+    else missing.check()
   }
-})
-
-test('a user who may not read the configs can read a topic without gaps', async () => {
-  await using kafka = await startBroker({ topics: ['t'] })
-  await kafka.produce('t', 'tea')
-  kafka.fault({ api: 'DescribeConfigs', error: 'TOPIC_AUTHORIZATION_FAILED', times: 10 })
-  assert.equal(await commandsFor(kafka).ok('consume t'), 'tea\n')
 })
