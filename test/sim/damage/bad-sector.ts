@@ -68,6 +68,8 @@ export class BadSector {
     if (how === 'is killed') this.#node.kill()
     const { path, damaged, intact } = this.#zeroSector()
     world.coverage.count(`bad sector: the node ${how}`)
+    // Sometimes a consumer comes before the scrubber.
+    if (how === 'runs' && random.below(3) > 0) for (const found of damaged) await this.#expectNotServed(found)
     await this.#client.clock.sleep(FOUND_MS)
     // The records would expire before a scrubber that starts late, or must first read a drill's, has reached them.
     if (how !== 'runs' || world.plan.io?.hasDrill === true) await this.#scrub()
@@ -134,8 +136,10 @@ export class BadSector {
   }
 
   async #expectNotServed(found: LoggedBatch): Promise<void> {
-    if ((await this.#fetch(found)).records.length === 0) return
-    throw new Violation(`damage that was found is not served: offset ${found.baseOffset} of ${PARTITION}`)
+    // The node may still have its last write in memory.
+    const { records } = await this.#fetch(found)
+    if (records.length === 0 || isIntactIn(records, { ...found, end: found.size })) return
+    throw new Violation(`no damaged batch is served: offset ${found.baseOffset} of ${PARTITION}`)
   }
 
   async #expectExpiry(endOffset: number): Promise<void> {

@@ -98,6 +98,7 @@ export const DAMAGE_MUTANTS: readonly Mutant[] = [
   {
     ...DAMAGE,
     name: 'serves batches without checking them',
+    seed: 7,
     nodes: 1,
     sync: true,
     file: 'storage/log/read-check.js',
