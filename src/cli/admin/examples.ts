@@ -39,7 +39,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'recover-quorum': ['server.properties', 'server.properties --lost 2,3 --dry-run'],
   restore: [
     '/backups/prod -b localhost:9092 --topics orders',
-    '/backups/prod --profile prod --topics orders --as orders-before --at 2h --throttle 50MiB',
+    '/backups/prod --profile prod --topics orders --as orders-before --at 2h --without groups',
     '/backups/prod --data ottla-data',
     's3://backups/prod --data ottla-cluster --nodes 3 --at 2025-01-31T12:00Z --dry-run',
     's3://backups/prod --config server.properties --brokers 1,2,3 --label january',

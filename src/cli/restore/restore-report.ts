@@ -23,9 +23,8 @@ export class RestoreReport {
     this.#isRenamed = isRenamed
   }
 
-  /** The groups that need their offsets but lack them. With --as, a running group just stays at the original topic. */
   findMissed(groups: readonly RestoredGroup[]): RestoredGroup[] {
-    return groups.filter(({ skipped }) => skipped !== null && !(this.#isRenamed && skipped === HAS_MEMBERS))
+    return groups.filter(({ skipped }) => skipped !== null)
   }
 
   describePlan(): string[] {
@@ -33,13 +32,12 @@ export class RestoreReport {
     const { id, clusterId, timeMs } = source.manifest
     const list = (title: string, names: readonly string[]) =>
       names.length === 0 ? [] : [`${title}: ${abridged(names, SHOWN_NAMES_MAX)}.`]
-    const groupsWith = (reason: string | null) => groups.flatMap(one => (one.skipped === reason ? one.id : []))
+    const restoredGroups = groups.flatMap(({ id, skipped }) => (skipped === null ? id : []))
     return [
       `Backup ${id} of cluster ${clusterId} from ${textOfTime(timeMs)}.`,
       ...(stage === 'new' ? [] : ['This continues an unfinished restore, and stops its command if that still runs.']),
       ...topics.map(describeTopic),
-      ...list('Consumer group offsets', groupsWith(null)),
-      ...list('No offsets for the groups that are running', this.#isRenamed ? groupsWith(HAS_MEMBERS) : []),
+      ...list('Consumer group offsets', restoredGroups),
       ...list('Schemas to add', schemas?.additions ?? []),
       ...notes.map(note => toSentence('Note', note)),
     ]
@@ -51,6 +49,11 @@ export class RestoreReport {
     const findOldestMs = (name: string) => source.oldestMs.get(this.#isRenamed ? topics[0]!.saved.name : name)
     const expiring = findExpiringTopics(topics, target.defaults, findOldestMs, Date.now())
     const obstacles = stage === 'sealed' ? [] : topics.filter(({ existing }) => existing && !existing.writer)
+    const describeRunning = (id: string) =>
+      this.#isRenamed
+        ? `group '${id}' has members, so it gets no offsets for ${topics[0]!.name}. If it will read that topic, ` +
+          'stop them now. If no group will, add --without groups'
+        : `group '${id}' has members. Stop them now, or it gets no offsets, and may skip or repeat records`
     const all = [
       ...warnings,
       ...obstacles.map(
@@ -62,9 +65,7 @@ export class RestoreReport {
           `The limit is ${limit}. To keep them, restore with --keep-old-records`,
       ),
       ...this.findMissed(groups).map(({ id, skipped }) =>
-        skipped === HAS_MEMBERS
-          ? `group '${id}' has members. Stop them now, or it gets no offsets, and may skip or repeat records`
-          : `group '${id}' may get no offsets: ${skipped}`,
+        skipped === HAS_MEMBERS ? describeRunning(id) : `group '${id}' may get no offsets: ${skipped}`,
       ),
     ]
     const fresh = all.filter(text => !this.#warned.has(text))

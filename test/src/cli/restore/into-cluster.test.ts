@@ -100,7 +100,11 @@ test('a running group keeps its offsets, and the printed commands set the saved 
   const leave = await joinIdle(client, 'consumer', 'busy', 'elsewhere')
   const { stdout } = await backups.expect('--topics read --yes', 4, /Warning: group 'busy' has members/)
   await ok('groups reset-offsets idle --to 0 --yes')
-  const beside = await backups.expect('--topics read --as beside --yes --json')
+  const beside = await backups.expect(
+    '--topics read --as beside --yes --json',
+    4,
+    /no offsets for beside.*--without groups/,
+  )
   assert.deepEqual(
     JSON.parse(beside.stdout).groups.map((one: { skipped: unknown }) => one.skipped),
     ['it has members', null],
