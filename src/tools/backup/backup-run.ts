@@ -29,7 +29,14 @@ import { IndexWriter } from './index-writer.js'
 import type { Lease } from './lease.js'
 import { fetchMarks, type MarkState } from './mark.js'
 import { OBJECT_BYTES, ObjectWriter } from './object-writer.js'
-import { addedTo, reportMirroredCommits, savedGroups, savedTopics } from './saved-state.js'
+import {
+  addedTo,
+  listAbsentGroups,
+  reportMirroredCommits,
+  savedGroups,
+  savedTopics,
+  withLosses,
+} from './saved-state.js'
 import { reportAbsentTopics } from './source/absent-topics.js'
 import { readClusterOptions } from './source/cluster-options.js'
 import { Partitions } from './source/partitions.js'
@@ -117,7 +124,7 @@ export class BackupRun {
     const partitions = this.#partitions
     const snapshot = await this.#snapshotter.take()
     const base = start.base === null ? null : previous
-    const saved = savedTopics(snapshot, partitions, from.hasUncutCommits, report)
+    const saved = withLosses(savedTopics(snapshot, partitions, from.hasUncutCommits, report), previous)
     reportMirroredCommits(snapshot, partitions, base, from.hasUncutCommits, report)
     const groups = options.without.includes('groups') ? null : savedGroups(snapshot, saved, base, report)
     const groupsAndOptions = await readClusterOptions(client, groups, previous, report)
@@ -125,7 +132,7 @@ export class BackupRun {
     await this.#reportUnknownSchemas({ topics, ...groupsAndOptions })
     const expected = [...(previous?.topics.map(({ name }) => name) ?? []), ...(previous?.refusedTopics ?? [])]
     const refusedTopics = await reportAbsentTopics(partitions, options, topics, expected, report)
-    if (groups !== null) report.add(await findHiddenGroups(client))
+    if (groups !== null) report.add(await findHiddenGroups(client, listAbsentGroups(groups, previous)))
     const security = await readSecurity(client, options.without, report)
     await this.#writer.finish()
     const logs = snapshot.topics.flatMap(({ logs }) => logs)

@@ -68,7 +68,7 @@ export function selectionText(selection: SavedSelection): string {
     .join(' ')
 }
 
-/** Lists the data in `older` that `newer` excluded or failed to read. Ignores data that the cluster deleted. */
+/** Lists the data in `older` that `newer` excluded or failed to read, or that the cluster lost but did not delete. */
 export function findOmissions(newer: BackupManifest, older: BackupManifest): string[] {
   const selection = selectionOf(newer)
   const hasProblems = newer.problems.length > 0
@@ -91,8 +91,11 @@ export function findOmissions(newer: BackupManifest, older: BackupManifest): str
       return isShorter ? `records of ${name} in cluster ${older.clusterId}` : []
     }
     if (topic === undefined) return isDeleted(name) ? [] : `topic ${name}`
-    if (topic.id !== id || !hasProblems) return []
-    return partitions.flatMap((old, at) => (lacksRecords(topic.partitions[at], old) ? `records of ${name}-${at}` : []))
+    if (topic.id !== id) return []
+    return partitions.flatMap((old, at) => {
+      const saved = topic.partitions[at]
+      return hasLostSince(saved, old) || (hasProblems && lacksRecords(saved, old)) ? `records of ${name}-${at}` : []
+    })
   })
   const ofParts = PARTS.filter(([part, field]) => {
     return older[field].length > 0 && newer[field].length === 0 && (hasProblems || selection.without.includes(part))
@@ -131,6 +134,12 @@ export function omissionsText(omissions: readonly string[]): string {
 function lacksOffsets(newer: SavedGroup | undefined, older: SavedGroup): boolean {
   const partitions = new Set(newer?.offsets.map(nameOf))
   return newer === undefined || older.offsets.some(one => !partitions.has(nameOf(one)))
+}
+
+/** Whether the source lost records after `older` was saved, and retention would not have deleted them by now. */
+function hasLostSince(newer: SavedPartition | undefined, older: SavedPartition): boolean {
+  if (newer?.lost === undefined || newer.log === older.log || older.timeMs >= newer.lost.timeMs) return false
+  return older.endOffset > Math.max(older.startOffset, newer.startOffset)
 }
 
 function lacksRecords(newer: SavedPartition | undefined, older: SavedPartition): boolean {

@@ -1,10 +1,11 @@
 /** Turns a snapshot into the topics and groups of a manifest. */
 
-import { sortedBy } from '../../base/lists.js'
+import { sortedBy, unique } from '../../base/lists.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { inOrder, nameOf } from '../../kafka-client/partitions.js'
 import { partitionOf, type Report } from '../transfer/report.js'
 import {
+  joinLosses,
   limitOffset,
   mayRedeliver,
   type SavedGroup,
@@ -67,6 +68,27 @@ export function savedTopics(
     const hasEarlier = before?.partitions.some(({ endOffset }, at) => endOffset > partitions[at]!.startOffset)
     const schemaIds = joinIds((hasEarlier && before?.schemaIds) || [], ...logs.map(log => log.schemaIds.ids))
     return { ...topic, ...(schemaIds.length > 0 && { schemaIds }), partitions }
+  })
+}
+
+/**
+ * Carries the losses that `previous` knows over to partitions that were copied from scratch, as in a full backup. Such
+ * a copy does not compare the log with the saved records, but a log that has become shorter has lost some too.
+ */
+export function withLosses(topics: readonly SavedTopic[], previous: BackupManifest | null): SavedTopic[] {
+  const earlier = new Map(previous?.topics.map(topic => [topic.name, topic]))
+  return topics.map(topic => {
+    const before = earlier.get(topic.name)
+    if (before?.id !== topic.id) return topic
+    const partitions = topic.partitions.map((saved, at) => {
+      const old = before.partitions[at]
+      if (old === undefined) return saved
+      const isShorter = !saved.isStale && saved.endOffset < old.endOffset
+      const found = isShorter ? { timeMs: saved.timeMs, endOffset: old.endOffset } : undefined
+      const lost = joinLosses(saved.startOffset, [old.lost, saved.lost, found])
+      return { ...saved, ...(lost && { lost }) }
+    })
+    return { ...topic, partitions }
   })
 }
 
@@ -138,4 +160,12 @@ export function savedGroups(
     )
   }
   return groups
+}
+
+/** Lists the groups that are gone since `previous`, and those that it has found hidden. */
+export function listAbsentGroups(groups: readonly SavedGroup[], previous: BackupManifest | null): string[] {
+  const present = new Set(groups.map(({ id }) => id))
+  const saved = previous?.groups.flatMap(({ id, offsets }) => (offsets.length > 0 ? id : [])) ?? []
+  const hidden = previous?.problemDetails?.filter(({ kind }) => kind === 'source-hides-groups') ?? []
+  return unique([...saved, ...hidden.flatMap(({ group }) => group ?? [])]).filter(id => !present.has(id))
 }

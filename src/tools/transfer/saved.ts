@@ -46,10 +46,30 @@ export interface SavedPartition {
   readonly isUnfinished?: true
   /** The range in which the source had gaps, although the topic is not compacted. */
   readonly missing?: OffsetRange
+  /** Set if the source has lost records that earlier backups have, until its log start offset passes them. */
+  readonly lost?: LostRecords
   /** If `isStale` is set: the offset range in which unreadable records were skipped. */
   readonly unread?: OffsetRange
   /** If the partition was not copied completely (`isStale`): the state that the next backup needs to continue. */
   readonly progress?: UnfinishedLog
+}
+
+/** Describes saved records that the source no longer has, as after an unclean election. Pruning keeps their backup. */
+export interface LostRecords {
+  /** When a backup last found such a loss, in Unix ms. */
+  readonly timeMs: number
+  /** All lost records are before this offset. */
+  readonly endOffset: number
+}
+
+/** Merges the losses of one partition into one. Ignores those that the source would have deleted by now anyway. */
+export function joinLosses(startOffset: number, losses: readonly (LostRecords | undefined)[]): LostRecords | undefined {
+  const current = losses.flatMap(one => (one !== undefined && one.endOffset > startOffset ? one : []))
+  if (current.length === 0) return undefined
+  return {
+    timeMs: Math.max(...current.map(({ timeMs }) => timeMs)),
+    endOffset: Math.max(...current.map(({ endOffset }) => endOffset)),
+  }
 }
 
 /** The state that a later backup needs to finish copying a partition. `holes.ts` explains how it is used. */

@@ -233,7 +233,7 @@ export class Auditor {
       }
     }
     // Check that pruning has not deleted the only backup with a group's offsets. Skip a group that ACLs hide now, if
-    // the pruned backup reported hidden groups: later backups cannot tell whether that group is hidden or deleted.
+    // the pruned backup reported hidden groups: a later backup asks only for the groups that its base has known.
     const wasRestricted = isReported(gone.restored.told.problemDetails, 'source-hides-groups', {})
     for (const { id, commits } of this.#cluster.userGroups) {
       if (wasRestricted && !this.#cluster.showsGroup(id)) continue

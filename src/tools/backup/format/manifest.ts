@@ -9,6 +9,7 @@ import type { ObjectStore } from '../../../object-store/object-store.js'
 import type { Problem } from '../../transfer/report.js'
 import type {
   LastBatch,
+  LostRecords,
   SavedGroup,
   SavedOffset,
   SavedPartition,
@@ -133,6 +134,7 @@ export const PARTITION = recordOf<SavedPartition>({
   isStale: optional(value => value === true),
   isUnfinished: optional(value => value === true),
   missing: optional(RANGE),
+  lost: optional(recordOf<LostRecords>({ timeMs: count, endOffset: count })),
   unread: optional(RANGE),
   progress: optional(UNFINISHED_LOG),
 })

@@ -192,6 +192,7 @@ export class Copier {
       skipped: `is copied again, because earlier backups lack its records from offset ${log.offset} on`,
     }
     if (log.endOffset > 0 && log.topic !== OFFSETS_TOPIC) this.#parts.report.note(`${log.name} ${notes[reason]}.`)
+    if (reason === 'diverged') log.noteDivergence()
     log.restart()
   }
 

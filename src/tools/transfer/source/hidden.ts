@@ -69,9 +69,25 @@ async function findOnDisks(client: Client): Promise<string[]> {
   return hiddenTopics(new Survey(client), ids, new Set(topics.map(({ name }) => name!)))
 }
 
-export async function findHiddenGroups(client: Client): Promise<Problem[]> {
+/** Reports that ACLs may hide groups. `absent` are groups that once existed, and are now either deleted or hidden. */
+export async function findHiddenGroups(client: Client, absent: readonly string[] = []): Promise<Problem[]> {
   const access = await findClusterAccess(client)
   if (access === 'allowed') return []
+  return [...(await probeGroups(client, access)), ...(await findDeniedGroups(client, absent))]
+}
+
+/** Any broker can tell, because it checks the ACLs before it checks that it is the group's coordinator. */
+async function findDeniedGroups(client: Client, ids: readonly string[]): Promise<Problem[]> {
+  if (ids.length === 0) return []
+  const { groups } = await client.toAny(DescribeGroups, { groups: ids })
+  const denied = groups.filter(({ errorCode }) => errorCode === ErrorCode.GROUP_AUTHORIZATION_FAILED)
+  return denied.map(({ groupId: group }) => {
+    const text = `Group '${group}' is missing, because this user may no longer describe it.`
+    return { kind: 'source-hides-groups', group, text, remedy: REMEDY }
+  })
+}
+
+async function probeGroups(client: Client, access: 'denied' | 'unknown'): Promise<Problem[]> {
   const report = (text: string): Problem[] => [{ kind: 'source-hides-groups', text, remedy: REMEDY }]
   const { groups } = await client.toAny(DescribeGroups, { groups: [UNUSED_NAME] })
   if (groups[0]?.errorCode === ErrorCode.GROUP_AUTHORIZATION_FAILED) {

@@ -9,7 +9,7 @@ import type { OffsetRange } from '../../../kafka-client/gaps.js'
 import { type Gap, GapFinder } from '../../../kafka-client/gaps.js'
 import type { FetchPosition } from '../../../kafka-client/leader-requests.js'
 import { nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
-import type { LastBatch, SavedPartition, SavedTopic } from '../saved.js'
+import { joinLosses, type LastBatch, type LostRecords, type SavedPartition, type SavedTopic } from '../saved.js'
 import { SchemaIdSampler } from '../schema-ids.js'
 import type { TxnPart } from './cut.js'
 import { Holes } from './holes.js'
@@ -103,6 +103,7 @@ export class SavedLog implements TopicPartition {
   /** The start of the last offset gap that made us check whether the source still has the last saved batch. */
   #checkedGapOffset = -1
   #missing: OffsetRange | null
+  #lost: LostRecords | undefined
   #lastBatch: LastBatch | null
   #bytes: number
   #unread: OffsetRange | null
@@ -125,6 +126,7 @@ export class SavedLog implements TopicPartition {
     this.#offset = Math.max(this.#startOffset, previous?.lastBatch?.endOffset ?? 0, previous?.unread?.endOffset ?? 0)
     this.#gapEnd = previous?.endOffset ?? 0
     this.#missing = previous?.missing ?? null
+    this.#lost = previous?.lost
     this.#lastBatch = previous?.lastBatch ?? null
     this.#bytes = previous?.bytes ?? 0
     this.#unread = previous?.unread ?? null
@@ -235,6 +237,15 @@ export class SavedLog implements TopicPartition {
     this.holes.complete(this.#cutMs)
   }
 
+  /** Remembers that the source's log has diverged, so that earlier backups may have the only copy of some records. */
+  noteDivergence(): void {
+    if (this.#previous === null) return
+    this.#lost = joinLosses(this.#startOffset, [
+      this.#lost,
+      { timeMs: this.#cutMs, endOffset: this.#previous.endOffset },
+    ])
+  }
+
   /** Forgets the saved batches and the sampled high watermarks, so that the partition is copied from scratch. */
   restart(): void {
     this.#forget(0)
@@ -333,6 +344,7 @@ export class SavedLog implements TopicPartition {
   }
 
   saved(late: ReadonlySet<TxnPart>, timeMs: number): SavedPartition {
+    const lost = joinLosses(this.#startOffset, [this.#lost])
     return {
       log: this.#log,
       startOffset: this.#startOffset,
@@ -347,6 +359,7 @@ export class SavedLog implements TopicPartition {
       firstBytes: this.isFirstCopy ? this.#bytes : this.#previous!.firstBytes,
       timeMs,
       ...(this.missing !== null && { missing: this.missing }),
+      ...(lost && { lost }),
     }
   }
 
