@@ -107,7 +107,7 @@ test('a compacted topic stays incremental if its last saved batch is removed or 
     assert.deepEqual([addedBytes, notes], [log.batches.at(-1)!.bytes.length, []])
   }
   for (const elections of [0, 1, 1, 0]) {
-    writeAndCompact(log, 'b=2', 'b=3')
+    writeAndCompact(log, 'b=2')
     log.epoch += elections
     await expectOneBatch()
   }
