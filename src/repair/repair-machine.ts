@@ -10,7 +10,7 @@
  *     '-- missed --> verify --> drop the log -------'       the log then catches up like any follower's
  *       tombstones
  *
- * Nothing of this is stored. After a restart, the log is either still damaged, or short.
+ * Only `isOvertaken` is stored. Otherwise, after a restart, the log is either still damaged, or short.
  */
 
 import { strict as assert } from 'node:assert'
@@ -111,7 +111,7 @@ export class RepairMachine {
    * A refetch is `overtaken` if the leader has purged tombstones before the replica reached them. Starting again might
    * never end, so the replica catches up, and then removes the deleted keys with one copy of the leader's log.
    */
-  #refetch: 'none' | 'fetching' | 'overtaken' = 'none'
+  #refetch: 'none' | 'fetching' | 'overtaken'
   #purges = 0
   /** Where this follower was when its leader showed that it has missed tombstones. */
   #missedAt: Pick<ReplicaView, 'leaderEpoch' | 'logEndOffset'> | null = null
@@ -119,6 +119,15 @@ export class RepairMachine {
   #steppedDown = { at: -Infinity, leaderEpoch: -1 }
   #toldObstacle: Obstacle['kind'] | null = null
   #toldLoss = ''
+
+  constructor(isOvertaken = false) {
+    this.#refetch = isOvertaken ? 'overtaken' : 'none'
+  }
+
+  /** Whether the log has deleted keys that only a purge can remove. The leader will not tell that again. */
+  get isOvertaken(): boolean {
+    return this.#refetch === 'overtaken'
+  }
 
   /** When the next attempt is due; Infinity while one runs. */
   deadline(view: ReplicaView): Millis {

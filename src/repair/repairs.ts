@@ -93,7 +93,8 @@ export class Repairs {
     for (const partition of this.#replicas.onlinePartitions()) {
       const { log } = partition
       // A future replica has reported its damage under the name that its folder had before it replaced the log.
-      if (log.integrity.isDoubted || new LogRepair(log).damagedSegments.length > 0) this.#repairOf(partition)
+      const { isDoubted, hasDeletedKeys } = log.integrity
+      if (isDoubted || hasDeletedKeys || new LogRepair(log).damagedSegments.length > 0) this.#repairOf(partition)
       // Write the log's `integrity-checkpoint` (its list of segments) if the file is missing, or outdated by a crash.
       if (log.integrity.isDirty) ignoreLogError(() => log.syncInBackground())
     }

@@ -4,6 +4,7 @@ import { LogRepair } from '#storage/integrity/log-repair.js'
 import { lostBytesOf } from '#storage/integrity/lost-files.js'
 import { LogError } from '#storage/log-error.js'
 import type { Partition } from '../replication/partition/partition.js'
+import { ignoreLogError } from '../replication/replication-error.js'
 import type { Millis } from '../runtime/ports.js'
 import { addRange, formatRanges } from './offset-ranges.js'
 import { Remedies, type RemedyParts, type RepairReport } from './remedies.js'
@@ -24,7 +25,7 @@ export interface ReplicaRepairParts extends RemedyParts {
 export class ReplicaRepair {
   readonly partition: Partition
   readonly remedies: Remedies
-  readonly #machine = new RepairMachine()
+  readonly #machine: RepairMachine
   readonly #parts: ReplicaRepairParts
   /** The damage that was found so far, and what was done about it. */
   readonly #report: RepairReport
@@ -32,6 +33,7 @@ export class ReplicaRepair {
   constructor(partition: Partition, parts: ReplicaRepairParts) {
     this.partition = partition
     this.#parts = parts
+    this.#machine = new RepairMachine(partition.log.integrity.hasDeletedKeys)
     const place = { topic: partition.topic.name, partition: partition.index }
     this.#report = { ...place, reason: '', ranges: [], sources: [], givenUp: [], timeMs: 0 }
     this.remedies = new Remedies(parts, partition, this.#report)
@@ -87,6 +89,7 @@ export class ReplicaRepair {
     const isBlocked = !this.isDone && (this.#machine.outcome(view)?.obstacle?.kind ?? 'source') !== 'source'
     this.partition.noteDamage(this.#machine.isBeyondRepair, isBlocked)
     this.#noteRanges(view.ranges)
+    ignoreLogError(() => new LogRepair(this.partition.log).noteDeletedKeys(this.#machine.isOvertaken))
     return effects.map(effect => this.#perform(effect, view)).at(-1) ?? null
   }
 

@@ -115,6 +115,13 @@ export class LogRepair {
     environment.guarded(`writing ${place.path}`, () => integrity.noteGap(endOffset))
   }
 
+  /** Records durably whether the log may have values whose tombstones it has missed. */
+  noteDeletedKeys(hasDeletedKeys: boolean): void {
+    const { environment, integrity, place, isClosed } = this.#state
+    if (isClosed || integrity.hasDeletedKeys === hasDeletedKeys) return
+    environment.guarded(`writing ${place.path}`, () => integrity.noteDeletedKeys(hasDeletedKeys))
+  }
+
   /** Ends the doubt about the log's start. Its gaps stay doubted until `endDoubt`. */
   endStartDoubt(): void {
     this.#state.integrity.doubtStart(0)

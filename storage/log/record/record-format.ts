@@ -24,6 +24,7 @@ export interface RecordContent {
   readonly gapsBelow: number
   readonly thinnedBelow?: number
   readonly doubtedStart: number
+  readonly hasDeletedKeys?: boolean
   /**
    * Whether the log has a `txnindex-checkpoint` file. This flag lets us notice that the transaction indexes are lost,
    * even if that file has disappeared with them.

@@ -53,6 +53,8 @@ export class IntegrityRecord {
    * - otherwise the gaps and the log start. The value is then the local start offset when the loss was noticed.
    */
   doubtedStart = -1
+  /** True from when a refetch has missed tombstones until a repair has removed the values that they deleted. */
+  hasDeletedKeys = false
   /**
    * True if all of the log's gaps and compactions are known to be recorded here. A missing `integrity-checkpoint` file,
    * or a missing entry in it, then means that there was nothing to record.
@@ -187,6 +189,7 @@ export class IntegrityRecord {
   adopt(content: RecordContent): void {
     this.copyFacts(content)
     this.firstOffset = content.firstOffset
+    this.hasDeletedKeys = content.hasDeletedKeys === true
     this.#listed = baseOffsetsIn(content)
     this.#log.snapshots.adoptChecksums(content.snapshots ?? [])
     this.#stored = formatRecord(content)
@@ -225,6 +228,11 @@ export class IntegrityRecord {
   notePurged(offset: number): void {
     if (offset <= this.purgedBelow) return
     this.purgedBelow = offset
+    this.store()
+  }
+
+  noteDeletedKeys(hasDeletedKeys: boolean): void {
+    this.hasDeletedKeys = hasDeletedKeys
     this.store()
   }
 
@@ -382,6 +390,7 @@ export class IntegrityRecord {
       compactedBelow,
       gapsBelow,
       doubtedStart,
+      ...(this.hasDeletedKeys && { hasDeletedKeys: true }),
       ...(this.thinnedBelow > 0 && { thinnedBelow: this.thinnedBelow }),
       ...(abortedCheckpoint.isStored && { hasAborted: true }),
       ...(this.#log.isTiered && this.#log.epochFile.wasSealed && { hasEpochSeal: true }),

@@ -187,3 +187,31 @@ test('a slow refetch that a purge overtakes does not start again, and keeps no d
   assert.equal(c.lines(2, /^fetching a log again/).length, 1)
   assert.deepEqual([...c.repairs(2), ...c.lines(2, /damage|deleted keys/), ...setAside(c, 2)], [])
 })
+
+test('a refetch that a purge has overtaken keeps no deleted key, although the node restarts', async t => {
+  const c = await DamagedCluster.start(t, COMPACTED, {
+    ...NO_HOLD,
+    'replica.fetch.max.bytes': '1',
+    'replica.lag.time.max.ms': '3000',
+  })
+  const { prepare } = PartitionLog.prototype
+  let resume = () => {}
+  const paused = new Promise<void>(resolve => (resume = resolve))
+  const pausing = t.mock.method(PartitionLog.prototype, 'prepare', function (this: PartitionLog) {
+    return this.topic === 't' && this.logEndOffset === 1 ? paused : prepare.call(this)
+  })
+  await c.restart(2, () => deleteKey(c, [1, 3]))
+  await c.cluster.until(() => c.log(2).logEndOffset === 1)
+  await c.produce(null, 'a')
+  await deleteKey(c, [1, 3])
+
+  // The follower passes the purged tombstone, but its repair does not get to remove the key.
+  c.repairer(2).close()
+  pausing.mock.restore()
+  resume()
+  await c.cluster.until(() => c.log(2).logEndOffset === c.log(1).logEndOffset)
+  await c.restart(2, () => {})
+  await whenInSync(c)
+  await c.cluster.clock.advance(2000)
+  assert.deepEqual([c.values(2), c.log(2).integrity.hasDeletedKeys], [LEFT.slice(1), false])
+})
