@@ -113,10 +113,11 @@ export class SegmentPatch {
     const bytes = Math.max(expectedBytes, known.bytes)
     await requirePermit(bytes)
     try {
-      const result = await this.#collect([this.#span], async (piece, doneBytes) => {
+      const write = async (piece: Piece, doneBytes: number): Promise<void> => {
         await requirePermit(Math.max(piece.bytes, bytes - doneBytes))
         await rewrite.add(piece.batches)
-      })
+      }
+      const result = await this.#collect([this.#span], write, gap => rewrite.skip(gap))
       if (result === null || (isExact && result.digest !== (segment.digest ?? result.digest))) return null
       await this.#swap(rewrite, result)
       return result
@@ -149,8 +150,15 @@ export class SegmentPatch {
     await rewrite.finish({ kind: isLoss ? 'loss' : 'precaution', reason, timeMs: this.#options.nowMs }, 0, isKept)
   }
 
-  /** Passes the batches of the ranges to `use`. Resolves with null if an offset is missing, and not expendable. */
-  async #collect(ranges: readonly OffsetRange[], use: (piece: Piece, doneBytes: number) => Promise<void>) {
+  /**
+   * Passes the batches of the ranges to `use`, and the offsets that are given up to `skip`. Resolves with null if an
+   * offset is missing, and not expendable.
+   */
+  async #collect(
+    ranges: readonly OffsetRange[],
+    use: (piece: Piece, doneBytes: number) => Promise<void>,
+    skip?: (gap: OffsetRange) => Promise<void>,
+  ) {
     const collected = new Collected()
     let isComplete = true
     for (const { fromOffset, toOffset } of ranges) {
@@ -163,6 +171,7 @@ export class SegmentPatch {
           const isExpendable = lost.fromOffset >= found || this.#isGivenUp(lost)
           addRange(isExpendable ? collected.givenUp : this.#findings.missing, lost)
           isComplete &&= isExpendable
+          if (isComplete) await skip?.(lost)
         } else {
           if (isComplete) await use(found, collected.bytes)
           this.#take(found, offset, collected)

@@ -613,6 +613,7 @@ export class LogDirectory {
       logStartOffset: name === plain ? (this.#checkpoints.logStarts.offsets.get(plain) ?? 0) : 0,
       isStartUnsealed: this.#checkpoints.logStarts.isUnsealed,
       recoveryPoint: name === plain ? (this.#checkpoints.recoveryPoints.offsets.get(plain) ?? 0) : 0,
+      highWatermark: name === plain ? (this.#checkpoints.highWatermarks.offsets.get(plain) ?? 0) : 0,
     })
     const logs = name === plain ? this.#logs : this.#futures
     const log = new PartitionLog(state)

@@ -6,6 +6,7 @@ import { baseOffsetAt, lastOffsetAt } from '../segment/any-batch.js'
 import { wholeDamage } from '../segment/damage.js'
 import { RELATIVE_OFFSET_MAX, type Segment } from '../segment/segment.js'
 import type { SetAsideCause } from '../set-aside/entry.js'
+import { LostMarkers } from './lost-markers.js'
 import { SegmentReading } from './segment-reading.js'
 
 /**
@@ -17,6 +18,7 @@ export class SegmentRewrite {
   readonly #log: PartitionLog
   readonly #old: readonly SegmentReading[]
   readonly #nowMs: number
+  readonly #markers: LostMarkers
   readonly #writers: CompactionWriter[] = []
   /** How many of the old segments have a replacement so far: a new segment with the same base offset. */
   #begun = 0
@@ -25,15 +27,24 @@ export class SegmentRewrite {
     this.#log = log
     this.#old = old.map(segment => new SegmentReading(log.state, segment))
     this.#nowMs = nowMs
+    this.#markers = new LostMarkers(log, this.#old[0]!)
   }
 
   /** Adds intact batches, which follow those that were added before. */
   async add(batches: readonly Buffer[]): Promise<void> {
     await this.#step(async () => {
-      for (const batch of batches) this.#writerFor(batch).add(batch)
+      for (const batch of batches) {
+        this.#writerFor(batch).add(batch)
+        this.#markers.add(batch)
+      }
       for (const writer of this.#writers) writer.write()
       await this.#log.io.whenWritten(this.#log.directoryPath)
     })
+  }
+
+  /** Passes over offsets whose batches are lost, and ends the transactions whose markers may have been among them. */
+  async skip(gap: Readonly<Record<'fromOffset' | 'toOffset', number>>): Promise<void> {
+    if (gap.fromOffset < gap.toOffset) await this.add(await this.#markers.buildFor(gap))
   }
 
   /** Returns the writer for a batch. A new segment starts at each old segment's base offset, and when one is full. */

@@ -77,16 +77,11 @@ export async function planSalvages(log: PartitionLog): Promise<Salvage[]> {
     const isValid = found.every(one => one.isValid)
     const isInPlace =
       isValid && segments.length === 1 && !found[0]!.isCorrected && runs.every(run => isWithin(run, span))
-    const bytes = isInPlace ? 0 : segments.reduce((sum, { size }) => sum + size, 0)
     const wanted = { fromOffset: Math.max(span.fromOffset, state.logStartOffset), toOffset: span.toOffset }
-    salvages.push({
-      ...span,
-      segments,
-      isValid,
-      bytes,
-      isCompacted: isCompacted(log, segments[0]!),
-      gaps: isCompacted(log, segments[0]!) ? [] : gapsIn(wanted, runs),
-    })
+    const gaps = isCompacted(log, segments[0]!) ? [] : gapsIn(wanted, runs)
+    // A gap may need new transaction markers, so its file is written again.
+    const bytes = isInPlace && gaps.length === 0 ? 0 : segments.reduce((sum, { size }) => sum + size, 0)
+    salvages.push({ ...span, segments, isValid, bytes, isCompacted: isCompacted(log, segments[0]!), gaps })
   }
   return salvages
 }
@@ -141,16 +136,21 @@ export async function salvage(log: PartitionLog, plan: Salvage, timeMs: number):
  * Writes the batches of all files in the order of their offsets. Where two batches overlap, the one that is in the file
  * for its offsets wins. Resolves with false if it has left out batches outside the range.
  */
-async function merge(files: readonly ValidBatches[], range: Range, rewrite: SegmentRewrite): Promise<boolean> {
-  let [nextOffset, bytes, isWhole] = [range.fromOffset, 0, true]
+async function merge(files: readonly ValidBatches[], plan: Salvage, rewrite: SegmentRewrite): Promise<boolean> {
+  let [nextOffset, bytes, isWhole] = [plan.fromOffset, 0, true]
   const taken: Buffer[] = []
+  const gaps = [...plan.gaps]
   for (const file of files) await file.advance()
 
   for (;;) {
     const file = files.reduce((least, other) => (other.fromOffset < least.fromOffset ? other : least))
+    while (gaps.length > 0 && gaps[0]!.toOffset <= file.fromOffset) {
+      await rewrite.add(taken.splice(0))
+      await rewrite.skip(gaps.shift()!)
+    }
     if (file.batch === null) break
     const yields = !file.isAtHome && files.some(other => other.isAtHome && other.fromOffset < file.toOffset)
-    if (!isWithin(file, range)) isWhole = false
+    if (!isWithin(file, plan)) isWhole = false
     else if (file.fromOffset >= nextOffset && !yields) {
       taken.push(file.batch)
       nextOffset = file.toOffset

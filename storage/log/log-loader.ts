@@ -24,6 +24,7 @@ import {
   alignSegments,
   applyRecord,
   dropForeignEnd,
+  keepLostOffsets,
   limitCleanedOffset,
   loadRecord,
   markOverlaps,
@@ -51,6 +52,7 @@ export interface LoadLogOptions {
   /** The offsets from the checkpoint files; 0 if the log has no line there. */
   readonly logStartOffset: number
   readonly recoveryPoint: number
+  readonly highWatermark?: number
   /**
    * A point at which recovery may begin. It is set only if the previous process was killed and the machine kept
    * running.
@@ -162,11 +164,16 @@ export function* loadLog(options: LoadLogOptions): Generator<void, LoadedLog, vo
     recovery ??= emptyReport(state, notes)
   }
 
+  keepLostOffsets(state, options, create)
   requestRepairs(state, record)
+  finishLoad(state)
+  return { state, recovery, isResumed }
+}
+
+function finishLoad(state: LogState): void {
   state.abortedCheckpoint.update()
   removeStraySnapshots(state)
   for (const segment of state.segments) segment.closeIdleFiles()
-  return { state, recovery, isResumed }
 }
 
 /** Removes what interrupted operations have left in a folder, and lists the rest. */

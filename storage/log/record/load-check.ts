@@ -230,6 +230,38 @@ export function recallLastSegment({ active }: LogState, content: RecordContent):
 }
 
 /**
+ * Lets the only replica continue after the records that it has lost at its end. If it used their offsets again, groups
+ * that had read them would skip new records. The lost offsets become damage like any other, so a repair skips them, or
+ * waits for an operator if they may have ended a transaction.
+ *
+ * The high watermark's checkpoint has no checksum, so another sign must confirm the loss. A tiered log is left out,
+ * because the object store may have those records.
+ */
+export function keepLostOffsets(
+  state: LogState,
+  { highWatermark = 0, recoveryPoint }: { readonly highWatermark?: number; readonly recoveryPoint: number },
+  create: (baseOffset: number) => Segment,
+): void {
+  const { integrity, logEndOffset } = state
+  if (!integrity.hasLostTail || highWatermark <= logEndOffset) return
+  if (!integrity.isOnlyReplica || integrity.isForeign || state.isTiered) return
+
+  const endOffset = Math.max(highWatermark, recoveryPoint)
+  const last = state.active
+  last.indexes.seal()
+  // A segment that matches its record is complete, so the lost records were in the next one.
+  const short = last.recorded === null ? last : create(logEndOffset)
+  state.spliceSegments(state.segments.length, 0, ...(short === last ? [] : [short]), create(endOffset))
+  state.logEndOffset = endOffset
+  state.forgetProducers()
+  state.markModified()
+  state.folder.namesChanged()
+  const reason = `the log ended at offset ${logEndOffset} instead of ${endOffset}`
+  short.changeDamage('notice', wholeDamage(short, endOffset, 'unexamined', reason))
+  integrity.store()
+}
+
+/**
  * Marks the active segment again if the previous process did not finish rebuilding its transaction index. Call this
  * after recovery, which clears the marks of that segment.
  */

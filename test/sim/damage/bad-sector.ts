@@ -114,7 +114,7 @@ export class BadSector {
     const damaged = file.batches.filter(found => !isIntactIn(content, found))
     const intact = log.batches().filter(found => !damaged.includes(found))
     this.#world.coverage.count(`bad sector: in ${file === log.inOrder().at(-1) ? 'the active' : 'a closed'} segment`)
-    // Damage at the very end looks like a torn write, so the next start may use those offsets again, as in Kafka.
+    // The next start cuts off damage at the very end. It uses those offsets again unless the checkpoints have them.
     if (!this.#node.isRunning && damaged.at(-1)?.lastOffset === log.end - 1)
       losses.committedLog(PARTITION).destroyedFrom = damaged[0]!.baseOffset
     damage.inflict(this.#node, file.path, content, 'has a bad sector')

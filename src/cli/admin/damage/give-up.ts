@@ -90,7 +90,7 @@ function adviceLines({ connectionFlags }: AdminSession, topic: string): string[]
   return [
     'The damaged files are set aside on these nodes: see `ottla set-aside list`.',
     'Consume, backup and mirror report these offsets as a gap, unless you add --allow-gaps to those commands.',
-    "A transaction whose marker was lost gets the outcome of its producer's next one, or hangs. To check, run:",
+    'A transaction that was open there is aborted if its outcome is unknown. To check that none hangs, run:',
     `  ottla transactions hanging ${[topic, ...connectionFlags].map(shellWord).join(' ')}`,
   ]
 }
