@@ -77,12 +77,12 @@ async function openFilter(topic: string, source: string, access = registry) {
 
 const resultIn = async (topic: string, source: string, value: Uint8Array) => (await openFilter(topic, source))(value)
 
-/** Returns a function that tests a record whose key and value have a schema from a file. */
+/** Returns a function that tests a record whose key and value have a schema from a file, as with --no-registry. */
 async function withFile(type: SchemaType, given: object | string, json: string) {
   const schema = (await loadFormat(type)).parse(typeof given === 'string' ? given : JSON.stringify(given))
   const bytes = framed(1, type === 'JSON' ? Buffer.from(json) : schema.encode(json))
   return (source: string) =>
-    resultOf(source, { key: bytes, value: bytes }, codecWith({ key: { schema }, value: { schema } }))
+    resultOf(source, { key: bytes, value: bytes }, codecWith({ key: { schema }, value: { schema }, trustsFiles: true }))
 }
 
 for (const type of ['AVRO', 'PROTOBUF', 'JSON'] as const) {
