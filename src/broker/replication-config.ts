@@ -139,6 +139,10 @@ export class LiveReplicationConfig implements ReplicationConfig {
     return this.#config().get('transaction.partition.verification.enable')
   }
 
+  get checksAcksOne() {
+    return this.#config().get('producer.acks.one.check.enable')
+  }
+
   get checksFirstSequence() {
     return this.#config().get('producer.first.sequence.check.enable')
   }

@@ -208,6 +208,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       verifier,
       hooks: this.hooks,
       retry: config,
+      config,
       firstSequences: this.firstSequences,
       schemaCheck: () => this.schemaCheck ?? withoutRegistry(config.hasRegistry === true),
       checks: createProduceChecks(this.#options.authorizer ?? null),

@@ -63,6 +63,8 @@ export interface ReplicationConfig {
   readonly transactionVerification: boolean
   /** `producer.first.sequence.check.enable`. */
   readonly checksFirstSequence: boolean
+  /** `producer.acks.one.check.enable`. */
+  readonly checksAcksOne: boolean
   /** `add.partitions.to.txn.retry.backoff.ms` and `add.partitions.to.txn.retry.backoff.max.ms`. */
   readonly verificationRetryMs: Millis
   readonly verificationRetryMsMax: Millis

@@ -106,6 +106,7 @@ const TEST_CONFIG: ReplicationConfig = {
   producerExpirationCheckMs: 600_000,
   transactionVerification: true,
   checksFirstSequence: true,
+  checksAcksOne: true,
   verificationRetryMs: 20,
   verificationRetryMsMax: 100,
   moveBytesPerSecondMax: Infinity,

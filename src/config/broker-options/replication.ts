@@ -9,6 +9,12 @@ export const replicationOptions = {
     varyingDefault: 'the number of brokers, up to 3',
     importance: 'MEDIUM',
   }),
+  'producer.acks.one.check.enable': boolean(
+    true,
+    'Whether a leader refuses writes with acks=1 while its ISR is below min.insync.replicas, and a replica that ' +
+      'lacks them could be elected. Not in Kafka.',
+    { importance: 'LOW', internal: true },
+  ),
   'replica.lag.time.max.ms': long(30_000, 'How long a follower may lag before it leaves the in-sync replicas.', {
     importance: 'HIGH',
   }),

@@ -107,16 +107,15 @@ export class LeaderAppender {
   }
 
   /**
-   * Validates the batch at `start` and stages it for the write at the end of the event loop turn. `needsAll` means
-   * acks=all. If this throws ApiError, InvalidRecordError or LogError, the log is unchanged. After a LargeBatchError,
-   * validate the batch on a worker thread (see jobs.ts), and call this again with the result as `checked`. See
-   * `validateBatch` for `summary`.
+   * Validates the batch at `start` and stages it for the write at the end of the event loop turn. If this throws
+   * ApiError, InvalidRecordError or LogError, the log is unchanged. After a LargeBatchError, validate the batch on a
+   * worker thread (see jobs.ts), and call this again with the result as `checked`. See `validateBatch` for `summary`.
    */
   appendFromClient(
     buffer: Buffer,
     start: number,
     nowMs: number,
-    needsAll: boolean,
+    needsMinIsr: boolean,
     checked: CheckedRecords | null = null,
     guard: VerificationGuard | null = null,
     summary: RecordSummary | null = null,
@@ -124,7 +123,7 @@ export class LeaderAppender {
     const leader = this.#partition.leader
     if (leader === null) throw apiError('NOT_LEADER_OR_FOLLOWER')
     if (guard !== null) this.#requireCurrent(guard)
-    if (needsAll && leader.isUnderMinInsync) {
+    if (needsMinIsr && leader.isUnderMinInsync) {
       const text =
         `The size of the current ISR ${this.#partition.isr.length} is insufficient to satisfy ` +
         `the min.isr requirement of ${leader.effectiveMinInsyncReplicas} for partition ${this.#partition.name}`

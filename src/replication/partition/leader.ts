@@ -155,6 +155,16 @@ export class LeaderState {
     return this.isr.committed.length < this.effectiveMinInsyncReplicas
   }
 
+  /**
+   * Whether a write with acks=1 must be refused like one with acks=all. Below the minimum ISR, an eligible leader
+   * replica would lack the record, and could be elected even after a clean shutdown of this leader. A minimum that
+   * needs every replica is exempt, because such a topic relies on acks=1 to write through an ordinary restart.
+   */
+  get endangersAcksOne(): boolean {
+    const hasElr = this.#epochWithoutElr !== this.isr.partitionEpoch
+    return hasElr && this.isUnderMinInsync && this.#minInsyncReplicas < this.#replicas.length
+  }
+
   /** Whether the maximal ISR (committed plus proposed members) is too small for acks=all. */
   get isMaximalIsrUnderMin(): boolean {
     return this.isr.maximalSize < this.effectiveMinInsyncReplicas

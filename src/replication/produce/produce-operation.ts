@@ -77,6 +77,7 @@ export interface ProduceOptions {
   readonly leaderHint: (topic: HostedTopic, partition: number, listenerName: string) => LeaderHint | null
   readonly verifier: PartitionVerifier
   readonly retry: VerificationRetry
+  readonly config: { readonly checksAcksOne: boolean }
   readonly checks: ProduceChecks | null
   readonly hooks: Hooks
   readonly firstSequences: FirstSequences
@@ -578,11 +579,12 @@ export class ProduceOperation {
       if (pending.need !== null) return
 
       findings?.records.delete(i)
+      const isAtRisk = acks === ACKS_LEADER && partition.leader!.endangersAcksOne && this.#options.config.checksAcksOne
       const info = partition.appender.appendFromClient(
         raw.buffer,
         recordsAt[i]!,
         nowMs,
-        acks === ACKS_ALL,
+        acks === ACKS_ALL || isAtRisk,
         checked,
         guard,
         findings?.summaries[i],

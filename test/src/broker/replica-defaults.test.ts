@@ -3,9 +3,12 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
+import { ErrorCode } from '#protocol/errors.js'
+import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { Metadata } from '#protocol/messages/metadata.js'
+import { Produce } from '#protocol/messages/produce.js'
 import { type Broker, createBroker } from '#src/broker/create-broker.js'
 import { CONFIG_SOURCES } from '#src/config/describe.js'
 import { format } from '#src/metadata/format/bootstrap.js'
@@ -20,6 +23,7 @@ import { until } from '../../support/wait.js'
 import { commandsFor, numbered } from '../cli/admin/run.js'
 import { started } from '../config/recorded.js'
 import { CLUSTER_ID } from '../controller/support.js'
+import { batchOf, produceRequest } from '../handlers/replica-support.js'
 
 const MIN_ISR = 'min.insync.replicas'
 
@@ -110,6 +114,32 @@ test('two brokers keep writing while one of them is stopped', async t => {
   await ok('produce orders', { input: numbered(5) })
   assert.deepEqual(await shapeOf('orders'), { replicas: 2, minIsr: 1 })
 })
+
+for (const [about, assignment, options, errorCode] of [
+  ['is refused if an eligible replica would lack it', '1:2:3', {}, ErrorCode.NOT_ENOUGH_REPLICAS],
+  ['is accepted if the minimum needs every replica', '1:2', {}, ErrorCode.NONE],
+  ['is accepted without the check', '1:2:3', { 'producer.acks.one.check.enable': 'false' }, ErrorCode.NONE],
+] as const) {
+  test(`below the minimum ISR, a write with acks=1 ${about}`, async t => {
+    const { start, stop, address } = await begin(t)
+    await Promise.all([1, 2, 3].map(id => start(id, options)))
+    const assignments = [{ partitionIndex: 0, brokerIds: assignment.split(':').map(Number) }]
+    const configs = [{ name: MIN_ISR, value: '2' }]
+    const topics = [{ name: 't', numPartitions: -1, replicationFactor: -1, assignments, configs }]
+    await askAddress(address, CreateTopics, { topics, timeoutMs: 10_000, validateOnly: false })
+    const write = async () => {
+      const request = produceRequest(batchOf(['a'], { timestamp: Date.now() }), { acks: 1 })
+      return (await askAddress(address, Produce, request, 9)).responses[0]!.partitionResponses[0]!.errorCode
+    }
+
+    await stop(3)
+    await until(write, code => code === ErrorCode.NONE)
+    await stop(2)
+    assert.equal(await write(), errorCode)
+    await start(2, options)
+    await until(write, code => code === ErrorCode.NONE)
+  })
+}
 
 test("settings in the brokers' files apply although the controller's file lacks them", async t => {
   const { start, shapeOf, reaches, ok } = await begin(t)
