@@ -16,9 +16,10 @@ export const syncingByDefault: AllowedDifference = {
 export const allowedDifferences: readonly AllowedDifference[] = [
   syncingByDefault,
   {
-    step: /"api":"DescribeConfigs"/,
-    field: /\/value: "576000" \| "10080"$/,
-    reason: 'offsets.retention.minutes defaults to 400 days; Kafka keeps offsets for 7 days.',
+    // Only ids that no step has saved show as numbers.
+    step: /"api":"ListTransactions"/,
+    field: /\/producerId: \d{13} \| \d{1,3}$/,
+    reason: 'Producer ids start at a random number; in Kafka, at 0.',
   },
   {
     step: /"api":"DescribeShareGroupOffsets".*"groupId":"queue-(members|topics|offsets|guarded)"/,
