@@ -39,7 +39,7 @@ export interface PartChoice {
 export interface CodecOptions {
   readonly key?: PartChoice | undefined
   readonly value?: PartChoice | undefined
-  /** The user's word that the Avro records with a schema id were written with the schema files. */
+  /** The user's word that the records with a schema id were written with the schema files. */
   readonly trustsFiles?: boolean
 }
 
@@ -356,9 +356,9 @@ export class RecordCodec {
       return reader.resolve?.(writer, payload, this.#choices[part].message) ?? payload
     }
     if (writer !== NO_REGISTRY) throw new FormatError(writer)
-    // JSON names its fields, and Protobuf numbers them. Avro has only values, so another version of the schema may read
-    // them into the wrong fields without any error.
-    if (reader.type !== 'AVRO') return payload
+    // JSON names its fields. Avro and Protobuf have only positions and numbers, so another version of the schema may
+    // show other fields or values without any error.
+    if (reader.type === 'JSON') return payload
     if (this.#trustedIds === null) throw new FormatError(`the file may be another version, and ${NO_REGISTRY}`)
     const trusted = this.#trustedIds.get(part) ?? id
     if (trusted !== id) throw new FormatError(`the file already stands for schema ${trusted}, and ${NO_REGISTRY}`)

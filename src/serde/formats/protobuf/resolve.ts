@@ -3,7 +3,7 @@
 import { ScalarType } from '@bufbuild/protobuf'
 import { PairMap } from '../budget.js'
 import { FormatError } from '../format.js'
-import type { MessageField, MessageType } from './message-types.js'
+import type { MessageField, MessageType, ProtoEnum } from './message-types.js'
 
 const { BOOL, INT32, INT64, UINT32, UINT64, SINT32, SINT64, STRING, BYTES } = ScalarType
 
@@ -19,7 +19,8 @@ const WIDENINGS: Partial<Record<ScalarType, readonly ScalarType[]>> = {
 
 /**
  * Throws FormatError if the reader would show a value wrongly. Protobuf matches fields by number, so they may be added,
- * removed and renamed. But a name that has moved to another number would get the value of another field.
+ * removed and renamed. But a name that has moved to another number would get the value of another field. The
+ * same holds for the values of an enum.
  */
 export function expectReadable(reader: MessageType, writer: MessageType): void {
   const seen = new PairMap<MessageType, true>()
@@ -47,5 +48,16 @@ function findProblem(target: MessageField, field: MessageField, reader: MessageT
   const isWidened = field.scalar !== undefined && WIDENINGS[field.scalar]?.includes(target.scalar!)
   const keepsItems = target.kind === field.kind || (field.kind === 'single' && target.kind === 'list')
   const isReadable = (target.scalar === field.scalar || isWidened) && keepsItems && target.mapKey === field.mapKey
-  return isReadable ? null : `the record has another type as field ${field.number}`
+  if (!isReadable) return `the record has another type as field ${field.number}`
+  return target.enumType && field.enumType ? findMovedValue(target.enumType, field.enumType) : null
+}
+
+function findMovedValue(reader: ProtoEnum, writer: ProtoEnum): string | null {
+  for (const [number, name] of writer.names) {
+    const shown = reader.names.get(number)
+    if (shown === undefined) continue
+    const hasMoved = (reader.numbers.get(name) ?? number) !== number || (writer.numbers.get(shown) ?? number) !== number
+    if (hasMoved) return `the record's enum has ${name} as value ${number}`
+  }
+  return null
 }

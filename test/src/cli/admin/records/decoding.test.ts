@@ -97,6 +97,31 @@ test('Protobuf messages match by name, and fields must keep their numbers and ty
   await fails(line('message City { string zip = 1; }'), 1, /no message User/)
 })
 
+test("without a registry, Protobuf with an id needs the user's word too", async () => {
+  const written = proto('amount.proto', 'message Pay { int32 amount = 1; }')
+  await topicWith('amounts', written, '{"amount":10}')
+  const zigzag = proto('zigzag.proto', 'message Pay { sint32 amount = 1; }')
+  const { stdout } = await fails(`consume amounts --value-schema ${zigzag}`, 1, /another version.*--no-registry/s)
+  assert.doesNotMatch(stdout, /"amount"/)
+  assert.equal(await ok(`consume amounts --value-schema ${written} --no-registry`), '{"amount":10}\n')
+
+  await ok('topics create bare-amounts')
+  await ok(`produce bare-amounts --value-schema ${written}`, { input: '{"amount":10}' })
+  assert.equal(await ok(`consume bare-amounts --value-schema ${written}`), '{"amount":10}\n')
+})
+
+test('the values of a Protobuf enum may be added and renamed, but must keep their numbers', async () => {
+  const paint = (values: string) =>
+    proto('paint.proto', `message Paint { Color color = 1; } enum Color { RED = 0; ${values} }`)
+  await topicWith('paints', paint('GREEN = 1; BLUE = 2;'), '{"color":"GREEN"}')
+  const line = (values: string) => `consume paints ${REGISTRY} --value-schema ${paint(values)}`
+  await fails(line('BLUE = 1; GREEN = 2;'), 1, /Paint.color: the record's enum has \w+ as value/)
+  await fails(line('BLUE = 1;'), 1, /has GREEN as value 1/)
+  await fails(line('PINK = 1; GREEN = 3;'), 1, /has GREEN as value 1/)
+  assert.equal(await ok(line('GREEN = 1; PINK = 3;')), '{"color":"GREEN"}\n')
+  assert.equal(await ok(line('COLOR_GREEN = 1; BLUE = 2;')), '{"color":"COLOR_GREEN"}\n')
+})
+
 test('JSON is shown as it was written, with or without a registry', async () => {
   await topicWith('jsons', file('v1.json', { type: 'object' }))
   const reader = file('v2.json', { type: 'object', properties: { email: { type: 'string' } } })
