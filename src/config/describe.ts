@@ -76,7 +76,7 @@ export function undescribable(resourceType: number, resourceName: string, nodeId
 const NO_SYNONYMS: readonly DescribedSynonym[] = []
 
 /** Whether an option's value must be hidden. An unknown option may be a secret, so it is treated as one. */
-function isSecret(option: AnyOption | null): boolean {
+export function isSecret(option: AnyOption | null): boolean {
   return option === null || option.type === 'PASSWORD'
 }
 

@@ -28,6 +28,8 @@ export interface NodesFile extends ClusterShape {
 }
 
 export const NODES_FILE = 'nodes.json'
+/** Versions that keep no configs end the comment of their generated properties files with this sentence. */
+const OLDER_HEADER = 'Change configs with --override.'
 
 export function folderOf(directory: string, shape: ClusterShape, index: number): string {
   return join(directory, `node-${nodeIdOf(shape, index)}`)
@@ -76,13 +78,15 @@ export function writeNodesFile(disk: Disk, directory: string, file: NodesFile): 
 
 /**
  * Reads the overrides of earlier starts. Older versions left them only in the generated properties files. There, they
- * are the configs that differ from what this command generates.
+ * are the configs that differ from what this command generates. If such a version ran last, the kept configs are stale.
  */
 export function readClusterConfigs(disk: Disk, directory: string, shape: ClusterShape): KeptConfigs {
   const kept = readKeptConfigs(directory)
   const path = `${folderOf(directory, shape, 0)}.properties`
-  if (kept !== null || !disk.exists(path)) return kept ?? NOTHING_KEPT
-  const file = parseProperties(decodeText(disk.readFile(path)), path)
+  if (!disk.exists(path)) return kept ?? NOTHING_KEPT
+  const text = decodeText(disk.readFile(path))
+  if (kept !== null && !text.includes(OLDER_HEADER)) return kept
+  const file = parseProperties(text, path)
   if (!file.ok) throw new Error(`${path} is damaged. Restore it, or add --unset-all and give all configs again`)
   const host = /\/\/(.*):/.exec(file.properties.get('advertised.listeners') ?? '')?.[1] ?? ''
   const generated = nodeOptionsOf({ nodes: 1, host, port: 0, http: null, shape }, 0)

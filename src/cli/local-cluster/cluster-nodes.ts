@@ -9,9 +9,11 @@ import { usage } from '../../kafka-client/failure.js'
 import { availableMemory, HEAP_SHARE, heapLimit } from '../../runtime/node/memory.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
 import { SECRET_MODE, writeDurableFile } from '../durable-file.js'
+import { expectNoDoubt } from '../node/doubtful-configs.js'
 import { clusterIdOfVoters, formatNewNode } from '../node/first-format.js'
 import {
   describeKeptConfigs,
+  inheritedValues,
   NOTHING_KEPT,
   updateKeptConfigs,
   valuesOf,
@@ -131,6 +133,10 @@ function writeNodes(disk: Disk, directory: string, layout: NodesLayout, flags: N
   checkPortPlan(ports)
   const configs = updateKeptConfigs(flags.unsetAll ? NOTHING_KEPT : readClusterConfigs(disk, directory, found), flags)
   const nodes = configuredNodes(directory, { ...layout, shape: kept }, valuesOf(configs))
+  expectNoDoubt(inheritedValues(configs, flags), {
+    configs: new Map(Object.entries(flags.override)),
+    hasPeers: kept.replicas > 1,
+  })
   writeKeptConfigs(directory, configs, true)
   // Save the cluster id before formatting any node, and the node count only after formatting all of them. With this
   // order, the next start can finish the job after a crash at any point.

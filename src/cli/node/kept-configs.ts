@@ -3,10 +3,12 @@
  * defaults: it would serve anonymous clients, and delete the records that a longer retention has kept.
  */
 import { existsSync, readFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { isAbsolute, join, resolve } from 'node:path'
 import { isObject } from '../../base/objects.js'
 import type { ConfigMap } from '../../config/layers.js'
+import { findOption } from '../../config/options.js'
 import { decodeText } from '../../config/text-file.js'
+import { parseStoreUrl, StoreUrlError } from '../../config/tiering/store-url.js'
 import { SECRET_MODE, writeDurableFile } from '../durable-file.js'
 
 const KEPT_CONFIGS_FILE = 'kept-configs.json'
@@ -53,6 +55,7 @@ export function readKeptConfigs(directory: string): KeptConfigs | null {
 /**
  * Applies a command line to the kept configs. `named` has the configs of the properties file and of flags such as
  * --http. If one of those has changed since it was overridden, it is the user's later word, and ends the override.
+ * So does an override of the same config in another unit.
  */
 export function updateKeptConfigs(
   { overrides: earlier }: KeptConfigs,
@@ -60,13 +63,32 @@ export function updateKeptConfigs(
   named: ConfigMap = new Map(),
   file?: string,
 ): KeptConfigs {
+  const ended = [...unset, ...Object.keys(override).flatMap(name => findOption('broker', name)?.synonyms ?? [])]
   const remaining = Object.entries(earlier).filter(
-    ([name, { replaced }]) => !unset.includes(name) && (named.get(name) ?? replaced) === replaced,
+    ([name, { replaced }]) => !ended.includes(name) && (named.get(name) ?? replaced) === replaced,
   )
   const given = Object.entries(override)
     .filter(([name]) => !LOCATIONS.includes(name))
-    .map(([name, value]) => [name, { value, replaced: named.get(name) }])
+    .map(([name, value]) => [name, { value: anchored(name, value), replaced: named.get(name) }])
   return { ...(file !== undefined && { file: resolve(file) }), overrides: Object.fromEntries([...remaining, ...given]) }
+}
+
+/** Makes the folder of tiered storage absolute, because the next start may have another working directory. */
+function anchored(name: string, value: string): string {
+  if (name !== 'remote.log.storage.url') return value
+  try {
+    const location = parseStoreUrl(value)
+    return location.kind === 'folder' && !isAbsolute(location.path) ? resolve(location.path) : value
+  } catch (error) {
+    // The check of all configs reports an invalid location.
+    if (error instanceof StoreUrlError) return value
+    throw error
+  }
+}
+
+/** Returns the kept values that the command line lacks. */
+export function inheritedValues(kept: KeptConfigs, { override }: KeepingFlags): Record<string, string> {
+  return Object.fromEntries(Object.entries(valuesOf(kept)).filter(([name]) => !Object.hasOwn(override, name)))
 }
 
 export function valuesOf({ overrides }: KeptConfigs): Record<string, string> {
@@ -85,7 +107,7 @@ export function writeKeptConfigs(directory: string, kept: KeptConfigs, isRequire
 }
 
 /** Names the configs that apply although the command line lacks them. It omits the values, which may be secrets. */
-export function describeKeptConfigs(kept: KeptConfigs, { override }: KeepingFlags): string[] {
-  const names = Object.keys(kept.overrides).filter(name => !Object.hasOwn(override, name))
+export function describeKeptConfigs(kept: KeptConfigs, flags: KeepingFlags): string[] {
+  const names = Object.keys(inheritedValues(kept, flags))
   return names.length === 0 ? [] : [`kept from an earlier start: ${names.join(', ')} (--unset KEY removes one)`]
 }

@@ -1,8 +1,11 @@
 /** The configs of `ottla start`: those of its command line, and those that its data has kept from earlier starts. */
 import { storeOptionsOf } from '../../config/tiering/tiering-settings.js'
 import { quotedIfNeeded } from '../own-command.js'
+import { otherControllers } from './cluster-id-check.js'
+import { expectNoDoubt } from './doubtful-configs.js'
 import {
   describeKeptConfigs,
+  inheritedValues,
   type KeepingFlags,
   NOTHING_KEPT,
   readKeptConfigs,
@@ -39,6 +42,10 @@ export function loadStartConfig(file: string | undefined, choices: ConfigChoices
     const notes = describeKeptConfigs(kept, { override })
     const loaded = notes.length === 0 ? plain : loadConfig(file, { ...choices, kept: valuesOf(kept) })
     if (!loaded.ok) return { ...loaded, lines: [...loaded.lines, ...notes] }
+    expectNoDoubt(inheritedValues(kept, { override }), {
+      configs: new Map([...named.properties, ...Object.entries(override)]),
+      hasPeers: otherControllers(loaded.config.node).length > 0,
+    })
     return { ...loaded, notes, keep: () => writeKeptConfigs(directory, kept) }
   } catch (error) {
     return { ok: false, lines: [(error as Error).message] }

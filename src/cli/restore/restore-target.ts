@@ -10,6 +10,7 @@ import { loadImageConfig } from '../container/image-config.js'
 import { NODES_FILE, writeNodesFile } from '../local-cluster/cluster-directory.js'
 import { type NodesFlags, nodeIdOf, parseLayout } from '../local-cluster/cluster-layout.js'
 import { clusterDirectoryOf, configuredNodes } from '../local-cluster/cluster-nodes.js'
+import { overrideFlag } from '../node/doubtful-configs.js'
 import { chooseInitialQuorum, type QuorumFlags } from '../node/format.js'
 import { NOTHING_KEPT, updateKeptConfigs, writeKeptConfigs } from '../node/kept-configs.js'
 import { type LoadedConfig, loadConfig } from '../node/load-config.js'
@@ -129,8 +130,8 @@ function wordsOf(flags: RestoreTargetFlags, ...names: readonly ('nodes' | 'data'
   return names.flatMap(name => (flags[name] === undefined ? [] : [`--${name}`, flags[name]]))
 }
 
-/** Formats the command that starts the nodes. It omits the values of --override, which may be secrets. */
+/** Formats the command that starts the nodes. It omits overrides that may be secrets, which are kept anyway. */
 function commandOf(name: string, words: readonly string[], { override }: RestoreTargetFlags): string {
-  const overrides = Object.keys(override).map(option => ` --override ${option}=...`)
-  return `ottla ${name} ${words.map(shellWord).join(' ')}${overrides.join('')}`
+  const overrides = Object.entries(override).flatMap(([option, value]) => overrideFlag(option, value) ?? [])
+  return ['ottla', name, ...words.map(shellWord), ...overrides].join(' ')
 }

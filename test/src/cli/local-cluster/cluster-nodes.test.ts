@@ -187,6 +187,22 @@ test('the directory of an older version keeps the overrides of its properties fi
   assert.deepEqual(Object.keys(overrides), ['log.retention.hours'])
 })
 
+test('after a rollback, the overrides of the older version replace the kept ones', context => {
+  const { data, prepare } = directory(context)
+  prepare(1, { override: { 'log.retention.hours': '1000' } })
+  const path = join(data, 'node-1.properties')
+  writeFileSync(path, readFileSync(path, 'utf8').replace(' and --unset', '').replace('hours=1000', 'hours=-1'))
+  assert.equal(prepare(1)[0]!.get('log.retention.hours'), -1)
+})
+
+test('an override for an emergency does not outlast it unnoticed', context => {
+  const { prepare } = directory(context)
+  prepare(3, { override: { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' } })
+  assert.throws(() => prepare(3), /--unset unclean.leader.election.enable --unset min.insync.replicas/)
+  const config = prepare(3, { unset: ['unclean.leader.election.enable', 'min.insync.replicas'] })[0]!
+  assert.equal(config.get('unclean.leader.election.enable'), false)
+})
+
 test('nodes share the memory', context => {
   const variables = memoryVariables(4, 1024 * MIB, '--no-warnings')
   assert.deepEqual(variables, { OTTLA_MEMORY_MIB: '256', NODE_OPTIONS: '--max-old-space-size=128 --no-warnings' })

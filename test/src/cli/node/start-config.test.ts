@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { readdirSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { loadStartConfig } from '#src/cli/node/start-config.js'
 import { scratchFolder } from '../../../support/system/scratch-folder.js'
@@ -59,14 +59,78 @@ test('a start without overrides writes nothing, and tiered storage stays on', co
   assert.equal(start().get('remote.log.storage.url'), tieredStorage)
 })
 
-test('an override outlasts the file that it overrides, until that line changes', context => {
+test('an override of a line in the file must be given again, until that line changes', context => {
   const { start, fileWith } = directory(context)
   const hoursWith = (line: string) => start({}, fileWith(line)).get('log.retention.hours')
   start({ override: { 'log.retention.hours': '-1', 'node.id': '1' } }, fileWith('log.retention.hours=168'))
-  assert.equal(hoursWith('log.retention.hours=168'), -1)
+  assert.throws(
+    () => hoursWith('log.retention.hours=168'),
+    /--override log.retention.hours=-1.*--unset log.retention.hours/,
+  )
   assert.equal(hoursWith(''), -1)
   assert.equal(hoursWith('log.retention.hours=24'), 24)
   assert.equal(hoursWith('log.retention.hours=168'), 168)
+})
+
+test('a kept config does not win over the file in another unit or through a listener prefix', context => {
+  for (const [name, value, line] of [
+    ['log.retention.ms', '-1', 'log.retention.hours=8760'],
+    ['listener.name.plaintext.max.connections', '5', 'max.connections=100'],
+  ] as const) {
+    const { start, fileWith } = directory(context)
+    start({ override: { [name]: value } }, fileWith('node.id=1'))
+    const file = fileWith('node.id=1', line)
+    assert.throws(() => start({}, file), new RegExp(`${name}, which would replace .* ${line.split('=')[0]}`))
+    assert.equal(start({ unset: [name] }, file).staticConfig.has(name), false)
+  }
+})
+
+test('an override replaces a kept one in another unit', context => {
+  const { start } = directory(context)
+  start({ override: { 'log.retention.ms': '3000' } })
+  assert.equal(start({ override: { 'log.retention.hours': '8760' } }).get('log.retention.ms'), null)
+  assert.equal(start().get('log.retention.hours'), 8760)
+})
+
+test('a config that is less safe than the default applies only while the user names it', context => {
+  for (const [name, value] of Object.entries({
+    'log.retention.ms': '3000',
+    'log.retention.bytes': '1000000',
+    'offsets.retention.minutes': '60',
+    'unclean.leader.election.enable': 'true',
+    'listener.name.plaintext.ssl.endpoint.identification.algorithm': '',
+  })) {
+    const { start, fileWith } = directory(context)
+    start({ override: { [name]: value } })
+    assert.throws(() => start(), new RegExp(`--override ${name}=${value}.*--unset ${name}`))
+    start({ override: { [name]: value } })
+    start({}, fileWith('node.id=1', `${name}=${value}`))
+  }
+})
+
+test('safe values, and a single replica on a single node, apply without being named', context => {
+  const { start } = directory(context)
+  const override = {
+    'log.retention.ms': '2592000000',
+    'log.retention.bytes': '-1',
+    'unclean.leader.election.enable': 'false',
+    'offsets.topic.replication.factor': '1',
+  }
+  start({ override })
+  assert.equal(start().get('log.retention.ms'), 2592000000)
+})
+
+test('a refusal shows no password', context => {
+  const { start, fileWith } = directory(context)
+  const file = fileWith('node.id=1', 'ssl.key.password=first')
+  start({ override: { 'ssl.key.password': 'second' } }, file)
+  assert.throws(() => start({}, file), /--override ssl.key.password=VALUE\./)
+})
+
+test('a relative folder of tiered storage is kept as an absolute path', context => {
+  const { start } = directory(context)
+  start({ tieredStorage: 'tier' })
+  assert.equal(start().get('remote.log.storage.url'), resolve('tier'))
 })
 
 test('data that ran with a properties file is refused without one', context => {

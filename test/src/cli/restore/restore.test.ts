@@ -122,13 +122,15 @@ test('a restore that has finished is a success, even if Ctrl-C came in its last 
 })
 
 test('the overrides of a restore are kept for the start of one node, and of several', async () => {
+  const override = { 'log.retention.ms': '-1', 'ssl.key.password': 'secret' }
   for (const [name, nodes] of Object.entries({ 'kept-alone': {}, 'kept-cluster': { nodes: '2' } })) {
     const data = join(folder.path, name)
-    const flags = { data, ...nodes, override: { 'log.retention.ms': '-1' }, allowExpiry: true }
+    const flags = { data, ...nodes, override, allowExpiry: true }
     const stdio = { stdin: new PassThrough(), stdout: new PassThrough(), stderr: new PassThrough() }
     assert.equal(await restoreHere(source, flags, stdio), 0)
     const { overrides } = JSON.parse(readFileSync(join(data, 'kept-configs.json'), 'utf8'))
     assert.equal(overrides['log.retention.ms'].value, '-1', name)
+    assert.match(String(stdio.stdout.read()), /To start: .* --override log.retention.ms=-1$/m)
   }
 })
 
