@@ -103,9 +103,15 @@ test('a node keeps its overrides for the next start, until --unset', async conte
     const node = ottla(context, ['start', '--port', '0', '--data', data, ...flags])
     return node.printed(/ready in/).finally(node.stop)
   }
-  await printedWith('--override', 'log.flush.interval.messages=9223372036854775807')
-  assert.match(await printedWith(), /kept from an earlier start: log.flush.interval.messages.*writes are not synced/s)
-  assert.match(await printedWith('--unset', 'log.flush.interval.messages'), /writes are synced to disk/)
+  const unsynced = 'log.flush.interval.messages=9223372036854775807'
+  await printedWith('--override', unsynced, '--override', 'log.retention.ms=-1')
+  const refused = ottla(context, ['start', '--port', '0', '--data', data])
+  assert.equal(await refused.ended, 1)
+  assert.ok(refused.output().includes(`--override ${unsynced}`), refused.output())
+  assert.match(
+    await printedWith('--unset', 'log.flush.interval.messages'),
+    /kept from an earlier start: log.retention.ms .*writes are synced to disk/s,
+  )
 })
 
 test('a start after a kill says that it has replayed the journal', async context => {
