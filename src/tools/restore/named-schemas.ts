@@ -1,15 +1,16 @@
 /** Finds the schemas that the restored records name, in a prefix of a key or value, or in a header. */
 import type { StoredRecord } from '#protocol/records/reader.js'
-import { sum } from '../../base/lists.js'
+import { entryOf, sum } from '../../base/lists.js'
 import { isOtherCluster, readIdentity } from '../../kafka-client/cluster-identity.js'
-import { Failure } from '../../kafka-client/failure.js'
+import { Failure, nullIfFailure } from '../../kafka-client/failure.js'
 import { ID_HEADERS, readSchemaId, type SchemaId } from '../../serde/framing.js'
 import { isDamage } from '../backup/format/document.js'
 import type { BackupManifest } from '../backup/format/manifest.js'
+import { readBatches } from '../backup/format/read-batches.js'
 import { readSavedSchemas, visitRecords } from '../backup/format/saved-schemas.js'
 import type { Source } from '../backup/restore/source.js'
 import { savedIdentityOf } from '../backup/saved-identity.js'
-import { listSchemaIds } from '../transfer/schema-ids.js'
+import { listSchemaIds, SchemaIdSampler } from '../transfer/schema-ids.js'
 import { replayRecords } from '../transfer/schema-merge.js'
 import { planSchemas, type SchemaPlan } from '../transfer/schemas.js'
 import { openSchemasWriter } from '../transfer/schemas-writer.js'
@@ -67,21 +68,50 @@ async function findNamed(job: TopicRestoreJob, source: Source, known: ReadonlySe
 }
 
 /** Throws if the records have ids that the backup lacks, and that another cluster uses for its own schemas. */
-async function expectNoForeignIds(job: TopicRestoreJob, { manifest }: Source, known: ReadonlySet<SchemaId>) {
-  const { client, clock, signal } = job
-  const unknown = manifest.topics.flatMap(({ name, schemaIds = [] }) =>
-    schemaIds.filter(id => typeof id === 'number' && !known.has(id)).map(id => ({ name, id })),
-  )
-  if (unknown.length === 0 || !isOtherCluster(savedIdentityOf(manifest), await readIdentity(client))) return
-  const { reader } = await openSchemasWriter(client, clock, signal)
-  await reader.read()
-  const taken = listSchemaIds(reader.log.content)
-  const clash = unknown.find(({ id }) => taken.has(id))
+async function expectNoForeignIds(job: TopicRestoreJob, source: Source, known: ReadonlySet<SchemaId>) {
+  const { manifest } = source
+  const isUnknown = (id: SchemaId) => typeof id === 'number' && !known.has(id)
+  const listed = manifest.topics.flatMap(({ name, schemaIds = [] }) => schemaIds.map(id => ({ name, id })))
+  const hasUnknown = listed.some(({ id }) => isUnknown(id))
+  // A manifest lacks the ids of the records that a version before 0.27.0 has saved. Reading the records takes long, so
+  // we do that only if the backup has no schemas at all, as with an external registry.
+  const mustSample = known.size === 0
+  if (!hasUnknown && !mustSample) return
+
+  const reading = listTakenIds(job, manifest)
+  // Without any sign of such ids, a restore does not require access to the cluster's registry.
+  const taken = await (hasUnknown ? reading : reading.catch(nullIfFailure))
+  const foreign = new Set(taken?.filter(isUnknown))
+  if (foreign.size === 0) return
+
+  const isForeign = ({ id }: { id: SchemaId }) => foreign.has(id)
+  const clash = listed.find(isForeign) ?? (mustSample ? await sampleIds(job, source) : []).find(isForeign)
   if (clash === undefined) return
   throw new Failure(
     `topic '${clash.name}' has records with the schema id ${clash.id}. The backup lacks that schema, and the id may ` +
       `mean another one in this cluster. ${REMEDY}`,
   )
+}
+
+/** Lists the ids in the cluster's registry. Returns none for the cluster that the backup is of. */
+async function listTakenIds({ client, clock, signal }: TopicRestoreJob, manifest: BackupManifest): Promise<SchemaId[]> {
+  if (!isOtherCluster(savedIdentityOf(manifest), await readIdentity(client))) return []
+  const { reader } = await openSchemasWriter(client, clock, signal)
+  await reader.read()
+  return [...listSchemaIds(reader.log.content)]
+}
+
+async function sampleIds(job: TopicRestoreJob, source: Source) {
+  const samplers = new Map<string, SchemaIdSampler>()
+  const totalBytes = sum([...source.bytes.values()])
+  let bytes = 0
+  for await (const batches of readBatches(job.store, source.manifest, job.signal)) {
+    job.signal.throwIfAborted()
+    await entryOf(samplers, batches.topic.name, () => new SchemaIdSampler()).add(batches.bytes)
+    bytes += batches.bytes.length
+    job.onProgress({ step: 'schemas', bytes, totalBytes })
+  }
+  return [...samplers].flatMap(([name, { ids }]) => ids.map(id => ({ name, id })))
 }
 
 function addRemedy(error: unknown): unknown {

@@ -14,7 +14,7 @@ import { InvalidRecordError } from '#protocol/records/error.js'
 import { trustBatches } from '../../../kafka-client/batch-order.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { upgradeLegacyBatches } from '../../../kafka-client/copies/legacy-batches.js'
-import { checked, fallback } from '../../../kafka-client/failure.js'
+import { checked, fallback, nullIfFailure } from '../../../kafka-client/failure.js'
 import { EARLIEST, type FetchPosition, fetchOne, LATEST } from '../../../kafka-client/leader-requests.js'
 import { isTailEmpty, silence } from '../../transfer/source/empty-tail.js'
 import type { MirrorSession } from '../session.js'
@@ -29,6 +29,9 @@ import type { SourceLog } from './source-log.js'
  * batch. This shows whether the batches that follow in the source are damaged.
  */
 const STOPPED_FETCH_BYTES = 4 * 1024 * 1024
+/** How much of a mirrored log's end is searched for schema ids. */
+const SAMPLED_OFFSETS = 32
+const SAMPLED_BYTES = 64 * 1024
 
 /**
  * The result of looking for the last mirrored batch in the source:
@@ -82,6 +85,12 @@ async function readLastBatch({ client, signal }: MirrorTarget, log: SourceLog): 
   const reading = batchFetcher(client, copy, 1, signal)(copy.endOffset - 1)
   const bytes = await reading.catch(fallback(null, ErrorCode.OFFSET_OUT_OF_RANGE))
   if (bytes !== null) log.setLastBatch(bytes, 0)
+  if (log.history.schemaIds !== undefined) return
+
+  // A version before 0.27.0 may have copied the records, without looking for schema ids.
+  const from = Math.max(copy.startOffset, copy.endOffset - SAMPLED_OFFSETS)
+  const tail = await batchFetcher(client, copy, SAMPLED_BYTES, signal)(from).catch(nullIfFailure)
+  if (tail !== null) await log.sampleSchemaIds(tail)
 }
 
 /**

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import { framed } from '#src/serde/framing.js'
+import { SchemaIdSampler } from '#src/tools/transfer/schema-ids.js'
 import { startPair } from '../../../tools/mirror/mirroring.js'
 import { runRestore } from '../../restore/running.js'
 import { testFolder } from '../folder.js'
@@ -66,6 +67,28 @@ test('a restore refuses ids that the backup lacks, and that mean other schemas i
 test('a mirror reports unknown ids, also after a restart, and its promotion exits with 4', async context => {
   const { target, copyOnce } = await startPair(context, { records: { orders: ORDERS, counts: LONGS } })
   await copyOnce()
+  const { status, stdout } = await commandsFor(target).run('mirror promote --yes')
+  assert.deepEqual([status, CAUSE.test(stdout), /'counts' has/.test(stdout)], [4, true, false])
+})
+
+test('a restore finds such ids in a backup whose manifest does not list them', async context => {
+  await using source = await startBroker({ records: { orders: ORDERS, counts: LONGS } })
+  await using target = await startBroker(OTHER_SCHEMA)
+  const folder = join(path, 'older')
+  const olderVersion = context.mock.method(SchemaIdSampler.prototype, 'add', async () => {})
+  await commandsFor(source).ok(`backup ${folder}`)
+  olderVersion.mock.restore()
+  const line = `${folder} -b ${target.bootstrapServers} --yes --topics`
+  const { status, stderr } = await runRestore(`${line} orders`)
+  assert.deepEqual([status, CAUSE.test(stderr)], [1, true])
+  assert.equal((await runRestore(`${line} counts`)).status, 0)
+})
+
+test('a promotion finds such ids in the records that an older mirror has copied', async context => {
+  const { target, copyOnce } = await startPair(context, { records: { orders: ORDERS, counts: LONGS } })
+  const olderVersion = context.mock.method(SchemaIdSampler.prototype, 'add', async () => {})
+  await copyOnce()
+  olderVersion.mock.restore()
   const { status, stdout } = await commandsFor(target).run('mirror promote --yes')
   assert.deepEqual([status, CAUSE.test(stdout), /'counts' has/.test(stdout)], [4, true, false])
 })
