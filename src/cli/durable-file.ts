@@ -48,6 +48,26 @@ export function removeDurably(path: string): void {
   nodeDisk().syncDirectory(dirname(path))
 }
 
+/**
+ * Writes all bytes to a file that the shell has opened for us, or throws; `syncOpenFile` makes them durable. A failed
+ * write removes the part that it has appended, so that the next command does not append to half a record.
+ */
+export function writeWhole(descriptor: number, bytes: Uint8Array): void {
+  const { size } = fs.fstatSync(descriptor)
+  let written = 0
+  try {
+    while (written < bytes.length) written += fs.writeSync(descriptor, bytes, written)
+  } catch (error) {
+    try {
+      // Any other size means that the end of the file is not ours.
+      if (written > 0 && fs.fstatSync(descriptor).size === size + written) fs.ftruncateSync(descriptor, size)
+    } catch {
+      // The file may be append-only. The error of the write is the one to report.
+    }
+    throw error
+  }
+}
+
 /** Syncs a file that the shell has opened for us. Only Linux tells its path, so only there its folder is synced too. */
 export function syncOpenFile(descriptor: number): void {
   fs.fsyncSync(descriptor)

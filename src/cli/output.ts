@@ -1,3 +1,5 @@
+import { fstatSync } from 'node:fs'
+
 /**
  * Prints a line of output. If writing fails, as on a full disk or a closed pipe, the process reports that on standard
  * error and exits with status 1.
@@ -11,6 +13,15 @@ export function say(line: string): void {
 function onWriteError(error: Error): void {
   process.stderr.write(`ottla: cannot write to standard output: ${error.message}\n`)
   process.exit(1)
+}
+
+export function isOutputFile(): boolean {
+  try {
+    return fstatSync(1).isFile()
+  } catch {
+    // On Windows, fstat may fail for a console or NUL.
+    return false
+  }
 }
 
 /** The exit status of all commands for an invalid command line. */

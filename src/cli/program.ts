@@ -11,7 +11,7 @@ import type { ClusterOptions } from './local-cluster/cluster.js'
 import type { FormatOptions } from './node/format.js'
 import type { HealthFlags } from './node/health.js'
 import type { StartOptions } from './node/start.js'
-import { complainOfUsage, say, USAGE_STATUS } from './output.js'
+import { complainOfUsage, isOutputFile, say, USAGE_STATUS } from './output.js'
 import type { RecoverOptions } from './recovery/recover-quorum.js'
 import type { RestoreFlags } from './restore/restore-flags.js'
 
@@ -134,6 +134,7 @@ async function createProgramFor(args: readonly string[], around: ProgramContext)
 
 /** Runs a command line, and sets the exit status of the process. */
 export async function run(args: readonly string[], around: ProgramContext): Promise<void> {
+  if (isOutputFile()) (await import('./standard-files.js')).reportShortWrites()
   const program = await createProgramFor(args, around)
   // Leave --version to the subcommand. Otherwise `schemas get orders-value --version 2` would print Ottla's version.
   if (args[0] === 'schemas') program.enablePositionalOptions()

@@ -10,11 +10,13 @@
  * Without such evidence the verdict is 'unknown', and the tools trust the equal ids.
  */
 import { ErrorCode } from '#protocol/errors.js'
+import { Metadata } from '#protocol/messages/metadata.js'
 import { FOUNDING_TAG } from '#protocol/ottla/founding-tag.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { OFFSETS_TOPIC } from '../controller/internal-topics.js'
 import { addressText } from '../runtime/host-addresses.js'
 import type { Client, ClusterMetadata } from './client.js'
+import type { Transport } from './transport.js'
 
 /** What a tool stores beside the cluster id to recognize a cluster later. An absent field is unknown. */
 export interface ClusterTraits {
@@ -144,7 +146,8 @@ async function lacksTopicOf(client: Client, own: ClusterMetadata, other: Cluster
 }
 
 /** Returns a text that stays the same for one cluster. It tells Ottla clusters apart even if they have the same id. */
-export async function readClusterName(client: Client): Promise<string> {
-  const { clusterId, traits } = identityOf(await readIdentifyingMetadata(client, []))
+export async function readClusterName(transport: Transport): Promise<string> {
+  const request = { topics: [], allowAutoTopicCreation: false, ...FOUNDING_TAG.request }
+  const { clusterId, traits } = identityOf(await transport.toAny(Metadata, request))
   return [clusterId ?? 'unknown', traits?.foundedMs ?? []].flat().join('@')
 }

@@ -219,6 +219,18 @@ export class Consumer {
   }
 }
 
+/** Yields the records between the cursors and their ends, including uncommitted ones. It skips deleted records. */
+export async function* readRanges(transport: Transport, cursors: readonly PartitionCursor[]) {
+  if (cursors.length === 0) return
+  const options = { isCommitted: false, takesNewPartitions: false, signal: new AbortController().signal, warn() {} }
+  for await (const portions of new Consumer(transport, cursors, options).responses()) {
+    for await (const { cursor, records } of portions) {
+      for (const { offset, key, value, headers } of records)
+        yield { partition: cursor.partition, offset, key, value, headers }
+    }
+  }
+}
+
 function* readFromCursor(cursor: PartitionCursor, bytes: Uint8Array, position: number): Generator<StoredRecord> {
   for (const record of readRecords(bytes, position)) {
     if (record.offset >= cursor.end) return

@@ -4,12 +4,13 @@ import { createInterface } from 'node:readline'
 import { type Readable, Writable } from 'node:stream'
 import { Failure, Status, usage } from '../../kafka-client/failure.js'
 import { printable } from '../../runtime/text.js'
-import { syncOpenFile } from '../durable-file.js'
+import { syncOpenFile, writeWhole } from '../durable-file.js'
+import { seemsClosed } from '../standard-files.js'
 import { sizeText } from './table.js'
 
 /** The standard streams of `process`. Tests pass their own. */
 export interface Stdio {
-  readonly stdin: Readable & { readonly isTTY?: boolean }
+  readonly stdin: Readable & { readonly isTTY?: boolean; readonly fd?: number }
   readonly stdout: Writable & { readonly isTTY?: boolean; readonly fd?: number }
   readonly stderr: Writable & { readonly isTTY?: boolean; readonly columns?: number }
 }
@@ -54,15 +55,29 @@ export class Terminal {
     return !stdout.isTTY && Boolean(stdout instanceof Socket || this.#output?.isFIFO() || this.#output?.isSocket())
   }
 
+  /** Whether the command seems to have started with its standard output closed. */
+  get lacksOutput(): boolean {
+    return this.#output !== null && seemsClosed(this.stdio.stdout.fd!)
+  }
+
+  /** Whether standard output is a file that had content before the command started. */
+  get isAppending(): boolean {
+    return this.#output?.isFile() === true && this.#output.size > 0
+  }
+
   /** Writes to standard output and waits until the bytes are accepted, so that a slow reader slows the command. */
   async write(data: string | Uint8Array): Promise<void> {
     if (this.#isClosed || data.length === 0) return
     this.#hasOutput = true
     this.#isSynced = false
     if (this.stdio.stdout.isTTY || this.isPiped) this.endProgress()
-    const error = await new Promise<NodeJS.ErrnoException | null | undefined>(done =>
-      this.stdio.stdout.write(data, done),
-    )
+    const { stdout } = this.stdio
+    const error = await new Promise<NodeJS.ErrnoException | null | undefined>(done => {
+      // Bypass the stream of a file, because Bun and Deno have their own, which `reportShortWrites` may not reach.
+      if (!this.#output?.isFile()) return void stdout.write(data, done)
+      writeWhole(stdout.fd!, typeof data === 'string' ? Buffer.from(data) : data)
+      done(null)
+    }).catch((thrown: NodeJS.ErrnoException) => thrown)
     if (error?.code === 'EPIPE' || error?.code === 'ECONNRESET') this.#isClosed = true
     else if (error) throw new Failure(`cannot write to standard output: ${error.message}`)
   }

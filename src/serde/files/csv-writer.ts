@@ -9,7 +9,7 @@ import { escapeCell } from './cells.js'
 import { exportedPart, type JsonMember } from './exported-part.js'
 import { formatFields } from './field-cells.js'
 import { joinObject } from './json-parts.js'
-import { headerMembers } from './json-writer.js'
+import { clusterMembers, headerMembers } from './json-writer.js'
 
 /** The default columns. `encoding` holds further fields as JSON, such as valueSchemaId. */
 export const RECORD_COLUMNS = ['topic', 'partition', 'offset', 'timestamp', 'key', 'value', 'headers', 'encoding']
@@ -29,13 +29,15 @@ export class CsvWriter {
   }
 
   /** Formats one record. First call `codec.loadSubjects` once, and `codec.load` for this record. */
-  row(record: PlacedRecord, codec: RecordCodec): string {
+  row(record: PlacedRecord, codec: RecordCodec, cluster?: string): string {
     const paths = this.#paths
-    return formatRow(paths === null ? recordTexts(record, codec).map(escapeCell) : formatFields(record, codec, paths))
+    return formatRow(
+      paths === null ? recordTexts(record, codec, cluster).map(escapeCell) : formatFields(record, codec, paths),
+    )
   }
 }
 
-function recordTexts(record: PlacedRecord, codec: RecordCodec): (string | null)[] {
+function recordTexts(record: PlacedRecord, codec: RecordCodec, cluster?: string): (string | null)[] {
   const encoding: JsonMember[] = []
   const contents = (['key', 'value'] as const).map(part => {
     const exported = exportedPart(record, codec, part)
@@ -44,6 +46,7 @@ function recordTexts(record: PlacedRecord, codec: RecordCodec): (string | null)[
     encoding.push(...exported.marks)
     return exported.text
   })
+  encoding.push(...clusterMembers(record, encoding, cluster))
   let headers: string | null = null
   for (const member of headerMembers(record.headers)) {
     if (member[0] === 'headers') headers = printable(member[1])

@@ -19,11 +19,17 @@ export function recordToJson(record: PlacedRecord, codec: RecordCodec | null, cl
   let line = `{"topic":${JSON.stringify(topic)},"partition":${partition},"offset":${offset}`
   if (timestamp >= 0) line += `,"timestamp":${record.exactTimestamp ?? timestamp}`
   const members = [...partMembers(record, codec, 'key'), ...partMembers(record, codec, 'value')]
-  const hasBareId = (part: Part) =>
-    typeof guessSchemaId(record, part) === 'number' && !members.some(([name]) => name === `${part}SchemaHash`)
-  if (cluster && (hasBareId('key') || hasBareId('value'))) members.push(['schemaCluster', JSON.stringify(cluster)])
+  members.push(...clusterMembers(record, members, cluster))
   for (const [name, json] of members.concat(headerMembers(record.headers))) line += `,"${name}":${json}`
   return printable(`${line}}`)
+}
+
+/** Returns the field `schemaCluster` if the record has a schema id that its exported `members` have not decoded. */
+export function clusterMembers(record: PlacedRecord, members: readonly JsonMember[], cluster?: string): JsonMember[] {
+  const isDecoded = (part: Part) =>
+    members.some(([name, json]) => name === `${part}SchemaHash` || (name === `${part}Format` && json === '"schema"'))
+  const hasBareId = (part: Part) => typeof guessSchemaId(record, part) === 'number' && !isDecoded(part)
+  return cluster && (hasBareId('key') || hasBareId('value')) ? [['schemaCluster', JSON.stringify(cluster)]] : []
 }
 
 function partMembers(record: RecordBytes, codec: RecordCodec | null, part: Part): readonly JsonMember[] {

@@ -60,7 +60,9 @@ export function addReplay(add: AddCommand, run: RunTask): void {
   addReadingOptions(command)
     .option('--commit', 'with a filter: also commit the records that it leaves out')
     .option('--no-commit', 'commit nothing')
-    .addOption(partitionerOption())
+    .option('--allow-expiry', "write more than the target's retention.bytes")
+    .option('--allow-other-topics', "also write a share group's dead letters that come from other topics than --to")
+    .addOption(partitionerOption("hash keys like Java, librdkafka or Sarama (default: as the target's keys show)"))
     .addOption(compressionOption())
   addCodecOptions(withUnneededYes(command)).action(run(lazy(async () => (await import('./replay.js')).replay)))
 }

@@ -1,15 +1,16 @@
-import { sum } from '../../../base/lists.js'
+import { groupBy, sum } from '../../../base/lists.js'
 import { checkStart, offsetOrTime, warnBeyondEnd } from '../../../kafka-client/admin/beyond-end.js'
 import { groupOffsets } from '../../../kafka-client/admin/group-offsets.js'
 import { expectNoMembers, findGroup } from '../../../kafka-client/admin/groups.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { readClusterName } from '../../../kafka-client/cluster-identity.js'
 import { Consumer, type PartitionCursor } from '../../../kafka-client/consumer.js'
-import { Failure, usage } from '../../../kafka-client/failure.js'
+import { Failure, shellWord, usage } from '../../../kafka-client/failure.js'
 import { type LogPosition, listRanges, offsetsAt } from '../../../kafka-client/offsets.js'
-import { getPartitions, nameOf } from '../../../kafka-client/partitions.js'
+import { getPartitions, nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { type AdminSession, interruptible } from '../session.js'
 import { counted } from '../table.js'
+import type { Terminal } from '../terminal.js'
 import { findFilterFlag } from './filter.js'
 import { MissingRecords } from './missing-records.js'
 import { type HiddenRange, hiddenWarning, TransactionWatch } from './open-transactions.js'
@@ -36,24 +37,25 @@ export async function consume(
   const { terminal } = session
   const { group, commit } = options
   if (commit && group === undefined) throw usage('--commit needs --group')
-  const doubt = findCommitDoubt(options, terminal.isPiped)
+  const doubt = findCommitDoubt(options, terminal)
   if (group !== undefined && commit === undefined && doubt !== null) {
     terminal.note(
       `Note: group '${group}' keeps its offsets, because ${doubt}. To commit all that is read, add --commit.`,
     )
   }
   const committingGroup = (commit ?? doubt === null) ? group : undefined
-  const printer = new RecordPrinter(terminal, options)
-  if (options.json) printer.cluster = await readClusterName(session.client)
+  const printer = new RecordPrinter(terminal, options, committingGroup !== undefined && terminal.isAppending)
+  if (options.json || (options.csv && !options.columns)) printer.cluster = await readClusterName(session.client)
   return readInto(printer, session, { ...options, committingGroup }, topics)
 }
 
 /** Says why a commit could pass records that nobody has seen. Returns null if it cannot. */
-function findCommitDoubt(options: ConsumeOptions, isPiped: boolean): string | null {
+function findCommitDoubt(options: ConsumeOptions, terminal: Terminal): string | null {
   const filter = findFilterFlag(options)
   if (filter !== undefined) return `${filter} leaves records out`
+  if (terminal.lacksOutput) return 'standard output is closed or discarded'
   // A write to a pipe succeeds as soon as the bytes are in its buffer. The reader may exit without looking at them.
-  return isPiped ? 'the reader of a pipe may drop records' : null
+  return terminal.isPiped ? 'the reader of a pipe may drop records' : null
 }
 
 /** Reads the topics, and passes the selected records to the output. */
@@ -79,7 +81,7 @@ async function read(
   const warn = (message: string) => terminal.note(`Warning: ${message}`)
   const selection = new Selection(session, options, output, signal)
   await selection.open(topics)
-  const { cursors, hidden, isOvertaken } = await openCursors(client, options, topics, warn)
+  const { cursors, hidden, isOvertaken } = await openCursors(session, options, topics, warn)
   const missing = new MissingRecords(client, warn)
   if (isOvertaken && !options.allowGaps) missing.onOvertaken()
   const consumer = new Consumer(client, cursors, {
@@ -115,11 +117,12 @@ async function read(
 }
 
 async function openCursors(
-  client: Client,
+  session: AdminSession,
   options: ConsumeOptions,
   topics: readonly string[],
   warn: (message: string) => void,
 ): Promise<{ readonly cursors: PartitionCursor[]; readonly hidden: HiddenRange[]; readonly isOvertaken: boolean }> {
+  const { client } = session
   const { group, from = { offset: 0 }, until = { beforeEnd: 0 } } = options
   const partitions = await getPartitions(client, topics, options.partition)
   const found = group === undefined ? null : await findGroup(client, group)
@@ -133,6 +136,20 @@ async function openCursors(
   const ranges = options.uncommitted ? whole : await listRanges(client, partitions, { isCommitted: true })
   // Validate the user's offsets against the high watermark, because those beyond the last stable offset exist too.
   const existing = ranges.map((range, at) => ({ ...range, end: Math.max(range.end, whole[at]!.end) }))
+  for (const range of existing) {
+    const offset = resumed.get(nameOf(range)) ?? 0
+    if (offset <= range.end) continue
+    throw new Failure(
+      `group '${group}' has the offset ${offset} in ${nameOf(range)}, which ends at ${range.end}, so it would skip ` +
+        `new records. To read the partition from its start, run: ${resetCommand(session, group!, range, 'earliest')}`,
+    )
+  }
+  const isFromGiven = options.from !== undefined && options.partition === undefined
+  for (const range of isFromGiven ? findAdded(ranges, committed) : []) {
+    resumed.set(nameOf(range), range.start)
+    if (range.start === range.end) continue
+    session.terminal.note(`Note: ${nameOf(range)} is new to group '${group}', so it is read from its start.`)
+  }
   const start = offsetOrTime(existing, from, warn)
   const end = offsetOrTime(existing, until, warn)
   const unread = existing.filter(range => !resumed.has(nameOf(range)))
@@ -158,6 +175,24 @@ async function openCursors(
     return { ...range, start: Math.max(range.end, wantedStart), end: wantedEnds[at]! }
   })
   return { cursors, hidden, isOvertaken }
+}
+
+/**
+ * Returns the partitions that were added since a group read their topic. A run commits all partitions, so the group
+ * has offsets for exactly the first ones. --from was meant for the first run, and must not skip what came later.
+ */
+function findAdded<T extends TopicPartition>(partitions: readonly T[], committed: readonly TopicPartition[]): T[] {
+  const byTopic = groupBy(committed, ({ topic }) => topic)
+  return partitions.filter(({ topic, partition }) => {
+    const known = byTopic.get(topic)
+    return known !== undefined && partition >= known.length && known.every(one => one.partition < known.length)
+  })
+}
+
+/** Returns the command line that moves a group's offset in one partition. */
+export function resetCommand(session: AdminSession, group: string, id: TopicPartition, to: string): string {
+  const place = ['--topic', id.topic, '--partition', `${id.partition}`, '--to', to]
+  return ['ottla', 'groups', 'reset-offsets', group, ...place, ...session.connectionFlags].map(shellWord).join(' ')
 }
 
 /** Returns a function that commits the cursors that have moved since its last call, as far as the output confirms. */

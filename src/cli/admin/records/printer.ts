@@ -33,7 +33,7 @@ const NULL = Buffer.from('null')
  */
 export class RecordPrinter implements RecordOutput {
   readonly verb = 'printed'
-  /** The name of the cluster, for JSON records with undecoded schema ids. */
+  /** The name of the cluster, for exported records with undecoded schema ids. */
   cluster: string | undefined
   readonly #terminal: Terminal
   readonly #options: PrintOptions
@@ -45,7 +45,8 @@ export class RecordPrinter implements RecordOutput {
   #bytes = 0
   #hasFailed = false
 
-  constructor(terminal: Terminal, options: PrintOptions) {
+  /** With `isContinued`, the output has the records of an earlier run, and so has its CSV header. */
+  constructor(terminal: Terminal, options: PrintOptions, isContinued = false) {
     this.#terminal = terminal
     this.#options = options
     this.#isTerminal = terminal.stdio.stdout.isTTY === true
@@ -56,7 +57,7 @@ export class RecordPrinter implements RecordOutput {
     }
     this.#csv = options.csv ? new CsvWriter(options.columns) : undefined
     const isFile = !this.#isTerminal && !terminal.isPiped
-    if (this.#csv) this.#push(Buffer.from(`${isFile ? '\ufeff' : ''}${this.#csv.header}\n`))
+    if (this.#csv && !isContinued) this.#push(Buffer.from(`${isFile ? '\ufeff' : ''}${this.#csv.header}\n`))
   }
 
   get isFull(): boolean {
@@ -107,7 +108,7 @@ export class RecordPrinter implements RecordOutput {
   #exported(record: PlacedRecord, codec: RecordCodec | null): string {
     if (codec === null) return recordToJson(record, null, this.cluster)
     codec.problem = undefined
-    const line = this.#csv?.row(record, codec) ?? recordToJson(record, codec, this.cluster)
+    const line = this.#csv?.row(record, codec, this.cluster) ?? recordToJson(record, codec, this.cluster)
     this.#problem = codec.problem
     for (const part of ['key', 'value'] as const) {
       // `codec.problem` reports only schema errors, so check keys and values with a fixed format, such as long, here.

@@ -38,8 +38,7 @@ export function addProduce(add: AddCommand, run: RunTask): void {
   )
 }
 
-export function partitionerOption(): Option {
-  const about = 'hash keys like Java (default), librdkafka or Sarama'
+export function partitionerOption(about = 'hash keys like Java (default), librdkafka or Sarama'): Option {
   return new Option('--partitioner <hash>', about).choices(PARTITIONER_NAMES)
 }
 

@@ -13,12 +13,14 @@ import { ENTRY_BYTES_MAX, type Entries, type InputEntry } from '../../../serde/f
 import { type InputOptions, readEntries } from '../../../serde/files/input-formats.js'
 import { inputOfBytes } from '../../../serde/files/lines.js'
 import { RecordEncoder } from '../../../serde/files/record-encoder.js'
-import type { PartInput, RecordInput } from '../../../serde/files/record-input.js'
+import type { PartInput, RecordInput, TextInput } from '../../../serde/files/record-input.js'
 import { FormatError } from '../../../serde/formats/format.js'
+import { guessSchemaId } from '../../../serde/framing.js'
 import { RecordCodec } from '../../../serde/record-codec.js'
 import { SchemaCache, SchemaLookup } from '../../../serde/registry/schema-lookup.js'
-import type { RecordBytes } from '../../../serde/types.js'
+import type { Part, RecordBytes } from '../../../serde/types.js'
 import type { Pair } from '../../flag-values.js'
+import { isStoredFile, rereadable } from '../../standard-files.js'
 import { type AdminSession, interruptible } from '../session.js'
 import { counted } from '../table.js'
 import { readAll } from '../terminal.js'
@@ -55,6 +57,8 @@ interface Import {
   readonly cluster: string | null
   /** Records with earlier timestamps existed before the import. For a file, it is Infinity. */
   readonly storedBeforeMs: number
+  /** Reads standard input from its beginning, if it is a file that is read twice. */
+  readonly reread: (() => Readable) | null
 }
 
 /** The destination of imported records. */
@@ -68,7 +72,12 @@ interface Sink {
 
 /** A dry run lists this many invalid records, and counts the others. */
 const LISTED_PROBLEMS_MAX = 20
-const REMEDIES = { newTimestamps: '--new-timestamps', repartition: '--repartition', allowExpiry: '--allow-expiry' }
+export const REMEDIES = {
+  newTimestamps: '--new-timestamps',
+  repartition: '--repartition',
+  allowExpiry: '--allow-expiry',
+}
+const PARTS = ['key', 'value'] as const
 const OTHER_SUBJECT = '--value-subject names another subject'
 const FOREIGN_ID =
   'the record has a schema id of another cluster, which may mean another schema here. To translate the ids, give ' +
@@ -102,7 +111,14 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
   })
   const choosePartition = createPartitionChooser(topic, partitioner)
   const cluster = format === 'lines' || options.allowUnknownSchemas ? null : await readClusterName(session.client)
-  const isFile = options.file !== undefined && statSync(options.file, { throwIfNoEntry: false })?.isFile() === true
+  const { file = '-' } = options
+  const { fd } = session.terminal.stdio.stdin
+  const isRedirected = file === '-' && typeof fd === 'number' && isStoredFile(fd)
+  const isFile = file === '-' ? isRedirected : statSync(file, { throwIfNoEntry: false })?.isFile() === true
+  const mayExpire = rules?.cleanupPolicy.delete !== false && !options.allowExpiry
+  const hasLimit =
+    format !== 'lines' || (rules !== null && rules.retentionBytes >= 0 && rules.retentionBytes < Infinity)
+  const isReadTwice = isFile && mayExpire && hasLimit && !options.dryRun && !options.raw
   const storedBeforeMs = isFile ? Infinity : Date.now()
   const run = {
     session,
@@ -117,13 +133,9 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
     progress,
     cluster,
     storedBeforeMs,
+    reread: isReadTwice && isRedirected ? rereadable(fd) : null,
   }
-  const mayExpire = rules?.cleanupPolicy.delete !== false && !options.allowExpiry
-  const hasLimit =
-    format !== 'lines' || (rules !== null && rules.retentionBytes >= 0 && rules.retentionBytes < Infinity)
-  if (isFile && mayExpire && hasLimit && !options.dryRun && !options.raw) {
-    await expectNoLoss({ ...run, warnings: new ImportCheck(target, () => {}) })
-  }
+  if (isReadTwice) await expectNoLoss({ ...run, warnings: new ImportCheck(target, () => {}) })
   await (options.dryRun ? check(run) : write(run))
 }
 
@@ -214,7 +226,12 @@ async function check(run: Import): Promise<void> {
   if (invalid > 0) throw new Failure(`the input has ${counted(invalid, 'invalid record')}`)
 }
 
-function inputOf({ session: { terminal }, options: { file } }: Import): Readable & { readonly isTTY?: boolean } {
+function inputOf({
+  session: { terminal },
+  options: { file },
+  reread,
+}: Import): Readable & { readonly isTTY?: boolean } {
+  if (reread !== null) return reread()
   if (file !== undefined && file !== '-') return createReadStream(file)
   if (terminal.stdio.stdin.isTTY) terminal.note('Type the records. Ctrl-D ends the input.')
   return terminal.stdio.stdin
@@ -227,6 +244,7 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
   // Warn about a missing subject only if the user passed --registry. A registry from a profile applies to every
   // command, so it does not suggest that this topic should have a schema.
   let expectsSchema = typeof options.registry === 'string' && !options.valueFormat && encoder.isVerbatim('value')
+  const hasSubject = PARTS.some(part => subjectApplies(run, part))
   for await (const entries of options.raw ? rawEntries(input, encoder) : readEntries(input, run.reading)) {
     for (const entry of entries) {
       try {
@@ -240,7 +258,10 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
         }
         const headers = given.headers.length === 0 ? added : given.headers.concat(added)
         const encoding = encoder.encode({ key: key ?? given.key, value: given.value, headers })
-        deliver(run, given, encoding instanceof Promise ? await encoding : encoding, sink)
+        const encoded = encoding instanceof Promise ? await encoding : encoding
+        if (hasSubject && run.cluster !== null && given.schemaCluster === undefined)
+          await expectOwnIds(run, given, encoded)
+        deliver(run, given, encoded, sink)
       } catch (error) {
         if (!(error instanceof FormatError)) throw error
         // If the registry is down, stop the import instead of reporting this record as invalid.
@@ -253,6 +274,28 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
   run.warnings.finish()
   if (options.startLine !== undefined && !progress.hasStarted) {
     run.reading.note(`the input has no records from line ${options.startLine.line} on`)
+  }
+}
+
+/** Whether the registry has a subject for the part, and no flag names another schema or format. */
+function subjectApplies({ codec, encoder }: Import, part: Part): boolean {
+  return encoder.schemaOf(part) !== null && codec.choiceOf(part).schema === undefined
+}
+
+/**
+ * Refuses undecoded bytes with a schema id that belongs to another subject. For a file that does not name its cluster,
+ * such as the output of kcat, that is the only sign of a foreign id. Throws FormatError.
+ */
+async function expectOwnIds(run: Import, given: RecordInput, encoded: RecordBytes): Promise<void> {
+  for (const part of PARTS) {
+    const input = given[part]
+    const isUndecoded = isUnmarked(input) || (input as TextInput | null)?.format === 'base64'
+    const id = isUndecoded && guessSchemaId({ ...encoded, timestamp: given.timestamp ?? 0 }, part)
+    if (typeof id !== 'number' || !subjectApplies(run, part) || (await run.codec.ownIds(part)).includes(id)) continue
+    // An id that the registry lacks may be binary data. Nobody reads it with a wrong schema.
+    if ((await run.codec.schemaById(id, part).catch(() => null)) === null) continue
+    const fact = `the ${part} has the schema id ${id}, which is no version of ${run.codec.subjectOf(part)}`
+    throw refuseLoss(`${fact}. Export it with --registry, or add --allow-unknown-schemas if the id is right`, 4)
   }
 }
 

@@ -10,6 +10,8 @@ export interface RecordOutput {
   readonly isFull: boolean
   /** The columns that were missing in every record so far. */
   readonly unseenColumns?: readonly string[]
+  /** Loads what `add` needs for this record. Returns no promise if it needs nothing. */
+  prepare?(record: PlacedRecord): Promise<void> | undefined
   /**
    * Buffers a record. Returns a message if its key or value could not be decoded; with `isStrict`, the record is then
    * left out. Throws Failure if the output cannot take the record.

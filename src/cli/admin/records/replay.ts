@@ -2,19 +2,28 @@
 import type { NewRecord } from '#protocol/records/build.js'
 import type { CompressionType } from '#protocol/records/compression/compression.js'
 import type { PartitionCursor } from '../../../kafka-client/consumer.js'
-import { Failure, shellWord, usage } from '../../../kafka-client/failure.js'
+import { Failure, nullIfFailure, usage } from '../../../kafka-client/failure.js'
+import { detectPartitioner } from '../../../kafka-client/imports/detect-partitioner.js'
+import { ImportCheck } from '../../../kafka-client/imports/import-check.js'
 import { readTopicRules } from '../../../kafka-client/imports/read-rules.js'
-import { findExcess, findRefusal, recordBytes, type TopicRules } from '../../../kafka-client/imports/topic-rules.js'
-import type { PartitionerName } from '../../../kafka-client/partitioners.js'
-import { nameOf } from '../../../kafka-client/partitions.js'
+import {
+  findExcess,
+  findRefusal,
+  type IncomingRecord,
+  recordBytes,
+  type TopicRules,
+} from '../../../kafka-client/imports/topic-rules.js'
+import { PARTITIONERS, type PartitionerName } from '../../../kafka-client/partitioners.js'
+import { nameOf, type Topic } from '../../../kafka-client/partitions.js'
 import { createPartitionChooser, type PartitionChooser, Producer } from '../../../kafka-client/producer.js'
 import type { PlacedRecord } from '../../../serde/types.js'
 import type { AdminSession } from '../session.js'
 import { counted } from '../table.js'
-import { type ConsumeOptions, readInto } from './consume.js'
+import { type ConsumeOptions, readInto, resetCommand } from './consume.js'
+import { isDeadLetter, OriginalHeaders, originOf, TOPIC_HEADER } from './dead-letters.js'
 import { findFilterFlag } from './filter.js'
 import { placeOf } from './problems.js'
-import { findTarget } from './produce.js'
+import { findTarget, REMEDIES } from './produce.js'
 import type { RecordOutput } from './record-output.js'
 
 interface ReplayOptions extends ConsumeOptions {
@@ -22,6 +31,8 @@ interface ReplayOptions extends ConsumeOptions {
   readonly group: string
   readonly partitioner?: PartitionerName
   readonly compression: CompressionType
+  readonly allowExpiry?: boolean
+  readonly allowOtherTopics?: boolean
 }
 
 interface ReplayedRecord extends NewRecord {
@@ -33,12 +44,11 @@ interface ReplayTarget {
   /** Null if the user may not read the configs of the topic. */
   readonly rules: TopicRules | null
   readonly choosePartition: PartitionChooser
+  readonly retention: ImportCheck
 }
 
 const FLUSH_BYTES = 1024 * 1024
 const FLUSH_RECORDS = 10_000
-/** A broker adds this header to each dead letter of a share group. */
-const DEAD_LETTER_HEADER = '__dlq.errors.offset'
 
 export async function replay(session: AdminSession, options: ReplayOptions, topics: readonly string[]): Promise<void> {
   const { to, group, commit } = options
@@ -53,8 +63,12 @@ export async function replay(session: AdminSession, options: ReplayOptions, topi
   const topic = await findTarget(session, to)
   const rules = await readTopicRules(session.client, to)
   const producer = await Producer.open(session.client, topic, options.compression)
-  const choosePartition = createPartitionChooser(topic, options.partitioner)
-  const output = new TopicOutput({ producer, rules, choosePartition }, options, session.connectionFlags)
+  const choosePartition = options.partitioner
+    ? createPartitionChooser(topic, options.partitioner)
+    : await chooseLikeProducers(session, topic)
+  const target = { topic: to, partitionCount: topic.partitions.length, rules, remedies: REMEDIES }
+  const retention = new ImportCheck(target, () => {})
+  const output = new TopicOutput({ producer, rules, choosePartition, retention }, options, session)
   try {
     // The bytes are copied as they are, so only a filter needs to decode them.
     const reading = { ...options, raw: true, committingGroup: commit === false ? undefined : group }
@@ -65,36 +79,95 @@ export async function replay(session: AdminSession, options: ReplayOptions, topi
   }
 }
 
+/**
+ * Places keys where the topic's own producers do. A key in two partitions loses its order, and compaction keeps both
+ * values. The chooser reports a doubt at the first record with a key, because other records are not affected.
+ */
+async function chooseLikeProducers({ client, terminal }: AdminSession, topic: Topic): Promise<PartitionChooser> {
+  // Writing needs no permission to read the topic.
+  const evidence = await detectPartitioner(client, topic).catch(nullIfFailure)
+  if (evidence === null || evidence.fitting.includes('murmur2')) return createPartitionChooser(topic)
+
+  const [name] = evidence.fitting
+  const choose = createPartitionChooser(topic, name)
+  const fact = `the keys of ${topic.name} are not where Kafka's Java client puts them`
+  let isReported = false
+  return record => {
+    if (record.key === null || isReported) return choose(record)
+    if (name === undefined) {
+      terminal.note(`Warning: ${fact}, so a replayed key may be in two partitions. --partitioner chooses another hash`)
+    } else if (evidence.isProven) {
+      terminal.note(
+        `Note: the keys of ${topic.name} fit ${PARTITIONERS[name].client}, so --partitioner ${name} is used.`,
+      )
+    } else {
+      throw new Failure(
+        `${fact}, and are too few to tell their producer. Add --partitioner ${name} if that is ` +
+          `${PARTITIONERS[name].client}, or --partitioner murmur2 for Java`,
+      )
+    }
+    isReported = true
+    return choose(record)
+  }
+}
+
 class TopicOutput implements RecordOutput {
   readonly verb = 'replayed'
   readonly #target: ReplayTarget
   readonly #options: ReplayOptions
-  readonly #connectionFlags: readonly string[]
+  readonly #session: AdminSession
+  readonly #startedMs = Date.now()
+  readonly #originals: OriginalHeaders
+  /** The original headers of the record that `prepare` saw last. */
+  #restored: PlacedRecord['headers'] = []
+  #hasLostHeaders = false
   /** The records from the first one that the target has not acknowledged, in the order in which they were read. */
   #pending: ReplayedRecord[] = []
   #pendingBytes = 0
 
-  constructor(target: ReplayTarget, options: ReplayOptions, connectionFlags: readonly string[]) {
+  constructor(target: ReplayTarget, options: ReplayOptions, session: AdminSession) {
     this.#target = target
     this.#options = options
-    this.#connectionFlags = connectionFlags
+    this.#session = session
+    this.#originals = new OriginalHeaders(session.client)
   }
 
   get isFull(): boolean {
     return this.#pendingBytes >= FLUSH_BYTES || this.#pending.length >= FLUSH_RECORDS
   }
 
+  prepare(source: PlacedRecord): Promise<void> | undefined {
+    this.#restored = []
+    const origin = originOf(source)
+    if (origin === null || this.#findLetterProblem(source) !== null) return undefined
+    return this.#originals.read(source, origin).then(headers => {
+      this.#restored = headers ?? []
+      if (headers !== null || this.#hasLostHeaders) return
+      this.#hasLostHeaders = true
+      this.#session.terminal.note(
+        `Warning: ${placeOf(source)} is replayed without its original headers, if it had any, because ` +
+          `${nameOf(origin)}@${origin.offset} is deleted or this user may not read it. Later letters may lack theirs too`,
+      )
+    })
+  }
+
   add(source: PlacedRecord): undefined {
-    const { producer, choosePartition } = this.#target
+    const { producer, choosePartition, retention } = this.#target
+    const { key, value } = source
+    const headers = [...this.#restored, ...source.headers]
+    const incoming = { key, value, headers, partition: null, timestamp: null }
     // Stop before a record that is known to fail. If the broker refused it, later records could already be in other
     // partitions, and every further attempt would write them again.
-    const problem = this.#findProblem(source)
+    const problem = this.#findLetterProblem(source) ?? this.#findProblem(incoming)
     if (problem !== null) throw this.#refusalOf(source, problem)
-    const { key, value, headers } = source
     const record = { key, value, headers, timestamp: Date.now(), source }
-    producer.add(record, choosePartition(record))
+    const partition = choosePartition(record)
+    const isStored = !this.#options.follow || source.timestamp < this.#startedMs
+    const loss = this.#options.allowExpiry ? null : retention.explainLoss(incoming, partition, Date.now(), isStored)
+    if (loss !== null) throw new Failure(`${placeOf(source)} and the later records are not replayed: ${loss}`)
+    producer.add(record, partition)
     this.#pending.push(record)
-    this.#pendingBytes += recordBytes({ ...record, partition: null })
+    this.#pendingBytes += recordBytes(incoming)
   }
 
   async flush(): Promise<void> {
@@ -117,24 +190,32 @@ class TopicOutput implements RecordOutput {
     return cursors.map(cursor => ({ ...cursor, offset: firstPending.get(nameOf(cursor)) ?? cursor.offset }))
   }
 
-  #findProblem({ key, value, headers }: PlacedRecord): string | null {
-    if (key === null && value === null && headers.some(header => header.key === DEAD_LETTER_HEADER)) {
+  #findLetterProblem(source: PlacedRecord): string | null {
+    if (source.key === null && source.value === null && isDeadLetter(source)) {
       return 'this dead letter has no copy of its record. Its headers say where the original is'
     }
+    const { to, allowOtherTopics } = this.#options
+    const topic = originOf(source)?.topic ?? to
+    if (topic === to || allowOtherTopics) return null
+    return (
+      `this dead letter comes from ${topic}. To write it to ${to} anyway, add --allow-other-topics. To replay each ` +
+      `topic's letters, use one group for each, with --header ${TOPIC_HEADER}=${to} --commit`
+    )
+  }
+
+  #findProblem(record: IncomingRecord): string | null {
     const { rules } = this.#target
     if (rules === null) return null
-    const record = { key, value, headers, partition: null, timestamp: null }
     const excess = this.#options.compression === 'none' ? findExcess(record, rules) : null
     return findRefusal(record, rules, Date.now()) ?? (excess && `the record ${excess}`)
   }
 
   #refusalOf(source: PlacedRecord, reason: string): Failure {
     const { to, group } = this.#options
-    const place = ['--topic', source.topic, '--partition', `${source.partition}`, '--to', `${source.offset + 1}`]
-    const command = ['ottla', 'groups', 'reset-offsets', group, ...place, ...this.#connectionFlags]
+    const command = resetCommand(this.#session, group, source, `${source.offset + 1}`)
     return new Failure(
       `cannot replay ${placeOf(source)} to ${to}: ${reason.replace(/\.$/, '')}. It and the later records are left ` +
-        `for the next run. To skip it, run: ${command.map(shellWord).join(' ')}`,
+        `for the next run. To skip it, run: ${command}`,
     )
   }
 }

@@ -96,6 +96,8 @@ export class Selection {
         if (codec !== null) codec.problem = undefined
         const result = this.#filter(record, codec)
         if (!this.#passes(record, codec, typeof result === 'object' ? await result : result)) continue
+        const preparing = this.#output.prepare?.(record)
+        if (preparing) await preparing
         const problem = this.#output.add(record, codec, this.#options.committingGroup !== undefined)
         if (problem !== undefined) this.#addProblem('unreadable', record, problem)
       } catch (error) {

@@ -27,6 +27,9 @@ import { readSubjects, registerSubjects, type SeedSubjects, type SeedVersion } f
 const AUTO: PartChoice = { decoding: 'auto' }
 /** A placeholder for schema ids, used until the schemas are registered. */
 const PLACEHOLDER_ID = 1
+const FOREIGN_ID =
+  "the record has a schema id of another cluster, which may mean another of this seed's schemas. Export it with " +
+  '--registry, or remove its schemaCluster if the id is right'
 
 /** Returns the schema id and the schema with which the records of a schema version are encoded. */
 type WriterOf = (version: SeedVersion) => { readonly schemaId: number; readonly schema: ParsedSchema }
@@ -37,6 +40,8 @@ export async function withSchemas({ schemas, ...seed }: GivenSeed): Promise<Seed
   const subjects = await readSubjects(schemas ?? {}, seed.place.at('schemas'), folder)
   const topics: SeedTopic[] = []
   for (const input of seed.records) {
+    const foreign = input.records.find(({ pending }) => pending?.fields.get('schemaCluster')?.startsWith('"'))
+    if (foreign !== undefined && subjects.size > 0) throw input.place.at(foreign.index).error(FOREIGN_ID)
     topics.push(new SeedTopic(input, await readChoices(input.options, input.optionsPlace, folder), subjects))
   }
   const encodeAll = async (writerOf: WriterOf): Promise<TopicRecords[]> => {

@@ -3,6 +3,7 @@ import type { Broker } from '../../../broker/create-broker.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
 import { validateTopicConfigs } from '../../../config/resource-checks.js'
 import { topicConfigOf } from '../../../config/topic-config.js'
+import type { ImportWarning } from '../../../kafka-client/imports/import-check.js'
 import { NO_LEADER, ResourceType } from '../../../metadata/image.js'
 import type { Millis } from '../../../runtime/ports.js'
 import { counted, printable } from '../../../runtime/text.js'
@@ -69,10 +70,15 @@ export async function applySeed(
       const isNew = created.has(input.topic)
       if (!isNew && !stillMissing.has(input)) continue
       const warnings = await findWarnings(operation, input, remediesFor(input))
-      for (const { kind, message } of warnings) if (kind !== 'expiry') warn(operation, message)
+      for (const warning of warnings) if (!isLoss(warning)) warn(operation, warning.message)
       await writeRecords(operation, input, isNew)
     }
   })
+}
+
+/** Whether retention would delete records of the seed. `check` refuses that, unless the seed allows it. */
+function isLoss({ kind }: ImportWarning): boolean {
+  return kind === 'expiry' || kind === 'size'
 }
 
 function remediesFor({ topic }: TopicRecords) {
@@ -151,7 +157,7 @@ async function check(operation: Operation, seed: Seed, missing: readonly TopicRe
     checkRecords(input, partitions, rules, operation.wallTime)
     if (seed.mayExpire.has(topic.name)) continue
     const target = { partitionCount: partitions, rules, remedies: remediesFor(input) }
-    const expiry = findWarningsFor(operation, input, target).find(({ kind }) => kind === 'expiry')
+    const expiry = findWarningsFor(operation, input, target).find(isLoss)
     if (expiry !== undefined) throw new TypeError(`${expiry.message}. To let them expire, set allowExpiry: true there`)
   }
   if (seed.file !== null) await waitForBrokers(operation, seed, config)

@@ -3,6 +3,7 @@
 import { HttpError } from '../../../../base/http.js'
 import { sortedBy, sum, unique } from '../../../../base/lists.js'
 import { Pace } from '../../../../base/pace.js'
+import { readClusterName } from '../../../../kafka-client/cluster-identity.js'
 import type { Transport } from '../../../../kafka-client/transport.js'
 import { now, soon } from '../../../../runtime/node/real-time.js'
 import { CsvWriter } from '../../../../serde/files/csv-writer.js'
@@ -62,6 +63,7 @@ export async function writeExport(plan: ExportPlan, tools: TaskContext & { looku
   await codec.loadSubjects()
   const log = new BrowsedTopic(tools.client, topic)
   const file = new ExportFile(request, codec, await MessageSelection.of(request, codec), tools)
+  file.cluster = await readClusterName(tools.client)
   for (const { bounds, from, to } of plan.ranges) {
     for (let offset = from; offset < to; ) {
       const batches = await log.fetch(bounds, offset, FETCH_BYTES)
@@ -102,6 +104,8 @@ class ExportFile {
     written: 0,
     deleted: 0,
   }
+  /** The name of the cluster, for records with undecoded schema ids. */
+  cluster: string | undefined
   readonly #codec: RecordCodec
   readonly #selection: MessageSelection | null
   readonly #context: TaskContext
@@ -153,7 +157,9 @@ class ExportFile {
     if (record.headerCount > record.headers.length) {
       throw new HttpError(422, `the message at offset ${record.offset} has too many headers: use ottla consume`)
     }
-    this.#text += this.#csv ? `${this.#csv.row(record, this.#codec)}\r\n` : `${recordToJson(record, this.#codec)}\n`
+    this.#text += this.#csv
+      ? `${this.#csv.row(record, this.#codec, this.cluster)}\r\n`
+      : `${recordToJson(record, this.#codec, this.cluster)}\n`
     this.counts.written++
   }
 

@@ -52,3 +52,10 @@ test('an embedded broker refuses expiring records, unless the topic keeps them o
   const { partition, timestamp } = JSON.parse(await commandsFor(kafka).ok('consume renewed --json'))
   assert.deepEqual([partition, timestamp >= start], [0, true])
 })
+
+test('a seed over retention.bytes is refused, unless it allows the expiry', async () => {
+  const topics = { small: { config: { 'retention.bytes': 1000 } } }
+  const records = [{ value: 'x'.repeat(600) }, { value: 'y'.repeat(600) }]
+  await assert.rejects(startBroker({ topics, records: { small: records } }), /retention.bytes=1000.*allowExpiry/)
+  await (await startBroker({ topics, records: { small: { allowExpiry: true, records } } })).close()
+})

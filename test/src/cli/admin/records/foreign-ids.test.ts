@@ -1,0 +1,45 @@
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, test } from 'node:test'
+import { startBroker } from '#src/index.js'
+import { commandsFor } from '../run.js'
+
+const V1 = { type: 'record', name: 'P', fields: [{ name: 'a', type: 'string' }] }
+const V2 = { ...V1, fields: [...V1.fields, { name: 'b', type: 'string', default: 'none' }] }
+const one = await startBroker({ schemas: { 'pay-value': V1 }, records: { pay: [{ value: { a: 'A' } }] } })
+const other = await startBroker({ schemas: { 'other-value': '"int"', 'pay-value': V2 }, topics: { pay: {} } })
+after(() => Promise.all([one.close(), other.close()]))
+const [source, target] = [commandsFor(one), commandsFor(other)]
+
+test('a CSV export with an undecoded schema id is refused only in another cluster', async () => {
+  const input = await source.ok('consume pay --csv --value-format base64 -n 1')
+  await target.fails('produce pay --format csv', 4, /another cluster/, { input })
+  await source.ok('produce pay --format csv', { input })
+})
+
+test('without the name of its cluster, an id is refused if the subject lacks it', async () => {
+  const { schemaCluster, ...record } = await source.json('consume pay -n 1')
+  const input = JSON.stringify(record)
+  const line = `produce pay --json --dry-run --registry ${other.registryUrl}`
+  await target.fails(line.replace(' --dry-run', ''), 4, /schema id 1, which is no version of pay-value/, { input })
+  await target.ok(`${line} --allow-unknown-schemas`, { input })
+  await source.ok(`produce pay --json --registry ${one.registryUrl}`, { input })
+})
+
+test("a record that a reader's schema has decoded can be imported in another cluster", async t => {
+  const folder = mkdtempSync(join(tmpdir(), 'ottla-reader-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const file = join(folder, 'v2.avsc')
+  writeFileSync(file, JSON.stringify(V2))
+  const input = await source.ok(`consume pay -n 1 --json --value-schema ${file} --registry ${one.registryUrl}`)
+  await target.ok(`produce pay --json --registry ${other.registryUrl}`, { input })
+  assert.deepEqual((await target.json(`consume pay --registry ${other.registryUrl}`)).value, { a: 'A', b: 'none' })
+})
+
+test('a seed refuses a foreign schema id only if it has schemas', async () => {
+  const records = { pay: [await source.json('consume pay -n 1')] }
+  await assert.rejects(startBroker({ schemas: { 'pay-value': V2 }, records }), /records.pay\[0\]: .*another cluster/)
+  await (await startBroker({ records })).close()
+})
