@@ -78,10 +78,17 @@ export class StaticMinIsr implements MetadataSubscriber {
     const setting = `${MIN_ISR}=${this.#wanted}`
     if (isRetriable(errorCode)) throw new Error(errorName(errorCode))
     this.#state = 'done'
-    if (errorCode === ErrorCode.NONE) logger.info({}, `${setting} of this node now applies to the whole cluster`)
-    else {
+    if (errorCode !== ErrorCode.NONE) {
       const cause = `${setting} of this node cannot be stored in the cluster: ${errorMessage ?? errorName(errorCode)}`
       logger.warn({}, `${cause}. To apply it, run: ottla configs set --cluster ${setting}`)
+      return
+    }
+
+    const applied = `${setting} of this node now applies to the whole cluster, even if you remove the line or the node`
+    if (this.#wanted >= MIN_ISR_DEFAULT) logger.info({}, applied)
+    else {
+      const risk = `Topics that needed ${MIN_ISR_DEFAULT} in-sync replicas by default now acknowledge writes with one copy`
+      logger.warn({}, `${applied}. ${risk}. To undo it, run: ottla configs set --cluster ${MIN_ISR}=${MIN_ISR_DEFAULT}`)
     }
   }
 }

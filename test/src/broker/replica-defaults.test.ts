@@ -36,6 +36,7 @@ async function begin(t: TestContext) {
     for (const node of nodes.values()) node.abandon()
     return directory.remove()
   })
+  const logger = keepingLogger()
   const start = (id: number, options: Record<string, string> = {}) => {
     const config = started({
       'node.id': String(id),
@@ -48,7 +49,7 @@ async function begin(t: TestContext) {
       'transaction.state.log.num.partitions': '2',
       ...options,
     })
-    const ports = { ...embeddedPorts(true), logger: keepingLogger() }
+    const ports = { ...embeddedPorts(true), logger }
     const formatting = buildFormatOptions(config, {
       clusterId: CLUSTER_ID,
       quorum: { kind: 'static' },
@@ -77,7 +78,7 @@ async function begin(t: TestContext) {
       { pause: 50 },
     )
   const stop = (id: number) => nodes.get(id)!.stop()
-  return { start, stop, address, describe, shapeOf, reaches, ...commandsFor({ bootstrapServers: address }) }
+  return { start, stop, address, describe, shapeOf, reaches, logger, ...commandsFor({ bootstrapServers: address }) }
 }
 
 test('records written while the brokers come one by one survive the loss of the first broker', async t => {
@@ -157,4 +158,22 @@ test("a minimum that is added to a broker's file later applies to existing topic
   await stop(3)
   await start(3, { [MIN_ISR]: '3' })
   await reaches('orders', { replicas: 3, minIsr: 3 })
+})
+
+test('a broker whose file lowers the minimum warns with a command that undoes it', async t => {
+  const { start, stop, reaches, logger, ok } = await begin(t)
+  await Promise.all([1, 2, 3].map(id => start(id)))
+  await ok('topics create orders')
+  await reaches('orders', { replicas: 3, minIsr: 2 })
+  await stop(3)
+  await start(3, { [MIN_ISR]: '1' })
+  await reaches('orders', { replicas: 3, minIsr: 1 })
+
+  const line = await until(
+    async () => logger.lines.find(({ message }) => message.includes('now applies to the whole cluster')),
+    found => found !== undefined,
+  )
+  assert.equal(line!.level, 'warn')
+  await ok(/To undo it, run: ottla (.*)/.exec(line!.message)![1]!)
+  await reaches('orders', { replicas: 3, minIsr: 2 })
 })
