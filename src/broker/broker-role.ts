@@ -168,7 +168,8 @@ export class BrokerRole {
     this.#shareGroups = new ShareGroups({
       groups: this.groups,
       state: this.shareState.client,
-      endOffsets: partitions => fetchEndOffsets(partitions, this.#image(), parts.brokers),
+      endOffsets: (partitions, isReadCommitted) =>
+        fetchEndOffsets(partitions, this.#image(), parts.brokers, isReadCommitted),
       logger: ports.logger.child({ component: 'groups' }),
     })
 

@@ -59,10 +59,14 @@ export const groupOptions = {
     'Where a share group without a start offset begins: earliest, latest, or by_duration: and an ISO 8601 duration.',
     { rule: { rule: 'share-offset-reset' }, importance: 'MEDIUM' },
   ),
-  'share.isolation.level': string('read_uncommitted', 'Whether records of open transactions are delivered.', {
-    rule: oneOf(['read_committed', 'read_uncommitted']),
-    importance: 'MEDIUM',
-  }),
+  'share.isolation.level': string(
+    'read_committed',
+    'With read_uncommitted, records of open and aborted transactions are delivered too.',
+    {
+      rule: oneOf(['read_committed', 'read_uncommitted']),
+      importance: 'MEDIUM',
+    },
+  ),
   'share.renew.acknowledge.enable': boolean(true, 'Whether a member may prolong the lock of a record.', {
     importance: 'MEDIUM',
   }),

@@ -8,11 +8,12 @@ import type { OwnRequests } from '../network/own-requests.js'
 const LATEST = -1
 const CONSUMER = -1
 
-/** Fetches high watermarks from the partition leaders, to compute share group lag. */
+/** Fetches high watermarks or last stable offsets from the partition leaders, for a share group's lag or start. */
 export async function fetchEndOffsets(
   partitions: Assignment,
   image: MetadataImage,
   requests: Pick<OwnRequests, 'call'>,
+  isReadCommitted = false,
 ): Promise<ByPartition<EndOffset>> {
   const ends = new Map<string, Map<number, EndOffset>>()
   const byLeader = new Map<number, Map<TopicImage, Set<number>>>()
@@ -37,7 +38,8 @@ export async function fetchEndOffsets(
       partitions: Array.from(indexes, partitionIndex => ({ partitionIndex, timestamp: LATEST })),
     }))
     const byName = new Map(Array.from(led.keys(), ({ id, name }) => [name, ends.get(id)!]))
-    for (const topic of (await requests.call(leader, ListOffsets, { replicaId: CONSUMER, topics })).topics) {
+    const request = { replicaId: CONSUMER, isolationLevel: isReadCommitted ? 1 : 0, topics }
+    for (const topic of (await requests.call(leader, ListOffsets, request)).topics) {
       for (const { partitionIndex, errorCode, offset } of topic.partitions) {
         byName.get(topic.name)?.set(partitionIndex, { errorCode: errorCode as ErrorCode, offset })
       }

@@ -16,6 +16,11 @@ export const syncingByDefault: AllowedDifference = {
 export const allowedDifferences: readonly AllowedDifference[] = [
   syncingByDefault,
   {
+    step: /"api":"DescribeConfigs".*"resourceType":32/,
+    field: /\/value: "read_committed" \| "read_uncommitted"$/,
+    reason: 'share.isolation.level defaults to read_committed; in Kafka, to read_uncommitted.',
+  },
+  {
     // Only ids that no step has saved show as numbers.
     step: /"api":"ListTransactions"/,
     field: /\/producerId: \d{13} \| \d{1,3}$/,

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { crc32 } from '#protocol/records/checksum/crc32.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
@@ -108,8 +108,8 @@ test('a start offset after the end of the log waits for its record', async t => 
   assert.equal(await a.fetch(), '5-6x1')
 })
 
-test('read_committed waits for open transactions and leaves out aborted ones', async t => {
-  const { a, batch, copy } = await shareSetting(t, { group: { 'share.isolation.level': 'read_committed' } })
+async function transactionSetting(t: TestContext, group: Record<string, string> = {}) {
+  const { a, batch, copy } = await shareSetting(t, { group })
   const data = (baseOffset: number, producerId: number, baseSequence: number) =>
     batch(2, { baseOffset, producerId, producerEpoch: 0, baseSequence, isTransactional: true, partitionLeaderEpoch: 0 })
   const marker = (baseOffset: number, producerId: number, type: 'ABORT' | 'COMMIT') =>
@@ -122,6 +122,17 @@ test('read_committed waits for open transactions and leaves out aborted ones', a
       timestamp: 0,
       partitionLeaderEpoch: 0,
     })
+  return { a, copy, data, marker }
+}
+
+test('a group that is set to read_uncommitted gets open and aborted transactions', async t => {
+  const { a, copy, data, marker } = await transactionSetting(t, { 'share.isolation.level': 'read_uncommitted' })
+  copy(data(0, 7, 0), marker(2, 7, 'ABORT'), data(3, 8, 0))
+  assert.equal(await a.fetch(), '0-4x1')
+})
+
+test('by default, a group waits for open transactions and leaves out aborted ones', async t => {
+  const { a, copy, data, marker } = await transactionSetting(t)
   copy(data(0, 7, 0), data(2, 8, 0), data(4, 7, 2), marker(6, 8, 'COMMIT'))
   assert.equal(await a.fetch(), '')
   copy(marker(7, 7, 'ABORT'), data(8, 7, 4), marker(10, 7, 'COMMIT'), data(11, 8, 2))

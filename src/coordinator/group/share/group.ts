@@ -1,4 +1,5 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { ZERO_UUID } from '#protocol/schema.js'
 import { addCount } from '../../../base/lists.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { Alarm } from '../../deadlines.js'
@@ -25,6 +26,8 @@ export interface StatePartitions {
   readonly initialized: Assignment
   readonly deleting: ReadonlySet<string>
   readonly names: ReadonlyMap<string, string>
+  /** The names of the group's topics that were missing or deleted, oldest first. All their records are new to it. */
+  readonly awaited: ReadonlySet<string>
 }
 
 type ValueOf<Kind> = Extract<ShareContent, { readonly kind: Kind }>['value']
@@ -42,7 +45,7 @@ export class ShareGroup implements GroupBase {
   assignmentTimestampMs: Millis = 0
   readonly members = new Map<string, ShareMember>()
   readonly targets = new Map<string, Assignment>()
-  /** The partitions that may have share state, or null if the group has never had any. */
+  /** The partitions that may have share state, or null if the group has never had or awaited any. */
   partitions: StatePartitions | null = null
   /** The number of members that subscribe to each topic name. */
   readonly subscribers = new Map<string, number>()
@@ -53,8 +56,6 @@ export class ShareGroup implements GroupBase {
   readonly sessions = new Map<string, Alarm<GroupDue>>()
   /** The `TopicView.version` at which the group's topics were last checked, or -1 to force a check. */
   checkedVersion = -1
-  /** Subscribed topics that did not exist when members asked for them. All their records are new to the group. */
-  readonly awaitedTopics = new Set<string>()
   /** When a heartbeat may next trigger the initialization of missing share state. Infinity if none is missing. */
   initializeAt: Millis = Infinity
   /** The state epoch of an InitializeShareGroupState request that may still be in flight, or -1. */
@@ -128,12 +129,15 @@ export class ShareGroup implements GroupBase {
 
   #replayPartitions(value: ValueOf<'partitions'>): void {
     this.bytes -= partitionsBytes(this.partitions)
+    const deleting = value?.deletingTopics.filter(({ topicId }) => topicId !== ZERO_UUID) ?? []
+    const awaited = value?.deletingTopics.filter(({ topicId }) => topicId === ZERO_UUID) ?? []
     this.partitions = value && {
       initializing: readAssignment(value.initializingTopics),
       initialized: readAssignment(value.initializedTopics),
-      deleting: new Set(value.deletingTopics.map(({ topicId }) => topicId)),
+      deleting: new Set(deleting.map(({ topicId }) => topicId)),
+      awaited: new Set(awaited.map(({ topicName }) => topicName)),
       names: new Map(
-        [...value.initializingTopics, ...value.initializedTopics, ...value.deletingTopics].map(topic => [
+        [...value.initializingTopics, ...value.initializedTopics, ...deleting].map(topic => [
           topic.topicId,
           topic.topicName,
         ]),
@@ -184,9 +188,14 @@ export function shareGroupBytes(groupId: string): number {
 
 export function shareMemberBytes(member: ShareMember | undefined): number {
   if (member === undefined) return 0
-  let bytes = 1200 + 2 * (member.memberId.length + member.clientId.length + (member.rackId?.length ?? 0))
-  for (const name of member.topicNames) bytes += 100 + 2 * name.length
-  return bytes + assignmentBytes(member.assigned)
+  const bytes = 1200 + 2 * (member.memberId.length + member.clientId.length + (member.rackId?.length ?? 0))
+  return bytes + namesBytes(member.topicNames) + assignmentBytes(member.assigned)
+}
+
+export function namesBytes(names: Iterable<string>): number {
+  let bytes = 0
+  for (const name of names) bytes += 100 + 2 * name.length
+  return bytes
 }
 
 export function assignmentBytes(assignment: Assignment = NO_ASSIGNMENT): number {
@@ -197,7 +206,6 @@ export function assignmentBytes(assignment: Assignment = NO_ASSIGNMENT): number 
 
 function partitionsBytes(partitions: StatePartitions | null): number {
   if (partitions === null) return 0
-  return (
-    200 * partitions.names.size + assignmentBytes(partitions.initializing) + assignmentBytes(partitions.initialized)
-  )
+  const { names, awaited, initializing, initialized } = partitions
+  return 200 * names.size + namesBytes(awaited) + assignmentBytes(initializing) + assignmentBytes(initialized)
 }

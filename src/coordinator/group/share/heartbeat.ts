@@ -245,7 +245,5 @@ export function removeMember(turn: GroupTurn, group: ShareGroup, memberId: strin
     write(turn, [shareRecords.record(kind, { groupId, memberId }, null)])
   rebalance(turn, group, `member ${memberId} is removed: ${why}`)
   // Reset the assignment time of an empty group to 0, so that the next member gets its assignment without delay.
-  if (group.members.size > 0) return
-  writeTargetEpoch(turn, group, 0)
-  group.awaitedTopics.clear()
+  if (group.members.size === 0) writeTargetEpoch(turn, group, 0)
 }

@@ -35,8 +35,8 @@ export interface EndOffset {
 export interface ShareGroupsParts {
   readonly groups: Pick<GroupCoordinator, 'run'>
   readonly state: ShareStateClient
-  /** Asks the leaders of partitions for their high watermarks. The result has every partition. */
-  readonly endOffsets: (partitions: Assignment) => Promise<ByPartition<EndOffset>>
+  /** Asks partition leaders for their high watermarks or last stable offsets. The result has every partition. */
+  readonly endOffsets: (partitions: Assignment, isReadCommitted?: boolean) => Promise<ByPartition<EndOffset>>
   readonly logger: Logger
 }
 
@@ -171,9 +171,9 @@ export class ShareGroups {
    */
   async #initialize(
     groupId: string,
-    { stateEpoch, offsets, atEnd }: Initialization,
+    { stateEpoch, offsets, atEnd, isReadCommitted }: Initialization,
   ): Promise<ByPartition<StateResult>> {
-    const ends = atEnd.size === 0 ? null : await this.#parts.endOffsets(atEnd)
+    const ends = atEnd.size === 0 ? null : await this.#parts.endOffsets(atEnd, isReadCommitted)
     return callEach(groupId, partitionsIn(offsets), key => {
       const end = ends?.get(key.topicId)?.get(key.partition)
       const startOffset = end?.errorCode === ErrorCode.NONE ? end.offset : offsets.get(key.topicId)!.get(key.partition)!

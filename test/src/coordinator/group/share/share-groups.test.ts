@@ -32,6 +32,20 @@ test('a new group starts at the ends that it found when it subscribed, and in la
   assert.deepEqual(world.startOffsets, [7, 0, 0])
 })
 
+for (const [level, start] of [
+  ['read_committed', 4],
+  ['read_uncommitted', 7],
+] as const) {
+  test(`with ${level}, a new group starts at ${start} if a transaction is open from 4 to 7`, async () => {
+    const world = new ShareWorld()
+    world.cluster.setGroupOptions('g', { 'share.isolation.level': level })
+    world.ends = [7, 0]
+    world.stableEnds = [4]
+    await world.beat('a')
+    assert.deepEqual(world.startOffsets, [start, 0])
+  })
+}
+
 test('a leader that cannot be asked holds no partition back, and chooses the start itself', async () => {
   const world = new ShareWorld()
   world.ends = [7]
@@ -55,6 +69,97 @@ test('a topic that is created while a member waits for it is read from its first
   world.ends = [3]
   await world.beat('a', memberEpoch)
   assert.deepEqual(world.startOffsets, [0])
+})
+
+/** Deletes the topic 't', and creates it again with one partition of three records. */
+async function createAgain(world: ShareWorld, { isNoticed = true } = {}): Promise<void> {
+  world.cluster.setTopic('t', 0)
+  world.states.clear()
+  if (isNoticed) world.groups.topicsDeleted([{ name: 't', topicId: world.topicId }])
+  await world.clock.settle()
+  world.cluster.setTopic('t', 1)
+  world.ends = [3]
+}
+
+async function joinAndLeave(world: ShareWorld, topicNames = ['t']): Promise<void> {
+  await world.beat('a', 0, topicNames)
+  await world.beat('a', -1)
+}
+
+test('a topic that is created after its subscriber has left is read from its first record', async () => {
+  const world = new ShareWorld()
+  await joinAndLeave(world, ['later', 'later-too'])
+  await world.load(compacted(world.log.batches, false))
+  world.cluster.setTopic('later', 1)
+  world.cluster.setTopic('later-too', 1)
+  world.ends = [3]
+  await joinAndLeave(world, ['later'])
+  await joinAndLeave(world, ['later-too'])
+  assert.deepEqual(world.startOffsets, [0, 0])
+})
+
+for (const isNoticed of [true, false]) {
+  const deletion = `the coordinator ${isNoticed ? 'sees' : 'misses'} the deletion`
+  test(`a topic that is created again while no member runs is read from its first record, if ${deletion}`, async () => {
+    const world = new ShareWorld()
+    await joinAndLeave(world)
+    await createAgain(world, { isNoticed })
+    await world.load(compacted(world.log.batches, false))
+    await world.beat('b')
+    assert.deepEqual(world.startOffsets, [0])
+  })
+
+  test(`deleting the offsets of a topic that was created again leads to its end, if ${deletion}`, async () => {
+    const world = new ShareWorld()
+    await joinAndLeave(world)
+    await createAgain(world, { isNoticed })
+    await joinAndLeave(world)
+    await world.deleteOffsets()
+    await world.beat('b')
+    assert.deepEqual(world.startOffsets, [3])
+  })
+}
+
+test('offsets that are set for a topic that was created again are obeyed', async () => {
+  const world = new ShareWorld()
+  await joinAndLeave(world)
+  await createAgain(world)
+  const { id } = world.cluster.view.topics.byName('t')!
+  await world.settled(world.shares.alterOffsets('g', new Map([[id, new Map([[0, 2]])]])))
+  await world.beat('b')
+  assert.deepEqual(world.startOffsets, [2])
+})
+
+test('a group starts at the end of a topic that it has never subscribed to', async () => {
+  const world = new ShareWorld()
+  await joinAndLeave(world, ['later'])
+  await createAgain(world)
+  await world.beat('b')
+  assert.deepEqual(world.startOffsets, [3])
+})
+
+test('a deleted group forgets the topics that it has waited for', async () => {
+  const world = new ShareWorld()
+  await joinAndLeave(world)
+  await createAgain(world)
+  await world.deleteGroup()
+  assert.equal(world.budget.bytes, 0)
+  await world.beat('b')
+  assert.deepEqual(world.startOffsets, [3])
+})
+
+test('a group remembers only the last 1,000 missing topics', async () => {
+  const world = new ShareWorld()
+  await joinAndLeave(world, ['oldest'])
+  await joinAndLeave(
+    world,
+    Array.from({ length: 1000 }, (_, index) => `later-${index}`),
+  )
+  world.cluster.setTopic('oldest', 1)
+  world.cluster.setTopic('later-0', 1)
+  world.ends = [3]
+  await world.beat('b', 0, ['oldest', 'later-0'])
+  assert.deepEqual(world.startOffsets, [3, 0])
 })
 
 test('a failed initialization is repeated with a higher epoch and the same start offset', async () => {

@@ -27,6 +27,8 @@ export class ShareWorld {
   states: StoredStates = new Map()
   /** The end offsets by partition. The leaders of other partitions cannot be asked. */
   ends: number[] = []
+  /** The last stable offsets of the partitions that have an open transaction. */
+  stableEnds: number[] = []
   /** Runs before each change of share state, and can delay or fail it. */
   intercept: (key: ShareKey) => ErrorCode | Promise<ErrorCode> = () => ErrorCode.NONE
 
@@ -57,19 +59,19 @@ export class ShareWorld {
     this.shares = new ShareGroups({
       groups: this.groups,
       state: state as ShareStateClient,
-      endOffsets: async partitions =>
+      endOffsets: async (partitions, isReadCommitted) =>
         new Map(
           Array.from(partitions, ([id, indexes]) => [
             id,
-            new Map(Array.from(indexes, index => [index, this.#endOf(index)])),
+            new Map(Array.from(indexes, index => [index, this.#endOf(index, isReadCommitted)])),
           ]),
         ),
       logger,
     })
   }
 
-  #endOf(partition: number) {
-    const offset = this.ends[partition] ?? -1
+  #endOf(partition: number, isReadCommitted = false) {
+    const offset = (isReadCommitted ? this.stableEnds[partition] : undefined) ?? this.ends[partition] ?? -1
     return { errorCode: offset === -1 ? ErrorCode.NETWORK_EXCEPTION : ErrorCode.NONE, offset }
   }
 
