@@ -5,7 +5,7 @@
  */
 
 import { array, bool, type DecodedFields, int32, int64, message, string, struct } from '../schema.js'
-import { privateMessageTag } from './private-tag.js'
+import { privateMessageTag, privateTag } from './private-tag.js'
 
 /** The offsets from `fromOffset` (inclusive) to `toOffset` (exclusive). */
 const range = struct({ fromOffset: int64, toOffset: int64 })
@@ -75,7 +75,7 @@ const ScrubStatusMessage = message({
         ranges: array(range),
         /** The nodes that supplied records. */
         sources: array(int32),
-        /** The offsets that were dropped with an operator's permission, because no replica could supply them. */
+        /** The offsets that were lost, or that an operator has given up, because no replica could supply them. */
         givenUp: array(range),
         timeMs: int64,
       }),
@@ -96,3 +96,5 @@ export type OffsetRange = ScrubRequest['ranges'][number]
 /** The request's tag and the status's tag are top-level fields of their messages. The request should list no topics. */
 export const SCRUB_REQUEST_TAG = privateMessageTag(30_020, ScrubRequestMessage)
 export const SCRUB_STATUS_TAG = privateMessageTag(30_020, ScrubStatusMessage)
+/** Marks one of `repairs` if the broker has gone on without its `givenUp` offsets, although no operator has agreed. */
+export const LOSS_TAG = privateTag<true>(30_023, { encode: () => Uint8Array.of(1), decode: () => true })

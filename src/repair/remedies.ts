@@ -1,4 +1,4 @@
-import type { OffsetRange, ScrubStatus } from '#protocol/ottla/scrub-tag.js'
+import { LOSS_TAG, type OffsetRange, type ScrubStatus } from '#protocol/ottla/scrub-tag.js'
 import { rebuildDerived } from '#storage/integrity/derived.js'
 import { rebuildEpochs } from '#storage/integrity/examine.js'
 import { readMended } from '#storage/integrity/flipped-bit.js'
@@ -217,6 +217,7 @@ export class Remedies {
   #noteLoss(ranges: readonly OffsetRange[], text: string | null): void {
     for (const range of ranges) addRange(this.#report.givenUp, range)
     if (text === null || ranges.length === 0) return
+    Object.assign(this.#report, LOSS_TAG.write(true))
     this.#parts.logger.error({ partition: this.#partition.name, ranges: formatRanges(ranges) }, text)
   }
 

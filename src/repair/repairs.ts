@@ -1,6 +1,6 @@
 import { strict as assert } from 'node:assert'
 import type { AnswerFields, Question } from '#protocol/ottla/peer-tag.js'
-import type { ScrubRequest, ScrubStatus } from '#protocol/ottla/scrub-tag.js'
+import { LOSS_TAG, type ScrubRequest, type ScrubStatus } from '#protocol/ottla/scrub-tag.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { LogRepair } from '#storage/integrity/log-repair.js'
 import { entryOf } from '../base/lists.js'
@@ -95,11 +95,20 @@ export class Repairs {
       // A future replica has reported its damage under the name that its folder had before it replaced the log.
       const { isDoubted, hasDeletedKeys } = log.integrity
       if (isDoubted || hasDeletedKeys || new LogRepair(log).damagedSegments.length > 0) this.#repairOf(partition)
+      if (log.integrity.reusedBelow > log.logEndOffset) this.#reportReuse(partition)
       // Write the log's `integrity-checkpoint` (its list of segments) if the file is missing, or outdated by a crash.
       if (log.integrity.isDirty) ignoreLogError(() => log.syncInBackground())
     }
     this.#run()
     this.scrubber.start()
+  }
+
+  #reportReuse({ topic, index, log }: Partition): void {
+    const ranges = [{ fromOffset: log.logEndOffset, toOffset: log.integrity.reusedBelow }]
+    const reason = 'the log has lost its end and uses those offsets again, so groups may skip new records'
+    const timeMs = this.#options.clock.wallTime()
+    const report = { topic: topic.name, partition: index, reason, ranges, sources: [], givenUp: ranges, timeMs }
+    this.addReport({ ...report, ...LOSS_TAG.write(true) })
   }
 
   close(): void {

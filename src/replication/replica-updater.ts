@@ -228,7 +228,9 @@ export class ReplicaUpdater {
       if (directory === null) return null
 
       const nowMs = clock.wallTime()
-      const log = directory.create({ topic: topic.name, partition: index, topicId: topic.id, config, nowMs })
+      const keepsLostOffsets = this.#isFirst && image.replicas.length === 1
+      const options = { topic: topic.name, partition: index, topicId: topic.id, config, nowMs, keepsLostOffsets }
+      const log = directory.create(options)
       placement.succeedMissingLog(directory, log, place)
       if (log.config !== config) log.updateConfig(config)
 

@@ -13,6 +13,9 @@ import type { PartitionLog } from '../log/log.js'
 /** A directory's logs, keyed by folder name. Excludes future replicas and the metadata log. */
 type Logs = ReadonlyMap<string, PartitionLog>
 
+/** What the checkpoint files say about one log. An offset is 0 if its file has no line for the log. */
+export type CheckpointedOffsets = Readonly<Record<'logStartOffset' | 'recoveryPoint' | 'highWatermark', number>>
+
 /**
  * The checkpoint files of a log directory. Each has one line per log:
  *
@@ -32,6 +35,8 @@ export class DirectoryCheckpoints {
    */
   readonly #staleNames = new Map<string, number>()
   #deletions = 0
+  /** The offsets of the logs whose folders another program has removed, until their names are used again. */
+  readonly #lostLogs = new Map<string, CheckpointedOffsets>()
   /** The write of the log start offsets that has not begun yet; null if nobody waits for one. */
   #nextLogStarts: Promise<void> | null = null
 
@@ -64,6 +69,40 @@ export class DirectoryCheckpoints {
     ]
   }
 
+  offsetsOf(name: string): CheckpointedOffsets {
+    return {
+      logStartOffset: this.logStarts.offsets.get(name) ?? 0,
+      recoveryPoint: this.recoveryPoints.offsets.get(name) ?? 0,
+      highWatermark: this.highWatermarks.offsets.get(name) ?? 0,
+    }
+  }
+
+  /**
+   * Finds the logs that had committed records, but have no folder. `retired` names the logs that the broker may have
+   * deleted or marked as stray itself just before a crash. Their lines may be those of an earlier topic.
+   */
+  findLostLogs(logs: Logs, retired: ReadonlySet<string>): void {
+    for (const [name, highWatermark] of this.highWatermarks.offsets) {
+      if (highWatermark === 0 || logs.has(name) || retired.has(name)) continue
+      const offsets = this.offsetsOf(name)
+      // The missing folder confirms the loss, even if the recovery point was not checkpointed yet.
+      this.#lostLogs.set(name, { ...offsets, recoveryPoint: Math.max(offsets.recoveryPoint, highWatermark) })
+    }
+  }
+
+  /** Returns the offsets of a log whose folder was lost, and forgets them. */
+  takeLostLog(name: string): CheckpointedOffsets | undefined {
+    const offsets = this.#lostLogs.get(name)
+    this.#lostLogs.delete(name)
+    return offsets
+  }
+
+  /** Call this before a deleted log's folder is removed. A line without a folder would pass for a lost log. */
+  dropHighWatermark(name: string): void {
+    if (this.#staleNames.has(name) && (this.highWatermarks.offsets.get(name) ?? 0) > 0)
+      this.highWatermarks.removeAll(this.#staleNames)
+  }
+
   /** Finds checkpoint entries whose logs no longer exist. A crash just after a deletion leaves such entries. */
   findStaleNames(logs: Logs): void {
     for (const file of this.#files) {
@@ -74,6 +113,11 @@ export class DirectoryCheckpoints {
   /** Remembers a deleted log's name, so that its entries are later removed from the checkpoint files. */
   addStaleName(name: string): void {
     this.#staleNames.set(name, ++this.#deletions)
+  }
+
+  /** Lets a log that replaces a lost one inherit its checkpoint entries. */
+  keepName(name: string): void {
+    this.#staleNames.delete(name)
   }
 
   /** Removes a deleted log's checkpoint entries. Call this before reusing its name for a new log. */

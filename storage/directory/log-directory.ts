@@ -1,4 +1,4 @@
-import { type Offsets, readPartitionMetadata } from '../checkpoints/checkpoint.js'
+import { formatPartitionMetadata, type Offsets, readPartitionMetadata } from '../checkpoints/checkpoint.js'
 import type { Lineage } from '../checkpoints/lineage.js'
 import { runToEnd } from '../control-flow.js'
 import { type BufferSource, type DirectoryIo, type IoMode, inlineIo } from '../directory-io.js'
@@ -31,7 +31,7 @@ import { type SetAsideCause, setAsideName } from '../set-aside/entry.js'
 import type { SetAsideStore } from '../set-aside/store.js'
 import { listContent } from '../system-entries.js'
 import { type CleanShutdown, readCleanShutdown, removeCleanShutdown, writeCleanShutdown } from './clean-shutdown.js'
-import { DirectoryCheckpoints } from './directory-checkpoints.js'
+import { type CheckpointedOffsets, DirectoryCheckpoints } from './directory-checkpoints.js'
 import { FailureMarker } from './failure-marker.js'
 import { finishReplay } from './finish-replay.js'
 import { RESUME_STEP_BYTES, ResumeCheckpoint } from './resume-checkpoint.js'
@@ -264,6 +264,7 @@ export class LogDirectory {
     const recoveries: RecoveryReport[] = []
     const ignored: string[] = []
     const notes: string[] = []
+    const retired = new Set<string>()
 
     try {
       if (this.#replay === undefined) this.replayJournal()
@@ -276,7 +277,10 @@ export class LogDirectory {
       for (const { name, isDirectory } of listContent(this.#disk, this.path)) {
         if (!isDirectory || name === remoteIndexCacheName || name === setAsideName) continue
         const folder = parseFolderName(name)
-        if (folder?.state === 'delete') this.removals.add(`${this.path}/${name}`, nowMs, true)
+        // A clean shutdown leaves no lines of deleted logs in the checkpoint files.
+        if ((folder?.state === 'delete' || folder?.state === 'stray') && !this.wasCleanShutdown)
+          retired.add(folderName(folder.topic, folder.partition))
+        if (folder?.state === 'delete') this.#removeFolder(`${this.path}/${name}`, folder, nowMs)
         else if (folder === null || folder.state === 'stray') ignored.push(name)
         else if (folder.topic !== metadataTopic || folder.state !== null) {
           const options = { ...folder, name, config: configOf(folder.topic), nowMs, isClean: this.wasCleanShutdown }
@@ -286,6 +290,7 @@ export class LogDirectory {
       }
 
       if (!this.wasCleanShutdown) notes.push(...this.#checkpoints.describeLostEnds(this.#logs))
+      this.#checkpoints.findLostLogs(this.#logs, retired)
       this.#checkpoints.findStaleNames(this.#logs)
       this.#resumeCheckpoint.dropUnkept(resumePoints.size)
       this.#failureMarker.remove()
@@ -327,7 +332,9 @@ export class LogDirectory {
     if (known !== undefined) return this.#named(known, topicId)
     this.#expectOwnFolder(plain)
     const name = isFuture ? this.#freeName(topic, partition, 'future', options.nowMs) : plain
+    const lost = this.#checkpoints.takeLostLog(name)
     const log = this.#guarded(`creating ${name}`, () => {
+      if (lost !== undefined && options.keepsLostOffsets === true) return this.#replaceLost(name, options, lost)
       this.#forgetDeleted(name)
       if (this.#disk.exists(`${this.path}/${name}`)) return this.#reopen(name, options)
       return this.#make(`${this.path}/${name}`, options)
@@ -374,7 +381,15 @@ export class LogDirectory {
     if (cause !== null) this.#guarded(`setting ${log.directoryPath} aside`, () => setAllAside(log.state, cause))
     const to = this.#retire(log, 'delete', nowMs)
     const appendedBytes = log.state.segments.reduce((sum, segment) => sum + segment.appendedBytes, 0)
-    this.removals.add(to, nowMs + log.config.fileDeleteDelayMs, true, appendedBytes)
+    this.#removeFolder(to, log, nowMs + log.config.fileDeleteDelayMs, appendedBytes)
+  }
+
+  #removeFolder(path: string, of: Pick<PartitionLog, 'topic' | 'partition'>, dueMs: number, appendedBytes = 0): void {
+    const name = folderName(of.topic, of.partition)
+    const drop = () => this.io.holdUpOnly(path, () => this.#checkpoints.dropHighWatermark(name))
+    this.removals.add(path, dueMs, true, appendedBytes, () => {
+      if (!this.#isClosed) this.#guarded('writing high watermarks', drop)
+    })
   }
 
   /** Renames a log's folder to `-stray` and unloads the log. Used for logs missing from the cluster metadata. */
@@ -609,11 +624,9 @@ export class LogDirectory {
       path,
       topicId: readPartitionMetadata(this.#disk, `${path}/${partitionMetadataName}`),
       resumePoint,
-      // Future replicas have no lines in the checkpoint files.
-      logStartOffset: name === plain ? (this.#checkpoints.logStarts.offsets.get(plain) ?? 0) : 0,
+      // The folder name of a future replica has no lines in the checkpoint files.
+      ...(options.lost ?? this.#checkpoints.offsetsOf(name)),
       isStartUnsealed: this.#checkpoints.logStarts.isUnsealed,
-      recoveryPoint: name === plain ? (this.#checkpoints.recoveryPoints.offsets.get(plain) ?? 0) : 0,
-      highWatermark: name === plain ? (this.#checkpoints.highWatermarks.offsets.get(plain) ?? 0) : 0,
     })
     const logs = name === plain ? this.#logs : this.#futures
     const log = new PartitionLog(state)
@@ -650,6 +663,21 @@ export class LogDirectory {
   /** Opens the log of a folder that exists already. */
   #reopen(name: string, options: CreateLogOptions): PartitionLog {
     runToEnd(this.#loadOne({ ...options, name, isClean: false }))
+    return this.#logs.get(name)!
+  }
+
+  /**
+   * Makes a lost folder again, and loads it as a log that has lost all its files. The checkpoint lines stay until the
+   * folder is durable, so that a crash cannot hide the loss.
+   */
+  #replaceLost(name: string, options: CreateLogOptions, lost: CheckpointedOffsets): PartitionLog {
+    const path = `${this.path}/${name}`
+    this.#disk.makeDirectory(path)
+    this.#disk.replaceFile(`${path}/${partitionMetadataName}`, formatPartitionMetadata(options.topicId))
+    this.#disk.syncDirectory(this.path)
+    this.#checkpoints.cleanerOffsets.removeAll(new Set([name]))
+    this.#checkpoints.keepName(name)
+    runToEnd(this.#loadOne({ ...options, name, isClean: false, lost }))
     return this.#logs.get(name)!
   }
 
@@ -722,4 +750,6 @@ export type CloseProgress = (closedLogs: number, totalLogs: number) => void
 interface LoadOneOptions extends Pick<LoadLogOptions, 'topic' | 'partition' | 'config' | 'nowMs' | 'isClean'> {
   /** The name of the folder. */
   readonly name: string
+  /** The offsets that the log had before its folder was lost. */
+  readonly lost?: CheckpointedOffsets
 }

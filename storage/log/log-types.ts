@@ -104,4 +104,9 @@ export interface CreateLogOptions {
   readonly isFuture?: boolean
   /** The first offset of a new log; 0 by default. */
   readonly startOffset?: number
+  /**
+   * Whether this is the only replica, and has existed before this start. If its folder is lost, the new log then
+   * continues after the checkpointed offsets.
+   */
+  readonly keepsLostOffsets?: boolean
 }

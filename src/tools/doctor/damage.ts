@@ -1,6 +1,6 @@
 /** The doctor's findings about damaged replicas, repairs and clock skew. Commands such as `scrub` reuse the texts. */
 
-import type { OffsetRange, ScrubStatus } from '#protocol/ottla/scrub-tag.js'
+import { LOSS_TAG, type OffsetRange, type ScrubStatus } from '#protocol/ottla/scrub-tag.js'
 import { groupBy, sortedBy, sum, unique } from '../../base/lists.js'
 import { shellWord } from '../../kafka-client/failure.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
@@ -13,6 +13,8 @@ export type Repair = ScrubStatus['repairs'][number] & { readonly node: number }
 
 /** The doctor reports a finished repair for this long, because it may point to a failing disk. */
 const RECENT_MS = 24 * 3_600_000
+/** It reports lost records for longer, so that a loss on a weekend or a holiday is seen. */
+const LOSS_MS = 7 * RECENT_MS
 /** The default of `clock.skew.max.ms`. */
 const SKEW_MS_MAX = 60_000
 
@@ -66,6 +68,21 @@ function lossFinding(replicas: readonly Damage[]): Finding {
   })
 }
 
+/** Reports the records without which a broker has gone on by itself. */
+function skippedFinding(node: number, losses: ScrubStatus['repairs']): Finding {
+  const lost = abridged(losses.map(one => `${nameOf(one)} (${offsetsText(one.givenUp, 3)})`))
+  const [first] = losses
+  const commits = losses.some(({ topic }) => topic === '__consumer_offsets')
+    ? ' Groups have lost committed offsets, and may skip or repeat records: set them with `ottla groups reset-offsets`.'
+    : ''
+  return newWarning('records-lost', {
+    problem: `Node ${node} has lost records of ${lost}. It says of ${nameOf(first!)}: ${sentence(first!.reason)}`,
+    fix:
+      `If you have a copy of the lost \`.log\` files, stop node ${node}, put them into the partition's folder, and start ` +
+      `the node. Otherwise restore a backup, or produce the records again.${commits} Find out what removed the files.`,
+  })
+}
+
 function* brokerFindings(node: number, status: ScrubStatus, nowMs: number): Generator<Finding> {
   const waiting = status.damaged.filter(({ obstacle }) => obstacle !== '')
   if (waiting.length > 0) {
@@ -82,7 +99,9 @@ function* brokerFindings(node: number, status: ScrubStatus, nowMs: number): Gene
       commands: ['ottla cluster scrub'],
     })
   }
-  const recent = status.repairs.filter(({ timeMs }) => nowMs - timeMs < RECENT_MS).reverse()
+  const losses = status.repairs.filter(one => LOSS_TAG.isIn(one) && nowMs - one.timeMs < LOSS_MS).reverse()
+  if (losses.length > 0) yield skippedFinding(node, losses)
+  const recent = status.repairs.filter(one => !LOSS_TAG.isIn(one) && nowMs - one.timeMs < RECENT_MS).reverse()
   if (recent.length > 0) {
     yield newWarning('replica-repaired', {
       problem: `In the last 24 hours, node ${node} has repaired ${causeText(recent)}`,

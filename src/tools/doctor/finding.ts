@@ -50,6 +50,7 @@ export const FINDING_IDS = [
   'stray-logs',
   'replica-damaged',
   'records-damaged',
+  'records-lost',
   'replica-repaired',
   'clock-skew',
   'store-missing',

@@ -137,6 +137,7 @@ const TABLE: readonly (Runbook & { readonly ids: readonly Finding['id'][] })[] =
 /** The findings that have a page of the manual instead of a runbook. */
 const PAGES: Partial<Record<Finding['id'], string>> = {
   uncleanable: 'docs/operate/disks.md#uncleanable-partitions',
+  'records-lost': 'docs/operate/corruption.md#if-no-replica-has-the-records',
   'records-set-aside': 'docs/operate/corruption.md#recover-records-that-were-set-aside',
   'stray-logs': 'docs/operate/corruption.md#recover-records-that-were-set-aside',
   'other-history': 'docs/operate/quorum.md#another-history',

@@ -24,6 +24,7 @@ export interface ClusterState {
 /** The findings that put data at risk although the ISRs are complete. */
 const DATA_RISKS: Partial<Record<Finding['id'], string>> = {
   'records-damaged': 'no intact copy of some records is known',
+  'records-lost': 'some records are lost',
   'records-set-aside': 'some records may exist only as a set-aside copy',
   'other-history': 'some nodes may have records that the running cluster lacks',
 }

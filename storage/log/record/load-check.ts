@@ -243,10 +243,13 @@ export function keepLostOffsets(
   create: (baseOffset: number) => Segment,
 ): void {
   const { integrity, logEndOffset } = state
-  if (!integrity.hasLostTail || highWatermark <= logEndOffset) return
-  if (!integrity.isOnlyReplica || integrity.isForeign || state.isTiered) return
-
+  if (!integrity.hasLostTail || highWatermark <= logEndOffset || !integrity.isOnlyReplica) return
   const endOffset = Math.max(highWatermark, recoveryPoint)
+  if (integrity.isForeign || state.isTiered) {
+    integrity.reusedBelow = endOffset
+    return
+  }
+
   const last = state.active
   last.indexes.seal()
   // A segment that matches its record is complete, so the lost records were in the next one.

@@ -62,6 +62,8 @@ export class IntegrityRecord {
   isComplete: boolean
   /** True if the checks at startup have found that the log may have lost records at its end. */
   hasLostTail = false
+  /** If the only replica has lost its last records and uses their offsets again, its end before the loss; else 0. */
+  reusedBelow = 0
   /** True if the checks at startup have found that the folder has the segments of another partition. */
   isMisplaced = false
   readonly #log: LogState

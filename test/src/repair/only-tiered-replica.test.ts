@@ -30,6 +30,14 @@ async function withUploads(t: TestContext): Promise<TieredNode> {
   return node
 }
 
+test('a tiered replica that has lost its folder reports the offsets that it uses again', async t => {
+  const node = await withUploads(t)
+  const { logEndOffset, directoryPath } = node.partition.log
+  await restartWith(node, () => rmSync(directoryPath, { recursive: true }))
+  const { repairs } = node.broker.parts!.broker!.additions.repairs.status()
+  assert.deepEqual(repairs[0]?.givenUp, [{ fromOffset: 0, toOffset: logEndOffset }])
+})
+
 for (const [name, config, options] of [
   ['uploads on', {}, {}],
   ['uploads off', PAUSED, {}],

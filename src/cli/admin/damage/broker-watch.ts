@@ -1,7 +1,13 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import type { Tagged } from '#protocol/ottla/private-tag.js'
-import { SCRUB_REQUEST_TAG, SCRUB_STATUS_TAG, type ScrubRequest, type ScrubStatus } from '#protocol/ottla/scrub-tag.js'
+import {
+  LOSS_TAG,
+  SCRUB_REQUEST_TAG,
+  SCRUB_STATUS_TAG,
+  type ScrubRequest,
+  type ScrubStatus,
+} from '#protocol/ottla/scrub-tag.js'
 import { poll } from '../../../base/retry.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure, hasCode } from '../../../kafka-client/failure.js'
@@ -22,6 +28,8 @@ export class BrokerWatch {
   readonly node: number
   /** The repairs that the broker has finished since its first response. */
   readonly repairs: Repair[] = []
+  /** The records without which the broker had gone on by itself before its first response. */
+  earlierLosses: Repair[] = []
   /** How many finished repairs, of any topic, are missing from `repairs`. A response lists only the latest repairs. */
   unlistedRepairs = 0
   /** Null before the first response. */
@@ -95,10 +103,15 @@ export class BrokerWatch {
     else {
       const count = status.repairCount - previous!.repairCount
       const listed = status.repairs.slice(Math.max(0, status.repairs.length - count))
-      this.repairs.push(...listed.filter(this.#isWanted).map(one => ({ node: this.node, ...one })))
+      this.repairs.push(...this.#select(listed))
       this.unlistedRepairs += count - listed.length
+      if (this.status === null) this.earlierLosses = this.#select(status.repairs.filter(LOSS_TAG.isIn))
       this.status = status
     }
+  }
+
+  #select(repairs: ScrubStatus['repairs']): Repair[] {
+    return repairs.filter(this.#isWanted).map(({ unknownTaggedFields: _, ...one }) => ({ node: this.node, ...one }))
   }
 
   #describe(reason: Unchecked['reason'], predicate: string): Unchecked {

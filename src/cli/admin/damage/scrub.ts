@@ -42,9 +42,13 @@ export async function scrub(session: AdminSession, { topic }: { readonly topic?:
   const damaged = watches.flatMap(watch => watch.damaged)
   const unchecked = watches.flatMap(watch => watch.unchecked)
   const intact = damaged.length + unchecked.length === 0
-  const verdict = repairs.length + unlistedRepairs === 0 ? 'Found no damage.' : 'All replicas are intact now.'
-  await session.show({ intact, nodes, checkedBytes, repairs, unlistedRepairs, damaged, unchecked }, [
+  const losses = watches.flatMap(watch => watch.earlierLosses)
+  const nothing = losses.length === 0 ? 'Found no damage.' : 'Found no other damage.'
+  const verdict = repairs.length + unlistedRepairs === 0 ? nothing : 'All replicas are intact now.'
+  const result = { intact, nodes, checkedBytes, repairs, unlistedRepairs, damaged, unchecked }
+  await session.show({ ...result, ...(losses.length > 0 && { losses }) }, [
     ...(nodes.length > 0 ? [`Checked ${sizeText(checkedBytes)} on ${nodesText(nodes)}.`] : []),
+    ...losses.map(one => `Before this scrub, node ${one.node} lost ${offsetsText(one.givenUp)} of ${nameOf(one)}.`),
     ...repairs.flatMap(repairLines),
     ...(unlistedRepairs > 0 ? [`The logs of the nodes name ${counted(unlistedRepairs, 'more repair')}.`] : []),
     ...damaged.flatMap(damage => damageLines(damage, session)),

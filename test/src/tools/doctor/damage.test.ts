@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { ScrubStatus } from '#protocol/ottla/scrub-tag.js'
+import { LOSS_TAG, type ScrubStatus } from '#protocol/ottla/scrub-tag.js'
 import { groupByCause } from '#src/tools/doctor/causes.js'
 import { examineIntegrity, mergeRanges, offsetsText } from '#src/tools/doctor/damage.js'
 import { CheckSkipped } from '#src/tools/doctor/finding.js'
@@ -48,6 +48,17 @@ test('lost records are one error for each partition, and may be given up only if
   assert.deepEqual(findings[0]!.alternative!.commands, ['ottla cluster give-up-damaged --topic orders --partition 0'])
   assert.equal(findings[1]!.commands, undefined)
   assert.match(findings[1]!.fix, /^Bring node 3 back/)
+})
+
+test('records that a broker has skipped by itself are a loss for a week, and not a repair', () => {
+  const loss = repair({ givenUp: [range(0, 10)], reason: 'Gone', ...LOSS_TAG.write(true) })
+  assert.deepEqual(examine({ repairs: [loss] }).texts, [
+    'warning records-lost: Node 1 has lost records of orders-0 (offsets 0-9). It says of orders-0: Gone.',
+  ])
+  assert.match(examine({ repairs: [{ ...loss, topic: '__consumer_offsets' }] }).findings[0]!.fix, /reset-offsets/)
+  assert.deepEqual(examine({ repairs: [{ ...loss, timeMs: -6 * DAY_MS }] }).texts, [])
+  const givenUp = repair({ givenUp: [range(0, 10)], timeMs: 1 })
+  assert.equal(examine({ repairs: [givenUp] }).findings[0]!.id, 'replica-repaired')
 })
 
 test('a repair is a finding for a day, with the latest cause', () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import { LOSS_TAG } from '#protocol/ottla/scrub-tag.js'
 import { scrub } from '#src/cli/admin/damage/scrub.js'
 import { damage, range, repair, scrubStatus } from '../../../../support/fixtures/scrub-status.js'
 import { expectParses } from '../dry-program.js'
@@ -34,6 +35,15 @@ test('scrub waits for the check and the repair, and reports only new repairs', a
     changes.map(({ node, action, topic }) => `${node} ${action} ${topic}`),
     ['1 scrub null', '2 scrub null'],
   )
+})
+
+test('scrub names the records that were lost before it', async () => {
+  const loss = repair({ givenUp: [range(0, 10)], ...LOSS_TAG.write(true) })
+  const { lines } = await runScripted(scrub, {}, [scrubStatus({ repairs: [loss] })])
+  assert.deepEqual(lines.slice(1), [
+    'Before this scrub, node 1 lost offsets 0-9 of orders-0.',
+    'Found no other damage.',
+  ])
 })
 
 test('scrub names the offsets that remain damaged, and the next step', async () => {
