@@ -673,9 +673,10 @@ export class LogDirectory {
   #replaceLost(name: string, options: CreateLogOptions, lost: CheckpointedOffsets): PartitionLog {
     const path = `${this.path}/${name}`
     this.#disk.makeDirectory(path)
-    this.#disk.replaceFile(`${path}/${partitionMetadataName}`, formatPartitionMetadata(options.topicId))
-    this.#disk.syncDirectory(this.path)
-    this.#checkpoints.cleanerOffsets.removeAll(new Set([name]))
+    const topicId = formatPartitionMetadata(options.topicId)
+    this.io.holdUpOnly(path, () => this.#disk.replaceFile(`${path}/${partitionMetadataName}`, topicId))
+    this.io.holdUpOnly(path, () => this.#disk.syncDirectory(this.path))
+    this.io.holdUpOnly(path, () => this.#checkpoints.cleanerOffsets.removeAll(new Set([name])))
     this.#checkpoints.keepName(name)
     runToEnd(this.#loadOne({ ...options, name, isClean: false, lost }))
     return this.#logs.get(name)!

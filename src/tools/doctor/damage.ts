@@ -78,8 +78,9 @@ function skippedFinding(node: number, losses: ScrubStatus['repairs']): Finding {
   return newWarning('records-lost', {
     problem: `Node ${node} has lost records of ${lost}. It says of ${nameOf(first!)}: ${sentence(first!.reason)}`,
     fix:
-      `If you have a copy of the lost \`.log\` files, stop node ${node}, put them into the partition's folder, and start ` +
-      `the node. Otherwise restore a backup, or produce the records again.${commits} Find out what removed the files.`,
+      `If you have a copy of the lost \`.log\` files, stop node ${node}, put them into the partition's folder, ` +
+      `and start the node. Otherwise restore a backup, or produce the records again.${commits} ` +
+      'Find out what removed the files.',
   })
 }
 
