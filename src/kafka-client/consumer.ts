@@ -172,6 +172,9 @@ export class Consumer {
       const isAnswered = fetched.errorCode === ErrorCode.NONE || fetched.errorCode === ErrorCode.CORRUPT_MESSAGE
       if (this.#damage.has(cursor) && isAnswered && !isRepairedAt(fetchOffset, fetched.records))
         throw this.#damage.get(cursor)
+      // A broker answers with another error while it may still repair the damage, so retrying would not help.
+      if (fetched.errorCode === ErrorCode.CORRUPT_MESSAGE)
+        throw new Failure(`${name}: the broker has found damage at offset ${fetchOffset} (CORRUPT_MESSAGE)`)
       if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) await this.#skipDeleted(cursor)
       else if (fetched.errorCode !== ErrorCode.NONE) this.#fail(cursor, refusal(fetched, name))
       else if (isEmpty && cursor.end < Infinity)

@@ -102,7 +102,7 @@ test("the variables of Aiven's plugin name the store of tiered storage", () => {
     KAFKA_RLMM_CONFIG_REMOTE_LOG_METADATA_TOPIC_REPLICATION_FACTOR: '1',
   })
   const { location, metadataTopic } = tieringSettingsOf(loaded.config)!
-  assert.deepEqual([location, metadataTopic.minInsyncReplicas], [{ kind: 'folder', path: '/store', prefix: '' }, 1])
+  assert.deepEqual([location, metadataTopic.replicationFactor], [{ kind: 'folder', path: '/store', prefix: '' }, 1])
   assert.deepEqual(loaded.warnings, [])
 })
 

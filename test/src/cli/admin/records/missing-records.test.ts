@@ -47,8 +47,8 @@ test('a flipped bit in a base offset ends the command after the intact records',
     bytes[[...batchPositions(bytes)].find(at => baseOffset(bytes, at) === 40)! + 6]! ^= 4
     writeFileSync(path, bytes)
   })
-  await assert.rejects(kafka.records('t'), /offset 40 has a wrong base offset/)
-  const stderr = 'ottla: t-0: the batch at offset 40 has a wrong base offset\n'
+  await assert.rejects(kafka.records('t', { timeout: '1s' }), /t-0: CORRUPT_MESSAGE/)
+  const stderr = 'ottla: t-0: the broker has found damage at offset 40 (CORRUPT_MESSAGE)\n'
   assert.deepEqual(await consume(), { status: 1, stderr, keys: keys(0, 40) })
   assert.deepEqual(await consume('--until 40'), { status: 0, stderr: '', keys: keys(0, 40) })
 })

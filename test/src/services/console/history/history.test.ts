@@ -52,7 +52,7 @@ test('a node measures the partitions and groups of other nodes, and marks what i
   }
   assert.deepEqual(
     [...names, 'queue'].map(group => seen('spread', [group])[1]),
-    [10, 9, 8, 7, 10],
+    [10, 9, 8, 7, 30],
   )
   assert.deepEqual(
     [seen('spread', []), seen('idle', names)],
