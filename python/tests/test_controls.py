@@ -189,7 +189,7 @@ def test_a_test_can_change_a_group(ottla, consumer):
 def test_a_seed_file_and_group_configs(tmp_path):
     seed = tmp_path / "seed.yaml"
     seed.write_text(
-        "records: { orders: [ink] }\ngroups: { workers: { config: { share.isolation.level: read_committed } } }"
+        "records: { orders: [ink] }\ngroups: { workers: { config: { share.isolation.level: read_uncommitted } } }"
     )
     with Broker(seed=seed) as kafka:
         kafka.produce("orders", "paper")
@@ -199,7 +199,7 @@ def test_a_seed_file_and_group_configs(tmp_path):
         admin = AdminClient({"bootstrap.servers": kafka.bootstrap_servers})
         [described] = admin.describe_configs([ConfigResource("group", "workers")]).values()
         config = described.result(30)
-        assert config["share.isolation.level"].value == "read_committed"
+        assert config["share.isolation.level"].value == "read_uncommitted"
         assert config["share.auto.offset.reset"].value == "earliest"
 
 
