@@ -21,6 +21,8 @@ export interface Lineage {
   mayHaveExpired?(timestamp: number): boolean
   /** Whether the partition has no other replica, from which this one could get back what it drops. */
   isOnlyReplica?(topicId: string | null, partition: number): boolean
+  /** Whether a mirror or a restore writes the topic. It puts lost records back at their old offsets. */
+  isCopy?(topic: string): boolean
   /** The current leader epoch of a partition, which no batch exceeds; Infinity if the partition is unknown. */
   leaderEpochOf(topicId: string | null, partition: number): number
 }

@@ -1,5 +1,6 @@
 import type { Lineage } from '#storage/checkpoints/lineage.js'
-import type { MetadataImage, SupportedFeature } from '../image.js'
+import { COPY_WRITER_OPTION } from '../../config/copy-writer.js'
+import { type MetadataImage, ResourceType, type SupportedFeature } from '../image.js'
 import { findPageCacheId, wasKilled } from './recovery-features.js'
 
 /**
@@ -20,14 +21,16 @@ export function findLineageId(broker: { readonly features: readonly SupportedFea
 }
 
 /** Returns the lineage of a broker's process, or null. The image must contain the registration of that process. */
-export function lineageOf({ cluster, topics }: MetadataImage, nodeId: number): Lineage | null {
+export function lineageOf({ cluster, topics, configs }: MetadataImage, nodeId: number): Lineage | null {
   const broker = cluster.broker(nodeId)!
   const id = findLineageId(broker)
   const leaderEpochOf = (topicId: string | null, partition: number): number =>
     topics.partitionById(topicId ?? '', partition)?.leaderEpoch ?? Infinity
   const isOnlyReplica = (topicId: string | null, partition: number): boolean =>
     topics.partitionById(topicId ?? '', partition)?.replicas.length === 1
+  const isCopy = (topic: string): boolean => configs.of(ResourceType.TOPIC, topic).has(COPY_WRITER_OPTION)
   if (id === null) return null
   const isNew = id === broker.incarnationId
-  return { id, isNew, wasKilled: wasKilled(broker), pageCacheId: findPageCacheId(broker), leaderEpochOf, isOnlyReplica }
+  const pageCacheId = findPageCacheId(broker)
+  return { id, isNew, wasKilled: wasKilled(broker), pageCacheId, leaderEpochOf, isOnlyReplica, isCopy }
 }

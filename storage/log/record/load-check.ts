@@ -235,7 +235,7 @@ export function recallLastSegment({ active }: LogState, content: RecordContent):
  * waits for an operator if they may have ended a transaction.
  *
  * The high watermark's checkpoint has no checksum, so another sign must confirm the loss. A tiered log is left out,
- * because the object store may have those records.
+ * because the object store may have those records. So is a copy, whose writer still has them.
  */
 export function keepLostOffsets(
   state: LogState,
@@ -244,6 +244,7 @@ export function keepLostOffsets(
 ): void {
   const { integrity, logEndOffset } = state
   if (!integrity.hasLostTail || highWatermark <= logEndOffset || !integrity.isOnlyReplica) return
+  if (state.environment.lineage?.isCopy?.(state.topic) === true) return
   const endOffset = Math.max(highWatermark, recoveryPoint)
   if (integrity.isForeign || state.isTiered) {
     integrity.reusedBelow = endOffset

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { readdirSync, statSync, truncateSync } from 'node:fs'
+import { readdirSync, rmSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
@@ -124,6 +124,8 @@ describe('a mirror', { concurrency: 4 }, () => {
       await first.stop()
       await pair[side].stop()
       truncateSync(segment, size)
+      // Without this file, the source does not know of its loss, and uses the offset again.
+      if (side === 'source') rmSync(join(segment, '../../replication-offset-checkpoint'))
       await pair[side].start()
       for (const value of 'cd') await pair.source.produce('t', value)
       const { problems } = await (await pair.start()).settled()
