@@ -58,7 +58,7 @@ export class EpochFile {
    * segments' epochs from local batches.
    */
   write(): void {
-    if (this.#isWithheld) return
+    if (this.#isWithheld) return this.#revokeSeals()
     if (this.#log.isTiered) {
       this.store()
       return
@@ -72,7 +72,7 @@ export class EpochFile {
 
   /** Writes and syncs the leader epoch file. It is durable before any later change to the log reaches the disk. */
   store(): void {
-    if (this.#isWithheld) return
+    if (this.#isWithheld) return this.#revokeSeals()
     const entries = this.history.entries()
     const content = formatEpochCheckpoint(entries)
     this.#stores++
@@ -85,6 +85,7 @@ export class EpochFile {
 
   /** Writes and syncs the leader epoch file and its folder off the event loop, unless the file is already durable. */
   async sync(): Promise<void> {
+    if (this.#isWithheld) return this.#log.folder.use(async () => this.#revokeSeals())
     const history = this.#history
     if (history === null || this.isDurable) return
     const entries = history.entries()
@@ -107,6 +108,11 @@ export class EpochFile {
   #seal(content: Buffer): () => void {
     this.wasSealed = true
     return addSeal(this.#log.environment.disk, this.#lineage, this.#log.pathOf(epochCheckpointName), content)
+  }
+
+  /** A withheld file misses changes of the epochs, so its earlier content must not count as intact if it returns. */
+  #revokeSeals(): void {
+    this.#seal(Buffer.alloc(0))()
   }
 
   get #lineage() {

@@ -168,6 +168,19 @@ test('leader epochs that were rebuilt from a damaged segment make nobody truncat
   assert.equal(String(disk.readFile(`${folder}/leader-epoch-checkpoint`)), '0\n4\n0 0\n2 2\n4 3\n6 4\n')
 })
 
+test('an earlier file of epochs is not believed after the log has gone on without it', async () => {
+  const path = `${folder}/leader-epoch-checkpoint`
+  let earlier: Buffer = Buffer.alloc(0)
+  const made = await reopen(await withEpochs(), disk => {
+    flip(disk, fileOf(0, '.log'), 11, 16)
+    earlier = disk.readFile(path)
+    disk.remove(path)
+  })
+  follow(made.log, batchAt(4, 6))
+  const { log } = await reopen(made, disk => disk.writeFile(path, earlier))
+  assert.equal(log.latestEpoch, 6)
+})
+
 test('a file of epochs without its checksum is compared with the batches', async () => {
   const entriesAfter = async (lines: string): Promise<[string, number]> => {
     const { log, restored } = await reopen(await withEpochs(), disk => {
