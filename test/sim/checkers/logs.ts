@@ -495,6 +495,11 @@ export class LogWatcher {
       const size = batch.sizeInBytes(all, at)
       if (size < batch.BATCH_HEADER_BYTES || at + size > all.length) break
       if (batch.storedCrc(all, at) !== batch.computedCrc(all, at)) break
+      // A node's own batches never stay behind when they are whole, so a fault has put this one here.
+      if (at + size <= file.rest.length) {
+        at += size
+        continue
+      }
       const found = batchAt(all, at, start + at + size)
       if (file.loss === 'deleted') found.isVoid = true
       file.batches.push(found)
