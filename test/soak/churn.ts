@@ -204,6 +204,11 @@ async function joinGroup({ admin }: Round, name: string, variant: number, type: 
 async function share(round: Round, groupId: string, variant: number): Promise<void> {
   const { admin, topicId } = round
   const partition = round.random.pick(round.partitions)
+  // Some transactions of this round stay open until they time out, which would hide all later records.
+  const isolation = (value: string | null) =>
+    configResource(admin, 'group', groupId).change([{ name: 'share.isolation.level', value }], false)
+  await isolation('read_uncommitted')
+  round.later(() => isolation(null))
   const leave = await joinIdle(admin, 'share', groupId, TOPIC)
   await withClient(connect(round.nodes, groupId), async client => {
     const member = { groupId, memberId: round.random.uuid(), forgottenTopicsData: [] }

@@ -47,7 +47,9 @@ export async function deletedTopic(drill: Drill, isLong: boolean): Promise<void>
   })
   await drill.step('it is deleted, and restored while the producers run', async () => {
     await drill.ottla('topics delete orders --yes')
-    const command = `restore ${drill.url('backups', proxy.port)} -b ${cluster.allAddresses} --topics orders --yes`
+    // The check of retention would read records before the topic exists, but the proxy holds them back until then.
+    const flags = '--topics orders --allow-expiry --yes'
+    const command = `restore ${drill.url('backups', proxy.port)} -b ${cluster.allAddresses} ${flags}`
     if (isLong) return restoreWithMishaps(drill, url, command, orders.untilRefused)
     const refused = orders.untilRefused()
     proxy.holds = path => (path.includes(DATA) ? refused : null)
