@@ -56,6 +56,12 @@ export function hostText(bits: string): string {
     .join(':')
 }
 
+/** Converts an IP address to the form that ACLs need. Null if the text is not an address. */
+export function canonicalHost(text: string): string | null {
+  const bits = addressBits(text)
+  return bits === null ? null : hostText(bits)
+}
+
 function ipv4Bits(text: string): string | null {
   if (!IPV4.test(text)) return null
   const parts = text.split('.').map(Number)
