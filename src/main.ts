@@ -12,13 +12,14 @@ const UNFINISHED = 13
  */
 const POOL_THREADS = '16'
 /** The commands that use POOL_THREADS. Backup and restore need them to write some files while syncing others. */
-const POOL_COMMANDS = ['start', 'docker-start', 'backup', 'restore']
+const POOL_COMMANDS = ['start', 'docker-start', 'kafka-server-start', 'backup', 'restore']
 
 /** Runs the command. There is no top-level `await`, because the bundle is CommonJS, which starts faster. */
 async function main(): Promise<void> {
   // UV_THREADPOOL_SIZE has no effect once the pool has started, and the ES module loader starts it before we get here.
   // So set it only in the CommonJS bundle, or for `cluster`, whose child processes inherit it.
-  const command = process.argv[2] ?? ''
+  // The image calls Kafka's scripts as `kafka-tool -- NAME`.
+  const command = process.argv[process.argv[2] === 'kafka-tool' ? 4 : 2] ?? ''
   if (command === 'cluster' || (POOL_COMMANDS.includes(command) && import.meta.url.endsWith('.cjs'))) {
     process.env.UV_THREADPOOL_SIZE ??= POOL_THREADS
   }

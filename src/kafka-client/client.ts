@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import type { Tagged } from '#protocol/ottla/private-tag.js'
@@ -12,6 +13,15 @@ import { inOrder, leaderless, type Topic } from './partitions.js'
 import { brokerTimeoutOf, type PartitionWithLeader, REQUEST_RETRIES, type Transport } from './transport.js'
 
 export type ClusterMetadata = ResponseOutputOf<typeof Metadata>
+
+/** The value of `endpointType` with which DescribeCluster lists the controllers. */
+const CONTROLLER_ENDPOINTS = 2
+
+interface Derived {
+  readonly from: Client
+  readonly tag: Tagged | null
+  readonly isOfControllers: boolean
+}
 
 interface Routes {
   brokers: ReadonlyMap<number, Address>
@@ -27,20 +37,27 @@ export class Client implements Transport {
   readonly #onRetry: (reason: string) => void
   readonly #routes: Routes
   readonly #tag: Tagged | null
+  readonly #isOfControllers: boolean
 
-  /** Only `withTag` passes `derived`. */
-  constructor(settings: ClientSettings, onRetry: (reason: string) => void, derived?: { from: Client; tag: Tagged }) {
+  /** Only `withTag` and `ofControllers` pass `derived`. */
+  constructor(settings: ClientSettings, onRetry: (reason: string) => void, derived?: Derived) {
     this.timeoutMs = settings.timeoutMs
     this.#settings = settings
     this.#connections = derived ? derived.from.#connections : new Connections(settings)
     this.#routes = derived ? derived.from.#routes : { brokers: new Map(), known: null }
     this.#tag = derived?.tag ?? null
+    this.#isOfControllers = derived?.isOfControllers ?? false
     this.#onRetry = onRetry
   }
 
   /** Returns a client on the same connections that adds a tagged field to each request that changes something. */
   withTag(tag: Tagged): Client {
-    return new Client(this.#settings, this.#onRetry, { from: this, tag })
+    return new Client(this.#settings, this.#onRetry, { from: this, tag, isOfControllers: this.#isOfControllers })
+  }
+
+  /** Returns a client on the same connections for bootstrap servers that are controllers, which serve no Metadata. */
+  ofControllers(): Client {
+    return new Client(this.#settings, this.#onRetry, { from: this, tag: this.#tag, isOfControllers: true })
   }
 
   /** An address of the cluster, for messages. */
@@ -154,8 +171,7 @@ export class Client implements Transport {
     outcomesOf: (response: DecodedFields<R>) => readonly ApiOutcome[],
   ): Promise<DecodedFields<R>> {
     return this.retrying(async () => {
-      const { controllerId } = await this.metadata([])
-      const address = this.#routes.brokers.get(controllerId) ?? this.#routes.known!
+      const address = (await this.#findController()) ?? this.#routes.known!
       await this.#connections.open(address, api.name)
       try {
         const response = await this.toAddress(address, api, request)
@@ -174,6 +190,16 @@ export class Client implements Transport {
         )
       }
     })
+  }
+
+  async #findController(): Promise<Address | undefined> {
+    if (!this.#isOfControllers) {
+      const { controllerId } = await this.metadata([])
+      return this.#routes.brokers.get(controllerId)
+    }
+    const request = { includeClusterAuthorizedOperations: false, endpointType: CONTROLLER_ENDPOINTS }
+    const { controllerId, brokers } = checked(await this.toAny(DescribeCluster, request), 'the controllers')
+    return brokers.find(({ brokerId }) => brokerId === controllerId)
   }
 
   close(): void {

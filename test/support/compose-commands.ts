@@ -54,3 +54,49 @@ export const UNUSUAL_VARIABLES = {
   'KAFKA_LISTENER_NAME_OUT_SCRAM-SHA-512_SASL_JAAS_CONFIG': 'a.B required user="$x y";',
   'KAFKA_num.partitions': '3',
 } as const
+
+/**
+ * A setup as published Compose files have it, as a script for `bash -e`. An entry point formats and starts a node whose
+ * clients all need SCRAM, and an init container adds users and ACLs. The whole setup runs twice on the same data.
+ */
+export function securedSetup(folder: string, port: number, controllerPort: number): { script: string; output: RegExp } {
+  const login = 'org.apache.kafka.common.security.scram.ScramLoginModule required'
+  const as = (user: string) => `--bootstrap-server localhost:${port} --command-config ${user}.properties`
+  const script = `
+    cd ${folder}
+    echo '
+      process.roles=broker,controller
+      node.id=1
+      controller.quorum.voters=1@localhost:${controllerPort}
+      controller.listener.names=CONTROLLER
+      listeners=SASL_PLAINTEXT://localhost:${port},CONTROLLER://localhost:${controllerPort}
+      listener.security.protocol.map=SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT
+      inter.broker.listener.name=SASL_PLAINTEXT
+      sasl.enabled.mechanisms=SCRAM-SHA-512
+      sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512
+      authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+      super.users=User:admin;User:ANONYMOUS
+      log.dirs=${folder}/data' > server.properties
+    echo 'KafkaServer { ${login} username="admin" password="admin-secret"; };' > jaas.conf
+    for user in admin app; do
+      echo "security.protocol=SASL_PLAINTEXT
+        sasl.mechanism=SCRAM-SHA-512
+        sasl.jaas.config=${login} username=\\"$user\\" password=\\"$user-secret\\";" > $user.properties
+    done
+
+    for run in 1 2; do
+      kafka-storage.sh format -t 4L6g3nShT-eMCtK--X86sw -c server.properties --ignore-formatted \\
+        --add-scram 'SCRAM-SHA-512=[name="admin",password="admin-secret"]' >&2
+      KAFKA_OPTS=-Djava.security.auth.login.config=jaas.conf \\
+        kafka-server-start.sh server.properties --override http.listener= >&2 &
+      trap "kill $!" EXIT
+      kafka-configs.sh ${as('admin')} --alter --entity-type users --entity-name app \\
+        --add-config 'SCRAM-SHA-256=[iterations=8192,password=app-secret],SCRAM-SHA-512=[password=app-secret]'
+      kafka-acls.sh ${as('admin')} --add --allow-principal User:app --producer --topic orders >&2
+      kafka-topics.sh ${as('app')} --create --if-not-exists --topic orders
+      kafka-topics.sh ${as('app')} --create --topic other 2>&1 || true
+      trap - EXIT; kill $!; wait $!
+    done`
+  const [updated, denied] = ['Completed updating config for user app.\n', '.*TOPIC_AUTHORIZATION_FAILED.*\n']
+  return { script, output: new RegExp(`^${updated}Created topic orders.\n${denied}${updated}${denied}$`) }
+}

@@ -42,7 +42,7 @@ interface AclOptions {
 const { TOPIC, GROUP, TRANSACTIONAL_ID, CLUSTER } = AclResourceType
 const { READ, WRITE, DESCRIBE, CREATE } = AclOperation
 /** The operations that --producer and --consumer grant on each resource type, as in kafka-acls. */
-const ROLES: Readonly<Record<'producer' | 'consumer', Readonly<Record<number, readonly number[]>>>> = {
+export const ROLES: Readonly<Record<'producer' | 'consumer', Readonly<Record<number, readonly number[]>>>> = {
   producer: { [TOPIC]: [WRITE, DESCRIBE, CREATE], [TRANSACTIONAL_ID]: [WRITE, DESCRIBE] },
   consumer: { [TOPIC]: [READ, DESCRIBE], [GROUP]: [READ] },
 }
@@ -117,7 +117,7 @@ function patternsOf({ topic, group, transactionalId, cluster, prefixed }: AclOpt
 }
 
 /** Parses the name of an ACL operation in any spelling: describe-configs, DescribeConfigs or DESCRIBE_CONFIGS. */
-function parseOperation(text: string): number {
+export function parseOperation(text: string): number {
   const letters = (name: string) => name.toLowerCase().replace(/[-_]/g, '')
   const found = Object.entries(AclOperation).find(([name]) => letters(name) === letters(text))
   if (found !== undefined) return found[1]

@@ -29,6 +29,7 @@ interface ResourceOptions extends QuotaOwner {
 }
 
 type Warnings = ReadonlyMap<string, ConfigWarning>
+type Session = Pick<AdminSession, 'client' | 'terminal'>
 
 const HIDDEN = '(hidden)'
 
@@ -54,7 +55,7 @@ export async function list(session: AdminSession, options: ResourceOptions, name
 }
 
 async function findWarnings(
-  { client, terminal }: AdminSession,
+  { client, terminal }: Session,
   { resource }: ConfigTarget,
   settings: readonly (ConfigChange & { readonly source: string })[],
 ): Promise<Warnings> {
@@ -109,11 +110,7 @@ async function change(
     const isSecret = entry?.sensitive ?? SECRET_NAME.test(name)
     return { name, previous: entry?.value ?? null, value: isSecret && value !== null ? HIDDEN : value }
   })
-  const isOfBrokers = options.cluster || options.broker !== undefined
-  const unknown = isOfBrokers ? await warnOfUnknown(session, resource, changes) : []
-  const settings = changes.filter(({ value }) => value !== null).map(one => ({ ...one, source: resource.source }))
-  const warnings = await findWarnings(session, resource, settings)
-  for (const [name, { text }] of warnings) if (!unknown.includes(name)) session.terminal.note(`Warning: ${text}`)
+  const warnings = await warnOfChanges(session, resource, changes)
   const rows = withWarnings(changed, warnings)
   const lines = table(rows, {
     NAME: row => row.name,
@@ -135,13 +132,27 @@ async function change(
   await session.show(rows, [...lines, `Changed ${what}${but}.`])
 }
 
+/** Warns about the changes that are unknown to the brokers, have no effect, or are overridden. */
+export async function warnOfChanges(
+  session: Session,
+  resource: ConfigTarget,
+  changes: readonly ConfigChange[],
+): Promise<Warnings> {
+  const isOfBrokers = resource.source === 'cluster' || resource.source === 'broker'
+  const unknown = isOfBrokers ? await warnOfUnknown(session, resource, changes) : []
+  const settings = changes.filter(({ value }) => value !== null).map(one => ({ ...one, source: resource.source }))
+  const warnings = await findWarnings(session, resource, settings)
+  for (const [name, { text }] of warnings) if (!unknown.includes(name)) session.terminal.note(`Warning: ${text}`)
+  return warnings
+}
+
 /**
  * Warns about option names that the brokers do not know. Brokers accept any name, because a plugin may read it. A name
  * missing from DescribeConfigs may still be an internal option, so we ask the broker to validate the value '?' for it.
  * If the broker refuses that value, it knows the option. Returns the unknown names.
  */
 async function warnOfUnknown(
-  { client, terminal }: AdminSession,
+  { client, terminal }: Session,
   resource: ConfigTarget,
   changes: readonly ConfigChange[],
 ): Promise<string[]> {
@@ -163,7 +174,7 @@ async function warnOfUnknown(
   return unknown
 }
 
-async function findResource(client: Client, options: ResourceOptions): Promise<ConfigTarget> {
+export async function findResource(client: Client, options: ResourceOptions): Promise<ConfigTarget> {
   const { topic, broker, cluster, group } = options
   const chosen = [topic, broker, cluster, group, options.user ?? options.client, options.ip]
   if (chosen.filter(one => one !== undefined).length !== 1) {

@@ -1,3 +1,5 @@
+import { optionOfVariable } from '../../config/sources.js'
+import { loadConfig, readNamedOptions } from '../node/load-config.js'
 import { createLogger } from '../node/logger.js'
 import { listenForStop, runBroker } from '../node/start.js'
 import { complain } from '../output.js'
@@ -26,4 +28,25 @@ export async function dockerStart(assignments: readonly string[]): Promise<numbe
   const choices = { readyNote: READY_NOTE, isImage: true, seed: options.seed ?? undefined, clock, transientErrors }
   const clusterId = options.isClusterIdGiven ? { given: options.clusterId } : { assumed: options.clusterId }
   return runBroker(loaded.config, clusterId, logging, stopRequests, choices)
+}
+
+/**
+ * Runs the node of a container as kafka-server-start.sh does: only the file and the overrides configure it. Resolves
+ * with the exit status.
+ */
+export async function startFromFile(file: string, override: Readonly<Record<string, string>>): Promise<number> {
+  const stopRequests = listenForStop()
+  const loaded = loadConfig(file, { override })
+  if (!loaded.ok) return complain(loaded.lines)
+  const logging = await createLogger('info')
+  for (const line of loaded.warnings) logging.logger.warn({}, line)
+
+  // Entry points often write the file from variables. So warn only about a variable whose config is not in the file.
+  const inFile = readNamedOptions(file, { override, data: loaded.config.node.metadataLogDir })?.properties
+  const ignored = Object.keys(process.env).filter(variable => {
+    const option = optionOfVariable(variable)
+    return option !== null && !inFile?.has(option) && !(option in override)
+  })
+  if (ignored.length > 0) logging.logger.warn({}, `only ${file} configures this node, and not ${ignored.join(', ')}`)
+  return runBroker(loaded.config, {}, logging, stopRequests, { readyNote: READY_NOTE, isImage: true })
 }

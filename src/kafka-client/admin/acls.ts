@@ -38,8 +38,8 @@ export async function createAcls(client: Client, acls: readonly Acl[]): Promise<
   await client.toController('ACLs', CreateAcls, { creations }, ({ results }) => results)
 }
 
-/** Deletes exactly these ACLs, with one filter for each. Resolves with the number that existed. */
-export async function deleteAcls(client: Client, acls: readonly Acl[]): Promise<number> {
+/** Deletes these ACLs, with one filter for each, in which a missing field matches all. Resolves with their number. */
+export async function deleteAcls(client: Client, acls: readonly Partial<Acl>[]): Promise<number> {
   const response = await client.toController(
     'ACLs',
     DeleteAcls,

@@ -86,14 +86,29 @@ export function configResource(client: Client, source: ConfigTargetType, resourc
     read: async () => entriesOf(await describe(false)),
     readDocumented: async () => sortedBy((await describe(true)).configs.map(documented), ({ name }) => name),
     change: (changes, validateOnly) => {
-      const configs = changes.map(one => ({
-        ...one,
-        configOperation: one.value === null ? Operation.DELETE : Operation.SET,
-      }))
-      const request = { resources: [{ ...resource, configs }], validateOnly }
+      const request = alterRequest(source, resourceName, changes, validateOnly)
       return client.retrying(async () => checked((await send(IncrementalAlterConfigs, request)).responses[0]!, subject))
     },
   }
+}
+
+/** Changes options through the active controller. Unlike a broker, it cannot check the values of broker options. */
+export async function changeAtController(
+  client: Client,
+  type: ConfigTargetType,
+  name: string,
+  changes: readonly ConfigChange[],
+): Promise<void> {
+  const request = alterRequest(type, name, changes, false)
+  await client.toController(`${type} ${name}`.trim(), IncrementalAlterConfigs, request, ({ responses }) => responses)
+}
+
+function alterRequest(type: ConfigTargetType, name: string, changes: readonly ConfigChange[], validateOnly: boolean) {
+  const configs = changes.map(one => ({
+    ...one,
+    configOperation: one.value === null ? Operation.DELETE : Operation.SET,
+  }))
+  return { resources: [{ resourceType: RESOURCE_TYPES[type], resourceName: name, configs }], validateOnly }
 }
 
 type Described = ResponseOutputOf<typeof DescribeConfigs>['results'][number]

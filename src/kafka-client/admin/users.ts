@@ -41,7 +41,10 @@ export async function setPassword(
   return { user, mechanism: name, iterations }
 }
 
-export async function deleteCredential(client: Client, { user, mechanism }: Credential): Promise<void> {
+export async function deleteCredential(
+  client: Client,
+  { user, mechanism }: Omit<Credential, 'iterations'>,
+): Promise<void> {
   const type = SCRAM_MECHANISMS.find(({ name }) => name === mechanism)?.type ?? Number(mechanism)
   const request = { deletions: [{ name: user, mechanism: type }], upsertions: [] }
   await client.toController(`user '${user}'`, AlterUserScramCredentials, request, ({ results }) => results)

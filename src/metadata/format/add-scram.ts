@@ -65,7 +65,7 @@ export function scramRecord(argument: string, freshSalt: () => Buffer): Metadata
 
 function parse(argument: string): { readonly mechanism: ScramMechanism; readonly fields: Map<string, string> } {
   const equals = argument.indexOf('=')
-  if (equals < 0) throw new StorageFormatError(`Failed to find equals sign in SCRAM argument '${argument}'`)
+  if (equals < 0) throw new StorageFormatError('Failed to find equals sign in a SCRAM argument')
   const mechanismName = argument.slice(0, equals)
   const mechanism = SCRAM_MECHANISMS.find(({ name }) => name === mechanismName)
   if (mechanism === undefined)

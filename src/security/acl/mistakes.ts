@@ -51,7 +51,7 @@ export function findAclMistake(acl: Acl, options: MistakeOptions = {}): AclMista
 }
 
 /** Whether any request needs this operation on this type of resource. */
-function hasOperation({ resourceType, operation }: Pick<Acl, 'resourceType' | 'operation'>): boolean {
+export function hasOperation({ resourceType, operation }: Pick<Acl, 'resourceType' | 'operation'>): boolean {
   const type = nameOfCode(AclResourceType, resourceType) as AclResourceType | undefined
   // A newer Kafka may have types and operations that we do not know.
   if (type === undefined || nameOfCode(AclOperation, operation) === undefined) return true

@@ -1,6 +1,7 @@
 /** Checks of the image's file system. They run in a container, or under chroot. */
 import assert from 'node:assert/strict'
 import { check, type SuiteContext } from '../../harness/checks.js'
+import { securedSetup } from '../../support/compose-commands.js'
 
 /** Runs a script with `bash -e` in a fresh copy of the image, whose only network is loopback. Returns its output. */
 export type RunInImage = (user: string, script: string) => Promise<string>
@@ -88,6 +89,10 @@ export async function imageChecks(context: SuiteContext, run: RunInImage): Promi
       assert.match(await run('appuser', script), /^kept\n.*Set KAFKA_LOG_DIRS.*\nrefused\n$/s)
     },
   )
+  await check(context, 'an entry point and an init container set up SCRAM users and ACLs, twice', async () => {
+    const { script, output } = securedSetup('/var/lib/kafka', 9092, 9093)
+    assert.match(await run('appuser', script), output)
+  })
   await check(context, 'names are looked up in /etc/hosts, and then in DNS', async () => {
     const files = 'echo nameserver 127.0.0.1 > /etc/resolv.conf; echo 192.0.2.2 listed.test >> /etc/hosts'
     assert.equal(await run('0:0', `${files}; node -e '${LOOKUPS}'`), '192.0.2.1\n192.0.2.2\n')

@@ -7,12 +7,19 @@ import { oauthPart } from './oauth.js'
 import type { Outcome, Part } from './part.js'
 import { saslMessagesPart } from './sasl-messages.js'
 import { tlsPart } from './tls/part.js'
+import { toolsPart } from './tools.js'
 
-const PARTS: Readonly<Record<string, Part>> = { tls: tlsPart, jaas: jaasPart, oauth: oauthPart, sasl: saslMessagesPart }
+const PARTS: Readonly<Record<string, Part>> = {
+  tls: tlsPart,
+  jaas: jaasPart,
+  oauth: oauthPart,
+  sasl: saslMessagesPart,
+  tools: toolsPart,
+}
 
 export const suite = defineSuite({
   about:
-    "Gives the same settings and files to Apache Kafka's code and to Ottla. Each difference needs a listed reason.",
+    "Gives the same settings, files and commands to Apache Kafka's code and to Ottla. Each difference needs a listed reason.",
   parts: PARTS,
   flags: { verbose: toggle('also print the results that are equal or explained') },
   async run(context, { flags, parts }) {

@@ -1,5 +1,4 @@
 /** The tools that ask about the cluster as a whole. */
-import { randomBytes } from 'node:crypto'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { apiOf } from '#protocol/messages/index.js'
@@ -137,17 +136,6 @@ export const kafkaReassignPartitions: Tool = {
       return lines.length === 0 ? ['No partition reassignments found.'] : ['Current partition reassignments:', ...lines]
     }
     return { run }
-  },
-}
-
-export const kafkaStorage: Tool = {
-  options: {},
-  supported: 'random-uuid',
-  instead: 'ottla format',
-  taskOf: args => {
-    args.expectOperands('random-uuid')
-    // Like Kafka, avoid a dash at the beginning, with which the id would look like a flag.
-    return randomBytes(16).toString('base64url').replace(/^-/, 'A')
   },
 }
 

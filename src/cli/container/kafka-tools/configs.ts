@@ -1,4 +1,4 @@
-/** kafka-configs --describe. */
+/** kafka-configs: its entities, and --describe. */
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { groupBy, sortedBy } from '../../../base/lists.js'
 import { RESOURCE_TYPES } from '../../../kafka-client/admin/configs.js'
@@ -9,6 +9,7 @@ import type { Client } from '../../../kafka-client/client.js'
 import { checked, usage } from '../../../kafka-client/failure.js'
 import { findTopics } from '../../../kafka-client/partitions.js'
 import { printable } from '../../../runtime/text.js'
+import { alter, type Entity, type EntityType } from './alter-configs.js'
 import type { Tool, ToolArguments } from './tool.js'
 
 /** Kafka's names for the sources of a config, by their codes. */
@@ -31,34 +32,33 @@ const QUOTA_OWNERS = {
   client: { key: 'client-id', label: 'client-id' },
   ip: { key: 'ip', label: 'ip' },
 } as const
-const TYPES = [...RESOURCES, 'user', 'client', 'ip'] as const
-
-/** The name '' selects the default entity, and undefined selects all. */
-interface Entity<Type = (typeof TYPES)[number]> {
-  readonly type: Type
-  readonly name: string | undefined
-}
+const TYPES: readonly EntityType[] = [...RESOURCES, 'user', 'client', 'ip']
 
 export const kafkaConfigs: Tool = {
   options: {
     'bootstrap-controller': 'value',
     describe: 'flag',
     all: 'flag',
+    alter: 'flag',
+    'add-config': 'secret',
+    'add-config-file': 'value',
+    'delete-config': 'secret',
     'entity-type': 'value',
     'entity-name': 'value',
     'entity-default': 'flag',
     ...Object.fromEntries(TYPES.map(type => [type, 'value'])),
     ...Object.fromEntries(['broker', 'user', 'client', 'ip'].map(type => [`${type}-defaults`, 'flag'])),
   },
-  supported: '--describe',
+  supported: '--describe and --alter',
   instead: 'ottla configs',
   taskOf: args => {
     args.expectOperands()
-    args.action('describe')
+    args.expectNoneWith('describe', 'add-config', 'add-config-file', 'delete-config')
+    const action = args.action('describe', 'alter')
     const entities = entitiesOf(args)
+    if (action === 'alter') return alter(args, entities)
     const quotaOwners = entities.filter((one): one is Entity<keyof typeof QUOTA_OWNERS> => one.type in QUOTA_OWNERS)
     if (quotaOwners.length === entities.length) return { run: client => quotaLines(client, quotaOwners) }
-    if (entities.length > 1) throw usage('only users and clients can be combined')
     return { run: client => resourceLines(client, entities[0] as Entity<(typeof RESOURCES)[number]>, args) }
   },
 }
@@ -72,7 +72,10 @@ function entitiesOf(args: ToolArguments): Entity[] {
   })
   const flagged = TYPES.flatMap(type => args.all(type, `${type}-defaults`).map(name => ({ type, name })))
   if (listed.length + flagged.length === 0 || names.length > listed.length) throw usage('--entity-type is missing')
-  return [...listed, ...flagged]
+  const entities = [...listed, ...flagged]
+  const types = entities.map(({ type }) => type).sort()
+  if (types.length > 1 && types.join() !== 'client,user') throw usage('only one user and one client can be combined')
+  return entities
 }
 
 async function resourceLines(client: Client, { type, name }: Entity<(typeof RESOURCES)[number]>, args: ToolArguments) {

@@ -81,14 +81,16 @@ function describe(args: ToolArguments): ToolTask {
   if (args.has('group') === args.has('all-groups')) throw usage('--describe needs either --group or --all-groups')
   const views = ['offsets', 'members', 'state'] as const
   const view = views.some(name => args.has(name)) ? args.action(...views) : 'offsets'
-  const run: ToolTask['run'] = async (client, _, note) => {
+  const run: ToolTask['run'] = async (client, _, terminal) => {
     const names = args.has('group') ? args.all('group') : (await consumerGroups(client)).map(({ groupId }) => groupId)
     const lines: string[][] = []
     for (const name of unique(names).sort()) {
       const group = await findConsumerGroup(client, name)
       // As with Kafka's tool, the status is 0 even if the group does not exist.
       if (group === null) return ['', printable(`Error: Group ${name} not found.`)]
-      if (group.state === 'Empty') ['', `Consumer group '${name}' has no active members.`].forEach(note)
+      if (group.state === 'Empty') {
+        for (const line of ['', `Consumer group '${name}' has no active members.`]) terminal.note(line)
+      }
       lines.push(['', ...(await VIEWS[view](client, group))])
     }
     return lines.flat()

@@ -1,6 +1,6 @@
 /**
- * Emulates Kafka's scripts in the container image. It supports only what health checks and init containers in Compose
- * files use (docs/operate/docker.md). As with the real scripts, any failure exits with status 1.
+ * Emulates Kafka's scripts in the container image. It supports only what the health checks, init containers and entry
+ * points of Compose files use (docs/operate/docker.md). As with the real scripts, any failure exits with status 1.
  */
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { steadily } from '../../../base/back-off.js'
@@ -12,19 +12,13 @@ import { now } from '../../../runtime/node/real-time.js'
 import { runSession, type SessionOptions } from '../../admin/session.js'
 import { type Stdio, Terminal } from '../../admin/terminal.js'
 import { kafkaAcls } from './acls.js'
-import {
-  cub,
-  kafkaBrokerApiVersions,
-  kafkaCluster,
-  kafkaFeatures,
-  kafkaReassignPartitions,
-  kafkaStorage,
-} from './cluster.js'
+import { cub, kafkaBrokerApiVersions, kafkaCluster, kafkaFeatures, kafkaReassignPartitions } from './cluster.js'
 import { kafkaConfigs } from './configs.js'
 import { kafkaConsumerGroups } from './groups.js'
+import { kafkaServerStart, kafkaStorage } from './node.js'
 import { kafkaGetOffsets } from './offsets.js'
 import { kafkaMetadataQuorum } from './quorum.js'
-import { type Tool, ToolArguments, type ToolTask } from './tool.js'
+import { type LocalTask, printing, type Tool, ToolArguments, type ToolTask } from './tool.js'
 import { kafkaTopics } from './topics.js'
 
 /** `default.api.timeout.ms` of Kafka's admin client. */
@@ -49,7 +43,7 @@ const SCRIPTS = new Map<string, Tool | string>([
   ['kafka-leader-election', 'ottla cluster'],
   ['kafka-metadata-quorum', kafkaMetadataQuorum],
   ['kafka-reassign-partitions', kafkaReassignPartitions],
-  ['kafka-server-start', 'ottla start'],
+  ['kafka-server-start', kafkaServerStart],
   ['kafka-storage', kafkaStorage],
   ['kafka-topics', kafkaTopics],
 ])
@@ -70,32 +64,36 @@ export async function runTool(name: string, words: readonly string[], stdio: Std
     const help = `In this image it supports only ${tool.supported}. For more, see \`${tool.instead} --help\`.`
     return refuse(`${error.message}. ${help}`)
   }
-  if (typeof request === 'string') {
-    await new Terminal(stdio).print([request])
-    return Status.OK
-  }
-  const { task, options } = request
+  if (typeof request === 'function') return request(new Terminal(stdio))
+  const { task, options, isToControllers } = request
   const status = await runSession(stdio, {}, options, async ({ client, terminal }) => {
     const deadline = now() + (task.waitMs ?? TIMEOUT_MS)
     await untilReachable(client, deadline)
-    const lines = await task.run(client, deadline, line => terminal.note(line))
+    const lines = await task.run(isToControllers ? client.ofControllers() : client, deadline, terminal)
     await terminal.write(lines.map(line => `${line}\n`).join(''))
   })
   return status === Status.OK ? Status.OK : Status.FAILED
 }
 
-function requestOf(tool: Tool, words: readonly string[]): { task: ToolTask; options: SessionOptions } | string {
+interface ClusterRequest {
+  readonly task: ToolTask
+  readonly options: SessionOptions
+  readonly isToControllers: boolean
+}
+
+function requestOf(tool: Tool, words: readonly string[]): ClusterRequest | LocalTask {
   const kinds = { 'bootstrap-server': 'value', 'command-config': 'value', version: 'flag', ...tool.options } as const
   const args = new ToolArguments(words, kinds, tool.shortNames ?? {})
   // Print the version of Kafka whose tools these are.
-  if (args.has('version')) return metadataVersionName(METADATA_VERSION_MAX)!.replace(/-.*/, '.0')
+  if (args.has('version')) return printing(metadataVersionName(METADATA_VERSION_MAX)!.replace(/-.*/, '.0'))
   const task = tool.taskOf(args)
-  if (typeof task === 'string') return task
+  if (typeof task === 'function') return task
   const [bootstrapServer, second] = [...args.all('bootstrap-server'), ...args.all('bootstrap-controller')]
   if (second !== undefined) throw usage('expected only one list of bootstrap servers')
   const commandConfig = args.one('command-config')
   if (bootstrapServer === undefined && commandConfig === undefined) throw usage('--bootstrap-server is missing')
-  return { task, options: { bootstrapServer, commandConfig, timeout: task.waitMs || TIMEOUT_MS } }
+  const options = { bootstrapServer, commandConfig, timeout: task.waitMs || TIMEOUT_MS }
+  return { task, options, isToControllers: args.has('bootstrap-controller') }
 }
 
 /** Waits until a broker responds. Kafka's tools do the same, and init containers rely on that. */

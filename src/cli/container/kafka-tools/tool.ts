@@ -1,9 +1,10 @@
 import type { Client } from '../../../kafka-client/client.js'
-import { usage } from '../../../kafka-client/failure.js'
+import { Status, usage } from '../../../kafka-client/failure.js'
 import { printable } from '../../../runtime/text.js'
+import type { Terminal } from '../../admin/terminal.js'
 
-/** Maps the name of each option, without dashes, to whether it takes a value. */
-export type OptionKinds = Readonly<Record<string, 'flag' | 'value' | 'optional'>>
+/** Maps the name of each option, without dashes, to whether it takes a value. A 'secret' value may hold a password. */
+export type OptionKinds = Readonly<Record<string, 'flag' | 'value' | 'optional' | 'secret'>>
 
 /**
  * A parsed command line in the syntax of Kafka's tools. An option may have one or two dashes, `=` before its value, and
@@ -19,11 +20,17 @@ export class ToolArguments {
     const rest = [...words]
     for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
       const [, dashes, given, attached] = /^(--?)([^=]+)(?:=(.*))?$/s.exec(word) ?? []
+      const name =
+        given && (Object.hasOwn(shortNames, given) ? shortNames[given] : completed(given, Object.keys(kinds)))
+      // The shell splits an unquoted password at its spaces, so the message must not show the words after the first.
+      const previous = this.#options.at(-1)?.name ?? ''
+      if (name === undefined && kinds[previous] === 'secret' && !/^--[a-z-]+$/.test(word)) {
+        throw usage(`the argument after the value of --${previous} is not supported. Quote a value that has spaces`)
+      }
       if (given === undefined) {
         this.operands.push(word)
         continue
       }
-      const name = Object.hasOwn(shortNames, given) ? shortNames[given] : completed(given, Object.keys(kinds))
       if (name === undefined) throw usage(`${dashes}${given} is not supported`)
       if (kinds[name] === 'flag' && attached !== undefined) throw usage(`--${name} takes no value`)
       const isBare = kinds[name] === 'flag' || (kinds[name] === 'optional' && (rest[0] ?? '-').startsWith('-'))
@@ -54,10 +61,25 @@ export class ToolArguments {
     return this.all(name)[0]
   }
 
+  /** Returns the values of a repeatable option whose form is `name=value`. Throws Failure if one has another form. */
+  pairs(name: string): (readonly [key: string, value: string])[] {
+    return this.all(name).map(text => {
+      const [, key, value] = /^\s*([^=]+?)\s*=(.*)$/s.exec(text) ?? []
+      if (key === undefined || value === undefined) throw usage(`--${name}: expected name=value`)
+      return [key, value.trim()]
+    })
+  }
+
+  /** Throws Failure if one of the options `names` is given together with the option `other`. */
+  expectNoneWith(other: string, ...names: string[]): void {
+    const given = this.has(other) ? names.find(name => this.has(name)) : undefined
+    if (given !== undefined) throw usage(`--${given} cannot be used with --${other}`)
+  }
+
   /** Throws Failure unless the positional arguments equal `expected`. */
   expectOperands(...expected: string[]): void {
     const other = this.operands.find((word, index) => word !== expected[index])
-    if (other !== undefined) throw usage(`'${other}' is not supported`)
+    if (other !== undefined) throw usage(`'${other.replace(/=.*/s, '=...')}' is not supported`)
     if (this.operands.length < expected.length) throw usage(`expected ${expected.join(' ')}`)
   }
 }
@@ -87,13 +109,16 @@ export interface ToolTask {
   /** How long to wait for a cluster that is still starting. Default: 60 s, as in Kafka's admin client. */
   readonly waitMs?: number
   /**
-   * Runs the task, waiting for the cluster until `deadline` at most. Resolves with lines that are safe to print. `note`
-   * prints a line to the standard error.
+   * Runs the task, waiting for the cluster until `deadline` at most. Resolves with lines that are safe to print.
+   * `terminal` takes warnings, questions, and the output that must appear even if a later step fails.
    */
-  run(client: Client, deadline: number, note: (line: string) => void): Promise<readonly string[]>
+  run(client: Client, deadline: number, terminal: Terminal): Promise<readonly string[]>
 }
 
-/** An emulation of a Kafka script. It covers only what health checks and init containers need. */
+/** A task that needs no cluster, and prints its own output. Resolves with the exit status. */
+export type LocalTask = (terminal: Terminal) => Promise<number>
+
+/** An emulation of a Kafka script. It covers only what health checks, init containers and entry points need. */
 export interface Tool {
   /** The options besides --bootstrap-server and --command-config. */
   readonly options: OptionKinds
@@ -103,9 +128,10 @@ export interface Tool {
   readonly supported: string
   /** The Ottla command that error messages suggest for unsupported arguments. */
   readonly instead: string
-  /**
-   * Converts the arguments to a task, without connecting. Throws Failure if they are invalid.
-   * If the answer needs no cluster, returns that line instead.
-   */
-  taskOf(args: ToolArguments): ToolTask | string
+  /** Converts the arguments to a task, without connecting. Throws Failure if they are invalid. */
+  taskOf(args: ToolArguments): ToolTask | LocalTask
+}
+
+export function printing(line: string): LocalTask {
+  return terminal => terminal.print([line]).then(() => Status.OK)
 }

@@ -47,8 +47,7 @@ export const kafkaTopics: Tool = {
     args.expectOperands()
     const action = args.action(...Object.keys(ACTIONS))
     const stray = Object.entries(ACTIONS).flatMap(([name, { own }]) => (name === action ? [] : own))
-    const given = stray.find(name => args.has(name))
-    if (given !== undefined) throw usage(`--${given} cannot be used with --${action}`)
+    args.expectNoneWith(action, ...stray)
     return ACTIONS[action]!.taskOf(args)
   },
 }
@@ -122,13 +121,8 @@ function create(args: ToolArguments): ToolTask {
   if (name === undefined) throw usage('--create needs --topic')
   const numberOf = (option: string, max?: number): number | undefined =>
     args.has(option) ? positiveNumber(`--${option}`, args.one(option), max) : undefined
-  const config = args.all('config').map(text => {
-    const [, key, value] = /^\s*([^=]+?)\s*=(.*)$/s.exec(text) ?? []
-    if (key === undefined || value === undefined) throw usage(`--config ${text}: expected name=value`)
-    return [key, value.trim()] as const
-  })
   const replicationFactor = numberOf('replication-factor', REPLICATION_FACTOR_MAX)
-  const options = { partitions: numberOf('partitions'), replicationFactor, config }
+  const options = { partitions: numberOf('partitions'), replicationFactor, config: args.pairs('config') }
   const run = async (client: Client): Promise<string[]> => {
     try {
       const warning = await untilLed(client, name, await createTopic(client, name, options))

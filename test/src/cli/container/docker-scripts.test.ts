@@ -9,7 +9,7 @@ import { PassThrough } from 'node:stream'
 import { after, test } from 'node:test'
 import { runTool } from '#src/cli/container/kafka-tools/run-tool.js'
 import { freePort } from '../../../harness/ports.js'
-import { composeCommands, UNUSUAL_VARIABLES } from '../../../support/compose-commands.js'
+import { composeCommands, securedSetup, UNUSUAL_VARIABLES } from '../../../support/compose-commands.js'
 import { scratchFolder } from '../../../support/system/scratch-folder.js'
 
 const withBash = { skip: !existsSync('/bin/bash') }
@@ -170,6 +170,15 @@ test('a node started through sh -c asks for certificates, and passes the usual c
   }
 })
 
+test('an entry point and an init container set up SCRAM users and ACLs, twice', withImage, async () => {
+  const { script, output } = securedSetup(mkdtempSync(join(folder, 'setup-')), await freePort(), await freePort())
+  const { status, stdout, stderr } = spawnSync('bash', ['-ec', script], inImage(real, { KAFKA_NUM_PARTITIONS: '3' }))
+  assert.equal(status, 0, stderr)
+  assert.match(stdout, output)
+  assert.match(stderr, /only server\.properties configures this node, and not KAFKA_NUM_PARTITIONS"/)
+  assert.doesNotMatch(stderr, /-secret/)
+})
+
 test('a controller passes the usual checks before any broker has started', withImage, async context => {
   const port = await freePort()
   const options = inImage(real, {
@@ -193,6 +202,8 @@ test('a controller passes the usual checks before any broker has started', withI
     [`kafka-metadata-quorum.sh ${controller} describe --replication`]: /\tLeader\t\n$/,
     [`kafka-features.sh ${controller} describe`]: /^Feature: metadata\.version /m,
     [`kafka-configs.sh ${controller} --describe --broker 1 --all`]: /^ {2}process\.roles=controller /m,
+    [`kafka-configs.sh ${controller} --alter --user al --add-config 'SCRAM-SHA-512=[password=x]'`]: /^Completed /,
+    [`kafka-configs.sh ${controller} --alter --broker-defaults --add-config log.retention.ms=9999`]: /^Completed /,
     [`kafka-reassign-partitions.sh ${controller} --list`]: /^No partition reassignments found/,
   }
   for (const [command, output] of Object.entries(checks)) {

@@ -241,7 +241,7 @@ for (const [what, changes, message] of [
     { addScram: ['SCRAM-SHA-256=[name=a,password=x,foo=1]'] },
     'Unknown SCRAM configurations: foo',
   ],
-  ['no credential', { addScram: ['x'] }, "Failed to find equals sign in SCRAM argument 'x'"],
+  ['no credential', { addScram: ['x'] }, 'Failed to find equals sign in a SCRAM argument'],
   ['no voters', { quorum: { kind: 'initialControllers', voters: '' } }, 'No voters given.'],
   [
     'a voter twice',

@@ -98,7 +98,7 @@ test('kafka-configs describes topics and brokers', async () => {
     /^Dynamic configs for broker 1 are:\nDefault configs for brokers in the cluster are:\n/,
   )
   assert.match(await outputOf('configs --describe --broker 1 --all'), /^ {2}node\.id=1 .*\{STATIC_BROKER_CONFIG:/m)
-  assert.match(await outputOf('configs --alter --topic orders', 1), /--alter is not supported/)
+  assert.match(await outputOf('configs --describe --entity-type broker-loggers', 1), /is not supported/)
 })
 
 test('kafka-configs describes the quotas and credentials of users', async () => {
