@@ -37,8 +37,10 @@ RUN set -e; \
 
 FROM scratch
 COPY --from=build /image /
+# With OTTLA_IN_CONTAINER, `ottla start` opens its client listener on all interfaces, as `docker-start` does.
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
     NODE_ENV=production \
+    OTTLA_IN_CONTAINER=true \
     HOME=/home/ottla
 # Folders have the owners and modes of the apache/kafka image, and a new volume inherits them. Group 0 may write, because
 # OpenShift runs a container with that group and an arbitrary user id. Every user may use the data folders.

@@ -39,6 +39,7 @@ function pairs(option: string, example: string): (text: string, previous: Pairs)
 
 /** How long a finished command waits for pending file I/O on a folder-based object store. */
 const HUNG_FOLDER_MS = 3000
+const HOST = 'address for clients; default: localhost. 0.0.0.0 lets in containers and other machines'
 const TIERED_STORAGE = 'remote storage for tiered topics: a directory or s3:// URL (docs/operate/tiered-storage.md)'
 
 const override = pairs('--override', 'num.partitions=3')
@@ -163,7 +164,7 @@ function addStart(program: Command, around: ProgramContext): void {
     )
     .addOption(unset())
     .addOption(unsetAll())
-    .option('--host <address>', 'bind the non-loopback listeners to this address, such as localhost', hostName)
+    .option('--host <address>', HOST, hostName)
     .option('--port <number>', 'port for clients (0: any free port)', portNumber)
     .option('--data <directory>', 'data directory (log.dirs)')
     .addOption(
@@ -221,7 +222,7 @@ function addCluster(program: Command, around: ProgramContext): Command {
       'start this many nodes without properties files, up to one per core (docs/operate/scaling.md)',
     )
     .option('--data <directory>', 'with --nodes: data directory of all nodes; default: ottla-cluster')
-    .option('--host <address>', 'with --nodes: address to listen on and to advertise; default: localhost')
+    .option('--host <address>', HOST, hostName)
     .option('--port <number>', "with --nodes: the first node's port for clients; default: 9092")
     .option('--http <[host:]port>', "with --nodes: the first node's port for /livez, /readyz and /metrics")
     .addOption(service('registry', 'serve a schema registry at this port, plus 10 for each further node', 8081))

@@ -22,6 +22,8 @@ export interface NodeConfig {
   readonly brokerListeners: readonly Endpoint[]
   /** The entries of `listeners` at which controllers and brokers reach this controller. */
   readonly controllerListeners: readonly Endpoint[]
+  /** True if a controller listener was written without a host, but is bound to loopback. See `confineController`. */
+  readonly isControllerConfined?: boolean
   /** The addresses in Metadata responses. Port 0 stands for the port to which that listener is actually bound. */
   readonly advertisedListeners: readonly Endpoint[]
   /** The addresses at which other nodes can reach this controller, as published in its registration. */

@@ -1,18 +1,24 @@
 /**
- * The defaults of `ottla start` without a properties file: one node that is both broker and controller, configured as
- * in the apache/kafka image. The command adds the data directory. With a properties file, these defaults do not apply,
- * so the file must set all required options, as in Kafka.
+ * The defaults of `ottla start` without a properties file: one node that is both broker and controller, with the ports
+ * of the apache/kafka image, but on loopback. The command adds the data directory. With a properties file, these
+ * defaults do not apply, so the file must set all required options, as in Kafka.
  */
 export const singleNodeProfile: Readonly<Record<string, string>> = {
   'process.roles': 'broker,controller',
   'node.id': '1',
   'controller.quorum.voters': '1@localhost:9093',
-  listeners: 'PLAINTEXT://:9092,CONTROLLER://:9093',
+  listeners: 'PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093',
   'advertised.listeners': 'PLAINTEXT://localhost:9092',
   'inter.broker.listener.name': 'PLAINTEXT',
   'controller.listener.names': 'CONTROLLER',
   'listener.security.protocol.map':
     'CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL',
+}
+
+/** The default node of the container image. Its clients come from outside the container, through a published port. */
+export const imageProfile: Readonly<Record<string, string>> = {
+  ...singleNodeProfile,
+  listeners: 'PLAINTEXT://:9092,CONTROLLER://localhost:9093',
 }
 
 /** Shortens the waits of clients in tests and with `--dev`. See docs/testing/speed.md. */

@@ -1,18 +1,9 @@
+import { type Entry, entriesOf, isWildcard, textOfEntries } from './binding/entries.js'
 import type { ConfigMap } from './layers.js'
 import { commaSeparated } from './values.js'
 
 type Options = Readonly<Record<string, string>>
 
-/** An entry of `listeners`. */
-interface Endpoint {
-  readonly name: string
-  /** The host name or address; empty for all interfaces. */
-  readonly host: string
-  readonly port: string
-}
-
-const ENDPOINT = /^([^:/]+):\/\/(.*):(\d+)$/
-const EVERY_INTERFACE: readonly string[] = ['', '0.0.0.0', '[::]']
 /** The standard listener names, each mapped to the security protocol of the same name. */
 const PROTOCOL_MAP = 'PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL'
 
@@ -32,25 +23,25 @@ export function singleNodeOptions(given: ConfigMap, profile: Options): NodeOptio
   const roles = commaSeparated(effective('process.roles'))
   const nodeId = given.get('node.id') ?? given.get('broker.id') ?? effective('node.id')
   const controllerNames = commaSeparated(effective('controller.listener.names').toUpperCase())
-  const isController = ({ name }: Endpoint): boolean => controllerNames.includes(name.toUpperCase())
+  const isController = ({ name }: Entry): boolean => controllerNames.includes(name.toUpperCase())
 
-  const endpoints = endpointsOf(given.get('listeners') ?? defaultListeners(given, profile, roles, nodeId))
+  const endpoints = entriesOf(given.get('listeners') ?? defaultListeners(given, profile, roles, nodeId))
   if (endpoints === null) return { properties: given, profile }
   if (roles.includes('controller') && !endpoints.some(isController)) {
     // The controller listens on any free port, so that nodes on the same machine do not conflict.
     endpoints.push({ name: controllerNames[0] ?? '', host: 'localhost', port: '0' })
   }
-  const listeners = endpoints.map(endpointText).join(',')
+  const listeners = textOfEntries(endpoints)
   const controller = endpoints.find(isController)
   const forClients = endpoints.filter(endpoint => !isController(endpoint))
   const isKnownByOther = given.has('controller.quorum.bootstrap.servers') || controller === undefined
-  const isBoundToAll = forClients.some(({ host }) => EVERY_INTERFACE.includes(host))
+  const isBoundToAll = forClients.some(({ host }) => isWildcard(host))
   const interBroker = forClients.find(({ name }) => name === profile['inter.broker.listener.name']) ?? forClients[0]
 
   const derived: Readonly<Record<string, string | undefined>> = {
     'node.id': nodeId,
     listeners,
-    'advertised.listeners': isBoundToAll ? forClients.map(reachable).map(endpointText).join(',') : undefined,
+    'advertised.listeners': isBoundToAll ? textOfEntries(forClients.map(reachable)) : undefined,
     'inter.broker.listener.name': given.has('security.inter.broker.protocol') ? undefined : interBroker?.name,
     'listener.security.protocol.map': protocolMapOf(endpoints),
     'controller.quorum.voters': isKnownByOther ? undefined : `${nodeId}@${addressOf(reachable(controller))}`,
@@ -68,41 +59,28 @@ function defaultListeners(given: ConfigMap, profile: Options, roles: readonly st
   const [controllerName = ''] = commaSeparated(given.get('controller.listener.names'))
   const voters = commaSeparated(given.get('controller.quorum.voters'))
   const voterPort = voters.find(voter => voter.startsWith(`${nodeId}@`))?.replace(/^.*:/, '')
-  return (endpointsOf(profile.listeners!) ?? [])
-    .flatMap(endpoint => {
-      const isController = endpoint.name === profile['controller.listener.names']
-      if (!roles.includes(isController ? 'controller' : 'broker')) return []
-      return isController
-        ? { ...endpoint, name: controllerName || endpoint.name, port: voterPort ?? endpoint.port }
-        : endpoint
-    })
-    .map(endpointText)
-    .join(',')
-}
-
-/** Parses `listeners`. Returns null if an entry cannot be read. */
-function endpointsOf(listeners: string): Endpoint[] | null {
-  const matches = commaSeparated(listeners).map(entry => ENDPOINT.exec(entry))
-  if (matches.includes(null)) return null
-  return matches.map(match => ({ name: match![1]!, host: match![2]!, port: match![3]! }))
+  const entries = (entriesOf(profile.listeners) ?? []).flatMap(endpoint => {
+    const isController = endpoint.name === profile['controller.listener.names']
+    if (!roles.includes(isController ? 'controller' : 'broker')) return []
+    return isController
+      ? { ...endpoint, name: controllerName || endpoint.name, port: voterPort ?? endpoint.port }
+      : endpoint
+  })
+  return textOfEntries(entries)
 }
 
 /** The value of `listener.security.protocol.map` for these listeners. Those with custom names use PLAINTEXT. */
-function protocolMapOf(endpoints: readonly Endpoint[]): string {
+function protocolMapOf(endpoints: readonly Entry[]): string {
   const known = commaSeparated(PROTOCOL_MAP).map(entry => entry.replace(/:.*/, ''))
   const names = endpoints.map(({ name }) => name.toUpperCase()).filter(name => !known.includes(name))
   return [...new Set(names)].map(name => `${name}:PLAINTEXT,`).join('') + PROTOCOL_MAP
 }
 
 /** Replaces a wildcard host such as 0.0.0.0 with localhost, so that local clients can connect to it. */
-function reachable(endpoint: Endpoint): Endpoint {
-  return EVERY_INTERFACE.includes(endpoint.host) ? { ...endpoint, host: 'localhost' } : endpoint
+function reachable(endpoint: Entry): Entry {
+  return isWildcard(endpoint.host) ? { ...endpoint, host: 'localhost' } : endpoint
 }
 
-function addressOf({ host, port }: Endpoint): string {
+function addressOf({ host, port }: Entry): string {
   return `${host}:${port}`
-}
-
-function endpointText(endpoint: Endpoint): string {
-  return `${endpoint.name}://${addressOf(endpoint)}`
 }

@@ -1,3 +1,4 @@
+import { confineController, unaskedListenerProblems } from './binding/open-listeners.js'
 import { checkBrokerValues, logDirsOf } from './broker-checks.js'
 import { BrokerConfig, type NodeConfig, parseBrokerValues, type QuorumVoter } from './broker-config.js'
 import type { ConfigMap } from './layers.js'
@@ -33,6 +34,8 @@ export interface StartInput {
   readonly sources?: ProviderSources
   /** Defaults that `properties` overrides. They cause no warnings. */
   readonly profile?: Readonly<Record<string, string>>
+  /** The listeners as the user wrote them, if those in `properties` were changed or derived; '' if there are none. */
+  readonly writtenListeners?: string | undefined
 }
 
 /** Validates all options of a node that starts, and reports all errors at once. */
@@ -50,8 +53,9 @@ export function brokerConfigFrom(input: StartInput): StartConfig {
   problems.push(...checkBrokerValues(values).filter(found => !faulty.has(found.option)))
   const node = NODE_OPTIONS.some(name => faulty.has(name)) ? { problems: [], node: null } : readNode(values, sound)
   problems.push(...node.problems)
-  const config = problems.length > 0 || node.node === null ? null : BrokerConfig.ofStatic(node.node, staticConfig)
-  if (config !== null) problems.push(...tieringProblems(config))
+  const bound = problems.length > 0 || node.node === null ? null : bindListeners(node.node, staticConfig, input)
+  const config = bound?.config ?? null
+  if (bound !== null) problems.push(...bound.problems, ...tieringProblems(bound.config))
   if (config === null || problems.length > 0) {
     const lines = problems.map(
       found => describeProblem(found, input.origins?.get(found.option) ?? null) + adviceFor(found, values, input),
@@ -59,7 +63,20 @@ export function brokerConfigFrom(input: StartInput): StartConfig {
     return { ok: false, problems, lines }
   }
   const given = new Map([...input.properties.keys()].map(name => [name, staticConfig.get(name)!]))
-  return { ok: true, config, warnings: startWarnings(config, given, input.origins ?? new Map()) }
+  return { ok: true, config, warnings: [...startWarnings(config, given, input.origins ?? new Map()), ...bound!.notes] }
+}
+
+/** Creates the config of a node, and keeps its listeners from bypassing authentication unless the user has asked. */
+function bindListeners(asWritten: NodeConfig, options: ConfigMap, { properties, writtenListeners }: StartInput) {
+  const confined = confineController(asWritten, options)
+  const bound = confined === null ? options : new Map([...options, ['listeners', confined.listeners]])
+  const node =
+    confined === null ? asWritten : { ...readNode(parseBrokerValues(bound), bound).node!, isControllerConfined: true }
+  const problems = unaskedListenerProblems(node, bound, {
+    listeners: writtenListeners ?? properties.get('listeners'),
+    hasProtocolMap: properties.has('listener.security.protocol.map'),
+  })
+  return { config: BrokerConfig.ofStatic(node, bound), problems, notes: confined === null ? [] : [confined.note] }
 }
 
 /** The options that determine the node's identity and addresses. */

@@ -1,7 +1,6 @@
 import { isIPv6 } from 'node:net'
-import type { Address } from '../runtime/host-addresses.js'
+import { type Address, isLoopback } from '../runtime/host-addresses.js'
 
-const LOOPBACK = /^(localhost|127\.\d+\.\d+\.\d+|::1)$/i
 export const PORT_MAX = 65_535
 /** Matches host:port. A prefix such as PLAINTEXT:// is ignored, as in Kafka's clients. */
 const ADDRESS = /^(?:\w+:\/\/)?(?:([\w.-]+)|\[([^\]]+)\]):(\d{1,5})$/
@@ -15,5 +14,5 @@ export function parseAddress(text: string): Address | null {
 }
 
 export function isLocal({ host }: { readonly host: string | null }): boolean {
-  return host !== null && LOOPBACK.test(host)
+  return host !== null && isLoopback(host)
 }

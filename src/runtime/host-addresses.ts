@@ -1,5 +1,7 @@
 import type { Clock, Millis } from './ports.js'
 
+export { isLoopback } from '../config/binding/entries.js'
+
 /** Finds the addresses of a host name, at least one. Rejects with the code ENOTFOUND if the name does not exist. */
 export type NameLookup = (host: string) => Promise<readonly string[]>
 
@@ -121,8 +123,4 @@ export interface Address {
 /** Formats an address as host:port, with an IPv6 host in square brackets. */
 export function addressText({ host, port }: Address): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
-}
-
-export function isLoopback(host: string): boolean {
-  return /^(localhost|127(\.\d+){3}|::1)$/i.test(host)
 }

@@ -114,7 +114,7 @@ export interface Connection {
 }
 
 export interface ListenOptions {
-  /** The address to bind. '', '0.0.0.0' and '::' mean all interfaces. */
+  /** The address to bind. '', '0.0.0.0' and '::' mean all interfaces, and 'localhost' both 127.0.0.1 and ::1. */
   readonly host: string
   /** The port to bind, or 0 for any free port. */
   readonly port: number

@@ -91,7 +91,10 @@ export async function listen(
   const { listeners, brokerListeners } = config.node
   const backlog = config.get('socket.listen.backlog.size')
   for (const endpoint of listeners) {
-    const { name, host, port } = endpoint
+    const { name, port } = endpoint
+    // As in Kafka, `localhost` may share its port with an IPv6 listener, which then gets the IPv6 clients.
+    const isShared = port !== 0 && listeners.some(other => other.port === port && other.host?.includes(':'))
+    const host = isShared && endpoint.host === 'localhost' ? '127.0.0.1' : endpoint.host
     const security = nodeSecurity.ofListener(endpoint)
     const kind = brokerListeners.some(listener => listener.name === name) ? 'broker' : 'controller'
     identity.bound(name, await server.listen({ name, kind, host: host ?? '', port, backlog, security }))

@@ -1,9 +1,12 @@
 import { readFileSync } from 'node:fs'
 import type { Disk } from '#storage/disk.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
-import { singleNodeProfile } from '../../config/profiles.js'
+import { BrokerConfig } from '../../config/broker-config.js'
+import { imageProfile } from '../../config/profiles.js'
 import { type ConfigSource, type Environment, mergeSources } from '../../config/sources.js'
 import { decodeText } from '../../config/text-file.js'
+import { addressText } from '../../runtime/host-addresses.js'
+import { widestHostOf } from '../../services/http/settings.js'
 import { chooseImageDirectory, IMAGE_VOLUME, namesLogDirectory } from '../node/data-directory.js'
 import { buildConfig, devProfile, type LoadedConfig } from '../node/load-config.js'
 import { type ImageOptions, readImageOptions } from './image-environment.js'
@@ -29,10 +32,22 @@ export function loadImageConfig(
   const { properties } = mergeSources(options.sources)
   const choice = namesLogDirectory(properties) ? null : chooseImageDirectory(disk, properties)
   if (choice?.ok === false) return { ok: false, lines: [...options.bitnamiWarnings, ...choice.lines] }
-  const profile = { ...(usesDefaults && singleNodeProfile), ...(choice !== null && { 'log.dirs': choice.path }) }
-  const loaded = buildConfig(options.sources, options.dev ? { ...profile, ...devProfile } : profile)
+  const profile = { ...(usesDefaults && imageProfile), ...(choice !== null && { 'log.dirs': choice.path }) }
+  const loaded = buildConfig(
+    options.sources,
+    options.dev ? { ...profile, ...devProfile } : profile,
+    options.derivedFrom,
+  )
   if (!loaded.ok) return { ok: false, lines: [...options.bitnamiWarnings, ...loaded.lines] }
-  return { ok: true, config: { options, loaded } }
+  return { ok: true, config: { options, loaded: { ...loaded, config: withRegistryHost(loaded.config) } } }
+}
+
+/** Adds the host to a bare port of the registry, so that DescribeConfigs shows the doctor who can reach it. */
+function withRegistryHost(config: BrokerConfig): BrokerConfig {
+  const port = config.get('registry.listener') ?? ''
+  if (!/^\d+$/.test(port)) return config
+  const address = addressText({ host: widestHostOf(config), port: Number(port) })
+  return BrokerConfig.ofStatic(config.node, new Map([...config.staticConfig, ['registry.listener', address]]))
 }
 
 /**

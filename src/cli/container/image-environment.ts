@@ -4,6 +4,7 @@
  * writes no properties file.
  */
 
+import { isControllerListener, loopbackOfController } from '../../config/binding/addresses.js'
 import { closestName } from '../../config/closest-name.js'
 import { parseProperties } from '../../config/properties.js'
 import { type ConfigSource, type Environment, fileSource, optionOfVariable } from '../../config/sources.js'
@@ -53,6 +54,8 @@ export type ImageOptions =
       readonly ok: true
       /** Later sources override earlier ones. */
       readonly sources: readonly ConfigSource[]
+      /** The value of KAFKA_ADVERTISED_LISTENERS, if the listeners were derived from it. */
+      readonly derivedFrom: string | undefined
       readonly clusterId: string
       /** Whether CLUSTER_ID is set. If not, `clusterId` is a default, and the id of an existing cluster wins. */
       readonly isClusterIdGiven: boolean
@@ -98,7 +101,7 @@ export function readImageOptions(
     bitnamiWarnings = removeBitnamiVariables(variables)
     const warnings = [...bitnamiWarnings]
     checkController(variables)
-    deriveListeners(variables)
+    const derivedFrom = deriveListeners(variables)
     readSecrets(variables, files, warnings)
     const logLevel = logLevelOf(variables, warnings)
     const givenId = variableText(variables, 'CLUSTER_ID')
@@ -109,7 +112,7 @@ export function readImageOptions(
     }
     const own = readOwnVariables(variables, warnings)
     const sources = sourcesOf(variables, files)
-    return { ok: true, sources, logLevel, javaVariables, warnings, bitnamiWarnings, ...cluster, ...own }
+    return { ok: true, sources, derivedFrom, logLevel, javaVariables, warnings, bitnamiWarnings, ...cluster, ...own }
   } catch (error) {
     if (error instanceof ImageError) return { ok: false, lines: [...bitnamiWarnings, ...error.message.split('\n')] }
     throw error
@@ -212,15 +215,21 @@ function checkController(variables: Variables): void {
   variables.delete('KAFKA_ADVERTISED_LISTENERS')
 }
 
-/** If KAFKA_LISTENERS is not set, sets it to the advertised ports on all interfaces. */
-function deriveListeners(variables: Variables): void {
+/**
+ * If KAFKA_LISTENERS is not set, sets it to the advertised ports on all interfaces, and returns the advertised
+ * listeners. A controller that is known only under a loopback address stays there.
+ */
+function deriveListeners(variables: Variables): string | undefined {
   const advertised = variableText(variables, 'KAFKA_ADVERTISED_LISTENERS')
   const isController = variableText(variables, 'KAFKA_PROCESS_ROLES') === 'controller'
-  if (variableText(variables, 'KAFKA_LISTENERS') !== '' || isController || advertised === '') return
+  if (variableText(variables, 'KAFKA_LISTENERS') !== '' || isController || advertised === '') return undefined
+  const options = new Map([...variables].map(([name, { value }]) => [optionOfVariable(name) ?? '', value]))
+  const hostOf = (name: string) => (isControllerListener(options, name) && loopbackOfController(options)) || '0.0.0.0'
   variables.set('KAFKA_LISTENERS', {
-    value: advertised.replace(/:\/\/(\[[^\]]*\]|[^:,]*):/g, '://0.0.0.0:'),
+    value: advertised.replace(/([^\s,]*):\/\/(\[[^\]]*\]|[^:,]*):/g, (_, name) => `${name}://${hostOf(name)}:`),
     origin: 'from KAFKA_ADVERTISED_LISTENERS, as KAFKA_LISTENERS is not set',
   })
+  return advertised
 }
 
 /**

@@ -1,11 +1,13 @@
 /** Computes the node ids, ports and options for `ottla cluster --nodes`. Its errors are worded for the user. */
 
 import { isIPv6 } from 'node:net'
+import { isWildcard } from '../../config/binding/entries.js'
 import { closestName } from '../../config/closest-name.js'
 import { isLocal, PORT_MAX } from '../../kafka-client/address.js'
 import { usage } from '../../kafka-client/failure.js'
 import { parseAddress } from '../../services/http/address.js'
 import type { KeepingFlags } from '../node/kept-configs.js'
+import { advertisedForWildcard } from '../node/load-config.js'
 import type { PlannedPort } from './cluster-ports.js'
 
 /** The flags, as the user wrote them. */
@@ -21,7 +23,7 @@ export interface NodesFlags extends ServiceFlags, KeepingFlags {
 
 export interface NodesLayout {
   readonly nodes: number
-  /** The host on which the nodes listen. An IPv6 address is in brackets. */
+  /** The host on which the nodes listen for clients. An IPv6 address is in brackets. */
   readonly host: string
   /** The first node's port for clients. */
   readonly port: number
@@ -82,7 +84,8 @@ export function parseLayout(flags: NodesFlags): NodesLayout {
     PORT_MAX - BLOCK - VOTERS + 1,
     `, because the controllers' ports begin ${BLOCK} higher`,
   )
-  const host = parseHost('--host', flags.host ?? 'localhost')
+  const isEverywhere = flags.machines === undefined && Boolean(flags.host) && isWildcard(flags.host!)
+  const host = isEverywhere ? flags.host!.replace(/^[0:]+$/, '[::]') : parseHost('--host', flags.host ?? 'localhost')
   const shape =
     flags.machines === undefined
       ? { machine: 0, voterHosts: [], replicas: Math.min(nodes, VOTERS) }
@@ -167,7 +170,7 @@ export function nodeOptionsOf({ host, port, shape }: NodesLayout, index: number)
     'broker.rack': host,
     'controller.quorum.voters': [...voters].map(([id, address]) => `${id}@${address}`).join(','),
     listeners: controller === undefined ? client : `${client},CONTROLLER://${controller}`,
-    'advertised.listeners': client,
+    'advertised.listeners': `CLIENT://${isWildcard(host) ? advertisedForWildcard(host) : host}:${port + index}`,
     'inter.broker.listener.name': 'CLIENT',
     'controller.listener.names': 'CONTROLLER',
     'listener.security.protocol.map': 'CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT',

@@ -43,14 +43,14 @@ interface PlannedNode {
  */
 export class ClusterPlan {
   #nodes: readonly PlannedNode[]
-  readonly #adviceFor: (servers: string) => string
+  readonly #adviceFor: (servers: string) => readonly string[]
   #isStopping = false
   #hasFailed = false
 
-  /** `adviceFor` returns the line that says how to connect to the bootstrap servers. */
+  /** `adviceFor` returns the lines that say how to connect to the bootstrap servers, and who can. */
   constructor(
     nodes: readonly { readonly name: string; readonly startCommand: string }[],
-    adviceFor: (servers: string) => string,
+    adviceFor: (servers: string) => readonly string[],
   ) {
     this.#adviceFor = adviceFor
     this.#nodes = nodes.map(node => ({ ...node, state: 'starting', address: null }))
@@ -87,7 +87,7 @@ export class ClusterPlan {
     const ready = `all ${this.#nodes.length} nodes are ready`
     return servers === ''
       ? [say(ready)]
-      : [say(`${ready}: bootstrap servers ${servers}`), say(this.#adviceFor(servers))]
+      : [say(`${ready}: bootstrap servers ${servers}`), ...this.#adviceFor(servers).map(say)]
   }
 
   #ended(index: number, code: number | null, signal: string | null): readonly ClusterEffect[] {

@@ -55,10 +55,10 @@ export async function findUnavailablePorts(ports: readonly PlannedPort[]): Promi
   const network = createNodeNetwork()
   const lines: string[] = []
   for (const one of ports.filter(({ port }) => port !== 0)) {
-    const server = createServer(socket => socket.destroy())
     try {
-      await listenOn(server, { host: one.host && (await network.addressOf(one.host)), port: one.port })
-      await new Promise(resolve => server.close(resolve))
+      const host = ['', 'localhost'].includes(one.host) ? one.host : await network.addressOf(one.host)
+      const servers = await listenOn(() => createServer(socket => socket.destroy()), { host, port: one.port })
+      await Promise.all(servers.map(server => new Promise(resolve => server.close(resolve))))
     } catch (error) {
       // Other errors are about the host, which the user has named. The node reports those when it starts.
       const problem = BIND_PROBLEMS[(error as NodeJS.ErrnoException).code ?? '']

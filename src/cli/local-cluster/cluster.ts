@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { storeOptionsOf } from '../../config/tiering/tiering-settings.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { printable } from '../../runtime/text.js'
+import { type Access, describeAccess } from '../node/exposure.js'
 import type { LogLevelName } from '../node/logger.js'
 import type { ReadyMessage } from '../node/start.js'
 import { loadStartConfig } from '../node/start-config.js'
@@ -33,7 +34,7 @@ interface Supervision extends Pick<ClusterOptions, 'override' | 'unset' | 'unset
 const STOP_TIMEOUT_MS = 30_000
 /** The stop timeout with --nodes. It is longer, because many nodes may sync many partitions to one disk. */
 const NODES_STOP_TIMEOUT_MS = 600_000
-const NODES_FLAGS = ['data', 'port', 'host', 'machines', 'http', 'clusterId'] as const
+const NODES_FLAGS = ['data', 'port', 'machines', 'http', 'clusterId'] as const
 /** If nodes have not stopped after this long, the command prints which ones it is waiting for. */
 const STOP_LATE_MS = 5000
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
@@ -71,7 +72,7 @@ export async function cluster(given: readonly string[], flags: ClusterOptions, c
   if (missing.length > 0) return complain(missing.map(file => `${file} does not exist; allowed are properties files`))
   const nodes = files.map((file, index) => ({
     name: basename(file, '.properties'),
-    args: [file, ...serviceArguments(options, index)],
+    args: [file, ...(options.host === undefined ? [] : ['--host', options.host]), ...serviceArguments(options, index)],
     env: {},
   }))
   const ports = files.flatMap((file, index) => portsOfFile(file, index, options))
@@ -85,8 +86,8 @@ export async function cluster(given: readonly string[], flags: ClusterOptions, c
 
 /** Returns the ports of the node with this properties file. An invalid file has none: its node reports the mistake. */
 function portsOfFile(file: string, index: number, options: ClusterOptions): PlannedPort[] {
-  const { override, unset, unsetAll } = options
-  const loaded = loadStartConfig(file, { override, unset, unsetAll })
+  const { override, unset, unsetAll, host } = options
+  const loaded = loadStartConfig(file, { override, unset, unsetAll, ...(host !== undefined && { host }) })
   if (!loaded.ok) return []
   const { listeners, roles } = loaded.config.node
   const node = basename(file, '.properties')
@@ -126,9 +127,10 @@ function supervise(nodes: readonly NodeProcess[], options: Supervision): Promise
     return hasColours ? `\u001b[${colour}m${text}\u001b[0m` : text
   }
   let isSecured = false
+  const accesses: Access[] = []
   const plan = new ClusterPlan(
     nodes.map(node => ({ name: node.name, startCommand: startCommand(node) })),
-    servers => connectAdvice(servers, isSecured),
+    servers => [connectAdvice(servers, isSecured), describeAccess(accesses, true)],
   )
   const own = prefix('cluster', 1)
   return new Promise(resolve => {
@@ -169,6 +171,7 @@ function supervise(nodes: readonly NodeProcess[], options: Supervision): Promise
       child.on('message', (message: ReadyMessage) => {
         if (message.kind !== 'ready') return
         isSecured ||= message.isSecured
+        accesses.push(message.access)
         happened({ type: 'ready', node, address: message.address })
       })
       // Use 'close' instead of 'exit', because it is emitted after the last line of output.

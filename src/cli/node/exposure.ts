@@ -1,8 +1,12 @@
+import { unique } from '../../base/lists.js'
+import { hasRemoteQuorum } from '../../config/binding/addresses.js'
+import { isWildcard } from '../../config/binding/entries.js'
+import { isOpen, needsAuthentication, whyAnonymousIsAllowed } from '../../config/binding/open-listeners.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
-import { type Endpoint, usesSasl } from '../../config/listeners.js'
+import type { Endpoint } from '../../config/listeners.js'
 import { isLocal } from '../../kafka-client/address.js'
+import { parseAddress } from '../../services/http/address.js'
 
-const EVERY_INTERFACE: readonly (string | null)[] = [null, '0.0.0.0', '::']
 /** IPv4 ranges that the internet does not route: private, shared, link-local, and those for tests and documentation. */
 const UNROUTED = [
   /^(0|10|127|169\.254|172\.(1[6-9]|2\d|3[01])|192\.168)\./,
@@ -11,12 +15,72 @@ const UNROUTED = [
 ]
 const GLOBAL_IPV6 = /^[23][0-9a-f]{3}:/i
 
-/** Describes who can connect to the most open listener. The node logs this text when it starts. */
-export function whoCanConnect(config: BrokerConfig): string {
-  const reachable = config.node.listeners.filter(each => !isLocal(each))
-  if (reachable.length === 0) return 'open to this machine only'
-  const isOpen = reachable.some(each => !needsCredentials(config, each))
-  return isOpen ? 'open to the network without authentication' : 'open to the network with authentication'
+/** Who can connect to a node. */
+export interface Access {
+  /** Whether each listener that other machines reach needs authentication. Null if there is no such listener. */
+  readonly isNetworkSecured: boolean | null
+  /** Whether all listeners need authentication. */
+  readonly isSecured: boolean
+  /** The HTTP servers that other machines reach. */
+  readonly servers: readonly string[]
+  /** How to change who can connect to a node that was started with flags. */
+  readonly hint: string | null
+}
+
+const SERVERS = { 'http.listener': 'HTTP', 'registry.listener': 'schema registry', 'console.listener': 'console' }
+const OTHERS = 'for clients in containers or on other machines'
+
+export function accessOf(config: BrokerConfig): Access {
+  const { node, effective } = config
+  const isSecured = (listener: Endpoint) => needsAuthentication(effective, listener)
+  const reachable = node.listeners.filter(listener => !isLocal(listener))
+  const servers = Object.entries(SERVERS).flatMap(([option, name]) => {
+    const address = parseAddress(effective.get(option)?.trim() ?? '', 'localhost')
+    return address === null || isLocal(address) ? [] : name
+  })
+  const isNetworkSecured = reachable.length === 0 ? null : reachable.every(isSecured)
+  return { isNetworkSecured, isSecured: node.listeners.every(isSecured), servers, hint: hintFor(config) }
+}
+
+function hintFor({ node, effective }: BrokerConfig): string | null {
+  const { brokerListeners, advertisedListeners } = node
+  if (brokerListeners.length === 0 || hasRemoteQuorum(effective)) return null
+  // With 0.0.0.0, an advertised localhost would remain, and would send those clients to themselves.
+  const isPinned = effective.has('advertised.listeners') && advertisedListeners.every(isLocal)
+  if (brokerListeners.every(isLocal)) return `${OTHERS}, use --host ${isPinned ? 'IP_ADDRESS' : '0.0.0.0'}`
+  if (advertisedListeners.every(isLocal)) return `${OTHERS}, set advertised.listeners to an address that they reach`
+  return node.listeners.some(listener => isOpen(effective, listener)) ? 'to close it, use --host localhost' : null
+}
+
+/** Says who can connect to these nodes, by the most open of their listeners. */
+export function describeAccess(nodes: readonly Access[], withHint: boolean): string {
+  const onNetwork = nodes.flatMap(({ isNetworkSecured }) => isNetworkSecured ?? [])
+  const isSecured = nodes.every(node => node.isSecured)
+  const servers = unique(nodes.flatMap(node => node.servers))
+  const hint = withHint ? nodes.find(node => node.hint !== null)?.hint : null
+  const exception = servers.length > 0 && onNetwork.length === 0 ? `, but ${servers.join(', ')} to the network` : ''
+  return `open to ${whoCanConnect(onNetwork, isSecured)}${exception}${hint ? ` (${hint})` : ''}`
+}
+
+function whoCanConnect(onNetwork: readonly boolean[], isSecured: boolean): string {
+  if (onNetwork.length === 0) return `this machine only, ${isSecured ? 'with authentication' : 'and to all its users'}`
+  if (onNetwork.includes(false)) return 'the network without authentication'
+  return `the network with authentication${isSecured ? '' : ', and to all users of this machine without it'}`
+}
+
+/** Returns a warning for each listener that lets other machines bypass the authentication of another listener. */
+export function bypassWarnings({ node, effective }: BrokerConfig): string[] {
+  const secured = node.listeners.find(listener => needsAuthentication(effective, listener))
+  if (secured === undefined) return []
+  const reason = whyAnonymousIsAllowed(effective)
+  const effect = reason === null ? 'Only ACLs hold back its clients' : `Its clients can read and delete data: ${reason}`
+  return node.listeners
+    .filter(listener => isOpen(effective, listener))
+    .map(
+      ({ name, port }) =>
+        `listener ${name} lets anyone in who reaches port ${port}, although ${secured.name} needs authentication. ` +
+        `${effect}. Secure it in listener.security.protocol.map, or bind it to localhost`,
+    )
 }
 
 /** Lists the IP addresses of this machine, and resolves host names. */
@@ -32,7 +96,7 @@ export async function exposureWarnings(config: BrokerConfig, addresses: Addresse
   for (const listener of config.node.listeners) {
     const { name, host, securityProtocol } = listener
     if (securityProtocol !== 'PLAINTEXT' || isLocal(listener)) continue
-    const bound = EVERY_INTERFACE.includes(host) ? addresses.all() : [await addresses.of(host!)]
+    const bound = isWildcard(host) ? addresses.all() : [await addresses.of(host!)]
     const address = bound.find(each =>
       each.includes(':') ? host !== '0.0.0.0' && GLOBAL_IPV6.test(each) : !UNROUTED.some(range => range.test(each)),
     )
@@ -44,9 +108,4 @@ export async function exposureWarnings(config: BrokerConfig, addresses: Addresse
     )
   }
   return warnings
-}
-
-function needsCredentials(config: BrokerConfig, { name, securityProtocol }: Endpoint): boolean {
-  if (usesSasl(securityProtocol)) return true
-  return securityProtocol === 'SSL' && config.getForListener(name, 'ssl.client.auth') === 'required'
 }

@@ -1,7 +1,14 @@
 import { readFileSync } from 'node:fs'
 import type { Disk } from '#storage/disk.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
+import {
+  defaultClientHost,
+  hasRemoteQuorum,
+  hostOptions,
+  loopbackOfController,
+} from '../../config/binding/addresses.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
+import type { ConfigMap } from '../../config/layers.js'
 import type { Problem } from '../../config/problem.js'
 import { noWaitingProfile, singleNodeProfile } from '../../config/profiles.js'
 import { parseProperties } from '../../config/properties.js'
@@ -10,9 +17,9 @@ import { type ConfigSource, fileSource, mergeSources } from '../../config/source
 import { brokerConfigFrom, type StartInput } from '../../config/start.js'
 import { decodeText } from '../../config/text-file.js'
 import { storeOptionsOf } from '../../config/tiering/tiering-settings.js'
-import { isLocal } from '../../kafka-client/address.js'
 import { nodeProviderSources } from '../../runtime/node/system-properties.js'
 import { chooseFileDirectory, chooseOwnDirectory, namesLogDirectory } from './data-directory.js'
+import { machineAddress } from './machine-address.js'
 
 /** The defaults of --dev. */
 export const devProfile: Readonly<Record<string, string>> = {
@@ -110,14 +117,17 @@ export function loadConfig(file: string | undefined, choices: ConfigChoices, dis
     sources.push(optionSource(new Map(moved), '--port'))
   }
   const { properties, origins } = mergeSources([...sources, overrides])
+  const writtenListeners = properties.get('listeners') ?? ''
   if (file === undefined) {
     const choice = namesLogDirectory(properties) ? null : chooseOwnDirectory(disk, properties)
     if (choice?.ok === false) return choice
     const data = choice === null ? {} : { 'log.dirs': choice.path }
-    const profile = { ...singleNodeProfile, ...dev, ...portProfile(choices.port), ...data }
-    const listeners = properties.get('listeners') ?? singleNodeOptions(properties, profile).profile.listeners
-    const bound = new Map([...properties, ...hostOptions(choices.host, listeners)])
-    return checked({ ...singleNodeOptions(bound, profile), origins })
+    const profile = { ...singleNodeProfile, ...dev, ...listenersProfile(properties, choices.port), ...data }
+    // --host must know the default listeners and their roles. The other defaults then follow from its result.
+    const defaults = singleNodeOptions(properties, profile).profile
+    const known = ['listeners', 'node.id', 'controller.listener.names'].map(name => [name, defaults[name]!] as const)
+    const bound = new Map([...properties, ...optionsOfHost(new Map([...known, ...properties]), choices)])
+    return checked({ ...singleNodeOptions(bound, profile), origins, writtenListeners })
   }
   const asWritten = [...sources, overrides]
   if (choices.port !== undefined) {
@@ -125,9 +135,12 @@ export function loadConfig(file: string | undefined, choices: ConfigChoices, dis
     sources.push(optionSource(portOptions(choices.port, known), '--port'))
   }
   sources.push(overrides)
-  sources.push(optionSource(hostOptions(choices.host, mergeSources(sources).properties.get('listeners')), '--host'))
+  const listeners = defaultClientListener(properties)
+  const beforeHost = new Map([['listeners', listeners], ...mergeSources(sources).properties])
+  sources.push(optionSource(optionsOfHost(beforeHost, choices), '--host'))
   const choice = namesLogDirectory(properties) ? null : chooseFileDirectory(disk, properties, file)
-  const loaded = buildConfig(sources, choice?.ok ? { ...dev, 'log.dirs': choice.path } : dev)
+  const profile = { ...dev, listeners, ...(choice?.ok && { 'log.dirs': choice.path }) }
+  const loaded = buildConfig(sources, profile, writtenListeners)
   if (loaded.ok && choice?.ok === false) return choice
   if (loaded.ok) return { ...loaded, warnings: [...warnings, ...loaded.warnings] }
   // --host and --port rewrite the listeners. If those are wrong without the flags too, show them as they were written.
@@ -143,24 +156,36 @@ export function loadConfig(file: string | undefined, choices: ConfigChoices, dis
 }
 
 /** Merges and validates options. Later sources override earlier ones, and `profile` supplies the defaults. */
-export function buildConfig(sources: readonly ConfigSource[], profile: Readonly<Record<string, string>>): LoadedConfig {
+export function buildConfig(
+  sources: readonly ConfigSource[],
+  profile: Readonly<Record<string, string>>,
+  writtenListeners?: string,
+): LoadedConfig {
   const { properties, origins } = mergeSources(sources)
-  return checked({ properties, origins, profile })
+  return checked({ properties, origins, profile, writtenListeners })
 }
 
 function checked(input: StartInput): LoadedConfig {
   return brokerConfigFrom({ ...input, sources: nodeProviderSources() })
 }
 
-/** The default listeners with --port. The controller gets any free port, so that local nodes do not conflict. */
-function portProfile(port: number | undefined): Readonly<Record<string, string>> {
-  return port === undefined ? {} : { listeners: `PLAINTEXT://:${port},CONTROLLER://localhost:0` }
+/** The listener of a broker that has none in its configs. */
+function defaultClientListener(options: ConfigMap, port = 9092): string {
+  return `PLAINTEXT://${isInImage() ? '' : defaultClientHost(options)}:${port}`
+}
+
+/** The default listeners. With --port, the controller gets any free port, so that local nodes do not conflict. */
+function listenersProfile(given: ConfigMap, port: number | undefined): Readonly<Record<string, string>> {
+  const options = new Map([['node.id', '1'], ['controller.listener.names', 'CONTROLLER'], ...given])
+  const host = hasRemoteQuorum(options) ? '' : (loopbackOfController(options) ?? 'localhost')
+  const controller = port === undefined ? `${host}:9093` : 'localhost:0'
+  return { listeners: `${defaultClientListener(options, port)},CONTROLLER://${controller}` }
 }
 
 /** Applies --port to a properties file: sets the port of the first client listener and its advertised address. */
 function portOptions(port: number, known: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
   if (!known.has('listeners')) {
-    const { profile } = singleNodeOptions(known, { ...singleNodeProfile, ...portProfile(port) })
+    const { profile } = singleNodeOptions(known, { ...singleNodeProfile, ...listenersProfile(known, port) })
     const names = ['listeners', 'advertised.listeners', 'controller.quorum.voters']
     return new Map(names.flatMap(name => (known.has(name) || !(name in profile) ? [] : [[name, profile[name]!]])))
   }
@@ -177,13 +202,18 @@ function portOptions(port: number, known: ReadonlyMap<string, string>): Readonly
   return options
 }
 
-/**
- * Binds all listeners to --host, so that none stays on all interfaces by mistake. The exception is a loopback listener,
- * which is never moved to a network address, because being local may be its only protection.
- */
-function hostOptions(host: string | undefined, listeners = 'PLAINTEXT://:9092'): ReadonlyMap<string, string> {
+/** Whether this process runs in Ottla's image, whose Dockerfile sets the variable. No client reaches loopback there. */
+export function isInImage(): boolean {
+  return process.env.OTTLA_IN_CONTAINER === 'true'
+}
+
+/** Returns the address to advertise for this wildcard --host. The image's clients come through a published port. */
+export function advertisedForWildcard(host: string): string {
+  return isInImage() ? 'localhost' : machineAddress(host !== '0.0.0.0')
+}
+
+function optionsOfHost(options: ConfigMap, { host, override, kept }: ConfigChoices): ConfigMap {
   if (host === undefined) return new Map()
-  const isLoopback = (text: string): boolean => isLocal({ host: text.replace(/^\[|\]$/g, '') })
-  const bound = listeners.replace(/(?<=:\/\/)[^,]*(?=:)/g, own => (isLoopback(own) && !isLoopback(host) ? own : host))
-  return new Map([['listeners', bound]])
+  const keepsAdvertised = 'advertised.listeners' in { ...kept, ...override }
+  return hostOptions(options, { host, keepsAdvertised, machineAddress: () => advertisedForWildcard(host) })
 }

@@ -26,10 +26,10 @@ import { portsForData } from '../../testing/controls/lifecycle/unsynced-disk.js'
 import { complain } from '../output.js'
 import { connectAdvice } from '../own-command.js'
 import { onSignals } from '../signals.js'
-import { exposureWarnings, whoCanConnect } from './exposure.js'
+import { type Access, accessOf, bypassWarnings, describeAccess, exposureWarnings } from './exposure.js'
 import { advertisedHostName } from './host-name.js'
 import type { KeepingFlags } from './kept-configs.js'
-import { type ConfigChoices, loadConfig } from './load-config.js'
+import { type ConfigChoices, isInImage, loadConfig } from './load-config.js'
 import { createLogger, type LogFormat, type Logging, type LogLevelName } from './logger.js'
 import { type ClusterIdChoice, ClusterMembership, type OtherCluster } from './membership.js'
 import { PARENT_ENDED, ParentWatch } from './parent-watch.js'
@@ -56,6 +56,7 @@ export interface ReadyMessage {
   readonly address: string | null
   /** Whether that listener needs TLS or SASL. */
   readonly isSecured: boolean
+  readonly access: Access
 }
 
 /** Exit status if a broker cannot start, or fails later. */
@@ -99,6 +100,7 @@ export async function start(file: string | undefined, options: StartOptions, onR
       temporary: temporary?.path,
       // JSON is for programs, and `ottla cluster` prints one command for all its nodes.
       showsCommand: logging.format === 'text' && !process.connected,
+      showsHint: !process.connected && !isInImage(),
       adviseOn: (error: unknown) => portAdvice(error, loaded.config, file, options),
     }
     return await runBroker(loaded.config, { given: options.clusterId }, logging, stopRequests, choices)
@@ -140,6 +142,8 @@ export interface ReadyActions {
   readonly readyNote?: string
   /** Whether that line ends with a command that connects to the node, if a command without flags would not. */
   readonly showsCommand?: boolean
+  /** Whether that line says which flag changes who can connect. */
+  readonly showsHint?: boolean
   /** Returns advice that follows the error of a failed start, if there is any. */
   readonly adviseOn?: (error: unknown) => string | null
 }
@@ -159,6 +163,7 @@ export async function runBroker(
   stopRequests: StopRequests,
   choices: RunChoices = {},
 ): Promise<number> {
+  for (const warning of bypassWarnings(config)) logging.logger.warn({}, warning)
   const hostname = await advertisedHostName(config.node, line => logging.logger.warn({}, line))
   const ports = portsForData(processPorts(logging, hostname), config, choices.temporary)
   const problemOf = (error: unknown): Problem => {
@@ -209,7 +214,7 @@ interface StartingNode extends ReadyActions {
 
 /** Logs when the node is ready. Resolves as soon as there is a reason to stop it, even during startup. */
 async function serve(
-  { config, node, started, logging, onReady, readyNote, showsCommand }: StartingNode,
+  { config, node, started, logging, onReady, readyNote, showsCommand, showsHint = false }: StartingNode,
   stopRequest: Promise<string>,
   otherCluster: Promise<OtherCluster>,
 ): Promise<string | Error | Problem | OtherCluster> {
@@ -221,7 +226,7 @@ async function serve(
   const ready = readyMessageOf(node.broker, config)
   const parts = node.broker.parts!
   const notes = [
-    whoCanConnect(config),
+    describeAccess([ready.access], showsHint),
     ...syncNotes(parts),
     ...node.notes,
     ...(process.connected ? [`process ${process.pid}`] : []),
@@ -301,11 +306,12 @@ function waitingLine({ node }: BrokerConfig, { activeControllerId, isServing }: 
   return `not ready yet: waiting for a leader of the metadata quorum${list}`
 }
 
-function readyMessageOf({ listeners }: Broker, { node }: BrokerConfig): ReadyMessage {
+function readyMessageOf({ listeners }: Broker, config: BrokerConfig): ReadyMessage {
+  const access = accessOf(config)
   const first = listeners.find(({ kind }) => kind === 'broker')
-  if (first === undefined) return { kind: 'ready', address: null, isSecured: false }
-  const endpoint = node.listeners.find(({ name }) => name === first.name)
-  return { kind: 'ready', address: addressText(first), isSecured: endpoint?.securityProtocol !== 'PLAINTEXT' }
+  if (first === undefined) return { kind: 'ready', address: null, isSecured: false, access }
+  const endpoint = config.node.listeners.find(({ name }) => name === first.name)
+  return { kind: 'ready', address: addressText(first), isSecured: endpoint?.securityProtocol !== 'PLAINTEXT', access }
 }
 
 function connectNotes({ address, isSecured }: ReadyMessage): string[] {

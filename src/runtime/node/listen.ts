@@ -5,36 +5,68 @@ import { soon, startTimer } from './real-time.js'
 
 /** A loopback connection is accepted or refused at once. This limit is for firewalls that drop it. */
 const PROBE_MS_MAX: Millis = 100
+/** How often `localhost` with port 0 tries to get a port that is free on both of its addresses. */
+const ATTEMPTS_MAX = 20
+
+type ServerAddress = net.ListenOptions & { readonly host: string; readonly port: number }
 
 /**
- * Makes a server listen; an empty host means all addresses. Rejects with the system's error.
- *
+ * Creates the servers for an address, and makes them listen. An empty host means all addresses. `localhost` gets two
+ * servers with the same port, because clients resolve that name to 127.0.0.1 or to ::1. The first server is for IPv4,
+ * and it is the only one on a machine without IPv6. Rejects with the system's error.
+ */
+export async function listenOn<S extends net.Server>(create: () => S, address: ServerAddress): Promise<[S, ...S[]]> {
+  const isLocalhost = address.host.toLowerCase() === 'localhost'
+  await expectNoRival(isLocalhost ? ['127.0.0.1', '::1'] : [address.host], address.port)
+  if (!isLocalhost) return [await bind(create(), address)]
+
+  for (let attempt = 1; ; attempt++) {
+    const first = await bind(create(), { ...address, host: '127.0.0.1' })
+    const { port } = first.address() as net.AddressInfo
+    try {
+      return [first, await bind(create(), { ...address, host: '::1', port })]
+    } catch (error) {
+      // Systems report a lack of IPv6 with many different codes.
+      if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') return [first]
+      first.close()
+      if (address.port !== 0 || attempt === ATTEMPTS_MAX) throw error
+    }
+  }
+}
+
+function bind<S extends net.Server>(server: S, { host, ...options }: ServerAddress): Promise<S> {
+  return new Promise((resolve, reject) => {
+    server.once('error', reject).once('listening', () => resolve(server))
+    // `listen` checks an IPv6 address with a regular expression whose compilation would add 10 ms to every start.
+    // Node.js keeps the step after that check under this name, for libraries that use it.
+    const { _listen2: listenUnchecked } = server as { _listen2?: (...args: unknown[]) => void }
+    const isNode = process.versions.bun === undefined && process.versions.deno === undefined
+    if (host === '::1' && isNode && listenUnchecked)
+      listenUnchecked.call(server, host, options.port, 6, options.backlog)
+    else server.listen(host === '' ? options : { ...options, host })
+  })
+}
+
+/**
  * macOS, the BSDs and Windows let a server bind a loopback address while another program listens on all addresses with
  * the same port. The server would then take that program's local clients. So we first connect to the address, and
  * report EADDRINUSE if a program accepts, as Linux does. A trial bind to all addresses would find the program too, but
  * it makes desktop firewalls ask the user for permission.
  */
-export async function listenOn(
-  server: net.Server,
-  { host, ...options }: net.ListenOptions & { readonly host: string; readonly port: number },
-): Promise<void> {
-  const { port } = options
-  if (process.platform !== 'linux' && port !== 0 && isLoopback(host) && (await isAccepting(host, port))) {
-    throw Object.assign(new Error(`listen EADDRINUSE: address already in use ${host}:${port}`), {
-      code: 'EADDRINUSE',
-      port,
-    })
-  }
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', reject)
-    server.listen(host === '' ? options : { ...options, host }, resolve)
+async function expectNoRival(hosts: readonly string[], port: number): Promise<void> {
+  if (process.platform === 'linux' || port === 0) return
+  const accepts = await Promise.all(hosts.map(host => isLoopback(host) && isAccepting(host, port)))
+  const taken = hosts[accepts.indexOf(true)]
+  if (taken === undefined) return
+  throw Object.assign(new Error(`listen EADDRINUSE: address already in use ${taken}:${port}`), {
+    code: 'EADDRINUSE',
+    port,
   })
 }
 
 function isAccepting(host: string, port: number): Promise<boolean> {
   return new Promise(resolve => {
-    // Try only the first address of `localhost`, because a server binds only that one.
-    const socket = net.connect({ host, port, autoSelectFamily: false })
+    const socket = net.connect({ host, port })
     const end = (isAccepted: boolean): void => {
       cancelTimeout()
       socket.destroy()

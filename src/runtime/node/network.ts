@@ -106,32 +106,35 @@ async function startListener(
 ): Promise<Listener> {
   // Accepted connections take the port of the listener, which saves a system call for each.
   let localPort: number | undefined
-  const server = net.createServer({ pauseOnConnect: true, noDelay: true, keepAlive: true }, socket => {
-    const wrapped = rewrap ? wrap(socket, shared, localPort) : null
-    onConnection(wrapped ?? new NodeConnection(socket, shared, true))
-  })
-  if (rewrap) acceptBacklog(server, fd => onConnection(adopt({ fd }, shared, localPort)))
-  if (!shared.keepAlive) server.unref()
+  const createServer = (): net.Server => {
+    const server = net.createServer({ pauseOnConnect: true, noDelay: true, keepAlive: true }, socket => {
+      const wrapped = rewrap ? wrap(socket, shared, localPort) : null
+      onConnection(wrapped ?? new NodeConnection(socket, shared, true))
+    })
+    if (rewrap) acceptBacklog(server, fd => onConnection(adopt({ fd }, shared, localPort)))
+    return shared.keepAlive ? server : server.unref()
+  }
 
   const { port, backlog } = options
+  let servers: [net.Server, ...net.Server[]]
   try {
-    await listenOn(server, { host: await bindAddress(options.host), port, backlog })
+    const host = options.host.toLowerCase() === 'localhost' ? 'localhost' : await bindAddress(options.host)
+    servers = await listenOn(createServer, { host, port, backlog })
   } catch (error) {
     throw new Error(`cannot listen on ${options.host || '*'}:${port}: ${reason(error)}`, { cause: error })
   }
 
-  server.removeAllListeners('error')
   // A failed accept affects only that peer.
-  server.on('error', error => options.onAcceptError?.(error))
-  const stopWatch = watchDescriptors(server, error => options.onAcceptError?.(error))
+  for (const server of servers) server.removeAllListeners('error').on('error', error => options.onAcceptError?.(error))
+  const stopWatch = watchDescriptors(servers[0], error => options.onAcceptError?.(error))
 
-  localPort = (server.address() as net.AddressInfo).port
+  localPort = (servers[0].address() as net.AddressInfo).port
   return {
     port: localPort,
     close: () =>
       new Promise(resolve => {
         stopWatch()
-        server.close()
+        for (const server of servers) server.close()
         soon(resolve)
       }),
   }

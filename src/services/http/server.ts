@@ -54,26 +54,27 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     })
   }
   const times = { keepAliveTimeout: IDLE_MS }
-  const server = tls
-    ? (await import('./secure-server.js')).createSecureServer(tls, times, serve, logger)
-    : createServer(times, serve)
-  server.maxConnections = CONNECTIONS_MAX
-  server.timeout = IDLE_MS
-  // Track the sockets for `close`, because the server does not list those that are still in the TLS handshake.
+  const secure = tls && { tls, ...(await import('./secure-server.js')) }
+  // Track the sockets for `close`, because a server does not list those that are still in the TLS handshake.
   const sockets = new Set<Socket>()
-  server.on('connection', socket => sockets.add(socket.unref().once('close', () => sockets.delete(socket))))
-  await listenOn(server, { host, port: options.port, exclusive: true })
+  const create = () => {
+    const server = secure ? secure.createSecureServer(secure.tls, times, serve, logger) : createServer(times, serve)
+    server.maxConnections = CONNECTIONS_MAX
+    server.timeout = IDLE_MS
+    server.on('connection', socket => sockets.add(socket.unref().once('close', () => sockets.delete(socket))))
+    return server
+  }
+  const servers = await listenOn(create, { host, port: options.port, exclusive: true })
   const onAcceptError = (error: Error): void => logger.warn({}, `cannot accept an HTTP connection: ${error.message}`)
-  server.on('error', onAcceptError)
-  const stopWatch = watchDescriptors(server, onAcceptError)
-  server.unref()
-  const { port } = server.address() as AddressInfo
-  const close = (): Promise<void> =>
-    new Promise(resolve => {
-      stopWatch()
-      server.close(() => resolve())
-      for (const socket of sockets) socket.destroy()
-    })
+  for (const server of servers) server.unref().on('error', onAcceptError)
+  const stopWatch = watchDescriptors(servers[0], onAcceptError)
+  const { port } = servers[0].address() as AddressInfo
+  const close = async (): Promise<void> => {
+    stopWatch()
+    const closed = servers.map(server => new Promise(resolve => server.close(resolve)))
+    for (const socket of sockets) socket.destroy()
+    await Promise.all(closed)
+  }
   return { port, url: urlOf({ host, port }, tls ? 'https' : 'http'), close }
 }
 

@@ -1,5 +1,6 @@
 /** Reads the HTTP and metrics options. For an invalid option, each function throws a user-facing error. */
 import { createHash } from 'node:crypto'
+import { isWildcard } from '../../config/binding/entries.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { isLoopback } from '../../runtime/host-addresses.js'
 import { printable } from '../../runtime/text.js'
@@ -48,9 +49,10 @@ export function addressOfOption(option: string, text: string, config: BrokerConf
 }
 
 /** Returns the most widely reachable Kafka listener host, so that HTTP is no more exposed than Kafka is. */
-function widestHostOf({ node }: BrokerConfig): string {
+export function widestHostOf({ node }: BrokerConfig): string {
   const hosts = node.listeners.map(({ host }) => host ?? '')
-  if (hosts.some(host => ['', '0.0.0.0', '::'].includes(host))) return ''
+  // Probes and scrapes must still arrive if the only listener that was written without a host is now on loopback.
+  if (node.isControllerConfined || hosts.some(isWildcard)) return ''
   return hosts.find(host => !isLoopback(host)) ?? '127.0.0.1'
 }
 

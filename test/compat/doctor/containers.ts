@@ -46,7 +46,7 @@ async function withBroker<T>(docker: Docker, port: number, options: Properties, 
     'start',
     '--data',
     '/data/logs',
-    ...Object.entries(options).flatMap(pair => ['--override', pair.join('=')]),
+    ...Object.entries({ listeners: 'PLAINTEXT://:9092', ...options }).flatMap(pair => ['--override', pair.join('=')]),
   ]
   try {
     await docker.docker(['run', '--detach', ...names, ...places, ...PROGRAM, ...start])

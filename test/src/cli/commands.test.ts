@@ -83,7 +83,7 @@ test('a start and a stop each print one line', async context => {
   assert.equal(lines.length, 2, node.output())
   assert.match(
     lines[0]!,
-    /INFO: listening on localhost:\d+; data in \/\S+; ready in \d+ ms; open to the network without authentication; writes are not synced \(temporary data\); to connect, run: node dist\/bundle\/main\.js topics list -b localhost:\d+$/,
+    /INFO: listening on localhost:\d+; data in \/\S+; ready in \d+ ms; open to this machine only, and to all its users \(.* --host 0\.0\.0\.0\); writes are not synced \(temporary data\); to connect, run: node dist\/bundle\/main\.js topics list -b localhost:\d+$/,
   )
   assert.match(lines[1]!, /INFO: SIGTERM: stopped$/)
 })

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { loadImageConfig, loadRunningConfig } from '#src/cli/container/image-config.js'
 import { tieringSettingsOf } from '#src/config/tiering/tiering-settings.js'
+import { readHttpSettings } from '#src/services/http/settings.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 
 function load(environment: Readonly<Record<string, string>>) {
@@ -141,4 +142,43 @@ test("beside a valid config, each of Bitnami's variables has no effect and gets 
       "KAFKA_CFG_NUM_PARTITIONS is for Bitnami's image and is ignored: rename it to KAFKA_NUM_PARTITIONS",
     ],
   )
+})
+
+const listenersOf = (environment: Readonly<Record<string, string>>) => load(environment).loaded.config.get('listeners')
+
+test('the default node is reachable from outside the container, but its controller is not', () => {
+  assert.deepEqual(listenersOf({}), ['PLAINTEXT://:9092', 'CONTROLLER://localhost:9093'])
+  assert.equal(load({ KAFKA_REGISTRY_LISTENER: '8081' }).loaded.config.get('registry.listener'), ':8081')
+})
+
+const SECURED = {
+  KAFKA_NODE_ID: '1',
+  KAFKA_PROCESS_ROLES: 'broker,controller',
+  KAFKA_CONTROLLER_LISTENER_NAMES: 'CONTROLLER',
+  KAFKA_CONTROLLER_QUORUM_VOTERS: '1@localhost:9093',
+  KAFKA_INTER_BROKER_LISTENER_NAME: 'IN',
+  KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: 'OUT:SASL_PLAINTEXT,IN:PLAINTEXT,CONTROLLER:PLAINTEXT',
+  KAFKA_ADVERTISED_LISTENERS: 'OUT://localhost:9092,IN://kafka:9094,CONTROLLER://localhost:9093',
+}
+
+test('a derived controller listener is on all interfaces only if other nodes need it', () => {
+  assert.deepEqual(listenersOf(SECURED), ['OUT://0.0.0.0:9092', 'IN://0.0.0.0:9094', 'CONTROLLER://localhost:9093'])
+  const advertised = SECURED.KAFKA_ADVERTISED_LISTENERS.replace('localhost:9093', 'kafka:9093')
+  const shared = { KAFKA_ADVERTISED_LISTENERS: advertised, KAFKA_CONTROLLER_QUORUM_VOTERS: '1@kafka:9093' }
+  assert.equal(listenersOf({ ...SECURED, ...shared })[2], 'CONTROLLER://0.0.0.0:9093')
+})
+
+test('a listener that is advertised as localhost is not opened beside one with authentication', () => {
+  const advertised = SECURED.KAFKA_ADVERTISED_LISTENERS.replace('kafka', 'localhost')
+  const read = loadImageConfig({ ...SECURED, KAFKA_ADVERTISED_LISTENERS: advertised }, [], new SimDisk('posix'))
+  assert.match(read.ok ? '' : read.lines.join(), /KAFKA_LISTENERS is not set: listeners: IN would let anyone in/)
+})
+
+test('probes still arrive if the only listener without a host is moved to loopback', () => {
+  const { config } = load({
+    ...SECURED,
+    KAFKA_LISTENERS: 'OUT://localhost:9092,IN://localhost:9094,CONTROLLER://:9093',
+  }).loaded
+  assert.equal(config.node.controllerListeners[0]!.host, 'localhost')
+  assert.equal(readHttpSettings(config, true)!.host, '')
 })

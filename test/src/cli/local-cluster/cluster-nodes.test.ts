@@ -7,6 +7,7 @@ import { parseNodesFile } from '#src/cli/local-cluster/cluster-directory.js'
 import { type NodesFlags, nodeOptionsOf, parseLayout } from '#src/cli/local-cluster/cluster-layout.js'
 import { memoryVariables, prepareNodes } from '#src/cli/local-cluster/cluster-nodes.js'
 import { buildConfig, loadConfig } from '#src/cli/node/load-config.js'
+import { machineAddress } from '#src/cli/node/machine-address.js'
 import { SnapshotWriter } from '#src/metadata/snapshot-file.js'
 import { replicaKey } from '#src/metadata/voters.js'
 import { memoryShares } from '#src/runtime/node/memory.js'
@@ -132,7 +133,7 @@ test('invalid flags decide nothing, and overrides go into private files', contex
   for (const [flags, message] of [
     [{ nodes: '0' }, /from 1 to 99/],
     [{ port: '65500' }, /--port '65500'.* because the controllers' ports begin 100 higher/],
-    [{ host: '0.0.0.0' }, /at which others reach/],
+    [{ host: '0.0.0.0', machines: 'a,b,c', data: 'data' }, /at which others reach/],
     [{ data: join(data, 'a,b') }, /without a comma/],
     [
       { http: '9091' },
@@ -241,4 +242,10 @@ test('servers may share a port if their hosts differ, or if it is any free port'
   const { prepare } = directory(context)
   assert.doesNotThrow(() => prepare(3, { console: '127.0.0.2:8080', registry: '8080' }))
   assert.doesNotThrow(() => prepare(3, { console: '0', registry: '0' }))
+})
+
+test('--host 0.0.0.0 opens only the client listeners, and advertises the address of this machine', () => {
+  const options = nodeOptionsOf(parseLayout({ nodes: '3', host: '0.0.0.0', override: {} }), 0)
+  assert.equal(options.listeners, 'CLIENT://0.0.0.0:9092,CONTROLLER://localhost:9192')
+  assert.equal(options['advertised.listeners'], `CLIENT://${machineAddress(false)}:9092`)
 })

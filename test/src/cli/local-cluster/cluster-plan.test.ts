@@ -4,7 +4,7 @@ import { type ClusterEffect, type ClusterEvent, ClusterPlan } from '#src/cli/loc
 
 const nodes = ['a', 'b', 'c'].map(name => ({ name, startCommand: `start ${name}` }))
 
-const adviceFor = (servers: string) => `connect to ${servers}`
+const adviceFor = (servers: string) => [`connect to ${servers}`]
 
 /** The effects of events, as lines. */
 function run(plan: ClusterPlan, ...events: readonly ClusterEvent[]): readonly string[] {

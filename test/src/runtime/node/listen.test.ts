@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import net from 'node:net'
+import { networkInterfaces } from 'node:os'
 import { type TestContext, test } from 'node:test'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
 import { startHttpServer } from '#src/services/http/server.js'
@@ -8,8 +9,11 @@ import { keepingLogger } from '../../../support/quiet-logger.js'
 
 const HOST = '127.0.0.1'
 
-async function startOtherProgram(t: TestContext): Promise<{ readonly server: net.Server; readonly port: number }> {
-  const server = net.createServer(socket => socket.destroy()).listen(0, HOST)
+async function startOtherProgram(
+  t: TestContext,
+  host = HOST,
+): Promise<{ readonly server: net.Server; readonly port: number }> {
+  const server = net.createServer(socket => socket.destroy()).listen(0, host)
   t.after(() => void server.close())
   await once(server, 'listening')
   return { server, port: (server.address() as net.AddressInfo).port }
@@ -21,8 +25,8 @@ function allowEveryBind(t: TestContext, platform: NodeJS.Platform): void {
   Object.defineProperty(process, 'platform', { value: platform })
   t.after(() => void Object.defineProperty(process, 'platform', { value: real }))
   const { listen } = net.Server.prototype
-  t.mock.method(net.Server.prototype, 'listen', function (this: net.Server, options: object, done: () => void) {
-    return Reflect.apply(listen, this.unref(), [{ ...options, port: 0 }, done])
+  t.mock.method(net.Server.prototype, 'listen', function (this: net.Server, options: object) {
+    return Reflect.apply(listen, this.unref(), [{ ...options, port: 0 }])
   })
 }
 
@@ -66,4 +70,62 @@ test('on Linux, the bind alone decides', async t => {
   const { port } = await startOtherProgram(t)
   allowEveryBind(t, 'linux')
   await (await listen(port)).close()
+})
+
+const withIpv6 = { skip: !Object.values(networkInterfaces()).some(list => list?.some(one => one.address === '::1')) }
+
+function accepts(host: string, port: number): Promise<boolean> {
+  const socket = net.connect({ host, port })
+  return once(socket, 'connect')
+    .then(
+      () => true,
+      () => false,
+    )
+    .finally(() => socket.destroy())
+}
+
+const acceptsBoth = (port: number) => Promise.all([accepts(HOST, port), accepts('::1', port)])
+
+test('localhost is both loopback addresses with one port, until the listener is closed', withIpv6, async () => {
+  const kafka = await createNodeNetwork().listen({ host: 'localhost', port: 0, backlog: 8 }, one => one.destroy())
+  const http = await startHttpServer({ host: 'localhost', port: 0, routes: [], logger: keepingLogger() })
+  for (const listener of [kafka, http]) {
+    const before = await acceptsBoth(listener.port)
+    await listener.close()
+    assert.deepEqual(
+      { before, after: await acceptsBoth(listener.port) },
+      { before: [true, true], after: [false, false] },
+    )
+  }
+})
+
+test('localhost does not share its port with a program on ::1', withIpv6, async t => {
+  const { port } = await startOtherProgram(t, '::1')
+  await assert.rejects(listen(port), /the address is in use/)
+  assert.equal(await accepts(HOST, port), false)
+})
+
+/** Makes the first binds to ::1 fail with these codes. */
+function failIpv6(t: TestContext, ...codes: string[]): void {
+  const prototype = net.Server.prototype as unknown as { _listen2(host: string, ...rest: unknown[]): void }
+  const bind = prototype._listen2
+  t.mock.method(prototype, '_listen2', function (this: net.Server, host: string, ...rest: unknown[]) {
+    const code = host === '::1' ? codes.shift() : undefined
+    if (code === undefined) bind.call(this, host, ...rest)
+    else this.emit('error', Object.assign(new Error(code), { code }))
+  })
+}
+
+test('localhost with port 0 tries another port if a program has the first on ::1', withIpv6, async t => {
+  failIpv6(t, 'EADDRINUSE', 'EADDRINUSE')
+  const listener = await createNodeNetwork().listen({ host: 'localhost', port: 0, backlog: 8 }, one => one.destroy())
+  t.after(() => listener.close())
+  assert.deepEqual(await acceptsBoth(listener.port), [true, true])
+})
+
+test('localhost works on a machine without IPv6', async t => {
+  failIpv6(t, 'EADDRNOTAVAIL')
+  const listener = await createNodeNetwork().listen({ host: 'localhost', port: 0, backlog: 8 }, one => one.destroy())
+  t.after(() => listener.close())
+  assert.equal(await accepts(HOST, listener.port), true)
 })

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { buildConfig } from '#src/cli/node/load-config.js'
-import { singleNodeProfile } from '#src/config/profiles.js'
+import { imageProfile } from '#src/config/profiles.js'
 import { parseAddress } from '#src/services/http/address.js'
 import { readHttpSettings, readOtlpUrl } from '#src/services/http/settings.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 
 function configWith(options: Readonly<Record<string, string>>) {
-  const loaded = buildConfig([], { ...singleNodeProfile, ...options })
+  const loaded = buildConfig([], { ...imageProfile, ...options })
   assert.ok(loaded.ok)
   return loaded.config
 }
