@@ -40,8 +40,13 @@ export interface Disk {
   /** Removes a folder and its content. It is no error if the folder does not exist. */
   removeDirectory(path: string): void
   removeDirectoryAsync(path: string): Promise<void>
-  /** Creates a folder and its missing parents. It is no error if the folder exists. */
-  makeDirectory(path: string): void
+  /**
+   * Creates a folder and its missing parents. It is no error if the folder exists. `isTop` says that the parent is any
+   * folder of the user's, from which the new one inherits less access (system/node-modes.ts).
+   */
+  makeDirectory(path: string, isTop?: boolean): void
+  /** Finds out whether every user can read a file in the folder for whose relative path `isData` is true. */
+  findExposure?(path: string, isData: (path: string) => boolean): Promise<Exposure | null>
   /** Makes names created, renamed or removed in a folder durable. */
   syncDirectory(path: string): void
   syncDirectoryAsync(path: string): Promise<void>
@@ -113,6 +118,14 @@ export interface OpenOptions {
 export interface DirectoryEntry {
   readonly name: string
   readonly isDirectory: boolean
+}
+
+/** Describes a folder whose data every user of the machine can read. */
+export interface Exposure {
+  /** Whether the folder has the setgid bit, so that its group is meant to have access. */
+  readonly isShared: boolean
+  /** Whether the folder belongs to the user of this process. */
+  readonly isOwn: boolean
 }
 
 export interface Lock {

@@ -16,8 +16,8 @@ export function absolutePath(path: string, workingDirectory: string, paths: Path
 }
 
 /**
- * Creates a folder and its missing parents, and syncs them. An existing folder is synced too: the process that created
- * it may have crashed before syncing.
+ * Creates a folder that the user has named, and its missing parents, and syncs them. An existing folder is synced too:
+ * the process that created it may have crashed before syncing.
  *
  * For example, given `a/b/c` where only `a` exists, it creates `b` and `c` and then syncs their parents, `a/b` and `a`.
  */
@@ -27,7 +27,7 @@ export function makeDurableDirectory(disk: Disk, path: string): void {
     at = parentOf(at)
     parents.push(at)
   }
-  disk.makeDirectory(path)
+  disk.makeDirectory(path, true)
   for (const parent of parents) {
     try {
       disk.syncDirectory(parent)

@@ -38,6 +38,7 @@ import { knownController } from './controller/known-controller.js'
 import { LocalController, noController } from './controller/local-controller.js'
 import { captureSnapshot, openQuorum, upgradeKRaftVersion } from './controller/quorum.js'
 import { type NodeDirectories, openDirectories, suggestRemedy } from './directories/directories.js'
+import { OpenDirectories } from './directories/open-directories.js'
 import { DynamicConfig } from './dynamic-config.js'
 import { AddressOverrides } from './network/address-overrides.js'
 import { advertisedVersions } from './network/advertised-versions.js'
@@ -66,6 +67,7 @@ export class Node {
   readonly #directories: NodeDirectories
   readonly #watches: DirectoryWatches
   readonly #setAside: SetAsideKeeper
+  readonly #openDirectories: OpenDirectories
   readonly #publisher: MetadataPublisher
   readonly #authorizer: Authorizer | null
   readonly #dynamic: DynamicConfig
@@ -115,6 +117,12 @@ export class Node {
 
     this.#watches = this.#makeWatches()
     this.#setAside = this.#makeSetAside()
+    this.#openDirectories = new OpenDirectories({
+      nodeId: config.node.nodeId,
+      ports,
+      directories: this.#directories.all,
+      store: () => this.#broker?.tier?.store,
+    })
 
     this.#publisher = new MetadataPublisher(fail, { waitsToCatchUp: true })
     this.#authorizer = createAuthorizer(config, this.#publisher, ports)
@@ -160,6 +168,7 @@ export class Node {
     await this.#security.open({ image: this.#image, stored: () => this.#quorum })
     const tiering = this.#broker?.openTiering()
     if (tiering != null) await tiering
+    void this.#openDirectories.search()
 
     await this.#overrides.update(this.#config)
     this.#server.updateLimits(buildClosedLimits(this.#config, this.#overrides))
@@ -509,6 +518,7 @@ export class Node {
         knownController(this.#ports.clock, () => this.activeControllerId, onClose),
       loggers: this.#ports.loggers,
       quorum: this.#quorum,
+      openDirectories: this.#openDirectories,
       advertised: advertisedVersions(this.#image, this.#quorum, unstableVersions, this.clusterId, offersTelemetry),
       upgradeKRaftVersion: upgradeKRaftVersion(this.#quorum),
       quotas: this.#quotas,

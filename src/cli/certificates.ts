@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { decodeText } from '../config/text-file.js'
 import { Failure, Status, usage } from '../kafka-client/failure.js'
 import { CertificateAuthority } from '../security/tls/certificate-authority.js'
-import { SECRET_MODE, writeDurableFile } from './durable-file.js'
+import { writeDurableFile } from './durable-file.js'
 import { say } from './output.js'
 
 export interface CertificatesOptions {
@@ -21,7 +21,6 @@ const DAYS_DEFAULT = 365
 const DAYS_MAX = 36_500
 const AUTHORITY_DAYS_MIN = 3650
 const LOOPBACK = ['localhost', '127.0.0.1', '::1']
-const PUBLIC_MODE = 0o644
 
 interface CertificateSubject {
   readonly name: string
@@ -31,7 +30,7 @@ interface CertificateSubject {
 interface NewFile {
   readonly path: string
   readonly text: string
-  readonly mode: number
+  readonly kind: 'secret' | 'public'
 }
 
 /** `ottla certificates`. Returns the exit status. */
@@ -56,16 +55,16 @@ export function writeCertificates(options: CertificatesOptions, now: number): st
   const lines = [`${existing === null ? 'Created' : 'Using'} the certificate authority ${caPath}`]
   const files: NewFile[] = []
   if (existing === null) {
-    files.push({ path: caKeyPath, text: authority.key, mode: SECRET_MODE })
-    files.push({ path: caPath, text: authority.certificate, mode: PUBLIC_MODE })
+    files.push({ path: caKeyPath, text: authority.key, kind: 'secret' })
+    files.push({ path: caPath, text: authority.certificate, kind: 'public' })
   }
   for (const { name, hosts } of holders) {
     const { key, certificate, chain } = authority.issue({ name, hosts, now, days })
     const base = join(out, name)
-    const own = [
-      { path: `${base}.key`, text: key, mode: SECRET_MODE },
-      { path: `${base}.crt`, text: certificate, mode: PUBLIC_MODE },
-      { path: `${base}.pem`, text: key + chain, mode: SECRET_MODE },
+    const own: NewFile[] = [
+      { path: `${base}.key`, text: key, kind: 'secret' },
+      { path: `${base}.crt`, text: certificate, kind: 'public' },
+      { path: `${base}.pem`, text: key + chain, kind: 'secret' },
     ]
     const present = own.filter(({ path }) => existsSync(path))
     if (present.length > 0 && options.renew !== true) {
@@ -83,7 +82,7 @@ export function writeCertificates(options: CertificatesOptions, now: number): st
       `${present.length === 0 ? 'Created' : 'Replaced'} ${base}.pem, .crt and .key for ${what}, until ${until}`,
     )
   }
-  for (const { path, text, mode } of files) writeDurableFile(path, text, { mode })
+  for (const { path, text, kind } of files) writeDurableFile(path, text, kind)
   return lines
 }
 

@@ -1,39 +1,44 @@
 /** Writes the files that commands promise. When a function here returns, its work survives a power failure. */
+
 import { randomBytes } from 'node:crypto'
 import * as fs from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { hasCode } from '#storage/disk.js'
 import { makeDurableDirectory } from '#storage/durable-directory.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
+import { makeFolders } from '#storage/system/node-files.js'
+import { runNow } from '#storage/system/node-jobs.js'
+import { createReplacement, type EntryKind } from '#storage/system/node-modes.js'
 import { withMethods } from '../base/objects.js'
 
-/** The mode of a file with passwords or keys. */
-export const SECRET_MODE = 0o600
-
-interface FileModes {
-  readonly mode?: number
-  /** The mode of the folders that are created for the file. */
-  readonly folderMode?: number
-}
+const PUBLIC_MODE = 0o644
 
 /**
  * Creates or replaces a file, and its missing folders. A reader or a crash finds either the old or the new content, and
  * the file has its mode from the first byte on. Unlike `Disk.replaceFile`, which serves the locked directories of a
  * node, this expects the paths of a user: links, devices, and other commands that write at the same time.
+ * A 'public' file, such as a certificate, is for everybody who can enter its folder.
  */
-export function writeDurableFile(given: string, text: string, { mode, folderMode }: FileModes = {}): void {
+export function writeDurableFile(given: string, text: string, kind: EntryKind | 'public' = 'top'): void {
   const existing = fs.statSync(given, { throwIfNoEntry: false })
   // A rename would replace a pipe or a device such as /dev/stdout, instead of writing to it.
   if (existing?.isFile() === false) return void fs.writeFileSync(given, text)
   const path = existing === undefined ? resolve(given) : fs.realpathSync(given)
   const folder = dirname(path)
   const disk = nodeDisk()
-  const makeDirectory = () => void fs.mkdirSync(folder, { recursive: true, mode: folderMode ?? 0o777 })
+  const makeDirectory = () => makeFolders(folder, kind === 'secret' ? kind : 'top')
   if (!disk.exists(folder)) makeDurableDirectory(withMethods(disk, { makeDirectory }), folder)
 
   const temporary = `${path}.${randomBytes(6).toString('hex')}.tmp`
   try {
-    fs.writeFileSync(temporary, text, { mode: mode ?? 0o666, flag: 'wx', flush: true })
+    const descriptor =
+      kind === 'public' ? fs.openSync(temporary, 'wx', PUBLIC_MODE) : runNow(createReplacement(temporary, path, kind))
+    try {
+      fs.writeFileSync(descriptor, text)
+      fs.fsyncSync(descriptor)
+    } finally {
+      fs.closeSync(descriptor)
+    }
     fs.renameSync(temporary, path)
   } finally {
     fs.rmSync(temporary, { force: true })

@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeLogDirs, type DescribeLogDirsRequest } from '#protocol/messages/describe-log-dirs.js'
 import { DIRECTORY_HEALTH_TAG, TIER_TAG } from '#protocol/ottla/log-dir-tags.js'
+import { OPEN_DIRECTORIES_TAG, OPEN_QUESTION_TAG, type OpenDirectory } from '#protocol/ottla/open-directories-tag.js'
 import { ANSWER_TAG, QUESTION_TAG } from '#protocol/ottla/peer-tag.js'
 import { joinTags } from '#protocol/ottla/private-tag.js'
 import { PROBE_ANSWER_TAG, PROBE_TAG } from '#protocol/ottla/probe-tag.js'
@@ -24,8 +25,9 @@ import type { Clock, Millis } from '../runtime/ports.js'
 import type { Permissions } from '../security/acl/authorizer.js'
 import type { Tier } from '../tiered/tier.js'
 import { summarizeFailure, summarizeSetAside, summarizeUncleanable } from './support/log-dir-summaries.js'
+import type { OpenDirectoryServices } from './support/open-directories.js'
 
-export interface DescribeLogDirsServices extends AuditServices {
+export interface DescribeLogDirsServices extends AuditServices, OpenDirectoryServices {
   readonly replicas: ReplicaManager
   readonly watches?: Pick<DirectoryWatches, 'stateOf'>
   readonly additions: { readonly repairs: Repairs; readonly handOver?: HandOver; readonly peerWatch?: PeerWatch }
@@ -49,8 +51,8 @@ interface DescribedPartition {
  * DescribeLogDirs 1-5.
  * Behaviour: returns the log directories of this broker by absolute path, with all replicas or the requested ones. A
  *            future replica (see AlterReplicaLogDirs) is marked. KAFKA_STORAGE_ERROR for an offline directory.
- *            On request, tagged fields (not in Kafka) report slow, stalled or failed directories, uncleanable logs,
- *            records that were set aside for export, and the remote size and upload lag of each tiered partition
+ *            On request, tagged fields (not in Kafka) report slow, stalled, failed or open directories, uncleanable
+ *            logs, records that were set aside for export, and the remote size and upload lag of each tiered partition
  *            that this broker leads. A request with the tagged field of a scrub (scrub-tag.ts) or of another broker's
  *            question (peer-tag.ts, probe-tag.ts) gets only the answer to that field.
  * Needs:     DESCRIBE on the cluster; ALTER to start a scrub or give up records; CLUSTER_ACTION for a broker's
@@ -83,9 +85,10 @@ export const describeLogDirs = handler(
     const measuring = replicas.directories
       .filter(directory => directory.offline === null && watches?.stateOf(directory) !== 'stalled')
       .flatMap(({ io }) => io.measureSpace() ?? [])
-    if (measuring.length === 0) return buildResponse(services, request)
-    const measured = Promise.all(measuring).then(() => {})
-    return pauseUntil(clock, clock.now() + MEASURING_MS_MAX, measured).then(() => buildResponse(services, request))
+    const open = OPEN_QUESTION_TAG.isIn(request) ? services.openDirectories?.find() : undefined
+    if (measuring.length === 0 && open === undefined) return buildResponse(services, request)
+    const measured = pauseUntil(clock, clock.now() + MEASURING_MS_MAX, Promise.all(measuring))
+    return Promise.all([open, measured]).then(([directories]) => buildResponse(services, request, directories))
   },
 )
 
@@ -117,6 +120,7 @@ function performAudited(
 function buildResponse(
   { replicas, additions, tier, watches, allDirectories = [] }: DescribeLogDirsServices,
   request: DescribeLogDirsRequest,
+  open: OpenDirectory[] = [],
 ) {
   const isWanted = createFilter(request.topics)
   const results = replicas.directories.map(directory => {
@@ -128,7 +132,8 @@ function buildResponse(
     const uncleanable = summarizeUncleanable(replicas.cleaner.uncleanableIn(directory))
     return { ...result, ...joinTags(health, uncleanable, summarizeFailure(directory)) }
   })
-  return { results, ...(DIRECTORY_HEALTH_TAG.isIn(request) && summarizeSetAside(allDirectories)) }
+  const setAside = DIRECTORY_HEALTH_TAG.isIn(request) ? summarizeSetAside(allDirectories) : {}
+  return { results, ...joinTags(setAside, open.length === 0 ? {} : OPEN_DIRECTORIES_TAG.write({ directories: open })) }
 }
 
 type Filter = (topic: string, partition: number) => boolean

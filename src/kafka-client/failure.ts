@@ -91,7 +91,4 @@ export function missing(kind: string, name: string, names: Iterable<string>): Fa
   return new Failure(`${kind} '${name}' does not exist${suggestion(name, names)}`)
 }
 
-/** Quotes a name for a shell command that the user may paste. Names of groups can contain any character. */
-export function shellWord(name: string): string {
-  return /^[\w.:@/+=,-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`
-}
+export { shellWord } from '../runtime/text.js'

@@ -1,3 +1,5 @@
+import type { Exposure } from '#storage/disk.js'
+
 /** Bytes that are read piece by piece, so that a large object needs little memory. A piece may be read again. */
 export interface ObjectContent {
   readonly size: number
@@ -58,6 +60,8 @@ export interface ObjectStore {
    * taken for a share that is not mounted: every call rejects as 'unavailable', and the folder is not created.
    */
   expectObjects?(isExpected: () => boolean): void
+  /** Finds out whether every user can read an object of a folder store for whose key `isData` is true. */
+  findExposure?(isData: (key: string) => boolean, signal?: AbortSignal): Promise<Exposure | null>
   /** Rejects the calls in progress and all later ones. */
   close(): void
 }

@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { DescribeQuorumRequest, DescribeQuorumResponse } from '#protocol/messages/describe-quorum.js'
+import type { OpenDirectory } from '#protocol/ottla/open-directories-tag.js'
 import { LINK_REPORT_TAG, LINK_SCOPE_TAG } from '#protocol/ottla/voter-links-tag.js'
 import { readIfPresent } from '#storage/disk.js'
 import type { Pace } from '#storage/integrity/segment-reading.js'
@@ -353,6 +354,10 @@ export class RaftDriver implements MetadataLog {
     return this.#addresses
       .report(scope)
       .then(async report => ({ ...(await describe()), ...LINK_REPORT_TAG.write(report) }))
+  }
+
+  surveyDirectories(voters: readonly number[]): Promise<OpenDirectory[]> {
+    return this.#addresses.surveyDirectories(voters)
   }
 
   /** Converts a `Clock.now()` time to milliseconds since 1970. */

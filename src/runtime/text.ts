@@ -38,3 +38,8 @@ export function sizeText(bytes: number): string {
   const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), 5)
   return power === 0 ? `${bytes} B` : `${(bytes / 1024 ** power).toFixed(1)} ${'KMGTP'[power - 1]}iB`
 }
+
+/** Quotes a name for a shell command that the user may paste. Names of groups can contain any character. */
+export function shellWord(name: string): string {
+  return /^[\w.:@/+=,-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`
+}

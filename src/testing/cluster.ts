@@ -324,6 +324,9 @@ export class Cluster {
 
   /** Formats those directories of a node that are not formatted yet. */
   #format(node: EmbeddedNode, config: BrokerConfig, quorum: InitialQuorum, directoryId: string): void {
+    const [{ disk }, directory] = [this.#ports, this.#directoryOf(node)]
+    // Create the folder here, so that it inherits the access that the user has given to the cluster's directory.
+    if (config.node.logDirs.includes(directory) && disk.exists(this.#directory)) disk.makeDirectory(directory)
     formatNode(config, this.clusterId, directoryId, quorum, this.#portsOf(node, config))
   }
 

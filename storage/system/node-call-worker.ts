@@ -49,8 +49,8 @@ function answer(name, parameters) {
   }
   const result = fs[name + 'Sync'](...parameters)
   if (!name.includes('stat')) return { result }
-  const { size, mtimeMs, mode, dev, ino, type, blocks, bavail, bsize, frsize } = result
-  return { result: { size, mtimeMs, mode, dev, ino, type, blocks, bavail, bsize, frsize } }
+  const { size, mtimeMs, mode, uid, gid, dev, ino, type, blocks, bavail, bsize, frsize } = result
+  return { result: { size, mtimeMs, mode, uid, gid, dev, ino, type, blocks, bavail, bsize, frsize } }
 }
 parentPort.on('message', ([name, parameters]) => {
   try {

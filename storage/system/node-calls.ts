@@ -8,14 +8,16 @@ import { poolShares } from './node-pool-shares.js'
 export type FileSystemStats = Readonly<Record<'type' | 'blocks' | 'bavail' | 'bsize', number> & { frsize?: number }>
 
 /** The calls that run off the event loop. All but `prefetch` are those of `node:fs`, in their synchronous forms. */
-interface Calls {
+export interface Calls {
   open(path: string, flags: number, mode: number): number
   close(descriptor: number): void
   read(descriptor: number, target: Uint8Array, offset: number, length: number, position: number): number
   /** Reads a range into the page cache. It needs the Linux system calls. */
   prefetch(descriptor: number, position: number, length: number): number
   writev(descriptor: number, chunks: readonly Uint8Array[], position: number): number
-  fstat(descriptor: number): { readonly size: number }
+  fstat(descriptor: number): { readonly size: number; readonly mode: number; readonly gid: number }
+  fchmod(descriptor: number, mode: number): void
+  fchown(descriptor: number, uid: number, gid: number): void
   ftruncate(descriptor: number, size: number): void
   fsync(descriptor: number): void
   fdatasync(descriptor: number): void
@@ -25,6 +27,8 @@ interface Calls {
     readonly mode: number
     readonly dev: number
     readonly ino: number
+    readonly uid: number
+    readonly gid: number
   }
   lstat(path: string): { readonly mode: number; readonly size: number; readonly mtimeMs: number }
   statfs(path: string): FileSystemStats
@@ -54,9 +58,18 @@ export function offLoop<Name extends keyof Calls>(
   name: Name,
   ...parameters: Parameters<Calls[Name]>
 ): Promise<ReturnType<Calls[Name]>> {
+  return enqueue(name, parameters, laneOf)
+}
+
+/** Returns an `offLoop` that uses the queues of `path` for every call, so that none waits behind those of a parent. */
+export function offLoopFor(path: string): typeof offLoop {
+  return (name, ...parameters) => enqueue(name, parameters, () => laneOf({ name, parameters: [path] }))
+}
+
+function enqueue<T>(name: keyof Calls, parameters: readonly unknown[], findLane: typeof laneOf): Promise<T> {
   return new Promise((resolve, reject) => {
     lanes ??= new CallLanes({ poolShare: poolShares().files, later, startWorker })
-    lanes.run(new FileCall(name, parameters, resolve as (result: unknown) => void, reject), laneOf)
+    lanes.run(new FileCall(name, parameters, resolve as (result: unknown) => void, reject), findLane)
   })
 }
 
@@ -126,7 +139,7 @@ function prefetch(
  * Picks a call's queue. Each log directory, and the metadata log, has one each for reads, syncs and the rest. A journal
  * has its own, because every acknowledgement waits for it.
  */
-function laneOf({ name, parameters: [file] }: FileCall): string {
+function laneOf({ name, parameters: [file] }: Pick<FileCall, 'name' | 'parameters'>): string {
   const path = typeof file === 'number' ? (pathsByDescriptor[file] ?? '') : (file as string)
   let place = ''
   for (const directory of directories) {

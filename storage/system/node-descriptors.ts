@@ -1,6 +1,8 @@
 import * as fs from 'node:fs'
 import { hasCode, type OpenOptions } from '../disk.js'
-import { offLoop, opened } from './node-calls.js'
+import { offLoop, offLoopFor, opened } from './node-calls.js'
+import { runNow, runOffLoop } from './node-jobs.js'
+import { createFile, FILE_MODE, openOrCreate } from './node-modes.js'
 
 export const isWindows = process.platform === 'win32'
 
@@ -21,20 +23,32 @@ export function flagsOf(options: OpenOptions): number {
 }
 
 export function openNow(path: string, flags: number): number {
+  const open = (all: number) => (all & fs.constants.O_CREAT ? runNow(openOrCreate(path, all)) : fs.openSync(path, all))
   try {
-    return opened(fs.openSync(path, flags | noAccessTime, 0o644), path)
+    return opened(open(flags | noAccessTime), path)
   } catch (error) {
     if (!needsAccessTime(error)) throw error
-    return opened(fs.openSync(path, flags, 0o644), path)
+    return opened(open(flags), path)
   }
 }
 
+/** Opens a file that exists. `createOffLoop` creates one. */
 export async function openOffLoop(path: string, flags: number): Promise<number> {
   try {
-    return await offLoop('open', path, flags | noAccessTime, 0o644)
+    return await offLoop('open', path, flags | noAccessTime, FILE_MODE)
   } catch (error) {
     if (!needsAccessTime(error)) throw error
-    return offLoop('open', path, flags, 0o644)
+    return offLoop('open', path, flags, FILE_MODE)
+  }
+}
+
+/** Creates a file. Rejects if it exists. */
+export async function createOffLoop(path: string, flags: number): Promise<number> {
+  try {
+    return await runOffLoop(createFile(path, flags | noAccessTime), offLoopFor(path))
+  } catch (error) {
+    if (!needsAccessTime(error)) throw error
+    return runOffLoop(createFile(path, flags), offLoopFor(path))
   }
 }
 

@@ -3,6 +3,7 @@ import {
   type DirectoryEntry,
   type Disk,
   type DiskThreads,
+  type Exposure,
   hasCode,
   ignoreMissing,
   type Lock,
@@ -11,9 +12,12 @@ import {
 import { absolutePath, parentOf } from '../durable-directory.js'
 import { addLanes, allowWorkers, offLoop } from './node-calls.js'
 import { DescriptorCloser, flagsOf, isWindows, writeFully } from './node-descriptors.js'
+import { findExposure } from './node-exposure.js'
 import { type FileTable, NodeFile } from './node-file.js'
 import { makeFolders, readWholeFile, removeTree, secondsOf } from './node-files.js'
+import { runNow, runOffLoop } from './node-jobs.js'
 import { loadFileLocks, lockFile } from './node-lock.js'
+import { createReplacement } from './node-modes.js'
 import { NodeProbe } from './node-probe.js'
 import { Replacement } from './node-replacement.js'
 import { readSpace } from './node-space.js'
@@ -106,7 +110,7 @@ class NodeDisk implements Disk {
 
   replaceFile(path: string, content: Uint8Array): void {
     const temporary = `${path}.tmp`
-    const descriptor = fs.openSync(temporary, 'w', 0o644)
+    const descriptor = runNow(createReplacement(temporary, path))
     try {
       writeFully(descriptor, content, 0, content.length, 0)
       fs.fsyncSync(descriptor)
@@ -125,7 +129,12 @@ class NodeDisk implements Disk {
 
   writeFile(path: string, content: Uint8Array): void {
     const temporary = `${path}.tmp`
-    fs.writeFileSync(temporary, content, { mode: 0o644 })
+    const descriptor = runNow(createReplacement(temporary, path))
+    try {
+      writeFully(descriptor, content, 0, content.length, 0)
+    } finally {
+      fs.closeSync(descriptor)
+    }
     this.rename(temporary, path)
   }
 
@@ -161,7 +170,13 @@ class NodeDisk implements Disk {
     return removeTree(path)
   }
 
-  readonly makeDirectory = makeFolders
+  makeDirectory(path: string, isTop = false): void {
+    makeFolders(path, isTop ? 'top' : 'data')
+  }
+
+  findExposure(path: string, isData: (path: string) => boolean): Promise<Exposure | null> {
+    return runOffLoop(findExposure(path, isData))
+  }
 
   syncDirectory(path: string): void {
     let descriptor: number | undefined

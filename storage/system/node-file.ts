@@ -2,6 +2,7 @@ import * as fs from 'node:fs'
 import { CachedPages } from './node-cached-pages.js'
 import { offLoop } from './node-calls.js'
 import {
+  createOffLoop,
   type DescriptorCloser,
   isWindows,
   openNow,
@@ -48,10 +49,10 @@ export class NodeFile implements SystemFile, EvictableFile {
   }
 
   static async openAsync(table: FileTable, path: string, flags: number): Promise<NodeFile> {
-    // First try to create the file with O_EXCL. If that succeeds, the file is empty, so we need no `fstat` for its
-    // size. Ignore any error here: if it matters, the normal open below fails too.
+    // First try to create the file. If that succeeds, the file is empty, so we need no `fstat` for its size. Ignore any
+    // error here: if it matters, the normal open below fails too.
     const mayBeNew = (flags & fs.constants.O_CREAT) !== 0
-    const created = mayBeNew ? await openOffLoop(path, flags | fs.constants.O_EXCL).catch(() => null) : null
+    const created = mayBeNew ? await createOffLoop(path, flags).catch(() => null) : null
     if (created !== null) return new NodeFile(table, path, flags, created, 0)
 
     const descriptor = await openOffLoop(path, flags)

@@ -2,6 +2,8 @@ import * as fs from 'node:fs'
 import { hasCode, isMissing } from '../disk.js'
 import { parentOf } from '../durable-directory.js'
 import { offLoop } from './node-calls.js'
+import { runNow } from './node-jobs.js'
+import { createFolder, type EntryKind } from './node-modes.js'
 
 /** Reads a whole file. Adds the path to errors that lack it. */
 export function readWholeFile(path: string): Buffer {
@@ -17,15 +19,15 @@ export function readWholeFile(path: string): Buffer {
  * Creates a folder and its missing parents, one by one. Node's recursive `mkdir` is not used, because it reports a
  * misleading ENOENT on read-only file systems and hangs on /proc.
  */
-export function makeFolders(path: string): void {
+export function makeFolders(path: string, kind: EntryKind): void {
   try {
-    fs.mkdirSync(path, 0o755)
+    runNow(createFolder(path, kind))
   } catch (error) {
     // For the root of a drive, Windows reports EPERM instead of EEXIST.
     if (hasCode(error, 'EEXIST', 'EPERM') && fs.statSync(path, { throwIfNoEntry: false })?.isDirectory()) return
     if (!isMissing(error) || fs.existsSync(parentOf(path))) throw error
-    makeFolders(parentOf(path))
-    fs.mkdirSync(path, 0o755)
+    makeFolders(parentOf(path), kind)
+    runNow(createFolder(path, kind))
   }
 }
 

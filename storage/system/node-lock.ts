@@ -2,6 +2,8 @@ import * as fs from 'node:fs'
 import { createRequire } from 'node:module'
 import { noteFallback, requireTested } from '#protocol/records/native-package.js'
 import { hasCode, type Lock } from '../disk.js'
+import { runNow } from './node-jobs.js'
+import { openOrCreate } from './node-modes.js'
 
 const lockPackage = 'fs-native-extensions'
 
@@ -55,7 +57,7 @@ export function lockFile(path: string, locks: FileLocks | null): NodeLock | null
 
 /** Takes a native lock. It conflicts with Kafka's fcntl lock, and with a second lock from this same process. */
 function lockWithNative(path: string, locks: FileLocks): NodeLock | null {
-  const descriptor = fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o644)
+  const descriptor = runNow(openOrCreate(path, fs.constants.O_RDWR))
   try {
     locks.tryLock(descriptor, 0, 0, true)
   } catch (error) {
@@ -79,10 +81,11 @@ const ownerOf = (path: string): string => `${path}.owner`
  * excluded.
  */
 function lockWithoutNative(path: string): Lock | null {
-  fs.closeSync(fs.openSync(path, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o644))
+  fs.closeSync(runNow(openOrCreate(path, fs.constants.O_RDWR)))
   if (isLockedByOther(path)) return null
   const owner = ownerOf(path)
   const mine = `${owner}.${process.pid}`
+  fs.closeSync(runNow(openOrCreate(mine, fs.constants.O_WRONLY)))
   fs.writeFileSync(mine, `${process.pid} ${processStart(process.pid)} ${ownerOf(fs.realpathSync(path))}\n`)
   try {
     for (let attempt = 0; attempt < 2; attempt++) {

@@ -2,6 +2,8 @@ import * as fs from 'node:fs'
 import { isMissing } from '../disk.js'
 import { offLoop } from './node-calls.js'
 import { writeOffLoop } from './node-descriptors.js'
+import { runOffLoop } from './node-jobs.js'
+import { createReplacement } from './node-modes.js'
 import { movedError, type PathStep } from './path-steps.js'
 
 /** Replaces a small file off the event loop, through a temporary file. */
@@ -18,8 +20,7 @@ export class Replacement implements PathStep {
 
   /** Writes, syncs and renames the temporary file, without a folder sync. Returns false if `isStale` cancels it. */
   async run(content: Uint8Array, isStale?: () => boolean): Promise<boolean> {
-    const { O_WRONLY, O_CREAT, O_TRUNC } = fs.constants
-    const descriptor = await offLoop('open', this.#temporary, O_WRONLY | O_CREAT | O_TRUNC, 0o644)
+    const descriptor = await runOffLoop(createReplacement(this.#temporary, this.path))
     try {
       await writeOffLoop(descriptor, [content], 0)
       await offLoop('fsync', descriptor)

@@ -1,12 +1,14 @@
 import { release } from 'node:os'
 import { type DiskThreads, isMissing } from '../disk.js'
 import { parentOf } from '../durable-directory.js'
-import { offLoop } from './node-calls.js'
+import { offLoop, offLoopFor } from './node-calls.js'
 import { flagsOf } from './node-descriptors.js'
 import { type FileTable, NodeFile } from './node-file.js'
 import { secondsOf } from './node-files.js'
 import { NodeGroupWriter } from './node-group-writer.js'
+import { runOffLoop } from './node-jobs.js'
 import { loadLinuxCalls } from './node-linux-calls.js'
+import { createFolder } from './node-modes.js'
 import { NodeProbe } from './node-probe.js'
 import { readSpaceOffLoop } from './node-space.js'
 
@@ -28,7 +30,7 @@ export function nodeThreads(table: FileTable, locks: ReadonlyMap<string, LockedD
     rename: (from, to) => offLoop('rename', from, to),
     link: (from, to) => offLoop('link', from, to),
     list: path => offLoop('readdir', path),
-    makeDirectory: path => offLoop('mkdir', path, 0o755),
+    makeDirectory: path => runOffLoop(createFolder(path), offLoopFor(path)),
     stat,
     setModifiedTime: (path, timeMs) => offLoop('utimes', path, secondsOf(timeMs), secondsOf(timeMs)),
     space: readSpaceOffLoop,

@@ -14,10 +14,9 @@ import { parseProperties, renderProperties } from '../../config/properties.js'
 import type { Environment } from '../../config/sources.js'
 import { decodeText } from '../../config/text-file.js'
 import { suggestion, usage } from '../../kafka-client/failure.js'
-import { removeDurably, SECRET_MODE, writeDurableFile } from '../durable-file.js'
+import { removeDurably, writeDurableFile } from '../durable-file.js'
 
 const EXTENSION = '.properties'
-const PRIVATE = { mode: SECRET_MODE, folderMode: 0o700 }
 /** Valid profile names, which must be file names on every system. Windows reserves device names such as con. */
 const NAME = /^(?!(con|prn|aux|nul|com\d|lpt\d)(\.|$))[a-z\d][\w.-]{0,63}$/i
 
@@ -66,7 +65,7 @@ export class Profiles {
 
   write(name: string, properties: ConfigMap): void {
     const text = renderProperties(properties, ['A profile of Ottla. It may contain passwords.'])
-    writeDurableFile(this.pathOf(name), text, PRIVATE)
+    writeDurableFile(this.pathOf(name), text, 'secret')
   }
 
   remove(name: string): void {
@@ -80,7 +79,7 @@ export class Profiles {
 
   choose(name: string | null): void {
     if (name === null) removeDurably(this.#path('profile'))
-    else writeDurableFile(this.#path('profile'), `${name}\n`, PRIVATE)
+    else writeDurableFile(this.#path('profile'), `${name}\n`, 'secret')
   }
 
   #path(...parts: string[]): string {

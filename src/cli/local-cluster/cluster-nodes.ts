@@ -8,7 +8,7 @@ import { renderProperties } from '../../config/properties.js'
 import { usage } from '../../kafka-client/failure.js'
 import { availableMemory, HEAP_SHARE, heapLimit } from '../../runtime/node/memory.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
-import { SECRET_MODE, writeDurableFile } from '../durable-file.js'
+import { writeDurableFile } from '../durable-file.js'
 import { expectNoDoubt } from '../node/doubtful-configs.js'
 import { clusterIdOfVoters, formatNewNode } from '../node/first-format.js'
 import {
@@ -142,8 +142,10 @@ function writeNodes(disk: Disk, directory: string, layout: NodesLayout, flags: N
   // order, the next start can finish the job after a crash at any point.
   if (kept.nodes === 0) writeNodesFile(disk, directory, kept)
   for (const { folder, properties, config } of nodes) {
+    // Create the folder here, so that it inherits the access that an operator has given to the cluster's directory.
+    if (config.node.logDirs.includes(folder)) disk.makeDirectory(folder)
     formatNewNode(config, kept.clusterId)
-    writeDurableFile(`${folder}.properties`, renderProperties(properties, [HEADER]), { mode: SECRET_MODE })
+    writeDurableFile(`${folder}.properties`, renderProperties(properties, [HEADER]), 'data')
   }
   if (kept.nodes !== layout.nodes) writeNodesFile(disk, directory, { ...kept, nodes: layout.nodes })
   return { nodes, ports, notes: describeKeptConfigs(configs, flags) }

@@ -9,7 +9,7 @@ import type { ConfigMap } from '../../config/layers.js'
 import { findOption } from '../../config/options.js'
 import { decodeText } from '../../config/text-file.js'
 import { parseStoreUrl, StoreUrlError } from '../../config/tiering/store-url.js'
-import { SECRET_MODE, writeDurableFile } from '../durable-file.js'
+import { writeDurableFile } from '../durable-file.js'
 
 const KEPT_CONFIGS_FILE = 'kept-configs.json'
 
@@ -103,7 +103,7 @@ export function writeKeptConfigs(directory: string, kept: KeptConfigs, isRequire
   const path = join(directory, KEPT_CONFIGS_FILE)
   const textOf = (content: KeptConfigs) => `${JSON.stringify(content, null, 2)}\n`
   const stored = existsSync(path) ? readFileSync(path, 'utf8') : isRequired ? '' : textOf(NOTHING_KEPT)
-  if (stored !== textOf(kept)) writeDurableFile(path, textOf(kept), { mode: SECRET_MODE })
+  if (stored !== textOf(kept)) writeDurableFile(path, textOf(kept), 'data')
 }
 
 /** Names the configs that apply although the command line lacks them. It omits the values, which may be secrets. */

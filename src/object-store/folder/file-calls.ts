@@ -1,6 +1,7 @@
 import { Limiter } from '#storage/queue/limiter.js'
 import { offLoop } from '#storage/system/node-calls.js'
 import { isWindows } from '#storage/system/node-descriptors.js'
+import { runOffLoop, type SystemJob } from '#storage/system/node-jobs.js'
 import { poolShares } from '#storage/system/node-pool-shares.js'
 import { Deadline, Retry, type RetryPolicy } from '../../base/retry.js'
 import { trackFolderCall } from '../../runtime/node/folder-calls.js'
@@ -59,9 +60,13 @@ export class FolderIo {
   readonly cleanUp: typeof offLoop = (name, ...parameters) =>
     this.#timed(() => this.#slots.run(() => trackFolderCall(offLoop(name, ...parameters))))
 
-  /** Opens a file, calls `use`, and closes the file. */
+  runJob<T>(job: SystemJob<T>): Promise<T> {
+    return runOffLoop(job, (name, ...parameters) => (name === 'close' ? this.cleanUp : this.run)(name, ...parameters))
+  }
+
+  /** Opens an existing file, calls `use`, and closes the file. */
   async withFile<T>(path: string, flags: number, use: (descriptor: number) => Promise<T>): Promise<T> {
-    return this.closing(await this.run('open', path, flags, 0o644), use)
+    return this.closing(await this.run('open', path, flags, 0), use)
   }
 
   async closing<T>(descriptor: number, use: (descriptor: number) => Promise<T>): Promise<T> {

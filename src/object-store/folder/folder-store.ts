@@ -1,9 +1,10 @@
 import { constants } from 'node:fs'
 import { constants as system } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import { isDiskError } from '#storage/disk.js'
+import { type Exposure, isDiskError } from '#storage/disk.js'
 import { addLanes } from '#storage/system/node-calls.js'
 import { isWindows } from '#storage/system/node-descriptors.js'
+import { findExposure } from '#storage/system/node-exposure.js'
 import { mapConcurrently } from '../../base/concurrency.js'
 import type { FolderLocation } from '../../config/tiering/store-url.js'
 import type { Millis } from '../../runtime/ports.js'
@@ -126,6 +127,10 @@ class FolderStore implements ObjectStore {
 
   expectObjects(isExpected: () => boolean): void {
     this.#root.expectsObjects = isExpected
+  }
+
+  findExposure(isData: (key: string) => boolean, signal?: AbortSignal): Promise<Exposure | null> {
+    return this.#run('read', '*', signal, calls => calls.runJob(findExposure(this.url, isData)))
   }
 
   close(): void {

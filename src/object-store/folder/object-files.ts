@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { constants } from 'node:fs'
 import { dirname } from 'node:path'
+import { createFile } from '#storage/system/node-modes.js'
 import { SpareBuffers } from '../../base/spare-buffers.js'
 import type { ObjectContent } from '../object-store.js'
 import { codeOf, type FolderIo } from './file-calls.js'
@@ -23,7 +24,7 @@ export function uploadPathOf(path: string, id: string): string {
 export async function writeObject(calls: FolderIo, root: RootFolder, path: string, content: Buffer | ObjectContent) {
   await root.create(calls)
   const temporary = uploadPathOf(path, randomBytes(8).toString('hex'))
-  const created = await createFile(calls, root, temporary)
+  const created = await createUpload(calls, root, temporary)
   try {
     await calls.closing(created, descriptor => withPiece(piece => writeAll(calls, descriptor, content, piece)))
     await calls.run('rename', temporary, path)
@@ -36,11 +37,11 @@ export async function writeObject(calls: FolderIo, root: RootFolder, path: strin
   await root.sync(calls, dirname(path))
 }
 
-async function createFile(calls: FolderIo, root: RootFolder, path: string): Promise<number> {
+async function createUpload(calls: FolderIo, root: RootFolder, path: string): Promise<number> {
   for (let attempt = 1; ; attempt++) {
     try {
       if (attempt > 1) await root.makeFolder(calls, dirname(path))
-      return await calls.run('open', path, constants.O_WRONLY | constants.O_CREAT | constants.O_EXCL, 0o644)
+      return await calls.runJob(createFile(path, constants.O_WRONLY))
     } catch (error) {
       // Retry after ENOENT: the folder does not exist yet, or a concurrent `delete` has just removed it.
       if (codeOf(error) !== 'ENOENT' || attempt === CREATE_ATTEMPTS_MAX) throw error

@@ -1,6 +1,7 @@
 import { constants } from 'node:fs'
 import { dirname } from 'node:path'
 import { isWindows } from '#storage/system/node-descriptors.js'
+import { createFolder } from '#storage/system/node-modes.js'
 import { isSystemEntry } from '#storage/system-entries.js'
 import { StoreFailure } from '../object-store.js'
 import { codeOf, type FolderIo, unlessAbsent } from './file-calls.js'
@@ -100,7 +101,7 @@ async function isEmpty(calls: FolderIo, path: string): Promise<boolean> {
 async function makeFolder(calls: FolderIo, path: string, root: string | null): Promise<void> {
   if (path === root) return
   const make = (): Promise<void> =>
-    calls.run('mkdir', path, 0o755).catch(error => {
+    calls.runJob(createFolder(path, root === null ? 'top' : 'data')).catch(error => {
       if (codeOf(error) !== 'EEXIST') throw error
     })
   try {

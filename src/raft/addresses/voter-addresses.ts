@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
+import type { OpenDirectory } from '#protocol/ottla/open-directories-tag.js'
 import type { LinkReport, LinkScope } from '#protocol/ottla/voter-links-tag.js'
 import { entryOf } from '../../base/lists.js'
 import { type ReplicaKey, replicaKey } from '../../metadata/voters.js'
@@ -12,6 +13,7 @@ import type { RaftChannel } from '../network/channel.js'
 import type { WireContext } from '../network/wire-calls.js'
 import type { Ask } from '../network/wire-requests.js'
 import { ADDRESS_REFUSED, AddressChecks } from './address-checks.js'
+import { surveyDirectories } from './directory-survey.js'
 import { LinkSurvey } from './link-survey.js'
 import { type ProbeResult, probeVoter } from './voter-probe.js'
 import { VoterRoutes } from './voter-routes.js'
@@ -74,6 +76,11 @@ export class VoterAddresses {
   async report(scope: LinkScope): Promise<LinkReport> {
     if (scope === 'all' && this.#parts.raft.role !== 'leader') return { links: [], refused: [] }
     return { links: await this.#survey.run(scope), refused: this.checks.refused }
+  }
+
+  /** Asks other voters which of their directories every local user can read. */
+  surveyDirectories(ids: readonly number[]): Promise<OpenDirectory[]> {
+    return surveyDirectories({ ...this.#parts, routes: this.routes, voters: () => this.#parts.raft.voters }, ids)
   }
 
   async #examineNewVoter(voter: ReplicaKey, address: Address): Promise<InboundResult> {

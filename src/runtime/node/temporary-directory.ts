@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, promises, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs'
 import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { FILE_MODE, FOLDER_MODE } from '#storage/system/node-modes.js'
 
 /*
  * Temporary data directories, for brokers whose data is not meant to persist:
@@ -46,9 +47,9 @@ export function makeTemporaryDirectory(): TemporaryDirectory {
   const pidSpace = currentPidSpace()
   if (pidSpace !== null) {
     const owner: Owner = { pid: process.pid, startTime: readStartTime(process.pid), pidSpace }
-    writeFileSync(join(root, OWNER_FILE), JSON.stringify(owner))
+    writeFileSync(join(root, OWNER_FILE), JSON.stringify(owner), { mode: FILE_MODE })
   }
-  mkdirSync(path)
+  mkdirSync(path, FOLDER_MODE)
   cleaning ??= removeAbandonedDirectories().catch(() => {})
   return { path, remove: () => remove(root) }
 }

@@ -13,6 +13,7 @@ import { shellWord } from '../../kafka-client/failure.js'
 import { abridged, counted, sizeText } from '../../runtime/text.js'
 import { sentence } from './damage.js'
 import { CheckSkipped, type Finding, newError, newWarning } from './finding.js'
+import { openDirectoryFindings } from './open-directories.js'
 import { runbookOf } from './runbooks.js'
 
 type Directory = DescribeLogDirsResponse['results'][number]
@@ -34,6 +35,7 @@ export function* diskFindings(nodeId: number, response: DescribeLogDirsResponse)
     if (uncleanable !== null) yield uncleanableFinding(nodeId, uncleanable)
   }
   yield* setAsideFindings(nodeId, response)
+  yield* openDirectoryFindings(nodeId, response)
 }
 
 export function isNearlyFull({ totalBytes = -1, usableBytes = -1 }: Directory): boolean {

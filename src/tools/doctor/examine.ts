@@ -2,6 +2,8 @@ import { setMaxListeners } from 'node:events'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { DIRECTORY_HEALTH_TAG } from '#protocol/ottla/log-dir-tags.js'
+import { OPEN_QUESTION_TAG } from '#protocol/ottla/open-directories-tag.js'
+import { joinTags } from '#protocol/ottla/private-tag.js'
 import { SCRUB_REQUEST_TAG, SCRUB_STATUS_TAG } from '#protocol/ottla/scrub-tag.js'
 import { batches, unique } from '../../base/lists.js'
 import type { ConfigMap } from '../../config/layers.js'
@@ -40,6 +42,7 @@ import {
   titleOfCheck,
 } from './finding.js'
 import { protocolOf } from './handshake.js'
+import { examineControllerDirectories } from './open-directories.js'
 import {
   isAdministrator,
   isBlocked,
@@ -310,7 +313,7 @@ class Examination {
   }
 
   async disks(): Promise<string> {
-    const request = { topics: [], ...DIRECTORY_HEALTH_TAG.request }
+    const request = { topics: [], ...joinTags(DIRECTORY_HEALTH_TAG.request, OPEN_QUESTION_TAG.write({ voters: [] })) }
     const responses = await this.#askBrokers(async ({ peer }) => {
       const response = await peer.send(DescribeLogDirs, 1, request)
       // The sizes of all replicas make a large response, so ask for them only to explain a full disk.
@@ -427,6 +430,10 @@ class Examination {
     // The test of the links would wait seconds for a demoted broker.
     const testsLinks = quorum.voters.length > 1 && this.#demoted === undefined
     if (testsLinks) this.findings.push(...(await examineLinks(await this.#link())))
+    // The check of the disks has covered the voters that are also brokers.
+    const isBroker = (id: number) => this.#brokers.some(({ nodeId }) => nodeId === id)
+    const others = classifyVoters(quorum, this.#silent).working.filter(id => !isBroker(id) && id !== this.#demoted)
+    if (others.length > 0) this.findings.push(...(await examineControllerDirectories(await this.#link(), others)))
     return `${counted(quorum.voters.length, 'voter')}, node ${quorum.leaderId} is the active controller`
   }
 

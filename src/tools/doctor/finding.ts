@@ -48,6 +48,7 @@ export const FINDING_IDS = [
   'uncleanable',
   'records-set-aside',
   'stray-logs',
+  'open-directory',
   'replica-damaged',
   'records-damaged',
   'records-lost',

@@ -8,7 +8,7 @@ import { Command } from 'commander'
 import { addAdminCommands } from '#src/cli/admin/commands.js'
 import { writeCertificates } from '#src/cli/certificates.js'
 import { Profiles } from '#src/cli/connection/profile-store.js'
-import { SECRET_MODE, writeDurableFile } from '#src/cli/durable-file.js'
+import { writeDurableFile } from '#src/cli/durable-file.js'
 import { startBroker } from '#src/index.js'
 import { openLogDirectory } from '#storage/directory/log-directory.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
@@ -66,10 +66,11 @@ test('a file is synced, then its folder, and so are the parents of new folders',
 test('a link stays a link, a secret gets its mode, and a pipe is written to', onLinux, context => {
   const folder = scratchFolder(context)
   const [file, link, pipe] = ['file', 'link', 'pipe'].map(name => join(folder, name)) as [string, string, string]
-  writeDurableFile(file, 'old')
+  fs.writeFileSync(file, 'old')
+  fs.chmodSync(file, 0o604)
   fs.symlinkSync(file, link)
-  writeDurableFile(link, 'new', { mode: SECRET_MODE })
-  assert.deepEqual([fs.readFileSync(file, 'utf8'), fs.statSync(file).mode & 0o777], ['new', SECRET_MODE])
+  writeDurableFile(link, 'new', 'secret')
+  assert.deepEqual([fs.readFileSync(file, 'utf8'), fs.statSync(file).mode & 0o777], ['new', 0o600])
   spawnSync('mkfifo', [pipe])
   const reader = fs.openSync(pipe, fs.constants.O_RDONLY | fs.constants.O_NONBLOCK)
   context.after(() => fs.closeSync(reader))

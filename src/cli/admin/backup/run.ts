@@ -1,5 +1,6 @@
 /** `ottla backup DESTINATION`: makes one backup, or with --follow one after each interval. */
 
+import { closingCommand } from '../../../base/closing-command.js'
 import { backupGroupOf } from '../../../kafka-client/admin/backup-groups.js'
 import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
 import { Failure, suggestion, usage } from '../../../kafka-client/failure.js'
@@ -7,6 +8,7 @@ import type { ObjectStore } from '../../../object-store/object-store.js'
 import { now, pause, wallTime } from '../../../runtime/node/real-time.js'
 import { OtherClusterError } from '../../../tools/backup/chain.js'
 import { FULL_REMEDY, isDamage } from '../../../tools/backup/format/document.js'
+import { DATA, parseManifestKey } from '../../../tools/backup/format/keys.js'
 import { type BackupManifest, NewerFormatError } from '../../../tools/backup/format/manifest.js'
 import { BackupJob, PruneError } from '../../../tools/backup/job.js'
 import { type Keep, monthsAdvice } from '../../../tools/backup/keep.js'
@@ -60,6 +62,10 @@ function listExcluded({ exclude = [], without = [] }: Options): readonly string[
   return without.includes('schemas') && !exclude.includes(SCHEMAS_TOPIC) ? [...exclude, SCHEMAS_TOPIC] : exclude
 }
 
+function isBackupContent(key: string): boolean {
+  return (key.startsWith(DATA) && key.endsWith('.batches')) || parseManifestKey(key) !== null
+}
+
 class BackupRunner {
   readonly #session: AdminSession
   readonly #options: Options
@@ -93,6 +99,13 @@ class BackupRunner {
   }
 
   async checkDestination(): Promise<void> {
+    const { url } = this.#store
+    const exposure = await this.#store.findExposure?.(isBackupContent, this.#signal)
+    if (exposure) {
+      const remedy = `To close it, run \`${closingCommand(url, exposure)}\`.`
+      this.#session.terminal.note(`Note: every user of this machine can read the earlier backups in ${url}. ${remedy}`)
+    }
+
     const name = this.#markName
     if (name === undefined || this.#options.full) return
     await expectEarlierBackups(this.#session.client, name, this.#store, this.#signal)

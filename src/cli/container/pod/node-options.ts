@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from 'node:fs'
 import { jaasString } from '../../../config/java-text.js'
 import { renderProperties } from '../../../config/properties.js'
 import { addressText } from '../../../runtime/host-addresses.js'
-import { SECRET_MODE, writeDurableFile } from '../../durable-file.js'
+import { writeDurableFile } from '../../durable-file.js'
 import type { PodPlacement } from './placement.js'
 import { CONTROLLERS, hostOf, idsBelow, PORTS, type Pod, type PodSettings } from './settings.js'
 
@@ -17,7 +17,7 @@ const SCRAM = 'org.apache.kafka.common.security.scram.ScramLoginModule required;
 /** Atomically writes a file into the pod's folder for generated files. Returns its path. */
 export function writeRunFile(pod: Pod, name: string, text: string): string {
   const path = `${pod.run}/${name}`
-  writeDurableFile(path, text, { mode: SECRET_MODE })
+  writeDurableFile(path, text, 'secret')
   return path
 }
 

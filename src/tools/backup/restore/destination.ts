@@ -105,6 +105,8 @@ export class RestoreDirectories {
     for (const path of this.#outermost) this.#empty(path)
     for (const path of this.#outermost) markRestoring(disk, path, clusterId)
     for (const path of this.#folder === null ? [] : this.#directories) {
+      // A node's directory inherits the access that an operator has given to the cluster's folder.
+      disk.makeDirectory(path)
       this.#lock(path)
       markRestoring(disk, path, clusterId)
     }
