@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { Failure, Status, usage } from '../kafka-client/failure.js'
 import { isLoopback } from '../runtime/host-addresses.js'
+import { MachineNames } from '../runtime/node/machine-names.js'
 import { whileAlive } from '../runtime/node/real-next-tick.js'
 import { printable } from '../runtime/text.js'
 import { remoteRegistry } from '../serde/registry/remote-registry.js'
@@ -10,6 +11,7 @@ import { CLUSTER_NAME_LENGTH_MAX, parseClusterName, readClusterName } from '../s
 import { CLIENT, startConsole } from '../services/console/server.js'
 import { type ConsoleIdentity, User } from '../services/console/user.js'
 import { parseAddress } from '../services/http/address.js'
+import { type AllowedHosts, parseAllowedHosts } from '../services/http/allowed-hosts.js'
 import { resolveAddressed, type TargetFlags } from './connection/target.js'
 import { createLogger } from './node/logger.js'
 import { say } from './output.js'
@@ -21,6 +23,7 @@ export interface ConsoleFlags extends TargetFlags {
   readonly timeout?: number
   readonly readOnly?: boolean
   readonly clusterName?: string
+  readonly allowedHosts?: readonly string[]
 }
 
 /** Runs until a signal stops it. Resolves with the exit status. */
@@ -44,6 +47,7 @@ async function serve(servers: string | undefined, flags: ConsoleFlags, signal: A
   const { listen, readOnly: isReadOnly = false, timeout: timeoutMs = CLIENT.timeoutMs } = flags
   const address = parseAddress(listen, '127.0.0.1')
   if (address === null) throw usage(`--listen '${listen}': allowed is a port, host:port, or :port for every interface`)
+  const allowedHosts = allowedHostsOfFlag(flags.allowedHosts ?? [])
   const target = await resolveAddressed(servers, flags, process.env, timeoutMs)
   const { properties, settings: given, commandConfig, profile } = target
   const settings = properties.has('client.id') ? given : { ...given, ...CLIENT, timeoutMs }
@@ -65,12 +69,22 @@ async function serve(servers: string | undefined, flags: ConsoleFlags, signal: A
   const token = chosen ?? (needsToken ? randomBytes(18).toString('base64url') : null)
   const { logger } = await createLogger('warn', undefined)
   const options = { login: { identity, token }, tls: null, hasRegistry: remote !== null, nodeId: null, isReadOnly }
-  const server = await startConsole({ ...address, ...options, clusterName, logger })
+  const server = await startConsole({ ...address, ...options, allowedHosts, clusterName, logger })
   const stopped = new Promise(resolve => onSignals(['SIGINT', 'SIGTERM', 'SIGHUP'], resolve))
   const about = profile === null ? '' : ` for profile ${profile}`
   say(`console on ${server.url}${about}${token === chosen ? '' : `\nlog in with the token ${token}`}`)
   await stopped
   await server.close()
+}
+
+function allowedHostsOfFlag(entries: readonly string[]): AllowedHosts {
+  const machine = new MachineNames()
+  try {
+    const patterns = parseAllowedHosts(entries, '--allowed-hosts')
+    return { patterns, setting: 'the flag --allowed-hosts of ottla console', isOwn: name => machine.has(name) }
+  } catch (error) {
+    throw usage((error as Error).message)
+  }
 }
 
 /**

@@ -278,6 +278,11 @@ function addConsole(program: Command): void {
     .option('--timeout <duration>', 'how long to wait for a response of a broker (default: 10s)', timeout)
     .option('--listen <[host:]port>', 'address of the console; on loopback unless a host is given', '8080')
     .option('--registry <url>', 'schema registry URL, or several separated by commas')
+    .option(
+      '--allowed-hosts <names>',
+      'more host names for a console without a token, separated by commas; *.example.com matches subdomains',
+      (text: string, previous: readonly string[] = []) => [...previous, ...text.split(',')],
+    )
     .option('--read-only', 'refuse all changes')
     .option('--cluster-name <name>', "the name on every page; default: the profile's name, or console.cluster.name")
     .action(async (address: string | undefined, flags: ConsoleFlags) => {

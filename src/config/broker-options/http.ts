@@ -1,4 +1,4 @@
-import { atLeast, boolean, int, password, string } from '../option.js'
+import { atLeast, boolean, int, list, password, string } from '../option.js'
 
 const OWN = { importance: 'LOW', internal: true } as const
 
@@ -11,6 +11,12 @@ export const httpOptions = {
     OWN,
   ),
   'http.token': password('Bearer token that HTTP requests need, except /livez and /readyz. Not in Kafka.', OWN),
+  'http.allowed.hosts': list(
+    '',
+    'More host names by which clients may call the metrics, the schema registry and the console without HTTPS or ' +
+      'authentication. *.example.com matches all subdomains, and * every name. Not in Kafka.',
+    OWN,
+  ),
   'http.controls.enable': boolean(
     false,
     'Serves the test controls over HTTP. They can read and delete all data. Not in Kafka.',

@@ -65,6 +65,7 @@ export async function startNodeConsole(parts: ServiceParts, registry: RegistrySe
       nodeId: config.node.nodeId,
       clusterName,
       isReadOnly: config.get('console.read.only'),
+      allowedHosts: parts.allowedHosts,
       audit: () => parts.broker()?.parts?.audit,
       logger,
     })

@@ -4,8 +4,8 @@ import { Failure, Status } from '../../kafka-client/failure.js'
 import type { AuditLog } from '../../request/audit/audit-log.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
 import type { Logger } from '../../runtime/ports.js'
-import { checkOrigin } from '../http/access.js'
 import type { HttpAddress } from '../http/address.js'
+import type { AllowedHosts } from '../http/allowed-hosts.js'
 import { type HttpRequest, json, type Route } from '../http/route.js'
 import { Router } from '../http/router.js'
 import type { ServerTls } from '../http/secure-server.js'
@@ -25,6 +25,7 @@ export const CLIENT = { clientId: 'ottla-console', timeoutMs: 10_000 } as const
 export interface ConsoleOptions extends HttpAddress {
   readonly login: SharedLogin | PersonalLogin
   readonly tls: ServerTls | null
+  readonly allowedHosts?: AllowedHosts
   readonly hasRegistry: boolean
   /** The id of the node that serves the console. Null for the standalone `ottla console`. */
   readonly nodeId: number | null
@@ -38,24 +39,20 @@ export interface ConsoleOptions extends HttpAddress {
 
 /** Serves the page and its API. Rejects with the error of the operating system if it cannot listen. */
 export async function startConsole(options: ConsoleOptions): Promise<HttpServer> {
-  const { host, port, tls, logger } = options
+  const { host, port, tls, allowedHosts, logger } = options
   const logins = new ConsoleLogins(options.login, createNodeClock())
   const end = new AbortController()
   const views = consoleRoutes(end.signal, logger, options.clusterName).map(route =>
     'takesTicket' in route ? route : forUsers(route, logins, options),
   )
   const routes = withTypedAddresses(new Router([...assetRoutes(), ...sessionRoutes(logins, options), ...views]))
-  // Without a login, check the origin to block cross-site requests. With a login, such requests fail anyway: the
-  // session key is not a cookie, so browsers do not send it automatically.
-  const guard = (request: HttpRequest): void => {
-    if (!logins.isRequired) checkOrigin(request, host, 'give the console a token')
-  }
+  const login = logins.isRequired ? 'session' : null
   const release = (): void => {
     logins.close()
     end.abort()
   }
   try {
-    const server = await startHttpServer({ host, port, tls, logger, routes, guard })
+    const server = await startHttpServer({ host, port, tls, login, allowedHosts, logger, routes })
     return { ...server, close: () => server.close().then(release) }
   } catch (error) {
     release()

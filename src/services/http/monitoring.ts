@@ -4,6 +4,7 @@ import { createNodeClock } from '../../runtime/node/clock.js'
 import { Collector } from '../metrics/collector.js'
 import { PROMETHEUS_CONTENT_TYPE, PrometheusText } from '../metrics/prometheus-text.js'
 import { HealthCheck, type HealthReason, ROLLOUT_PAUSED } from './health.js'
+import { allowedHostsOf } from './own-names.js'
 import { type HttpResponse, json, type Route } from './route.js'
 import { type HttpServer, startHttpServer } from './server.js'
 import type { PodMonitoring, ServiceOptions } from './service.js'
@@ -69,11 +70,12 @@ export async function startMonitoring(options: MonitoringOptions): Promise<Monit
 async function listen(
   settings: HttpSettings,
   routes: readonly Route[],
-  { config, logger }: MonitoringOptions,
+  { config, logger, broker }: MonitoringOptions,
 ): Promise<HttpServer | null> {
   const { host, port, token, showsNames, isOptional } = settings
+  const allowedHosts = allowedHostsOf(config, broker)
   try {
-    const server = await startHttpServer({ host, port, token, routes, logger })
+    const server = await startHttpServer({ host, port, token, allowedHosts, routes, logger })
     if (!showsNames) logger.info({}, '/metrics leaves out topics, groups and consumer lag until http.token is set')
     if (config.get('http.controls.enable') && token === null && !isLoopback(host)) {
       logger.warn(

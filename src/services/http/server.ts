@@ -7,13 +7,12 @@ import { MemoryBudget } from '../../runtime/memory-budget.js'
 import { watchDescriptors } from '../../runtime/node/descriptor-watch.js'
 import { listenOn } from '../../runtime/node/listen.js'
 import { plainAddress } from '../../runtime/node/network.js'
-import type { Logger, Millis } from '../../runtime/ports.js'
-import { type AccessRules, checkAccess } from './access.js'
+import type { Millis } from '../../runtime/ports.js'
+import { AccessGuard, type AccessRules } from './access.js'
 import { type HttpAddress, urlOf } from './address.js'
 import { RequestBody } from './body.js'
 import { type HttpRequest, type HttpResponse, json, type Route } from './route.js'
 import { Router } from './router.js'
-import type { ServerTls } from './secure-server.js'
 
 const CONNECTIONS_MAX = 1000
 /** The most pipelined requests that may wait on one connection. */
@@ -28,10 +27,6 @@ const USUAL_HEADERS = { 'cache-control': 'no-store', 'x-content-type-options': '
 
 export interface HttpServerOptions extends HttpAddress, AccessRules {
   readonly routes: readonly Route[] | Pick<Router, 'find'>
-  readonly logger: Logger
-  readonly tls?: ServerTls | null
-  /** Replaces `checkAccess` for routes that are not public. */
-  guard?(request: HttpRequest): void
   /** Builds the response for an error. The default body is `{ "error": message }`. */
   errorOf?(error: HttpError): HttpResponse
 }
@@ -82,6 +77,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
 class Exchanges {
   readonly #options: HttpServerOptions
   readonly #router: Pick<Router, 'find'>
+  readonly #guard: AccessGuard
   readonly #bodies = new MemoryBudget(BODY_BYTES_MAX)
   /** The size of each response that is being sent, oldest first. */
   readonly #unsent = new Map<ServerResponse, number>()
@@ -90,6 +86,7 @@ class Exchanges {
 
   constructor(options: HttpServerOptions) {
     this.#options = options
+    this.#guard = new AccessGuard(options)
     this.#router = 'length' in options.routes ? new Router(options.routes) : options.routes
   }
 
@@ -125,7 +122,7 @@ class Exchanges {
     const { method = 'GET', url = '/', headers } = incoming
     const [path = ''] = url.split('?', 1)
     const socket: Partial<TLSSocket> = incoming.socket as TLSSocket
-    const { guard = request => checkAccess(request, this.#options), errorOf = plainError } = this.#options
+    const { errorOf = plainError } = this.#options
     try {
       const { route, params } = this.#router.find(method, path)
       const request: HttpRequest = {
@@ -139,7 +136,7 @@ class Exchanges {
         bytes: () => body.bytes(),
         json: () => body.json(),
       }
-      if (route.isPublic !== true) guard(request)
+      if (route.isPublic !== true) await this.#guard.check(request)
       return await route.handle(request)
     } catch (error) {
       if (error instanceof HttpError) {

@@ -6,8 +6,10 @@ import type { Logger } from '../../runtime/ports.js'
 import { printable } from '../../runtime/text.js'
 import type { ReportSeries } from '../metrics/catalog.js'
 import type { HttpAddress } from './address.js'
+import type { AllowedHosts } from './allowed-hosts.js'
 import { chooseLoginListener, type LoginListener } from './login-listener.js'
 import { Logins } from './logins.js'
+import { allowedHostsOf } from './own-names.js'
 import type { Route } from './route.js'
 import { addressOfOption } from './settings.js'
 
@@ -32,13 +34,15 @@ export interface PodMonitoring {
 export interface ServiceParts extends ServiceOptions {
   readonly listener: LoginListener
   readonly logins: Logins
+  readonly allowedHosts: AllowedHosts
 }
 
 /** Sets up the logins for the services. Throws with a message for the user if the options are invalid. */
 export function servicePartsOf(options: ServiceOptions): ServiceParts {
   const { config, broker, logger } = options
   const listener = chooseLoginListener(config, broker)
-  return { ...options, listener, logins: new Logins(listener, broker, createNodeClock(), logger) }
+  const logins = new Logins(listener, broker, createNodeClock(), logger)
+  return { ...options, listener, logins, allowedHosts: allowedHostsOf(config, broker) }
 }
 
 /** Starts a server at the address configured by `option`. Rejects with a message that names the option. */

@@ -1,6 +1,5 @@
 import { HttpError, type Method } from '../../base/http.js'
 import type { Broker } from '../../broker/create-broker.js'
-import { checkOrigin } from '../http/access.js'
 import { type Caller, servingNode } from '../http/logins.js'
 import { type HttpRequest, type HttpResponse, json } from '../http/route.js'
 import { Router } from '../http/router.js'
@@ -27,17 +26,16 @@ export class RegistryServer {
 
   /** Starts the server and returns its URL. Rejects with a message for the user. */
   async listen(): Promise<string> {
-    const { listener, logger } = this.#parts
+    const { listener, allowedHosts, logger } = this.#parts
     this.#server = await listenAs('registry.listener', this.#parts, address =>
       startHttpServer({
         ...address,
         logger,
         tls: listener.tls,
+        login: listener.hasSasl ? 'password' : null,
+        allowedHosts,
         // Collapse repeated slashes, which a client sends if its base URL ends with a slash.
         routes: { find: (method, path) => this.#router().find(method, path.replace(/\/{2,}/g, '/')) },
-        // Authentication does not replace the origin check: browsers add cached passwords to cross-site requests too.
-        guard: request =>
-          checkOrigin(request, listener.hasSasl || listener.tls ? '' : address.host, 'change registry.listener'),
         errorOf,
       }),
     )

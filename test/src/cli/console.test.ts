@@ -48,6 +48,17 @@ test("a profile's name ranks above console.cluster.name", { timeout: 60_000 }, a
   assert.equal((await webCall(`${url}/api/session`)).body.clusterName, 'shop')
 })
 
+test('a console without a token answers to the names of --allowed-hosts', { timeout: 60_000 }, async t => {
+  await using kafka = await startBroker()
+  const flags = ['--listen', '0', '--allowed-hosts', 'other.example,proxy.example']
+  const child = spawn(process.execPath, [...COMMAND, kafka.bootstrapServers, ...flags])
+  t.after(() => child.kill())
+  const [, url] = /console on (\S+)/.exec(String(await once(child.stdout, 'data')))!
+  const callAs = (host: string) => webCall(`${url}/api/session`, { headers: { host } })
+  assert.equal((await callAs('proxy.example')).status, 200)
+  assert.match(String((await callAs('site.example')).body.error), /add it to the flag --allowed-hosts/)
+})
+
 test('mistakes end the command with a message', async () => {
   const gone = await startBroker()
   await gone.close()

@@ -115,6 +115,7 @@ function defaultOptions(pod: Pod, settings: PodSettings, { rack, external }: Pod
     ...(rack === null ? {} : { 'broker.rack': rack }),
     'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512',
     ...Object.fromEntries(forClients),
+    'http.allowed.hosts': settings.hosts.join(','),
     ...(hasWeb ? { 'http.login.listener.name': 'CLIENT' } : {}),
     // Let the node reload a renewed certificate even if its subject or host names have changed.
     'ssl.allow.dn.changes': 'true',
