@@ -52,13 +52,25 @@ export class ConsoleLogins {
     const login = this.#login
     if ('logIn' in login) {
       const identity = await login.logIn(credentials, request.clientAddress)
-      const user = identity && new User(identity)
-      if (user !== null) return this.#sessions.open({ name: user.identity.name, user, close: () => user.close() })
+      if (identity !== null) return this.#openPersonal(identity)
     } else if (login.token !== null && 'token' in credentials && isSameToken(credentials.token, login.token)) {
       return this.#sessions.open({ name: null, user: this.#shared!, close: () => {} })
     }
     await pause(REFUSAL_DELAY_MS)
     throw new HttpError(401, 'token' in credentials ? 'The token is wrong.' : 'The user name or the password is wrong.')
+  }
+
+  #openPersonal(identity: ConsoleIdentity): string {
+    const user = new User(identity)
+    const ended = new AbortController()
+    const close = (): void => {
+      ended.abort()
+      user.close()
+    }
+    const key = this.#sessions.open({ name: identity.name, user, close })
+    const end = (): void => this.#sessions.end(key)
+    identity.untilRevoked?.(ended.signal).then(end, end)
+    return key
   }
 
   logOut(request: HttpRequest): void {

@@ -51,8 +51,12 @@ export async function startNodeConsole(parts: ServiceParts, registry: RegistrySe
         return login !== null && login.validUntil > wallTime() ? login : null
       }
       const login = await current()
-      const isValid = async () => (await current()) !== null
-      return login && { ...identityOf(login, clientAddress), isValid }
+      if (login === null) return null
+      return {
+        ...identityOf(login, clientAddress),
+        isValid: async () => !login.isScramChanged() && (await current()) !== null,
+        untilRevoked: signal => logins.untilRevoked(login, signal),
+      }
     },
   }
   const server = await listenAs('console.listener', parts, address => {
@@ -61,11 +65,11 @@ export async function startNodeConsole(parts: ServiceParts, registry: RegistrySe
       ...address,
       login: listener.hasSasl ? personal : { identity: identityOf(null, '127.0.0.1'), token },
       tls: listener.tls,
+      allowedHosts: parts.allowedHosts,
       hasRegistry: registry !== null,
       nodeId: config.node.nodeId,
       clusterName,
       isReadOnly: config.get('console.read.only'),
-      allowedHosts: parts.allowedHosts,
       audit: () => parts.broker()?.parts?.audit,
       logger,
     })

@@ -90,10 +90,16 @@ function forUsers(route: ConsoleRoute, logins: ConsoleLogins, options: ConsoleOp
     expectClusterName(request, clusterName)
     if (user === null) throw notLoggedIn()
     if (isReadOnly && !isReading) throw new HttpError(403, 'This console is read-only.')
+    if (!isReading) {
+      // A change outlives its session once it has begun, so it must not begin with a body that was held back.
+      await request.bytes()
+      if ((await logins.userOf(request)) === null) throw notLoggedIn()
+    }
     const context = await user.context()
     try {
       await expectClusterId(request, context, isReading)
-      return json(await route.handle(request, context))
+      const result = route.handle(request, context)
+      return json(await (isReading ? result : user.finish(result)))
     } catch (error) {
       // The token may have expired, or the password may have changed, during the request.
       if ((await logins.userOf(request)) === null) throw notLoggedIn()

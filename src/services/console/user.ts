@@ -9,6 +9,8 @@ export interface ConsoleIdentity {
   readonly name: string | null
   /** False after the password has changed or the token has expired. */
   isValid(): Promise<boolean>
+  /** Resolves when the password changes or the user is deleted, or when `signal` aborts. */
+  untilRevoked?(signal: AbortSignal): Promise<void>
   /** Returns the current broker instance, or null for `ottla console`. Throws HttpError if the node is down. */
   node(): Broker | null
   connect(node: Broker | null): Promise<Pick<ConsoleContext, 'settings' | 'registry' | 'history'>>
@@ -18,6 +20,8 @@ export interface ConsoleIdentity {
 export class User {
   readonly identity: ConsoleIdentity
   #current: { node: Broker | null; context: Promise<ConsoleContext>; end: AbortController } | null = null
+  /** The changes in progress. They keep the client open. */
+  readonly #changes = new Set<Promise<unknown>>()
 
   constructor(identity: ConsoleIdentity) {
     this.identity = identity
@@ -40,10 +44,20 @@ export class User {
     return context
   }
 
+  /**
+   * Lets a change finish even if the session ends meanwhile. A user who sets their own password ends their session with
+   * the first of several steps, and the old password would remain for the other mechanisms.
+   */
+  finish<T>(change: Promise<T>): Promise<T> {
+    this.#changes.add(change)
+    return change.finally(() => this.#changes.delete(change))
+  }
+
   close(): void {
     this.#current?.end.abort()
+    const finished = Promise.allSettled(this.#changes)
     // Ignore a failure to connect here: the request that created the context has already reported it.
-    this.#current?.context.then(({ client }) => client.close()).catch(() => {})
+    this.#current?.context.then(({ client }) => finished.then(() => client.close())).catch(() => {})
     this.#current = null
   }
 }

@@ -20,12 +20,19 @@ const ACCEPTED_MAX = 10_000
 const CHECKS_MAX = 100
 const CHALLENGE = { 'www-authenticate': 'Basic realm="Ottla", charset="UTF-8"' }
 
-export interface HttpLogin {
+interface SaslLogin {
   readonly principal: Principal
   /** The SASL client for authenticating to brokers as this user. */
   readonly mechanism: ClientMechanism
   /** When the login expires, in wall time. */
   readonly validUntil: Millis
+}
+
+export interface HttpLogin extends SaslLogin {
+  /** The mechanisms that accepted the login. */
+  readonly acceptedBy: ListenerMechanisms
+  /** Whether a SCRAM credential of the user has been replaced or deleted since the login, even if it was set back. */
+  isScramChanged(): boolean
 }
 
 /** Checks the credentials of HTTP clients with the SASL mechanisms or the certificate rules of a Kafka listener. */
@@ -76,7 +83,7 @@ export class Logins {
     const earlier = known.get(key)
     if (earlier !== undefined) {
       const login = await earlier
-      if (login === null || login.validUntil > wallTime()) return login
+      if (login === null || (login.validUntil > wallTime() && !login.isScramChanged())) return login
       if (known.get(key) !== earlier) return this.logIn(credentials, clientAddress)
     }
     const checks = this.#checksByAddress.get(clientAddress) ?? 0
@@ -94,6 +101,28 @@ export class Logins {
     return login
   }
 
+  /**
+   * Resolves when the user's password changes, the user is deleted, the node stops, or `signal` aborts. Checking at
+   * each request would not be enough: the password may be set back meanwhile, and a download needs no further request.
+   */
+  async untilRevoked(login: HttpLogin, signal: AbortSignal): Promise<void> {
+    const parts = this.#broker()?.parts
+    if (!parts) return
+    const { mechanism } = login
+    let { acceptedBy } = login
+    while (!signal.aborted && !login.isScramChanged()) {
+      const mechanisms = this.#mechanisms(parts)
+      if (mechanisms === acceptedBy) {
+        if (!(await untilMetadataChanges(parts, signal))) return
+        continue
+      }
+      // The SASL configs have changed, and they hold the passwords of PLAIN. Most changes concern other users.
+      if (!mechanisms.names.includes(mechanism.name)) return
+      if (mechanism.name === 'PLAIN' && (await exchange(mechanisms, mechanism, []).catch(() => null)) === null) return
+      acceptedBy = mechanisms
+    }
+  }
+
   #knownLogins(parts: NodeParts): Map<string, Promise<HttpLogin | null>> {
     const source = this.#mechanisms(parts)
     if (source !== this.#source) this.#known = new Map()
@@ -104,12 +133,13 @@ export class Logins {
   async #check(parts: NodeParts, credentials: Credentials, clientAddress: string): Promise<HttpLogin | null> {
     const mechanisms = this.#mechanisms(parts)
     const reasons: string[] = []
+    const isScramChanged = watchScramCredentials(credentials, parts)
     const attempt = () => firstLogin(mechanisms, credentials, reasons)
     // Check one password at a time, because SCRAM's key derivation shares the thread pool with log syncs.
     const check = 'token' in credentials ? attempt() : this.#lastPasswordCheck.then(attempt)
     if ('password' in credentials) this.#lastPasswordCheck = check
     const login = await check
-    if (login !== null) return login
+    if (login !== null) return { ...login, acceptedBy: mechanisms, isScramChanged }
     // Log the reason only for tokens. For passwords it quotes the user name, which may be a misplaced secret.
     const reason = 'token' in credentials && reasons.length > 0 ? `: ${reasons[0]}` : ''
     this.#log.warn({}, `failed HTTP authentication from ${clientAddress}${reason}`)
@@ -151,12 +181,38 @@ function loginCacheKey(credentials: Credentials, { image }: NodeParts): string {
   return hash.digest('base64')
 }
 
+/**
+ * Returns a function that tells whether one of the user's current SCRAM credentials is gone. It compares objects and
+ * not bytes, because the same password with the same salt gives the same bytes again.
+ */
+function watchScramCredentials(credentials: Credentials, { image }: NodeParts): () => boolean {
+  if ('token' in credentials) return () => false
+  const read = () => SCRAM_MECHANISMS.map(({ type }) => image().scram.credential(type, credentials.username))
+  const before = read()
+  return () => read().some((now, index) => before[index] !== undefined && now !== before[index])
+}
+
+/** Resolves with true when more metadata is published, and with false if the node stops or `signal` aborts. */
+function untilMetadataChanges({ publisher }: NodeParts, signal: AbortSignal): Promise<boolean> {
+  const wait = publisher.beginWait(publisher.publishedOffset + 1)
+  return new Promise(resolve => {
+    const end = (hasChanged: boolean): void => {
+      wait.cancel()
+      signal.removeEventListener('abort', giveUp)
+      resolve(hasChanged)
+    }
+    const giveUp = (): void => end(false)
+    signal.addEventListener('abort', giveUp)
+    wait.reached.then(() => end(true), giveUp)
+  })
+}
+
 /** Tries each enabled SASL mechanism, since HTTP credentials do not specify one. Collects failures in `reasons`. */
 async function firstLogin(
   mechanisms: ListenerMechanisms,
   credentials: Credentials,
   reasons: string[],
-): Promise<HttpLogin | null> {
+): Promise<SaslLogin | null> {
   for (const name of mechanisms.names) {
     const mechanism = createMechanism(name, credentials)
     const login = mechanism && (await exchange(mechanisms, mechanism, reasons).catch(() => null))
@@ -169,7 +225,7 @@ async function exchange(
   mechanisms: ListenerMechanisms,
   mechanism: ClientMechanism,
   reasons: string[],
-): Promise<HttpLogin | null> {
+): Promise<SaslLogin | null> {
   const server = mechanisms.begin(mechanism.name)
   const client = mechanism.begin()
   for (let message = await client.step(null); message !== null; ) {
