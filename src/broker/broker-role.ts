@@ -4,6 +4,7 @@ import { BrokerHeartbeat } from '#protocol/messages/broker-heartbeat.js'
 import { BrokerRegistration } from '#protocol/messages/broker-registration.js'
 import { deferred } from '#storage/control-flow.js'
 import { type LogDirectory, lockName } from '#storage/directory/log-directory.js'
+import { refusesAcls } from '../config/authorizer.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { TopicMaker } from '../controller/internal-topics.js'
 import { ConsumerGroups } from '../coordinator/group/consumer/consumer-groups.js'
@@ -17,6 +18,7 @@ import { DEMOTION_FEATURE } from '../metadata/demotion.js'
 import type { MetadataImage } from '../metadata/image.js'
 import { ProducerIdBlocks } from '../metadata/producer-id-blocks.js'
 import type { MetadataPublisher } from '../metadata/publisher.js'
+import { NO_AUTHORIZER_FEATURE } from '../metadata/registration/authorizer-feature.js'
 import { BrokerLifecycle } from '../metadata/registration/broker-lifecycle.js'
 import { COPY_FEATURE } from '../metadata/registration/copy-feature.js'
 import { HAND_OVER_FEATURE } from '../metadata/registration/hand-over-feature.js'
@@ -556,6 +558,7 @@ export class BrokerRole {
         COPY_FEATURE,
         DEMOTION_FEATURE,
         HAND_OVER_FEATURE,
+        ...(refusesAcls(config.values) ? [NO_AUTHORIZER_FEATURE] : []),
         integrity(),
       ],
       rack: node.rack,

@@ -48,6 +48,7 @@ import { NodeSecurity } from './network/security.js'
 import { buildClosedLimits, buildLimits, listen, type NodeServices, openServer } from './network/serving.js'
 import type { NodeParts } from './node-parts.js'
 import type { BrokerPorts } from './ports.js'
+import { expectNoIgnoredAcls, storedSecurityChecks } from './stored-security.js'
 import { expectNoTieredLogs, tieredTopicChecks } from './tiering/tiered-topics.js'
 
 /** The maximum number of waiting requests to the active controller. */
@@ -162,6 +163,7 @@ export class Node {
     // Load zstd during the start, so that the first batch does not wait for it. Embedded brokers load it when needed.
     const zstd = areCompressionsAtHand() ? null : loadCompression('zstd').catch(error => this.#warnOfZstd(error))
 
+    expectNoIgnoredAcls(this.#config, () => this.#quorum.storedRecords())
     this.#watches.start()
     this.#setAside.start()
 
@@ -491,6 +493,11 @@ export class Node {
       features,
       ...tieredTopicChecks(this.#config, this.#ports.logger),
       this.#dynamic,
+      storedSecurityChecks({
+        config: this.#options,
+        logger: this.#ports.logger,
+        stopServing: () => void this.#server.close(),
+      }),
       this.#quotas,
       this.#rates,
       closeWithoutLeaders(this.#server, () => this.#leaving !== null),

@@ -5,7 +5,14 @@ import { type Problem, problem } from './problem.js'
 /** The only value of `authorizer.class.name` that turns authorization on. */
 export const STANDARD_AUTHORIZER = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
 
-/** Static options of the authorizer. As in Kafka, setting them dynamically is accepted, but has no effect. */
+export const ACLS_WITHOUT_AUTHORIZER = 'allow.acls.without.authorizer'
+
+/** Whether a node has no authorizer, and may not ignore ACLs either. */
+export function refusesAcls(values: BrokerValues): boolean {
+  return values['authorizer.class.name'] === '' && !values[ACLS_WITHOUT_AUTHORIZER]
+}
+
+/** Static options of the authorizer. Kafka stores dynamic values for them, which have no effect. */
 export const AUTHORIZER_OPTIONS: readonly string[] = ['super.users', 'allow.everyone.if.no.acl.found']
 
 /** The principals in `super.users`. Semicolons separate them, because names from certificates contain commas. */

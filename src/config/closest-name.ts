@@ -23,7 +23,7 @@ function distanceOf(wanted: string, candidate: string): number {
 }
 
 /** Returns the Levenshtein distance: the number of single-character edits that turn one text into the other. */
-function editDistance(one: string, other: string): number {
+export function editDistance(one: string, other: string): number {
   let row = Array.from({ length: other.length + 1 }, (_, index) => index)
   for (let i = 1; i <= one.length; i++) {
     const next = [i]

@@ -13,13 +13,17 @@ const OF_MECHANISM = /^(sasl\.(?!enabled\.mechanisms$|mechanism\.|server\.max\.)
 const OF_ALL_MECHANISMS = ['sasl.enabled.mechanisms', 'sasl.server.max.receive.size']
 const MECHANISMS = ['plain', 'scram-sha-256', 'scram-sha-512', 'oauthbearer']
 
+/** The listeners whose configs a node reads, in lower case. They include those that it connects to as a client. */
+export function listenersOf(node: NodeConfig): string[] {
+  const names = [...node.listeners.map(one => one.name), ...node.controllerListenerNames, node.interBrokerListenerName]
+  return [...new Set(names.map(one => one.toLowerCase()))]
+}
+
 /** Explains why `node` ignores a config with a listener prefix. Returns null if it is read, or has no such prefix. */
 export function whyPrefixIsIgnored(name: string, node: NodeConfig): string | null {
   if (!name.startsWith(LISTENER_PREFIX)) return null
   const rest = name.slice(LISTENER_PREFIX.length)
-  // A node also reads the configs of the listeners that it connects to as a client.
-  const names = [...node.listeners.map(one => one.name), ...node.controllerListenerNames, node.interBrokerListenerName]
-  const listeners = [...new Set(names.map(one => one.toLowerCase()))]
+  const listeners = listenersOf(node)
   const listener = listeners.find(one => rest.startsWith(`${one}.`))
   if (listener === undefined) return whyNoListener(rest, listeners, node.nodeId)
 

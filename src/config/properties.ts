@@ -102,8 +102,12 @@ function unescapeText(text: string): string | null {
 const UNESCAPED_WINDOWS_PATH = /(?:^|,)\s*(?:[A-Za-z]:|\.\.?|\\\\[\w.-]+)\\\w/
 const PATH_ADVICE = 'write a path with / or with \\\\'
 
-/** Parses a properties file. `fileName` is for messages. */
-export function parseProperties(text: string, fileName: string): PropertiesFile {
+/** Parses a properties file. `fileName` is for messages. A repeated name is an error if `undoesProtection` says so. */
+export function parseProperties(
+  text: string,
+  fileName: string,
+  undoesProtection?: (name: string, earlier: string, later: string) => boolean,
+): PropertiesFile {
   const properties = new Map<string, string>()
   const lines = new Map<string, number>()
   const problems: string[] = []
@@ -128,6 +132,9 @@ export function parseProperties(text: string, fileName: string): PropertiesFile 
     } else {
       const earlier = lines.get(name)
       if (earlier !== undefined) warnings.push(`${fileName}:${line}: ${name} overrides its value in line ${earlier}`)
+      if (earlier !== undefined && undoesProtection?.(name, properties.get(name)!, value)) {
+        problems.push(`${fileName}:${line}: ${name} takes back the protection of line ${earlier}; remove one of them`)
+      }
       if (isWindowsPath) {
         warnings.push(`${fileName}:${line}: ${name} loses its backslashes, as in Kafka; ${PATH_ADVICE}`)
       }

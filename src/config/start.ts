@@ -6,6 +6,7 @@ import { type Endpoint, readEndpoints, readSecurityProtocolMap, type SecurityPro
 import { type BrokerValues, brokerOptionOf, brokerOptions, listenerBaseName } from './options.js'
 import { describeProblem, type Problem, problem, requirement } from './problem.js'
 import { type ProviderSources, resolveVariables } from './providers.js'
+import { securityProblems } from './security/problems.js'
 import { tieringProblems } from './tiering/tiering-settings.js'
 import { parseHostPort, parseValue } from './values.js'
 import { startWarnings } from './warnings.js'
@@ -56,6 +57,8 @@ export function brokerConfigFrom(input: StartInput): StartConfig {
   const bound = problems.length > 0 || node.node === null ? null : bindListeners(node.node, staticConfig, input)
   const config = bound?.config ?? null
   if (bound !== null) problems.push(...bound.problems, ...tieringProblems(bound.config))
+  const isMapGiven = input.properties.has('listener.security.protocol.map')
+  if (config !== null) problems.unshift(...securityProblems(config, isMapGiven))
   if (config === null || problems.length > 0) {
     const lines = problems.map(
       found => describeProblem(found, input.origins?.get(found.option) ?? null) + adviceFor(found, values, input),
@@ -116,7 +119,7 @@ function adviceFor({ option, message }: Problem, values: BrokerValues, { origins
     const where = origins?.has(namesOption) ? ` (${origins.get(namesOption)})` : ''
     if (absent !== undefined) return `. Check ${namesOption}${where}: no listener is called ${absent}`
   }
-  return brokerOptionOf(option)?.type === 'CLASS'
+  return brokerOptionOf(option)?.type === 'CLASS' && message.startsWith('Invalid value')
     ? " Ottla cannot load Java classes; it knows only the names of Kafka's own."
     : ''
 }

@@ -5,7 +5,7 @@ import { CreateAcls, type CreateAclsRequest } from '#protocol/messages/create-ac
 import { ConfigError, OperationError } from '../base/errors.js'
 import { batches } from '../base/lists.js'
 import type { Broker } from '../broker/create-broker.js'
-import { STANDARD_AUTHORIZER } from '../config/authorizer.js'
+import { ACLS_WITHOUT_AUTHORIZER, STANDARD_AUTHORIZER } from '../config/authorizer.js'
 import { jaasString } from '../config/java-text.js'
 import type { ConfigMap } from '../config/layers.js'
 import { USER_RECORDS_MAX } from '../controller/command.js'
@@ -26,6 +26,7 @@ const LISTENER_OPTIONS = ['listeners', 'listener.security.protocol.map', 'contro
 /** Turns the arguments `tls`, `users`, `acls` and `superUsers` into Kafka's options and metadata. */
 export class EmbeddedSecurity implements EmbeddedTls {
   readonly #hasTls: boolean
+  readonly #isRestored: boolean
   readonly #users: readonly (readonly [name: string, password: string])[] | null
   readonly #acls: CreateAclsRequest['creations']
   /** The users who need no ACLs; null if the authorizer is off. */
@@ -34,13 +35,14 @@ export class EmbeddedSecurity implements EmbeddedTls {
   #options: Readonly<Record<string, string>> = {}
 
   /** Throws TypeError for invalid arguments. */
-  constructor({ tls = false, users, acls, superUsers }: SecurityOptions) {
+  constructor({ tls = false, users, acls, superUsers, restore }: SecurityOptions & { readonly restore?: unknown }) {
     if (typeof tls !== 'boolean') throw new TypeError('tls: allowed is true or false; own certificates go into options')
     const isName = (name: unknown): boolean => typeof name === 'string' && /^[^;]+$/.test(name)
     if (superUsers !== undefined && !(Array.isArray(superUsers) && superUsers.every(isName))) {
       throw new TypeError('superUsers: allowed is a list of names without ";"')
     }
     this.#hasTls = tls
+    this.#isRestored = restore !== undefined
     this.#users = users === undefined ? null : checkedUsers(users)
     this.#acls = parseAclRules(acls ?? [])
     this.#superUsers = superUsers ?? (acls === undefined ? null : [])
@@ -77,7 +79,10 @@ export class EmbeddedSecurity implements EmbeddedTls {
     for (const name of [client, NODE_LISTENER, 'CONTROLLER']) {
       if (name === client && !client.startsWith('SASL')) continue
       options[`listener.name.${name.toLowerCase()}.plain.sasl.jaas.config`] = jaas
-      if (name !== client) options[`listener.name.${name.toLowerCase()}.sasl.enabled.mechanisms`] = 'PLAIN'
+      if (name === client) continue
+      options[`listener.name.${name.toLowerCase()}.sasl.enabled.mechanisms`] = 'PLAIN'
+      // A user's ssl.client.auth is meant for the clients' listener.
+      if (this.#hasTls) options[`listener.name.${name.toLowerCase()}.ssl.client.auth`] = 'none'
     }
     if (this.#superUsers !== null) options['authorizer.class.name'] = STANDARD_AUTHORIZER
     this.#options = this.#hasTls ? { ...options, ...(await this.#tlsOptions()) } : options
@@ -125,7 +130,8 @@ export class EmbeddedSecurity implements EmbeddedTls {
   /** Returns the security options of a node, overridden by the user's `options`. */
   optionsWith(options: BrokerOptions | undefined, isBroker = true): ConfigMap {
     const given = new Map(optionTexts(options))
-    if (!this.#isUsed) return given
+    // A test that asks for no security wants the records of a backup, whatever ACLs came with them.
+    if (!this.#isUsed) return this.#isRestored ? new Map([[ACLS_WITHOUT_AUTHORIZER, 'true'], ...given]) : given
     const conflict = LISTENER_OPTIONS.find(name => given.has(name))
     if (conflict !== undefined)
       throw new ConfigError(`options: ${conflict} cannot be combined with tls, users, acls or superUsers`)

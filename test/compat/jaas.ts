@@ -29,3 +29,10 @@ export function saslOptions(listener: string, mechanisms: Partial<Record<Mechani
 export function scramUser(name: string, password: string): string[] {
   return ['SCRAM-SHA-256', 'SCRAM-SHA-512'].map(mechanism => `${mechanism}=[name=${name},password=${password}]`)
 }
+
+/** Returns the broker option with which a listener accepts OAuth tokens without a signature. */
+export function unsignedTokensOption(listener: string): string {
+  const handler = 'oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler'
+  const prefix = `listener.name.${listener.toLowerCase()}.oauthbearer`
+  return `${prefix}.sasl.server.callback.handler.class=org.apache.kafka.common.security.${handler}`
+}

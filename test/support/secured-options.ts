@@ -1,4 +1,5 @@
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
+import { OAuthClass } from '#src/security/sasl/classes.js'
 
 /** They log in with PLAIN and the password NAME-secret. Only admin is a super user. */
 const USERS = ['admin', 'alice', 'bob', 'carol', 'nobody', 'broker']
@@ -16,6 +17,7 @@ export function securedOptions(nodeUser = 'admin'): Record<string, string> {
     'sasl.mechanism.inter.broker.protocol': 'PLAIN',
     'sasl.mechanism.controller.protocol': 'PLAIN',
     'listener.name.plaintext.sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER',
+    'listener.name.plaintext.oauthbearer.sasl.server.callback.handler.class': OAuthClass.unsecuredValidator,
     'listener.name.plaintext.oauthbearer.sasl.jaas.config':
       'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="admin";',
     'listener.name.plaintext.plain.sasl.jaas.config': plain,

@@ -1,7 +1,10 @@
 import type { NamedValue } from '../../config/alter.js'
+import { AUTHORIZER_OPTIONS } from '../../config/authorizer.js'
 import { variableProblem } from '../../config/broker-change.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { type Endpoint, type SecurityProtocol, usesSasl, usesTls } from '../../config/listeners.js'
+import { describeProblem } from '../../config/problem.js'
+import { addedSecurityProblems } from '../../config/security/problems.js'
 import type { OptionsProblem } from '../../handlers/support/checked-options.js'
 import { createDialer } from '../../peers/dialer.js'
 import { type PeerNetwork, Reachability } from '../../peers/reachability.js'
@@ -15,6 +18,7 @@ import type { GateTls, ListenerSecurity } from '../../server/gate.js'
 import { withStoredOptions } from '../dynamic-config.js'
 import type { BrokerPorts } from '../ports.js'
 import { listenersProblem, prefixProblem } from './listener-changes.js'
+import { expectNoIgnoredProperties } from './security-properties.js'
 
 /** TLS and SASL of a node, for its listeners and its connections to other nodes. Loads their code on demand. */
 export class NodeSecurity {
@@ -24,6 +28,8 @@ export class NodeSecurity {
   readonly #config: BrokerConfig
   readonly #ports: BrokerPorts
   readonly #peersLogger: Logger
+  /** The configuration with the dynamic configs. */
+  #current: BrokerConfig
   #tls: NodeTls | null = null
   #sasl: NodeSasl | null = null
   #replacesSilent: boolean
@@ -31,6 +37,7 @@ export class NodeSecurity {
 
   constructor(config: BrokerConfig, ports: BrokerPorts) {
     this.#config = config
+    this.#current = config
     this.#replacesSilent = config.get('sick.broker.timeout.ms') > 0
     this.#ports = { ...ports, logger: ports.logger.child({ component: 'security' }) }
     this.#peersLogger = ports.logger.child({ component: 'peers' })
@@ -46,6 +53,9 @@ export class NodeSecurity {
     const names = [...listeners.map(({ name }) => name), ...controllerListenerNames.slice(0, 1)]
     const protocols = names.map(name => this.#protocolOf(name))
     try {
+      if (this.#ports.systemProperties !== undefined) {
+        await expectNoIgnoredProperties(config, this.#ports.systemProperties, this.#ports.disk)
+      }
       if (protocols.some(usesTls)) {
         const { openNodeTls } = await import('../../security/tls/node-tls.js')
         this.#tls = await openNodeTls(config, this.#ports)
@@ -92,6 +102,10 @@ export class NodeSecurity {
    */
   checkChange(changes: readonly NamedValue[], next: BrokerConfig | null): OptionsProblem {
     const changesOf = (pattern: RegExp) => changes.filter(({ name }) => pattern.test(name))
+    const ofAuthorizer = changes.find(({ name, value }) => value !== null && AUTHORIZER_OPTIONS.includes(name))
+    if (ofAuthorizer !== undefined) {
+      return `${ofAuthorizer.name} takes effect only at start. Change it in the static configuration, and restart the node`
+    }
     const ofSasl = changesOf(/(^|\.)sasl\./)
     if (next === null) return ofSasl.length === 0 ? null : this.#checkSasl(ofSasl, null)
     const values = new Map(changes.map(({ name, value }) => [name, value ?? '']))
@@ -99,7 +113,11 @@ export class NodeSecurity {
       variableProblem(values, next.staticConfig) ??
       (changesOf(/^listener(s|\.security\.protocol\.map)$/).length > 0 ? listenersProblem(next) : null) ??
       this.#checkTls(changesOf(/(^|\.)ssl\./), next)
-    return problem ?? (this.#sasl === null || ofSasl.length === 0 ? null : this.#checkSasl(ofSasl, next))
+    if (problem !== null) return problem
+    const [added] = addedSecurityProblems(this.#current, next)
+    const ineffective = added === undefined ? null : describeProblem(added, null)
+    if (this.#sasl === null || ofSasl.length === 0) return ineffective
+    return this.#checkSasl(ofSasl, next).then(found => found ?? ineffective)
   }
 
   #checkTls(changes: readonly NamedValue[], next: BrokerConfig): string | null {
@@ -123,6 +141,7 @@ export class NodeSecurity {
   }
 
   onOptions(config: BrokerConfig): void {
+    this.#current = config
     this.#replacesSilent = config.get('sick.broker.timeout.ms') > 0
     this.#tls?.onOptions(config)
     void this.#sasl?.onOptions(config)

@@ -7,10 +7,12 @@
 import { isControllerListener, loopbackOfController } from '../../config/binding/addresses.js'
 import { closestName } from '../../config/closest-name.js'
 import { parseProperties } from '../../config/properties.js'
+import { undoesProtection } from '../../config/security/repeated-lines.js'
 import { type ConfigSource, type Environment, fileSource, optionOfVariable } from '../../config/sources.js'
 import { JAVA_VARIABLES, systemPropertiesOf } from '../../config/system-properties.js'
 import { printable } from '../../runtime/text.js'
 import type { LogLevelName } from '../node/logger.js'
+import { findIgnoredSecurity } from './security-variables.js'
 
 /** The default cluster id, the same as in the apache/kafka image. */
 export const CLUSTER_ID_DEFAULT = '5L6g3nShT-eMCtK--X86sw'
@@ -98,7 +100,9 @@ export function readImageOptions(
   let bitnamiWarnings: readonly string[] = []
   try {
     const variables = variablesOf(environment, assignments)
+    const ignored = findIgnoredSecurity(variables)
     bitnamiWarnings = removeBitnamiVariables(variables)
+    if (ignored.length > 0) throw new ImageError(ignored.join('\n'))
     const warnings = [...bitnamiWarnings]
     checkController(variables)
     const derivedFrom = deriveListeners(variables)
@@ -294,7 +298,7 @@ function sourcesOf(variables: Variables, files: ImageFiles): readonly ConfigSour
   const sources: ConfigSource[] = []
   const mounted = files.read(MOUNTED_PROPERTIES)
   if (mounted !== null) {
-    const file = parseProperties(mounted, MOUNTED_PROPERTIES)
+    const file = parseProperties(mounted, MOUNTED_PROPERTIES, undoesProtection)
     if (!file.ok) throw new ImageError(file.problems.join('\n'))
     sources.push(fileSource(MOUNTED_PROPERTIES, file))
   }

@@ -42,6 +42,7 @@ const CLUSTER_MINIMUMS: Minimums = {
 
 /** Only the defaults of these configs are known to be safe. */
 const PROTECTIONS: readonly BrokerOptionName[] = [
+  'allow.acls.without.authorizer',
   'allow.everyone.if.no.acl.found',
   'clock.skew.max.ms',
   'http.controls.enable',

@@ -12,6 +12,7 @@ import type { ConfigMap } from '../../config/layers.js'
 import type { Problem } from '../../config/problem.js'
 import { noWaitingProfile, singleNodeProfile } from '../../config/profiles.js'
 import { parseProperties } from '../../config/properties.js'
+import { undoesProtection } from '../../config/security/repeated-lines.js'
 import { singleNodeOptions } from '../../config/single-node.js'
 import { type ConfigSource, fileSource, mergeSources } from '../../config/sources.js'
 import { brokerConfigFrom, type StartInput } from '../../config/start.js'
@@ -59,7 +60,7 @@ function readFile(path: string): ReturnType<typeof parseProperties> {
     const problem = `${path}: ${(error as Error).message}; allowed is the path of a server.properties file`
     return { ok: false, problems: [problem] } as ReturnType<typeof parseProperties>
   }
-  return parseProperties(text, path)
+  return parseProperties(text, path, undoesProtection)
 }
 
 /** Reads the properties file, and converts the flags that stand for one option. Later sources take precedence. */

@@ -4,6 +4,7 @@ import { loadCompressionsWhenNeeded } from '#protocol/records/compression/compre
 import { deferred } from '#storage/control-flow.js'
 import { LogError } from '#storage/log-error.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
+import { ConfigError } from '../../base/errors.js'
 import { type Broker, readyLine } from '../../broker/create-broker.js'
 import type { BrokerPorts } from '../../broker/ports.js'
 import { openConfiguredStore } from '../../broker/tiering/tiering-switch.js'
@@ -250,8 +251,8 @@ async function endNode(
   stopRequests: StopRequests,
 ): Promise<number> {
   if (reason instanceof Error) {
-    // Omit the stack trace for a failed disk or a conflicting metadata history: the message explains those.
-    const isExplained = reason instanceof LogError || reason instanceof OtherHistoryError
+    // Omit the stack trace for a failed disk, a conflicting metadata history or a config: the message explains those.
+    const isExplained = [LogError, OtherHistoryError, ConfigError].some(type => reason instanceof type)
     logger.fatal(isExplained ? {} : { err: reason }, `the broker failed: ${reason.message}`)
     await node.abandon()
     return FAILED

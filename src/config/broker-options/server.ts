@@ -57,6 +57,11 @@ export const serverOptions = {
     importance: 'MEDIUM',
     internal: true,
   }),
+  'allow.acls.without.authorizer': boolean(
+    false,
+    'Lets a node without an authorizer run although the cluster has ACLs. It then allows everything. Not in Kafka.',
+    { importance: 'MEDIUM', internal: true },
+  ),
   'early.start.listeners': list(
     null,
     'Controller listeners that serve super users before the ACLs are loaded; by default all of them.',

@@ -15,6 +15,8 @@ import { subjectOf } from '../../metadata/acl/acl-index.js'
 import type { AclEntry, AclsImage } from '../../metadata/image.js'
 import { firstLevelOf, metadataAllows, metadataVersionName } from '../../metadata/metadata-version.js'
 import type { MetadataRecord } from '../../metadata/record.js'
+import { findBrokersWithoutAuthorizer } from '../../metadata/registration/authorizer-feature.js'
+import { nodesText } from '../../runtime/text.js'
 import { batchTooLargeError, type Command, type ItemError, itemError, USER_RECORDS_MAX } from '../command.js'
 
 type NewAcl = Omit<AclEntry, 'id'>
@@ -29,6 +31,12 @@ const CODES = [
 /** Creates ACLs. Each succeeds or fails independently. An existing ACL succeeds without writing a record. */
 export function createAcls({ creations }: CreateAclsRequest): Command<CreateAclsResponse> {
   return ({ image, random }) => {
+    const unready = findBrokersWithoutAuthorizer(image.cluster)
+    if (unready.length > 0) {
+      const message = `No Authorizer is configured on ${nodesText(unready)}, so ACLs would not apply there.`
+      throw new ApiError(ErrorCode.SECURITY_DISABLED, message)
+    }
+
     const created = new Map<string, NewAcl>()
     const results = creations.map(creation => {
       const { resourceType, resourceName, principal, host, operation, permissionType } = creation

@@ -1,5 +1,5 @@
 import { SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
-import { CLIENT_CLASS_OPTIONS, MECHANISM_CLASSES, OAuthClass } from './classes.js'
+import { CLIENT_CLASS_OPTIONS, OAuthClass } from './classes.js'
 import type { SaslPorts, ServerLogin } from './mechanism.js'
 import { beginOAuthLogin, type TokenValidator } from './oauth/exchange.js'
 import { unsecuredValidator } from './oauth/unsecured.js'
@@ -9,6 +9,12 @@ import { ScramLogin } from './scram/server.js'
 import type { SaslSettings } from './settings.js'
 
 const HANDLER = 'sasl.server.callback.handler.class'
+const VALIDATOR = 'sasl.oauthbearer.jwt.validator.class'
+const REQUIRED_SCOPE = 'unsecuredValidatorRequiredScope'
+/** The configs that only the validator of signed tokens reads. */
+const SIGNED_OPTIONS = ['jwks.endpoint.url', 'expected.issuer', 'expected.audience'].map(
+  name => `sasl.oauthbearer.${name}`,
+)
 
 /**
  * Prepares one mechanism of a listener, and resolves with the function that begins a login. `signal` ends its
@@ -20,11 +26,6 @@ export async function openServerMechanism(
   ports: SaslPorts,
   signal: AbortSignal,
 ): Promise<() => ServerLogin> {
-  // Refuse an unknown callback handler class for OAUTHBEARER. Falling back to the default would accept unsigned tokens.
-  const handlers = [...MECHANISM_CLASSES.values()].flatMap(classes => classes[HANDLER])
-  if (settings.mechanism === 'OAUTHBEARER' && !handlers.includes(settings.text(HANDLER) ?? '')) {
-    settings.oneOf(HANDLER, [OAuthClass.signedValidator, OAuthClass.unsecuredValidator])
-  }
   settings.checkClass(HANDLER, true)
   for (const name of CLIENT_CLASS_OPTIONS) settings.checkClass(name, false)
   const scram = SCRAM_MECHANISMS.find(({ name }) => name === settings.mechanism)
@@ -48,20 +49,29 @@ export async function openServerMechanism(
 async function openValidator(settings: SaslSettings, ports: SaslPorts, signal: AbortSignal): Promise<TokenValidator> {
   const handler = settings.text(HANDLER)
   if (handler === OAuthClass.signedValidator) {
+    if (settings.jaas.has(REQUIRED_SCOPE)) {
+      throw settings.jaasError(`${REQUIRED_SCOPE} has no effect on signed tokens. Remove it`)
+    }
     const { signedValidator } = await import('./oauth/signed.js')
     return signedValidator(settings, ports, signal)
   }
-  // Refuse a JWKS URL without the validator that uses it. Kafka would ignore the URL and accept unsigned tokens.
-  if (handler !== OAuthClass.unsecuredValidator && settings.text('sasl.oauthbearer.jwks.endpoint.url') !== null) {
+  const hasOwnValidator = settings.get(VALIDATOR) !== OAuthClass.defaultJwtValidator
+  // Without a handler, Kafka accepts unsigned tokens, even if a JWKS URL, an issuer and an audience are set.
+  if (handler !== OAuthClass.unsecuredValidator) {
     throw settings.error(
       HANDLER,
-      `sasl.oauthbearer.jwks.endpoint.url takes effect only if this config is ${OAuthClass.signedValidator}. ` +
-        `To accept tokens without a signature instead, set it to ${OAuthClass.unsecuredValidator}`,
+      `OAUTHBEARER needs this config. Set it to ${OAuthClass.signedValidator}, with ${SIGNED_OPTIONS.join(', ')}. ` +
+        `To let anyone in as any user with an unsigned token, set it to ${OAuthClass.unsecuredValidator}`,
     )
   }
-  // Read this option only to validate it. A custom validator class must be an error, because ignoring it would make the
-  // listener accept unsigned tokens.
-  if (handler !== OAuthClass.unsecuredValidator) settings.get('sasl.oauthbearer.jwt.validator.class')
+  const ignored = hasOwnValidator ? VALIDATOR : SIGNED_OPTIONS.find(name => settings.text(name) !== null)
+  if (ignored !== undefined) {
+    throw settings.error(
+      ignored,
+      `this config has no effect on listener ${settings.listenerName}, which accepts unsigned tokens. ` +
+        `Set ${settings.nameOf(HANDLER)}=${OAuthClass.signedValidator}, or do not set this config for that listener`,
+    )
+  }
   settings.requireJaas()
   ports.logger.warn(
     {},

@@ -87,7 +87,9 @@ export class SaslSettings {
     // Kafka ignores a class option unless it is prefixed with both the listener and the mechanism. The only exception
     // is the client callback handler.
     const isRead = hasFullName || name === 'sasl.client.callback.handler.class'
-    if ((isUsed && isRead) || isMisspelled(given, name)) this.oneOf(name, this.#classes[name])
+    // A server handler decides who gets in, so the listener must not fall back to its own check of passwords.
+    const isNeeded = isUsed && (isRead || name === 'sasl.server.callback.handler.class')
+    if (isNeeded || isMisspelled(given, name)) this.oneOf(name, this.#classes[name])
     const why = isRead
       ? `has no effect on the authentication of clients: Ottla cannot load the Java class ${given}`
       : `is ignored, as in Kafka: its name lacks the listener or the mechanism`
@@ -187,6 +189,10 @@ export class SaslSettings {
     const inline = this.#source.options.get(option)
     if (inline !== undefined) return [parseJaasEntry(inline, option)]
     const other = this.nameOf('sasl.jaas.config')
+    // Refuse a misplaced list of users, because the users of the JAAS file would get in instead.
+    if (this.mechanism === 'PLAIN' && /\s"?user_/.test(this.#source.options.get(other) ?? '')) {
+      throw new SaslConfigError(`${other}: its users would be ignored. Name it ${option}`)
+    }
     if (other !== option) this.#ports.logger.warn({}, `config ${other} is ignored, as in Kafka: name it ${option}`)
     return readJaasFile(this.#sectionNames, this.#ports)
   }

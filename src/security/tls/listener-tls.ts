@@ -217,6 +217,12 @@ export class ListenerTls {
     }
     // Called only to throw if a certificate's dates are unreadable. Otherwise the periodic expiry check would throw.
     expiryWarnings(stores, this.#ports.clock.wallTime())
+    if (listens && values['ssl.client.auth'] === 'required' && stores.trusted === null) {
+      throw new Error(
+        'ssl.client.auth=required without a trust store would admit certificates of all public authorities; ' +
+          'set ssl.truststore.location',
+      )
+    }
     const text = values['ssl.principal.mapping.rules']
     const usesRules = verifiesClients && protocol === 'SSL'
     const rules: PrincipalRules = usesRules ? parsePrincipalRules(text) : name => parsePrincipalRules(text)(name)

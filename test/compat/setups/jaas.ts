@@ -134,6 +134,11 @@ const OPTIONS: Readonly<Record<string, Options>> = {
 export const jaasPart: Part = {
   about: 'JAAS files and options, and the variables that name them',
   explained: [
+    {
+      name: /^options: .* (of|on) another listener$/,
+      ottla: /^does not start$/,
+      reason: 'Ottla refuses a security config for a listener that no node has',
+    },
     { name: /: unused: /, ottla: /^starts .*"alice"/, reason: 'Ottla skips the content of unused sections' },
     { name: /: unused class: /, ottla: /^starts .*"alice"/, reason: 'Ottla ignores a class that no login needs' },
     {

@@ -428,7 +428,8 @@ function unsecuredSetup(): Setup {
     nameOf(change),
     `${encode({ alg: 'none' })}.${encode(claimsWith(change))}.`,
   ])
-  return { name: 'unsecured', options: UNSECURED, logins: loginsOf(Object.fromEntries(tokens)) }
+  const options = { ...UNSECURED, [`${PREFIX}sasl.server.callback.handler.class`]: OAuthClass.unsecuredValidator }
+  return { name: 'unsecured', options, logins: loginsOf(Object.fromEntries(tokens)) }
 }
 
 export const oauthPart: Part = {

@@ -1,4 +1,5 @@
 /** Complete logins with the correct password or token, whose messages have unusual headers and attributes. */
+import { OAuthClass } from '#src/security/sasl/classes.js'
 import { unsignedToken } from '../../src/security/sasl/oauth/support.js'
 import { OAUTH_MODULE, PLAIN_MODULE, SCRAM_MODULE } from '../../src/security/sasl/support.js'
 import type { Part } from './part.js'
@@ -8,6 +9,7 @@ const OPTIONS = {
   'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256,OAUTHBEARER',
   'listener.name.a.plain.sasl.jaas.config': `${PLAIN_MODULE} user_alice="secret" user_ü="ä" user_empty="";`,
   'listener.name.a.scram-sha-256.sasl.jaas.config': `${SCRAM_MODULE};`,
+  'listener.name.a.oauthbearer.sasl.server.callback.handler.class': OAuthClass.unsecuredValidator,
   'listener.name.a.oauthbearer.sasl.jaas.config': `${OAUTH_MODULE};`,
 }
 /** SCRAM and OAUTHBEARER begin with the same header (RFC 5801). */

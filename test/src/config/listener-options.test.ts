@@ -74,8 +74,8 @@ test('the commands, the doctor and the log report such options, and the log does
   const ofFile = 'listener.name.PLAINTEXT.max.connections'
   await using kafka = await startBroker({ logger, options: { [ofFile]: '500' } })
   const { ok, run } = commandsFor(kafka)
-  const dynamic = ['listener.name.nosuch.ssl.client.auth', 'listener.name.plaintext.max.connections.per.ip']
-  assert.match(await ok(`configs set --broker 1 ${dynamic[0]}=required`), /has no effect/)
+  const dynamic = ['listener.name.nosuch.max.connections', 'listener.name.plaintext.max.connections.per.ip']
+  assert.match(await ok(`configs set --broker 1 ${dynamic[0]}=50`), /has no effect/)
   assert.match(await ok(`configs set --broker 1 ${dynamic[1]}=50`), /has no effect/)
   assert.equal((await run('configs set --broker 1 listener.name.plaintext.max.connections=500')).stderr, '')
 

@@ -7,6 +7,7 @@ import { SaslAuthenticate } from '#protocol/messages/sasl-authenticate.js'
 import { SaslHandshake } from '#protocol/messages/sasl-handshake.js'
 import { brokerHandlers } from '#src/handlers/broker.js'
 import { controllerHandlers } from '#src/handlers/controller.js'
+import { OAuthClass } from '#src/security/sasl/classes.js'
 import { LOGIN_MS_MAX, PENDING_BYTES_MAX, PENDING_LOGINS_MAX } from '#src/server/pending-logins.js'
 import { startVirtualNode } from '../../support/virtual-node.js'
 import { sized, type WireClient } from '../../support/wire-client.js'
@@ -170,6 +171,7 @@ test('connections that never log in take limited memory, and do not keep others 
 test('the reason for a refused token is logged once, before the client answers the challenge', async t => {
   const node = await start(t, {
     'listener.name.outer.sasl.enabled.mechanisms': 'PLAIN,OAUTHBEARER',
+    'listener.name.outer.oauthbearer.sasl.server.callback.handler.class': OAuthClass.unsecuredValidator,
     'listener.name.outer.oauthbearer.sasl.jaas.config':
       'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;',
   })

@@ -7,6 +7,7 @@ import { SaslAuthenticate } from '#protocol/messages/sasl-authenticate.js'
 import { SaslHandshake } from '#protocol/messages/sasl-handshake.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { MemoryBudget } from '#src/runtime/memory-budget.js'
+import { OAuthClass } from '#src/security/sasl/classes.js'
 import { LOGIN_MS_MAX, PENDING_LOGINS_MAX } from '#src/server/pending-logins.js'
 import { guardedRequests, servedAs } from '../../support/guarded-requests.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
@@ -35,6 +36,7 @@ function start(t: TestContext): Promise<VirtualNode> {
     'sasl.enabled.mechanisms': Object.keys(WRONG_LOGINS).join(),
     'sasl.mechanism.inter.broker.protocol': 'PLAIN',
     'listener.name.outer.plain.sasl.jaas.config': `${SECURITY}.plain.PlainLoginModule required user_alice="secret";`,
+    'listener.name.outer.oauthbearer.sasl.server.callback.handler.class': OAuthClass.unsecuredValidator,
     'listener.name.outer.oauthbearer.sasl.jaas.config': `${SECURITY}.oauthbearer.OAuthBearerLoginModule required;`,
   })
 }

@@ -1,4 +1,4 @@
-/** Tokens without a signature, Kafka's default for OAUTHBEARER. Anyone can make one, so they serve only for tests. */
+/** Tokens without a signature. Anyone can make one, so they serve only for tests, and a listener must ask for them. */
 import type { Clock } from '../../../runtime/ports.js'
 import type { SaslSettings } from '../settings.js'
 import { decodeToken, isUserName, readScopes, readTimeClaim } from './claims.js'

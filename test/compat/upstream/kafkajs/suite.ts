@@ -4,7 +4,7 @@ import { delimiter, join, relative } from 'node:path'
 import { describeEnd, run } from '../../../harness/process.js'
 import { compatDirectory, oracleScript } from '../../broker.js'
 import { javaPackages } from '../../cache.js'
-import { saslOptions } from '../../jaas.js'
+import { saslOptions, unsignedTokensOption } from '../../jaas.js'
 import { AUTHORIZER } from '../../node-group.js'
 import type { Outcome } from '../record.js'
 import { redirects } from '../redirects.js'
@@ -39,6 +39,7 @@ export const kafkajsTests: UpstreamSuite = {
         'SCRAM-SHA-512': {},
         OAUTHBEARER: {},
       }),
+      unsignedTokensOption('SASL'),
       'listener.name.sasl.oauthbearer.connections.max.reauth.ms=15000',
       AUTHORIZER,
       'allow.everyone.if.no.acl.found=true',

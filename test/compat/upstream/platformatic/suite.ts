@@ -5,7 +5,7 @@ import { inParallel } from '../../../harness/checks.js'
 import { describeEnd, run } from '../../../harness/process.js'
 import { compatDirectory } from '../../broker.js'
 import { newNode } from '../../cache.js'
-import { saslOptions } from '../../jaas.js'
+import { saslOptions, unsignedTokensOption } from '../../jaas.js'
 import { AUTHORIZER } from '../../node-group.js'
 import { redirects } from '../redirects.js'
 import type { CaseResult, InstalledSuite, UpstreamContext, UpstreamSuite } from '../suite.js'
@@ -39,6 +39,7 @@ export const platformaticTests: UpstreamSuite = {
         'SCRAM-SHA-512': {},
         OAUTHBEARER: {},
       }),
+      unsignedTokensOption('SASL'),
       'connections.max.reauth.ms=5000',
       AUTHORIZER,
       'super.users=User:ANONYMOUS;User:admin',

@@ -108,7 +108,7 @@ test('options that cannot take effect are refused by both APIs, on both listener
     [{ [ENABLED]: 'PLAIN,SCRAM-SHA512' }, /'SCRAM-SHA512' is not supported/],
     [{ [`listener.name.client.${ENABLED}`]: 'PLAIN,GSSAPI' }, /Kerberos/],
     [{ [ENABLED]: 'SCRAM-SHA-512' }, /must be in sasl.enabled.mechanisms/],
-    [{ [ENABLED]: 'PLAIN,OAUTHBEARER' }, /OAUTHBEARER needs a login module/],
+    [{ [ENABLED]: 'PLAIN,OAUTHBEARER' }, /OAUTHBEARER needs this config/],
     [{ [JAAS]: `${PLAIN_MODULE} user_alice="new;` }, /line 1/],
     [{ [JAAS.replace('client', 'CLIENT')]: users('') }, /would have no effect/],
     [{ [JAAS.replace('client', 'clients')]: users('') }, /would have no effect/],

@@ -49,7 +49,6 @@ test('an option that the brokers know but do not list gets no warning', async ()
 })
 
 test('an option gets only one warning', async () => {
-  assert.match((await run('configs set --cluster super.users=User:a --dry-run')).stderr, /^.*at the start applies.\n$/)
   assert.match((await run('configs set --cluster log.retension.ms=5 --dry-run')).stderr, /^.*did you mean.*\n$/i)
 })
 
@@ -70,7 +69,7 @@ test('an option without effect is stored, and each form of the commands says so'
     assert.match((await json(`configs list ${resource} ${name}`))[0].warning, warning)
     assert.equal((await run(`configs unset ${resource} ${name}`)).stderr, '')
   }
-  assert.match((await run('configs set --cluster super.users=User:bob --dry-run')).stderr, /has no effect/)
+  assert.match((await run('configs set --cluster super.users=User:bob --dry-run')).stderr, /only at start/)
   assert.match((await run('topics create reserved -c preallocate=true')).stderr, /preallocate has no effect/)
   assert.equal((await run('configs set --topic reserved errors.deadletterqueue.group.enable=true')).stderr, '')
 })

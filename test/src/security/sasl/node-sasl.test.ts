@@ -68,7 +68,10 @@ test('settings that cannot work are rejected with the alternative', async () => 
     [{}, /GSSAPI .* Use PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER/],
     [{ 'sasl.enabled.mechanisms': 'plain' }, /'plain' is not supported/],
     [{ 'sasl.enabled.mechanisms': '' }, /needs a mechanism/],
-    [{ 'sasl.enabled.mechanisms': 'PLAIN', 'sasl.jaas.config': plain[JAAS] }, /a.plain.sasl.jaas.config: PLAIN needs/],
+    [
+      { 'sasl.enabled.mechanisms': 'PLAIN', 'sasl.jaas.config': plain[JAAS] },
+      /Name it listener.name.a.plain.sasl.jaas.config/,
+    ],
     [{ ...plain, [JAAS]: 'com.example.Ldap required;' }, /Use .*PlainLoginModule/],
     [{ ...plain, 'sasl.login.class': 'org.apache.kafka.Other' }, /cannot use the Java class .*DefaultLogin/],
     [
@@ -76,8 +79,8 @@ test('settings that cannot work are rejected with the alternative', async () => 
       /PlainServer/,
     ],
     [{ ...saslController, 'sasl.enabled.mechanisms': 'SCRAM-SHA-256' }, /must be in sasl.enabled.mechanisms/],
-    [oauth, /OAUTHBEARER needs a login module/],
-    [{ ...oauth, 'sasl.oauthbearer.jwks.endpoint.url': 'file:/keys' }, /takes effect only if/],
+    [{ ...oauth, 'sasl.server.callback.handler.class': OAuthClass.unsecuredValidator }, /needs a login module/],
+    [{ ...oauth, 'sasl.oauthbearer.jwks.endpoint.url': 'file:/keys' }, /OAUTHBEARER needs this config/],
   ] as const) {
     await assert.rejects(new SaslRig().open(options), { name: 'SaslConfigError', message })
   }

@@ -11,7 +11,6 @@ const plain = {
 
 test('a class that the logins at a listener do not use causes only a warning', async () => {
   for (const option of [
-    'sasl.server.callback.handler.class',
     'sasl.client.callback.handler.class',
     'listener.name.a.sasl.login.class',
     'listener.name.a.plain.sasl.login.callback.handler.class',
@@ -31,6 +30,7 @@ test('a class that would decide about logins is refused', async () => {
   }
   for (const options of [
     { ...plain, [`listener.name.a.plain.${handler}`]: 'com.example.Handler' },
+    { ...plain, [handler]: 'com.example.Handler' },
     { ...oauth, [handler]: 'com.example.Handler' },
     { ...oauth, 'sasl.oauthbearer.jwt.validator.class': 'com.example.Validator' },
   ]) {

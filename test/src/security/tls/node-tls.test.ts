@@ -87,14 +87,20 @@ test('a SASL_SSL listener asks for certificates only with its own ssl.client.aut
     listeners: 'INNER://localhost:1,A://localhost:2,B://localhost:3',
     'listener.security.protocol.map': 'INNER:SSL,A:SASL_SSL,B:SASL_SSL,CONTROLLER:PLAINTEXT',
     'sasl.enabled.mechanisms': 'PLAIN',
-    'ssl.client.auth': 'required',
-    'listener.name.b.ssl.client.auth': 'requested',
+    'ssl.client.auth': 'requested',
+    'listener.name.b.ssl.client.auth': 'required',
   })
   assert.deepEqual(
     ['INNER', 'A', 'B'].map(name => settingsOf(tls.server(name)).clientAuth),
-    ['required', 'none', 'requested'],
+    ['requested', 'none', 'required'],
   )
   assert.match(takeLog(), /set listener.name.a.ssl.client.auth$/)
+})
+
+test('required client certificates need a trust store, because anyone can get one from a public authority', async () => {
+  const { 'ssl.truststore.location': _, ...base } = OPTIONS
+  await assert.rejects(open({ 'ssl.client.auth': 'required' }, keyStore(), {}, base), /without a trust store/)
+  await open({}, keyStore(), {}, base)
 })
 
 test('a wrong option stops the start', async () => {
@@ -132,7 +138,10 @@ test("the trust store in Java's system properties applies where the options name
 })
 
 test('principals follow the mapping rules', async () => {
-  const { tls } = await open({ 'ssl.principal.mapping.rules': 'RULE:^CN=app-(.*)$/$1/' })
+  const { tls } = await open({
+    'ssl.client.auth': 'requested',
+    'ssl.principal.mapping.rules': 'RULE:^CN=app-(.*)$/$1/',
+  })
   const der = (name: string) => new X509Certificate(keyStore({ name })).raw
   assert.equal(tls.principalOf('INNER', null), ANONYMOUS)
   assert.equal(tls.principalOf('INNER', der('app-shop')).name, 'shop')

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import type { RequestOptions } from 'node:https'
 import { test } from 'node:test'
 import { type EmbeddedBroker, startBroker } from '#src/index.js'
+import { OAuthClass } from '#src/security/sasl/classes.js'
 import { bearer, webCall } from '../../../support/web-call.js'
 
 const users = { admin: 'a', bob: 'b' }
@@ -99,6 +100,7 @@ test('a read-only console refuses changes', async () => {
 test('a token that has expired gives status 401, although its check tolerates the skew of clocks', async () => {
   const options = {
     'sasl.enabled.mechanisms': 'OAUTHBEARER',
+    'listener.name.sasl_plaintext.oauthbearer.sasl.server.callback.handler.class': OAuthClass.unsecuredValidator,
     'listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config':
       'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required ' +
       'unsecuredValidatorAllowableClockSkewMs="3600000";',

@@ -8,8 +8,6 @@ function chosen(clients: string, brokers: string, more = {}): string {
     listeners: 'BROKERS://localhost:1,CLIENTS://localhost:2,CONTROLLER://localhost:3',
     'listener.security.protocol.map': `CLIENTS:${clients},BROKERS:${brokers},CONTROLLER:PLAINTEXT`,
     'inter.broker.listener.name': 'BROKERS',
-    'sasl.enabled.mechanisms': 'PLAIN',
-    'sasl.mechanism.inter.broker.protocol': 'PLAIN',
     ...more,
   }
   const loaded = loadConfig(undefined, { override })

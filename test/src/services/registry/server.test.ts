@@ -5,6 +5,7 @@ import { connect } from 'node:net'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { startBroker, startCluster } from '#src/index.js'
+import { OAuthClass } from '#src/security/sasl/classes.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { scratchFolder } from '../../../support/system/scratch-folder.js'
 import { bearer, webCall } from '../../../support/web-call.js'
@@ -59,6 +60,7 @@ test('a bearer token is checked with OAUTHBEARER', async () => {
   const logger = keepingLogger()
   const options = {
     'sasl.enabled.mechanisms': 'OAUTHBEARER',
+    'listener.name.sasl_plaintext.oauthbearer.sasl.server.callback.handler.class': OAuthClass.unsecuredValidator,
     'listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config':
       'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;',
   }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { OAuthClass } from '#src/security/sasl/classes.js'
 import { openClientLogin } from '#src/security/sasl/client-mechanism.js'
 import { converse, logIn, mapOf, OAUTH_MODULE, SaslRig } from '../support.js'
 import { bearer, unsignedToken } from './support.js'
@@ -9,6 +10,7 @@ const now = rig.clock.wallTime() / 1000
 const open = (jaas = '') =>
   rig.open({
     'sasl.enabled.mechanisms': 'OAUTHBEARER',
+    'listener.name.a.oauthbearer.sasl.server.callback.handler.class': OAuthClass.unsecuredValidator,
     'listener.name.a.oauthbearer.sasl.jaas.config': `${OAUTH_MODULE} ${jaas};`,
   })
 const client = (jaas: string) =>
@@ -44,4 +46,30 @@ test('claims of a type that Kafka refuses are refused', async () => {
   const check = (claims: object) => logIn(sasl, bearer(unsignedToken({ sub: 'alice', exp: now + 9, ...claims })))
   assert.match(await check({ iat: null }), /"iat"/)
   assert.match(await check({ scope: 1 }), /"scope" is a number/)
+})
+
+test('a listener accepts unsigned tokens only if it names their handler, and nothing else expects signed ones', async () => {
+  const handler = 'listener.name.a.oauthbearer.sasl.server.callback.handler.class'
+  const issuer = { 'sasl.oauthbearer.expected.issuer': 'https://login.invalid' }
+  const audience = { 'sasl.oauthbearer.expected.audience': 'kafka' }
+  const keys = { 'sasl.oauthbearer.jwks.endpoint.url': 'https://login.invalid/keys' }
+  const unsigned = { [handler]: OAuthClass.unsecuredValidator }
+  const signed = { [handler]: OAuthClass.signedValidator }
+  const jaas = 'listener.name.a.oauthbearer.sasl.jaas.config'
+  for (const [options, expected] of [
+    [{}, /handler.class: OAUTHBEARER needs this config/],
+    [{ ...issuer, ...audience }, /OAUTHBEARER needs this config/],
+    [keys, /OAUTHBEARER needs this config/],
+    [{ ...unsigned, ...issuer }, /issuer: this config has no effect on listener A/],
+    [{ ...unsigned, ...audience }, /audience: this config has no effect/],
+    [{ ...unsigned, ...keys }, /url: this config has no effect/],
+    [{ ...unsigned, 'sasl.oauthbearer.jwt.validator.class': OAuthClass.brokerJwtValidator }, /has no effect/],
+    [{ ...signed, ...issuer, ...audience }, /url: this config is required/],
+    [{ ...signed, ...keys, ...issuer }, /set the audience/],
+    [{ ...signed, ...keys, ...audience }, /set the issuer/],
+    [{ ...signed, [jaas]: `${OAUTH_MODULE} unsecuredValidatorRequiredScope=a;` }, /no effect on signed tokens/],
+  ] as const) {
+    const opened = rig.open({ 'sasl.enabled.mechanisms': 'OAUTHBEARER', [jaas]: `${OAUTH_MODULE};`, ...options })
+    await assert.rejects(opened, expected)
+  }
 })
