@@ -4,8 +4,9 @@
 #   docker compose -f docker-compose.secure.yml up -d --build
 #   docker compose -f docker-compose.secure.yml cp node-1:/etc/kafka/secrets/ca.pem .
 #
-# Clients on this machine use SASL_SSL at localhost:9192,localhost:9292,localhost:9392, or mTLS (a client certificate)
-# at the ports 9194, 9294 and 9394. The user admin authenticates with PLAIN and creates all other users. See
+# Clients on this machine use SASL_SSL at 127.0.0.1:9192,127.0.0.1:9292,127.0.0.1:9392, or mTLS (a client certificate)
+# at the ports 9194, 9294 and 9394. The user admin authenticates with PLAIN and creates all other users. The ports
+# are published only on 127.0.0.1. To let other machines in, set OTTLA_HOST_IP to an IP address of this machine. See
 # docs/operate/docker.md.
 #
 # On a running cluster, `up --build` restarts all nodes at once. To upgrade them one at a time, follow
@@ -75,15 +76,34 @@ x-options: &options
   KAFKA_SUPER_USERS: User:node;User:admin
 
 services:
-  # Creates a CA and the certificates at the first start, and keeps them afterwards.
+  # Creates a CA and the certificates at the first start, and keeps them afterwards. Only this service mounts the volume
+  # with all keys. It copies each node's own key to the volume of that node. Arguments go to `ottla certificates`.
   certificates:
     <<: *image
-    command: >-
-      certificates --out /etc/kafka/secrets --client app
-      --node node-1=node-1,localhost --node node-2=node-2,localhost --node node-3=node-3,localhost
+    # The volumes of the nodes belong to root when they are new.
+    user: root
+    network_mode: none
+    entrypoint:
+      - bash
+      - -euc
+      - |
+        cd /etc/kafka/secrets
+        ottla certificates --out . --client app "$$@"
+        nodes=()
+        for node in node-1 node-2 node-3; do nodes+=(--node "$$node=$$node,localhost,${OTTLA_HOST_IP:-127.0.0.1}"); done
+        # The first command fails if a certificate has expired, or is for another address.
+        ottla certificates --out . "$${nodes[@]}" "$$@" 2> /dev/null ||
+          ottla certificates --out . "$${nodes[@]}" "$$@" --renew
+        umask 077
+        for node in node-1 node-2 node-3; do
+          for file in ca.pem $$node.pem; do cat $$file > /$$node/$$file; done
+        done
+        chmod 644 /node-?/ca.pem
+        chown 1000:1000 ./* /node-?/*.pem
+      - certificates
     healthcheck:
       disable: true
-    volumes: ["secrets:/etc/kafka/secrets"]
+    volumes: ["secrets:/etc/kafka/secrets", "key-1:/node-1", "key-2:/node-2", "key-3:/node-3"]
 
   node-1:
     <<: *node
@@ -91,10 +111,11 @@ services:
       <<: *options
       KAFKA_NODE_ID: 1
       KAFKA_LISTENERS: INSIDE://:9092,OUTSIDE://:9192,MUTUAL://:9194,CONTROLLER://:9093
-      KAFKA_ADVERTISED_LISTENERS: INSIDE://node-1:9092,OUTSIDE://localhost:9192,MUTUAL://localhost:9194
+      KAFKA_ADVERTISED_LISTENERS: >-
+        INSIDE://node-1:9092,OUTSIDE://${OTTLA_HOST_IP:-127.0.0.1}:9192,MUTUAL://${OTTLA_HOST_IP:-127.0.0.1}:9194
       KAFKA_SSL_KEYSTORE_LOCATION: /etc/kafka/secrets/node-1.pem
-    ports: ["9192:9192", "9194:9194"]
-    volumes: ["secure-1:/var/lib/kafka/data", "secrets:/etc/kafka/secrets:ro"]
+    ports: ["${OTTLA_HOST_IP:-127.0.0.1}:9192:9192", "${OTTLA_HOST_IP:-127.0.0.1}:9194:9194"]
+    volumes: ["secure-1:/var/lib/kafka/data", "key-1:/etc/kafka/secrets:ro"]
 
   node-2:
     <<: *node
@@ -102,10 +123,11 @@ services:
       <<: *options
       KAFKA_NODE_ID: 2
       KAFKA_LISTENERS: INSIDE://:9092,OUTSIDE://:9292,MUTUAL://:9294,CONTROLLER://:9093
-      KAFKA_ADVERTISED_LISTENERS: INSIDE://node-2:9092,OUTSIDE://localhost:9292,MUTUAL://localhost:9294
+      KAFKA_ADVERTISED_LISTENERS: >-
+        INSIDE://node-2:9092,OUTSIDE://${OTTLA_HOST_IP:-127.0.0.1}:9292,MUTUAL://${OTTLA_HOST_IP:-127.0.0.1}:9294
       KAFKA_SSL_KEYSTORE_LOCATION: /etc/kafka/secrets/node-2.pem
-    ports: ["9292:9292", "9294:9294"]
-    volumes: ["secure-2:/var/lib/kafka/data", "secrets:/etc/kafka/secrets:ro"]
+    ports: ["${OTTLA_HOST_IP:-127.0.0.1}:9292:9292", "${OTTLA_HOST_IP:-127.0.0.1}:9294:9294"]
+    volumes: ["secure-2:/var/lib/kafka/data", "key-2:/etc/kafka/secrets:ro"]
 
   node-3:
     <<: *node
@@ -113,13 +135,17 @@ services:
       <<: *options
       KAFKA_NODE_ID: 3
       KAFKA_LISTENERS: INSIDE://:9092,OUTSIDE://:9392,MUTUAL://:9394,CONTROLLER://:9093
-      KAFKA_ADVERTISED_LISTENERS: INSIDE://node-3:9092,OUTSIDE://localhost:9392,MUTUAL://localhost:9394
+      KAFKA_ADVERTISED_LISTENERS: >-
+        INSIDE://node-3:9092,OUTSIDE://${OTTLA_HOST_IP:-127.0.0.1}:9392,MUTUAL://${OTTLA_HOST_IP:-127.0.0.1}:9394
       KAFKA_SSL_KEYSTORE_LOCATION: /etc/kafka/secrets/node-3.pem
-    ports: ["9392:9392", "9394:9394"]
-    volumes: ["secure-3:/var/lib/kafka/data", "secrets:/etc/kafka/secrets:ro"]
+    ports: ["${OTTLA_HOST_IP:-127.0.0.1}:9392:9392", "${OTTLA_HOST_IP:-127.0.0.1}:9394:9394"]
+    volumes: ["secure-3:/var/lib/kafka/data", "key-3:/etc/kafka/secrets:ro"]
 
 volumes:
   secrets:
+  key-1:
+  key-2:
+  key-3:
   secure-1:
   secure-2:
   secure-3:

@@ -1,13 +1,17 @@
 # Three nodes, each broker and controller in one.
 #
-#   docker compose up -d --build     clients on this machine: localhost:9192,localhost:9292,localhost:9392
+#   docker compose up -d --build     clients on this machine: 127.0.0.1:9192,127.0.0.1:9292,127.0.0.1:9392
 #   docker compose down              stops them; with -v their data goes too
 #
 # On a running cluster, `up --build` restarts all nodes at once. To upgrade them one at a time, follow
 # docs/operate/docker.md#upgrade-and-roll-back.
 #
-# Containers of the same network find them at node-1:9092, node-2:9092 and node-3:9092. Clients on other machines need a
-# name of this machine instead of localhost in KAFKA_ADVERTISED_LISTENERS. All variables: docs/operate/docker.md.
+# Containers of the same network find them at node-1:9092, node-2:9092 and node-3:9092. The nodes require no
+# authentication, so their ports are published only on 127.0.0.1. To let other machines in, set OTTLA_HOST_IP to an IP
+# address of this machine. All variables: docs/operate/docker.md.
+#
+# Publishing on ::1 too would fail on hosts without IPv6. The nodes therefore advertise 127.0.0.1 instead of localhost,
+# which some clients resolve only to ::1.
 
 x-node: &node
   image: ottla
@@ -44,8 +48,8 @@ services:
       <<: *options
       KAFKA_NODE_ID: 1
       KAFKA_LISTENERS: INSIDE://:9092,OUTSIDE://:9192,CONTROLLER://:9093
-      KAFKA_ADVERTISED_LISTENERS: INSIDE://node-1:9092,OUTSIDE://localhost:9192
-    ports: ["9192:9192"]
+      KAFKA_ADVERTISED_LISTENERS: INSIDE://node-1:9092,OUTSIDE://${OTTLA_HOST_IP:-127.0.0.1}:9192
+    ports: ["${OTTLA_HOST_IP:-127.0.0.1}:9192:9192"]
     volumes: ["node-1:/var/lib/kafka/data"]
 
   node-2:
@@ -54,8 +58,8 @@ services:
       <<: *options
       KAFKA_NODE_ID: 2
       KAFKA_LISTENERS: INSIDE://:9092,OUTSIDE://:9292,CONTROLLER://:9093
-      KAFKA_ADVERTISED_LISTENERS: INSIDE://node-2:9092,OUTSIDE://localhost:9292
-    ports: ["9292:9292"]
+      KAFKA_ADVERTISED_LISTENERS: INSIDE://node-2:9092,OUTSIDE://${OTTLA_HOST_IP:-127.0.0.1}:9292
+    ports: ["${OTTLA_HOST_IP:-127.0.0.1}:9292:9292"]
     volumes: ["node-2:/var/lib/kafka/data"]
 
   node-3:
@@ -64,8 +68,8 @@ services:
       <<: *options
       KAFKA_NODE_ID: 3
       KAFKA_LISTENERS: INSIDE://:9092,OUTSIDE://:9392,CONTROLLER://:9093
-      KAFKA_ADVERTISED_LISTENERS: INSIDE://node-3:9092,OUTSIDE://localhost:9392
-    ports: ["9392:9392"]
+      KAFKA_ADVERTISED_LISTENERS: INSIDE://node-3:9092,OUTSIDE://${OTTLA_HOST_IP:-127.0.0.1}:9392
+    ports: ["${OTTLA_HOST_IP:-127.0.0.1}:9392:9392"]
     volumes: ["node-3:/var/lib/kafka/data"]
 
 volumes:

@@ -103,8 +103,9 @@ function notConnected(address: Address, ips: readonly string[], codes: readonly 
     return newError('connection-refused', {
       problem: `Nothing listens at ${at}.`,
       fix:
-        `Start the broker. A container must publish the port (-p ${port}:${port}), and inside a container, localhost ` +
-        'is that container. If the broker listens on another port or interface, use that, or set on the broker:',
+        `Start the broker. A container must publish the port (-p 127.0.0.1:${port}:${port} for clients on its ` +
+        'host), and inside a container, localhost is that container. If the broker listens on another port or ' +
+        'interface, use that, or set on the broker:',
       settings: { listeners: `<listener>://${addressText(address)},<other listeners>` },
     })
   }

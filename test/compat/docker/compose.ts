@@ -45,7 +45,7 @@ export async function startComposed(context: SuiteContext, docker: Docker, base?
       1000,
     )
   // The addresses in docker-compose.yml.
-  const addresses = ['localhost:9192', 'localhost:9292', 'localhost:9392']
+  const addresses = ['127.0.0.1:9192', '127.0.0.1:9292', '127.0.0.1:9392']
   const startAll = async () => {
     await compose('up', '-d', '--no-build')
     await Promise.all(SERVICES.map(untilHealthy))

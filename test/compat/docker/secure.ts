@@ -8,6 +8,7 @@ import { eventually } from '../../support/wait.js'
 import { projectDirectory } from '../broker.js'
 import { createCertificates } from '../certificates.js'
 import { jaas } from '../jaas.js'
+import { kcat } from '../mixed/mixed-cluster.js'
 import { assertComplete, createTopics, javaClient, tripOf } from '../security/clients.js'
 import { JavaTools } from '../security/java-tools.js'
 import { PREFIX } from '../security/plan.js'
@@ -15,32 +16,65 @@ import { withContainer } from './containers.js'
 import type { Docker } from './daemon.js'
 
 const SECRETS = { ADMIN_PASSWORD: 'secret-of-admin', NODE_PASSWORD: 'secret-of-node', TOKEN_SECRET: 'secret-of-tokens' }
+const NODES = ['node-1', 'node-2', 'node-3']
+/** Stands in for an address at which other machines reach this one. */
+const OTHER_ADDRESS = '127.0.0.2'
 const HEALTHY_MS_MAX = 120_000
 
 /** Tests docker-compose.secure.yml, and the security variables of the apache/kafka image. The image must exist. */
 export async function secureChecks(context: SuiteContext, docker: Docker): Promise<void> {
   const inFolder = (body: (docker: Docker, folder: string) => Promise<void>) => () =>
     body(docker, temporaryFolder(context, 'secrets'))
-  await check(context, 'docker-compose.secure.yml: healthy nodes that enforce logins and ACLs', inFolder(composed))
+  await check(context, 'docker-compose.secure.yml: logins, ACLs, own keys, renewal and opening', inFolder(composed))
   await check(context, 'a container takes a key store, password files and a JAAS file', inFolder(imageVariables))
 }
 
 async function composed(docker: Docker, folder: string): Promise<void> {
   const project = ['-p', `ottla-secure-${process.pid}`, '-f', join(projectDirectory, 'docker-compose.secure.yml')]
-  const compose = (...args: string[]) => docker.compose([...project, ...args], { env: SECRETS })
-  try {
+  const env = { ...SECRETS, OTTLA_HOST_IP: '' }
+  const compose = (...args: string[]) => docker.compose([...project, ...args], { env })
+  const start = async () => {
     await compose('up', '-d', '--no-build')
-    const ids = (await compose('ps', '-q', 'node-1', 'node-2', 'node-3')).trim().split('\n')
+    const ids = (await compose('ps', '-q', ...NODES)).trim().split('\n')
     const states = () => docker.docker(['inspect', '-f', '{{.State.Health.Status}}', ...ids])
     await eventually(async () => assert.equal(await states(), 'healthy\n'.repeat(3)), HEALTHY_MS_MAX, 1000)
+  }
+  try {
+    await start()
+    for (const node of NODES) {
+      assert.equal(await compose('exec', '-T', node, 'ls', '-A', '/etc/kafka/secrets'), `ca.pem\n${node}.pem\n`)
+    }
+    const issuer = (await compose('ps', '--all', '-q', 'certificates')).trim()
     for (const file of ['ca.pem', 'app.pem'])
-      await docker.docker(['cp', `${ids[0]}:/etc/kafka/secrets/${file}`, folder])
+      await docker.docker(['cp', `${issuer}:/etc/kafka/secrets/${file}`, folder])
     await useCluster(folder, 'localhost:9192', 'localhost:9294')
+
+    await compose('run', '--rm', '-T', 'certificates', '--renew')
+    for (const node of NODES) {
+      await eventually(async () => assert.match(await compose('logs', node), /reloaded the TLS stores/), 60_000, 1000)
+    }
+
+    // The client still has the CA and its certificate of the first start.
+    env.OTTLA_HOST_IP = OTHER_ADDRESS
+    await start()
+    assert.match(await listBrokers(folder, `${OTHER_ADDRESS}:9194`), new RegExp(`broker 3 at ${OTHER_ADDRESS}:9394`))
     assert.doesNotMatch(await compose('logs'), /secret-of-/)
   } finally {
     writeFileSync(logPath('compose-secure'), await compose('logs', '--no-color').catch(String))
     await compose('down', '-v', '--remove-orphans')
   }
+}
+
+/** Connects with mTLS, and verifies that the node's certificate is for this address. */
+function listBrokers(folder: string, address: string): Promise<string> {
+  const settings = [
+    'security.protocol=SSL',
+    'ssl.endpoint.identification.algorithm=https',
+    `ssl.ca.location=${join(folder, 'ca.pem')}`,
+    `ssl.certificate.location=${join(folder, 'app.pem')}`,
+    `ssl.key.location=${join(folder, 'app.pem')}`,
+  ]
+  return kcat(['-b', address, '-L', ...settings.flatMap(setting => ['-X', setting])])
 }
 
 /** Follows docs/operate/docker.md. `folder` contains ca.pem and app.pem. */

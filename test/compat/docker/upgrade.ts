@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { check, part, type SuiteContext, step } from '../../harness/checks.js'
+import { RELEASE_COMMITS } from '../../releases/commits.js'
 import { eventually } from '../../support/wait.js'
 import { projectDirectory } from '../broker.js'
 import { checkSequences, endLoads, goOn, kafkajsLoad, kcatLoad, type Load } from '../cluster/load.js'
@@ -15,6 +16,8 @@ import type { Docker } from './daemon.js'
 import { cacheBuildStage, IMAGE } from './images.js'
 
 const OLD = '0.21.0'
+/** The secured cluster is upgraded from the last release. */
+const LAST = Object.keys(RELEASE_COMMITS)[0]!
 const NEW: string = JSON.parse(readFileSync(join(projectDirectory, 'package.json'), 'utf8')).version
 const ADDRESSES = ['localhost:9192', 'localhost:9292', 'localhost:9392']
 const BOOTSTRAP = ADDRESSES.join()
@@ -31,19 +34,20 @@ export async function upgradeChecks(parent: SuiteContext, docker: Docker, base: 
   const blocks = readBlocks()
   const plugin = await installCompose()
   const image = (await docker.docker(['image', 'inspect', '-f', '{{.Id}}', IMAGE])).trim()
-  const removeTags = () => docker.tryDocker(['image', 'rm', '--no-prune', `${IMAGE}:${OLD}`, `${IMAGE}:${NEW}`])
-  const cloneOld = async (context: SuiteContext, name: string) => {
+  const tags = [OLD, LAST, NEW].map(version => `${IMAGE}:${version}`)
+  const removeTags = () => docker.tryDocker(['image', 'rm', '--no-prune', ...tags])
+  const cloneOld = async (context: SuiteContext, name: string, version: string) => {
     // The rollback must depend on the tag that the page's commands create, not on one from an earlier run.
     await removeTags()
     context.defer(removeTags)
     context.defer(() => docker.docker(['tag', image, IMAGE]))
     const checkout = new Checkout(context, name, docker, base, plugin)
-    await checkout.clone(OLD)
-    await cacheBuildStage(docker, base, checkout.folder, OLD)
+    await checkout.clone(version)
+    await cacheBuildStage(docker, base, checkout.folder, version)
     return checkout
   }
-  await part(parent, 'upgrade', async own => underClients(own, await cloneOld(own, 'upgrade'), blocks))
-  await part(parent, 'secure upgrade', async own => secured(own, await cloneOld(own, 'secure-upgrade'), blocks))
+  await part(parent, 'upgrade', async own => underClients(own, await cloneOld(own, 'upgrade', OLD), blocks))
+  await part(parent, 'secure upgrade', async own => secured(own, await cloneOld(own, 'secure-upgrade', LAST), blocks))
 }
 
 function readBlocks() {
@@ -126,10 +130,10 @@ async function upgradeWithBrokenNode(checkout: Checkout, script: string): Promis
   rmSync(override)
 }
 
-/** Covers what differs for the secured cluster: the check authenticates, and the certificates are kept. */
+/** Covers what differs for the secured cluster: the check authenticates, the CA is kept, and its key leaves the nodes. */
 async function secured(context: SuiteContext, checkout: Checkout, blocks: Blocks): Promise<void> {
   const functions = blocks.functions + blocks.secure
-  const ottla = 'docker compose run --rm --no-deps -T -v "$PWD:/client:ro" -w /client node-1'
+  const ottla = 'docker compose run --rm --no-deps -T -u root -v "$PWD:/client:ro" -w /client node-1'
   const admin = '-b node-1:9092 --command-config admin.properties'
   const select = 'export COMPOSE_FILE=docker-compose.secure.yml\n'
   const written: string[] = []
@@ -142,21 +146,25 @@ async function secured(context: SuiteContext, checkout: Checkout, blocks: Blocks
   }
   context.defer(() => checkout.run(`${select}docker compose logs --no-color; docker compose down -v`))
 
-  await step(context, `${OLD} starts`, async () => {
+  await step(context, `${LAST} starts`, async () => {
     await checkout.run(`${blocks.startSecure}env | grep -E '^(ADMIN_PASSWORD|NODE_PASSWORD|TOKEN_SECRET)=' > .env`)
-    await checkout.run(`${select}chmod a+rx . && chmod a+r ca.pem && docker compose up --wait node-1 node-2 node-3`)
+    await checkout.run(`${select}docker compose up --wait node-1 node-2 node-3`)
     await checkout.run(`${select}${ottla} topics create orders --partitions 1 ${admin}`)
     await checkout.pull()
-    await expectState(OLD)
+    await expectState(LAST)
   })
   await step(context, `the upgrade reaches ${NEW}, and a plain \`up\` then restarts no node`, async () => {
     await checkout.run(functions + blocks.upgrade)
     await expectNoRestart(checkout, 'docker compose up -d', select)
     await expectState(NEW)
+    for (const node of ['node-1', 'node-2', 'node-3']) {
+      const files = await checkout.read(`${select}docker compose exec -T ${node} ls -A /etc/kafka/secrets`)
+      assert.equal(files, `ca.pem\n${node}.pem`)
+    }
   })
-  await step(context, `the rollback returns to ${OLD}`, async () => {
-    await checkout.run(functions + blocks.rollBack)
-    await expectState(OLD)
+  await step(context, `the rollback returns to ${LAST}`, async () => {
+    await checkout.run(functions + blocks.rollBack.replace(OLD, LAST))
+    await expectState(LAST)
   })
 }
 

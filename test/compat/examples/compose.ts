@@ -1,25 +1,17 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { parse } from 'yaml'
 import type { Project } from '../../install/package.js'
+import { readComposeServices } from '../../support/system/compose-file.js'
 import { eventually } from '../../support/wait.js'
 import { followPage } from '../tutorials/follow.js'
 import { assertPortsAreFree, isListening, Terminal } from '../tutorials/terminal.js'
-
-interface ComposeService {
-  readonly ports: readonly string[]
-  readonly environment: Readonly<Record<string, string | number>>
-  readonly volumes: readonly string[]
-  readonly healthcheck: { readonly test: readonly string[] }
-}
 
 /**
  * Follows the Compose example with a plain process in place of its container. The process runs the command of the
  * image with the variables of the service, but listens on loopback and has its volumes in the project's folder.
  */
 export async function followWithoutDocker(page: string, project: Project): Promise<void> {
-  const service: ComposeService = parse(readFileSync(join(project.folder, 'compose.yaml'), 'utf8')).services.kafka
+  const service = readComposeServices(join(project.folder, 'compose.yaml')).kafka!
   const mounts = service.volumes.map(volume => volume.split(':'))
   const toLocal = (value: string): string => {
     if (!value.startsWith('/')) return value.replaceAll('0.0.0.0', '127.0.0.1').replace('//kafka:', '//localhost:')
@@ -28,7 +20,7 @@ export async function followWithoutDocker(page: string, project: Project): Promi
   }
   const variables = Object.entries(service.environment).map(([name, value]) => [name, toLocal(String(value))])
   const container = { ...project, env: { ...project.env, ...Object.fromEntries(variables) } }
-  const ports = service.ports.map(mapping => Number(mapping.split(':').at(-1)))
+  const ports = service.ports!.map(mapping => Number(mapping.split(':').at(-1)))
   const ottla = `node '${resolve('dist/bundle/main.cjs')}'`
 
   await assertPortsAreFree(ports)

@@ -1,21 +1,15 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { loadImageConfig, loadRunningConfig } from '#src/cli/container/image-config.js'
 import { tieringSettingsOf } from '#src/config/tiering/tiering-settings.js'
 import { readHttpSettings } from '#src/services/http/settings.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
+import { readComposeServices } from '../../../support/system/compose-file.js'
 
 function load(environment: Readonly<Record<string, string>>) {
   const read = loadImageConfig(environment, [], new SimDisk('posix'))
   assert.ok(read.ok, read.ok ? '' : read.lines.join('\n'))
   return read.config
-}
-
-/** `NAME: value` lines of a part of docker-compose.yml. */
-function variablesIn(yaml: string): Readonly<Record<string, string>> {
-  const lines = [...yaml.matchAll(/^ +((?:KAFKA|CLUSTER)_\w+): (.*)$/gm)]
-  return Object.fromEntries(lines.map(([, name = '', value = '']) => [name, value.replace(/^\$\{\w+:-(.*)\}$/, '$1')]))
 }
 
 test('without a variable there is the node of the apache/kafka image, with its data in the volume', () => {
@@ -57,11 +51,9 @@ test('the health check knows the node even if only its start script was told the
 })
 
 test('the three nodes of docker-compose.yml are one cluster, and no variable of theirs is in vain', () => {
-  const [common = '', ...services] = readFileSync('docker-compose.yml', 'utf8')
-    .split(/^ {2}node-\d:$/m)
-    .slice(0, 4)
-  const shared = variablesIn(common)
-  const nodes = services.map(service => load({ ...shared, ...variablesIn(service) }))
+  const nodes = Object.values(readComposeServices('docker-compose.yml')).map(({ environment }) =>
+    load(Object.fromEntries(Object.entries(environment).map(([name, value]) => [name, String(value)]))),
+  )
   assert.deepEqual(
     nodes.map(({ loaded }) => loaded.config.node.nodeId),
     [1, 2, 3],
@@ -72,7 +64,7 @@ test('the three nodes of docker-compose.yml are one cluster, and no variable of 
     assert.match(options.clusterId, /^[\w-]{22}$/)
     assert.deepEqual(node.logDirs, ['/var/lib/kafka/data'])
     const told = node.advertisedListeners.map(({ name, host, port }) => `${name} ${host} ${port}`)
-    assert.deepEqual(told, [`INSIDE node-${node.nodeId} 9092`, `OUTSIDE localhost 9${node.nodeId}92`])
+    assert.deepEqual(told, [`INSIDE node-${node.nodeId} 9092`, `OUTSIDE 127.0.0.1 9${node.nodeId}92`])
     assert.equal(node.interBrokerListenerName, 'INSIDE')
     assert.equal(node.quorumVoters.find(({ nodeId }) => nodeId === node.nodeId)?.host, `node-${node.nodeId}`)
   }
