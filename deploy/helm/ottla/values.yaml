@@ -93,12 +93,26 @@ auth:
 
 # Without either Secret, the chart generates a CA. Both Secrets have the keys tls.crt, tls.key and optionally ca.crt.
 tls:
-  # A Secret with one certificate for all pods.
+  # A Secret with one certificate for all pods, which then share its key.
   existingSecret: ""
-  # A Secret with a certificate authority, with which each pod issues its own certificate.
+  # A Secret with a certificate authority, with which each pod issues its own certificate. The node cannot read its key.
   existingAuthority: ""
   # Further names and addresses in the certificates that pods issue.
   extraHosts: []
+  # The resources of the container that issues the certificate. Empty for 128Mi, and 100m if `resources` limits the CPU.
+  issuerResources: {}
+
+# Decides which pods reach the nodes. Clients must authenticate in any case. Each list has peers as in the `from` of a
+# NetworkPolicy, for example [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: shop}}}].
+networkPolicy:
+  # If a policy of yours already selects the nodes, and the three lists are empty, the chart adds none.
+  enabled: true
+  # Who reaches Kafka's client port, the registry and the console. Empty for all. It does not apply to `external`.
+  clients: []
+  # Who reaches the metrics on port 9404. Empty for all. Probes always pass.
+  metrics: []
+  # Who reaches the controller and inter-broker ports, besides the nodes and the Job before an upgrade.
+  internal: []
 
 # Kubernetes does not let an upgrade change these values.
 persistence:

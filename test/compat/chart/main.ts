@@ -6,7 +6,9 @@ import { condaPackages, npmPackages } from '../cache.js'
 import { versions } from '../versions.js'
 import { ApiServer } from './api-server.js'
 import { CHART, Helm, type Manifest, NAMESPACE, only } from './helm.js'
+import { expectNodeCannotReachIssuer, expectOnlyNeededSecrets } from './keys.js'
 import { expectMirrorStarts } from './mirror.js'
+import { expectPolicyAdmits, expectPolicyYields } from './network-policy.js'
 import { HARD_TEXT, REFUSED, RELEASES } from './releases.js'
 import {
   expectNodesStart,
@@ -77,6 +79,15 @@ async function checkContents(context: SuiteContext, helm: Helm, rendered: Render
     assert.equal(settingsIn(rendered['one node']).options['offsets.topic.replication.factor'], 1)
   })
   await check(context, 'only Secrets contain secrets', async () => expectSecretsOnlyInSecrets(rendered.everything))
+  await check(context, "only the issuer can read the CA's key, and each container only its passwords", async () => {
+    expectOnlyNeededSecrets(rendered.everything)
+    expectNodeCannotReachIssuer(rendered.everything)
+  })
+  await check(
+    context,
+    'the NetworkPolicy admits the nodes, their Jobs, sidecars and the peers of the values',
+    async () => expectPolicyAdmits(rendered.defaults, rendered.everything),
+  )
   await check(
     context,
     'nodes and backups get their stores and credentials, but only if they are asked for',
@@ -124,5 +135,8 @@ async function checkWithServer(context: SuiteContext, helm: Helm, server: ApiSer
   })
   await check(context, 'upgrades keep the generated Secrets, and restart pods only for changes', () =>
     expectUpgradesKeepSecrets(helm, server),
+  )
+  await check(context, "the chart opens no port that the operator's NetworkPolicy has closed", () =>
+    expectPolicyYields(helm, server),
   )
 }

@@ -36,6 +36,11 @@ const everything = {
   serviceAccount: { annotations: { 'eks.amazonaws.com/role-arn': 'arn:aws:iam::000000000000:role/kafka' } },
   auth: { nodeUser: 'node2', superUsers: ['User:alice'] },
   tls: { extraHosts: ['*.example.com', '192.0.2.1'] },
+  networkPolicy: {
+    clients: [{ podSelector: { matchLabels: { app: 'shop' } } }],
+    metrics: [{ podSelector: { matchLabels: { app: 'prometheus' } } }],
+    internal: [{ podSelector: { matchLabels: { app: 'tools' } } }],
+  },
   persistence: { volumes: 3, size: '1.5Ti', storageClass: '-', annotations: { a: 'b' } },
   spread: { racks: 'required', nodes: 'required' },
   external: { type: 'NodePort', firstNodePort: 30100, nodeAddress: 'ExternalIP', externalTrafficPolicy: 'Local' },
@@ -57,7 +62,8 @@ const everything = {
 }
 
 const existing = {
-  // With --reuse-values, a release of an earlier chart lacks these three.
+  // With --reuse-values, a release of an earlier chart lacks these four.
+  networkPolicy: null,
   tieredStorage: null,
   backup: null,
   mirror: null,
@@ -129,6 +135,8 @@ export const REFUSED: readonly (readonly [object, RegExp])[] = [
   [{ auth: { superUsers: ['User:a;User:b'] } }, /superUsers/],
   [{ tls: { existingSecret: 'a', existingAuthority: 'b' } }, /existingAuthority/],
   [{ tls: { existingSecret: 'a', extraHosts: ['b'] } }, /extraHosts/],
+  [{ networkPolicy: { enabled: false, clients: [{ podSelector: {} }] } }, /clients/],
+  [{ networkPolicy: { clients: [{ podSelector: { app: 'shop' } }] } }, /podSelector/],
   [{ seed: { existingSecret: 'a', content: 'topics: [a]' } }, /content/],
   [{ tieredStorage: { url: 's3://id:secret@records' } }, /tieredStorage.url/],
   [{ tieredStorage: { url: 's3://records?secret=a' } }, /tieredStorage.url/],

@@ -12,6 +12,7 @@ import { accessOfFile, accessOfNode } from '#src/kafka-client/dial-security.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
 import { configOfPod, mount, POD_SETTINGS, temporaryPod } from '../../support/pod-files.js'
 import { CHART, type Manifest, only } from './helm.js'
+import { secretFilesOf } from './keys.js'
 
 export function settingsIn(manifests: readonly Manifest[]): PodSettings {
   const { annotations } = only(manifests, 'StatefulSet').spec.template.metadata
@@ -28,10 +29,10 @@ export async function expectNodesStart(manifests: readonly Manifest[]): Promise<
   try {
     const { key, certificate } = CertificateAuthority.create({ now: Date.now(), days: 1 })
     mount(pod, { 'tls/tls.key': key, 'tls/tls.crt': certificate })
-    for (const { name, secret } of only(manifests, 'StatefulSet').spec.template.spec.volumes) {
-      const { data = {} } =
-        manifests.find(one => one.kind === 'Secret' && one.metadata.name === secret?.secretName) ?? {}
-      for (const [file, text] of Object.entries(data)) mount(pod, { [`${name}/${file}`]: atob(text) })
+    for (const volume of only(manifests, 'StatefulSet').spec.template.spec.volumes) {
+      // One folder stands for the mounts of both the node and the issuer.
+      const folder = volume.name === 'issuer-key' ? 'tls' : volume.name
+      for (const [file, text] of secretFilesOf(manifests, volume)) mount(pod, { [`${folder}/${file}`]: text })
     }
     for (const nodeId of new Set([0, settings.replicas - 1])) {
       const environment = { NODE_NAME: 'worker', NODE_IP: '10.0.0.5' }

@@ -19,19 +19,19 @@ const IN_BASE = `
  * step that assembles /image. That step and the final stage are read from the Dockerfile, so they cannot differ from it.
  * `base` is a file system that replaces this machine's as the base image. The stage is made beside `root`.
  */
-export async function assembleImage(root: string, base?: string): Promise<ImageConfig> {
-  const lines = readFileSync(join(projectDirectory, 'Dockerfile'), 'utf8').replaceAll('\\\n', '').split('\n')
+export async function assembleImage(root: string, base?: string, project = projectDirectory): Promise<ImageConfig> {
+  const lines = readFileSync(join(project, 'Dockerfile'), 'utf8').replaceAll('\\\n', '').split('\n')
   const instructions = lines.filter(line => /^[A-Z]/.test(line))
   const finalStage = instructions.indexOf('FROM scratch')
   const assemble = instructions[finalStage - 1] ?? ''
   assert.match(assemble, /^RUN .*add-programs \/image/, 'the build stage of the Dockerfile must end with /image')
   const stage = join(root, '..', 'build')
   const node = await newNode()
-  copyBuild(stage)
+  copyBuild(project, stage)
   const options = { cwd: stage, env: { PATH: `${dirname(node)}:${process.env.PATH}`, IMAGE: root } }
   // The code cache is only valid for the version of Node.js that made it.
-  await runOrThrow(node, [join(projectDirectory, 'dist/src/cli/make-code-cache.js'), 'dist/bundle'], options)
-  await runOrThrow(node, [join(projectDirectory, 'dist/src/cli/packaging/make-image-sbom.js')], options)
+  await runOrThrow(node, [join(project, 'dist/src/cli/make-code-cache.js'), 'dist/bundle'], options)
+  await runOrThrow(node, [join(project, 'dist/src/cli/packaging/make-image-sbom.js')], options)
   const step = assemble.slice('RUN '.length).replaceAll(/ \/image\b/g, ' "$IMAGE"')
   if (base === undefined) await runOrThrow('sh', ['-c', step], options)
   else {
@@ -43,14 +43,14 @@ export async function assembleImage(root: string, base?: string): Promise<ImageC
 }
 
 /** Copies what the build stage has after `npm run bundle` and `npm prune --omit=dev`. */
-function copyBuild(stage: string): void {
-  const lock = JSON.parse(readFileSync(join(projectDirectory, 'package-lock.json'), 'utf8'))
+function copyBuild(project: string, stage: string): void {
+  const lock = JSON.parse(readFileSync(join(project, 'package-lock.json'), 'utf8'))
   const packages = Object.keys(lock.packages).filter(path => path !== '' && lock.packages[path].dev !== true)
   // The lock file also lists the optional packages of other platforms.
-  const present = packages.filter(path => existsSync(join(projectDirectory, path)))
+  const present = packages.filter(path => existsSync(join(project, path)))
   mkdirSync(join(stage, 'node_modules'), { recursive: true })
   for (const path of ['package.json', 'LICENSE', 'README.md', 'config', 'docker', 'dist/bundle', ...present]) {
-    cpSync(join(projectDirectory, path), join(stage, path), { recursive: true })
+    cpSync(join(project, path), join(stage, path), { recursive: true })
   }
 }
 

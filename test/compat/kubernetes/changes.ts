@@ -162,7 +162,9 @@ export async function healthy(count: number): Promise<void> {
   }
   await eventually(clusterIsWhole, 120_000, POLL_MS)
   for (const { metadata, status } of await nodePods()) {
-    assert.equal(status.containerStatuses?.[0]?.restartCount, 0, `the container of ${metadata.name} has crashed`)
+    for (const { restartCount } of status.containerStatuses!) {
+      assert.equal(restartCount, 0, `a container of ${metadata.name} has crashed`)
+    }
   }
 }
 

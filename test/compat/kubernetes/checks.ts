@@ -4,6 +4,7 @@ import * as changes from './changes.js'
 import { adminKcat, startClientPod } from './client-pod.js'
 import { smallestIsrs } from './disruption.js'
 import * as features from './features.js'
+import { checkLastRelease } from './last-release.js'
 import * as mishaps from './mishaps.js'
 import { describeNamespace, logDirOf, ottla } from './release.js'
 import { PARTITIONS, TOPIC, Writer } from './writer.js'
@@ -11,8 +12,8 @@ import { PARTITIONS, TOPIC, Writer } from './writer.js'
 /** The default of the chart. */
 const MIN_ISR = 2
 
-/** Takes two installations through their lives. Each step builds on earlier ones, so a failure ends the run. */
-export async function checkChart(context: SuiteContext, folder: string): Promise<void> {
+/** Takes three installations through their lives. Each step builds on earlier ones, so a failure ends the run. */
+export async function checkChart(context: SuiteContext, folder: string, isUpgradeOnly: boolean): Promise<void> {
   await changes.createNamespace()
   let writer: Writer
   const startWriter = async () => {
@@ -36,6 +37,7 @@ export async function checkChart(context: SuiteContext, folder: string): Promise
     'that installation is removed with its volumes': mishaps.removeInstallation,
     'the default values give three nodes': changes.install,
     'pods run without root and read-only, under Pod Security "restricted"': features.checkConfinement,
+    'a node can read no private key but its own': features.checkKeys,
     'pods are spread over the zones, which are their racks': features.checkRacks,
     'a client in a pod writes through the Service with TLS, SASL and acks=all': startWriter,
     'clients without TLS, without a login or with a wrong password are refused': features.checkRefusals,
@@ -56,6 +58,8 @@ export async function checkChart(context: SuiteContext, folder: string): Promise
       changes.reinstall().then(() => writer.readBack()),
   }
   try {
+    await checkLastRelease(context)
+    if (isUpgradeOnly) return
     for (const [name, body] of Object.entries(steps)) await step(context, name, body)
   } catch (error) {
     console.log(`\n${await describeNamespace()}`)

@@ -41,6 +41,13 @@ export async function checkConfinement(): Promise<void> {
   await assert.rejects(inPod('touch', '/home/ottla/file'), /Read-only file system/)
 }
 
+export async function checkKeys(): Promise<void> {
+  const script = 'grep -Rl "PRIVATE KEY" /etc/ottla /mnt/shared/config /tmp; test ! -w /etc/ottla/identity'
+  for (const { metadata } of await nodePods()) {
+    assert.equal(await inNamespace('exec', metadata.name, '--', 'bash', '-c', script), '/etc/ottla/identity/node.pem\n')
+  }
+}
+
 export async function checkRacks(): Promise<void> {
   const zones = (await nodePods()).map(({ spec }) => workers.find(({ name }) => name === spec.nodeName)?.zone)
   const { brokers } = await describeCluster()

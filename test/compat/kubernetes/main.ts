@@ -12,11 +12,12 @@ writes. Needs root, cgroup v1 and micromamba.
 This checkout's image is ${OTTLA_IMAGE.repository}:${OTTLA_IMAGE.tag}.`,
   flags: {
     up: toggle('only start Kubernetes, and keep it until Ctrl-C'),
+    upgrade: toggle('only upgrade the last release, and roll it back'),
     keep: toggle('keep Kubernetes after the checks, until Ctrl-C'),
     load: text('FOLDER', 'build the image again, and import it into the Kubernetes that runs in this folder'),
   },
   install: installPrograms,
-  async run(context, { flags: { up, keep, load } }) {
+  async run(context, { flags: { up, upgrade, keep, load } }) {
     const programs = await installPrograms()
     if (load !== undefined) {
       return check(context, 'the image is built and imported', async () => {
@@ -24,7 +25,7 @@ This checkout's image is ${OTTLA_IMAGE.repository}:${OTTLA_IMAGE.tag}.`,
         await importImages(load)
       })
     }
-    const steps = [...(up ? [] : ['check']), ...(up || keep ? ['keep'] : [])]
+    const steps = [...(up ? [] : ['check']), ...(upgrade ? ['upgrade'] : []), ...(up || keep ? ['keep'] : [])]
     await runIsolated(context, programs, fileURLToPath(new URL('inside.js', import.meta.url)), steps)
   },
 })

@@ -10,6 +10,7 @@
 {{- $name := include "ottla.name" . }}
 {{- $seedSecret := include "ottla.seedSecret" . }}
 {{- $usesApi := or (include "ottla.readsNodes" .) (include "ottla.readsServices" .) }}
+{{- $hasAuthority := empty .Values.tls.existingSecret }}
 {{- $volumes := until (int .Values.persistence.volumes) -}}
 metadata:
   labels: {{- merge (include "ottla.selector" . | fromYaml) .Values.podLabels .Values.commonLabels | toYaml | nindent 4 }}
@@ -48,7 +49,7 @@ spec:
         {{- end }}
       volumeMounts:
         - {name: settings, mountPath: /etc/ottla/settings, readOnly: true}
-        - {name: run, mountPath: /mnt/shared/config}
+        - {name: identity, mountPath: /etc/ottla/identity}
         {{- if $usesApi }}
         - {name: api, mountPath: /etc/ottla/api, readOnly: true}
         {{- end }}
@@ -101,6 +102,8 @@ spec:
         - {name: run, mountPath: /mnt/shared/config}
         - {name: tmp, mountPath: /tmp}
         - {name: settings, mountPath: /etc/ottla/settings, readOnly: true}
+        {{- /* A node that could write here could choose the addresses in its certificate. */}}
+        - {name: identity, mountPath: /etc/ottla/identity, readOnly: true}
         - {name: auth, mountPath: /etc/ottla/auth, readOnly: true}
         - {name: tls, mountPath: /etc/ottla/tls, readOnly: true}
         {{- if .Values.optionsSecret }}
@@ -112,11 +115,24 @@ spec:
         {{- with .Values.extraVolumeMounts }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
+    {{- if $hasAuthority }}
+    {{- /* The only container with the key of the CA. It opens no port, and reads nothing that the node can write. */}}
+    - name: issuer
+      {{- include "ottla.containerFields" (list . "issue") | nindent 6 }}
+      resources: {{- include "ottla.issuerResources" . | nindent 8 }}
+      env:
+        - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+      volumeMounts:
+        - {name: settings, mountPath: /etc/ottla/settings, readOnly: true}
+        - {name: identity, mountPath: /etc/ottla/identity}
+        - {name: issuer-key, mountPath: /etc/ottla/tls, readOnly: true}
+    {{- end }}
     {{- with .Values.extraContainers }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
   volumes:
     - {name: run, emptyDir: {medium: Memory, sizeLimit: 8Mi}}
+    - {name: identity, emptyDir: {medium: Memory, sizeLimit: 8Mi}}
     - {name: tmp, emptyDir: {}}
     - name: settings
       projected:
@@ -125,8 +141,23 @@ spec:
           - downwardAPI:
               items:
                 - {path: pod.json, fieldRef: {fieldPath: "metadata.annotations['ottla/settings']"}}
-    - {name: auth, secret: {secretName: {{ include "ottla.authSecret" . | quote }}}}
+    {{- /* An existing Secret may have further keys, and needs the password of only one of the two node users. */}}
+    - name: auth
+      projected:
+        sources:
+          - secret:
+              name: {{ include "ottla.authSecret" . | quote }}
+              items: [{key: admin-password, path: admin-password}, {key: metrics-token, path: metrics-token}]
+          - secret:
+              name: {{ include "ottla.authSecret" . | quote }}
+              optional: true
+              items: [{key: node-password, path: node-password}, {key: node2-password, path: node2-password}]
+    {{- if $hasAuthority }}
+    - {{ include "ottla.trustVolume" . | indent 6 | trim }}
+    - {name: issuer-key, secret: {secretName: {{ include "ottla.tlsSecret" . | quote }}}}
+    {{- else }}
     - {name: tls, secret: {secretName: {{ include "ottla.tlsSecret" . | quote }}}}
+    {{- end }}
     {{- with .Values.optionsSecret }}
     - {name: options, secret: {secretName: {{ quote . }}}}
     {{- end }}
@@ -144,4 +175,15 @@ spec:
     {{- toYaml . | nindent 4 }}
     {{- end }}
 {{- end }}
+{{- end -}}
+
+{{/*
+By default, the issuer has a CPU limit only if the node has one, and requests what it may use. So the pod keeps its QoS
+class, and still meets a ResourceQuota that demands limits.
+*/}}
+{{- define "ottla.issuerResources" -}}
+{{- $limits := dict "memory" "128Mi" -}}
+{{- if (.Values.resources.limits).cpu }}{{ $_ := set $limits "cpu" "100m" }}{{ end -}}
+{{- $default := dict "limits" $limits "requests" (merge (dict) $limits (dict "cpu" "10m")) -}}
+{{- .Values.tls.issuerResources | default $default | toYaml -}}
 {{- end -}}

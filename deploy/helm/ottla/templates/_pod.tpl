@@ -48,15 +48,19 @@ securityContext: {{- toYaml $root.Values.securityContext | nindent 2 }}
   secret:
     secretName: {{ include "ottla.authSecret" $root | quote }}
     items: [{key: admin-password, path: admin-password}]
-{{- /* The Secret need not have ca.crt, and the pod does not get its private key. */}}
-- name: tls
-  secret:
-    secretName: {{ include "ottla.tlsSecret" $root | quote }}
-    optional: true
-    items: [{key: ca.crt, path: ca.crt}, {key: tls.crt, path: tls.crt}]
+- {{ include "ottla.trustVolume" $root | indent 2 | trim }}
 {{- with (get $root.Values $step).extraVolumes }}
 {{ toYaml . }}
 {{- end }}
+{{- end -}}
+
+{{/* The certificates of the TLS Secret, without its private key. The Secret need not have ca.crt. */}}
+{{- define "ottla.trustVolume" -}}
+name: tls
+secret:
+  secretName: {{ include "ottla.tlsSecret" . | quote }}
+  optional: true
+  items: [{key: ca.crt, path: ca.crt}, {key: tls.crt, path: tls.crt}]
 {{- end -}}
 
 {{- define "ottla.affinity" -}}

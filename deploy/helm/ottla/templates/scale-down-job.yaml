@@ -52,11 +52,5 @@ spec:
             items:
               - {key: {{ .Values.auth.nodeUser }}-password, path: {{ .Values.auth.nodeUser }}-password}
               - {key: metrics-token, path: metrics-token}
-        - name: tls
-          secret:
-            secretName: {{ include "ottla.tlsSecret" . | quote }}
-            optional: true
-            items:
-              - {key: ca.crt, path: ca.crt}
-              - {key: tls.crt, path: tls.crt}
+        - {{ include "ottla.trustVolume" . | indent 10 | trim }}
 {{- end }}

@@ -1,8 +1,8 @@
 import { DAY_MS } from '../../../runtime/x509/validity.js'
 import { CertificateAuthority } from '../../../security/tls/certificate-authority.js'
-import { writeRunFile } from './node-options.js'
+import { writeDurableFile } from '../../durable-file.js'
 import type { PodPlacement } from './placement.js'
-import { hostOf, type Pod } from './settings.js'
+import { hostOf, keyStoreOf, type Pod } from './settings.js'
 
 const LIFETIME_DAYS = 90
 const RENEWAL_MS = 30 * DAY_MS
@@ -11,7 +11,8 @@ const RENEWAL_MS = 30 * DAY_MS
  * Keeps a node's key store up to date with the mounted TLS Secret. The node reloads the file when it changes.
  *
  * If the Secret holds a certificate authority, the pod issues its own certificate. Helm cannot do that: it does not
- * know the address of a load balancer or of the pod's machine, and it does not run when a certificate expires.
+ * know the address of a load balancer or of the pod's machine, and it does not run when a certificate expires. The
+ * store is then kept by the issuer's container, because the node must not read the key of the authority.
  */
 export class KeyStore {
   readonly #pod: Pod
@@ -39,7 +40,7 @@ export class KeyStore {
       const own = authorityOf(chain, key).issue({ name: this.#name, hosts, now, days: LIFETIME_DAYS })
       text = own.key + own.certificate + chain
     }
-    writeRunFile(this.#pod, 'node.pem', text)
+    writeDurableFile(keyStoreOf(this.#pod), text, 'secret')
     this.#written = { source, at: now }
   }
 

@@ -5,7 +5,7 @@ import { renderProperties } from '../../../config/properties.js'
 import { addressText } from '../../../runtime/host-addresses.js'
 import { writeDurableFile } from '../../durable-file.js'
 import type { PodPlacement } from './placement.js'
-import { CONTROLLERS, hostOf, idsBelow, PORTS, type Pod, type PodSettings } from './settings.js'
+import { CONTROLLERS, hostOf, idsBelow, keyStoreOf, PORTS, type Pod, type PodSettings } from './settings.js'
 
 type Options = Record<string, string>
 
@@ -15,7 +15,7 @@ const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
 const SCRAM = 'org.apache.kafka.common.security.scram.ScramLoginModule required;'
 
 /** Atomically writes a file into the pod's folder for generated files. Returns its path. */
-export function writeRunFile(pod: Pod, name: string, text: string): string {
+function writeRunFile(pod: Pod, name: string, text: string): string {
   const path = `${pod.run}/${name}`
   writeDurableFile(path, text, 'secret')
   return path
@@ -92,7 +92,7 @@ function securityOptions(pod: Pod, settings: PodSettings): Options {
   return {
     'listener.security.protocol.map': 'CLIENT:SASL_SSL,INTERNAL:SASL_SSL,CONTROLLER:SASL_SSL,EXTERNAL:SASL_SSL',
     'ssl.keystore.type': 'PEM',
-    'ssl.keystore.location': `${pod.run}/node.pem`,
+    'ssl.keystore.location': keyStoreOf(pod),
     ...trustOptions(pod, settings),
     'sasl.mechanism.inter.broker.protocol': 'PLAIN',
     'sasl.mechanism.controller.protocol': 'PLAIN',

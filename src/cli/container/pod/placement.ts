@@ -8,6 +8,7 @@ import { get } from 'node:https'
 import { json } from 'node:stream/consumers'
 import type { Environment } from '../../../config/sources.js'
 import { type Address, addressText } from '../../../runtime/host-addresses.js'
+import { writeDurableFile } from '../../durable-file.js'
 import type { Pod, PodSettings } from './settings.js'
 
 const TIMEOUT_MS = 10_000
@@ -27,6 +28,14 @@ interface KubernetesNode {
 interface KubernetesService {
   readonly spec: { readonly ports: readonly { readonly nodePort: number }[] }
   readonly status: { readonly loadBalancer?: { readonly ingress?: readonly { hostname?: string; ip?: string }[] } }
+}
+
+export function writePlacement(pod: Pod, placement: PodPlacement): void {
+  writeDurableFile(`${pod.identity}/placement.json`, JSON.stringify(placement), 'secret')
+}
+
+export function readPlacement(pod: Pod): PodPlacement {
+  return JSON.parse(readFileSync(`${pod.identity}/placement.json`, 'utf8')) as PodPlacement
 }
 
 /** Reads the object at a path of the Kubernetes API. */

@@ -13,7 +13,7 @@ export interface PodSettings {
   /** The user with which the nodes log in. */
   readonly nodeUser: string
   readonly superUsers: readonly string[]
-  /** Whether the TLS Secret holds a certificate authority. If so, the pod issues its own certificate. */
+  /** Whether the TLS Secret holds a certificate authority. If so, the pod's issuer makes its certificate. */
   readonly hasAuthority: boolean
   /** The Service names and extra host names to include when the pod issues its own certificate. */
   readonly hosts: readonly string[]
@@ -63,10 +63,13 @@ export class Pod {
   readonly mounts: string
   /** The folder for the files that the pod writes. It is in memory, because they contain secrets. */
   readonly run: string
+  /** The folder with the pod's placement and issued certificate. The node's container cannot write to it. */
+  readonly identity: string
 
   constructor(mounts = '/etc/ottla', run = '/mnt/shared/config') {
     this.mounts = mounts
     this.run = run
+    this.identity = `${mounts}/identity`
   }
 
   /** Reads the pod's settings. They are not cached, because Kubernetes updates live.json while the pod runs. */
@@ -84,6 +87,11 @@ export class Pod {
       throw error
     }
   }
+}
+
+/** The node's key and certificate. The issuer writes that file, or else the node copies it from the TLS Secret. */
+export function keyStoreOf(pod: Pod): string {
+  return `${pod.settings().hasAuthority ? pod.identity : pod.run}/node.pem`
 }
 
 export function hostOf({ name, domain }: PodSettings, nodeId: number): string {

@@ -1,6 +1,6 @@
 /** `ottla pod place` and `ottla pod start`: the init container and the main container of a pod. */
 
-import { readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
@@ -14,11 +14,11 @@ import { listenForStop, runBroker, type StopRequests } from '../../node/start.js
 import { complain, say } from '../../output.js'
 import { inspectVolumes, type Peers, tryToFormat } from './founding.js'
 import { KeyStore } from './key-store.js'
-import { writeCommandConfig, writeNodeOptions, writeRunFile } from './node-options.js'
+import { writeCommandConfig, writeNodeOptions } from './node-options.js'
 import { fetchReadiness, REVISIONS_PATH, type Readiness, withClient } from './peers.js'
-import { apiOf, findPlacement, type PodPlacement } from './placement.js'
+import { apiOf, findPlacement, type PodPlacement, readPlacement, writePlacement } from './placement.js'
 import { ownRevisions, RolloutPause, surveyPods } from './rollout.js'
-import { hostOf, nodeIdOf, PORTS, type Pod } from './settings.js'
+import { hostOf, keyStoreOf, nodeIdOf, PORTS, type Pod } from './settings.js'
 
 const ATTEMPT_PAUSE_MS = 1000
 const KEY_STORE_CHECK_MS = 10_000
@@ -29,9 +29,9 @@ export async function place(pod: Pod): Promise<number> {
   const nodeId = nodeIdOf(pod.settings(), env.POD_NAME)
   await repeat(listenForStop(), say, async () => {
     try {
-      const placement = JSON.stringify(await findPlacement(pod.settings(), nodeId, env, apiOf(pod, env)))
-      writeRunFile(pod, 'placement.json', placement)
-      return { isDone: true, line: placement }
+      const placement = await findPlacement(pod.settings(), nodeId, env, apiOf(pod, env))
+      writePlacement(pod, placement)
+      return { isDone: true, line: JSON.stringify(placement) }
     } catch (error) {
       return { isDone: false, line: `waiting: ${(error as Error).message}` }
     }
@@ -44,9 +44,7 @@ export async function start(pod: Pod): Promise<number> {
   const stopRequests = listenForStop()
   const settings = pod.settings()
   const nodeId = nodeIdOf(settings, process.env.POD_NAME)
-  const placement = JSON.parse(readFileSync(`${pod.run}/placement.json`, 'utf8')) as PodPlacement
-  const keyStore = new KeyStore(pod, nodeId, placement)
-  keyStore.refresh(Date.now())
+  const placement = readPlacement(pod)
   writeCommandConfig(pod, 'admin')
   writeCommandConfig(pod, 'node')
   const loaded = loadConfig(writeNodeOptions(pod, nodeId, placement), { override: {} })
@@ -55,6 +53,18 @@ export async function start(pod: Pod): Promise<number> {
   const { logger } = logging
   for (const line of loaded.warnings) logger.warn({}, line)
   if (placement.warning && !loaded.config.get('broker.rack')) logger.warn({}, placement.warning)
+  if (!settings.hasAuthority) followTlsSecret(pod, nodeId, placement, logger)
+  else if (!(await waitForCertificate(pod, logger, stopRequests))) return 0
+  if (!(await prepareVolumes(pod, loaded.config, logger, stopRequests))) return 0
+  const seed = settings.hasSeed ? `${pod.mounts}/seed/seed.yaml` : undefined
+  const podMonitoring = createPodMonitoring(pod, nodeId, logger)
+  return runBroker(loaded.config, {}, logging, stopRequests, { seed, isImage: true, podMonitoring })
+}
+
+/** Copies the existing certificate to the key store, now and whenever its Secret changes. */
+function followTlsSecret(pod: Pod, nodeId: number, placement: PodPlacement, logger: Logger): void {
+  const keyStore = new KeyStore(pod, nodeId, placement)
+  keyStore.refresh(Date.now())
   setInterval(() => {
     try {
       keyStore.refresh(Date.now())
@@ -62,10 +72,15 @@ export async function start(pod: Pod): Promise<number> {
       logger.warn({}, `keeping the current certificate: ${(error as Error).message}`)
     }
   }, KEY_STORE_CHECK_MS).unref()
-  if (!(await prepareVolumes(pod, loaded.config, logger, stopRequests))) return 0
-  const seed = settings.hasSeed ? `${pod.mounts}/seed/seed.yaml` : undefined
-  const podMonitoring = createPodMonitoring(pod, nodeId, logger)
-  return runBroker(loaded.config, {}, logging, stopRequests, { seed, isImage: true, podMonitoring })
+}
+
+/** The issuer starts at the same time as the node. Resolves with false if the pod is stopped first. */
+function waitForCertificate(pod: Pod, logger: Logger, stop: StopRequests): Promise<boolean> {
+  const attempt = async (): Promise<Attempt> =>
+    existsSync(keyStoreOf(pod))
+      ? { isDone: true, line: 'the node has its certificate' }
+      : { isDone: false, line: 'waiting for a certificate; if this lasts, read the log of the container "issuer"' }
+  return repeat(stop, line => logger.info({}, line), attempt)
 }
 
 function createPodMonitoring(pod: Pod, nodeId: number, logger: Logger): PodMonitoring {

@@ -1,7 +1,9 @@
-import { renameSync, rmSync, writeFileSync } from 'node:fs'
+import { renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { KeyStore } from '#src/cli/container/pod/key-store.js'
 import { fetchReadiness } from '#src/cli/container/pod/peers.js'
+import { writePlacement } from '#src/cli/container/pod/placement.js'
 import { idsBelow, PORTS, Pod, type PodSettings } from '#src/cli/container/pod/settings.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
 import type { TestNode } from '../../../harness/node.js'
@@ -23,7 +25,7 @@ export function createAuthority(): CertificateAuthority {
   return CertificateAuthority.create({ now: Date.now(), days: 100 })
 }
 
-/** Does for the pods of the chart what Helm and Kubernetes do. The containers and hooks are real processes. */
+/** Does for the pods of the chart what Helm and Kubernetes do. The nodes and hooks are real processes. */
 export class StatefulSet {
   readonly operator: Operator
   readonly authority = createAuthority()
@@ -40,6 +42,8 @@ export class StatefulSet {
   }
   /** Kubernetes deletes a claim only when its pod is gone. */
   readonly #deletedClaims = new Set<number>()
+  /** These do the work of each pod's issuer. */
+  readonly #keyStores = new Map<number | 'job', KeyStore>()
 
   private constructor(operator: Operator, network: string) {
     this.operator = operator
@@ -81,7 +85,7 @@ export class StatefulSet {
 
   setSecrets(secrets: Readonly<Record<string, string>>): void {
     Object.assign(this.#secrets, secrets)
-    for (const { id, isRunning } of this.operator.site.nodes) if (isRunning) this.#updateMounts(this.#pod(id))
+    for (const { id, isRunning } of this.operator.site.nodes) if (isRunning) this.#updateMounts(id)
   }
 
   /** Starts the missing pods, and deletes those beyond `replicas`. */
@@ -167,18 +171,21 @@ export class StatefulSet {
     const logDirs = id === 'job' ? [] : idsBelow(volumes).map(volume => this.logDirectory(id, volume))
     const settings = { ...POD_SETTINGS, nodeUser, logDirs, options: OPTIONS, stopWaitSeconds: STOP_WAIT_SECONDS }
     const pod = this.#pod(id)
-    mount(pod, { 'settings/pod.json': JSON.stringify(settings) })
-    this.#updateMounts(pod, replicas)
-    writeFileSync(join(pod.run, 'placement.json'), JSON.stringify(NOWHERE))
+    mount(pod, { 'settings/pod.json': JSON.stringify(settings), 'settings/live.json': '{}' })
+    writePlacement(pod, NOWHERE)
+    if (id !== 'job') this.#keyStores.set(id, new KeyStore(pod, id, NOWHERE))
+    this.#updateMounts(id, replicas)
   }
 
   /** A pod never sees a part of a file. */
-  #updateMounts(pod: Pod, replicas = this.#values.replicas): void {
+  #updateMounts(id: number | 'job', replicas = this.#values.replicas): void {
+    const pod = this.#pod(id)
     const files = { ...this.#secrets, 'settings/live.json': JSON.stringify({ replicas, paused: this.#values.paused }) }
     for (const [name, text] of Object.entries(files)) {
       mount(pod, { [`${name}.new`]: text })
       renameSync(join(pod.mounts, `${name}.new`), join(pod.mounts, name))
     }
+    this.#keyStores.get(id)?.refresh(Date.now())
   }
 
   #probe(id: number) {

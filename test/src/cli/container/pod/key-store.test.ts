@@ -3,7 +3,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { KeyStore } from '#src/cli/container/pod/key-store.js'
-import type { Pod } from '#src/cli/container/pod/settings.js'
+import { keyStoreOf, type Pod } from '#src/cli/container/pod/settings.js'
 import { DAY_MS } from '#src/runtime/x509/validity.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
 import { readPemCertificates, readPemKey } from '#src/security/tls/pem.js'
@@ -13,7 +13,7 @@ const now = Date.UTC(2030, 0, 1)
 const newAuthority = () => CertificateAuthority.create({ now, days: 3650 })
 
 function certificateOf(pod: Pod): X509Certificate {
-  const text = readFileSync(`${pod.run}/node.pem`, 'utf8')
+  const text = readFileSync(keyStoreOf(pod), 'utf8')
   const certificate = readPemCertificates(text)[0]!
   assert.ok(certificate.checkPrivateKey(readPemKey(text, null)))
   return certificate
