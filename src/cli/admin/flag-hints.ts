@@ -113,7 +113,6 @@ export const FLAG_HINTS: Readonly<Record<string, Hints>> = {
     '--allow-principal --deny-principal': 'use `--principal NAME`, with `--deny` to deny',
     '--allow-host --deny-host': 'use `--host ADDRESS`',
     '--resource-pattern-type': 'use `--prefixed`',
-    '--force': 'use `--yes`',
   },
   cluster: {
     ...ANYWHERE,

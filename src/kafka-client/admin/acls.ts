@@ -1,6 +1,7 @@
 import { CreateAcls } from '#protocol/messages/create-acls.js'
 import { DeleteAcls } from '#protocol/messages/delete-acls.js'
 import { DescribeAcls } from '#protocol/messages/describe-acls.js'
+import type { ResponseOutputOf } from '#protocol/schema.js'
 import { sortedBy, sum } from '../../base/lists.js'
 import {
   AclOperation,
@@ -9,11 +10,10 @@ import {
   nameOfCode,
   PatternType,
   PermissionType,
-  WILDCARD,
+  WILDCARD_PRINCIPAL,
 } from '../../metadata/acl/acl-codes.js'
-import { addressBits, hostText } from '../../metadata/acl/acl-hosts.js'
 import type { Client } from '../client.js'
-import { checked, usage } from '../failure.js'
+import { checked } from '../failure.js'
 
 export interface Pattern {
   readonly resourceType: number
@@ -29,7 +29,10 @@ export interface Acl extends Pattern {
 }
 
 export async function findAcls(client: Client, wanted: Partial<Acl>): Promise<Acl[]> {
-  const { resources } = checked(await client.toAny(DescribeAcls, toAclFilter(wanted)), 'ACLs')
+  return aclsOf(checked(await client.toAny(DescribeAcls, toAclFilter(wanted)), 'ACLs'))
+}
+
+export function aclsOf({ resources }: ResponseOutputOf<typeof DescribeAcls>): Acl[] {
   return resources.flatMap(({ acls, ...resource }) => acls.map(acl => ({ ...resource, ...acl })))
 }
 
@@ -65,12 +68,9 @@ export function principalOf(name: string): string {
   return name.includes(':') ? name : `User:${name}`
 }
 
-/** Parses the host of an ACL. Host names are refused, because brokers match only the client's IP address. */
-export function parseHost(text: string, label: string): string {
-  if (text === WILDCARD || text.includes('/')) return text
-  const bits = addressBits(text)
-  if (bits === null) throw usage(`${label} '${text}': allowed is an IP address, a range such as 10.0.0.0/8, or *`)
-  return hostText(bits)
+/** Whether an ACL names this principal, or all principals. */
+export function appliesTo(acl: Acl, principal: string): boolean {
+  return acl.principal === principal || acl.principal === WILDCARD_PRINCIPAL
 }
 
 export function wordOf(codes: Readonly<Record<string, number>>, code: number): string {

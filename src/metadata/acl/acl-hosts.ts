@@ -56,10 +56,10 @@ export function hostText(bits: string): string {
     .join(':')
 }
 
-/** Converts an IP address to the form that ACLs need. Null if the text is not an address. */
-export function canonicalHost(text: string): string | null {
+/** Converts an IP address to the form that ACLs need. Any other text stays as it is. */
+export function canonicalHost(text: string): string {
   const bits = addressBits(text)
-  return bits === null ? null : hostText(bits)
+  return bits === null ? text : hostText(bits)
 }
 
 function ipv4Bits(text: string): string | null {

@@ -12,7 +12,7 @@ import {
   WILDCARD,
   WILDCARD_PRINCIPAL,
 } from '../../metadata/acl/acl-codes.js'
-import { canonicalHost, parseRange } from '../../metadata/acl/acl-hosts.js'
+import { addressBits, canonicalHost, parseRange } from '../../metadata/acl/acl-hosts.js'
 import type { AclEntry } from '../../metadata/image.js'
 import { abridged } from '../../runtime/text.js'
 import { operationBits, SUPPORTED_OPERATIONS } from './authorizer.js'
@@ -184,7 +184,7 @@ function findInHost(host: string, hasRanges: boolean): AclMistake | null {
     return hasRanges ? null : mistake('Ranges need metadata.version 4.4-IV1, so create one ACL for each IP address')
   }
   const address = canonicalHost(trimmed(host).replace(/^\[(.*)\]$/, '$1'))
-  if (address === null) {
+  if (addressBits(address) === null) {
     if (host.toLowerCase() === 'localhost') return mistake('Write its IP address: 127.0.0.1 or 0:0:0:0:0:0:0:1')
     return mistake("Write one IP address, a range such as 10.0.0.0/8, or '*'")
   }

@@ -6,6 +6,8 @@ import {
   PatternType,
   PermissionType,
 } from '../../metadata/acl/acl-codes.js'
+import { canonicalHost } from '../../metadata/acl/acl-hosts.js'
+import { findAclMistake, withoutIdlePairs } from '../../security/acl/mistakes.js'
 import type { AclOperationName, AclRule } from './control-types.js'
 
 type Creation = CreateAclsRequest['creations'][number]
@@ -45,10 +47,13 @@ export function parseAclRules(rules: readonly AclRule[]): Creation[] {
 }
 
 export function parseAclRule(rule: AclRule): Creation[] {
-  const known = ['user', ...Object.keys(PERMISSIONS), ...Object.keys(RESOURCES), 'host']
+  const known = ['user', ...Object.keys(PERMISSIONS), ...Object.keys(RESOURCES), 'host', 'force']
   const unknown = Object.keys(rule).find(name => !known.includes(name))
   if (unknown !== undefined) throw new Error(`${unknown} is not known; allowed are ${known.join(', ')}`)
-  const client = { principal: principalOfUser(nameOf('user', rule.user)), host: nameOf('host', rule.host ?? '*') }
+  const client = {
+    principal: principalOfUser(nameOf('user', rule.user)),
+    host: canonicalHost(nameOf('host', rule.host ?? '*')),
+  }
   const resources = entriesOf(RESOURCES).flatMap(([kind, resourceType]) => {
     const given = rule[kind]
     if (given === undefined || given === false) return []
@@ -65,7 +70,27 @@ export function parseAclRule(rule: AclRule): Creation[] {
   )
   if (resources.length === 0) throw new Error('a rule needs topic, group, transactionalId or cluster')
   if (permissions.length === 0) throw new Error('a rule needs allow or deny')
-  return resources.flatMap(resource => permissions.map(permission => ({ ...client, ...resource, ...permission })))
+  const pairs = resources.flatMap(resource =>
+    permissions.map(permission => ({ ...client, ...resource, ...permission })),
+  )
+  const creations = withoutIdlePairs(pairs)
+  if (rule.force !== true) expectNoMistake(creations)
+  return creations
+}
+
+function expectNoMistake(creations: readonly Creation[]): void {
+  const prefixAdvice = (prefix: string) => `Only a final '*' makes a prefix, as in '${prefix}*'`
+  const checked = creations.map(acl => ({
+    ...acl,
+    mistake: findAclMistake({ ...acl, patternType: acl.resourcePatternType }, { prefixAdvice }),
+  }))
+  for (const { mistake, operation, permissionType } of checked) {
+    if (mistake === null) continue
+    // A rule may allow nothing on one of its resources, as long as each operation is of use on another.
+    const isOfUse = checked.some(other => other.operation === operation && other.mistake === null)
+    if (mistake.kind === 'operation' && permissionType === PermissionType.ALLOW && isOfUse) continue
+    throw new Error(mistake.message + (mistake.isCertain ? '' : '. If you mean it, add force: true to the rule'))
+  }
 }
 
 /** Converts 'alice' to the principal 'User:alice'. A name that already has the prefix stays as it is. */

@@ -47,4 +47,6 @@ export interface AclRule {
   readonly cluster?: boolean
   /** The client's IP address, or a range such as 127.0.0.0/8. Default: any address. */
   readonly host?: string
+  /** Accepts a name that looks like a mistake, such as a group id with a comma. */
+  readonly force?: boolean
 }

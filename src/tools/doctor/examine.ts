@@ -18,6 +18,7 @@ import { keepProcessAlive, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis, Network } from '../../runtime/ports.js'
 import { abridged, counted, nodesText } from '../../runtime/text.js'
 import { type AbsentNode, absenceFindings, findAbsentNodes, followersOf } from './absent-nodes.js'
+import { ineffectiveDenyFindings } from './acls.js'
 import type { VisitedBroker } from './advertised.js'
 import { findPlannable, withPossibleAlternatives } from './alternatives.js'
 import { examineBackups } from './backups.js'
@@ -408,6 +409,7 @@ class Examination {
     this.findings.push(...brokerOptionFindings(this.#options, this.#overview))
     if (this.#options.size === 0)
       throw new CheckSkipped('needs a broker, and the permission DescribeConfigs on the cluster')
+    this.findings.push(...(await this.#withClient(client => ineffectiveDenyFindings(client, this.#anyOptions()))))
     return `checked the configs of the client and ${counted(this.#options.size, 'broker')}`
   }
 

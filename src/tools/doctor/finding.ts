@@ -40,6 +40,7 @@ export const FINDING_IDS = [
   'broker-options',
   'overridden-setting',
   'ignored-setting',
+  'ineffective-acl',
   'client-options',
   'disk-offline',
   'disk-full',

@@ -4,6 +4,7 @@ import { startBroker, startCluster } from '#src/index.js'
 import { SCRAM_MECHANISMS } from '#src/metadata/scram-keys.js'
 import { plainClient } from '#src/security/sasl/plain.js'
 import { scramClient } from '#src/security/sasl/scram/client.js'
+import { parseAclRules } from '#src/testing/controls/acl-rules.js'
 
 import { creatableTopics } from '../../support/clients/creatable-topics.js'
 
@@ -60,6 +61,17 @@ test('an empty list of rules allows nothing', async t => {
   assert.throws(() => kafka.clientCertificate('alice'), /tls: true/)
 })
 
+test('a rule gets the form that the authorizer compares, and may insist on an odd name', () => {
+  const creations = parseAclRules([
+    { user: 'a', deny: ['read', 'write'], topic: 't', group: 'a,b', host: '::1', force: true },
+  ])
+  assert.deepEqual(
+    creations.map(({ resourceName }) => resourceName),
+    ['t', 't', 'a,b'],
+  )
+  assert.equal(creations[0]!.host, '0:0:0:0:0:0:0:1')
+})
+
 test('mistakes in the arguments are errors', async () => {
   const rule = { user: 'a', allow: 'read', topic: 't' }
   const cases: [object, RegExp][] = [
@@ -70,7 +82,13 @@ test('mistakes in the arguments are errors', async () => {
     [{ acls: [rule, { ...rule, hots: '::1' }] }, /acls\[1\]: hots is not known/],
     [{ acls: [{ ...rule, allow: 'consume' }] }, /consume is no operation/],
     [{ acls: [{ ...rule, topic: undefined }] }, /needs topic/],
-    [{ acls: [{ ...rule, host: '127.0.0.1/99' }] }, /acls: /],
+    [{ acls: [{ ...rule, host: '127.0.0.1/99' }] }, /acls\[0\]: the host/],
+    [{ acls: [{ ...rule, host: 'localhost' }] }, /127\.0\.0\.1/],
+    [{ acls: [{ ...rule, topic: 'eu-*-orders' }] }, /Only a final '\*' makes a prefix, as in 'eu-\*'/],
+    [{ acls: [{ ...rule, user: 'user:a' }] }, /Write 'User:a'/],
+    [{ acls: [{ ...rule, group: 'a,b' }] }, /add force: true/],
+    [{ acls: [{ user: 'a', allow: 'write', group: 'g' }] }, /a group has no operation 'write'/],
+    [{ acls: [{ user: 'a', deny: 'write', topic: 't', group: 'g' }] }, /a group has no operation 'write'/],
     [{ tls: true, options: { listeners: 'PLAINTEXT://127.0.0.1:0' } }, /listeners cannot be combined/],
   ]
   for (const [options, message] of cases) await assert.rejects(startBroker(options), message)

@@ -3,6 +3,7 @@ import type { AclRow } from '#src/services/console/api/access/types.js'
 import { api, Dialog, formatCount, notify, Select, TextField } from '../../ui/index.js'
 import { Choices } from '../shared/choices.js'
 import type { EditorProps } from './editable-table.js'
+import { useInsistence } from './insistence.js'
 
 const CONFIGS = ['describe-configs', 'alter-configs']
 /** The operations that brokers check, by resource type. */
@@ -32,14 +33,16 @@ export function AclDialog({ row, onClose }: EditorProps<AclRow>) {
   const own = row?.resourceType === acl.resourceType ? [row.operation] : []
   const offered = [...new Set([...(OPERATIONS[acl.resourceType] ?? []), 'all', ...own])]
   const operations = chosen.filter(operation => offered.includes(operation))
+  const { attempt, question } = useInsistence(JSON.stringify([acl, operations]), 'Save it anyway')
   const save = async () => {
     // Trim edited fields, because an ACL with a pasted space would look right but match nothing.
     const typed = (key: keyof typeof NEW) => (acl[key] === row?.[key] ? acl[key] : acl[key].trim())
     const resource = isCluster ? { name: 'kafka-cluster', pattern: 'literal' } : { name: typed('name') }
     const common = { ...acl, ...resource, principal: typed('principal'), host: typed('host') }
     const acls = operations.map(operation => ({ ...common, operation }))
-    await api('POST', '/api/access/acls', { acls, replaces: row ?? undefined })
-    notify(`Saved ${formatCount(acls.length, 'ACL')}.`)
+    const isDone = await attempt(force => api('POST', '/api/access/acls', { acls, replaces: row ?? undefined, force }))
+    if (isDone) notify(`Saved ${formatCount(acls.length, 'ACL')}.`)
+    return isDone
   }
   return (
     <Dialog title={row ? 'Edit ACL' : 'Add ACL'} canSubmit={operations.length > 0} onSubmit={save} onClose={onClose}>
@@ -55,7 +58,7 @@ export function AclDialog({ row, onClose }: EditorProps<AclRow>) {
         <div class="fields">
           <TextField
             label="Resource name"
-            hint={acl.pattern === 'literal' ? 'A single * matches all names' : 'Do not add * at the end'}
+            hint={acl.pattern === 'literal' ? 'One name, or a single * for all' : 'Do not add * at the end'}
             {...field('name')}
           />
           <Select label="Match as" options={PATTERNS} {...field('pattern')} />
@@ -66,6 +69,7 @@ export function AclDialog({ row, onClose }: EditorProps<AclRow>) {
         Deny wins over allow. Once a resource has an ACL, only super users and principals with an allow ACL can use it.
         This also applies to you.
       </p>
+      {question}
     </Dialog>
   )
 }

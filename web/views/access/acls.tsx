@@ -1,5 +1,5 @@
 import type { AclListing, AclRow } from '#src/services/console/api/access/types.js'
-import { api, Badge, Card, Loaded, useData } from '../../ui/index.js'
+import { api, Badge, Card, Loaded, Notice, url, useData, useParam } from '../../ui/index.js'
 import { AclDialog } from './acl-dialog.js'
 import { EditableTable, type Kind } from './editable-table.js'
 
@@ -33,15 +33,45 @@ const ACLS: Kind<AclRow> = {
   nameOf: row => `${row.principal}: ${row.permission} ${row.operation} on ${resourceOf(row)} from ${hostOf(row)}`,
   warningOf: row =>
     `Only this ACL is deleted. Clients may ${row.permission === 'allow' ? 'lose' : 'gain'} access at once.`,
-  remove: acl => api('POST', '/api/access/acls/delete', { acl }),
+  remove: (acl, force) => api('POST', '/api/access/acls/delete', { acl, force }),
 }
 
 export function Acls() {
-  const listing = useData<AclListing>('/api/access/acls', { pollMs: 5000 })
+  const [principal] = useParam('principal')
+  const listing = useData<AclListing>(url('/api/access/acls', { principal: principal || null }), { pollMs: 5000 })
   return (
     <Loaded of={listing}>
-      {({ hasAuthorizer, acls }) => (hasAuthorizer ? <EditableTable kind={ACLS} rows={acls} /> : <NoAuthorizer />)}
+      {loaded => (loaded.hasAuthorizer ? <AclTable {...loaded} principal={principal} /> : <NoAuthorizer />)}
     </Loaded>
+  )
+}
+
+function AclTable({ acls, mistakes = [], isSuperUser, principal }: AclListing & { principal: string }) {
+  const mistakeByName = new Map(mistakes.map(mistake => [ACLS.nameOf(mistake.acl), mistake]))
+  const markOf = (row: AclRow) => {
+    const mistake = mistakeByName.get(ACLS.nameOf(row))
+    if (mistake === undefined) return null
+    return (
+      <>
+        <Badge tone="warning">{mistake.isCertain ? 'matches nothing' : 'may match nothing'}</Badge> {mistake.message}
+      </>
+    )
+  }
+  const columns = [
+    ...ACLS.columns,
+    ...(mistakes.length > 0 ? [{ title: 'Problem', hasNames: true, cell: markOf }] : []),
+  ]
+  return (
+    <>
+      {principal !== '' && (
+        <Notice title={`ACLs that apply to ${principal}`} action={<a href="/access?tab=acls">Show all ACLs</a>}>
+          {isSuperUser
+            ? 'This is a super user, who may do everything whatever the ACLs say.'
+            : 'They include the ACLs for all users (User:*).'}
+        </Notice>
+      )}
+      <EditableTable kind={{ ...ACLS, columns }} rows={acls} />
+    </>
   )
 }
 

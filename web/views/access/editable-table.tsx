@@ -1,6 +1,7 @@
 import type { ComponentChildren, ComponentType } from 'preact'
 import { useState } from 'preact/hooks'
 import { Button, type Column, Dialog, Empty, notify, Table } from '../../ui/index.js'
+import { useInsistence } from './insistence.js'
 
 export interface EditorProps<Row> {
   /** The row to edit, or null to add a row. */
@@ -18,7 +19,8 @@ export interface Kind<Row> {
   nameOf(row: Row): string
   /** What the user must know before deleting the row. */
   warningOf(row: Row): ComponentChildren
-  remove(row: Row): Promise<unknown>
+  /** `force` is true if the user insists after the server has objected. */
+  remove(row: Row, force: true | undefined): Promise<unknown>
 }
 
 export function EditableTable<Row>({ kind, rows }: { kind: Kind<Row>; rows: readonly Row[] }) {
@@ -41,10 +43,6 @@ export function EditableTable<Row>({ kind, rows }: { kind: Kind<Row>; rows: read
       </Button>
     </div>
   )
-  const remove = async (row: Row) => {
-    await kind.remove(row)
-    notify(`Deleted the ${noun}.`)
-  }
   return (
     <>
       <Table
@@ -62,20 +60,25 @@ export function EditableTable<Row>({ kind, rows }: { kind: Kind<Row>; rows: read
         empty={<Empty title={`No ${noun}s`}>{kind.emptyHint}</Empty>}
       />
       {action && 'edit' in action && <Editor row={action.edit} onClose={close} />}
-      {action && 'remove' in action && (
-        <Dialog
-          title={`Delete ${noun}`}
-          submitLabel="Delete"
-          isDestructive
-          onSubmit={() => remove(action.remove)}
-          onClose={close}
-        >
-          <p>
-            <strong>{nameOf(action.remove)}</strong>
-          </p>
-          <p>{kind.warningOf(action.remove)}</p>
-        </Dialog>
-      )}
+      {action && 'remove' in action && <DeleteDialog kind={kind} row={action.remove} onClose={close} />}
     </>
+  )
+}
+
+function DeleteDialog<Row>({ kind, row, onClose }: { kind: Kind<Row>; row: Row; onClose(): void }) {
+  const { attempt, question } = useInsistence(kind.nameOf(row), 'Delete it anyway')
+  const remove = async () => {
+    const isDone = await attempt(force => kind.remove(row, force))
+    if (isDone) notify(`Deleted the ${kind.noun}.`)
+    return isDone
+  }
+  return (
+    <Dialog title={`Delete ${kind.noun}`} submitLabel="Delete" isDestructive onSubmit={remove} onClose={onClose}>
+      <p>
+        <strong>{kind.nameOf(row)}</strong>
+      </p>
+      <p>{kind.warningOf(row)}</p>
+      {question}
+    </Dialog>
   )
 }

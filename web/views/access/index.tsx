@@ -3,10 +3,11 @@ import { Acls } from './acls.js'
 import { Quotas } from './quotas.js'
 import { Users } from './users.js'
 
+/** The links drop all other parameters, such as the principal whose ACLs are shown. */
 const TABS = [
-  { id: 'users', label: 'Users' },
-  { id: 'acls', label: 'ACLs' },
-  { id: 'quotas', label: 'Quotas' },
+  { id: 'users', label: 'Users', href: '/access' },
+  { id: 'acls', label: 'ACLs', href: '/access?tab=acls' },
+  { id: 'quotas', label: 'Quotas', href: '/access?tab=quotas' },
 ] as const
 
 export function View() {

@@ -19,7 +19,7 @@ const USERS: Kind<ScramUser> = {
     { title: 'Iterations', value: iterationsOf, isNumeric: true, isOptional: true },
     {
       title: 'Permissions',
-      cell: row => <a href={url('/access', { tab: 'acls', filter: `User:${row.user}` })}>Show ACLs</a>,
+      cell: row => <a href={url('/access', { tab: 'acls', principal: `User:${row.user}` })}>Show ACLs</a>,
       isOptional: true,
     },
   ],

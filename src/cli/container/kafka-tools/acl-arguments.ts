@@ -110,7 +110,7 @@ function checkRoles(args: ToolArguments): void {
 /** Brokers compare hosts as text, so --add stores ::1 in their spelling. --remove also finds it as it was typed. */
 function hostsOf(args: ToolArguments, option: string): string[] {
   const typed = args.has(option) ? args.all(option).map(host => host.trim()) : [WILDCARD]
-  return unique([...(args.has('remove') ? typed : []), ...typed.map(host => canonicalHost(host) ?? host)])
+  return unique([...(args.has('remove') ? typed : []), ...typed.map(canonicalHost)])
 }
 
 function namedOperations(args: ToolArguments): number[] {

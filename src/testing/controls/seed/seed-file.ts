@@ -22,7 +22,7 @@ const NAME_BYTES_MAX = 32_000
 const SECTIONS = ['topics', 'schemas', 'records', 'groups', 'config', 'users', 'acls'] as const
 /** The options beside a topic's records that are numbers or booleans. */
 const TYPED_OPTION = /Version$|^(newTimestamps|allowExpiry|repartition)$/
-const RULE_FIELDS = ['user', 'allow', 'deny', 'topic', 'group', 'transactionalId', 'cluster', 'host'] as const
+const RULE_FIELDS = ['user', 'allow', 'deny', 'topic', 'group', 'transactionalId', 'cluster', 'host', 'force'] as const
 
 /** Parses and checks a seed file. Rejects with a TypeError that begins with 'path:line:column'. */
 export async function parseSeedFile(file: string, bytes: Uint8Array): Promise<Seed> {
@@ -59,7 +59,7 @@ async function parse(file: string, text: string): Promise<ParsedDocument> {
 function formOf(path: Path): ScalarForm {
   const [section, item, field] = path
   if (section === 'topics') return field === 'config' || typeof item === 'number' ? 'text' : 'value'
-  if (section === 'acls') return field === 'cluster' ? 'value' : 'text'
+  if (section === 'acls') return field === 'cluster' || field === 'force' ? 'value' : 'text'
   if (section !== 'records') return section === 'schemas' ? 'exact' : 'text'
   const inRecord = pathInRecord(path)
   if (inRecord === undefined) return path.length > 3 ? 'exact' : TYPED_OPTION.test(`${field}`) ? 'value' : 'text'
@@ -111,9 +111,9 @@ function usersOf(given: unknown, place: Place): SeedUser[] {
 
 function ruleOf(given: unknown, place: Place): SeedAcl[] {
   const rule = place.fields(given, RULE_FIELDS)
-  place.at('cluster').flag(rule.cluster)
   for (const [field, value] of Object.entries(rule)) {
-    if (field !== 'cluster') for (const name of [value].flat()) expectName(name, place.at(field))
+    if (field === 'cluster' || field === 'force') place.at(field).flag(value)
+    else for (const name of [value].flat()) expectName(name, place.at(field))
   }
   const range = typeof rule.host === 'string' && rule.host.includes('/') ? parseRange(rule.host) : null
   if (typeof range === 'string') throw place.at('host').error(shown(range))

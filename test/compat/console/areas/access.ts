@@ -3,6 +3,7 @@ import { startBroker } from '#src/index.js'
 import { findAcls, inWords } from '#src/kafka-client/admin/acls.js'
 import { allQuotas } from '#src/kafka-client/admin/quotas.js'
 import { credentials } from '#src/kafka-client/admin/users.js'
+import { storeRawAcls } from '../../../support/clients/raw-acls.js'
 import { eventually } from '../../../support/wait.js'
 import type { ConsoleSuite } from '../suite.js'
 import { MARKUP } from '../tab.js'
@@ -52,6 +53,61 @@ export async function checks({ check, client, defer }: ConsoleSuite): Promise<vo
     await tab.click(`Delete ${nameOf('all')}`)
     await tab.submit('Delete')
     await becomes(stored, ['literal read', 'prefixed all'])
+  })
+
+  await check('an ACL that matches nothing is refused, or marked if it is stored', async tab => {
+    const principal = 'User:access-mistaken'
+    await tab.open(`/access?tab=acls&principal=${principal}`)
+    await tab.click('Add ACL')
+    const attempts = [
+      [principal, 'orders*', "Write 'orders', and match it as a prefix"],
+      [principal, 'a, b', "Create one ACL for each: 'a', 'b'"],
+      ['user:bob', 'orders', "its type must be 'User'. Write 'User:bob'"],
+      ['User: bob', 'orders', "has a space or an invisible character. Write 'User:bob'"],
+    ] as const
+    for (const [Principal, name, advice] of attempts) {
+      await tab.fill({ Principal, 'Resource name': name, Permission: 'deny', read: true })
+      await tab.click('Save')
+      await tab.see(advice)
+    }
+    await tab.fill({ Principal: principal, 'Resource type': 'group', 'Resource name': 'a,b' })
+    await tab.click('Save')
+    await tab.fill({ 'Save it anyway': true })
+    await tab.audit('acl-objection')
+    assert.deepEqual(await findAcls(client, { principal }), [])
+    await tab.submit('Save')
+    await tab.see('may match nothing')
+
+    await storeRawAcls(client, { principal, resourceName: 'orders*' })
+    await tab.open(`/access?tab=acls&principal=${principal}`)
+    await tab.see('matches nothing')
+    await tab.audit('acl-mistakes')
+    for (const resource of ['topic orders*', 'group a,b']) {
+      await tab.click(`Delete ${principal}: deny read on ${resource} from any host`)
+      await tab.submit('Delete')
+    }
+    await becomes(() => findAcls(client, { principal }), [])
+  })
+
+  await check('Show ACLs has those that apply to the user, who is asked before a lock-out', async tab => {
+    const others = ['alice2', 'Alice', '*'].map(user => ({ user, allow: 'read', topic: 'alice' }) as const)
+    const acls = [{ user: 'alice', allow: 'alter', cluster: true } as const, ...others]
+    const kafka = await startBroker({ console: true, users: { alice: 'secret' }, acls })
+    defer(() => kafka.close())
+    await tab.open('/access', kafka.consoleUrl!)
+    await tab.logIn('alice', 'secret')
+    await tab.click('Show ACLs')
+    await tab.seeRows('ACLs', [['User:*'], ['User:alice']])
+    await tab.audit('acls-of-user')
+    await tab.click('Show all ACLs')
+    await tab.see('User:alice2')
+
+    await tab.click('Delete User:alice: allow alter on cluster kafka-cluster from any host')
+    await tab.click('Delete')
+    await tab.see('You (User:alice) could no longer manage ACLs')
+    await tab.fill({ 'Delete it anyway': true })
+    await tab.submit('Delete')
+    await tab.see('Not allowed')
   })
 
   await check('a quota is added, changed and deleted', async tab => {

@@ -84,7 +84,7 @@ for (const resource of ['--group ottla-mirror.east', '--topic __ottla_mirror.eas
     await standby.report(later())
     await commandsFor(kafka).ok(`acls create --principal alice --operation read ${resource}`)
     // A user who may describe the cluster gets all groups listed.
-    await commandsFor(kafka).ok('acls create --principal alice --operation describe --cluster')
+    await commandsFor(kafka).ok('acls create --principal alice --operation describe --cluster --force')
     const report = await until(
       () => diagnose(kafka.bootstrapServers),
       ({ checks }) => /^needs the permission Describe/.test(checks.find(({ name }) => name === 'copies')!.detail),

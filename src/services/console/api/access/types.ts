@@ -17,6 +17,10 @@ export interface AclRow {
 export interface AclListing {
   readonly hasAuthorizer: boolean
   readonly acls: readonly AclRow[]
+  /** Those of the ACLs that match nothing, or, unless `isCertain`, only an unusual name. */
+  readonly mistakes?: readonly { readonly acl: AclRow; readonly isCertain: boolean; readonly message: string }[]
+  /** True if the request names a principal that is known to be a super user. */
+  readonly isSuperUser?: boolean
 }
 
 export interface QuotaRow {

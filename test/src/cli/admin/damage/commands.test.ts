@@ -50,7 +50,7 @@ test('scrub needs the permission to alter the cluster', async () => {
   const options = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' }
   await using kafka = await startBroker({ options: { ...options, 'allow.everyone.if.no.acl.found': true } })
   const { ok, fails } = commandsFor(kafka)
-  await ok('acls create --principal ANONYMOUS --operation describe --operation cluster-action --cluster')
+  await ok('acls create --principal ANONYMOUS --operation describe --operation cluster-action --cluster --force')
   await fails('cluster scrub', 1, /^ottla: node 1: CLUSTER_AUTHORIZATION_FAILED/)
 })
 

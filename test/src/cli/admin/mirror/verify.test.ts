@@ -159,7 +159,7 @@ test('what the source hides from the user is not checked', async context => {
   await ok('mirror verify')
   for (const resource of ['--topic secret', '--topic 0- --prefixed', '--topic _schemas', '--group *', '--cluster']) {
     await commandsFor(source).ok(
-      `acls create --principal other ${resource} --operation ${resource === '--cluster' ? 'describe' : 'read'}`,
+      `acls create --principal other ${resource} --operation ${resource === '--cluster' ? 'describe --force' : 'read'}`,
     )
   }
   const { stdout } = await fails('mirror verify', 1, /incomplete/)

@@ -46,6 +46,7 @@ test('errors name the file, the line, the column and the property', async () => 
     ['records: { a: [{ value: [0x20000000000001] }] }', 's.yaml:1:26: records.a[0].value[0]: this number cannot'],
     ['config: { node.id: 3 }', 's.yaml:1:11: config.node.id: Cannot update these configs dynamically'],
     ['acls: [{ user: a, allow: reed, topic: t }]', 's.yaml:1:8: acls[0]: reed is no operation'],
+    ['acls: [{ user: a, deny: all, topic: "a, b" }]', "s.yaml:1:8: acls[0]: the topic 'a, b' is no list"],
     ['acls: [{ user: a, allow: all, cluster: no }]', 's.yaml:1:31: acls[0].cluster: expected true or false'],
     ['acls: [{ user: a, allow: all, topic: t, host: 1/99 }]', 's.yaml:1:41: acls[0].host: '],
     ['records: &a [*a]', 's.yaml:1:14: more than 100 levels'],

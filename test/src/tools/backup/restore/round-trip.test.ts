@@ -101,7 +101,7 @@ test('a user without rights on the cluster saves the options of the visible grou
   await source.produce('t', 'a')
   await ok('consume t -g plain')
   await set(source, GROUP, 'plain', 'consumer.session.timeout.ms', '50000')
-  await ok('acls create --principal other --operation describe --cluster')
+  await ok('acls create --principal other --operation describe --cluster --force')
   const dataDirectory = join(path, 'restricted')
   const folder = await backUp(source, '--without acls,quotas,users,hidden')
   const { text } = await restoreWith(folder, { data: dataDirectory })

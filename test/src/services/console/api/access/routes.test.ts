@@ -2,9 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import type { AclListing, ScramUser } from '#src/services/console/api/access/types.js'
+import { storeRawAcls } from '../../../../../support/clients/raw-acls.js'
 import { callerOf, startGuarded } from '../callers.js'
 
-const { admin, guest } = await startGuarded([{ allow: 'read', topic: 'other' }])
+const { admin, guest, client } = await startGuarded([{ allow: 'read', topic: 'other' }])
 
 const ACL = {
   principal: 'User:ann',
@@ -61,13 +62,63 @@ test('changing an ACL keeps the old one if the new one is the same or is refused
   await admin.ok('access/acls', { acls: [ACL] })
   await admin.ok('access/acls', { acls: [{ ...ACL, principal: 'ann' }], replaces: ACL })
   await admin.fails(400, /IP address/, 'access/acls', { acls: [{ ...ACL, host: 'localhost' }], replaces: ACL })
-  await admin.fails(400, /INVALID_REQUEST/, 'access/acls', {
+  await admin.fails(400, /always named 'kafka-cluster'/, 'access/acls', {
     acls: [{ ...ACL, resourceType: 'cluster' }],
     replaces: ACL,
   })
   assert.deepEqual(await acls(), new Set([ACL]))
   await admin.ok('access/acls', { acls: [{ ...ACL, operation: 'write' }], replaces: ACL })
   assert.deepEqual(await acls(), new Set([{ ...ACL, operation: 'write' }]))
+})
+
+test('an ACL that would match nothing is refused, and one with an odd name needs force', async () => {
+  const before = await acls()
+  const refuses = (status: number, advice: RegExp, change: object) =>
+    admin.fails(status, advice, 'access/acls', { acls: [ACL, { ...ACL, ...change }] })
+  await refuses(400, /Write 'orders', and match it as a prefix/, { name: 'orders*' })
+  await refuses(400, /one ACL for each: 'a', 'b'/, { name: 'a, b' })
+  await refuses(400, /Write 'User:bob'/, { principal: 'user:bob' })
+  await refuses(400, /Write 'User:bob'/, { principal: 'User: bob' })
+  await refuses(400, /A group has no operation 'write'/, { resourceType: 'group', operation: 'write' })
+  const odd = { ...ACL, resourceType: 'group', name: 'a,b' }
+  await refuses(409, /is no list/, odd)
+  assert.deepEqual(await acls(), before)
+  await admin.ok('access/acls', { acls: [odd], force: true })
+  await admin.ok('access/acls/delete', { acl: odd })
+})
+
+test('a stored ACL that matches nothing is marked, and can be deleted', async () => {
+  await storeRawAcls(client, { resourceName: 'orders*', host: '::1' })
+  const { mistakes } = await admin.ok<AclListing>('access/acls')
+  assert.deepEqual(
+    mistakes!.map(({ acl, isCertain }) => [acl.name, isCertain]),
+    [['orders*', true]],
+  )
+  await admin.ok('access/acls/delete', { acl: mistakes![0]!.acl })
+})
+
+test('the ACLs of a user are her own and those of all users', async () => {
+  const principals = ['User:*', 'User:alice', 'User:alice2', 'User:Alice']
+  await admin.ok('access/acls', { acls: principals.map(principal => ({ ...ACL, principal })) })
+  const listing = await admin.ok<AclListing>('access/acls?principal=User:alice')
+  assert.deepEqual(
+    listing.acls.map(({ principal }) => principal),
+    ['User:*', 'User:alice'],
+  )
+  assert.equal(listing.isSuperUser, false)
+  assert.equal((await admin.ok<AclListing>('access/acls?principal=User:admin')).isSuperUser, true)
+})
+
+test('a change that locks the user out needs force', async () => {
+  const own = { ...ACL, principal: 'User:guest', resourceType: 'cluster', name: 'kafka-cluster', operation: 'alter' }
+  await admin.ok('access/acls', { acls: [own] })
+  const lockedOut = /^You \(User:guest\) could no longer manage ACLs/
+  await guest.fails(409, lockedOut, 'access/acls', { acls: [{ ...own, principal: 'User:*', permission: 'deny' }] })
+  await guest.fails(409, lockedOut, 'access/acls', { acls: [{ ...own, operation: 'describe' }], replaces: own })
+  await guest.fails(409, lockedOut, 'access/acls/delete', { acl: own })
+  const wider = { ...own, host: '127.0.0.0/8' }
+  await guest.ok('access/acls', { acls: [wider], replaces: own })
+  await guest.ok('access/acls/delete', { acl: wider, force: true })
 })
 
 test('a change of a quota touches only its entity and the limits that it names', async () => {
