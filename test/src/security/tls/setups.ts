@@ -116,6 +116,7 @@ async function openListener(options: TlsSetup['options']): Promise<NodeTls> {
     'controller.listener.names': 'CONTROLLER',
     listeners: 'PLAINTEXT://localhost:1,SSL://localhost:2',
     'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT',
+    'ssl.client.auth': 'none',
     ...options,
   }
   const started = brokerConfigFrom({ properties: new Map(Object.entries(properties)) })
