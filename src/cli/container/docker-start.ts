@@ -1,3 +1,4 @@
+import { GUARDS, isDefault } from '../../config/security/names.js'
 import { optionOfVariable } from '../../config/sources.js'
 import { loadConfig, readNamedOptions } from '../node/load-config.js'
 import { createLogger } from '../node/logger.js'
@@ -38,15 +39,22 @@ export async function startFromFile(file: string, override: Readonly<Record<stri
   const stopRequests = listenForStop()
   const loaded = loadConfig(file, { override })
   if (!loaded.ok) return complain(loaded.lines)
-  const logging = await createLogger('info')
-  for (const line of loaded.warnings) logging.logger.warn({}, line)
 
-  // Entry points often write the file from variables. So warn only about a variable whose config is not in the file.
+  // Entry points often write the file from variables, so a variable is ignored only if the file lacks its config.
   const inFile = readNamedOptions(file, { override, data: loaded.config.node.metadataLogDir })?.properties
-  const ignored = Object.keys(process.env).filter(variable => {
+  const ignored = Object.entries(process.env).flatMap(([variable, value = '']) => {
     const option = optionOfVariable(variable)
-    return option !== null && !inFile?.has(option) && !(option in override)
+    if (option === null || inFile?.has(option) || option in override) return []
+    const guard = GUARDS.find(name => `.${option}`.endsWith(`.${name}`))
+    return { variable, isGuard: guard !== undefined && !isDefault(guard, value) }
   })
-  if (ignored.length > 0) logging.logger.warn({}, `only ${file} configures this node, and not ${ignored.join(', ')}`)
+  const guards = ignored.filter(({ isGuard }) => isGuard)
+  const textOf = (some: typeof ignored) =>
+    `only ${file} configures this node, and not ${some.map(one => one.variable).join(', ')}`
+  if (guards.length > 0) return complain([`${textOf(guards)}. Move these security configs to the file, or unset them`])
+
+  const logging = await createLogger('info')
+  for (const line of [...loaded.warnings, ...(ignored.length > 0 ? [textOf(ignored)] : [])])
+    logging.logger.warn({}, line)
   return runBroker(loaded.config, {}, logging, stopRequests, { readyNote: READY_NOTE, isImage: true })
 }

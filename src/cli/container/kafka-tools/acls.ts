@@ -1,8 +1,10 @@
 /** kafka-acls with --list, --add and --remove. */
 import { groupBy } from '../../../base/lists.js'
+import { supportsRanges } from '../../../kafka-client/admin/access/authorizer-settings.js'
+import { findLockOut } from '../../../kafka-client/admin/access/lock-out.js'
 import { type Acl, createAcls, deleteAcls, findAcls, type Pattern } from '../../../kafka-client/admin/acls.js'
 import type { Client } from '../../../kafka-client/client.js'
-import { Failure, usage } from '../../../kafka-client/failure.js'
+import { Failure, nullIfFailure, usage } from '../../../kafka-client/failure.js'
 import {
   AclOperation,
   AclResourceType,
@@ -72,7 +74,9 @@ function add(args: ToolArguments): ToolTask {
     throw usage('--add needs the pattern type literal or prefixed')
   }
   const run: ToolTask['run'] = async (client, _, terminal) => {
-    const mistakes = selections.flatMap(({ acls }) => acls.flatMap(acl => checkAcl(acl, args.has('force'))))
+    const all = selections.flatMap(({ acls }) => acls)
+    const hasRanges = await supportsRanges(client, all)
+    const mistakes = all.flatMap(acl => checkAcl(acl, hasRanges, args.has('force')))
     for (const line of new Set([...warnings, ...mistakes])) terminal.note(line)
 
     const lines: string[] = []
@@ -86,6 +90,13 @@ function add(args: ToolArguments): ToolTask {
       if (added.length > 0) lines.push(`Adding ACLs for resource \`${patternText(pattern)}\`: `, entryList(added), '')
       missing.push(...added)
     }
+
+    const mayRefuse = !args.has('force') && missing.some(acl => acl.permissionType === PermissionType.DENY)
+    const lockOut = await findLockOut(client, missing, []).catch(nullIfFailure)
+    if (lockOut?.isCertain && mayRefuse) {
+      throw new Failure(`nothing was added: ${lockOut.message}. If you mean it, add --force`)
+    }
+    if (lockOut !== null) terminal.note(`Warning: ${lockOut.message}.`)
     // Send one request, so that a lost connection cannot leave the Allow ACLs of this command without its Deny ACLs.
     if (missing.length > 0) await createAcls(client, missing)
     return lines
@@ -97,9 +108,9 @@ function add(args: ToolArguments): ToolTask {
  * Returns a warning if the ACL matches nothing. Kafka stores such an ACL, so an init container must survive it. But a
  * Deny of that kind would let in whom it should keep out, so we throw Failure.
  */
-function checkAcl(acl: Acl, isForced: boolean): string[] {
+function checkAcl(acl: Acl, hasRanges: boolean, isForced: boolean): string[] {
   const prefixAdvice = (prefix: string) => `Write '${prefix}' with --resource-pattern-type prefixed`
-  const mistake = findAclMistake(acl, { prefixAdvice })
+  const mistake = findAclMistake(acl, { hasRanges, prefixAdvice })
   if (mistake === null) return []
   const { message, isCertain } = mistake
   if (acl.permissionType === PermissionType.ALLOW || (isForced && !isCertain)) return [`Warning: ${message}.`]
@@ -112,15 +123,24 @@ function remove(args: ToolArguments): ToolTask {
   const run: ToolTask['run'] = async (client, _, terminal) => {
     for (const line of warnings) terminal.note(line)
     for (const selection of selections) {
-      if (!args.has('force') && !(await confirmRemoval(terminal, selection))) continue
       const { pattern, acls } = selection
-      const count = await deleteAcls(client, acls.length === 0 ? [pattern] : acls)
+      const filters = acls.length === 0 ? [pattern] : acls
+      if (pattern.resourceType === AclResourceType.CLUSTER)
+        await warnOfLockOut(client, terminal, filters).catch(nullIfFailure)
+      if (!args.has('force') && !(await confirmRemoval(terminal, selection))) continue
+      const count = await deleteAcls(client, filters)
       // Like Kafka's tool, succeed in any case. But a user who mistypes a name must not believe that access is gone.
       if (count === 0) terminal.note(`Warning: no ACL of \`${patternText(pattern)}\` matches, so none was removed.`)
     }
     return []
   }
   return { run }
+}
+
+async function warnOfLockOut(client: Client, terminal: Terminal, filters: readonly Partial<Acl>[]): Promise<void> {
+  const deleted = await Promise.all(filters.map(filter => findAcls(client, filter)))
+  const lockOut = await findLockOut(client, [], deleted.flat())
+  if (lockOut !== null) terminal.note(`Warning: ${lockOut.message}.`)
 }
 
 async function confirmRemoval(terminal: Terminal, { pattern, acls }: Selection): Promise<boolean> {

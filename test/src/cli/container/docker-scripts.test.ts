@@ -179,6 +179,17 @@ test('an entry point and an init container set up SCRAM users and ACLs, twice', 
   assert.doesNotMatch(stderr, /-secret/)
 })
 
+test('kafka-server-start refuses a security variable that its file lacks', withImage, async () => {
+  const file = join(folder, 'open.properties')
+  const lines = ['process.roles=broker', 'node.id=2', 'listeners=PLAINTEXT://localhost:0', `log.dirs=${folder}/open`]
+  lines.push('controller.listener.names=CONTROLLER', `controller.quorum.voters=1@localhost:${await freePort()}`)
+  writeFileSync(file, lines.join('\n'))
+  const options = { ...inImage(real, { KAFKA_AUTHORIZER_CLASS_NAME: 'a.B' }), timeout: 60_000 }
+  const { status, stderr } = spawnSync('kafka-server-start.sh', [file], options)
+  assert.match(stderr, /and not KAFKA_AUTHORIZER_CLASS_NAME\. Move these security configs to the file/)
+  assert.equal(status, 1)
+})
+
 test('a controller passes the usual checks before any broker has started', withImage, async context => {
   const port = await freePort()
   const options = inImage(real, {

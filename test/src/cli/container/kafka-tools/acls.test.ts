@@ -115,3 +115,16 @@ test('--remove succeeds with a warning if nothing matches', async () => {
   assert.equal(code, 0)
   assert.match(stderr, /^Warning: no ACL .* none was removed/)
 })
+
+test('a change that locks its author out gets a warning, and as a Deny it needs --force', async context => {
+  const options = { 'authorizer.class.name': STANDARD_AUTHORIZER, 'allow.everyone.if.no.acl.found': 'true' }
+  const open = await startBroker({ options })
+  context.after(() => open.close())
+  const run = (line: string) => runScript('acls', ['--bootstrap-server', open.bootstrapServers, ...line.split(' ')])
+  const refused = await run('--add --deny-principal User:bo --cluster')
+  assert.match(refused.stderr, /nothing was added: .*could no longer manage ACLs/)
+  assert.equal((await run('--add --allow-principal User:ANONYMOUS --allow-principal User:al --cluster')).stderr, '')
+  const { code, stderr } = await run('--remove --force --allow-principal User:ANONYMOUS --cluster')
+  assert.equal(code, 0)
+  assert.match(stderr, /^Warning: you \(User:ANONYMOUS\) could no longer manage ACLs/)
+})
