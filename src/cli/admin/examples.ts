@@ -6,7 +6,12 @@ import type { Command } from 'commander'
  */
 const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   '': ['start --dev --console --registry', 'topics create orders', 'consume orders --follow', 'consume --help'],
-  start: ['', '--ephemeral --port 0 --seed seed.yaml', 'server.properties --override num.partitions=3'],
+  start: [
+    '',
+    '--host 0.0.0.0',
+    '--ephemeral --port 0 --seed seed.yaml',
+    'server.properties --override num.partitions=3',
+  ],
   check: [
     '--topic orders --group billing --done done.txt -- node consumer.js',
     '--topic payments --group receipts --output receipts --exactly-once -- python pipeline.py',

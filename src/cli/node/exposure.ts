@@ -45,9 +45,7 @@ export function accessOf(config: BrokerConfig): Access {
 function hintFor({ node, effective }: BrokerConfig): string | null {
   const { brokerListeners, advertisedListeners } = node
   if (brokerListeners.length === 0 || hasRemoteQuorum(effective)) return null
-  // With 0.0.0.0, an advertised localhost would remain, and would send those clients to themselves.
-  const isPinned = effective.has('advertised.listeners') && advertisedListeners.every(isLocal)
-  if (brokerListeners.every(isLocal)) return `${OTHERS}, use --host ${isPinned ? 'IP_ADDRESS' : '0.0.0.0'}`
+  if (brokerListeners.every(isLocal)) return `${OTHERS}, use --host 0.0.0.0`
   if (advertisedListeners.every(isLocal)) return `${OTHERS}, set advertised.listeners to an address that they reach`
   return node.listeners.some(listener => isOpen(effective, listener)) ? 'to close it, use --host localhost' : null
 }

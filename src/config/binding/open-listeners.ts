@@ -46,7 +46,7 @@ export function confineController(node: NodeConfig, options: ConfigMap) {
   const listeners = entries.map(entry => (names.includes(entry.name.toUpperCase()) ? { ...entry, host } : entry))
   const note =
     `listener ${names.join(', ')} is bound to ${host} instead of all interfaces, because it would bypass the ` +
-    `authentication of ${secured.name}. Write its host in listeners: ${host}, or 0.0.0.0 for all interfaces`
+    `authentication of ${secured.name}. To end this warning, write ${host} as its host in listeners, or 0.0.0.0 to open it`
   return { listeners: textOfEntries(listeners), note }
 }
 

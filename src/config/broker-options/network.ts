@@ -3,13 +3,17 @@ import { atLeast, FILLED_LIST, int, list, long, string } from '../option.js'
 const INT_MAX = 2_147_483_647
 
 export const networkOptions = {
-  listeners: list('PLAINTEXT://:9092', 'Addresses to listen on, as NAME://host:port; no host means all interfaces.', {
-    rule: FILLED_LIST,
-    importance: 'HIGH',
-    mode: 'per-broker',
-    effective: 'partly',
-    note: 'taken at start; a dynamic change of the listeners is refused',
-  }),
+  listeners: list(
+    'PLAINTEXT://:9092',
+    'Addresses to listen on, as NAME://host:port; no host means all interfaces. If it is not set, the node listens on localhost, unless it runs in the image or its other configs name other machines.',
+    {
+      rule: FILLED_LIST,
+      importance: 'HIGH',
+      mode: 'per-broker',
+      effective: 'partly',
+      note: 'taken at start; a dynamic change of the listeners is refused',
+    },
+  ),
   'advertised.listeners': list(null, 'Addresses that clients use; by default those of listeners.', {
     rule: FILLED_LIST,
     importance: 'HIGH',

@@ -95,6 +95,6 @@ async function describe({ peer }: BrokerLink, resources: DescribeConfigsRequest[
   }
 }
 
-function valuesOf({ configs }: { readonly configs: readonly NamedValue[] }): ConfigMap {
+export function valuesOf({ configs }: { readonly configs: readonly NamedValue[] }): ConfigMap {
   return new Map(configs.flatMap(({ name, value }) => (value === null ? [] : [[name, value]])))
 }

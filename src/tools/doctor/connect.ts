@@ -104,8 +104,8 @@ function notConnected(address: Address, ips: readonly string[], codes: readonly 
       problem: `Nothing listens at ${at}.`,
       fix:
         `Start the broker. A container must publish the port (-p 127.0.0.1:${port}:${port} for clients on its ` +
-        'host), and inside a container, localhost is that container. If the broker listens on another port or ' +
-        'interface, use that, or set on the broker:',
+        'host), and inside a container, localhost is that container. Without --host, Ottla listens only on the ' +
+        'loopback of its own machine. If the broker listens on another port or interface, use that, or set on the broker:',
       settings: { listeners: `<listener>://${addressText(address)},<other listeners>` },
     })
   }

@@ -12,7 +12,7 @@ import { Client } from '../../kafka-client/client.js'
 import { identityOf, isOtherCluster } from '../../kafka-client/cluster-identity.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
-import { type Address, addressText } from '../../runtime/host-addresses.js'
+import { type Address, addressText, isLoopback } from '../../runtime/host-addresses.js'
 import { createNodeNetwork } from '../../runtime/node/network.js'
 import { keepProcessAlive, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis, Network } from '../../runtime/ports.js'
@@ -44,6 +44,7 @@ import {
 } from './finding.js'
 import { protocolOf } from './handshake.js'
 import { examineControllerDirectories } from './open-directories.js'
+import { controllerOptions, hasAuthentication, mayAllowAnyone, openListenerFindings } from './open-listeners.js'
 import {
   isAdministrator,
   isBlocked,
@@ -405,12 +406,27 @@ class Examination {
     this.findings.push(...overriddenSettingFindings(layers))
     if (this.#canDemote) this.findings.push(...delayedDemotionFindings(layers))
     this.findings.push(...ignoredSettingFindings(layers.flatMap(({ ofListeners }) => ofListeners)))
+    const unknown = await this.#examineListeners()
     if (this.#overview === null) throw new CheckSkipped('needs the check of the partitions')
     this.findings.push(...brokerOptionFindings(this.#options, this.#overview))
     if (this.#options.size === 0)
       throw new CheckSkipped('needs a broker, and the permission DescribeConfigs on the cluster')
     this.findings.push(...(await this.#withClient(client => ineffectiveDenyFindings(client, this.#anyOptions()))))
-    return `checked the configs of the client and ${counted(this.#options.size, 'broker')}`
+    const detail = `checked the configs of the client and ${counted(this.#options.size, 'broker')}`
+    return unknown.length === 0 ? detail : `${detail}; cannot read the listeners of ${nodesText(unknown)}`
+  }
+
+  /** Looks for listeners that bypass authentication. Returns the dedicated controllers about which it cannot tell. */
+  async #examineListeners(): Promise<number[]> {
+    if (!hasAuthentication(this.#options)) return []
+    const nodes = new Map(this.#options)
+    const others = (this.#quorum?.addresses ?? []).filter(({ nodeId }) => !nodes.has(nodeId))
+    // The loopback address of a remote cluster's controller would lead to this machine.
+    const asked = others.filter(({ host }) => !isLoopback(host) || isLoopback(this.#bootstrap!.ip))
+    const read = await Promise.all(asked.map(one => controllerOptions(one, this.#anyOptions(), this.#visit)))
+    for (const [at, options] of read.entries()) if (options !== null) nodes.set(asked[at]!.nodeId, options)
+    this.findings.push(...(await openListenerFindings(nodes, () => this.#withClient(mayAllowAnyone))))
+    return others.map(({ nodeId }) => nodeId).filter(id => !nodes.has(id))
   }
 
   /** Reads the quorum once. The check of the partitions needs it to tell whether the metadata is current. */

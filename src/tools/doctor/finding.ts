@@ -41,6 +41,7 @@ export const FINDING_IDS = [
   'overridden-setting',
   'ignored-setting',
   'ineffective-acl',
+  'open-listener',
   'client-options',
   'disk-offline',
   'disk-full',

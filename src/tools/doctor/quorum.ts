@@ -9,6 +9,7 @@ import { LINKS_REQUEST, majorityOf, QUORUM_REQUEST, votersOf, watchQuorum } from
 import { isTemporary } from '../../kafka-client/failure.js'
 import { brokenLinks, describeLink, readLinkReport } from '../../metadata/voter-links.js'
 import { PeerError } from '../../peers/peer.js'
+import type { Address } from '../../runtime/host-addresses.js'
 import type { Millis } from '../../runtime/ports.js'
 import { abridged, nodesText } from '../../runtime/text.js'
 import type { ExaminedClient } from './client.js'
@@ -21,6 +22,8 @@ export interface ExaminedQuorum {
   readonly leaderId: number
   readonly voters: Replicas
   readonly observers: Replicas
+  /** The address of each voter's first controller listener. */
+  readonly addresses?: readonly (Address & { readonly nodeId: number })[]
   /** The quorum leader's wall-clock time when it responded. */
   readonly leaderTime: Millis
   /** How far this machine's clock is ahead of the quorum leader's, excluding latency. Negative if behind. */
@@ -59,6 +62,9 @@ export async function readQuorum({ peer }: BrokerLink, client: ExaminedClient): 
     leaderId,
     voters,
     observers,
+    addresses: (response.nodes ?? []).flatMap(({ nodeId, listeners: [first] }) =>
+      first ? { nodeId, host: first.host, port: first.port } : [],
+    ),
     leaderTime,
     aheadMs,
     foreignNodes: FOREIGN_NODES_TAG.read(response)?.nodeIds ?? [],
