@@ -52,14 +52,16 @@ x-options: &options
   KAFKA_SSL_PRINCIPAL_MAPPING_RULES: RULE:^CN=([^,]+)$$/$$1/,DEFAULT
 
   # The nodes and admin use PLAIN, which works before the cluster has any metadata. Applications use SCRAM.
+  # The spare user can log in only while it has a password: docs/operate/docker.md#rotate-the-password-of-the-nodes.
   KAFKA_SASL_ENABLED_MECHANISMS: PLAIN,SCRAM-SHA-512
   KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL: PLAIN
   KAFKA_SASL_MECHANISM_CONTROLLER_PROTOCOL: PLAIN
   KAFKA_LISTENER_NAME_CONTROLLER_SASL_ENABLED_MECHANISMS: PLAIN
   KAFKA_LISTENER_NAME_CONTROLLER_PLAIN_SASL_JAAS_CONFIG: &nodes-and-admin >-
     org.apache.kafka.common.security.plain.PlainLoginModule required
-    username="node" password="${NODE_PASSWORD:?choose a password for the nodes}"
-    user_node="${NODE_PASSWORD}" user_admin="${ADMIN_PASSWORD}";
+    username="${NODE_USER:-node}" password="${NODE_PASSWORD:?choose a password for the nodes}"
+    user_${SPARE_USER:-node2}="${SPARE_PASSWORD:-}"
+    user_${NODE_USER:-node}="${NODE_PASSWORD}" user_admin="${ADMIN_PASSWORD}";
   KAFKA_LISTENER_NAME_INSIDE_PLAIN_SASL_JAAS_CONFIG: *nodes-and-admin
   KAFKA_LISTENER_NAME_OUTSIDE_PLAIN_SASL_JAAS_CONFIG: >-
     org.apache.kafka.common.security.plain.PlainLoginModule required
@@ -68,12 +70,12 @@ x-options: &options
     org.apache.kafka.common.security.scram.ScramLoginModule required;
   KAFKA_LISTENER_NAME_OUTSIDE_SCRAM___SHA___512_SASL_JAAS_CONFIG: *scram
   KAFKA_DELEGATION_TOKEN_SECRET_KEY: ${TOKEN_SECRET:?choose a secret for delegation tokens}
-  # A deleted user loses its connections within an hour.
+  # A changed password stops working on open connections within an hour.
   KAFKA_CONNECTIONS_MAX_REAUTH_MS: 3600000
 
   # Other users may only do what an ACL allows.
   KAFKA_AUTHORIZER_CLASS_NAME: org.apache.kafka.metadata.authorizer.StandardAuthorizer
-  KAFKA_SUPER_USERS: User:node;User:admin
+  KAFKA_SUPER_USERS: User:node;User:node2;User:admin
 
 services:
   # Creates a CA and the certificates at the first start, and keeps them afterwards. Only this service mounts the volume

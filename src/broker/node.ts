@@ -30,6 +30,7 @@ import { createAuthorizer } from '../security/acl/standard-authorizer.js'
 import { ClientQuotas } from '../security/quota/client-quotas.js'
 import { ConnectionRates } from '../security/quota/connection-rates.js'
 import { HandledRequests } from '../server/inner-requests.js'
+import { RevokedLogins } from '../server/revoked-logins.js'
 import type { Server } from '../server/server.js'
 import { BrokerRole } from './broker-role.js'
 import { type ControlledShutdownParts, closeWithoutLeaders, waitForOtherBrokers } from './controlled-shutdown.js'
@@ -43,6 +44,7 @@ import { DynamicConfig } from './dynamic-config.js'
 import { AddressOverrides } from './network/address-overrides.js'
 import { advertisedVersions } from './network/advertised-versions.js'
 import type { NodeIdentity } from './network/identity.js'
+import { NodeLogins } from './network/node-logins.js'
 import { OwnRequests } from './network/own-requests.js'
 import { NodeSecurity } from './network/security.js'
 import { buildClosedLimits, buildLimits, listen, type NodeServices, openServer } from './network/serving.js'
@@ -83,6 +85,7 @@ export class Node {
   readonly #server: Server
   readonly #overrides: AddressOverrides
   readonly #security: NodeSecurity
+  readonly #logins: NodeLogins
   readonly #quotas: ClientQuotas
   readonly #rates: ConnectionRates
   readonly #turn = new Turn()
@@ -129,6 +132,7 @@ export class Node {
     this.#authorizer = createAuthorizer(config, this.#publisher, ports)
     this.#dynamic = new DynamicConfig(config, ports, () => this.#onOptions())
     this.#security = new NodeSecurity(config, ports)
+    this.#logins = this.#makeLogins()
     this.#quotas = new ClientQuotas(config, ports.clock)
     this.#rates = new ConnectionRates({ ...ports, config: this.#options })
 
@@ -293,7 +297,7 @@ export class Node {
   }
 
   #onOptions(): void {
-    this.#security.onOptions(this.#options())
+    void this.#security.onOptions(this.#options()).then(() => this.#logins.onCredentials())
     // Do not update the limits before the broker is ready, because all clients must wait until then.
     if (this.#isOpen) void this.#updateLimits()
   }
@@ -324,6 +328,19 @@ export class Node {
     if (failed === metadata) fail('the directory of the metadata log failed')
     else if (data.every(directory => directory.offline !== null)) fail('all log directories failed')
     this.#broker?.onDirectoryFailure(failed, error)
+  }
+
+  #makeLogins(): NodeLogins {
+    const { node } = this.#config
+    const logger = this.#ports.logger.child({ component: 'security' })
+    const revoked = new RevokedLogins({
+      connections: () => this.#server.connections(),
+      interBrokerListenerName: node.interBrokerListenerName,
+      authorizer: this.#authorizer,
+      logger,
+    })
+    const { clock } = this.#ports
+    return new NodeLogins({ node, security: this.#security, revoked, image: this.#image, brokers: this, clock, logger })
   }
 
   #makeWatches(): DirectoryWatches {
@@ -498,6 +515,7 @@ export class Node {
         logger: this.#ports.logger,
         stopServing: () => void this.#server.close(),
       }),
+      this.#logins,
       this.#quotas,
       this.#rates,
       closeWithoutLeaders(this.#server, () => this.#leaving !== null),
@@ -516,6 +534,7 @@ export class Node {
 
     const ofAll = {
       checkOptions: this.#security.checkChange.bind(this.#security),
+      nodeLogins: this.#logins,
       brokerId: nodeId,
       clusterId: this.clusterId,
       metadata: this.#publisher,

@@ -1,14 +1,16 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeCluster, type DescribeClusterResponse } from '#protocol/messages/describe-cluster.js'
+import { joinTags } from '#protocol/ottla/private-tag.js'
 import { TRAFFIC_TAG } from '#protocol/ottla/traffic-tag.js'
 import type { PublishedMetadata } from '../metadata/delta.js'
 import { handler, requireCluster } from '../request/handler.js'
 import type { RequestContext } from '../request/request-context.js'
 import { clusterOperations } from '../security/acl/authorizer.js'
 import { controllerForClients, endpointOf } from './support/cluster-endpoints.js'
+import { answerNodeLogins, type NodeLoginsServices } from './support/node-logins.js'
 import { readTrafficCounters, type TrafficSources } from './support/traffic-counters.js'
 
-export interface DescribeClusterServices {
+export interface DescribeClusterServices extends NodeLoginsServices {
   readonly brokerId: number
   readonly clusterId: string
   readonly metadata: PublishedMetadata
@@ -28,7 +30,7 @@ const typeNames: Readonly<Record<number, string>> = { 1: 'BROKER', 2: 'CONTROLLE
  *            MISMATCHED_ENDPOINT_TYPE if the client asks for the other kind. On a broker listener, the reported
  *            controller is a broker. On a controller listener it is the active controller, and the response waits if an
  *            election is in progress. On request, a tagged field (not in Kafka) has those traffic counters of this
- *            broker that the client may see.
+ *            broker that the client may see. Two others concern the logins of nodes (node-logins-tag.ts).
  * Needs:     nothing on a broker listener, ALTER on the cluster on a controller listener.
  * Versions:  1 endpoint type, 2 optionally fenced brokers.
  */
@@ -51,6 +53,8 @@ export const describeCluster = handler(
       return refused(ErrorCode.MISMATCHED_ENDPOINT_TYPE, message)
     }
 
+    const logins = answerNodeLogins(services, request, permissions)
+    const loginsTag = logins === null ? {} : await logins
     const isBroker = own === EndpointType.BROKER
     const activeController = isBroker ? -1 : await knownController(onClose)
     const { cluster } = metadata.image
@@ -75,7 +79,10 @@ export const describeCluster = handler(
       controllerId: isBroker ? controllerForClients(cluster, listenerName, brokerId) : activeController,
       brokers,
       clusterAuthorizedOperations: clusterOperations(permissions, request.includeClusterAuthorizedOperations),
-      ...(traffic && TRAFFIC_TAG.isIn(request) && TRAFFIC_TAG.write(readTrafficCounters(traffic, permissions))),
+      ...joinTags(
+        traffic && TRAFFIC_TAG.isIn(request) ? TRAFFIC_TAG.write(readTrafficCounters(traffic, permissions)) : {},
+        loginsTag,
+      ),
     }
   },
 )

@@ -10,6 +10,6 @@ import { handler } from '../request/handler.js'
  */
 export const saslHandshake = handler(
   SaslHandshake,
-  (_services: unknown, { mechanism }, { login, apiVersion }) =>
-    login?.handshake(mechanism, apiVersion) ?? { errorCode: ErrorCode.ILLEGAL_SASL_STATE, mechanisms: [] },
+  (_services: unknown, { mechanism }, { login, apiVersion, clientId }) =>
+    login?.handshake(mechanism, apiVersion, clientId) ?? { errorCode: ErrorCode.ILLEGAL_SASL_STATE, mechanisms: [] },
 )

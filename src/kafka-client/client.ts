@@ -65,6 +65,11 @@ export class Client implements Transport {
     return addressText(this.#routes.known ?? this.#settings.bootstrap[0]!)
   }
 
+  /** The SASL mechanism with which this client logs in, or null. */
+  get mechanism(): ClientSettings['security']['mechanism'] {
+    return this.#settings.security.mechanism
+  }
+
   get brokerTimeoutMs(): number {
     return brokerTimeoutOf(this)
   }

@@ -200,6 +200,11 @@ export interface ScramImage {
   credential(mechanism: number, user: string): ScramCredential | undefined
   /** Credentials by user. */
   users(mechanism: number): ReadonlyMap<string, ScramCredential>
+  /**
+   * Returns the object that stands for a credential since its creation. A change of the password keeps it. A deletion
+   * ends it, and so does a snapshot with other keys, because a snapshot may hide a deletion.
+   */
+  origin(mechanism: number, user: string): object | undefined
 }
 
 export interface DelegationToken {

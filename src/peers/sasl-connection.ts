@@ -12,7 +12,11 @@ const RENEWAL_SHARE = 0.75
 const LOGIN_RESPONSE_BYTES_MAX = 1024 * 1024
 const CLOSED = 'the peer closed the connection during authentication'
 
+/** The peer has answered a login with an error. Other failures may be due to the network. */
+export class LoginRefusedError extends Error {}
+
 export interface SaslConnectionParts {
+  readonly clientId?: string
   readonly mechanism: ClientMechanism
   readonly host?: string
   readonly clock: Clock
@@ -143,14 +147,14 @@ export class SaslConnection implements Connection {
     const { errorCode, mechanisms } = await this.#call(SaslHandshake, { mechanism: mechanism.name })
     if (errorCode !== ErrorCode.NONE) {
       const enabled = mechanisms.length > 0 ? mechanisms.join(', ') : 'none'
-      throw new Error(`the listener does not accept ${mechanism.name}; its SASL mechanisms: ${enabled}`)
+      throw new LoginRefusedError(`the listener does not accept ${mechanism.name}; its SASL mechanisms: ${enabled}`)
     }
     const login = mechanism.begin(host)
     let lifetimeMs = 0
     for (let authBytes = await login.step(null); authBytes !== null; ) {
       const response = await this.#call(SaslAuthenticate, { authBytes })
       if (response.errorCode !== ErrorCode.NONE) {
-        throw new Error(response.errorMessage ?? errorName(response.errorCode))
+        throw new LoginRefusedError(response.errorMessage ?? errorName(response.errorCode))
       }
       lifetimeMs = response.sessionLifetimeMs
       authBytes = await login.step(Buffer.from(response.authBytes))
@@ -163,7 +167,8 @@ export class SaslConnection implements Connection {
     if (this.#isClosed) throw new Error(CLOSED)
     const frame = await new Promise<Buffer>(resolve => {
       this.#onLoginResponse = resolve
-      this.#transport.write(encodeRequest(api, { version: 1, correlationId: 0, clientId: 'ottla' }, request))
+      const { clientId = 'ottla' } = this.#parts
+      this.#transport.write(encodeRequest(api, { version: 1, correlationId: 0, clientId }, request))
     })
     return decodeResponse(api, 1, frame).response
   }

@@ -2,6 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import type { SaslAuthenticateResponse } from '#protocol/messages/sasl-authenticate.js'
 import type { SaslHandshakeResponse } from '#protocol/messages/sasl-handshake.js'
 import type { Millis } from '../runtime/ports.js'
+import { claimedNodeId } from '../security/node-login.js'
 import type { Principal } from '../security/principal.js'
 import type { ListenerMechanisms, LoginStep, ServerLogin } from '../security/sasl/mechanism.js'
 
@@ -44,6 +45,10 @@ export interface LoginHost {
  * Any other request before `complete`, and any failure, leads to `failed`.
  */
 export class Login {
+  /** The node that the client claims to be, or null. */
+  nodeId: number | null = null
+  /** The API key of the latest request after the login; -1 before the first. */
+  lastApiKey = -1
   readonly #host: LoginHost
   #state: 'versions' | 'handshake' | 'exchange' | 'complete' | 'failed' = 'versions'
   #requests = 0
@@ -56,6 +61,7 @@ export class Login {
   #principal: Principal | null = null
   #expiresAt: Millis = Infinity
   #renewedAt: Millis = -Infinity
+  #findRevocation: (() => string | null) | null = null
 
   constructor(host: LoginHost) {
     this.#host = host
@@ -69,10 +75,16 @@ export class Login {
     return this.#isBare && this.isExchanging
   }
 
+  /** Tells why the credential of the session no longer exists. Returns null if it does, or if there is no session. */
+  findRevocation(): string | null {
+    return this.#findRevocation?.() ?? null
+  }
+
   /** Checks a request against the state of the login. Returns the reason to refuse it, or null if it is allowed. */
   refusalOf({ key, name }: { readonly key: number; readonly name: string }, now: Millis): string | null {
     const state = this.#state
     if (state === 'complete') {
+      this.lastApiKey = key
       if (now < this.#expiresAt || (key === SASL_HANDSHAKE_KEY && this.#mayRenew(now))) return null
       return 'the session has expired, and the client did not re-authenticate'
     }
@@ -90,8 +102,13 @@ export class Login {
   }
 
   /** Handles SaslHandshake. Returns null if the client is logged in and may not re-authenticate now. */
-  handshake(mechanism: string, version: number): SaslHandshakeResponse | Promise<SaslHandshakeResponse> | null {
+  handshake(
+    mechanism: string,
+    version: number,
+    clientId: string | null,
+  ): SaslHandshakeResponse | Promise<SaslHandshakeResponse> | null {
     const mechanisms = this.#host.mechanisms()
+    if (this.#principal === null) this.nodeId = claimedNodeId(clientId)
     if (this.#state === 'complete') {
       const now = this.#host.now()
       if (!this.#mayRenew(now)) return null
@@ -150,7 +167,15 @@ export class Login {
       const message = `Cannot change principals during re-authentication from ${change}`
       return this.#refuse(message, message)
     }
+
     const host = this.#host
+    const mechanism = this.#mechanism
+    const findRevocation = () => step.findRevocation?.() ?? host.mechanisms().findRevocation(mechanism, principal.name)
+    // The credential may have ended during the exchange, when this connection had no session to close yet.
+    const revocation = findRevocation()
+    if (revocation !== null) return this.#refuse(revocation, null)
+
+    this.#findRevocation = findRevocation
     const credentialMs = expiresAt === null ? Infinity : Math.max(0, Math.floor(expiresAt - host.wallTime()))
     const lifetimeMs = Math.min(credentialMs, this.#sessionMsMax)
     this.#expiresAt = host.now() + lifetimeMs

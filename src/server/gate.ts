@@ -24,6 +24,8 @@ export interface ListenerSecurity {
   readonly messageBytesMax: number
   /** `connection.failed.authentication.delay.ms`. */
   readonly failureDelayMs: Millis
+  /** Called when a client that claims to be a node has logged in, or has failed to for the given reason. */
+  readonly onNodeLogin?: (nodeId: number, connection: ServerConnection, refusal: string | null) => void
 }
 
 /** Authenticates a listener's connections through TLS and SASL, and assigns each its principal. */
@@ -98,10 +100,17 @@ export class Gate {
     const { clientAddress } = connection
     connection.session = { principal, clientAddress, securityProtocol: this.#security.protocol, mechanism }
     connection.gate = null
+    this.#reportNodeLogin(connection, null)
+  }
+
+  #reportNodeLogin(connection: ServerConnection, refusal: string | null): void {
+    const nodeId = connection.login?.nodeId ?? null
+    if (nodeId !== null) this.#security.onNodeLogin?.(nodeId, connection, refusal)
   }
 
   async #failLater(connection: ServerConnection, reason: string): Promise<void> {
     this.logFailure(connection, reason)
+    this.#reportNodeLogin(connection, reason)
     // Stop waiting if the connection closes. Otherwise the request would hold memory that no limit counts any more.
     const closed = new Promise<void>(resolve => connection.onceClosed(resolve))
     await pauseUntil(this.#clock, this.#clock.now() + this.#security.failureDelayMs, closed)

@@ -11,20 +11,30 @@ import { type PeerNetwork, Reachability } from '../../peers/reachability.js'
 import { SilentConnections } from '../../peers/silent-connections.js'
 import { OnceLog } from '../../runtime/once-log.js'
 import type { Logger } from '../../runtime/ports.js'
-import type { ListenerMechanisms } from '../../security/sasl/mechanism.js'
+import { nodeClientId, ROTATION_GUIDE } from '../../security/node-login.js'
+import { quoted } from '../../security/sasl/login-steps.js'
+import type { ClientMechanism, ListenerMechanisms } from '../../security/sasl/mechanism.js'
 import type { NodeSasl, NodeSaslParts } from '../../security/sasl/node-sasl.js'
 import type { NodeTls } from '../../security/tls/node-tls.js'
 import type { GateTls, ListenerSecurity } from '../../server/gate.js'
 import { withStoredOptions } from '../dynamic-config.js'
 import type { BrokerPorts } from '../ports.js'
 import { listenersProblem, prefixProblem } from './listener-changes.js'
+import { RefusedNodes } from './refused-nodes.js'
 import { expectNoIgnoredProperties } from './security-properties.js'
+
+/** How this node logs in to other brokers, or to controllers. */
+export interface OwnLogin {
+  readonly peer: 'interBroker' | 'controller'
+  readonly mechanism: ClientMechanism
+}
 
 /** TLS and SASL of a node, for its listeners and its connections to other nodes. Loads their code on demand. */
 export class NodeSecurity {
   /** The networks for connections to other brokers and to controllers. They work after `open`. */
   readonly toBrokers: PeerNetwork
   readonly toControllers: PeerNetwork
+  readonly refusedNodes: RefusedNodes
   readonly #config: BrokerConfig
   readonly #ports: BrokerPorts
   readonly #peersLogger: Logger
@@ -38,6 +48,7 @@ export class NodeSecurity {
   constructor(config: BrokerConfig, ports: BrokerPorts) {
     this.#config = config
     this.#current = config
+    this.refusedNodes = new RefusedNodes(ports.clock)
     this.#replacesSilent = config.get('sick.broker.timeout.ms') > 0
     this.#ports = { ...ports, logger: ports.logger.child({ component: 'security' }) }
     this.#peersLogger = ports.logger.child({ component: 'peers' })
@@ -70,7 +81,7 @@ export class NodeSecurity {
       // metadata is published. Otherwise a replaced password or trust store would work again during the start.
       if (controllerListenerNames.some(name => this.#protocolOf(name) !== 'PLAINTEXT')) {
         const stored = withStoredOptions(config, metadata.stored().storedRecords())
-        if (stored !== null) this.onOptions(stored)
+        if (stored !== null) void this.onOptions(stored)
       }
     } finally {
       if (this.#isClosed) this.close()
@@ -83,6 +94,13 @@ export class NodeSecurity {
     return this.#tls
   }
 
+  get ownLogins(): OwnLogin[] {
+    return (['interBroker', 'controller'] as const).flatMap(peer => {
+      const mechanism = this.#sasl?.[peer] ?? null
+      return mechanism === null ? [] : { peer, mechanism }
+    })
+  }
+
   /** Returns the TLS and SASL settings of a listener, or null for a PLAINTEXT listener. */
   ofListener({ name, securityProtocol: protocol }: Endpoint): ListenerSecurity | null {
     if (protocol === 'PLAINTEXT') return null
@@ -92,6 +110,10 @@ export class NodeSecurity {
       mechanisms: usesSasl(protocol) ? (): ListenerMechanisms => this.#sasl!.listener(name)! : null,
       messageBytesMax: this.#config.getForListener(name, 'sasl.server.max.receive.size'),
       failureDelayMs: this.#config.get('connection.failed.authentication.delay.ms'),
+      onNodeLogin: (nodeId, { clientAddress: address }, reason) => {
+        if (reason === null) this.refusedNodes.forget(nodeId, name)
+        else this.refusedNodes.add(nodeId, { listener: name, address, reason })
+      },
     }
   }
 
@@ -140,11 +162,12 @@ export class NodeSecurity {
     return problem ?? (next === null ? null : this.#sasl!.checkChange(next))
   }
 
-  onOptions(config: BrokerConfig): void {
+  /** Applies changed options. Resolves when the new SASL settings are in effect, or have failed. */
+  async onOptions(config: BrokerConfig): Promise<void> {
     this.#current = config
     this.#replacesSilent = config.get('sick.broker.timeout.ms') > 0
     this.#tls?.onOptions(config)
-    void this.#sasl?.onOptions(config)
+    await this.#sasl?.onOptions(config)
   }
 
   close(): void {
@@ -159,12 +182,15 @@ export class NodeSecurity {
     return this.#config.node.securityProtocols.get(listenerName.toUpperCase()) ?? 'PLAINTEXT'
   }
 
-  #dialer(listenerName: string, peer: 'interBroker' | 'controller'): PeerNetwork {
+  #dialer(listenerName: string, peer: OwnLogin['peer']): PeerNetwork {
     const { network, clock, logger } = this.#ports
     const protocol = this.#protocolOf(listenerName)
+    const refusals = new OnceLog(clock, (fields, message) => logger.error(fields, message))
     const dialer = createDialer({
       network,
       clock,
+      clientId: nodeClientId(this.#config.node.nodeId),
+      onRefused: () => refusals.warn({ listener: listenerName }, explainRefusal(listenerName, this.#sasl![peer])),
       log: new OnceLog(clock, (fields, message) => logger.warn({ ...fields, listener: listenerName }, message)),
       security: () => ({
         tls: usesTls(protocol) ? this.#tls!.client(listenerName) : null,
@@ -182,6 +208,16 @@ export class NodeSecurity {
       }),
     }
   }
+}
+
+function explainRefusal(listenerName: string, mechanism: ClientMechanism | null): string {
+  const { name = 'SASL', user } = mechanism ?? {}
+  const option = `listener.name.${listenerName}.${name}.sasl.jaas.config`.toLowerCase()
+  const login = `${name} login${user === undefined ? '' : ` as user ${quoted(user)}`}`
+  return (
+    `another node refuses this node's ${login} on listener ${listenerName}. ` +
+    `Check that ${option} has credentials that all nodes accept. This node keeps trying. See ${ROTATION_GUIDE}`
+  )
 }
 
 function listenerTls(tls: NodeTls, name: string): GateTls {

@@ -297,10 +297,12 @@ function addUsers(parent: Command, run: RunTask): void {
       integer(SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX),
       SCRAM_ITERATIONS_MIN,
     )
+    .option('--force', 'change it even if nodes log in with it, and cannot reconnect afterwards')
     .action(run(users.set))
   withConfirmationFlags(parent.command('delete <users...>'))
-    .description('delete the SCRAM credentials of users, but not their ACLs')
+    .description('delete the SCRAM credentials of users and close their connections; their ACLs stay')
     .addOption(mechanism())
+    .option('--force', 'delete them even if nodes log in with them, and cannot reconnect afterwards')
     .action(run(users.remove))
 }
 

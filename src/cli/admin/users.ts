@@ -1,5 +1,11 @@
 import { decodeText } from '../../config/text-file.js'
-import { type Credential, credentials, deleteCredential, setPassword } from '../../kafka-client/admin/users.js'
+import {
+  type Credential,
+  credentials,
+  deleteCredential,
+  setPassword,
+  sortForChange,
+} from '../../kafka-client/admin/users.js'
 import { missing, usage } from '../../kafka-client/failure.js'
 import { SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
 import type { AdminSession } from './session.js'
@@ -15,22 +21,23 @@ export async function list(session: AdminSession): Promise<void> {
 
 export async function set(
   session: AdminSession,
-  options: { readonly mechanism?: string; readonly iterations: number },
+  options: { readonly mechanism?: string; readonly iterations: number; readonly force?: boolean },
   user: string,
 ) {
-  const { iterations } = options
+  const { iterations, force } = options
   const password = await readPassword(session.terminal)
   const mechanisms = SCRAM_MECHANISMS.filter(({ name }) => name === (options.mechanism ?? name))
+  const rows = mechanisms.map(scram => ({ user, mechanism: scram.name, scram }))
   await session.changeEach(
-    mechanisms,
-    mechanism => setPassword(session.client, user, password, mechanism, iterations),
+    await sortForChange(session.client, rows, force),
+    ({ scram }) => setPassword(session.client, user, password, scram, iterations, force),
     ({ mechanism }) => `Set the ${mechanism} password of ${user}.`,
   )
 }
 
 export async function remove(
   session: AdminSession,
-  options: { readonly mechanism?: string },
+  options: { readonly mechanism?: string; readonly force?: boolean },
   names: readonly string[],
 ) {
   const all = (await credentials(session.client)).filter(
@@ -41,10 +48,11 @@ export async function remove(
   const rows = all.filter(({ user }) => names.includes(user))
   if (!(await session.confirm(`delete ${counted(rows.length, 'password')}`, rows, linesOf(rows)))) return
   const deleteOne = async (row: Credential) => {
-    await deleteCredential(session.client, row)
+    await deleteCredential(session.client, row, options.force)
     return row
   }
-  await session.changeEach(rows, deleteOne, ({ user, mechanism }) => `Deleted the ${mechanism} password of ${user}.`)
+  const sorted = await sortForChange(session.client, rows, options.force)
+  await session.changeEach(sorted, deleteOne, ({ user, mechanism }) => `Deleted the ${mechanism} password of ${user}.`)
 }
 
 /** Reads a password from a prompt or standard input. An argument would show in process lists and shell history. */

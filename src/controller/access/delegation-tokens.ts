@@ -77,6 +77,12 @@ export function sweepTokens({ image }: ControllerContext, now: Millis): CommandR
   return { records: expired.slice(0, SWEEP_TOKENS_MAX).map(removalRecord), response: expired.length > SWEEP_TOKENS_MAX }
 }
 
+/** Removes the tokens that these principals own. */
+export function removeTokensOf(owners: ReadonlySet<string>, { image }: ControllerContext): MetadataRecord[] {
+  if (owners.size === 0) return []
+  return [...image.delegationTokens.tokens.values()].filter(({ owner }) => owners.has(owner)).map(removalRecord)
+}
+
 function availability({ config, image }: ControllerContext): ErrorCode {
   if (tokenSecretOf(config) === null) return ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED
   const isSupported = metadataAllows(image.features.metadataVersion, 'delegationTokens')

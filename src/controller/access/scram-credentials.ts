@@ -9,6 +9,7 @@ import { metadataAllows } from '../../metadata/metadata-version.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS, scramKeys } from '../../metadata/scram-keys.js'
 import { type Command, type ItemError, itemError, NO_ERROR, USER_RECORDS_MAX } from '../command.js'
+import { removeTokensOf } from './delegation-tokens.js'
 
 type Change = AlterUserScramCredentialsRequest['deletions' | 'upsertions'][number]
 
@@ -16,11 +17,15 @@ type Change = AlterUserScramCredentialsRequest['deletions' | 'upsertions'][numbe
 const SALT_BYTES_MAX = 1024
 const TWICE = itemError(ErrorCode.DUPLICATE_RESOURCE, 'A user credential cannot be altered twice in the same request')
 
-/** Alters SCRAM credentials. Each user may appear only once, and succeeds or fails independently. */
+/**
+ * Alters SCRAM credentials. Each user may appear only once, and succeeds or fails independently. A user who loses its
+ * last credential also loses its delegation tokens, with which it could otherwise log in for days.
+ */
 export function alterScramCredentials(
   request: AlterUserScramCredentialsRequest,
 ): Command<AlterUserScramCredentialsResponse> {
-  return ({ image }) => {
+  return context => {
+    const { image } = context
     const changes: readonly Change[] = [...request.deletions, ...request.upsertions]
     if (changes.length > USER_RECORDS_MAX) {
       throw new ApiError(ErrorCode.POLICY_VIOLATION, `A request can alter at most ${USER_RECORDS_MAX} credentials.`)
@@ -37,7 +42,11 @@ export function alterScramCredentials(
     const results = [accepted(request.deletions), accepted(request.upsertions), [...errors.keys()]]
       .flatMap(users => hashMapOrder(users, javaHash))
       .map(user => ({ user, ...(errors.get(user) ?? NO_ERROR) }))
-    return { records: [...records.values()], response: { results } }
+    const deleted = accepted(request.deletions).filter(
+      name => SCRAM_MECHANISMS.filter(({ type }) => image.scram.credential(type, name) !== undefined).length === 1,
+    )
+    const tokens = removeTokensOf(new Set(deleted.map(name => `User:${name}`)), context)
+    return { records: [...tokens, ...records.values()], response: { results } }
   }
 }
 

@@ -4,8 +4,15 @@ import { ErrorCode } from '#protocol/errors.js'
 import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { UnregisterBroker } from '#protocol/messages/unregister-broker.js'
 import { UnregisterController } from '#protocol/messages/unregister-controller.js'
+import { NODE_LOGINS_TAG } from '#protocol/ottla/node-logins-tag.js'
 import type { Client } from '../client.js'
 import { checked, fallback, hasCode } from '../failure.js'
+import { QUORUM_REQUEST } from './quorum.js'
+
+/** A DescribeCluster request for a broker's report on the logins between nodes. Kafka answers without a report. */
+export const BROKER_LOGINS_REQUEST = { includeClusterAuthorizedOperations: false, ...NODE_LOGINS_TAG.request }
+/** A DescribeQuorum request for that report of the active controller. */
+export const CONTROLLER_LOGINS_REQUEST = { ...QUORUM_REQUEST, ...NODE_LOGINS_TAG.request }
 
 /** Lists the registered brokers. Kafka before 4.0 omits fenced brokers, and before 2.8 the list is empty. */
 export async function registeredBrokers(client: Client) {

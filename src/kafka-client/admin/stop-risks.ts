@@ -1,5 +1,6 @@
 /** Finds the risks of stopping some nodes, given the state of their cluster. */
 
+import type { NodeLoginsReport } from '#protocol/ottla/node-logins-tag.js'
 import type { LinkReport } from '#protocol/ottla/voter-links-tag.js'
 import { ascending, groupBy, unique } from '../../base/lists.js'
 import { brokenLinks, describeLink, hasConnectedGroup } from '../../metadata/voter-links.js'
@@ -14,6 +15,7 @@ export interface Risk {
     | 'voter-unreachable'
     | 'no-spare-voter'
     | 'unknown-node'
+    | 'locked-out'
     | 'hidden'
     | 'no-answer'
   readonly message: string
@@ -104,6 +106,19 @@ export function quorumRisks(
   if (others.length - behind.length >= Math.min(majority, others.length)) return []
   const message = `${needs}, and would lose that majority. Down or behind: ${nodesText(behind)}.`
   return [{ reason: 'quorum', message, mayPass: true }]
+}
+
+/** Reports why a node could not come back. For a controller that cannot be asked, `report` is the active one's. */
+export function lockoutRisks(node: number, report: NodeLoginsReport | null): Risk[] {
+  const lead =
+    report?.nodeId === node
+      ? `Node ${node} could not come back.`
+      : `Node ${node} probably could not come back, because the active controller, node ${report?.nodeId}, could not.`
+  return (report?.lockouts ?? []).map(({ problem, fix }) => ({
+    reason: 'locked-out',
+    message: `${lead} ${problem} ${fix}`,
+    mayPass: false,
+  }))
 }
 
 /** Reports a risk if the remaining voters cannot reach each other well enough to elect a new leader. */

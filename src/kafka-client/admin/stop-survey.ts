@@ -1,9 +1,11 @@
 /** Collects the input for `stop-risks.ts`, tolerating nodes that are dead, unreachable or lagging. */
 
 import { ErrorCode } from '#protocol/errors.js'
+import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { Metadata } from '#protocol/messages/metadata.js'
+import { NODE_LOGINS_TAG } from '#protocol/ottla/node-logins-tag.js'
 import { batches, unique } from '../../base/lists.js'
 import { abridged, counted, nodesText } from '../../runtime/text.js'
 import type { Client, ClusterMetadata } from '../client.js'
@@ -12,9 +14,10 @@ import { nameOf } from '../partitions.js'
 import { hiddenTopics } from './brokers.js'
 import { LINKS_REQUEST, QUORUM_REQUEST, readLinks, votersOf, type WatchedQuorum, watchQuorum } from './quorum.js'
 import { moving } from './reassignments.js'
-import { registeredBrokers } from './registrations.js'
+import { BROKER_LOGINS_REQUEST, CONTROLLER_LOGINS_REQUEST, registeredBrokers } from './registrations.js'
 import {
   electionRisks,
+  lockoutRisks,
   partitionRisks,
   quorumRisks,
   type Risk,
@@ -62,13 +65,33 @@ export async function risksOfStopping(client: Client, question: StopQuestion): P
   const visible = new Set(metadata.topics.map(({ name }) => name!))
   const own = question.stopping.filter(id => answering.includes(id))
   const hidden = [...minIsrs.denied, ...(await hiddenTopics(survey, own, visible))]
+  const controllers = (quorum === null ? [] : votersOf(quorum))
+    .filter(({ node, isRunning }) => isRunning && question.stopping.includes(node) && !answering.includes(node))
+    .map(({ node }) => node)
   return [
+    ...(await findLockouts(survey, source, own, controllers)),
     ...(quorum === null ? [] : quorumRisks(votersOf(quorum), question)),
     ...(quorum?.electionRisks ?? []),
     ...partitionRisks(partitions, serving, question),
     ...(hidden.length === 0 ? [] : [hiddenRisk(hidden)]),
     ...(own.some(id => survey.isSilent(id)) ? [noAnswer(survey.gaps.join(' '))] : []),
   ]
+}
+
+/** Asks the brokers whether they could come back. Of the `controllers`, a client reaches only the active one. */
+async function findLockouts(
+  survey: Survey,
+  source: number,
+  brokers: readonly number[],
+  controllers: readonly number[],
+) {
+  const risks: Risk[] = []
+  for (const id of brokers) {
+    const response = await survey.ask(id, DescribeCluster, BROKER_LOGINS_REQUEST)
+    risks.push(...lockoutRisks(id, NODE_LOGINS_TAG.read(response ?? {})))
+  }
+  const response = controllers.length === 0 ? null : await survey.ask(source, DescribeQuorum, CONTROLLER_LOGINS_REQUEST)
+  return [...risks, ...controllers.flatMap(id => lockoutRisks(id, NODE_LOGINS_TAG.read(response ?? {})))]
 }
 
 async function answeringBrokers(survey: Survey): Promise<number[]> {

@@ -73,6 +73,7 @@ const scramMechanisms = [1, 2]
 /** SCRAM credentials, built by replaying records. */
 export class ScramState implements ScramImage {
   readonly #byMechanism = new Map<number, Map<string, ScramCredential>>()
+  readonly #origins = new WeakMap<ScramCredential, object>()
 
   credential(mechanism: number, user: string): ScramCredential | undefined {
     return this.#byMechanism.get(mechanism)?.get(user)
@@ -80,6 +81,11 @@ export class ScramState implements ScramImage {
 
   users(mechanism: number): ReadonlyMap<string, ScramCredential> {
     return this.#byMechanism.get(mechanism) ?? noUsers
+  }
+
+  origin(mechanism: number, user: string): object | undefined {
+    const credential = this.credential(mechanism, user)
+    return credential && (this.#origins.get(credential) ?? credential)
   }
 
   replayUserScramCredential(record: MetadataRecordValues['UserScramCredentialRecord']): void {
@@ -90,7 +96,9 @@ export class ScramState implements ScramImage {
     const salt = Buffer.from(record.salt)
     const storedKey = Buffer.from(record.storedKey)
     const serverKey = Buffer.from(record.serverKey)
-    users.set(name, { salt, storedKey, serverKey, iterations })
+    const credential = { salt, storedKey, serverKey, iterations }
+    this.#origins.set(credential, this.origin(mechanism, name) ?? credential)
+    users.set(name, credential)
   }
 
   replayRemoveUserScramCredential({ name, mechanism }: MetadataRecordValues['RemoveUserScramCredentialRecord']): void {
@@ -102,10 +110,15 @@ export class ScramState implements ScramImage {
   }
 
   copyFrom(other: ScramImage): void {
-    this.#byMechanism.clear()
     for (const mechanism of scramMechanisms) {
       const users = other.users(mechanism)
+      for (const [name, { storedKey }] of this.users(mechanism)) {
+        const next = users.get(name)
+        if (next === undefined || Buffer.compare(next.storedKey, storedKey) !== 0) continue
+        this.#origins.set(next, this.origin(mechanism, name)!)
+      }
       if (users.size > 0) this.#byMechanism.set(mechanism, new Map(users))
+      else this.#byMechanism.delete(mechanism)
     }
   }
 }

@@ -1,5 +1,6 @@
 import type { Disk } from '#storage/disk.js'
 import type { SystemProperties } from '../../config/system-properties.js'
+import type { ScramCredential } from '../../metadata/image.js'
 import type { Clock, Logger, Millis, Random, Web } from '../../runtime/ports.js'
 import type { Principal } from '../principal.js'
 
@@ -18,6 +19,8 @@ export type LoginStep =
       readonly principal: Principal
       /** When the credential expires, in wall time; null if it does not. */
       readonly expiresAt: Millis | null
+      /** Tells why the stored credential of this login has ended since, or returns null if it has not. */
+      readonly findRevocation?: () => string | null
     }
   | {
       readonly kind: 'failure'
@@ -30,6 +33,8 @@ export type LoginStep =
 /** The server's side of one login. It does not throw for any input. */
 export interface ServerLogin {
   step(message: Buffer): LoginStep | Promise<LoginStep>
+  /** Whether a user exists. Only a mechanism whose configs list its users has this method. */
+  hasUser?(name: string): boolean
 }
 
 /** The mechanisms of one listener. */
@@ -40,6 +45,8 @@ export interface ListenerMechanisms {
   begin(mechanism: string): ServerLogin
   /** `connections.max.reauth.ms` of this mechanism; 0 if sessions do not expire. */
   sessionMsMax(mechanism: string): Millis
+  /** Tells why the current configs no longer admit a user who has logged in, or returns null if they do. */
+  findRevocation(mechanism: string, user: string): string | null
 }
 
 /** The client's side of one login. */
@@ -56,6 +63,10 @@ export interface ClientMechanism {
   readonly name: string
   /** A hint for the error message of a failed login. It replaces the advice to check the user and password. */
   readonly loginAdvice?: string
+  /** The user name, if the mechanism logs in with a name and a password. */
+  readonly user?: string
+  /** Whether a SCRAM credential accepts the password. Only the SCRAM login of a user has this method. */
+  matches?(credential: Omit<ScramCredential, 'serverKey'>): Promise<boolean>
   /** Starts a login. `host` is the server name that the client has connected to. */
   begin(host?: string): ClientLogin
 }

@@ -177,7 +177,8 @@ export class NodeSasl {
       const mechanisms = new Map(names.map(name => [name, this.#mechanism(serverKey(listenerName, name))]))
       const limits = new Map(names.map(name => [name, readSessionMsMax(config, listenerName, name)]))
       const begin = (name: string): ServerLogin => beginLogin(mechanisms.get(name)!)
-      listeners.set(listenerName, { names, begin, sessionMsMax: name => limits.get(name)! })
+      const findRevocation = (name: string, user: string) => findRemoval(mechanisms.get(name), user)
+      listeners.set(listenerName, { names, begin, sessionMsMax: name => limits.get(name)!, findRevocation })
     }
     this.#listeners = listeners
     this.#problems = problems
@@ -279,6 +280,13 @@ function beginLogin(mechanism: Replaceable<Opened>): ServerLogin {
     return login?.step(kept) ?? failure(`its configs are not in effect: ${mechanism.problem ?? 'it was disabled'}`)
   }
   return login ?? { step }
+}
+
+/** Configs that are not in effect do not tell who was removed, so they end no session. */
+function findRemoval(mechanism: Replaceable<Opened> | undefined, user: string): string | null {
+  if (mechanism === undefined) return 'its SASL mechanism was disabled'
+  const login = (mechanism.value as (() => ServerLogin) | null)?.()
+  return login?.hasUser?.(user) === false ? 'the user was removed from the JAAS config' : null
 }
 
 /**

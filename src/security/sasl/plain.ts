@@ -14,6 +14,7 @@ export function plainServer(passwords: ReadonlyMap<string, string>): ServerLogin
   const digests = new Map([...passwords].map(([user, password]) => [user, digest(password)]))
   const decoy = randomBytes(32)
   return {
+    hasUser: name => digests.has(name),
     step(message): LoginStep {
       const parts = message.toString().split('\0', 4)
       if (parts.length !== 3) {
@@ -35,5 +36,5 @@ export function plainServer(passwords: ReadonlyMap<string, string>): ServerLogin
 
 export function plainClient(user: string, password: string): ClientMechanism {
   const step = async (challenge: Buffer | null) => (challenge === null ? Buffer.from(`\0${user}\0${password}`) : null)
-  return { name: 'PLAIN', begin: () => ({ step }) }
+  return { name: 'PLAIN', user, begin: () => ({ step }) }
 }

@@ -7,7 +7,13 @@ import { checkRevocationIsOff, jvmTrustStore, withDefaultTrustStore } from './jv
 import { type PrincipalRules, parsePrincipalRules } from './principal-rules.js'
 import { buildSettings, OUTGOING_DEFAULTS, openSslName, outgoingProblem } from './settings.js'
 import { listenerPrefix, listenerSslValues, type SslValues } from './ssl-values.js'
-import { expiryWarnings, identityWarnings, isTrustedBy, replacementProblem } from './store-checks.js'
+import {
+  expiryWarnings,
+  findUnusableIdentity,
+  identityWarnings,
+  isTrustedBy,
+  replacementProblem,
+} from './store-checks.js'
 import { readStoreFiles, type StoreDisk, type StoreFiles } from './store-files.js'
 import { matchesKey, openStores, type Stores } from './stores.js'
 
@@ -120,6 +126,18 @@ export class ListenerTls {
     if (!namesFile && isSame(values, this.#values)) return
     const files = readStoreFiles(values, this.#ports.disk)
     if (files.version !== this.#loaded.version) this.#checkReplacement(this.#load(values, files))
+  }
+
+  /** Tells why the store files, as they are now, would fail the next start or the connections from other nodes. */
+  findRestartProblem(hasPeers: boolean): string | null {
+    const { listens, connects } = this.#use
+    try {
+      const files = readStoreFiles(this.#values, this.#ports.disk)
+      const { stores } = files.version === this.#loaded.version ? this.#loaded : this.#load(this.#values, files)
+      return hasPeers && listens && connects ? findUnusableIdentity(stores, this.#ports.clock.wallTime()) : null
+    } catch (error) {
+      return (error as Error).message
+    }
   }
 
   onOptions(config: BrokerConfig): void {

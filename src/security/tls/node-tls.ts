@@ -119,6 +119,14 @@ export class NodeTls {
     }
   }
 
+  /** Lists what is wrong with the stores that a restart would load. `hasPeers` is false for a single node. */
+  findRestartProblems(hasPeers: boolean): { readonly listenerName: string; readonly problem: string }[] {
+    return [...this.#listeners].flatMap(([listenerName, listener]) => {
+      const problem = listener.findRestartProblem(hasPeers)
+      return problem === null ? [] : { listenerName, problem }
+    })
+  }
+
   onOptions(config: BrokerConfig): void {
     for (const listener of this.#listeners.values()) listener.onOptions(config)
   }

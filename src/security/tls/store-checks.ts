@@ -40,6 +40,14 @@ export function expiryWarnings(stores: Stores, now: Millis): string[] {
     })
 }
 
+/** Tells why peers would refuse this node's certificate now, or returns null. */
+export function findUnusableIdentity(stores: Stores, now: Millis): string | null {
+  const used = usedIdentities(stores)
+  const problems =
+    used.length === 0 ? stores.identities.map(mismatch) : used.map(({ chain }) => invalidity(chain[0]!, now))
+  return problems.find(problem => problem !== null) ?? null
+}
+
 /** Warnings about certificates that peers will refuse. */
 export function identityWarnings({ identities }: Stores, advertisedHost: string | null): string[] {
   return identities.flatMap(identity => {

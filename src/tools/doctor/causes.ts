@@ -13,6 +13,7 @@ import { runbookOf } from './runbooks.js'
 /** The findings that explain others, from the deepest cause on. One of them can be a consequence of an earlier one. */
 const DEPTHS: readonly Finding['id'][] = [
   'other-history',
+  'node-login-failed',
   'broker-down',
   'no-controller',
   'disk-offline',

@@ -1,13 +1,17 @@
 import { setMaxListeners } from 'node:events'
 import { ApiVersions } from '#protocol/messages/api-versions.js'
+import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
+import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { DIRECTORY_HEALTH_TAG } from '#protocol/ottla/log-dir-tags.js'
+import { NODE_LOGINS_TAG, type NodeLoginsReport } from '#protocol/ottla/node-logins-tag.js'
 import { OPEN_QUESTION_TAG } from '#protocol/ottla/open-directories-tag.js'
 import { joinTags } from '#protocol/ottla/private-tag.js'
 import { SCRUB_REQUEST_TAG, SCRUB_STATUS_TAG } from '#protocol/ottla/scrub-tag.js'
 import { batches, unique } from '../../base/lists.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { majorityOf } from '../../kafka-client/admin/quorum.js'
+import { BROKER_LOGINS_REQUEST, CONTROLLER_LOGINS_REQUEST } from '../../kafka-client/admin/registrations.js'
 import { Client } from '../../kafka-client/client.js'
 import { identityOf, isOtherCluster } from '../../kafka-client/cluster-identity.js'
 import { Failure } from '../../kafka-client/failure.js'
@@ -43,6 +47,7 @@ import {
   titleOfCheck,
 } from './finding.js'
 import { protocolOf } from './handshake.js'
+import { lockoutFindings, refusalFinding } from './lockouts.js'
 import { examineControllerDirectories } from './open-directories.js'
 import { controllerOptions, hasAuthentication, mayAllowAnyone, openListenerFindings } from './open-listeners.js'
 import {
@@ -343,7 +348,8 @@ class Examination {
     this.#overview = overview
     this.#partitions = partitions
 
-    const unexplained = this.#absent.filter(({ id }) => id !== this.#sick)
+    const refused = await this.#examineLogins()
+    const unexplained = this.#absent.filter(({ id }) => id !== this.#sick && !refused.includes(id))
     this.findings.push(...absenceFindings(unexplained, id => mayBeVoter(id, this.#anyOptions())))
     const down = this.#absent.map(({ id }) => id)
     this.findings.push(
@@ -351,6 +357,31 @@ class Examination {
     )
     const topics = new Set(partitions.map(({ topic }) => topic))
     return `${counted(partitions.length, 'partition')} in ${counted(topics.size, 'topic')}${this.#scope}`
+  }
+
+  /** Reports the nodes that are locked out. Returns the ids of those whose absence that explains. */
+  async #examineLogins(): Promise<number[]> {
+    const ask = ({ peer }: BrokerLink) => peer.send(DescribeCluster, 0, BROKER_LOGINS_REQUEST).catch(() => undefined)
+    const responses = await this.#askBrokers(ask)
+    const reports: NodeLoginsReport[] = responses.flatMap(([, response]) => NODE_LOGINS_TAG.read(response) ?? [])
+    const quorum = this.#quorum
+    // Only Ottla reports, so ask an active controller that is no broker only if the brokers have reported.
+    if (quorum !== null && reports.length > 0 && !reports.some(({ nodeId }) => nodeId === quorum.leaderId)) {
+      const { peer } = await this.#link()
+      const response = await peer.send(DescribeQuorum, 0, CONTROLLER_LOGINS_REQUEST).catch(() => undefined)
+      reports.push(...[NODE_LOGINS_TAG.read(response) ?? []].flat())
+    }
+
+    const voters = quorum?.voters.map(({ replicaId }) => replicaId) ?? []
+    const working = quorum === null ? [] : classifyVoters(quorum, this.#silent).working
+    const missing = unique([...this.#absent.map(({ id }) => id), ...voters.filter(id => !working.includes(id))])
+    const refused = missing.filter(id => {
+      const finding = refusalFinding(id, reports, mayBeVoter(id, this.#anyOptions()))
+      if (finding !== null) this.findings.push(finding)
+      return finding !== null
+    })
+    this.findings.push(...lockoutFindings(reports))
+    return refused
   }
 
   /** Finds the absent nodes. That takes a moment, in which the quorum may turn out to be lost. */

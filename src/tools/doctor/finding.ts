@@ -23,6 +23,8 @@ export const FINDING_IDS = [
   'advertised-elsewhere',
   'advertised-loopback',
   'broker-down',
+  'node-locked-out',
+  'node-login-failed',
   'broker-sick',
   'demotion-delayed',
   'leader-unreachable',

@@ -137,6 +137,8 @@ const TABLE: readonly (Runbook & { readonly ids: readonly Finding['id'][] })[] =
 /** The findings that have a page of the manual instead of a runbook. */
 const PAGES: Partial<Record<Finding['id'], string>> = {
   'open-listener': 'docs/operate/security.md#listeners-without-authentication',
+  'node-locked-out': 'docs/operate/tls.md#if-a-node-is-locked-out',
+  'node-login-failed': 'docs/operate/tls.md#if-a-node-is-locked-out',
   uncleanable: 'docs/operate/disks.md#uncleanable-partitions',
   'records-lost': 'docs/operate/corruption.md#if-no-replica-has-the-records',
   'records-set-aside': 'docs/operate/corruption.md#recover-records-that-were-set-aside',

@@ -28,12 +28,13 @@ const DATA_RISKS: Partial<Record<Finding['id'], string>> = {
   'records-set-aside': 'some records may exist only as a set-aside copy',
   'other-history': 'some nodes may have records that the running cluster lacks',
 }
-/** With these findings, an ISR or a voter that looks complete may not be able to take over. */
+/** With these findings, an ISR or a voter that looks complete may not be able to take over, or to return. */
 const STOP_BLOCKERS: readonly Finding['id'][] = [
   'replica-damaged',
   'voter-unreachable',
   'other-history',
   'disk-stalled',
+  'node-locked-out',
 ]
 const FIRST_SENTENCE = /^.*?\.(?= |$)/s
 const NODES_NAMED_MAX = 8

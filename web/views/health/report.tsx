@@ -37,6 +37,8 @@ const NEXT_PAGES: readonly { readonly label: string; readonly href: string; read
     href: '/nodes',
     ids: [
       'broker-down',
+      'node-locked-out',
+      'node-login-failed',
       'broker-sick',
       'demotion-delayed',
       'leader-unreachable',

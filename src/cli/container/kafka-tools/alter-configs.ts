@@ -1,7 +1,7 @@
 /** kafka-configs --alter. */
 import { type ConfigChange, changeAtController, withOptionHint } from '../../../kafka-client/admin/configs.js'
 import { DEFAULT_NAME, quotaResource } from '../../../kafka-client/admin/quotas.js'
-import { deleteCredential, setPassword } from '../../../kafka-client/admin/users.js'
+import { deleteCredential, setPassword, sortForChange } from '../../../kafka-client/admin/users.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { Failure, nullIfFailure, usage } from '../../../kafka-client/failure.js'
 import { SCRAM_MECHANISMS } from '../../../metadata/scram-keys.js'
@@ -56,7 +56,9 @@ function changeCredentials(user: string, changes: readonly ConfigChange[]): Chan
     throw usage(`${name} is not ${names}, and other configs need a command of their own`)
   })
   return async (client, terminal) => {
-    for (const { mechanism, credential } of steps) {
+    const rows = steps.map(step => ({ user, mechanism: step.mechanism.name, step }))
+    for (const { step } of await sortForChange(client, rows)) {
+      const { mechanism, credential } = step
       if (credential === null) {
         await deleteCredential(client, { user, mechanism: mechanism.name })
         continue

@@ -4,10 +4,12 @@ import { SCRAM_ITERATIONS_MIN, type ScramMechanism, textSalt } from '../../../me
 import type { Clock, Millis } from '../../../runtime/ports.js'
 import { isTokenExpired, splitPrincipal, tokenHmac } from '../../delegation-token.js'
 import { ANONYMOUS, type Principal, userPrincipal } from '../../principal.js'
-import { deriveKeys } from './proof.js'
+import { deriveKeys, isSameSecret } from './proof.js'
 
 /** The session lifetime of logins before this node's metadata has caught up. Short, as credentials may be stale. */
 export const PROVISIONAL_SESSION_MS: Millis = 60_000
+
+const DELETED = 'its SCRAM credential was deleted'
 
 type Salting = Pick<ScramCredential, 'salt' | 'iterations'>
 type Keys = Pick<ScramCredential, 'storedKey' | 'serverKey'>
@@ -18,6 +20,8 @@ export interface Account {
   readonly expiresAt: Millis | null
   /** The reason to refuse the login whatever the password is, or null if the account is valid. */
   readonly refusal: string | null
+  /** Tells why the credential has ended since this lookup, or returns null if it has not. */
+  readonly findRevocation: () => string | null
 }
 
 export interface AccountSources {
@@ -57,7 +61,23 @@ export class ScramAccounts {
     const keys = this.#users.get(user)
     if (keys === undefined) return this.#refused('unknown user')
     const expiresAt = this.#hasCaughtUp ? null : this.#sources.clock.wallTime() + PROVISIONAL_SESSION_MS
-    return { keys, principal: userPrincipal(user), expiresAt, refusal: null }
+    const findRevocation = this.#hasCaughtUp ? this.#watchUser(user) : this.#watchStoredUser(user, keys)
+    return { keys, principal: userPrincipal(user), expiresAt, refusal: null, findRevocation }
+  }
+
+  /** Notices a deletion, even if a new user has the name by now. A change of the password revokes nothing. */
+  #watchUser(user: string): Account['findRevocation'] {
+    const readOrigin = () => this.#sources.image().scram.origin(this.#mechanism.type, user)
+    const origin = readOrigin()
+    return () => (readOrigin() === origin ? null : DELETED)
+  }
+
+  /** A credential from this node's disk may be outdated. It stays valid only if the current metadata has it too. */
+  #watchStoredUser(user: string, { storedKey }: Keys): Account['findRevocation'] {
+    return () => {
+      const current = this.#users.get(user)
+      return current !== undefined && isSameSecret(current.storedKey, storedKey) ? null : DELETED
+    }
   }
 
   /** Derives a token's salt from its random id. Unknown ids get a salt too, which hides whether a token exists. */
@@ -79,7 +99,13 @@ export class ScramAccounts {
     }
     const principal = { ...splitPrincipal(token.owner), tokenAuthenticated: true }
     const expiresAt = Number.isFinite(token.expirationTimestamp) ? token.expirationTimestamp : null
-    return { keys: await keys, principal, expiresAt, refusal: null }
+    const findRevocation = (): string | null => {
+      const current = image().delegationTokens.tokens.get(tokenId)
+      if (current === undefined) return 'its delegation token was removed'
+      // The session would outlast the token. If the token is still valid, the client gets a shorter session next time.
+      return current.expirationTimestamp < token.expirationTimestamp ? 'its delegation token was expired early' : null
+    }
+    return { keys: await keys, principal, expiresAt, refusal: null, findRevocation }
   }
 
   get #hasCaughtUp(): boolean {
@@ -92,7 +118,7 @@ export class ScramAccounts {
   }
 
   #refused(refusal: string): Account {
-    return { keys: this.#decoyKeys, principal: ANONYMOUS, expiresAt: null, refusal }
+    return { keys: this.#decoyKeys, principal: ANONYMOUS, expiresAt: null, refusal, findRevocation: () => refusal }
   }
 
   /** Makes up a salt and an iteration count for an unknown user. They resemble `model`, a real user's credential. */

@@ -26,7 +26,11 @@ export function scramClient(
     }
     return last.keys
   }
-  return { name: mechanism.name, begin: () => beginLogin(mechanism, user, isToken, keysOf) }
+  const client = { name: mechanism.name, begin: () => beginLogin(mechanism, user, isToken, keysOf) }
+  if (isToken) return client
+  const matches: ClientMechanism['matches'] = async ({ salt, iterations, storedKey }) =>
+    isSameSecret((await keysOf(Buffer.from(salt), iterations)).storedKey, storedKey)
+  return { ...client, user, matches }
 }
 
 function beginLogin(mechanism: ScramMechanism, user: string, isToken: boolean, keysOf: KeysOf): ClientLogin {

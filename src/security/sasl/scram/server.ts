@@ -49,7 +49,7 @@ export class ScramLogin implements ServerLogin {
     // Older versions of librdkafka send the client nonce twice. That is safe: the proof still covers the server nonce.
     if (final.nonce !== nonce && final.nonce !== first.nonce + nonce) return failure('wrong nonce in the final message')
     const transcript = `${first.bare},${challenge},${final.withoutProof}`
-    const verify = ({ keys, refusal, principal, expiresAt }: Account): LoginStep => {
+    const verify = ({ keys, refusal, principal, expiresAt, findRevocation }: Account): LoginStep => {
       const clientKey = mask(mechanism, keys.storedKey, transcript, final.proof)
       const isProven = isSameSecret(createHash(mechanism.hash).update(clientKey).digest(), keys.storedKey)
       if (!isProven || refusal !== null) {
@@ -57,7 +57,7 @@ export class ScramLogin implements ServerLogin {
         return failure(`${refusal ?? wrong} ${quoted(first.user)}`)
       }
       const bytes = Buffer.from(`v=${signature(mechanism, keys.serverKey, transcript).toString('base64')}`)
-      return { kind: 'success', bytes, principal, expiresAt }
+      return { kind: 'success', bytes, principal, expiresAt, findRevocation }
     }
     // Look the account up now: it may have been deleted since the first message.
     return first.isToken ? this.#accounts.token(first.user).then(verify) : verify(this.#accounts.user(first.user))

@@ -244,3 +244,22 @@ test('stored options that cannot be loaded never leave the earlier rules for cli
   await clock.advance(2000)
   assert.deepEqual(admission(), ['required', 1])
 })
+
+test('stores that would fail after a restart are reported, but a replacement that only needs a restart is not', async () => {
+  const { tls, files, clock } = await open()
+  const findProblems = (hasPeers = true) =>
+    tls
+      .findRestartProblems(hasPeers)
+      .map(({ problem }) => problem)
+      .join()
+  files['node.pem'] = keyStore({ name: 'renamed' })
+  assert.equal(findProblems(), '')
+  files['node.pem'] = MISMATCHED
+  assert.match(findProblems(), /does not match its private key/)
+  files['node.pem'] = 'no key store'
+  assert.notEqual(findProblems(false), '')
+  files['node.pem'] = keyStore()
+  clock.epochMs += (LIFETIME.days + 1) * DAY_MS
+  assert.match(findProblems(), /expired on/)
+  assert.equal(findProblems(false), '')
+})

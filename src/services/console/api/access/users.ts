@@ -1,6 +1,12 @@
 import { HttpError } from '../../../../base/http.js'
 import { groupBy } from '../../../../base/lists.js'
-import { credentials, deleteCredential, setPassword } from '../../../../kafka-client/admin/users.js'
+import {
+  credentials,
+  deleteCredential,
+  isOwnCredential,
+  setPassword,
+  sortForChange,
+} from '../../../../kafka-client/admin/users.js'
 import { SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '../../../../metadata/scram-keys.js'
 import type { HttpRequest } from '../../../http/route.js'
 import type { ConsoleContext } from '../../route.js'
@@ -27,13 +33,17 @@ export async function saveUser(request: HttpRequest, context: ConsoleContext): P
   const { user, password, mechanisms, iterations, isNew } = await parseBody(request, USER)
   const before = await readUserCredentials(context, user)
   if (isNew && before.length > 0) throw new HttpError(409, `user '${user}' exists already`)
-  for (const mechanism of SCRAM_MECHANISMS) {
-    if (mechanisms.includes(mechanism.name)) await setPassword(context.client, user, password, mechanism, iterations)
-  }
-  // Delete the credentials of the other SCRAM mechanisms, which would still accept the old password.
-  for (const old of before) {
-    if (!mechanisms.some(name => name === old.mechanism)) await deleteCredential(context.client, old)
-  }
+
+  // Delete the credentials of the other SCRAM mechanisms, which would still accept the old password. The new ones come
+  // first, because a user who has no credential for a moment loses its delegation tokens.
+  const { client } = context
+  const rows = SCRAM_MECHANISMS.map(scram => ({ user, mechanism: scram.name, scram }))
+  const kept = rows.filter(({ mechanism }) => mechanisms.includes(mechanism))
+  const dropped = before.filter(({ mechanism }) => !mechanisms.includes(mechanism))
+  for (const { scram } of await sortForChange(client, kept))
+    await setPassword(client, user, password, scram, iterations)
+  for (const old of dropped) await deleteCredential(client, old)
+  if (dropped.some(old => isOwnCredential(client, old))) return
   await untilVisible(async () => {
     const after = await readUserCredentials(context, user)
     return after.length === mechanisms.length && after.every(one => one.iterations === iterations)
@@ -44,7 +54,9 @@ export async function deleteUser(request: HttpRequest, context: ConsoleContext):
   const { user } = await parseBody(request, { user: nonEmpty })
   const own = await readUserCredentials(context, user)
   if (own.length === 0) throw new HttpError(404, `user '${user}' does not exist`)
-  for (const credential of own) await deleteCredential(context.client, credential)
+  for (const credential of await sortForChange(context.client, own)) await deleteCredential(context.client, credential)
+  // A user who has deleted itself cannot look any more.
+  if (own.some(credential => isOwnCredential(context.client, credential))) return
   await untilVisible(async () => (await readUserCredentials(context, user)).length === 0)
 }
 

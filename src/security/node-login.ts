@@ -1,0 +1,17 @@
+/** What nodes and tools agree on about the logins between nodes. */
+
+export const ROTATION_GUIDE = 'docs/operate/tls.md#rotate-the-password-of-the-nodes'
+
+/**
+ * The client id with which a node logs in to other nodes. It lets them tell whose login has failed. Any client can send
+ * such an id, so it proves nothing by itself.
+ */
+export function nodeClientId(nodeId: number): string {
+  return `ottla-node-${nodeId}`
+}
+
+/** Returns the node that a client id names, or null. */
+export function claimedNodeId(clientId: string | null): number | null {
+  const digits = /^ottla-node-(\d{1,10})$/.exec(clientId ?? '')?.[1]
+  return digits === undefined || Number(digits) >= 2 ** 31 ? null : Number(digits)
+}
