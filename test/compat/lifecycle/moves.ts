@@ -93,8 +93,10 @@ export class RunningCommand {
   }
 
   /** Resolves when the log has a state that `isReached` accepts. Throws if the command ends before. */
-  async until(isReached: (log: MetadataLog) => boolean): Promise<void> {
-    while (!isReached(await this.#site.metadata())) {
+  async until(isReached: (log: MetadataLog, committed: number) => boolean): Promise<void> {
+    for (;;) {
+      const committed = await this.#site.committedOffset()
+      if (isReached(await this.#site.metadata(), committed)) return
       if (this.#finished !== null) assert.fail(`the command ended too early: it ${describeEnd(this.#finished)}`)
       await pause(POLL_MS)
     }
@@ -102,10 +104,11 @@ export class RunningCommand {
 
   /** Resolves when a copy since this offset is complete, and so many are in progress that not all end at once. */
   untilHalfway(from: number): Promise<void> {
-    return this.until(log => {
-      const copies = copiesSince(log, from)
-      const running = copies.filter(({ topic, done }) => topic === BULK_TOPIC && done === null)
-      return running.length >= 3 && copies.some(({ done }) => done !== null)
+    return this.until((log, committed) => {
+      const running = copiesSince(log, from).filter(({ topic, done }) => topic === BULK_TOPIC && done === null)
+      // A completion that is only in the log of the active controller is lost if that controller is killed.
+      const lasting = copiesSince({ ...log, changes: log.changes.filter(({ offset }) => offset < committed) }, from)
+      return running.length >= 3 && lasting.some(({ done }) => done !== null)
     })
   }
 

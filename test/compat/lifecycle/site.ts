@@ -69,6 +69,11 @@ export class Site {
     return readMetadataLog(await this.cluster.quorumLeader())
   }
 
+  /** The high watermark of the metadata log. */
+  async committedOffset(): Promise<number> {
+    return Number((await describeQuorum((await this.cluster.quorumLeader()).controllerAddress))!.highWatermark)
+  }
+
   /** The voters, with the ids of their directories. */
   async voters(): Promise<{ readonly id: number; readonly directoryId: string }[]> {
     const { controllerAddress } = await this.cluster.quorumLeader()
