@@ -49,6 +49,7 @@ const PROTECTIONS: readonly BrokerOptionName[] = [
   'log.cleanup.policy',
   'log.flush.interval.messages',
   'log.repair.enable',
+  'producer.acks.one.check.enable',
   'producer.first.sequence.check.enable',
   'sasl.oauthbearer.allow.unverified.audience',
   'sasl.oauthbearer.allow.unverified.issuer',
