@@ -429,6 +429,12 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       long: ['', '--parent'],
       load: 'alone',
     },
+    closed: {
+      question: 'Can another machine connect, or another user read files, after any documented start?',
+      short: [''],
+      budget: 40,
+      load: 'cpu',
+    },
     image: { question: "Do the image's users and name lookups work, also with an old glibc?", load: 'cpu' },
     operations: { question: 'Do the runbook and the systemd unit work?', load: 'cpu' },
   },
