@@ -397,6 +397,7 @@ function addRestore(program: Command): void {
     .option('--nodes <number>', 'for `ottla cluster --nodes`: the number of nodes')
     .option('--override <key=value>', 'a broker config that the nodes will start with (repeatable)', override, {})
     .option('--add-scram <credential>', 'add a user: SCRAM-SHA-512=[name=alice,password=secret] (repeatable)', all)
+    .option('--allow-anonymous', 'let clients read without a login or ACLs, even if the old cluster was secured')
     .optionsGroup('To restore a cluster on several machines (run the command on each):')
     .addOption(ofNode('--config <file>', "the node's server.properties"))
     .addOption(ofNode('--container', 'read the broker configs from KAFKA_* variables').conflicts(['config', 'data']))

@@ -70,6 +70,12 @@ export class Client implements Transport {
     return this.#settings.security.mechanism
   }
 
+  /** Whether the connections use TLS or SASL. */
+  get isSecured(): boolean {
+    const { tls, mechanism } = this.#settings.security
+    return tls !== null || mechanism !== null
+  }
+
   get brokerTimeoutMs(): number {
     return brokerTimeoutOf(this)
   }
@@ -109,7 +115,7 @@ export class Client implements Transport {
   /** Sends an idempotent request to any broker, with retries. Fails at once if no broker has ever responded. */
   toAny<Q extends Fields, R extends Fields>(api: Api<Q, R>, request: Encodable<Q>): Promise<DecodedFields<R>> {
     return this.retrying(async () => {
-      const { bootstrap, security } = this.#settings
+      const { bootstrap } = this.#settings
       const addresses = [this.#routes.known ?? [], bootstrap, [...this.#routes.brokers.values()]].flat()
       const reasons: string[] = []
       for (const address of new Map(addresses.map(one => [addressText(one), one])).values()) {
@@ -124,7 +130,7 @@ export class Client implements Transport {
       }
       const reason = reasons.join('; ')
       if (this.#routes.known !== null) throw new Failure(reason, Status.UNREACHABLE, ErrorCode.NETWORK_EXCEPTION)
-      const mayNeedConfig = security.tls === null && security.mechanism === null && !reason.startsWith('cannot connect')
+      const mayNeedConfig = !this.isSecured && !reason.startsWith('cannot connect')
       const hint = mayNeedConfig ? '. If the listener uses TLS or SASL, add --command-config FILE' : ''
       throw new Failure(reason + hint, Status.UNREACHABLE)
     })

@@ -52,9 +52,12 @@ async function accessOfProperties(properties: ConfigMap): Promise<DialSecurity> 
 
 /** The settings for connecting to a node's own listener, with that node's key stores and credentials. */
 export async function accessOfNode(config: BrokerConfig, { name, securityProtocol }: Endpoint): Promise<DialSecurity> {
+  const mechanismOption = config.node.roles.broker
+    ? 'sasl.mechanism.inter.broker.protocol'
+    : 'sasl.mechanism.controller.protocol'
   return {
     tls: usesTls(securityProtocol) ? await ownTls(config, name) : null,
-    mechanism: usesSasl(securityProtocol) ? await ownLogin(config, name) : null,
+    mechanism: usesSasl(securityProtocol) ? await loginOfNode(config, name, mechanismOption) : null,
   }
 }
 
@@ -74,12 +77,14 @@ async function ownTls({ effective }: BrokerConfig, listenerName: string): Promis
   return createTlsContext({ ...settings, trusted })
 }
 
-async function ownLogin(config: BrokerConfig, listenerName: string): Promise<ClientMechanism | null> {
+/** The login of a node at a listener of this name. Null if its configs have no credentials. */
+export async function loginOfNode(
+  config: BrokerConfig,
+  listenerName: string,
+  mechanismOption: `sasl.mechanism.${'inter.broker' | 'controller'}.protocol`,
+): Promise<ClientMechanism | null> {
   const { SaslSettings } = await import('../security/sasl/settings.js')
   const { openClientMechanism } = await import('../security/sasl/client-mechanism.js')
-  const mechanismOption = config.node.roles.broker
-    ? 'sasl.mechanism.inter.broker.protocol'
-    : 'sasl.mechanism.controller.protocol'
   const { effective: options } = config
   const source = {
     options,

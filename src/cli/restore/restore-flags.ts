@@ -31,6 +31,7 @@ const FOR_DIRECTORIES: FlagNames = [
   'container',
   'override',
   'addScram',
+  'allowAnonymous',
   'brokers',
   'label',
   'machines',

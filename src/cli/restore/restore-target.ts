@@ -23,6 +23,7 @@ export interface RestoreTargetFlags
   readonly container?: boolean
   readonly brokers?: string
   readonly label?: string
+  readonly allowAnonymous?: boolean
 }
 
 export interface RestoreTarget

@@ -11,7 +11,9 @@ import { withDestination } from '../admin/backup/destination.js'
 import { reportFailure } from '../admin/session.js'
 import { counted, sizeText } from '../admin/table.js'
 import { type Stdio, Terminal } from '../admin/terminal.js'
+import { planClosedStart } from './closed-start.js'
 import { describeLacks, findLacks, INCOMPLETE_STATUS, type RestoreScope } from './incomplete.js'
+import { expectNoLockout } from './lockout.js'
 import { isIntoCluster, parseChoices, type RestoreFlags } from './restore-flags.js'
 import { type RestoreTarget, resolveRestoreTarget } from './restore-target.js'
 
@@ -69,6 +71,9 @@ function scopeOf({ topics = [], exclude = [] }: ReturnType<typeof parseChoices>)
 }
 
 async function carryOut(restore: Restore, target: RestoreTarget, flags: RestoreFlags, terminal: Terminal) {
+  const closed = planClosedStart(restore.manifest, target, flags)
+  await expectNoLockout(restore.plan, target)
+  const start = await resolveRestoreTarget({ ...flags, override: { ...flags.override, ...closed.override } })
   await terminal.print([
     ...summaryOf(restore, target),
     ...restore.notes.map(note => `Note: ${note.replace(/\.?$/, '.')}`),
@@ -86,10 +91,11 @@ async function carryOut(restore: Restore, target: RestoreTarget, flags: RestoreF
     terminal.note('The restore has not finished, so no node starts with these directories. It can be run again.')
     throw error
   }
-  target.keepConfigs()
+  closed.save?.()
+  start.keepConfigs()
   const further = restore.expiringTopics(Date.now()).filter(({ name }) => !known.some(one => one.name === name))
   warnOfRetention(further, terminal)
-  await terminal.print([`Restored. To start: ${target.startCommand}`])
+  await terminal.print([`Restored. To start: ${start.startCommand}`, ...closed.advice])
 }
 
 function summaryOf(restore: Restore, { nodes, brokers }: RestoreTarget): string[] {

@@ -62,6 +62,8 @@ export interface BackupManifest {
   readonly quotas: readonly SavedQuota[]
   /** The SCRAM users, without their secrets, which the protocol cannot read. */
   readonly scramUsers: readonly { readonly user: string; readonly mechanism: string }[]
+  /** Present if the backup connected with TLS or SASL. */
+  readonly isSecured?: boolean
   /** Messages about data that is missing from the backup, or not proven to be consistent. */
   readonly problems: readonly string[]
   /** The entries of `problems` as objects, each with its kind. Absent in manifests before 0.12.0. */
@@ -208,6 +210,7 @@ const MANIFEST = recordOf<BackupManifest>({
   acls: listOf(ACL),
   quotas: listOf(recordOf({ entity: mapOf(nullable(text)), values: mapOf(number) })),
   scramUsers: listOf(recordOf({ user: text, mechanism: text })),
+  isSecured: optional(flag),
   problems: listOf(text),
   problemDetails: optional(listOf(recordOf({ kind: text, text }) as Guard<Problem>)),
   notes: listOf(text),

@@ -124,7 +124,7 @@ function planContents(source: Source, broker: BrokerConfig, choices: PlanChoices
   return {
     topics: [...saved, ...internal],
     records,
-    notes: [...changes.lines, ...accessNotes(manifest, secrets, broker)],
+    notes: [...changes.lines, ...accessNotes(manifest, secrets)],
   }
 }
 
@@ -153,24 +153,20 @@ function partitionsOf({ partitions }: SavedTopic, { bytes }: Source): RestoredPa
   }))
 }
 
-function accessNotes({ acls, scramUsers }: BackupManifest, secrets: readonly MetadataRecord[], broker: BrokerConfig) {
+function accessNotes({ scramUsers }: BackupManifest, secrets: readonly MetadataRecord[]): string[] {
   const added = secrets.flatMap(({ type, value }) => (type === 'UserScramCredentialRecord' ? value.name : []))
   const lockedOut = scramUsers.filter(({ user }) => !added.includes(user))
-  const notes: string[] = []
-  if (lockedOut.length > 0) {
-    const { user, mechanism } = lockedOut[0]!
-    // Show the user name only if it is safe to paste into a shell.
-    const name = /^[\w.@-]+$/.test(user) ? user : 'NAME'
-    notes.push(
-      `a backup has no SCRAM secrets, so these users cannot authenticate: ` +
-        `${unique(lockedOut.map(one => one.user)).join(', ')}. ` +
-        `Add --add-scram '${mechanism}=[name=${name},password=...]', or run \`ottla users set\` later`,
-    )
-  }
-  if (acls.length > 0 && !broker.get('authorizer.class.name')) {
-    notes.push('the ACLs act only if the nodes start with authorizer.class.name')
-  }
-  return notes
+  if (lockedOut[0] === undefined) return []
+  return [
+    `a backup has no SCRAM secrets, so these users cannot authenticate: ` +
+      `${unique(lockedOut.map(one => one.user)).join(', ')}. ` +
+      `Add ${addScramFlag(lockedOut[0].mechanism, lockedOut[0].user)}, or run \`ottla users set\` later`,
+  ]
+}
+
+/** Formats the flag that adds a user. It shows the name only if that is safe to paste into a shell. */
+export function addScramFlag(mechanism: string, user: string): string {
+  return `--add-scram '${mechanism}=[name=${/^[\w.@-]+$/.test(user) ? user : 'NAME'},password=...]'`
 }
 
 /** Assigns replicas as the controller does for new topics, and then evens out their bytes with the planner. */

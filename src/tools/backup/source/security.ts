@@ -12,7 +12,7 @@ export async function readSecurity(
   client: Client,
   without: readonly string[],
   report: Report,
-): Promise<Pick<BackupManifest, 'acls' | 'quotas' | 'scramUsers'>> {
+): Promise<Pick<BackupManifest, 'acls' | 'quotas' | 'scramUsers' | 'isSecured'>> {
   const read = async <T>(part: string, subject: string, list: () => Promise<T[]>): Promise<T[]> => {
     try {
       return without.includes(part) ? [] : await client.retrying(list)
@@ -35,5 +35,6 @@ export async function readSecurity(
   const finite = quotas.map(({ entity, values }) => {
     return { entity, values: Object.fromEntries(Object.entries(values).filter(([, value]) => Number.isFinite(value))) }
   })
-  return { acls, quotas: finite, scramUsers: users.map(({ user, mechanism }) => ({ user, mechanism })) }
+  const scramUsers = users.map(({ user, mechanism }) => ({ user, mechanism }))
+  return { acls, quotas: finite, scramUsers, ...(client.isSecured && { isSecured: true }) }
 }

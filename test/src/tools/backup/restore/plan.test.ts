@@ -142,12 +142,7 @@ test('ACLs and quotas are restored, and users without secrets are named', async 
     [[['producer_byte_rate', 1000]]],
   )
   assert.deepEqual([...image.scram.users(2).keys()], ['a'])
-  for (const text of [
-    "ACL that denies User:b 't': left out",
-    'quota vendor_rate=1',
-    'cannot authenticate: b.',
-    'authorizer',
-  ]) {
+  for (const text of ["ACL that denies User:b 't': left out", 'quota vendor_rate=1', 'cannot authenticate: b.']) {
     assert.ok(notes.includes(text), text)
   }
 })
