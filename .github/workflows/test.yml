@@ -53,7 +53,7 @@ jobs:
       fail-fast: false
       matrix:
         # From test/harness/suites.ts.
-        part: [package, simulator, protocol, clients, clusters, security, stores, services, docker]
+        part: [package, simulator, protocol, clients, clusters, security, stores, services, system, docker]
     uses: ./.github/workflows/part.yml
     with:
       part: ${{ matrix.part }}

@@ -25,8 +25,8 @@ export interface ClosedStart {
 }
 
 /**
- * A backup has no listeners, keys or passwords. So nodes that have only defaults get a login of their own. Throws if the
- * user has configured nodes that would be more open than the old cluster.
+ * A backup has no listeners, keys or passwords. So nodes that have only defaults get a login of their own. Throws if
+ * the user has configured nodes that would be more open than the old cluster.
  */
 export function planClosedStart(
   { acls, scramUsers, isSecured }: BackupManifest,
