@@ -70,7 +70,7 @@ test('names choose parts and suites, and the commands get the seed', () => {
 
 test('an unknown name is refused, and so is a suite without a short form', () => {
   assert.throws(() => commandsOf({ names: ['mirrors'] }), /no part or suite mirrors\. The parts are: package /)
-  assert.throws(() => commandsOf({ names: ['system'] }), /system has no short form/)
+  assert.throws(() => commandsOf({ names: ['kubernetes'] }), /kubernetes has no short form/)
   assert.throws(() => commandsOf({ names: ['connect'] }), /connect has no short form: add --long/)
 })
 
