@@ -37,13 +37,7 @@ export async function listenOn<S extends net.Server>(create: () => S, address: S
 function bind<S extends net.Server>(server: S, { host, ...options }: ServerAddress): Promise<S> {
   return new Promise((resolve, reject) => {
     server.once('error', reject).once('listening', () => resolve(server))
-    // `listen` checks an IPv6 address with a regular expression whose compilation would add 10 ms to every start.
-    // Node.js keeps the step after that check under this name, for libraries that use it.
-    const { _listen2: listenUnchecked } = server as { _listen2?: (...args: unknown[]) => void }
-    const isNode = process.versions.bun === undefined && process.versions.deno === undefined
-    if (host === '::1' && isNode && listenUnchecked)
-      listenUnchecked.call(server, host, options.port, 6, options.backlog)
-    else server.listen(host === '' ? options : { ...options, host })
+    server.listen(host === '' ? options : { ...options, host })
   })
 }
 
