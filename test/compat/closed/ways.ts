@@ -14,7 +14,8 @@ const NODE = /ready in \d+ ms/
 const CLUSTER = /nodes are ready/
 const SERVICES = '--registry --console --http 9404'
 /** Starts a node in the background, and waits until it has taken a record. */
-const WITH_RECORD = 'ottla start > node.log 2>&1 & until grep -q "ready in" node.log; do sleep 0.1; done; ottla topics create t; echo secret | ottla produce t;'
+const WITH_RECORD =
+  'ottla start > node.log 2>&1 & until grep -q "ready in" node.log; do sleep 0.1; done; ottla topics create t; echo secret | ottla produce t;'
 /** Stands for a consumer. It ends when the test removes its folder. */
 const CONSUMER = 'touch ../running; while [ -e ../running ]; do sleep 0.2; done'
 
