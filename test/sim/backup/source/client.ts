@@ -96,7 +96,8 @@ export function createClient(
     chooseVersion(cluster, api) >= 0
       ? send(id, api, request)
       : Promise.reject(new Failure(`model:${id} lacks ${api.name}`, Status.FAILED, ErrorCode.UNSUPPORTED_VERSION))
-  const settings = { timeoutMs: TIMEOUT_MS, bootstrap: [{ host: 'model', port: 1 }], network: {} }
+  const security = { tls: null, mechanism: null }
+  const settings = { timeoutMs: TIMEOUT_MS, bootstrap: [{ host: 'model', port: 1 }], security, network: {} }
   const client = new Client(settings as unknown as ClientSettings, () => {})
   return Object.assign(client, {
     toBroker,

@@ -59,14 +59,16 @@ function begin(options: Readonly<Record<string, string>> = {}) {
   }
 }
 
-test('options that would not protect as intended are rejected, but only with an authorizer', () => {
+test('options that would not protect as intended are rejected', () => {
   assert.throws(
     () => begin({ 'authorizer.class.name': 'kafka.security.authorizer.AclAuthorizer' }),
     /use org.*StandardAuthorizer/,
   )
   assert.throws(() => begin({ 'super.users': 'User:a;admin' }), /write User:admin/)
   assert.throws(() => begin({ 'allow.everyone.if.no.acl.found': 'yes' }), /true or false/)
-  assert.equal(begin({ 'authorizer.class.name': '', 'super.users': 'admin' }).authorizer, null)
+  const without = { 'authorizer.class.name': '', 'super.users': 'admin' }
+  assert.throws(() => begin(without), /has no authorizer/)
+  assert.equal(begin({ ...without, 'allow.acls.without.authorizer': 'true' }).authorizer, null)
 })
 
 test('a dynamic value of super.users is ignored with a log line', () => {

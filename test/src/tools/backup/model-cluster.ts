@@ -109,8 +109,9 @@ export class ModelCluster {
   readonly #random = new SeededRandom(1)
 
   constructor() {
-    const settings = { timeoutMs: TIMEOUT_MS, bootstrap: [{ host: '127.0.0.1', port: 1 }] } as unknown as ClientSettings
-    const client = new Client(settings, () => {})
+    const security = { tls: null, mechanism: null }
+    const settings = { timeoutMs: TIMEOUT_MS, bootstrap: [{ host: '127.0.0.1', port: 1 }], security }
+    const client = new Client(settings as unknown as ClientSettings, () => {})
     const send = (api: Api, request: never) => this.#respond(api, request)
     // The time of retries passes only in their pauses, so a busy machine causes no timeout.
     const retry = (signal?: AbortSignal) => {
