@@ -60,10 +60,15 @@ const PROTECTIONS: readonly BrokerOptionName[] = [
   'unclean.leader.election.enable',
 ]
 
+/** Matches the configs that decide on which interfaces a node listens. */
+const ADDRESSES = /(^|\.)listeners?$|^controller\.quorum\.(voters|bootstrap\.servers)$/
+
 export interface PresentStart {
   /** The configs of the properties file and the command line. */
   readonly configs: ConfigMap
   readonly hasPeers: boolean
+  /** True if other machines would get in without authentication, but not without the kept configs. */
+  readonly opensNetwork?: boolean
 }
 
 /** Throws if one of the kept configs needs the user's word. */
@@ -87,7 +92,8 @@ export function overrideFlag(name: string, value: string): string | null {
   return isSecret(brokerOptionOf(name)) ? null : `--override ${quotedIfNeeded(`${name}=${value}`)}`
 }
 
-function findDoubt(name: string, kept: Readonly<Record<string, string>>, { configs, hasPeers }: PresentStart) {
+function findDoubt(name: string, kept: Readonly<Record<string, string>>, present: PresentStart) {
+  const { configs, hasPeers, opensNetwork } = present
   const value = kept[name]!.trim()
   const synonyms = brokerSynonyms(name)
   const isOutranked = synonyms.slice(0, synonyms.indexOf(name)).some(other => configs.has(other) || other in kept)
@@ -95,6 +101,7 @@ function findDoubt(name: string, kept: Readonly<Record<string, string>>, { confi
 
   const rival = synonyms.find(other => configs.has(other))
   if (rival !== undefined) return `would replace the value that you now give ${rival === name ? 'it' : rival}`
+  if (opensNetwork && ADDRESSES.test(name)) return 'lets other machines in without authentication'
   const addsSuperUsers = name === 'super.users' && configs.has('authorizer.class.name')
   return addsSuperUsers || isUnsafe(name, value, hasPeers) ? 'can lose data or weaken a protection' : null
 }

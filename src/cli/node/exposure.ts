@@ -38,8 +38,19 @@ export function accessOf(config: BrokerConfig): Access {
     const address = parseAddress(effective.get(option)?.trim() ?? '', 'localhost')
     return address === null || isLocal(address) ? [] : name
   })
-  const isNetworkSecured = reachable.length === 0 ? null : reachable.every(isSecured)
+  // The registry lets in whom its listener lets in. Unless one is named, that is the most secure listener.
+  const login = config.get('http.login.listener.name')?.toUpperCase()
+  const ofRegistry = node.listeners.filter(
+    ({ name }) => name === login && servers.includes(SERVERS['registry.listener']),
+  )
+  const isNetworkSecured = reachable.length === 0 ? null : [...reachable, ...ofRegistry].every(isSecured)
   return { isNetworkSecured, isSecured: node.listeners.every(isSecured), servers, hint: hintFor(config) }
+}
+
+/** Whether other machines reach a listener without authentication, or an HTTP server beside such a listener. */
+export function isOpenToNetwork(config: BrokerConfig): boolean {
+  const { isNetworkSecured, isSecured, servers } = accessOf(config)
+  return isNetworkSecured === false || (servers.length > 0 && !isSecured)
 }
 
 function hintFor({ node, effective }: BrokerConfig): string | null {

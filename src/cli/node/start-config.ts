@@ -3,6 +3,7 @@ import { storeOptionsOf } from '../../config/tiering/tiering-settings.js'
 import { quotedIfNeeded } from '../own-command.js'
 import { otherControllers } from './cluster-id-check.js'
 import { expectNoDoubt } from './doubtful-configs.js'
+import { isOpenToNetwork } from './exposure.js'
 import {
   describeKeptConfigs,
   inheritedValues,
@@ -44,6 +45,7 @@ export function loadStartConfig(file: string | undefined, choices: ConfigChoices
     if (!loaded.ok) return { ...loaded, lines: [...loaded.lines, ...notes] }
     expectNoDoubt(inheritedValues(kept, { override }), {
       configs: new Map([...named.properties, ...Object.entries(override)]),
+      opensNetwork: isOpenToNetwork(loaded.config) && !(plain.ok && isOpenToNetwork(plain.config)),
       hasPeers: otherControllers(loaded.config.node).length > 0,
     })
     return { ...loaded, notes, keep: () => writeKeptConfigs(directory, kept) }

@@ -27,6 +27,8 @@ test('the line at the start says who can connect', () => {
   assert.equal(of('SSL://:1', { 'ssl.client.auth': 'required' }), butLocal)
   assert.equal(of('SASL_SSL://:1,PLAINTEXT://[::1]:2'), butLocal)
   assert.equal(of('SASL_SSL://:1,PLAINTEXT://:2'), 'open to the network without authentication')
+  const openRegistry = { 'registry.listener': ':3', 'http.login.listener.name': 'plaintext' }
+  assert.equal(of('SASL_SSL://:1,PLAINTEXT://[::1]:2', openRegistry), 'open to the network without authentication')
   assert.equal(of('SASL_SSL://:1', allSecured), 'open to the network with authentication')
   assert.equal(of('SASL_SSL://localhost:1', allSecured), 'open to this machine only, with authentication')
 })

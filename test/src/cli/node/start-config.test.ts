@@ -98,6 +98,7 @@ test('a config that is less safe than the default applies only while the user na
     'log.retention.bytes': '1000000',
     'offsets.retention.minutes': '60',
     'unclean.leader.election.enable': 'true',
+    'producer.acks.one.check.enable': 'false',
     'listener.name.plaintext.ssl.endpoint.identification.algorithm': '',
   })) {
     const { start, fileWith } = directory(context)
@@ -106,6 +107,23 @@ test('a config that is less safe than the default applies only while the user na
     start({ override: { [name]: value } })
     start({}, fileWith('node.id=1', `${name}=${value}`))
   }
+})
+
+test('a kept address opens a node to the network only while the user asks for that', context => {
+  for (const [name, value] of Object.entries({
+    'advertised.listeners': 'PLAINTEXT://kafka.example.com:9092',
+    listeners: 'PLAINTEXT://:9092',
+    'registry.listener': ':8081',
+  })) {
+    const { start } = directory(context)
+    start({ override: { [name]: value } })
+    assert.throws(() => start(), new RegExp(`${name}, which lets other machines in .*--unset ${name}`))
+    start({ host: '0.0.0.0' })
+    assert.equal(start({ unset: [name] }).node.listeners[0]!.host, 'localhost')
+  }
+  const { start } = directory(context)
+  start({ override: { ...SASL, listeners: 'SASL_PLAINTEXT://:9094' } })
+  assert.equal(start().node.listeners[0]!.host, null)
 })
 
 test('safe values, and a single replica on a single node, apply without being named', context => {
