@@ -6,6 +6,7 @@ import { Failure } from '../../kafka-client/failure.js'
 import { findTopics } from '../../kafka-client/partitions.js'
 import { abridged } from '../../runtime/text.js'
 import { isNamedBy } from '../backup/format/keys.js'
+import { isOfSecuredCluster } from '../backup/format/manifest.js'
 import { narrowSource, type Source } from '../backup/restore/source.js'
 import { Changes } from '../transfer/changes.js'
 import type { SavedTopic } from '../transfer/saved.js'
@@ -17,6 +18,9 @@ import { planGroups, type RestoredGroup } from './groups.js'
 import { areSealed, formatIdentity, hashSet, parseIdentity, type RestoreIdentity } from './identity.js'
 import type { TopicRestoreJob } from './job.js'
 import { planNamedSchemas } from './named-schemas.js'
+
+const OPEN_TARGET =
+  'the backup is of a secured cluster, but the target needs no login, and gets no ACLs. Check who can reach it'
 
 export interface ExistingTopic {
   readonly name: string
@@ -71,7 +75,11 @@ export async function planTopicRestore(job: TopicRestoreJob): Promise<TopicResto
   const groups = job.restoresGroups ? await planGroups(job, source.manifest.groups, changes) : []
   const schemas = job.restoresSchemas && stage !== 'sealed' ? await planNamedSchemas(job, found.manifest, source) : null
   const lacksGroups = job.restoresGroups && found.manifest.selection?.without.includes('groups')
-  const warnings = [...found.warnings, ...(lacksGroups ? ['this backup has no consumer group offsets'] : [])]
+  const warnings = [
+    ...found.warnings,
+    ...(lacksGroups ? ['this backup has no consumer group offsets'] : []),
+    ...(isOfSecuredCluster(found.manifest) && !client.isSecured ? [OPEN_TARGET] : []),
+  ]
   const notes = [...source.notes, ...changes.lines, ...(schemas?.notes ?? [])]
   return { source, target, identity: formatIdentity(identity), stage, topics, groups, schemas, notes, warnings }
 }

@@ -43,6 +43,9 @@ export async function run(session: AdminSession, options: Options, addresses: st
       if (options.sourceRegistry && topics.some(topic => topic.name === SCHEMAS_TOPIC)) {
         ports.say('note', `The source has ${SCHEMAS_TOPIC}, so --source-registry is used only if that cannot be read.`)
       }
+      if (source.client.isSecured && !session.client.isSecured) {
+        session.terminal.note('Warning: the source is secured, but the target needs no login. Check who can reach it.')
+      }
       const settings = { source: connector.addresses!, ...choices }
       const bytesPerSecond = throttle === 'none' ? Infinity : throttle
       const onStatus = createStatusPrinter(session, options.json ?? false)

@@ -219,6 +219,10 @@ const MANIFEST = recordOf<BackupManifest>({
   indexChunksMax: count,
 })
 
+export function isOfSecuredCluster({ isSecured, scramUsers, acls }: BackupManifest): boolean {
+  return isSecured === true || scramUsers.length + acls.length > 0
+}
+
 export function encodeManifest(manifest: BackupManifest): Promise<Buffer> {
   return encodeDocument({ format: FORMAT, version: FORMAT_VERSION, ...manifest })
 }

@@ -122,6 +122,21 @@ test("a restore refuses the user's own configs if they are more open than the ol
   )
 })
 
+test('a restore or mirror of a secured cluster warns if the running target needs no login', async t => {
+  await using target = await startBroker()
+  const into = async (rest: Partial<BackupManifest>) =>
+    (await runRestore(`${await save(rest)} -b ${target.bootstrapServers} --topics t --dry-run`)).text
+  assert.match(await into(WITH_ACLS), /Warning: the backup is of a secured cluster, but the target needs no login/)
+  assert.doesNotMatch(await into({}), /secured/)
+
+  await using source = await startBroker({ users: { ann: 'a' } })
+  const mirror = ['mirror', source.bootstrapServers, '--source-config', loginFile('ann', 'a')]
+  const child = spawn(process.execPath, ['dist/bundle/main.js', ...mirror, '-b', target.bootstrapServers])
+  const { printed, stop } = watchProcess(t, child)
+  assert.match(await printed(/copies/), /Warning: the source is secured, but the target needs no login/)
+  await stop()
+})
+
 test('a restore is refused if no node or no administrator could log in afterwards', async () => {
   const source = await save(WITH_USERS)
   const guarded = [`authorizer.class.name=${STANDARD_AUTHORIZER}`, 'super.users=User:admin']
