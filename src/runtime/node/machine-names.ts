@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import type { Millis } from '../ports.js'
 
@@ -15,7 +14,8 @@ export interface NameSources {
 
 const SYSTEM: NameSources = {
   hostName: hostname,
-  readResolverConfig: () => readFile('/etc/resolv.conf', 'utf8').catch(() => ''),
+  readResolverConfig: async () =>
+    (await import('node:fs/promises')).readFile('/etc/resolv.conf', 'utf8').catch(() => ''),
   async exists(name) {
     // Unlike `lookup`, a Resolver does not occupy the thread pool, which log syncs need.
     const { Resolver } = await import('node:dns/promises')
