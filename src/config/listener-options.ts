@@ -1,7 +1,7 @@
 /** Decides whether a node reads a config that has the prefix `listener.name.<listener>.`. */
 
-import type { NodeConfig } from './broker-config.js'
-import { usesSasl, usesTls } from './listeners.js'
+import type { BrokerConfig, NodeConfig } from './broker-config.js'
+import { type Endpoint, SECURITY_PROTOCOLS, usesSasl, usesTls } from './listeners.js'
 import { brokerOptionOf } from './options.js'
 
 export const LISTENER_PREFIX = 'listener.name.'
@@ -17,6 +17,25 @@ const MECHANISMS = ['plain', 'scram-sha-256', 'scram-sha-512', 'oauthbearer']
 export function listenersOf(node: NodeConfig): string[] {
   const names = [...node.listeners.map(one => one.name), ...node.controllerListenerNames, node.interBrokerListenerName]
   return [...new Set(names.map(one => one.toLowerCase()))]
+}
+
+/**
+ * The listeners that a node's configs may be meant for. A dedicated controller may share its file with the brokers,
+ * whose listeners are then in the protocol map. The four entries of Kafka's default map show no listener, even if they
+ * are written down, because most files copy them.
+ */
+export function listenersInUse({ node, staticConfig }: BrokerConfig): Pick<Endpoint, 'name' | 'securityProtocol'>[] {
+  const { securityProtocols } = node
+  const names = [...node.listeners.map(({ name }) => name), ...node.controllerListenerNames]
+  if (!node.roles.broker && staticConfig.has('listener.security.protocol.map')) {
+    const hasDefaults = SECURITY_PROTOCOLS.every(name => securityProtocols.get(name) === name)
+    const written = [...securityProtocols].filter(([name, protocol]) => !hasDefaults || name !== protocol)
+    names.push(node.interBrokerListenerName, ...written.map(([name]) => name))
+  }
+  return [...new Set(names.map(name => name.toUpperCase()))].flatMap(name => {
+    const securityProtocol = securityProtocols.get(name)
+    return securityProtocol === undefined ? [] : { name, securityProtocol }
+  })
 }
 
 /** Explains why `node` ignores a config with a listener prefix. Returns null if it is read, or has no such prefix. */

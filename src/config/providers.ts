@@ -1,7 +1,10 @@
 import { join, resolve, sep } from 'node:path'
 import type { ConfigMap } from './layers.js'
+import { LISTENER_PREFIX } from './listener-options.js'
+import { brokerOptionOf } from './options.js'
 import { type Problem, problem } from './problem.js'
 import { parseProperties } from './properties.js'
+import { isSecurityConfig } from './security/names.js'
 import type { Environment } from './sources.js'
 import { decodeText } from './text-file.js'
 import { splitList } from './values.js'
@@ -23,6 +26,10 @@ interface Lookup {
 const PACKAGE = 'org.apache.kafka.common.config.provider.'
 /** Matches ${provider:path:key}, where the path is optional. A path may have a colon only after a Windows drive. */
 const VARIABLE = /\$\{([^{}:]*):(?:((?:[A-Za-z]:[\\/])?[^{}:]*):)?([^{}]*)\}/g
+/** Matches a variable of a provider or a shell that is a whole value, also within a JAAS config or a list. */
+const WHOLE_VARIABLE = /(?<=^|["'=:;\s])\$\{[A-Za-z_][\w.-]*(:[^{}]+)?\}(?=$|["';\s])/
+/** Matches the start of a variable whose provider has one of the usual names. */
+const USUAL_VARIABLE = /\$\{(file|dir|directory|env|vault|secrets?):/i
 
 /** Implements Kafka's built-in config providers, by class name. Each returns undefined for a missing value. */
 const PROVIDERS: ReadonlyMap<string, (lookup: Lookup) => string | undefined> = new Map([
@@ -30,6 +37,11 @@ const PROVIDERS: ReadonlyMap<string, (lookup: Lookup) => string | undefined> = n
   [`${PACKAGE}DirectoryConfigProvider`, lookup => readAllowed(join(lookup.path, lookup.key), lookup)],
   [`${PACKAGE}EnvVarConfigProvider`, fromEnvironment],
 ])
+
+const UNRESOLVED =
+  `its value has a \${...} that no config provider replaces, so that text itself would be used. For \${file:PATH:KEY}, ` +
+  `set config.providers=file and config.providers.file.class=${PACKAGE}FileConfigProvider. ` +
+  'If a password really has such text, read it through a provider'
 
 /**
  * Replaces the variables of `config.providers` in option values (KIP-421). A variable without a value is an error.
@@ -40,7 +52,11 @@ export function resolveVariables(
   sources: ProviderSources,
 ): { readonly config: ConfigMap; readonly problems: readonly Problem[] } {
   const names = providerNames(given)
-  const problems: Problem[] = []
+  const problems = [...given].flatMap(([option, text]) => {
+    const rest = text.replace(VARIABLE, (variable, name: string) => (names.includes(name) ? 'value' : variable))
+    // Leave the value out, because it may contain a password.
+    return hasPlaceholder(option, rest) ? problem(option, null, UNRESOLVED) : []
+  })
   const resolved = (option: string, text: string): string =>
     text.replace(VARIABLE, (variable, name: string, path: string | undefined, key: string) => {
       if (!names.includes(name)) return variable
@@ -60,10 +76,21 @@ export function resolveVariables(
   return { config: new Map([...given].map(([option, text]) => [option, resolved(option, text)])), problems }
 }
 
-/** Finds an option whose value refers to one of the configured `config.providers`, as in ${file:...}. */
+/** Finds an option that refers to one of the configured `config.providers`, or a security config with any variable. */
 export function optionWithVariable(options: ConfigMap, staticConfig: ConfigMap): string | undefined {
   const names = providerNames(staticConfig)
-  return [...options].find(([, text]) => names.some(name => text.includes(`\${${name}:`)))?.[0]
+  return [...options].find(
+    ([option, text]) => hasPlaceholder(option, text) || names.some(name => text.includes(`\${${name}:`)),
+  )?.[0]
+}
+
+/** Whether a security config has text that is meant to be replaced. A random password may contain `${` too. */
+function hasPlaceholder(name: string, text: string): boolean {
+  if (!WHOLE_VARIABLE.test(text) && !USUAL_VARIABLE.test(text)) return false
+  const option = brokerOptionOf(name)
+  // Kerberos is never enabled, so its leftovers are not read.
+  if (option === null || option.effective === false || name.includes('.gssapi.')) return false
+  return option.type === 'PASSWORD' || name.startsWith(LISTENER_PREFIX) || isSecurityConfig(name)
 }
 
 function providerNames(config: ConfigMap): readonly string[] {

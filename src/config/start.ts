@@ -16,6 +16,8 @@ export type StartConfig =
   | {
       readonly ok: true
       readonly config: BrokerConfig
+      /** The configs that were set, before config providers replaced their variables. */
+      readonly written: ConfigMap
       /** One log line for each unknown or ineffective option. */
       readonly warnings: readonly string[]
     }
@@ -66,7 +68,8 @@ export function brokerConfigFrom(input: StartInput): StartConfig {
     return { ok: false, problems, lines }
   }
   const given = new Map([...input.properties.keys()].map(name => [name, staticConfig.get(name)!]))
-  return { ok: true, config, warnings: [...startWarnings(config, given, input.origins ?? new Map()), ...bound!.notes] }
+  const warnings = [...startWarnings(config, given, input.origins ?? new Map()), ...bound!.notes]
+  return { ok: true, config, written: input.properties, warnings }
 }
 
 /** Creates the config of a node, and keeps its listeners from bypassing authentication unless the user has asked. */

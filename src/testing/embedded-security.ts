@@ -130,6 +130,10 @@ export class EmbeddedSecurity implements EmbeddedTls {
   /** Returns the security options of a node, overridden by the user's `options`. */
   optionsWith(options: BrokerOptions | undefined, isBroker = true): ConfigMap {
     const given = new Map(optionTexts(options))
+    const misplaced = ['tls', 'ssl', 'sasl', 'users'].find(name => !['false', ''].includes(given.get(name) ?? ''))
+    if (misplaced !== undefined) {
+      throw new TypeError(`options: ${misplaced} is no broker config; pass tls and users beside options`)
+    }
     // A test that asks for no security wants the records of a backup, whatever ACLs came with them.
     if (!this.#isUsed) return this.#isRestored ? new Map([[ACLS_WITHOUT_AUTHORIZER, 'true'], ...given]) : given
     const conflict = LISTENER_OPTIONS.find(name => given.has(name))

@@ -1,5 +1,6 @@
 import { closestName } from '../config/closest-name.js'
 import { brokerOptionOf } from '../config/options.js'
+import { expectNoSecurityArgument } from './security-arguments.js'
 
 const TYPE = 'OttlaWarning'
 const WARNED_MAX = 1000
@@ -34,7 +35,7 @@ function isHiddenByAccident(): boolean {
 
 /**
  * Warns about each key of `given` that is not in `known`, and suggests the closest name. Throws TypeError if the key
- * resembles an argument that keeps data, because a warning would not save that data.
+ * resembles an argument that keeps data or protects it, because a warning would do neither.
  */
 export function warnOfUnknownArguments(
   functionName: string,
@@ -45,6 +46,7 @@ export function warnOfUnknownArguments(
   const values: Record<string, unknown> = { ...given }
   for (const name of Object.keys(given)) {
     if (name in known) continue
+    if ('options' in known) expectNoSecurityArgument(functionName, name, values)
     const closest = DATA_LOCATION.test(name) && 'dataDirectory' in known ? 'dataDirectory' : closestName(name, names)
     if (closest !== null && KEEPING_ARGUMENTS.includes(closest) && values[name] && values[closest] === undefined) {
       throw new TypeError(

@@ -1,6 +1,6 @@
-import { GUARDS, isDefault } from '../../config/security/names.js'
+import { findUnreadSecurity } from '../../config/security/unread-variables.js'
 import { optionOfVariable } from '../../config/sources.js'
-import { loadConfig, readNamedOptions } from '../node/load-config.js'
+import { loadConfig } from '../node/load-config.js'
 import { createLogger } from '../node/logger.js'
 import { listenForStop, runBroker } from '../node/start.js'
 import { complain } from '../output.js'
@@ -40,19 +40,15 @@ export async function startFromFile(file: string, override: Readonly<Record<stri
   const loaded = loadConfig(file, { override })
   if (!loaded.ok) return complain(loaded.lines)
 
-  // Entry points often write the file from variables, so a variable is ignored only if the file lacks its config.
-  const inFile = readNamedOptions(file, { override, data: loaded.config.node.metadataLogDir })?.properties
-  const ignored = Object.entries(process.env).flatMap(([variable, value = '']) => {
-    const option = optionOfVariable(variable)
-    if (option === null || inFile?.has(option) || option in override) return []
-    const guard = GUARDS.find(name => `.${option}`.endsWith(`.${name}`))
-    return { variable, isGuard: guard !== undefined && !isDefault(guard, value) }
-  })
-  const guards = ignored.filter(({ isGuard }) => isGuard)
-  const textOf = (some: typeof ignored) =>
-    `only ${file} configures this node, and not ${some.map(one => one.variable).join(', ')}`
-  if (guards.length > 0) return complain([`${textOf(guards)}. Move these security configs to the file, or unset them`])
+  const textOf = (variables: string[]) => `only ${file} configures this node, and not ${variables.join(', ')}`
+  const unread = findUnreadSecurity(process.env, loaded)
+  if (unread.length > 0) return complain([`${textOf(unread)}. Move these security configs to the file, or unset them`])
 
+  // Entry points often write the file from variables, so a variable is ignored only if the file lacks its config.
+  const ignored = Object.keys(process.env).filter(variable => {
+    const option = optionOfVariable(variable)
+    return option !== null && !loaded.written.has(option)
+  })
   const logging = await createLogger('info')
   for (const line of [...loaded.warnings, ...(ignored.length > 0 ? [textOf(ignored)] : [])])
     logging.logger.warn({}, line)

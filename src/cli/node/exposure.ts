@@ -3,6 +3,7 @@ import { hasRemoteQuorum } from '../../config/binding/addresses.js'
 import { isWildcard } from '../../config/binding/entries.js'
 import { isOpen, needsAuthentication, whyAnonymousIsAllowed } from '../../config/binding/open-listeners.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
+import { listenersInUse } from '../../config/listener-options.js'
 import type { Endpoint } from '../../config/listeners.js'
 import { isLocal } from '../../kafka-client/address.js'
 import { parseAddress } from '../../services/http/address.js'
@@ -78,18 +79,30 @@ function whoCanConnect(onNetwork: readonly boolean[], isSecured: boolean): strin
 }
 
 /** Returns a warning for each listener that lets other machines bypass the authentication of another listener. */
-export function bypassWarnings({ node, effective }: BrokerConfig): string[] {
-  const secured = node.listeners.find(listener => needsAuthentication(effective, listener))
+export function bypassWarnings(config: BrokerConfig): string[] {
+  const { node, effective } = config
+  const secured = listenersInUse(config).find(listener => needsAuthentication(effective, listener))
   if (secured === undefined) return []
   const reason = whyAnonymousIsAllowed(effective)
   const effect = reason === null ? 'Only ACLs hold back its clients' : `Its clients can read and delete data: ${reason}`
-  return node.listeners
+  const remedy = 'Secure it in listener.security.protocol.map'
+  const warnings = node.listeners
     .filter(listener => isOpen(effective, listener))
     .map(
       ({ name, port }) =>
         `listener ${name} lets anyone in who reaches port ${port}, although ${secured.name} needs authentication. ` +
-        `${effect}. Secure it in listener.security.protocol.map, or bind it to localhost`,
+        `${effect}. ${remedy}, or bind it to localhost`,
     )
+
+  // The file of a dedicated controller need not mention the brokers' listeners, so only a broker may see the bypass.
+  const name = node.controllerListenerNames[0]?.toUpperCase() ?? ''
+  if (!node.roles.controller && node.securityProtocols.get(name) === 'PLAINTEXT' && hasRemoteQuorum(effective)) {
+    warnings.push(
+      `listener ${name} of the controllers lets anyone in who reaches it, although ${secured.name} needs ` +
+        `authentication. ${remedy} of all nodes`,
+    )
+  }
+  return warnings
 }
 
 /** Lists the IP addresses of this machine, and resolves host names. */

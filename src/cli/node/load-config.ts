@@ -45,7 +45,12 @@ export interface ConfigChoices {
 }
 
 export type LoadedConfig =
-  | { readonly ok: true; readonly config: BrokerConfig; readonly warnings: readonly string[] }
+  | {
+      readonly ok: true
+      readonly config: BrokerConfig
+      readonly written: ConfigMap
+      readonly warnings: readonly string[]
+    }
   | { readonly ok: false; readonly lines: readonly string[]; readonly problems?: readonly Problem[] }
 
 function optionSource(properties: ReadonlyMap<string, string>, origin: string): ConfigSource {

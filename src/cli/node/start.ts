@@ -9,6 +9,7 @@ import { type Broker, readyLine } from '../../broker/create-broker.js'
 import type { BrokerPorts } from '../../broker/ports.js'
 import { openConfiguredStore } from '../../broker/tiering/tiering-switch.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
+import { findUnreadSecurity } from '../../config/security/unread-variables.js'
 import { OtherHistoryError } from '../../raft/history/other-history.js'
 import { addressText } from '../../runtime/host-addresses.js'
 import { processBatchThreads } from '../../runtime/node/batch-threads.js'
@@ -84,6 +85,8 @@ export async function start(file: string | undefined, options: StartOptions, onR
     const loaded: StartConfig =
       temporary === null ? loadStartConfig(file, options) : loadConfig(file, { ...options, data: temporary.path })
     if (!loaded.ok) return complain(loaded.lines)
+    const unread = findUnreadSecurity(process.env, loaded)
+    if (unread.length > 0) return complain([describeUnread(unread)])
     const logging = await createLogger(options.logLevel, options.logFormat, () => parent?.outputClosed())
     for (const warning of loaded.warnings) logging.logger.warn({}, warning)
     for (const note of loaded.notes ?? []) logging.logger.info({}, note)
@@ -109,6 +112,14 @@ export async function start(file: string | undefined, options: StartOptions, onR
     parent?.close()
     await temporary?.remove()
   }
+}
+
+function describeUnread(variables: readonly string[]): string {
+  const inImage = isInImage() ? ' The image reads KAFKA_* variables if you give it no command.' : ''
+  return (
+    `${printable(variables.join(', '))} would protect nothing, because this command reads no configs from variables.` +
+    `${inImage} Move these security configs to a properties file or --override, or unset them`
+  )
 }
 
 /** Requests to stop this process. */

@@ -12,7 +12,10 @@ import { entriesOf, isLoopback, textOfEntries } from './entries.js'
 
 const PROTOCOL_MAP = 'listener.security.protocol.map'
 
-export function needsAuthentication(options: ConfigMap, { name, securityProtocol }: Endpoint): boolean {
+export function needsAuthentication(
+  options: ConfigMap,
+  { name, securityProtocol }: Pick<Endpoint, 'name' | 'securityProtocol'>,
+): boolean {
   if (securityProtocol !== 'SSL') return usesSasl(securityProtocol)
   const own = options.get(`listener.name.${name.toLowerCase()}.ssl.client.auth`)
   return (own ?? options.get('ssl.client.auth'))?.trim().toLowerCase() === 'required'

@@ -1,7 +1,7 @@
 /** Finds security configs that have the right name, but protect nothing because another config is missing. */
 import { ACLS_WITHOUT_AUTHORIZER, refusesAcls, STANDARD_AUTHORIZER } from '../authorizer.js'
 import type { BrokerConfig } from '../broker-config.js'
-import { LISTENER_PREFIX } from '../listener-options.js'
+import { LISTENER_PREFIX, listenersInUse } from '../listener-options.js'
 import { type SecurityProtocol, usesSasl, usesTls } from '../listeners.js'
 import { type Problem, problem } from '../problem.js'
 import { splitList } from '../values.js'
@@ -63,15 +63,13 @@ function missingAuthorizerProblems({ values, staticConfig }: BrokerConfig): Prob
   ]
 }
 
-/** The protocols that a node's configs may be meant for. A controller may share its file with the brokers. */
-export function protocolsInUse({ node }: BrokerConfig): SecurityProtocol[] {
-  if (!node.roles.broker) return [...node.securityProtocols.values()]
-  const names = [...node.listeners.map(({ name }) => name), ...node.controllerListenerNames]
-  return names.flatMap(name => node.securityProtocols.get(name.toUpperCase()) ?? [])
+export function protocolsInUse(config: BrokerConfig): SecurityProtocol[] {
+  return listenersInUse(config).map(({ securityProtocol }) => securityProtocol)
 }
 
 function unusedProtocolProblems(config: BrokerConfig): Problem[] {
   const listeners = config.node.listeners.map(({ name, securityProtocol }) => `${name} is ${securityProtocol}`)
+  const ifShared = config.node.roles.broker ? '' : '. If it is for brokers, list only the listeners in use in that map'
   return EXPECTATIONS.flatMap(({ what, isUsedBy, configs, protocol }) => {
     if (protocolsInUse(config).some(isUsedBy)) return []
     const expects = (name: string, text: string): boolean =>
@@ -80,7 +78,7 @@ function unusedProtocolProblems(config: BrokerConfig): Problem[] {
         : configs.test(name) && !isDefault(name, text) && !/^\s*(false|no|0|)\s*$/i.test(text)
     const message =
       `no listener uses ${what} (${listeners.join(', ')}), so this config protects nothing. ` +
-      `Choose each listener's protocol in ${PROTOCOL_MAP}, or remove this config`
+      `Choose each listener's protocol in ${PROTOCOL_MAP}, or remove this config${ifShared}`
     return [...config.effective].filter(entry => expects(...entry)).map(([name]) => problem(name, null, message))
   })
 }

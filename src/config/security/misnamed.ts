@@ -1,7 +1,8 @@
 /** Finds configs that are meant as security configs, but that the node would ignore because of their names. */
+import { needsAuthentication } from '../binding/open-listeners.js'
 import type { BrokerConfig, NodeConfig } from '../broker-config.js'
 import { editDistance } from '../closest-name.js'
-import { LISTENER_PREFIX, listenersOf, whyPrefixIsIgnored } from '../listener-options.js'
+import { LISTENER_PREFIX, listenersInUse, listenersOf, whyPrefixIsIgnored } from '../listener-options.js'
 import { securityProtocolOf, usesSasl } from '../listeners.js'
 import { findOption } from '../options.js'
 import { type Problem, problem } from '../problem.js'
@@ -127,7 +128,10 @@ function isOfOtherNodes(name: string, meant: string, config: BrokerConfig): bool
     return !node.roles.broker && listenersOf(node).every(own => editDistance(own, listener) > 2)
   }
   // Most maps list the names of the protocols. Writing a protocol in place of a listener's name is a common mistake.
-  if (!node.roles.broker || securityProtocolOf(listener) === null) return true
+  if (securityProtocolOf(listener) === null) return true
+  if (listenersInUse(config).some(({ name }) => name === listener.toUpperCase())) return true
+  // A dedicated controller that asks for authentication anyway is not left open by that mistake.
+  if (!node.roles.broker && node.listeners.every(own => needsAuthentication(config.effective, own))) return true
   return (
     !isGuard && protocolsInUse(config).some(protocol => protocol.includes(meant.startsWith('ssl.') ? 'SSL' : 'SASL'))
   )

@@ -367,3 +367,9 @@ test('a failed write to standard output is reported with exit status 1', {
     rmSync(directory, { recursive: true, force: true })
   }
 })
+
+test('start refuses a security config that is only in a variable', async context => {
+  const node = ottla(context, ['start', '--ephemeral', '--port', '0', '--http', '0'], { KAFKA_HTTP_TOKEN: 'secret' })
+  assert.match(await node.printed(/ready|unset them/), /KAFKA_HTTP_TOKEN would protect nothing/)
+  assert.equal(await node.ended, 1)
+})

@@ -72,3 +72,45 @@ test('defaults that follow from an option get the value of its variable', () => 
   const loaded = brokerConfigFrom({ ...options, sources: { ...sources, environment: { KEY_ID: '7' } } })
   assert.equal(loaded.ok ? loaded.config.node.quorumVoters[0]!.nodeId : loaded.lines.join(), 7)
 })
+
+const JAAS = 'listener.name.sasl_plaintext.plain.sasl.jaas.config'
+
+function refusalWithoutProviders(option: string, value: string): string {
+  const properties = new Map([
+    ['listeners', 'SASL_PLAINTEXT://localhost:0'],
+    [option, value],
+  ])
+  const loaded = brokerConfigFrom({ ...singleNodeOptions(properties, embeddedProfile), sources })
+  return loaded.ok ? '' : loaded.lines.join()
+}
+
+test('a placeholder that no provider replaces never becomes a password', () => {
+  for (const [option, value] of [
+    [JAAS, `a.B required user_a="hush" user_admin="\${file:/a.properties:key}";`],
+    [JAAS, `a.B required user_admin="\${ADMIN_PASSWORD}";`],
+    ['http.token', `\${env:KEY_1}`],
+    ['http.token', `\${TOKEN:-hush}`],
+    ['http.token', `hush-\${env:KEY_1`],
+    ['console.token', `\${own:key}`],
+    ['super.users', `User:\${ADMIN};User:node`],
+  ] as const) {
+    const refusal = refusalWithoutProviders(option, value)
+    assert.match(refusal, /no config provider replaces/, value)
+    assert.doesNotMatch(refusal, /hush/)
+    assert.equal(optionWithVariable(new Map([[option, value]]), new Map()), option, 'as a dynamic config')
+  }
+})
+
+test('text that only resembles a placeholder is kept', () => {
+  for (const password of ['a${b', `x7\${Qz:9}k`, `\${}`])
+    assert.equal(refusalWithoutProviders('http.token', password), '')
+  assert.equal(refusalWithoutProviders('ssl.principal.mapping.rules', `RULE:^CN=(?<n>.*)$/\${n}/`), '')
+  assert.equal(refusalWithoutProviders('some.plugin.password', `\${file:/a:b}`), '')
+})
+
+test('a password from a provider may look like a placeholder', () => {
+  const properties = new Map([...PROVIDERS, ['http.token', `\${env:KEY_1}`]])
+  const environment = { KEY_1: `\${file:a:b}` }
+  const loaded = brokerConfigFrom({ properties, profile: embeddedProfile, sources: { ...sources, environment } })
+  assert.equal(loaded.ok && loaded.config.get('http.token'), environment.KEY_1)
+})

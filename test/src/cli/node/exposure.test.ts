@@ -69,3 +69,21 @@ test('only plaintext listeners on a public address without an authorizer cause a
     [],
   )
 })
+
+test('a dedicated controller and its brokers warn if its listener bypasses the authentication of theirs', () => {
+  const of = (roles: string, listeners: string, voter: string, protocol = 'PLAINTEXT') => {
+    const override = {
+      'process.roles': roles,
+      listeners,
+      'controller.quorum.voters': voter,
+      'listener.security.protocol.map': `CONTROLLER:${protocol},CLIENT:SASL_SSL`,
+      'inter.broker.listener.name': 'CLIENT',
+    }
+    return bypassWarnings(configOf({ override })).join()
+  }
+  assert.match(of('controller', 'CONTROLLER://:1', '1@a.example:1'), /^listener CONTROLLER lets .* although CLIENT/)
+  assert.match(of('broker', 'CLIENT://:2', '2@a.example:1'), /^listener CONTROLLER of the controllers lets anyone in/)
+  assert.equal(of('controller', 'CONTROLLER://:1', '1@a.example:1', 'SASL_SSL'), '')
+  assert.equal(of('broker', 'CLIENT://:2', '2@a.example:1', 'SSL'), '')
+  assert.equal(of('broker', 'CLIENT://:2', '2@localhost:1'), '')
+})

@@ -250,3 +250,69 @@ test('a dynamic change that would protect nothing is refused', async () => {
   }
   await ok('configs set --broker 1 some.plugin.ssl.keystore.location=x')
 })
+
+const { [MAP]: _, ...BARE_CONTROLLER } = CONTROLLER
+const KAFKAS_MAP = `${MAP}=CONTROLLER:PLAINTEXT,${brokerOptions[MAP].defaultText}`
+
+test('a dedicated controller refuses TLS and SASL configs if its file shows no listener for them', () => {
+  for (const map of ['broker.rack=a', KAFKAS_MAP]) {
+    const of = (line: string) => refusalOf(BARE_CONTROLLER, `${map}\n${line}`)
+    assert.match(of('ssl.client.auth=required'), /no listener uses TLS \(CONTROLLER is PLAINTEXT\)/)
+    assert.match(of('sasl.mechanism.controller.protocol=PLAIN'), /no listener uses SASL/)
+    assert.match(of('listener.name.ssl.ssl.client.auth=required'), /no such listener/)
+  }
+  assert.match(refusalOf(BARE_CONTROLLER, 'security.inter.broker.protocol=SSL\nssl.keystore.location=x'), /uses TLS/)
+})
+
+test('a dedicated controller starts with the file of its brokers', () => {
+  const secured = 'ssl.keystore.location=x\nlistener.name.sasl_ssl.plain.sasl.jaas.config=x'
+  for (const map of [
+    `${MAP}=CONTROLLER:PLAINTEXT,SASL_SSL:SASL_SSL`,
+    `${KAFKAS_MAP},CLIENT:SASL_SSL`,
+    `${KAFKAS_MAP}\ninter.broker.listener.name=SASL_SSL`,
+  ]) {
+    assert.equal(refusalOf(BARE_CONTROLLER, `${map}\n${secured}`), '', map)
+  }
+})
+
+const superUsersRefusal = (users: string) =>
+  refusalOf(OPEN, `authorizer.class.name=${STANDARD_AUTHORIZER}\nsuper.users=${users}`)
+
+test('a super user that matches nobody stops the start', () => {
+  for (const users of ['User:a,User:b', 'User:a User:b', 'User:CN=a,O=b, user:c', 'User:a,b', 'User:a,'])
+    assert.match(superUsersRefusal(users), /with semicolons/, users)
+  for (const users of ['user:a', 'USER:a', 'Users:a', 'User: a', 'User :a', 'User:User:a', 'User:b;user:a'])
+    assert.match(superUsersRefusal(users), /write User:a$/, users)
+  for (const users of ['"User:a"', "'User:a;User:b'", 'User:"CN=a"', '[User:a]', 'User:*', 'User:a # owner'])
+    assert.match(superUsersRefusal(users), /matches nobody/, users)
+})
+
+test('distinguished names and other principal types may be super users', () => {
+  const users = ["User:CN=Jo O'Neil, OU=Power User,O=a\\, b", 'User:CN=a:b', 'User:Doe, Jo', 'Group:ops', 'User:a@b.c']
+  assert.equal(superUsersRefusal(`${users.join('; ')};`), '')
+})
+
+test('startBroker refuses an unknown argument that asks for security', async () => {
+  const cases: readonly (readonly [object, string])[] = [
+    [{ user: { a: 'b' } }, 'users'],
+    [{ sasl: { mechanism: 'plain' } }, 'users'],
+    [{ TLS: true }, 'tls'],
+    [{ ssl: true }, 'tls'],
+    [{ enableTls: true }, 'tls'],
+    [{ acl: [] }, 'acls'],
+    [{ superusers: ['a'] }, 'superUsers'],
+    [{ security: { tls: true } }, 'tls, users and acls'],
+    [{ tls: true, 'ssl.client.auth': 'required' }, "options: { 'ssl.client.auth'"],
+    [{ config: { 'authorizer.class.name': STANDARD_AUTHORIZER } }, "options: { 'authorizer.class.name'"],
+    [{ options: { tls: true } }, 'beside options'],
+  ]
+  for (const [given, meant] of cases) {
+    const started = startBroker(given).then(kafka => kafka.close())
+    await assert.rejects(started, error => error instanceof TypeError && error.message.includes(meant), meant)
+  }
+})
+
+test("a client's arguments beside the right ones do not stop startBroker", async () => {
+  const shared = { users: { a: 'b' }, sasl: { username: 'a' }, ssl: false, ttl: 1, url: 'x', redis: { tls: true } }
+  await (await startBroker(shared)).close()
+})
