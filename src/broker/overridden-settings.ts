@@ -1,15 +1,18 @@
 /**
- * Finds the durability settings of a node's static configuration that do not apply, because the cluster stores another
- * value. The node's log and `ottla doctor` both report them.
+ * Finds the durability and security settings of a node's static configuration that do not apply, because the cluster
+ * stores another value. The node's log and `ottla doctor` both report them.
  */
 
 import { unitMsOf } from '../config/durations.js'
 import type { ConfigMap } from '../config/layers.js'
 import { type BrokerOptionName, brokerSynonyms, findOption } from '../config/options.js'
+import { GUARDS } from '../config/security/names.js'
+import { undoesProtection } from '../config/security/repeated-lines.js'
 import { parseValue } from '../config/values.js'
 import { SHARE_TOPIC, TRANSACTION_TOPIC } from '../controller/internal-topics.js'
 
 const MIN_ISR = 'min.insync.replicas'
+const JAAS = 'sasl.jaas.config'
 
 /** The dynamic configs that decide whether records survive a failure, and for how long they are kept. */
 const DURABILITY_OPTIONS: readonly BrokerOptionName[] = [
@@ -64,7 +67,32 @@ export function findOverriddenSettings(layers: ConfigLayers): OverriddenSetting[
   return [
     ...DURABILITY_OPTIONS.flatMap(name => findDynamicOverride(layers, name) ?? []),
     ...[...MIN_ISR_OF_TOPICS].flatMap(([topic, name]) => findTopicOverride(layers, topic, name) ?? []),
+    ...[...layers.brokerConfig].flatMap(([name, stored]) => findSecurityOverride(layers, name, stored) ?? []),
   ]
+}
+
+/** Reports a stored value that decides who gets in, in place of the static one. Such configs are per listener. */
+function findSecurityOverride(
+  { nodeId, staticConfig }: ConfigLayers,
+  name: string,
+  stored: string,
+): OverriddenSetting | null {
+  const base = [...GUARDS, JAAS].find(one => name.endsWith(`.${one}`))
+  const staticName = base && [name, base].find(one => staticConfig.has(one))
+  if (!base || !staticName) return null
+  const wanted = staticConfig.get(staticName)!.trim()
+  const isCancelled =
+    base === 'ssl.client.auth'
+      ? undoesProtection(base, wanted, stored)
+      : normalize(base, wanted) !== normalize(base, stored)
+  if (!isCancelled) return null
+
+  const shown = (config: string, text: string) => (base === JAAS ? config : `${config}=${text}`)
+  return {
+    setting: shown(staticName, wanted),
+    winner: `the per-broker value ${shown(name, stored)}`,
+    commands: [`ottla configs unset --broker ${nodeId} ${name}`],
+  }
 }
 
 function findDynamicOverride(layers: ConfigLayers, name: string): OverriddenSetting | null {
@@ -114,7 +142,7 @@ function findTopicOverride(
 /** Formats a config value so that equal values have equal text, whatever their unit, case or order. */
 function normalize(name: string, text: string): string {
   const parsed = parseValue(name, findOption('broker', name)!, text)
-  if (!parsed.ok) return text
+  if (!parsed.ok || name === JAAS) return text.trim()
   const { value } = parsed
   if (Array.isArray(value)) return value.toSorted().join(',')
   if (typeof value !== 'number' || unitMsOf(name) === 1) return parsed.text

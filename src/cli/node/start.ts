@@ -235,8 +235,11 @@ async function serve(
   const early = await Promise.race([started, stopRequest, otherCluster])
   clearTimeout(late)
   if (early !== null) return early
-  const ready = readyMessageOf(node.broker, config)
   const parts = node.broker.parts!
+  // Stored dynamic configs may turn the authentication of a listener on or off.
+  const ready = readyMessageOf(node.broker, parts.config())
+  const warned = bypassWarnings(config)
+  for (const warning of bypassWarnings(parts.config())) if (!warned.includes(warning)) logger.warn({}, warning)
   const notes = [
     describeAccess([ready.access], showsHint),
     ...syncNotes(parts),

@@ -1,11 +1,12 @@
 /** Finds security configs that have the right name, but protect nothing because another config is missing. */
 import { ACLS_WITHOUT_AUTHORIZER, refusesAcls, STANDARD_AUTHORIZER } from '../authorizer.js'
+import { isOpen } from '../binding/open-listeners.js'
 import type { BrokerConfig } from '../broker-config.js'
 import { LISTENER_PREFIX, listenersInUse } from '../listener-options.js'
 import { type SecurityProtocol, usesSasl, usesTls } from '../listeners.js'
 import { type Problem, problem } from '../problem.js'
 import { splitList } from '../values.js'
-import { isDefault } from './names.js'
+import { GUARDS, isDefault } from './names.js'
 
 const CLIENT_AUTH = 'ssl.client.auth'
 const MAPPING_RULES = 'ssl.principal.mapping.rules'
@@ -68,18 +69,28 @@ export function protocolsInUse(config: BrokerConfig): SecurityProtocol[] {
 }
 
 function unusedProtocolProblems(config: BrokerConfig): Problem[] {
-  const listeners = config.node.listeners.map(({ name, securityProtocol }) => `${name} is ${securityProtocol}`)
-  const ifShared = config.node.roles.broker ? '' : '. If it is for brokers, list only the listeners in use in that map'
+  const { node, effective } = config
+  const listeners = node.listeners.map(({ name, securityProtocol }) => `${name} is ${securityProtocol}`)
+  const isOpenBroker = node.roles.broker && node.listeners.some(listener => isOpen(effective, listener))
   return EXPECTATIONS.flatMap(({ what, isUsedBy, configs, protocol }) => {
-    if (protocolsInUse(config).some(isUsedBy)) return []
-    const expects = (name: string, text: string): boolean =>
-      name === 'security.protocol'
+    if (node.listeners.some(({ securityProtocol }) => isUsedBy(securityProtocol))) return []
+    // A broker needs a key store or a login to reach secured controllers, but it checks no client on that connection.
+    const isOfOthers = protocolsInUse(config).some(isUsedBy)
+    if (isOfOthers && !isOpenBroker) return []
+    const expects = (name: string, text: string): boolean => {
+      if (isOfOthers && !GUARDS.includes(name)) return false
+      return name === 'security.protocol'
         ? protocol.test(text)
         : configs.test(name) && !isDefault(name, text) && !/^\s*(false|no|0|)\s*$/i.test(text)
+    }
+
+    const prefix = `${LISTENER_PREFIX}${node.controllerListenerNames[0]?.toLowerCase()}.`
     const message =
       `no listener uses ${what} (${listeners.join(', ')}), so this config protects nothing. ` +
-      `Choose each listener's protocol in ${PROTOCOL_MAP}, or remove this config${ifShared}`
-    return [...config.effective].filter(entry => expects(...entry)).map(([name]) => problem(name, null, message))
+      `Choose each listener's protocol in ${PROTOCOL_MAP}, or remove this config` +
+      (isOfOthers ? `. If it is for the controllers, give it the prefix ${prefix}` : '') +
+      (node.roles.broker ? '' : '. If it is for the brokers, list exactly the listeners in use in that map')
+    return [...effective].filter(entry => expects(...entry)).map(([name]) => problem(name, null, message))
   })
 }
 

@@ -64,7 +64,7 @@ export function* brokerOptionFindings(
   }
 }
 
-/** Reports each durability config in a broker's static configuration that a dynamic config overrides. */
+/** Reports each durability or security config in a broker's static configuration that a dynamic config overrides. */
 export function* overriddenSettingFindings(brokers: readonly ConfigLayers[]): Generator<Finding> {
   const all = brokers.flatMap(layers => findOverriddenSettings(layers).map(one => ({ ...one, nodeId: layers.nodeId })))
   for (const same of groupBy(all, ({ setting, winner }) => `${setting} ${winner}`).values()) {

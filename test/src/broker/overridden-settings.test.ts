@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
+import { findOverriddenSettings } from '#src/broker/overridden-settings.js'
 import { startBroker } from '#src/index.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { askAddress } from '../../support/cluster-client.js'
@@ -79,4 +80,25 @@ test('the minimum ISR of the transaction log is raised after its topic was creat
     'min.insync.replicas=1 of topic __transaction_state',
     'ottla configs set --topic __transaction_state min.insync.replicas=2',
   )
+})
+
+test('a stored value that cancels a security config of the file is reported, without its passwords', () => {
+  const reported = (file: Record<string, string>, stored: Record<string, string>) =>
+    findOverriddenSettings({
+      nodeId: 1,
+      staticConfig: new Map(Object.entries(file)),
+      clusterConfig: new Map(),
+      brokerConfig: new Map(Object.entries(stored)),
+      minIsrOf: () => undefined,
+    })
+  const [auth, jaas] = ['listener.name.client.ssl.client.auth', 'listener.name.client.plain.sasl.jaas.config']
+  assert.deepEqual(reported({ 'ssl.client.auth': 'required', [jaas]: 'new' }, { [auth]: 'none', [jaas]: 'old' }), [
+    {
+      setting: 'ssl.client.auth=required',
+      winner: `the per-broker value ${auth}=none`,
+      commands: [`ottla configs unset --broker 1 ${auth}`],
+    },
+    { setting: jaas, winner: `the per-broker value ${jaas}`, commands: [`ottla configs unset --broker 1 ${jaas}`] },
+  ])
+  assert.deepEqual(reported({ [auth]: 'requested', [jaas]: 'same' }, { [auth]: 'required', [jaas]: 'same' }), [])
 })

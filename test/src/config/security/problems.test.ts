@@ -316,3 +316,19 @@ test("a client's arguments beside the right ones do not stop startBroker", async
   const shared = { users: { a: 'b' }, sasl: { username: 'a' }, ssl: false, ttl: 1, url: 'x', redis: { tls: true } }
   await (await startBroker(shared)).close()
 })
+
+test("an open broker refuses configs that check clients, even if its controllers' listener has their protocol", () => {
+  const broker = {
+    ...OPEN,
+    'process.roles': 'broker',
+    'node.id': '2',
+    listeners: 'PLAINTEXT://a.example:9092',
+    [MAP]: 'PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SSL',
+  }
+  assert.match(refusalOf(broker, 'ssl.client.auth=required'), /no listener uses TLS.*listener\.name\.controller\./)
+  assert.match(refusalOf(broker, 'sasl.enabled.mechanisms=PLAIN'), /no listener uses SASL/)
+  const toControllers = 'ssl.keystore.location=x\nsasl.mechanism.controller.protocol=PLAIN'
+  assert.equal(refusalOf(broker, `${toControllers}\nlistener.name.controller.ssl.client.auth=required`), '')
+  const closed = { ...broker, [MAP]: 'PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SSL' }
+  assert.equal(refusalOf(closed, 'ssl.client.auth=required'), '', 'a file that is shared with the controllers')
+})
