@@ -106,19 +106,25 @@ async function startListener(
 ): Promise<Listener> {
   // Accepted connections take the port of the listener, which saves a system call for each.
   let localPort: number | undefined
+  const isLocalhost = options.host.toLowerCase() === 'localhost'
+  const accept = (connection: NodeConnection): void => {
+    // Kafka binds only 127.0.0.1 for this name, so that is the address in people's ACLs, quotas and limits.
+    if (isLocalhost && connection.remoteAddress.includes(':')) connection.remoteAddress = '127.0.0.1'
+    onConnection(connection)
+  }
   const createServer = (): net.Server => {
     const server = net.createServer({ pauseOnConnect: true, noDelay: true, keepAlive: true }, socket => {
       const wrapped = rewrap ? wrap(socket, shared, localPort) : null
-      onConnection(wrapped ?? new NodeConnection(socket, shared, true))
+      accept(wrapped ?? new NodeConnection(socket, shared, true))
     })
-    if (rewrap) acceptBacklog(server, fd => onConnection(adopt({ fd }, shared, localPort)))
+    if (rewrap) acceptBacklog(server, fd => accept(adopt({ fd }, shared, localPort)))
     return shared.keepAlive ? server : server.unref()
   }
 
   const { port, backlog } = options
   let servers: [net.Server, ...net.Server[]]
   try {
-    const host = options.host.toLowerCase() === 'localhost' ? 'localhost' : await bindAddress(options.host)
+    const host = isLocalhost ? 'localhost' : await bindAddress(options.host)
     servers = await listenOn(createServer, { host, port, backlog })
   } catch (error) {
     throw new Error(`cannot listen on ${options.host || '*'}:${port}: ${reason(error)}`, { cause: error })
@@ -259,7 +265,7 @@ function joinedIfSmall(chunks: readonly Uint8Array[]): readonly Uint8Array[] {
 }
 
 class NodeConnection implements Connection {
-  readonly remoteAddress: string
+  remoteAddress: string
   readonly remotePort: number
   readonly localPort: number
   readonly #socket: net.Socket

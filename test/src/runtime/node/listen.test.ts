@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
+import { EventEmitter, once } from 'node:events'
 import net from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { type TestContext, test } from 'node:test'
@@ -97,6 +97,21 @@ test('localhost is both loopback addresses with one port, until the listener is 
       { before: [true, true], after: [false, false] },
     )
   }
+})
+
+test('a client of localhost counts as 127.0.0.1, but one of ::1 keeps its address', withIpv6, async t => {
+  const addressAt = async (host: string) => {
+    const accepted = new EventEmitter()
+    const listener = await createNodeNetwork().listen({ host, port: 0, backlog: 8 }, connection => {
+      accepted.emit('client', connection.remoteAddress)
+      connection.destroy()
+    })
+    t.after(() => listener.close())
+    net.connect(listener.port, '::1').on('error', () => {})
+    return (await once(accepted, 'client'))[0]
+  }
+  assert.equal(await addressAt('localhost'), '127.0.0.1')
+  assert.notEqual(await addressAt('::1'), '127.0.0.1')
 })
 
 test('localhost does not share its port with a program on ::1', withIpv6, async t => {
