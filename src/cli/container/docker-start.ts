@@ -3,6 +3,7 @@ import { optionOfVariable } from '../../config/sources.js'
 import { loadConfig } from '../node/load-config.js'
 import { createLogger } from '../node/logger.js'
 import { listenForStop, runBroker } from '../node/start.js'
+import { expectNoLostLogin } from '../node/start-config.js'
 import { complain } from '../output.js'
 import { loadImageConfig } from './image-config.js'
 
@@ -21,6 +22,11 @@ export async function dockerStart(assignments: readonly string[]): Promise<numbe
   const read = loadImageConfig(process.env, assignments)
   if (!read.ok) return complain(read.lines)
   const { options, loaded } = read.config
+  try {
+    expectNoLostLogin(loaded.config)
+  } catch (error) {
+    return complain([(error as Error).message])
+  }
   // The node reads Java system properties from process.env, so copy in variables that were given as arguments.
   Object.assign(process.env, options.javaVariables)
   const logging = await createLogger(options.logLevel)

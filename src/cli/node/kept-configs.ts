@@ -11,7 +11,7 @@ import { decodeText } from '../../config/text-file.js'
 import { parseStoreUrl, StoreUrlError } from '../../config/tiering/store-url.js'
 import { writeDurableFile } from '../durable-file.js'
 
-const KEPT_CONFIGS_FILE = 'kept-configs.json'
+export const KEPT_CONFIGS_FILE = 'kept-configs.json'
 
 /** These configs say where the data is, so they cannot be found there. */
 const LOCATIONS = ['log.dir', 'log.dirs', 'metadata.log.dir']
@@ -25,6 +25,8 @@ export interface KeepingFlags {
 export interface KeptConfigs {
   /** The properties file of the last start, if it had one. */
   readonly file?: string
+  /** Present if clients had to authenticate at the last start. */
+  readonly needsLogin?: boolean
   readonly overrides: Readonly<Record<string, KeptOverride>>
 }
 

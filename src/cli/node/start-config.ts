@@ -1,4 +1,7 @@
 /** The configs of `ottla start`: those of its command line, and those that its data has kept from earlier starts. */
+import { join } from 'node:path'
+import { needsAuthentication } from '../../config/binding/open-listeners.js'
+import type { BrokerConfig } from '../../config/broker-config.js'
 import { storeOptionsOf } from '../../config/tiering/tiering-settings.js'
 import { quotedIfNeeded } from '../own-command.js'
 import { otherControllers } from './cluster-id-check.js'
@@ -7,6 +10,7 @@ import { isOpenToNetwork } from './exposure.js'
 import {
   describeKeptConfigs,
   inheritedValues,
+  KEPT_CONFIGS_FILE,
   type KeepingFlags,
   NOTHING_KEPT,
   readKeptConfigs,
@@ -48,8 +52,23 @@ export function loadStartConfig(file: string | undefined, choices: ConfigChoices
       opensNetwork: isOpenToNetwork(loaded.config) && !(plain.ok && isOpenToNetwork(plain.config)),
       hasPeers: otherControllers(loaded.config.node).length > 0,
     })
-    return { ...loaded, notes, keep: () => writeKeptConfigs(directory, kept) }
+    const stored = { ...kept, ...(needsLogin(loaded.config) && { needsLogin: true }) }
+    return { ...loaded, notes, keep: () => writeKeptConfigs(directory, stored) }
   } catch (error) {
     return { ok: false, lines: [(error as Error).message] }
   }
+}
+
+/** For starts that use no kept configs. Throws if they would drop the login that `ottla start` has asked for. */
+export function expectNoLostLogin(config: BrokerConfig): void {
+  const directory = config.node.metadataLogDir
+  if (needsLogin(config) || !readKeptConfigs(directory)?.needsLogin) return
+  throw new Error(
+    `${directory} last ran with authentication, but these configs have none. Add its security configs. ` +
+      `To let everybody in, delete ${join(directory, KEPT_CONFIGS_FILE)}`,
+  )
+}
+
+function needsLogin({ node, effective }: BrokerConfig): boolean {
+  return node.listeners.some(listener => needsAuthentication(effective, listener))
 }

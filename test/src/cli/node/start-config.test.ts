@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { loadStartConfig } from '#src/cli/node/start-config.js'
+import { loadConfig } from '#src/cli/node/load-config.js'
+import { expectNoLostLogin, loadStartConfig } from '#src/cli/node/start-config.js'
 import { scratchFolder } from '../../../support/system/scratch-folder.js'
 
 type Flags = Partial<Parameters<typeof loadStartConfig>[1]>
@@ -48,6 +49,16 @@ test('a restart keeps its authentication, also on another port', context => {
   assert.deepEqual(listenerWith({ port: 7000 }), { securityProtocol: 'SASL_PLAINTEXT', port: 7000 })
   assert.deepEqual(listenerWith({ unsetAll: true }), { securityProtocol: 'PLAINTEXT', port: 9092 })
   assert.deepEqual(listenerWith({}), { securityProtocol: 'PLAINTEXT', port: 9092 })
+})
+
+test('a start that uses no kept configs may not drop the login of the last start', context => {
+  const { data, start } = directory(context)
+  const open = loadConfig(undefined, { override: {}, data })
+  assert.ok(open.ok)
+  expectNoLostLogin(start({ override: SASL }))
+  assert.throws(() => expectNoLostLogin(open.config), /last ran with authentication.*kept-configs.json/)
+  start({ unsetAll: true })
+  expectNoLostLogin(open.config)
 })
 
 test('a start without overrides writes nothing, and tiered storage stays on', context => {
