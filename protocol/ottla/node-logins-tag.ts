@@ -14,8 +14,15 @@ const Report = message({
     logins: array(struct({ user: string, mechanism: string })),
     /** What would keep it from coming back after a restart. Both texts are whole sentences. */
     lockouts: array(struct({ problem: string, fix: string })),
-    /** The logins that it has refused, of clients that claimed to be nodes. */
-    refusals: array(struct({ nodeId: int32, listener: string, address: string, reason: string, ageMs: int32 })),
+    /**
+     * The clients that it has refused, and that claimed to be nodes. A failed login has a `reason`. Otherwise the client
+     * has logged in as `principal`, which lacks CLUSTER_ACTION.
+     */
+    refusals: array(
+      struct({ nodeId: int32, listener: string, address: string, reason: string, ageMs: int32, principal: string }),
+    ),
+    /** The voters that are not among this voter's super users. They need that to form a quorum after a restart. */
+    unlistedVoters: array(struct({ nodeId: int32, principal: string })),
   },
 })
 

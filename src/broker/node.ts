@@ -45,6 +45,7 @@ import { AddressOverrides } from './network/address-overrides.js'
 import { advertisedVersions } from './network/advertised-versions.js'
 import type { NodeIdentity } from './network/identity.js'
 import { NodeLogins } from './network/node-logins.js'
+import { NodePermissions } from './network/node-permissions.js'
 import { OwnRequests } from './network/own-requests.js'
 import { NodeSecurity } from './network/security.js'
 import { buildClosedLimits, buildLimits, listen, type NodeServices, openServer } from './network/serving.js'
@@ -85,6 +86,7 @@ export class Node {
   readonly #server: Server
   readonly #overrides: AddressOverrides
   readonly #security: NodeSecurity
+  readonly #permissions: NodePermissions
   readonly #logins: NodeLogins
   readonly #quotas: ClientQuotas
   readonly #rates: ConnectionRates
@@ -132,12 +134,17 @@ export class Node {
     this.#authorizer = createAuthorizer(config, this.#publisher, ports)
     this.#dynamic = new DynamicConfig(config, ports, () => this.#onOptions())
     this.#security = new NodeSecurity(config, ports)
+    this.#permissions = this.#makePermissions()
     this.#logins = this.#makeLogins()
     this.#quotas = new ClientQuotas(config, ports.clock)
     this.#rates = new ConnectionRates({ ...ports, config: this.#options })
 
     try {
-      const quorumPorts = { ...ports, network: this.#security.toControllers }
+      const quorumPorts = {
+        ...ports,
+        network: this.#security.toControllers,
+        onDenied: () => this.#permissions.onDenied(),
+      }
       this.#quorum = openQuorum(config, quorumPorts, this.#directories, () => identity.controllerListeners, fail)
     } catch (error) {
       for (const directory of this.#directories.all) directory.abandon()
@@ -194,6 +201,7 @@ export class Node {
 
     this.#quorum.setSnapshotSource(() => captureSnapshot(this.#publisher))
     this.#quorum.start()
+    this.#permissions.warnIfUnlisted()
     // Accept connections on the controller listeners now, because the quorum needs them before the broker is ready.
     this.#server.updateLimits({ ...buildLimits(this.#config, this.#overrides), closedTo: 'broker' })
 
@@ -330,6 +338,18 @@ export class Node {
     this.#broker?.onDirectoryFailure(failed, error)
   }
 
+  #makePermissions(): NodePermissions {
+    return new NodePermissions({
+      config: this.#config,
+      connections: () => this.#server.connections(),
+      ownLogins: () => this.#security.ownLogins,
+      voters: () => this.#quorum.voters.map(({ key }) => key.id),
+      image: this.#image,
+      clock: this.#ports.clock,
+      logger: this.#ports.logger.child({ component: 'security' }),
+    })
+  }
+
   #makeLogins(): NodeLogins {
     const { node } = this.#config
     const logger = this.#ports.logger.child({ component: 'security' })
@@ -340,7 +360,16 @@ export class Node {
       logger,
     })
     const { clock } = this.#ports
-    return new NodeLogins({ node, security: this.#security, revoked, image: this.#image, brokers: this, clock, logger })
+    return new NodeLogins({
+      node,
+      security: this.#security,
+      revoked,
+      permissions: this.#permissions,
+      image: this.#image,
+      brokers: this,
+      clock,
+      logger,
+    })
   }
 
   #makeWatches(): DirectoryWatches {
@@ -535,6 +564,7 @@ export class Node {
     const ofAll = {
       checkOptions: this.#security.checkChange.bind(this.#security),
       nodeLogins: this.#logins,
+      nodePermissions: this.#permissions,
       brokerId: nodeId,
       clusterId: this.clusterId,
       metadata: this.#publisher,

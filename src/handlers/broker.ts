@@ -14,11 +14,11 @@ import { forwardedAlterUserScramCredentials } from './alter-user-scram-credentia
 import { apiVersions } from './api-versions.js'
 import { consumerGroupDescribe } from './consumer-group-describe.js'
 import { consumerGroupHeartbeat } from './consumer-group-heartbeat.js'
-import { createAcls } from './create-acls.js'
+import { createAcls, predictCreations } from './create-acls.js'
 import { createDelegationToken } from './create-delegation-token.js'
 import { createPartitions } from './create-partitions.js'
 import { createTopics, splitCreateTopics } from './create-topics.js'
-import { deleteAcls } from './delete-acls.js'
+import { deleteAcls, predictDeletions } from './delete-acls.js'
 import { deleteGroups } from './delete-groups.js'
 import { deleteRecords } from './delete-records.js'
 import { deleteShareGroupOffsets } from './delete-share-group-offsets.js'
@@ -76,6 +76,7 @@ import { streamsGroupHeartbeat } from './streams-group-heartbeat.js'
 import { streamsGroupTopologyDescriptionUpdate } from './streams-group-topology-description-update.js'
 import { withCheckedOptions } from './support/checked-options.js'
 import { forwarded } from './support/forwarded.js'
+import { checkedByBroker } from './support/node-permissions.js'
 import { forwardedTokenRequest } from './support/token-requests.js'
 import { syncGroup } from './sync-group.js'
 import { txnOffsetCommit } from './txn-offset-commit.js'
@@ -113,8 +114,8 @@ export const brokerHandlers = [
   writeTxnMarkers,
   txnOffsetCommit,
   describeAcls,
-  forwarded(createAcls),
-  forwarded(deleteAcls),
+  checkedByBroker(forwarded(createAcls), predictCreations),
+  checkedByBroker(forwarded(deleteAcls), predictDeletions),
   describeConfigs,
   withCheckedOptions(forwarded(alterConfigs, splitLegacy), alterLegacy),
   alterReplicaLogDirs,

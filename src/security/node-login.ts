@@ -1,6 +1,7 @@
 /** What nodes and tools agree on about the logins between nodes. */
 
 export const ROTATION_GUIDE = 'docs/operate/tls.md#rotate-the-password-of-the-nodes'
+export const NODE_ACLS_GUIDE = 'docs/operate/acls.md#acls-for-brokers-and-controllers'
 
 /**
  * The client id with which a node logs in to other nodes. It lets them tell whose login has failed. Any client can send

@@ -1,6 +1,7 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { ControllerRegistration } from '#protocol/messages/controller-registration.js'
 import { ignoresCase } from '#storage/directory/log-directory.js'
+import { refusesAcls } from '../../config/authorizer.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { ControllerDriver } from '../../controller/controller-driver.js'
 import { brokerLooksDead, brokerSilentSince } from '../../controller/nodes/early-fencing.js'
@@ -127,6 +128,7 @@ export class ControllerRole {
       incarnationId,
       listeners: () => identity.controllerListeners,
       register: request => channel.call(ControllerRegistration, request, clock.now() + REGISTRATION_MS_MAX),
+      refusesAcls: refusesAcls(config.values),
       isVoter: () => quorum.voters.some(({ key }) => key.id === config.node.nodeId),
       clock,
       logger,

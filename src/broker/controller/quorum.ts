@@ -7,7 +7,7 @@ import { type RaftEndpoint, replicaKey, voterSet } from '../../metadata/voters.j
 import { RaftDriver } from '../../raft/driver.js'
 import { metadataLogConfig } from '../../raft/log/raft-log.js'
 import type { RaftConfig } from '../../raft/machine/raft-config.js'
-import { PeerChannel } from '../../raft/network/peer-channel.js'
+import { PeerChannel, type PeerChannelOptions } from '../../raft/network/peer-channel.js'
 import { repairFolder } from '../../raft/repair/folder-check.js'
 import type { NodeDirectories } from '../directories/directories.js'
 import type { BrokerPorts } from '../ports.js'
@@ -24,12 +24,12 @@ const UNWRITTEN_BYTES_MAX = 32 * 1024 * 1024
  */
 export function openQuorum(
   config: BrokerConfig,
-  ports: BrokerPorts,
+  ports: BrokerPorts & Pick<PeerChannelOptions, 'onDenied'>,
   directories: NodeDirectories,
   localEndpoints: () => readonly RaftEndpoint[],
   onFault: (error: Error) => void,
 ): RaftDriver {
-  const { clock, random, network, logger } = ports
+  const { clock, random, network, logger, onDenied } = ports
   const requestTimeoutMs = config.get('controller.quorum.request.timeout.ms')
   const { path, metaProperties, wasCleanShutdown } = directories.metadata
   const raftConfig = buildRaftConfig(config, metaProperties?.directoryId ?? '', localEndpoints)
@@ -64,6 +64,7 @@ export function openQuorum(
       clientId: `raft-client-${config.node.nodeId}`,
       connectTimeoutMs: requestTimeoutMs,
       requestTimeoutMs,
+      onDenied,
     }),
     // Default to 0, as Kafka's default delays each commit. Appends in one event loop turn are still synced together.
     lingerMs: config.staticConfig.has(LINGER) ? config.get(LINGER) : 0,

@@ -14,6 +14,7 @@ import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import { ROTATION_GUIDE } from '../../security/node-login.js'
 import { quoted } from '../../security/sasl/login-steps.js'
 import type { RevokedLogins } from '../../server/revoked-logins.js'
+import type { NodePermissions } from './node-permissions.js'
 import type { OwnRequests } from './own-requests.js'
 import type { NodeSecurity, OwnLogin } from './security.js'
 
@@ -24,6 +25,7 @@ export interface NodeLoginsParts {
   readonly node: BrokerConfig['node']
   readonly security: NodeSecurity
   readonly revoked: RevokedLogins
+  readonly permissions: NodePermissions
   readonly image: () => MetadataImage
   readonly brokers: Pick<OwnRequests, 'call'>
   readonly clock: Clock
@@ -74,7 +76,8 @@ export class NodeLogins implements MetadataSubscriber {
       nodeId: node.nodeId,
       logins: this.#scramLogins.map(({ user, mechanism }) => ({ user, mechanism: mechanism.name })),
       lockouts: [...(await this.#findStalePasswords()), ...ofStores],
-      refusals: security.refusedNodes.list(),
+      refusals: [...security.refusedNodes.list(), ...this.#parts.permissions.findDenied()],
+      unlistedVoters: this.#parts.permissions.findUnlistedVoters(),
     }
   }
 

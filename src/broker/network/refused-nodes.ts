@@ -34,7 +34,12 @@ export class RefusedNodes {
 
   list(): NodeLoginsReport['refusals'] {
     const now = this.#clock.now()
-    const all = [...this.#byNode].map(([nodeId, { at, ...rest }]) => ({ nodeId, ...rest, ageMs: Math.round(now - at) }))
+    const all = [...this.#byNode].map(([nodeId, { at, ...rest }]) => ({
+      nodeId,
+      ...rest,
+      principal: '',
+      ageMs: Math.round(now - at),
+    }))
     return all.filter(({ ageMs }) => ageMs < KEPT_MS)
   }
 }

@@ -128,7 +128,7 @@ async function expectNoMistake(client: Client, acls: readonly Acl[]): Promise<vo
 }
 
 /**
- * Refuses a change that locks out the user or the nodes. --yes does not allow it, because scripts pass that flag to
+ * Refuses a change that locks out the user. --yes does not allow it, because scripts pass that flag to
  * every change. If a lock-out is only possible, prints a warning and returns true.
  */
 async function checkLockOut(session: AdminSession, created: readonly Acl[], deleted: readonly Acl[]): Promise<boolean> {

@@ -276,11 +276,11 @@ function addAcls(parent: Command, run: RunTask): void {
     .option('--producer', 'the operations that a producer needs')
     .option('--consumer', 'the operations that a consumer needs')
     .option('-y, --yes', 'do not ask if the ACLs might lock you or the nodes out')
-    .option('--force', 'create ACLs that seem to match nothing, or that lock you or the nodes out')
+    .option('--force', 'create ACLs that seem to match nothing, or that lock you out')
     .action(run(acls.create))
   withConfirmationFlags(add('delete'))
     .description('delete the ACLs that match the flags exactly')
-    .option('--force', 'delete them even if that locks you or the nodes out')
+    .option('--force', 'delete them even if that locks you out')
     .action(run(acls.remove))
 }
 

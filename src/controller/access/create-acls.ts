@@ -12,12 +12,13 @@ import {
 } from '../../metadata/acl/acl-codes.js'
 import { parseRange } from '../../metadata/acl/acl-hosts.js'
 import { subjectOf } from '../../metadata/acl/acl-index.js'
-import type { AclEntry, AclsImage } from '../../metadata/image.js'
+import type { AclEntry, AclsImage, MetadataImage } from '../../metadata/image.js'
 import { firstLevelOf, metadataAllows, metadataVersionName } from '../../metadata/metadata-version.js'
 import type { MetadataRecord } from '../../metadata/record.js'
-import { findBrokersWithoutAuthorizer } from '../../metadata/registration/authorizer-feature.js'
+import { findNodesWithoutAuthorizer } from '../../metadata/registration/authorizer-feature.js'
+import type { Random } from '../../runtime/ports.js'
 import { nodesText } from '../../runtime/text.js'
-import { batchTooLargeError, type Command, type ItemError, itemError, USER_RECORDS_MAX } from '../command.js'
+import { batchTooLargeError, type CommandResult, type ItemError, itemError, USER_RECORDS_MAX } from '../command.js'
 
 type NewAcl = Omit<AclEntry, 'id'>
 
@@ -28,12 +29,25 @@ const CODES = [
   ['permissionType', PermissionType],
 ] as const
 
-/** Creates ACLs. Each succeeds or fails independently. An existing ACL succeeds without writing a record. */
-export function createAcls({ creations }: CreateAclsRequest): Command<CreateAclsResponse> {
+interface Context {
+  readonly image: MetadataImage
+  readonly random: Pick<Random, 'uuid'>
+}
+
+/**
+ * Creates ACLs. Each succeeds or fails independently. An existing ACL succeeds without writing a record. `connected`
+ * has the nodes that fetch the metadata log from this one.
+ */
+export function createAcls(
+  { creations }: CreateAclsRequest,
+  connected: readonly number[] = [],
+): (context: Context) => CommandResult<CreateAclsResponse> {
   return ({ image, random }) => {
-    const unready = findBrokersWithoutAuthorizer(image.cluster)
+    const unready = findNodesWithoutAuthorizer(image.cluster, connected)
     if (unready.length > 0) {
-      const message = `No Authorizer is configured on ${nodesText(unready)}, so ACLs would not apply there.`
+      const message =
+        `No Authorizer is configured on ${nodesText(unready)}, so ACLs would not apply there. ` +
+        'Restart every broker and controller with authorizer.class.name first.'
       throw new ApiError(ErrorCode.SECURITY_DISABLED, message)
     }
 

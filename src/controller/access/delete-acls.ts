@@ -11,14 +11,16 @@ import {
 } from '../../metadata/acl/acl-codes.js'
 import { type AclFilter, findCandidates, matchingAcls } from '../../metadata/acl/acl-filter.js'
 import type { MetadataRecord } from '../../metadata/record.js'
-import { type Command, itemError, NO_ERROR, USER_RECORDS_MAX } from '../command.js'
+import { type CommandResult, type ControllerContext, itemError, NO_ERROR, USER_RECORDS_MAX } from '../command.js'
 
 /** Per-request limits on the number of ACLs examined by the filters and listed in the response. */
 const EXAMINED_MAX = 20_000_000
 const LISTED_MAX = 100_000
 
 /** Deletes the ACLs that match the filters. An ACL that matches several filters is listed under each one. */
-export function deleteAcls({ filters }: DeleteAclsRequest): Command<DeleteAclsResponse> {
+export function deleteAcls({
+  filters,
+}: DeleteAclsRequest): (context: Pick<ControllerContext, 'image'>) => CommandResult<DeleteAclsResponse> {
   return ({ image: { acls } }) => {
     const ids = new Set<string>()
     let examined = 0

@@ -4,7 +4,7 @@ import type { NodeLoginsReport } from '#protocol/ottla/node-logins-tag.js'
 import type { LinkReport } from '#protocol/ottla/voter-links-tag.js'
 import { ascending, groupBy, unique } from '../../base/lists.js'
 import { brokenLinks, describeLink, hasConnectedGroup } from '../../metadata/voter-links.js'
-import { abridged, counted, nodesText } from '../../runtime/text.js'
+import { abridged, counted, nodesText, printable } from '../../runtime/text.js'
 import { nameOf, type PartitionInfo } from '../partitions.js'
 import { majorityOf, votersOf, type WatchedMember, type WatchedQuorum } from './quorum.js'
 
@@ -119,6 +119,16 @@ export function lockoutRisks(node: number, report: NodeLoginsReport | null): Ris
     message: `${lead} ${problem} ${fix}`,
     mayPass: false,
   }))
+}
+
+/** Reports the voters that could not form a quorum again, by the report of the active controller. */
+export function unlistedVoterRisks(report: NodeLoginsReport | null): Risk[] {
+  const principals = unique((report?.unlistedVoters ?? []).map(({ principal }) => printable(principal)))
+  if (principals.length === 0) return []
+  const message =
+    `The quorum could not form again, because its voters connect as ${abridged(principals)}, which super.users ` +
+    'lacks. Add it to the properties file of each voter before that voter starts again.'
+  return [{ reason: 'locked-out', message, mayPass: false }]
 }
 
 /** Reports a risk if the remaining voters cannot reach each other well enough to elect a new leader. */

@@ -12,7 +12,15 @@ import type { Client, ClusterMetadata } from '../client.js'
 import { Failure, hasCode, isTemporary, refusal, Status } from '../failure.js'
 import { nameOf } from '../partitions.js'
 import { hiddenTopics } from './brokers.js'
-import { LINKS_REQUEST, QUORUM_REQUEST, readLinks, votersOf, type WatchedQuorum, watchQuorum } from './quorum.js'
+import {
+  LINKS_REQUEST,
+  majorityOf,
+  QUORUM_REQUEST,
+  readLinks,
+  votersOf,
+  type WatchedQuorum,
+  watchQuorum,
+} from './quorum.js'
 import { moving } from './reassignments.js'
 import { BROKER_LOGINS_REQUEST, CONTROLLER_LOGINS_REQUEST, registeredBrokers } from './registrations.js'
 import {
@@ -23,6 +31,7 @@ import {
   type Risk,
   type StopPartition,
   type StopQuestion,
+  unlistedVoterRisks,
 } from './stop-risks.js'
 import { NO_TOPICS, Survey } from './survey.js'
 
@@ -68,8 +77,14 @@ export async function risksOfStopping(client: Client, question: StopQuestion): P
   const controllers = (quorum === null ? [] : votersOf(quorum))
     .filter(({ node, isRunning }) => isRunning && question.stopping.includes(node) && !answering.includes(node))
     .map(({ node }) => node)
+  // A voter that is no super user can rejoin a running quorum, so the rolling restart that corrects it stays possible.
+  const voters = quorum === null ? [] : votersOf(quorum)
+  const staying = voters.filter(({ node }) => !question.stopping.includes(node)).length
+  const endsQuorum = staying < voters.length && staying < majorityOf(voters.length)
+  const ofLeader = endsQuorum ? await survey.ask(source, DescribeQuorum, CONTROLLER_LOGINS_REQUEST) : null
   return [
     ...(await findLockouts(survey, source, own, controllers)),
+    ...unlistedVoterRisks(NODE_LOGINS_TAG.read(ofLeader ?? {})),
     ...(quorum === null ? [] : quorumRisks(votersOf(quorum), question)),
     ...(quorum?.electionRisks ?? []),
     ...partitionRisks(partitions, serving, question),

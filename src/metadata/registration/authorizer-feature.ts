@@ -1,4 +1,5 @@
-/** A broker that would stop at the first ACL says so in its registration, so that the controller refuses that ACL. */
+/** A node that would stop at the first ACL says so in its registration, so that the controller refuses that ACL. */
+import { ascending, unique } from '../../base/lists.js'
 import type { ClusterImage, SupportedFeature } from '../image.js'
 
 export const NO_AUTHORIZER_FEATURE: SupportedFeature = {
@@ -7,9 +8,18 @@ export const NO_AUTHORIZER_FEATURE: SupportedFeature = {
   maxSupportedVersion: 0,
 }
 
-/** Lists the running brokers that can neither enforce nor ignore ACLs. */
-export function findBrokersWithoutAuthorizer({ brokers }: ClusterImage): number[] {
-  return [...brokers.values()]
-    .filter(({ fenced, features }) => !fenced && features.some(({ name }) => name === NO_AUTHORIZER_FEATURE.name))
-    .map(({ id }) => id)
+/**
+ * Lists the running nodes that can neither enforce nor ignore ACLs. A controller's registration outlives its process,
+ * so it counts only if that node is among those `connected` to the active controller.
+ */
+export function findNodesWithoutAuthorizer(
+  { brokers, controllers }: ClusterImage,
+  connected: readonly number[],
+): number[] {
+  const serving = [...brokers.values()].filter(({ fenced }) => !fenced)
+  // A node may have changed its roles, so the registration of an unfenced broker is the more reliable one.
+  const others = connected.filter(id => brokers.get(id)?.fenced !== false)
+  const running = [...serving, ...others.flatMap(id => controllers.get(id) ?? brokers.get(id) ?? [])]
+  const without = running.filter(({ features }) => features.some(({ name }) => name === NO_AUTHORIZER_FEATURE.name))
+  return ascending(unique(without.map(({ id }) => id)))
 }

@@ -10,6 +10,7 @@ import { DEMOTION_FEATURE } from '../demotion.js'
 import type { MetadataImage } from '../image.js'
 import { METADATA_VERSION, metadataAllows } from '../metadata-version.js'
 import { registeredFeatures } from '../supported-features.js'
+import { NO_AUTHORIZER_FEATURE } from './authorizer-feature.js'
 import { COPY_FEATURE } from './copy-feature.js'
 
 export interface ControllerRegistrarParts {
@@ -21,6 +22,8 @@ export interface ControllerRegistrarParts {
   /** Sends a request to the active controller. Rejects with ApiError if there is no response. */
   readonly register: (request: ControllerRegistrationRequest) => Promise<ControllerRegistrationResponse>
   readonly isVoter: () => boolean
+  /** True if this node would stop at the first ACL. */
+  readonly refusesAcls?: boolean
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -103,14 +106,19 @@ export class ControllerRegistrar implements MetadataSubscriber {
   }
 
   async #register(): Promise<boolean> {
-    const { controllerId, incarnationId, listeners, register, logger } = this.#parts
+    const { controllerId, incarnationId, listeners, register, refusesAcls, logger } = this.#parts
     try {
       const request = {
         controllerId,
         incarnationId,
         zkMigrationReady: false,
         listeners: listeners(),
-        features: [...registeredFeatures(), COPY_FEATURE, DEMOTION_FEATURE],
+        features: [
+          ...registeredFeatures(),
+          COPY_FEATURE,
+          DEMOTION_FEATURE,
+          ...(refusesAcls ? [NO_AUTHORIZER_FEATURE] : []),
+        ],
       }
       const { errorCode, errorMessage } = await register(request)
       if (errorCode === ErrorCode.NONE) return true

@@ -1,3 +1,4 @@
+import { ErrorCode } from '#protocol/errors.js'
 import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { PeerError } from '../../peers/peer.js'
 import { isConnectionRefused, UnsupportedVersionError, VersionedPeer } from '../../peers/versioned-peer.js'
@@ -13,6 +14,8 @@ export interface PeerChannelOptions {
   readonly clientId: string
   readonly connectTimeoutMs: Millis
   readonly requestTimeoutMs: Millis
+  /** Called when a node answers a Vote or a Fetch with CLUSTER_AUTHORIZATION_FAILED. */
+  readonly onDenied?: (() => void) | undefined
 }
 
 /**
@@ -60,7 +63,10 @@ export class PeerChannel implements RaftChannel {
         if (this.#connections.get(name) === connection) this.#connections.delete(name)
         connection = this.#connect(name, host, port)
       }
-      return await (await connection).send(api, minVersion, request)
+      const response = await (await connection).send(api, minVersion, request)
+      const isDenied = (response as { errorCode?: number }).errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+      if (isDenied && (api.name === 'Vote' || api.name === 'Fetch')) this.#options.onDenied?.()
+      return response
     } catch (error) {
       if (error instanceof UnsupportedVersionError) {
         // Every controller version serves Vote, so a peer that lacks it is not a controller listener.

@@ -47,7 +47,7 @@ import {
   titleOfCheck,
 } from './finding.js'
 import { protocolOf } from './handshake.js'
-import { lockoutFindings, refusalFinding } from './lockouts.js'
+import { lockoutFindings, refusalFinding, unlistedVoterFindings } from './lockouts.js'
 import { examineControllerDirectories } from './open-directories.js'
 import { controllerOptions, hasAuthentication, mayAllowAnyone, openListenerFindings } from './open-listeners.js'
 import {
@@ -380,7 +380,7 @@ class Examination {
       if (finding !== null) this.findings.push(finding)
       return finding !== null
     })
-    this.findings.push(...lockoutFindings(reports))
+    this.findings.push(...lockoutFindings(reports), ...unlistedVoterFindings(reports))
     return refused
   }
 

@@ -25,6 +25,7 @@ export const FINDING_IDS = [
   'broker-down',
   'node-locked-out',
   'node-login-failed',
+  'voter-not-super-user',
   'broker-sick',
   'demotion-delayed',
   'leader-unreachable',

@@ -138,6 +138,7 @@ const TABLE: readonly (Runbook & { readonly ids: readonly Finding['id'][] })[] =
 const PAGES: Partial<Record<Finding['id'], string>> = {
   'open-listener': 'docs/operate/security.md#listeners-without-authentication',
   'node-locked-out': 'docs/operate/tls.md#if-a-node-is-locked-out',
+  'voter-not-super-user': 'docs/operate/acls.md#acls-for-brokers-and-controllers',
   'node-login-failed': 'docs/operate/tls.md#if-a-node-is-locked-out',
   uncleanable: 'docs/operate/disks.md#uncleanable-partitions',
   'records-lost': 'docs/operate/corruption.md#if-no-replica-has-the-records',

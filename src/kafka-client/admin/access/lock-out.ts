@@ -1,20 +1,17 @@
 /**
- * Predicts whether a change of ACLs locks out the user who makes it, or the nodes. Only the ACLs of the cluster
- * resource can do that, so the authorizer's own decision is run on them before and after the change.
+ * Predicts whether a change of ACLs locks out the user who makes it, or Kafka's nodes. Only the ACLs of the
+ * cluster resource can do that, so the authorizer's own decision is run on them before and after the change.
  */
 
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeAcls } from '#protocol/messages/describe-acls.js'
 import { CALLER_TAG } from '#protocol/ottla/caller-tag.js'
 import { unique } from '../../../base/lists.js'
-import { AclOperation, AclResourceType, CLUSTER_NAME, WILDCARD_PRINCIPAL } from '../../../metadata/acl/acl-codes.js'
-import { AclIndex } from '../../../metadata/acl/acl-index.js'
+import { AclOperation, AclResourceType, WILDCARD_PRINCIPAL } from '../../../metadata/acl/acl-codes.js'
 import { abridged } from '../../../runtime/text.js'
-import { decidingAcl, isAllowing } from '../../../security/acl/decision.js'
+import { type Caller, type ClusterJudge, judgeBy } from '../../../security/acl/cluster-judge.js'
 import type { Client } from '../../client.js'
-import { nullIfFailure } from '../../failure.js'
 import { type Acl, aclsOf, toAclFilter } from '../acls.js'
-import { describeQuorum } from '../quorum.js'
 import { readAuthorizerSettings } from './authorizer-settings.js'
 
 export interface LockOut {
@@ -22,11 +19,6 @@ export interface LockOut {
   readonly message: string
   /** False if those who lose a permission may not need it, or may be super users. */
   readonly isCertain: boolean
-}
-
-interface Caller {
-  readonly principal: string
-  readonly address: string
 }
 
 const { CLUSTER } = AclResourceType
@@ -59,7 +51,7 @@ export async function findLockOut(
   const ordinary = (callers: readonly Caller[]) => callers.filter(({ principal }) => !superUsers?.includes(principal))
   const everybody = ordinary([...named, ANYBODY])
   const losing = (callers: readonly Caller[], ...operations: readonly number[]) => {
-    const has = (allows: Judge, one: Caller) => operations.every(operation => allows(one, operation))
+    const has = (allows: ClusterJudge, one: Caller) => operations.every(operation => allows(one, operation))
     return callers.filter(one => has(allowedBefore!, one) && !has(allowedAfter!, one))
   }
   const cause =
@@ -78,41 +70,17 @@ export async function findLockOut(
     found.push({ isCertain, message: `${who} could no longer manage ACLs. ${effect}. ${advice}` })
   }
 
-  const nodes = losing(everybody, CLUSTER_ACTION)
-  if (nodes.length > 0 && (await mayNodesNeedAcls(client, caller !== null))) {
-    // Only nodes are granted CLUSTER_ACTION by name, and only if they are not super users.
-    const isNeeded =
-      superUsers?.length === 0 ||
-      before.some(acl => acl.operation === CLUSTER_ACTION && nodes.some(one => one.principal === acl.principal))
-    const isCertain = caller !== null && isNeeded && !everybody.some(one => allowedAfter!(one, CLUSTER_ACTION))
-    const effect = 'Brokers that are not super users need it, or they drop out of the cluster'
-    found.push({ isCertain, message: `${namesOf(nodes)} would lose cluster-action on the cluster. ${effect}` })
+  // Ottla's nodes refuse such a change themselves, because they know as which principals they connect.
+  const nodes = caller === null ? losing(everybody, CLUSTER_ACTION) : []
+  if (nodes.length > 0) {
+    const effect = 'Nodes that are not super users need it, or they drop out of the cluster'
+    found.push({ isCertain: false, message: `${namesOf(nodes)} would lose cluster-action on the cluster. ${effect}` })
   }
   if (found.length === 0) return null
   return {
     message: cause + found.map(({ message }) => message).join('. Besides, '),
     isCertain: found.some(({ isCertain }) => isCertain),
   }
-}
-
-type Judge = (caller: Caller, operation: number) => boolean
-
-/** Decides about the cluster resource as the authorizer would for a user who is not a super user. */
-function judgeBy(acls: readonly Acl[], allowsEveryone: boolean): Judge {
-  const index = new AclIndex()
-  for (const acl of acls) index.add({ ...acl, id: '' })
-  const patterns = index.patternsFor(CLUSTER, CLUSTER_NAME)
-  return ({ principal, address }, operation) => {
-    if (patterns.length === 0) return allowsEveryone
-    return isAllowing(decidingAcl(patterns, index.subjectsOf(principal, address), operation) ?? 'DefaultDeny')
-  }
-}
-
-/** Several voters must be super users to form a quorum, and a single Ottla node does not authorize itself. */
-async function mayNodesNeedAcls(client: Client, isOttla: boolean): Promise<boolean> {
-  const quorum = await describeQuorum(client).catch(nullIfFailure)
-  if (quorum === null) return true
-  return quorum.nodes.some(({ role }) => role === 'observer') || (quorum.nodes.length === 1 && !isOttla)
 }
 
 function namesOf(callers: readonly Caller[]): string {

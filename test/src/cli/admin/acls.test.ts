@@ -113,15 +113,15 @@ test('an administrator cannot lock themselves out without --force', async () => 
   await fails('acls list', 1, /CLUSTER_AUTHORIZATION_FAILED/)
 })
 
-test('brokers that are not super users cannot be cut off without --force', async () => {
+test('brokers that are not super users cannot be cut off while they run', async () => {
   await using cluster = await startCluster({ brokers: 1, options: OPEN })
-  await cluster.addNode()
+  const added = await cluster.addNode()
   const { ok, fails } = commandsFor(cluster)
-  const cutOff = /would lose cluster-action on the cluster.*add --force/
-  await fails('acls create --principal ANONYMOUS --operation alter --cluster --yes', 2, cutOff)
-  // The command cannot tell whether the brokers authenticate as this principal, so it asks.
-  await fails('acls create --principal ANONYMOUS --operation all --cluster', 2, /^Warning: .*add --yes/s)
-  await ok('acls create --principal ANONYMOUS --operation alter,cluster-action,create --cluster --yes')
+  const cutOff = /POLICY_VIOLATION.*would lose CLUSTER_ACTION.*2 as User:ANONYMOUS/
+  await fails('acls create --principal ANONYMOUS --operation alter --cluster --force', 1, cutOff)
+  await ok('acls create --principal ANONYMOUS --operation alter,cluster-action,create --cluster')
   await eventually(async () => assert.match(await ok('acls list'), /cluster-action/))
-  await fails('acls delete --cluster --operation cluster-action --yes', 2, cutOff)
+  await fails('acls delete --cluster --operation cluster-action --yes', 1, cutOff)
+  await added.stop()
+  await ok('acls delete --cluster --operation cluster-action --yes')
 })
