@@ -11,7 +11,7 @@ import type { MetadataImage } from '../../metadata/image.js'
 import { SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
 import { pauseUntil } from '../../runtime/pause.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
-import { ROTATION_GUIDE } from '../../security/node-login.js'
+import { needsLogin, ROTATION_GUIDE } from '../../security/node-login.js'
 import { quoted } from '../../security/sasl/login-steps.js'
 import type { RevokedLogins } from '../../server/revoked-logins.js'
 import type { NodePermissions } from './node-permissions.js'
@@ -166,12 +166,8 @@ export class NodeLogins implements MetadataSubscriber {
     })
   }
 
-  /** A node never logs in to itself, so it needs a login only if the cluster has another node of that kind. */
   #isNeeded({ peer }: Pick<OwnLogin, 'peer'>): boolean {
-    const { node, image } = this.#parts
-    if (peer === 'controller' && !node.roles.controller) return true
-    const { brokers, controllers } = image().cluster
-    return [...(peer === 'controller' ? controllers : brokers).keys()].some(id => id !== node.nodeId)
+    return needsLogin(this.#parts.node, this.#parts.image().cluster, peer)
   }
 
   get #hasPeers(): boolean {

@@ -9,6 +9,7 @@ import { ScramState } from '../../metadata/state/access-state.js'
 import { silentLogger } from '../../runtime/logger.js'
 import type { Millis } from '../../runtime/ports.js'
 import { tokenSecretOf } from '../delegation-token.js'
+import { needsLogin, ROTATION_GUIDE } from '../node-login.js'
 import { MECHANISM_CLASSES } from './classes.js'
 import { missingCredentials, openClientMechanism } from './client-mechanism.js'
 import { failure } from './login-steps.js'
@@ -19,6 +20,7 @@ import {
   type SaslPorts,
   type ServerLogin,
 } from './mechanism.js'
+import { isLoginAccepted } from './own-login.js'
 import { type Recipe, Replaceable } from './replaceable.js'
 import { type MetadataOnDisk, readStoredUsers } from './scram/stored-users.js'
 import { openServerMechanism } from './server-mechanism.js'
@@ -120,13 +122,40 @@ export class NodeSasl {
     const changed = [...recipes].filter(([key, recipe]) => this.#mechanisms.get(key)?.follows(recipe) !== true)
     const trial = new AbortController()
     try {
-      await Promise.all(changed.map(([, recipe]) => recipe.open(trial.signal)))
-      return null
+      const opening = changed.map(async ([key, recipe]) => [key, await recipe.open(trial.signal)] as const)
+      return await this.#findLockOut(next, new Map(await Promise.all(opening)))
     } catch (error) {
       return (error as Error).message
     } finally {
       trial.abort()
     }
+  }
+
+  /**
+   * Objects if the `changed` mechanisms break a login to other nodes that works now. A node that cannot log in cannot
+   * fetch the change that would correct its stored config.
+   */
+  async #findLockOut({ node }: BrokerConfig, changed: ReadonlyMap<string, Opened>): Promise<string | null> {
+    const { cluster, scram } = this.#parts.image()
+    const current = (key: string) => this.#mechanisms.get(key)?.value ?? undefined
+    const next = (key: string) => changed.get(key) ?? current(key)
+    for (const [peer, listenerName] of listenersOf(node)) {
+      if (listenerName === undefined || current(peer) === undefined || !needsLogin(node, cluster, peer)) continue
+      const isAccepted = (find: typeof current) => {
+        const client = find(peer) as ClientMechanism
+        const server = find(serverKey(listenerName, client.name)) as (() => ServerLogin) | undefined
+        return isLoginAccepted(client, server?.(), scram)
+      }
+      if ((await isAccepted(next)) !== false || !(await isAccepted(current))) continue
+      const { name, user } = next(peer) as ClientMechanism
+      const cause =
+        name === 'PLAIN' ? `has no user_${user} with that password` : 'has a user or password that is not stored'
+      return (
+        `this would lock the nodes out. They log in to each other with the username and password in the ${name} ` +
+        `JAAS config of listener ${listenerName}, and the new one ${cause}. See ${ROTATION_GUIDE}`
+      )
+    }
+    return null
   }
 
   /** Reopens the mechanisms whose options have changed. Resolves after the first attempts, even if they fail. */
@@ -202,11 +231,7 @@ export class NodeSasl {
         else recipes.set(serverKey(listenerName, mechanism), this.#recipe(use, purpose, this.#openServer))
       }
     }
-    const peers = [
-      ['interBroker', node.roles.broker ? node.interBrokerListenerName : undefined],
-      ['controller', node.controllerListenerNames[0]?.toUpperCase()],
-    ] as const
-    for (const [peer, listenerName] of peers) {
+    for (const [peer, listenerName] of listenersOf(node)) {
       if (listenerName === undefined || !usesSasl(node.securityProtocols.get(listenerName) ?? 'PLAINTEXT')) continue
       const mechanismOption = MECHANISM_OPTIONS[peer]
       const use = { config, listenerName, mechanism: config.get(mechanismOption), mechanismOption }
@@ -262,6 +287,14 @@ interface Use {
   readonly listenerName: string
   readonly mechanism: string
   readonly mechanismOption: string
+}
+
+/** The listeners to which a node connects. */
+function listenersOf(node: BrokerConfig['node']) {
+  return [
+    ['interBroker', node.roles.broker ? node.interBrokerListenerName : undefined],
+    ['controller', node.controllerListenerNames[0]?.toUpperCase()],
+  ] as const
 }
 
 function serverKey(listenerName: string, mechanism: string): string {
