@@ -15,8 +15,8 @@ const Report = message({
     /** What would keep it from coming back after a restart. Both texts are whole sentences. */
     lockouts: array(struct({ problem: string, fix: string })),
     /**
-     * The clients that it has refused, and that claimed to be nodes. A failed login has a `reason`. Otherwise the client
-     * has logged in as `principal`, which lacks CLUSTER_ACTION.
+     * The clients that it has refused, and that claimed to be nodes. A failed login has a `reason`. Otherwise the
+     * client has logged in as `principal`, which lacks CLUSTER_ACTION.
      */
     refusals: array(
       struct({ nodeId: int32, listener: string, address: string, reason: string, ageMs: int32, principal: string }),

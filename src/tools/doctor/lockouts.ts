@@ -34,7 +34,7 @@ export function unlistedVoterFindings(reports: readonly NodeLoginsReport[]): Fin
   return [finding]
 }
 
-/** Explains the absence of a node by a login or a request that another node has refused. Returns null if there was none. */
+/** Explains the absence of a node by a refused login or a denied request. Returns null if there was none. */
 export function refusalFinding(id: number, reports: readonly NodeLoginsReport[], isVoter: boolean): Finding | null {
   const refusals = reports.flatMap(({ nodeId: by, refusals }) => refusals.map(refusal => ({ ...refusal, by })))
   const [latest] = sortedBy(
