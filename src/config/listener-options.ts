@@ -1,5 +1,6 @@
 /** Decides whether a node reads a config that has the prefix `listener.name.<listener>.`. */
 
+import { needsAuthentication } from './binding/open-listeners.js'
 import type { BrokerConfig, NodeConfig } from './broker-config.js'
 import { type Endpoint, SECURITY_PROTOCOLS, usesSasl, usesTls } from './listeners.js'
 import { brokerOptionOf } from './options.js'
@@ -20,14 +21,19 @@ export function listenersOf(node: NodeConfig): string[] {
 }
 
 /**
- * The listeners that a node's configs may be meant for. A dedicated controller may share its file with the brokers,
- * whose listeners are then in the protocol map. The four entries of Kafka's default map show no listener, even if they
- * are written down, because most files copy them.
+ * The listeners that a node's configs may be meant for. A dedicated controller, or a broker whose clients all
+ * authenticate, may share its file with other nodes, whose listeners are then in the protocol map. The four entries of
+ * Kafka's default map show no listener, even if they are written down, because most files copy them.
  */
-export function listenersInUse({ node, staticConfig }: BrokerConfig): Pick<Endpoint, 'name' | 'securityProtocol'>[] {
+export function listenersInUse({
+  node,
+  staticConfig,
+  effective,
+}: BrokerConfig): Pick<Endpoint, 'name' | 'securityProtocol'>[] {
   const { securityProtocols } = node
   const names = [...node.listeners.map(({ name }) => name), ...node.controllerListenerNames]
-  if (!node.roles.broker && staticConfig.has('listener.security.protocol.map')) {
+  const mayShare = node.brokerListeners.every(listener => needsAuthentication(effective, listener))
+  if (mayShare && staticConfig.has('listener.security.protocol.map')) {
     const hasDefaults = SECURITY_PROTOCOLS.every(name => securityProtocols.get(name) === name)
     const written = [...securityProtocols].filter(([name, protocol]) => !hasDefaults || name !== protocol)
     names.push(node.interBrokerListenerName, ...written.map(([name]) => name))

@@ -1,6 +1,6 @@
 /** Finds security configs that have the right name, but protect nothing because another config is missing. */
 import { ACLS_WITHOUT_AUTHORIZER, refusesAcls, STANDARD_AUTHORIZER } from '../authorizer.js'
-import { isOpen } from '../binding/open-listeners.js'
+import { isOpen, needsAuthentication } from '../binding/open-listeners.js'
 import type { BrokerConfig } from '../broker-config.js'
 import { LISTENER_PREFIX, listenersInUse } from '../listener-options.js'
 import { type SecurityProtocol, usesSasl, usesTls } from '../listeners.js'
@@ -65,7 +65,11 @@ function missingAuthorizerProblems({ values, staticConfig }: BrokerConfig): Prob
 }
 
 export function protocolsInUse(config: BrokerConfig): SecurityProtocol[] {
-  return listenersInUse(config).map(({ securityProtocol }) => securityProtocol)
+  const { node, effective } = config
+  const protocols = listenersInUse(config).map(({ securityProtocol }) => securityProtocol)
+  // The brokers' SASL configs let nobody into a dedicated controller that asks for a certificate.
+  const isClosed = !node.roles.broker && node.listeners.every(listener => needsAuthentication(effective, listener))
+  return isClosed ? [...protocols, 'SASL_PLAINTEXT'] : protocols
 }
 
 function unusedProtocolProblems(config: BrokerConfig): Problem[] {

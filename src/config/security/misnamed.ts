@@ -13,7 +13,12 @@ import { findMeantConfig, GUARDS, isDefault, isSecurityConfig, wordsOf } from '.
 const NEEDLESS_PREFIX = /^((kafka|cfg|ottla|server|broker|controller)\.)+/
 const MECHANISM_PREFIX = /^(plain|scram\.sha\.\d+|oauthbearer)\./
 /** A backslash at the end of the line before, or a comma in `--override`, makes a config part of another's value. */
-const SWALLOWED = /(authorizer\.class\.name|ssl\.client\.auth)\s*=/
+const SWALLOWED = /(authorizer[._]class[._]name|ssl[._]client[._]auth)\s*=/i
+/** Matches guesses, and a name of Confluent's registry, for protecting an HTTP server. A trust store is a client's. */
+const OF_SERVER = new RegExp(
+  '^(?:(registry|console|http)\\.(?!.*truststore)(?:.*\\.)?(?:ssl|tls|https|sasl|token|password|users|acls?|auth\\w*)' +
+    '(?:\\.|$)|authentication\\.method$)',
+)
 /** No security config has a longer name. The limits bound the work for a name from the network. */
 const WORDS_MAX = 9
 const NAME_LENGTH_MAX = 300
@@ -39,6 +44,15 @@ function whyMisnamed(name: string, text: string, config: BrokerConfig): string |
     if (isHarmless(meant, text, config) || isAboutTls(name, meant, config)) return null
     const note = /[^ -~]/.test(name) ? ' Its name has an invisible or non-ASCII character.' : ''
     return `this config is not known, so it would protect nothing.${note} Did you mean ${meant}?`
+  }
+
+  const [ofServer, server = 'registry'] = OF_SERVER.exec(dotted) ?? []
+  if (ofServer !== undefined && config.effective.get(`${server}.listener`) && !/^\s*(none|false|)\s*$/i.test(text)) {
+    const advice =
+      server === 'http'
+        ? 'Set http.token'
+        : `The ${server} takes its TLS and authentication from the Kafka listener in http.login.listener.name`
+    return `this config is not known, so it would protect nothing. ${advice}`
   }
 
   if (editDistance(dotted.split('.')[0]!.replace(/name$/, ''), 'listener') <= 2)

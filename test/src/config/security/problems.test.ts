@@ -332,3 +332,24 @@ test("an open broker refuses configs that check clients, even if its controllers
   const closed = { ...broker, [MAP]: 'PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SSL' }
   assert.equal(refusalOf(closed, 'ssl.client.auth=required'), '', 'a file that is shared with the controllers')
 })
+
+test('a node whose clients all need a certificate may share the SASL configs of other nodes', () => {
+  const shared = 'ssl.client.auth=required\nsasl.enabled.mechanisms=PLAIN'
+  assert.equal(refusalOf(OPEN, `${MAP}=PLAINTEXT:SSL,CONTROLLER:SSL,EXT:SASL_SSL\n${shared}`), '')
+  assert.equal(refusalOf(CONTROLLER, `${MAP}=CONTROLLER:SSL\n${shared}`), '')
+  assert.match(refusalOf(OPEN, `${MAP}=PLAINTEXT:SSL,CONTROLLER:SSL\n${shared}`), /no listener uses SASL/)
+})
+
+test('a security config that the registry or the console lacks stops the start if that server is on', () => {
+  const serving = { ...OPEN, 'registry.listener': '8081', 'console.listener': '8080' }
+  const names = ['registry.ssl.client.auth', 'registry.token', 'registry.authentication.method', 'console.password']
+  for (const name of [...names, 'authentication.method']) {
+    assert.match(refusalOf(serving, `${name}=x`), /protect nothing/, name)
+    assert.equal(refusalOf(OPEN, `${name}=x`), '', name)
+  }
+  assert.equal(refusalOf(serving, 'registry.url=x\nregistry.ssl.truststore.location=x\nauthentication.method=NONE'), '')
+})
+
+test('a line from a shell script or a Compose file does not hide the authorizer', () => {
+  assert.match(refusalOf(OPEN, 'export=KAFKA_AUTHORIZER_CLASS_NAME=a.B'), /its value contains AUTHORIZER_CLASS_NAME/)
+})
