@@ -315,7 +315,7 @@ function addTools(program: Command): void {
     .option('-s, --standalone', 'start a dynamic quorum with this node as its only voter')
     .option('-I, --initial-controllers <list>', 'initial voters of a dynamic quorum: id@host:port:directory-id,...')
     .option('-N, --no-initial-controllers', 'join an existing dynamic quorum')
-    .option('-S, --add-scram <credential...>', 'initial SCRAM credentials')
+    .option('-S, --add-scram <credential...>', 'initial SCRAM credentials; a formatted directory gets none')
     .action(async (properties: string | undefined, options: FormatOptions) => {
       const { format } = await import('./node/format.js')
       process.exitCode = await format(properties, options)

@@ -149,7 +149,7 @@ export class SaslConnection implements Connection {
       const enabled = mechanisms.length > 0 ? mechanisms.join(', ') : 'none'
       throw new LoginRefusedError(`the listener does not accept ${mechanism.name}; its SASL mechanisms: ${enabled}`)
     }
-    const login = mechanism.begin(host)
+    const login = mechanism.begin(host, mechanisms)
     let lifetimeMs = 0
     for (let authBytes = await login.step(null); authBytes !== null; ) {
       const response = await this.#call(SaslAuthenticate, { authBytes })

@@ -5,6 +5,7 @@ import type { ClusterImage } from '../metadata/image.js'
 
 export const ROTATION_GUIDE = 'docs/operate/tls.md#rotate-the-password-of-the-nodes'
 export const NODE_ACLS_GUIDE = 'docs/operate/acls.md#acls-for-brokers-and-controllers'
+export const RECOVERY_GUIDE = 'docs/operate/tls.md#recover-a-lost-administrator-login'
 
 /**
  * The client id with which a node logs in to other nodes. It lets them tell whose login has failed. Any client can send

@@ -302,7 +302,7 @@ function addUsers(parent: Command, run: RunTask): void {
   withConfirmationFlags(parent.command('delete <users...>'))
     .description('delete the SCRAM credentials of users and close their connections; their ACLs stay')
     .addOption(mechanism())
-    .option('--force', 'delete them even if nodes log in with them, and cannot reconnect afterwards')
+    .option('--force', 'delete them even if that locks you or the nodes out')
     .action(run(users.remove))
 }
 

@@ -3,10 +3,12 @@ import {
   type Credential,
   credentials,
   deleteCredential,
+  describeUnchanged,
+  findOwnLockout,
   setPassword,
   sortForChange,
 } from '../../kafka-client/admin/users.js'
-import { missing, usage } from '../../kafka-client/failure.js'
+import { missing, nullIfFailure, usage } from '../../kafka-client/failure.js'
 import { SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
 import type { AdminSession } from './session.js'
 import { counted, table } from './table.js'
@@ -28,11 +30,14 @@ export async function set(
   const password = await readPassword(session.terminal)
   const mechanisms = SCRAM_MECHANISMS.filter(({ name }) => name === (options.mechanism ?? name))
   const rows = mechanisms.map(scram => ({ user, mechanism: scram.name, scram }))
+  // Read before the change, because users who change their own password cannot log in again.
+  const before = options.mechanism === undefined ? null : await credentials(session.client).catch(nullIfFailure)
   await session.changeEach(
     await sortForChange(session.client, rows, force),
     ({ scram }) => setPassword(session.client, user, password, scram, iterations, force),
     ({ mechanism }) => `Set the ${mechanism} password of ${user}.`,
   )
+  for (const line of describeUnchanged(rows, before ?? [])) session.terminal.note(line)
 }
 
 export async function remove(
@@ -40,12 +45,13 @@ export async function remove(
   options: { readonly mechanism?: string; readonly force?: boolean },
   names: readonly string[],
 ) {
-  const all = (await credentials(session.client)).filter(
-    ({ mechanism }) => mechanism === (options.mechanism ?? mechanism),
-  )
+  const existing = await credentials(session.client)
+  const all = existing.filter(({ mechanism }) => mechanism === (options.mechanism ?? mechanism))
   const known = new Set(all.map(({ user }) => user))
   for (const name of names) if (!known.has(name)) throw missing(`${options.mechanism ?? 'SCRAM'} user`, name, known)
   const rows = all.filter(({ user }) => names.includes(user))
+  const lockout = options.force ? null : await findOwnLockout(session.client, rows, existing)
+  if (lockout !== null) throw usage(`nothing was deleted: ${lockout}. Log in as another administrator, or add --force`)
   if (!(await session.confirm(`delete ${counted(rows.length, 'password')}`, rows, linesOf(rows)))) return
   const deleteOne = async (row: Credential) => {
     await deleteCredential(session.client, row, options.force)
@@ -53,6 +59,7 @@ export async function remove(
   }
   const sorted = await sortForChange(session.client, rows, options.force)
   await session.changeEach(sorted, deleteOne, ({ user, mechanism }) => `Deleted the ${mechanism} password of ${user}.`)
+  for (const line of describeUnchanged(rows, existing)) session.terminal.note(line)
 }
 
 /** Reads a password from a prompt or standard input. An argument would show in process lists and shell history. */

@@ -1,11 +1,12 @@
 import { readMetaProperties } from '#storage/meta-properties.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
-import { format as formatDirectories, type InitialQuorum } from '../../metadata/format/bootstrap.js'
+import { format as formatDirectories, type InitialQuorum, SCRAM_TOO_LATE } from '../../metadata/format/bootstrap.js'
 import { StorageFormatError } from '../../metadata/format/format-error.js'
 import { buildFormatOptions } from '../../metadata/format/node-format.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
+import { RECOVERY_GUIDE } from '../../security/node-login.js'
 import { complain, say } from '../output.js'
 import { advertisedHostName } from './host-name.js'
 import { loadConfig } from './load-config.js'
@@ -41,8 +42,11 @@ export async function format(file: string | undefined, options: FormatOptions): 
       ignoreFormatted: options.ignoreFormatted ?? false,
     }
     const ports = { disk: nodeDisk(), wallTime: createNodeClock().wallTime, uuid: random.uuid }
-    const { lines } = formatDirectories(buildFormatOptions(loaded.config, choices), ports)
+    const { lines, formatted } = formatDirectories(buildFormatOptions(loaded.config, choices), ports)
     for (const line of lines) say(line)
+    // The status stays 0, because entry points run this command at every start.
+    const warning = choices.addScram.length > 0 ? whyNoUserIsAdded(loaded.config, formatted) : null
+    if (warning !== null) process.stderr.write(`ottla: ${warning}\n`)
     return 0
   } catch (error) {
     if (error instanceof StorageFormatError || (error as NodeJS.ErrnoException).code !== undefined) {
@@ -50,6 +54,12 @@ export async function format(file: string | undefined, options: FormatOptions): 
     }
     throw error
   }
+}
+
+function whyNoUserIsAdded({ node }: BrokerConfig, formatted: readonly string[]): string | null {
+  if (!node.roles.controller) return '--add-scram adds no user on this node. Give the flag to the controllers.'
+  if (formatted.includes(node.metadataLogDir)) return null
+  return `${SCRAM_TOO_LATE} If no administrator can log in, see ${RECOVERY_GUIDE}.`
 }
 
 /** Returns the cluster id of the first directory that is already formatted; null if there is none. */

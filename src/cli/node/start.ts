@@ -29,6 +29,7 @@ import { complain } from '../output.js'
 import { connectAdvice } from '../own-command.js'
 import { onSignals } from '../signals.js'
 import { type Access, accessOf, bypassWarnings, describeAccess, exposureWarnings } from './exposure.js'
+import { expectFirstLogin, reportMissingLogin } from './first-login.js'
 import { advertisedHostName } from './host-name.js'
 import type { KeepingFlags } from './kept-configs.js'
 import { type ConfigChoices, isInImage, loadConfig } from './load-config.js'
@@ -186,6 +187,8 @@ export async function runBroker(
     const membership = new ClusterMembership(config, clusterId, ports.disk, logging.logger)
     let node: ProcessNode
     try {
+      // A seed file and the test controls create users without a login.
+      if (choices.seed === undefined && !config.get('http.controls.enable')) expectFirstLogin(config, ports.disk)
       loadCompressionsWhenNeeded(path => readFileSync(path), process.versions)
       node = await openNode(config, { ...ports, disk: membership.disk }, choices)
     } catch (error) {
@@ -242,6 +245,7 @@ async function serve(
   for (const warning of bypassWarnings(parts.config())) if (!warned.includes(warning)) logger.warn({}, warning)
   const notes = [
     describeAccess([ready.access], showsHint),
+    ...reportMissingLogin(parts.config(), parts.image(), logger),
     ...syncNotes(parts),
     ...node.notes,
     ...(process.connected ? [`process ${process.pid}`] : []),

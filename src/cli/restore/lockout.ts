@@ -1,13 +1,12 @@
 /** Refuses a restore after which nobody could log in, because a backup has no SCRAM passwords. */
-import { superUsersOf } from '../../config/authorizer.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { usesSasl } from '../../config/listeners.js'
 import { loginOfNode } from '../../kafka-client/dial-security.js'
 import { Failure } from '../../kafka-client/failure.js'
-import { AclResourceType } from '../../metadata/acl/acl-codes.js'
+import { addScramFlag } from '../../metadata/format/add-scram.js'
 import { SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
-import { addScramFlag } from '../../tools/backup/restore/plan.js'
 import type { RestorePlan } from '../../tools/backup/restore/plan-types.js'
+import { findMissingLogin } from '../node/first-login.js'
 import type { RestoreTarget } from './restore-target.js'
 
 export async function expectNoLockout({ records }: RestorePlan, { nodes, sharesLabel }: RestoreTarget): Promise<void> {
@@ -27,12 +26,12 @@ export async function expectNoLockout({ records }: RestorePlan, { nodes, sharesL
     throw refusal('no node', login.name, login.user!, ' with the password in the sasl.jaas.config of the nodes')
   }
 
-  const mechanisms = clientMechanismsOf(config)
-  if (mechanisms.length === 0 || mechanisms.some(name => typeOf(name) === undefined)) return
-  const administrators = administratorsOf(config, records)
-  const isAdministrator = (name: string) => administrators?.some(one => one === name || one === '*') ?? true
-  if (added.some(({ name, mechanism }) => isAdministrator(name) && mechanisms.map(typeOf).includes(mechanism))) return
-  throw refusal(added.length === 0 ? 'nobody' : 'no administrator', mechanisms[0]!, administrators?.[0] ?? 'admin')
+  const missing = findMissingLogin(config, config.node.brokerListeners, {
+    usersOf: ({ type }) => added.filter(({ mechanism }) => mechanism === type).map(({ name }) => name),
+    acls: records.flatMap(({ type, value }) => (type === 'AccessControlEntryRecord' ? value : [])),
+  })
+  if (missing === null) return
+  throw refusal(added.length === 0 ? 'nobody' : 'no administrator', missing.mechanism, missing.user)
 }
 
 function typeOf(mechanism: string): number | undefined {
@@ -52,22 +51,4 @@ function loginsOf(config: BrokerConfig) {
       return hasLogin && typeOf(config.get(option)) !== undefined ? loginOfNode(config, listener, option) : null
     }),
   )
-}
-
-/** The SASL mechanisms of the listeners for clients. A listener without SASL counts with its security protocol. */
-function clientMechanismsOf(config: BrokerConfig): string[] {
-  return config.node.brokerListeners.flatMap(({ name, securityProtocol }) =>
-    usesSasl(securityProtocol) ? config.getForListener(name, 'sasl.enabled.mechanisms') : securityProtocol,
-  )
-}
-
-/** The users who may be able to set the passwords of others. Null means all. */
-function administratorsOf(config: BrokerConfig, records: RestorePlan['records']): string[] | null {
-  if (!config.get('authorizer.class.name') || /^true$/i.test(config.get('allow.everyone.if.no.acl.found'))) return null
-  const ofAcls = records.flatMap(({ type, value }) =>
-    type === 'AccessControlEntryRecord' && value.resourceType === AclResourceType.CLUSTER ? value.principal : [],
-  )
-  const principals = [...superUsersOf(config.get('super.users')), ...ofAcls]
-  // Without any, the owner has chosen that nobody administers the cluster.
-  return principals.length === 0 ? null : principals.map(principal => principal.replace(/^User:/, ''))
 }

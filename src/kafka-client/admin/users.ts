@@ -9,8 +9,9 @@ import { DescribeUserScramCredentials } from '#protocol/messages/describe-user-s
 import { FORCE_TAG, NODE_LOGINS_TAG } from '#protocol/ottla/node-logins-tag.js'
 import { sortedBy } from '../../base/lists.js'
 import { SCRAM_MECHANISMS, type ScramMechanism, textSalt } from '../../metadata/scram-keys.js'
+import { ROTATION_GUIDE } from '../../security/node-login.js'
 import type { Client } from '../client.js'
-import { checked, nullIfFailure } from '../failure.js'
+import { checked, nullIfFailure, shellWord } from '../failure.js'
 import { BROKER_LOGINS_REQUEST } from './registrations.js'
 
 export interface Credential {
@@ -39,13 +40,51 @@ export function isOwnCredential({ mechanism: own }: Client, { user, mechanism }:
 }
 
 /**
+ * Explains why the client's user could no longer log in without the `deleted` credentials, or returns null if it could.
+ * Another credential among `existing` helps only if the listener accepts its mechanism.
+ */
+export async function findOwnLockout(
+  client: Client,
+  deleted: readonly Named[],
+  existing: readonly Named[],
+): Promise<string | null> {
+  const own = deleted.find(row => isOwnCredential(client, row))
+  if (own === undefined) return null
+  const isOwn = ({ user, mechanism }: Named, name: string) => user === own.user && mechanism === name
+  const remains = (name: string) => existing.some(row => isOwn(row, name)) && !deleted.some(row => isOwn(row, name))
+  if (client.mechanism?.offered?.().some(remains)) return null
+
+  // Whoever overrides this refusal may override that of the cluster too, so it names both consequences.
+  const isOfNodes = (await readNodeLogins(client)).some(login => isOwn(login, own.mechanism))
+  return (
+    `you are logged in with the ${own.mechanism} password of ${own.user}, and could not log in again without it` +
+    (isOfNodes ? `. Nodes use it to log in to each other, too: ${ROTATION_GUIDE}` : '')
+  )
+}
+
+/** Says which passwords among `existing` still work, although another one of the same user is among `changed`. */
+export function describeUnchanged(changed: readonly Named[], existing: readonly Named[]): string[] {
+  return existing.flatMap(({ user, mechanism }) => {
+    const ofUser = changed.filter(row => row.user === user)
+    if (ofUser.length === 0 || ofUser.some(row => row.mechanism === mechanism)) return []
+    return (
+      `Warning: the ${mechanism} password of ${user} is unchanged, and stays valid. ` +
+      `To remove it: ottla users delete ${shellWord(user)} --mechanism ${mechanism}`
+    )
+  })
+}
+
+async function readNodeLogins(client: Client): Promise<readonly Named[]> {
+  const response = await client.toAny(DescribeCluster, BROKER_LOGINS_REQUEST).catch(nullIfFailure)
+  return NODE_LOGINS_TAG.read(response ?? {})?.logins ?? []
+}
+
+/**
  * Sorts credentials for changes that take one request each. The nodes' mechanism comes first, so that a refusal leaves
  * a user unchanged. The client's own credential comes last, because it cannot log in after that change.
  */
 export async function sortForChange<T extends Named>(client: Client, rows: readonly T[], force = false): Promise<T[]> {
-  const response =
-    force || rows.length < 2 ? null : await client.toAny(DescribeCluster, BROKER_LOGINS_REQUEST).catch(nullIfFailure)
-  const logins = NODE_LOGINS_TAG.read(response ?? {})?.logins ?? []
+  const logins = force || rows.length < 2 ? [] : await readNodeLogins(client)
   return sortedBy(rows, row => {
     const same = logins.filter(({ mechanism }) => mechanism === row.mechanism)
     if (same.some(({ user }) => user === row.user)) return 0

@@ -63,6 +63,11 @@ export function scramRecord(argument: string, freshSalt: () => Buffer): Metadata
   return { type: 'UserScramCredentialRecord', version: 0, value }
 }
 
+/** The flag that adds a user, for messages. */
+export function addScramFlag(mechanism: string, user: string): string {
+  return `--add-scram '${mechanism}=[name=${/^[\w.@-]+$/.test(user) ? user : 'NAME'},password=...]'`
+}
+
 function parse(argument: string): { readonly mechanism: ScramMechanism; readonly fields: Map<string, string> } {
   const equals = argument.indexOf('=')
   if (equals < 0) throw new StorageFormatError('Failed to find equals sign in a SCRAM argument')

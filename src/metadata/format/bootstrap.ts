@@ -27,6 +27,10 @@ import { findLog } from './find-log.js'
 import { StorageFormatError, unusableDirectory } from './format-error.js'
 import { expectMounted } from './mount-points.js'
 
+export const SCRAM_TOO_LATE =
+  '--add-scram adds no user and changes no password, because the metadata directory is already formatted. ' +
+  'Use `ottla users set`.'
+
 /** The first voters of the quorum. */
 export type InitialQuorum =
   /** The voters in `controller.quorum.voters`; kraft.version 0. */
@@ -105,7 +109,8 @@ export function format(options: StorageFormatOptions, ports: FormatPorts): Forma
   const already = options.directories.find(directory => found.get(directory) !== null)
   if (already !== undefined && !options.ignoreFormatted) {
     throw new StorageFormatError(
-      `Log directory ${already} is already formatted. Use --ignore-formatted to ignore this directory and format the others.`,
+      `Log directory ${already} is already formatted. Use --ignore-formatted to ignore this directory and format the others.` +
+        (options.addScram.length > 0 && found.get(options.metadataDirectory) !== null ? ` ${SCRAM_TOO_LATE}` : ''),
     )
   }
   const empty = options.directories.filter(directory => found.get(directory) === null)

@@ -67,8 +67,10 @@ export interface ClientMechanism {
   readonly user?: string
   /** Whether a SCRAM credential accepts the password. Only the SCRAM login of a user has this method. */
   matches?(credential: Omit<ScramCredential, 'serverKey'>): Promise<boolean>
-  /** Starts a login. `host` is the server name that the client has connected to. */
-  begin(host?: string): ClientLogin
+  /** The mechanisms that the listener of the latest login accepts. Only the SCRAM login of a user has this method. */
+  offered?(): readonly string[]
+  /** Starts a login. `host` is the server name that the client has connected to, and `offered` its mechanisms. */
+  begin(host?: string, offered?: readonly string[]): ClientLogin
 }
 
 /** The SASL settings are invalid. The message names the option and the remedy, and contains no secret. */

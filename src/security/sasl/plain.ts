@@ -11,7 +11,9 @@ function digest(password: string): Buffer {
 
 /** Creates the server side of PLAIN from the passwords by user. It is stateless, so all logins can share it. */
 export function plainServer(passwords: ReadonlyMap<string, string>): ServerLogin {
-  const digests = new Map([...passwords].map(([user, password]) => [user, digest(password)]))
+  // A user with an empty password counts as removed, so that emptying a password also closes its connections.
+  const users = [...passwords].filter(([, password]) => password !== '')
+  const digests = new Map(users.map(([user, password]) => [user, digest(password)]))
   const decoy = randomBytes(32)
   return {
     hasUser: name => digests.has(name),

@@ -100,7 +100,7 @@ test('a user who deletes itself gets the response, and loses both credentials', 
   assert.equal((await peer.send(AlterUserScramCredentials, 0, request)).results[0]!.errorCode, ErrorCode.NONE)
   assert.equal(await isOpen(peer), false)
 
-  await node.commandsOf('alice', 'secret').ok('users delete alice node2 --yes')
+  await node.commandsOf('alice', 'secret').ok('users delete alice node2 --force --yes')
   assert.doesNotMatch(await node.commandsOf('admin').ok('users'), /alice|node2/)
 })
 

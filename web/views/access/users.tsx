@@ -26,8 +26,10 @@ const USERS: Kind<ScramUser> = {
   emptyHint: 'The cluster stores only SCRAM users. Users who authenticate with PLAIN, OAuth or mTLS are not listed.',
   Editor: UserDialog,
   nameOf: row => row.user,
-  warningOf: () => 'This user can no longer authenticate with SCRAM. Their open connections, ACLs and quotas stay.',
-  remove: ({ user }) => api('POST', '/api/access/users/delete', { user }),
+  warningOf: () =>
+    'Applications that authenticate with these passwords are disconnected at once, and cannot reconnect. ' +
+    "The user's delegation tokens are removed. The user's ACLs and quotas stay.",
+  remove: ({ user }, force) => api('POST', '/api/access/users/delete', { user, force }),
 }
 
 export function Users() {

@@ -1,7 +1,14 @@
 /** kafka-configs --alter. */
 import { type ConfigChange, changeAtController, withOptionHint } from '../../../kafka-client/admin/configs.js'
 import { DEFAULT_NAME, quotaResource } from '../../../kafka-client/admin/quotas.js'
-import { deleteCredential, setPassword, sortForChange } from '../../../kafka-client/admin/users.js'
+import {
+  credentials,
+  deleteCredential,
+  describeUnchanged,
+  findOwnLockout,
+  setPassword,
+  sortForChange,
+} from '../../../kafka-client/admin/users.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { Failure, nullIfFailure, usage } from '../../../kafka-client/failure.js'
 import { SCRAM_MECHANISMS } from '../../../metadata/scram-keys.js'
@@ -32,7 +39,7 @@ export function alter(args: ToolArguments, entities: readonly Entity[]): ToolTas
   let change: Change
   if (changes.some(one => /^SCRAM/i.test(one.name))) {
     if (type !== 'user' || name === '' || entities.length > 1) throw usage('a SCRAM credential needs one named user')
-    change = changeCredentials(name, changes)
+    change = changeCredentials(name, changes, args.has('force'))
   } else if (type === 'user' || type === 'client' || type === 'ip') {
     if (isToControllers) throw usage('quotas need --bootstrap-server')
     change = changeQuotas(entities, changes)
@@ -48,7 +55,7 @@ export function alter(args: ToolArguments, entities: readonly Entity[]): ToolTas
  * Checks all credentials, and then sends one request for each. Kafka's tool sends them together, which a KRaft
  * controller refuses, although many scripts from the time of ZooKeeper set both mechanisms in one command.
  */
-function changeCredentials(user: string, changes: readonly ConfigChange[]): Change {
+function changeCredentials(user: string, changes: readonly ConfigChange[], force: boolean): Change {
   const steps = changes.map(({ name, value }) => {
     const mechanism = SCRAM_MECHANISMS.find(one => one.name === name)
     if (mechanism !== undefined) return { mechanism, credential: value === null ? null : parseCredential(name, value) }
@@ -57,6 +64,11 @@ function changeCredentials(user: string, changes: readonly ConfigChange[]): Chan
   })
   return async (client, terminal) => {
     const rows = steps.map(step => ({ user, mechanism: step.mechanism.name, step }))
+    const before = (await credentials(client).catch(nullIfFailure))?.filter(row => row.user === user) ?? []
+    const deleted = rows.filter(({ step }) => step.credential === null)
+    const lockout = force ? null : await findOwnLockout(client, deleted, [...before, ...rows])
+    if (lockout !== null) throw new Failure(`nothing was changed: ${lockout}. If you mean it, add --force`)
+
     for (const { step } of await sortForChange(client, rows)) {
       const { mechanism, credential } = step
       if (credential === null) {
@@ -68,6 +80,9 @@ function changeCredentials(user: string, changes: readonly ConfigChange[]): Chan
       }
       await setPassword(client, user, credential.password, mechanism, credential.iterations)
     }
+    // Scripts create a user with one command for each mechanism, which deserves no warning.
+    const replaced = rows.some(({ mechanism }) => before.some(row => row.mechanism === mechanism)) ? rows : []
+    for (const line of describeUnchanged(replaced, before)) terminal.note(line)
   }
 }
 

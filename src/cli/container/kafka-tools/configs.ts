@@ -40,6 +40,7 @@ export const kafkaConfigs: Tool = {
     describe: 'flag',
     all: 'flag',
     alter: 'flag',
+    force: 'flag',
     'add-config': 'secret',
     'add-config-file': 'value',
     'delete-config': 'secret',

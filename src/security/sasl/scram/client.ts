@@ -26,11 +26,16 @@ export function scramClient(
     }
     return last.keys
   }
-  const client = { name: mechanism.name, begin: () => beginLogin(mechanism, user, isToken, keysOf) }
+  let lastOffered: readonly string[] = []
+  const begin: ClientMechanism['begin'] = (_host, offered = lastOffered) => {
+    lastOffered = offered
+    return beginLogin(mechanism, user, isToken, keysOf)
+  }
+  const client = { name: mechanism.name, begin }
   if (isToken) return client
   const matches: ClientMechanism['matches'] = async ({ salt, iterations, storedKey }) =>
     isSameSecret((await keysOf(Buffer.from(salt), iterations)).storedKey, storedKey)
-  return { ...client, user, matches }
+  return { ...client, user, matches, offered: () => lastOffered }
 }
 
 function beginLogin(mechanism: ScramMechanism, user: string, isToken: boolean, keysOf: KeysOf): ClientLogin {

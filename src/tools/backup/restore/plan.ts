@@ -5,7 +5,7 @@ import type { BrokerConfig } from '../../../config/broker-config.js'
 import { configuredFactor, REPLICAS_DEFAULT } from '../../../config/replica-defaults.js'
 import { ReplicaPlacer } from '../../../controller/topics/replica-placement.js'
 import { usage } from '../../../kafka-client/failure.js'
-import { scramRecord } from '../../../metadata/format/add-scram.js'
+import { addScramFlag, scramRecord } from '../../../metadata/format/add-scram.js'
 import { ResourceType } from '../../../metadata/image.js'
 import type { MetadataRecord } from '../../../metadata/record.js'
 import { MetadataState } from '../../../metadata/state/metadata-state.js'
@@ -165,10 +165,6 @@ function accessNotes({ scramUsers }: BackupManifest, secrets: readonly MetadataR
 }
 
 /** Formats the flag that adds a user. It shows the name only if that is safe to paste into a shell. */
-export function addScramFlag(mechanism: string, user: string): string {
-  return `--add-scram '${mechanism}=[name=${/^[\w.@-]+$/.test(user) ? user : 'NAME'},password=...]'`
-}
-
 /** Assigns replicas as the controller does for new topics, and then evens out their bytes with the planner. */
 function placeReplicas(
   topics: readonly UnplacedTopic[],

@@ -26,7 +26,7 @@ test('changing or deleting the password of any node is refused, and changes noth
   const before = await ok('users')
   for (const user of ['admin', 'node2']) {
     await fails(`users set ${user}`, 1, REFUSED, { input: 'other' })
-    await fails(`users delete ${user} --yes`, 1, REFUSED)
+    await nodes.commandsOf('node').fails(`users delete ${user} --yes`, 1, REFUSED)
   }
   assert.equal(await ok('users'), before)
 

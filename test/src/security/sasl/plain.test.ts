@@ -31,3 +31,7 @@ test('a damaged message fails', async () => {
     assert.equal((await server.step(message)).kind, isValid ? 'success' : 'failure', `seed ${random.seed}`)
   }
 })
+
+test('a user whose password is empty counts as removed, so its connections are closed', () => {
+  assert.equal(plainServer(new Map([['spare', '']])).hasUser!('spare'), false)
+})

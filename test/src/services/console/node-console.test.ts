@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict'
 import type { RequestOptions } from 'node:https'
 import { test } from 'node:test'
+import { ListGroups } from '#protocol/messages/list-groups.js'
 import { type EmbeddedBroker, startBroker } from '#src/index.js'
 import { OAuthClass } from '#src/security/sasl/classes.js'
+import { plainClient } from '#src/security/sasl/plain.js'
+import { peerFor } from '../../../support/cluster-client.js'
 import { bearer, webCall } from '../../../support/web-call.js'
 
+const PLAIN_MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule'
 const users = { admin: 'a', bob: 'b' }
 
 function call({ consoleUrl, ca }: EmbeddedBroker, path: string, options: RequestOptions = {}, body?: unknown) {
@@ -77,6 +81,41 @@ test('people have the permissions of their user, and lose their session with it'
   assert.equal((await call(kafka, 'access/users/delete', admin, { user: 'bob' })).status, 200)
   assert.equal((await call(kafka, 'groups', bob)).status, 401)
   assert.equal((await call(kafka, 'groups', admin)).status, 200)
+})
+
+test('people delete their own user only if they insist, and keep a mechanism that works', async () => {
+  const options = { 'sasl.enabled.mechanisms': 'SCRAM-SHA-256' }
+  await using kafka = await startBroker({ console: true, users, options })
+  const admin = await logIn(kafka, { username: 'admin', password: 'a' })
+  const other = { user: 'admin', password: 'a', mechanisms: ['SCRAM-SHA-512'], iterations: 4096 }
+  assert.equal((await call(kafka, 'access/users', admin, other)).status, 400)
+  assert.equal((await call(kafka, 'access/users/delete', admin, { user: 'admin' })).status, 409)
+  assert.equal((await call(kafka, 'groups', admin)).status, 200)
+  assert.equal((await call(kafka, 'access/users/delete', admin, { user: 'admin', force: true })).status, 200)
+  assert.equal((await call(kafka, 'groups', admin)).status, 401)
+})
+
+test('a PLAIN user with an empty password can log in nowhere', async t => {
+  const options = {
+    'sasl.enabled.mechanisms': 'PLAIN',
+    'listener.security.protocol.map': 'PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT',
+    'sasl.mechanism.inter.broker.protocol': 'PLAIN',
+    'listener.name.plaintext.plain.sasl.jaas.config': `${PLAIN_MODULE} required user_node2="" user_admin="a";`,
+    'connection.failed.authentication.delay.ms': '0',
+  }
+  await using kafka = await startBroker({ console: true, registry: true, options })
+  const attempt = async (username: string, password: string) => {
+    const security = { tls: null, mechanism: plainClient(username, password) }
+    const logInToKafka = async () => (await peerFor(t, kafka.bootstrapServers, { security })).send(ListGroups, 0, {})
+    return {
+      kafka: await logInToKafka().then(Boolean, () => false),
+      registry: (await webCall(`${kafka.registryUrl}/subjects`, { auth: `${username}:${password}` })).status === 200,
+      console: (await call(kafka, 'session', {}, { username, password })).status === 200,
+    }
+  }
+  assert.deepEqual(await attempt('admin', 'a'), { kafka: true, registry: true, console: true })
+  for (const password of ['', '""', '\0'])
+    assert.deepEqual(await attempt('node2', password), { kafka: false, registry: false, console: false })
 })
 
 test('on a TLS listener without SASL, the console is ANONYMOUS and not the node', async () => {

@@ -3,6 +3,7 @@ import { groupBy } from '../../../../base/lists.js'
 import {
   credentials,
   deleteCredential,
+  findOwnLockout,
   isOwnCredential,
   setPassword,
   sortForChange,
@@ -40,6 +41,8 @@ export async function saveUser(request: HttpRequest, context: ConsoleContext): P
   const rows = SCRAM_MECHANISMS.map(scram => ({ user, mechanism: scram.name, scram }))
   const kept = rows.filter(({ mechanism }) => mechanisms.includes(mechanism))
   const dropped = before.filter(({ mechanism }) => !mechanisms.includes(mechanism))
+  const lockout = await findOwnLockout(client, dropped, kept)
+  if (lockout !== null) throw new HttpError(400, `Keep your mechanism: ${lockout}.`)
   for (const { scram } of await sortForChange(client, kept))
     await setPassword(client, user, password, scram, iterations)
   for (const old of dropped) await deleteCredential(client, old)
@@ -51,9 +54,11 @@ export async function saveUser(request: HttpRequest, context: ConsoleContext): P
 }
 
 export async function deleteUser(request: HttpRequest, context: ConsoleContext): Promise<void> {
-  const { user } = await parseBody(request, { user: nonEmpty })
+  const { user, force } = await parseBody(request, { user: nonEmpty, force: flag })
   const own = await readUserCredentials(context, user)
   if (own.length === 0) throw new HttpError(404, `user '${user}' does not exist`)
+  const lockout = force ? null : await findOwnLockout(context.client, own, own)
+  if (lockout !== null) throw new HttpError(409, `This is your own user: ${lockout}.`)
   for (const credential of await sortForChange(context.client, own)) await deleteCredential(context.client, credential)
   // A user who has deleted itself cannot look any more.
   if (own.some(credential => isOwnCredential(context.client, credential))) return
