@@ -42,6 +42,12 @@ export class NodeSecurity {
   #current: BrokerConfig
   #tls: NodeTls | null = null
   #sasl: NodeSasl | null = null
+  /**
+   * The login at controllers from the static configs, until the metadata is published. The dynamic configs on this
+   * node's disk may have a wrong password, whose correction the node can fetch only after a login. So each refusal
+   * switches between the two.
+   */
+  #staticLogin: { readonly mechanism: ClientMechanism; isTried: boolean } | null = null
   #replacesSilent: boolean
   #isClosed = false
 
@@ -81,7 +87,9 @@ export class NodeSecurity {
       // metadata is published. Otherwise a replaced password or trust store would work again during the start.
       if (controllerListenerNames.some(name => this.#protocolOf(name) !== 'PLAINTEXT')) {
         const stored = withStoredOptions(config, metadata.stored().storedRecords())
+        const mechanism = this.#sasl?.controller
         if (stored !== null) void this.onOptions(stored)
+        if (stored !== null && mechanism?.user !== undefined) this.#staticLogin = { mechanism, isTried: false }
       }
     } finally {
       if (this.#isClosed) this.close()
@@ -165,6 +173,7 @@ export class NodeSecurity {
   /** Applies changed options. Resolves when the new SASL settings are in effect, or have failed. */
   async onOptions(config: BrokerConfig): Promise<void> {
     this.#current = config
+    this.#staticLogin = null
     this.#replacesSilent = config.get('sick.broker.timeout.ms') > 0
     this.#tls?.onOptions(config)
     await this.#sasl?.onOptions(config)
@@ -186,15 +195,22 @@ export class NodeSecurity {
     const { network, clock, logger } = this.#ports
     const protocol = this.#protocolOf(listenerName)
     const refusals = new OnceLog(clock, (fields, message) => logger.error(fields, message))
+    const staticLogin = () => (peer === 'controller' ? this.#staticLogin : null)
+    const login = () => (staticLogin()?.isTried ? staticLogin()!.mechanism : this.#sasl![peer])
+    const onRefused = (): void => {
+      refusals.warn({ listener: listenerName }, explainRefusal(listenerName, login()))
+      const other = staticLogin()
+      if (other !== null) other.isTried = !other.isTried
+    }
     const dialer = createDialer({
       network,
       clock,
       clientId: nodeClientId(this.#config.node.nodeId),
-      onRefused: () => refusals.warn({ listener: listenerName }, explainRefusal(listenerName, this.#sasl![peer])),
+      onRefused,
       log: new OnceLog(clock, (fields, message) => logger.warn({ ...fields, listener: listenerName }, message)),
       security: () => ({
         tls: usesTls(protocol) ? this.#tls!.client(listenerName) : null,
-        mechanism: usesSasl(protocol) ? this.#sasl![peer] : null,
+        mechanism: usesSasl(protocol) ? login() : null,
       }),
     })
     return {
@@ -216,7 +232,8 @@ function explainRefusal(listenerName: string, mechanism: ClientMechanism | null)
   const login = `${name} login${user === undefined ? '' : ` as user ${quoted(user)}`}`
   return (
     `another node refuses this node's ${login} on listener ${listenerName}. ` +
-    `Check that ${option} has credentials that all nodes accept. This node keeps trying. See ${ROTATION_GUIDE}`
+    `Check that ${option} has credentials that all nodes accept, in the properties file and in any dynamic config. ` +
+    `This node keeps trying. See ${ROTATION_GUIDE}`
   )
 }
 

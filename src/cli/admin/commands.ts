@@ -297,7 +297,7 @@ function addUsers(parent: Command, run: RunTask): void {
       integer(SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX),
       SCRAM_ITERATIONS_MIN,
     )
-    .option('--force', 'change it even if nodes log in with it, and cannot reconnect afterwards')
+    .option('--force', 'set it even if that locks nodes out, or if the name begins with User:')
     .action(run(users.set))
   withConfirmationFlags(parent.command('delete <users...>'))
     .description('delete the SCRAM credentials of users and close their connections; their ACLs stay')

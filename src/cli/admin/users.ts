@@ -27,6 +27,11 @@ export async function set(
   user: string,
 ) {
   const { iterations, force } = options
+  if (user.startsWith('User:') && !force) {
+    throw usage(
+      `only ACLs have the prefix User:, so write '${user.slice('User:'.length)}'. If you mean it, add --force`,
+    )
+  }
   const password = await readPassword(session.terminal)
   const mechanisms = SCRAM_MECHANISMS.filter(({ name }) => name === (options.mechanism ?? name))
   const rows = mechanisms.map(scram => ({ user, mechanism: scram.name, scram }))
@@ -37,7 +42,7 @@ export async function set(
     ({ scram }) => setPassword(session.client, user, password, scram, iterations, force),
     ({ mechanism }) => `Set the ${mechanism} password of ${user}.`,
   )
-  for (const line of describeUnchanged(rows, before ?? [])) session.terminal.note(line)
+  for (const line of describeUnchanged(session.client, rows, before ?? [])) session.terminal.note(line)
 }
 
 export async function remove(
@@ -59,7 +64,7 @@ export async function remove(
   }
   const sorted = await sortForChange(session.client, rows, options.force)
   await session.changeEach(sorted, deleteOne, ({ user, mechanism }) => `Deleted the ${mechanism} password of ${user}.`)
-  for (const line of describeUnchanged(rows, existing)) session.terminal.note(line)
+  for (const line of describeUnchanged(session.client, rows, existing)) session.terminal.note(line)
 }
 
 /** Reads a password from a prompt or standard input. An argument would show in process lists and shell history. */

@@ -63,8 +63,8 @@ export async function findOwnLockout(
 }
 
 /** Says which passwords among `existing` still work, although another one of the same user is among `changed`. */
-export function describeUnchanged(changed: readonly Named[], existing: readonly Named[]): string[] {
-  return existing.flatMap(({ user, mechanism }) => {
+export function describeUnchanged(client: Client, changed: readonly Named[], existing: readonly Named[]): string[] {
+  const lines = existing.flatMap(({ user, mechanism }) => {
     const ofUser = changed.filter(row => row.user === user)
     if (ofUser.length === 0 || ofUser.some(row => row.mechanism === mechanism)) return []
     return (
@@ -72,6 +72,10 @@ export function describeUnchanged(changed: readonly Named[], existing: readonly 
       `To remove it: ottla users delete ${shellWord(user)} --mechanism ${mechanism}`
     )
   })
+  // The cluster does not list its PLAIN users, so only the client's own is known.
+  const plain = changed.find(({ user }) => isOwnCredential(client, { user, mechanism: 'PLAIN' }))
+  if (plain === undefined) return lines
+  return [...lines, `Warning: the PLAIN password of ${plain.user} stays valid. It is in the JAAS config of the nodes.`]
 }
 
 async function readNodeLogins(client: Client): Promise<readonly Named[]> {

@@ -82,7 +82,7 @@ function changeCredentials(user: string, changes: readonly ConfigChange[], force
     }
     // Scripts create a user with one command for each mechanism, which deserves no warning.
     const replaced = rows.some(({ mechanism }) => before.some(row => row.mechanism === mechanism)) ? rows : []
-    for (const line of describeUnchanged(replaced, before)) terminal.note(line)
+    for (const line of describeUnchanged(client, replaced, before)) terminal.note(line)
   }
 }
 

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { PassThrough } from 'node:stream'
-import { type TestContext, test } from 'node:test'
+import { describe, type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { AlterUserScramCredentials } from '#protocol/messages/alter-user-scram-credentials.js'
+import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
+import { ResourceType } from '#src/metadata/image.js'
 import { SCRAM_MECHANISMS } from '#src/metadata/scram-keys.js'
 import { scramClient } from '#src/security/sasl/scram/client.js'
 import { peerFor } from '../../../support/cluster-client.js'
@@ -123,6 +125,34 @@ test('a node that is only a controller protects its password, and reports throug
   assert.match(findings.find(({ id }) => id === 'node-locked-out')!.problem, /"node2" has another password/)
 })
 
+/** Sets a dynamic config of node 2. */
+async function setOnNode2(t: TestContext, address: string, name: string, value: string | null) {
+  const configs = [{ name, value, configOperation: value === null ? 1 : 0 }]
+  const request = {
+    resources: [{ resourceType: ResourceType.BROKER, resourceName: '2', configs }],
+    validateOnly: false,
+  }
+  const { responses } = await (await logIn(t, address, 'admin')).send(IncrementalAlterConfigs, 1, request)
+  return responses[0]!.errorMessage ?? ''
+}
+
+test('a node whose stored dynamic config has a wrong password comes back with that of its file', async t => {
+  const nodes = await startSaslNodes(
+    t,
+    id => ({ ...scramLogin('node'), ...(id === 2 && { 'process.roles': 'broker' }) }),
+    [1, 2],
+  )
+  const name = 'listener.name.controller.scram-sha-512.sasl.jaas.config'
+  const wrong = scramLogin('node2', 'wrong')[name]!
+
+  // A controller cannot check the configs of another node.
+  assert.equal(await setOnNode2(t, nodes.addressOf(1, true), name, wrong), '')
+  await nodes.catchUp()
+  await nodes.stop(2)
+  assert.equal(await setOnNode2(t, nodes.addressOf(1, true), name, null), '')
+  await nodes.start(2)
+})
+
 /** Runs the steps of a rotation while a client writes. Each record must be acknowledged and stored. */
 async function whileWriting(
   nodes: Nodes,
@@ -151,28 +181,31 @@ async function whileWriting(
   assert.equal(new Set(values).size, count)
 }
 
-test('the guide rotates a SCRAM password while a client writes', async t => {
-  const nodes = await startSaslNodes(t, () => scramLogin('node'))
-  const { ok } = nodes.commandsOf('admin')
-  await whileWriting(nodes, async roll => {
-    await ok('users set node2', { input: 'rotated' })
-    await roll(scramLogin('node2', 'rotated'))
-    await ok('users delete node --yes')
+// A rolling restart mostly waits, so the two run side by side.
+describe('rotations', { concurrency: true }, () => {
+  test('the guide rotates a SCRAM password while a client writes', async t => {
+    const nodes = await startSaslNodes(t, () => scramLogin('node'))
+    const { ok } = nodes.commandsOf('admin')
+    await whileWriting(nodes, async roll => {
+      await ok('users set node2', { input: 'rotated' })
+      await roll(scramLogin('node2', 'rotated'))
+      await ok('users delete node --yes')
+    })
+    await assert.rejects(logIn(t, nodes.addressOf(1), 'node'), /invalid credentials/)
   })
-  await assert.rejects(logIn(t, nodes.addressOf(1), 'node'), /invalid credentials/)
-})
 
-test('the guide rotates the password of the secured Compose file while a client writes', async t => {
-  const jaas = /&nodes-and-admin >-\n([^;]+;)/.exec(readFileSync('docker-compose.secure.yml', 'utf8'))![1]!
-  const loginWith = (variables: Record<string, string>) => {
-    const all: Record<string, string> = { ADMIN_PASSWORD: 'admin-secret', ...variables }
-    const text = jaas.replace(/\$\{(\w+)(?::-([^}]*)|:\?[^}]*)?\}/g, (_, name, fallback) => all[name] ?? fallback)
-    return nodeLogin('PLAIN', text.replace(/\s+/g, ' ').trim())
-  }
-  const nodes = await startSaslNodes(t, () => loginWith({ NODE_PASSWORD: 'old' }))
-  await whileWriting(nodes, async roll => {
-    await roll(loginWith({ NODE_PASSWORD: 'old', SPARE_PASSWORD: 'new' }))
-    await roll(loginWith({ NODE_USER: 'node2', NODE_PASSWORD: 'new', SPARE_USER: 'node', SPARE_PASSWORD: 'old' }))
-    await roll(loginWith({ NODE_USER: 'node2', NODE_PASSWORD: 'new' }))
+  test('the guide rotates the password of the secured Compose file while a client writes', async t => {
+    const jaas = /&nodes-and-admin >-\n([^;]+;)/.exec(readFileSync('docker-compose.secure.yml', 'utf8'))![1]!
+    const loginWith = (variables: Record<string, string>) => {
+      const all: Record<string, string> = { ADMIN_PASSWORD: 'admin-secret', ...variables }
+      const text = jaas.replace(/\$\{(\w+)(?::-([^}]*)|:\?[^}]*)?\}/g, (_, name, fallback) => all[name] ?? fallback)
+      return nodeLogin('PLAIN', text.replace(/\s+/g, ' ').trim())
+    }
+    const nodes = await startSaslNodes(t, () => loginWith({ NODE_PASSWORD: 'old' }))
+    await whileWriting(nodes, async roll => {
+      await roll(loginWith({ NODE_PASSWORD: 'old', SPARE_PASSWORD: 'new' }))
+      await roll(loginWith({ NODE_USER: 'node2', NODE_PASSWORD: 'new', SPARE_USER: 'node', SPARE_PASSWORD: 'old' }))
+      await roll(loginWith({ NODE_USER: 'node2', NODE_PASSWORD: 'new' }))
+    })
   })
 })

@@ -32,6 +32,10 @@ test('a password has one line, and deleting it needs consent', async () => {
   assert.doesNotMatch(await ok('users'), /bob/)
 })
 
+test('a principal is not taken for a user name', async () => {
+  await fails('users set User:carol', 2, /write 'carol'/, { input: 'hush' })
+})
+
 test('a change of one mechanism says that the password of the other stays valid', async () => {
   const warningOf = async (line: string) => (await run(line, { input: 'hush' })).stderr
   const stays = /the SCRAM-SHA-256 password of eve is unchanged.*users delete eve --mechanism SCRAM-SHA-256/

@@ -110,7 +110,10 @@ for (const [credential, victim] of [
 
     const [ofNode, ofClient] = propertiesAfter('### Recover a lost administrator login', 'tls.md')
     const rescue = () => commandsWith(ADMIN_CONFIG + ofClient)
-    await run(secured + ofNode, () => rescue().ok('users set admin', { input: 'admin-secret' }))
+    await run(secured + ofNode, async () => {
+      const { stderr } = await rescue().run('users set admin', { input: 'admin-secret' })
+      assert.match(stderr, /^Warning: the PLAIN password of admin stays valid/)
+    })
     const after = await run(secured, async () => {
       await commandsWith(ADMIN_CONFIG).ok('acls list')
       assert.match((await rescue().run('users')).stderr, /does not accept PLAIN/)

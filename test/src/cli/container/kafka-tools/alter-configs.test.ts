@@ -3,7 +3,9 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { renderProperties } from '#src/config/properties.js'
 import { startBroker } from '#src/index.js'
+import { clientLogin } from '../../../../support/network/sasl-nodes.js'
 import { scratchFolder } from '../../../../support/system/scratch-folder.js'
 import { runScript } from './support.js'
 
@@ -30,6 +32,32 @@ test('a credential from a file is deleted, but only once', async () => {
   assert.equal((await configs('--alter --user bo --delete-config SCRAM-SHA-512')).code, 0)
   assert.equal(await described('--user bo'), '')
   assert.equal((await configs('--alter --user bo --delete-config SCRAM-SHA-512')).code, 1)
+})
+
+test('the credential of the caller is deleted only with --force, and a change names the one that stays', async () => {
+  await using secured = await startBroker({
+    users: { admin: 'admin-secret' },
+    options: { 'sasl.enabled.mechanisms': 'SCRAM-SHA-512' },
+  })
+  const file = join(folder, 'admin.properties')
+  writeFileSync(file, renderProperties(Object.entries(clientLogin('admin')), []))
+  const alter = (...words: string[]) =>
+    runScript('configs', [
+      '--bootstrap-server',
+      secured.bootstrapServers,
+      '--command-config',
+      file,
+      '--alter',
+      '--user',
+      'admin',
+      ...words,
+    ])
+  assert.match(
+    (await alter('--add-config', 'SCRAM-SHA-256=[password=x]')).stderr,
+    /SCRAM-SHA-512 password of admin is unchanged/,
+  )
+  assert.match((await alter('--delete-config', 'SCRAM-SHA-512')).stderr, /could not log in again.*--force/)
+  assert.equal((await alter('--delete-config', 'SCRAM-SHA-512', '--force')).code, 0)
 })
 
 test('a mistake changes nothing, and its message has no part of the password', async () => {
