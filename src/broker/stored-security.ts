@@ -58,6 +58,12 @@ export function storedSecurityChecks({ config, logger, stopServing }: StoredSecu
       if (problem !== undefined) {
         throw new ConfigError(`${describeProblem(problem, 'a stored dynamic config')}. The properties file can set it`)
       }
+      if (image.acls.entries.size > 0 && config().get('authorizer.class.name') === '') {
+        logger.warn(
+          {},
+          `this node ignores the cluster's ACLs and allows everything, as ${ACLS_WITHOUT_AUTHORIZER} says`,
+        )
+      }
       // This is no reason to stop: a cluster that moves to SCRAM must create its users before it can ask for them.
       if (hasUnusedUsers(config(), image)) {
         logger.warn({}, 'the cluster has SCRAM users, but no listener of this node uses SASL, so none asks for them')

@@ -23,6 +23,7 @@ const FACTORS = [
 
 /** Options that should be equal on all brokers. Otherwise a request's result depends on the broker. */
 const SAME_EVERYWHERE = [
+  'authorizer.class.name',
   'auto.create.topics.enable',
   'default.replication.factor',
   'log.cleanup.policy',

@@ -8,6 +8,7 @@ import { MetadataState } from '#src/metadata/state/metadata-state.js'
 import { keepingLogger } from '../../support/quiet-logger.js'
 import { scratchFolder } from '../../support/system/scratch-folder.js'
 import { commandsFor } from '../cli/admin/run.js'
+import { diagnose } from '../cli/doctor/setups.js'
 import { nodeConfig } from '../controller/support.js'
 import { userRecord } from '../security/sasl/support.js'
 
@@ -59,6 +60,17 @@ test('a running node without an authorizer stops serving when an ACL arrives, as
   node.image.replay({ type: 'AccessControlEntryRecord', version: 0, value })
   assert.throws(publish, REFUSAL)
   assert.equal(node.isServing, false)
+})
+
+test('the doctor names a broker that ignores the ACLs of the others, and so does its log', async () => {
+  const logger = keepingLogger()
+  const nodeOptions = (nodeId: number) => (nodeId === 1 ? AUTHORIZER : IGNORES_ACLS)
+  await using cluster = await startCluster({ brokers: 1, nodeOptions, logger })
+  await commandsFor(cluster).ok(`acls create ${ACL}`)
+  await cluster.addNode()
+  assert.ok(logger.lines.some(({ message }) => /ignores the cluster's ACLs/.test(message)))
+  const { causes } = await diagnose(cluster.brokers[0]!)
+  assert.ok(causes.some(({ problem }) => /^authorizer.class.name differs/.test(problem)))
 })
 
 test('SCRAM users without a SASL listener cause only a warning, because they must exist before it does', () => {
