@@ -68,9 +68,10 @@ export class NodeLogins implements MetadataSubscriber {
 
   async report(): Promise<NodeLoginsReport> {
     const { node, security } = this.#parts
-    const ofStores = (security.tls?.findRestartProblems(this.#hasPeers) ?? []).map(({ listenerName, problem }) => ({
+    const peers = { interBroker: this.#isNeeded({ peer: 'interBroker' }), controller: this.#hasPeers }
+    const ofStores = (security.tls?.findRestartProblems(peers) ?? []).map(({ listenerName, problem }) => ({
       problem: `The TLS stores of listener ${listenerName} are unusable: ${problem}.`,
-      fix: 'Correct the key store or the trust store. The node reloads them without a restart.',
+      fix: 'Correct the key store or the trust store, or put the previous files back. The node reloads them without a restart.',
     }))
     return {
       nodeId: node.nodeId,

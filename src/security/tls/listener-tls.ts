@@ -13,6 +13,7 @@ import {
   identityWarnings,
   isTrustedBy,
   replacementProblem,
+  trustProblem,
 } from './store-checks.js'
 import { readStoreFiles, type StoreDisk, type StoreFiles } from './store-files.js'
 import { matchesKey, openStores, type Stores } from './stores.js'
@@ -38,6 +39,9 @@ export interface ListenerUse {
   readonly connects: boolean
   readonly advertisedHost: string | null
 }
+
+/** Whether other nodes use the inter-broker listener, and the controller listener. */
+export type ListenerPeers = Readonly<Record<'interBroker' | 'controller', boolean>>
 
 export interface ListenerTlsPorts {
   readonly clock: Clock
@@ -129,12 +133,14 @@ export class ListenerTls {
   }
 
   /** Tells why the store files, as they are now, would fail the next start or the connections from other nodes. */
-  findRestartProblem(hasPeers: boolean): string | null {
-    const { listens, connects } = this.#use
+  findRestartProblem(peers: ListenerPeers): string | null {
+    const { listens, connects, isInterBroker } = this.#use
     try {
       const files = readStoreFiles(this.#values, this.#ports.disk)
       const { stores } = files.version === this.#loaded.version ? this.#loaded : this.#load(this.#values, files)
-      return hasPeers && listens && connects ? findUnusableIdentity(stores, this.#ports.clock.wallTime()) : null
+      if (!connects || !(isInterBroker ? peers.interBroker : peers.controller)) return null
+      const unusable = listens ? findUnusableIdentity(stores, this.#ports.clock.wallTime()) : null
+      return unusable ?? trustProblem(this.#loaded.stores, stores)
     } catch (error) {
       return (error as Error).message
     }
@@ -254,19 +260,10 @@ export class ListenerTls {
 
   #checkReplacement({ stores, values }: Loaded): void {
     const current = this.#loaded.stores
-    const problem = replacementProblem(current, stores, values, this.#ports.clock.wallTime())
+    const problem =
+      replacementProblem(current, stores, values, this.#ports.clock.wallTime()) ??
+      (this.#use.connects ? trustProblem(current, stores) : null)
     if (problem !== null) throw new Error(problem)
-    // On the inter-broker listener, old and new stores must trust each other, because other brokers probably still use
-    // the old ones. Skip this check if the old trust store does not even accept the old certificate.
-    if (!this.#use.isInterBroker || !isTrustedBy(current, current)) return
-    if (!isTrustedBy(stores, current)) {
-      throw new Error(
-        'the current trust store does not accept the new certificate; first add its authority on all nodes',
-      )
-    }
-    if (!isTrustedBy(current, stores)) {
-      throw new Error('the new trust store does not accept the current certificate; first replace it on all nodes')
-    }
   }
 
   #warnAboutStores(): void {

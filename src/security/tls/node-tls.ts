@@ -6,7 +6,7 @@ import { subjectOf } from '../../runtime/x509/certificate.js'
 import { distinguishedName } from '../../runtime/x509/distinguished-name.js'
 import { ANONYMOUS, type Principal, userPrincipal } from '../principal.js'
 import { jvmWarnings } from './jvm-properties.js'
-import { ListenerTls, type ListenerUse } from './listener-tls.js'
+import { type ListenerPeers, ListenerTls, type ListenerUse } from './listener-tls.js'
 import { listenerPrefix } from './ssl-values.js'
 import type { StoreDisk } from './store-files.js'
 
@@ -119,10 +119,10 @@ export class NodeTls {
     }
   }
 
-  /** Lists what is wrong with the stores that a restart would load. `hasPeers` is false for a single node. */
-  findRestartProblems(hasPeers: boolean): { readonly listenerName: string; readonly problem: string }[] {
+  /** Lists what is wrong with the stores that a restart would load. */
+  findRestartProblems(peers: ListenerPeers): { readonly listenerName: string; readonly problem: string }[] {
     return [...this.#listeners].flatMap(([listenerName, listener]) => {
-      const problem = listener.findRestartProblem(hasPeers)
+      const problem = listener.findRestartProblem(peers)
       return problem === null ? [] : { listenerName, problem }
     })
   }

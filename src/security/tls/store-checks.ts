@@ -70,6 +70,19 @@ export function isTrustedBy(own: Stores, { trusted }: Stores): boolean {
   )
 }
 
+/**
+ * Returns why nodes with the `current` stores and nodes with the `next` ones would refuse each other, or null. Other
+ * nodes probably still use stores like the current ones. Those tell nothing if they do not even trust themselves.
+ */
+export function trustProblem(current: Stores, next: Stores): string | null {
+  if (!isTrustedBy(current, current)) return null
+  if (!isTrustedBy(next, current)) {
+    return 'the current trust store does not accept the new certificate; first add its authority on all nodes'
+  }
+  if (isTrustedBy(current, next)) return null
+  return 'the new trust store does not accept the current certificate; first replace it on all nodes'
+}
+
 /** Returns why the `next` stores must not replace the `current` stores on a running node, or null if they may. */
 export function replacementProblem(current: Stores, next: Stores, values: SslValues, now: Millis): string | null {
   if (current.identities.length === 0 && next.identities.length > 0) {

@@ -32,6 +32,8 @@ function keyStore(request: Partial<CertificateRequest> = {}, issuer = authority)
   return key + chain
 }
 
+const PEERS = { interBroker: true, controller: true }
+const NO_PEERS = { interBroker: false, controller: false }
 const MISMATCHED = otherAuthority.key + authority.issue({ ...LIFETIME, name: 'node', hosts: HOSTS }).chain
 const settingsOf = (context: TlsContext) => (context as TlsContext & { settings: TlsSettings }).settings
 
@@ -249,7 +251,7 @@ test('stores that would fail after a restart are reported, but a replacement tha
   const { tls, files, clock } = await open()
   const findProblems = (hasPeers = true) =>
     tls
-      .findRestartProblems(hasPeers)
+      .findRestartProblems(hasPeers ? PEERS : NO_PEERS)
       .map(({ problem }) => problem)
       .join()
   files['node.pem'] = keyStore({ name: 'renamed' })
@@ -262,4 +264,45 @@ test('stores that would fail after a restart are reported, but a replacement tha
   clock.epochMs += (LIFETIME.days + 1) * DAY_MS
   assert.match(findProblems(), /expired on/)
   assert.equal(findProblems(false), '')
+})
+
+/** A node that is only a controller. */
+const CONTROLLER = {
+  ...Object.fromEntries(Object.entries(OPTIONS).filter(([name]) => name !== 'inter.broker.listener.name')),
+  'process.roles': 'controller',
+  'node.id': '2',
+  listeners: 'CONTROLLER://localhost:9093',
+  'listener.security.protocol.map': 'CONTROLLER:SSL',
+}
+
+for (const [listener, base] of [
+  ['INNER', OPTIONS],
+  ['CONTROLLER', CONTROLLER],
+] as const) {
+  test(`listener ${listener} refuses and reports stores of another authority, unless it is rotated in`, async () => {
+    const { tls, files, clock, takeLog } = await open({}, keyStore(), {}, base)
+    const replace = async (path: string, text: string) => {
+      files[path] = text
+      await clock.advance(2000)
+      return `${takeLog()} | ${tls.findRestartProblems(PEERS)[0]?.problem ?? 'safe'}`
+    }
+    const [old, renewed] = [files['node.pem']!, keyStore({}, otherAuthority)]
+    assert.match(await replace('node.pem', renewed), /^keeping the current.* \| .*first add its authority/)
+    assert.deepEqual(tls.findRestartProblems(NO_PEERS), [])
+    files['node.pem'] = old
+    assert.match(await replace('ca.pem', otherAuthority.certificate), /^keeping the current.* \| .*first replace it/)
+
+    const reloaded = 'reloaded the TLS stores | safe'
+    assert.equal(await replace('ca.pem', authority.certificate + otherAuthority.certificate), reloaded)
+    assert.equal(await replace('node.pem', renewed), reloaded)
+    assert.equal(await replace('ca.pem', otherAuthority.certificate), reloaded)
+  })
+}
+
+test('a controller whose trust store never accepted its own certificate can renew it', async () => {
+  const { tls, files, clock, takeLog } = await open({}, keyStore({}, otherAuthority), {}, CONTROLLER)
+  files['node.pem'] = keyStore({}, otherAuthority)
+  assert.deepEqual(tls.findRestartProblems(PEERS), [])
+  await clock.advance(2000)
+  assert.equal(takeLog(), 'reloaded the TLS stores')
 })
