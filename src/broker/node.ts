@@ -178,7 +178,8 @@ export class Node {
     this.#watches.start()
     this.#setAside.start()
 
-    await this.#security.open({ image: this.#image, stored: () => this.#quorum })
+    const peerLogins = () => this.#logins.listPeerLogins()
+    await this.#security.open({ image: this.#image, stored: () => this.#quorum, peerLogins })
     const tiering = this.#broker?.openTiering()
     if (tiering != null) await tiering
     void this.#openDirectories.search()

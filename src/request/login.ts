@@ -49,6 +49,8 @@ export class Login {
   nodeId: number | null = null
   /** The API key of the latest request after the login; -1 before the first. */
   lastApiKey = -1
+  /** The hash of the password after a PLAIN login, and otherwise null. */
+  passwordDigest: Buffer | null = null
   readonly #host: LoginHost
   #state: 'versions' | 'handshake' | 'exchange' | 'complete' | 'failed' = 'versions'
   #requests = 0
@@ -176,6 +178,7 @@ export class Login {
     if (revocation !== null) return this.#refuse(revocation, null)
 
     this.#findRevocation = findRevocation
+    this.passwordDigest = step.passwordDigest ?? null
     const credentialMs = expiresAt === null ? Infinity : Math.max(0, Math.floor(expiresAt - host.wallTime()))
     const lifetimeMs = Math.min(credentialMs, this.#sessionMsMax)
     this.#expiresAt = host.now() + lifetimeMs

@@ -7,6 +7,7 @@ import type { Logger } from '../runtime/ports.js'
 import { counted } from '../runtime/text.js'
 import type { Authorizer } from '../security/acl/authorizer.js'
 import { quoted } from '../security/sasl/login-steps.js'
+import type { PeerLogin } from '../security/sasl/mechanism.js'
 import type { ServerConnection } from './connection.js'
 
 /** The APIs with which a client can revoke its own credential. Their responses reveal nothing but the outcome. */
@@ -71,6 +72,16 @@ export class RevokedLogins {
       if (!connection.closed && !connection.isClosedByClient && this.#isOfNode(connection)) return true
     }
     return false
+  }
+
+  /** Lists the PLAIN logins with which other nodes are connected. */
+  listPlainLoginsOfNodes(): PeerLogin[] {
+    return [...this.#parts.connections()].flatMap(connection => {
+      const { login, listenerName, session, closed, isClosedByClient } = connection
+      if (login === null || login.passwordDigest === null) return []
+      if (closed || isClosedByClient || !this.#isOfNode(connection)) return []
+      return { nodeId: login.nodeId, listenerName, user: session.principal.name, passwordDigest: login.passwordDigest }
+    })
   }
 
   /** Kafka's nodes do not name themselves when they log in, so their requests count too. */

@@ -13,6 +13,7 @@ import { pauseUntil } from '../../runtime/pause.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import { needsLogin, ROTATION_GUIDE } from '../../security/node-login.js'
 import { quoted } from '../../security/sasl/login-steps.js'
+import type { PeerLogin } from '../../security/sasl/mechanism.js'
 import type { RevokedLogins } from '../../server/revoked-logins.js'
 import type { NodePermissions } from './node-permissions.js'
 import type { OwnRequests } from './own-requests.js'
@@ -91,6 +92,11 @@ export class NodeLogins implements MetadataSubscriber {
     })
     const ofOthers = asksBrokers ? this.#askBrokers(changes) : []
     return [...inUse, ...(await this.findOwnLockouts(changes)), ...(await ofOthers)]
+  }
+
+  /** Any client can claim to be a node, so a single node believes none. */
+  listPeerLogins(): PeerLogin[] {
+    return this.#hasPeers ? this.#parts.revoked.listPlainLoginsOfNodes() : []
   }
 
   /** A password that is wrong already needs no protection. So a change that was forced once can be repeated. */

@@ -64,7 +64,7 @@ export class NodeSecurity {
   }
 
   /** Reads keys, certificates and login settings. Rejects with a message for the operator. */
-  async open(metadata: Pick<NodeSaslParts, 'image' | 'stored'>): Promise<void> {
+  async open(metadata: Pick<NodeSaslParts, 'image' | 'stored' | 'peerLogins'>): Promise<void> {
     const config = this.#config
     const { listeners, controllerListenerNames } = config.node
     const names = [...listeners.map(({ name }) => name), ...controllerListenerNames.slice(0, 1)]

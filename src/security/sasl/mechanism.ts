@@ -21,6 +21,8 @@ export type LoginStep =
       readonly expiresAt: Millis | null
       /** Tells why the stored credential of this login has ended since, or returns null if it has not. */
       readonly findRevocation?: () => string | null
+      /** The hash of a PLAIN password. It tells later whether changed configs would accept the same login. */
+      readonly passwordDigest?: Buffer
     }
   | {
       readonly kind: 'failure'
@@ -33,8 +35,16 @@ export type LoginStep =
 /** The server's side of one login. It does not throw for any input. */
 export interface ServerLogin {
   step(message: Buffer): LoginStep | Promise<LoginStep>
-  /** Whether a user exists. Only a mechanism whose configs list its users has this method. */
-  hasUser?(name: string): boolean
+  /** Whether a user exists, with this password if one is given. Only PLAIN, whose configs list its users, has this. */
+  hasUser?(name: string, passwordDigest?: Buffer): boolean
+}
+
+/** The PLAIN login with which another node is connected. `nodeId` is null for Kafka's nodes. */
+export interface PeerLogin {
+  readonly nodeId: number | null
+  readonly listenerName: string
+  readonly user: string
+  readonly passwordDigest: Buffer
 }
 
 /** The mechanisms of one listener. */

@@ -12,15 +12,16 @@ import { tokenSecretOf } from '../delegation-token.js'
 import { needsLogin, ROTATION_GUIDE } from '../node-login.js'
 import { MECHANISM_CLASSES } from './classes.js'
 import { missingCredentials, openClientMechanism } from './client-mechanism.js'
-import { failure } from './login-steps.js'
+import { failure, quoted } from './login-steps.js'
 import {
   type ClientMechanism,
   type ListenerMechanisms,
+  type PeerLogin,
   SaslConfigError,
   type SaslPorts,
   type ServerLogin,
 } from './mechanism.js'
-import { isLoginAccepted } from './own-login.js'
+import { isLoginAccepted, withStoredLogin } from './own-login.js'
 import { type Recipe, Replaceable } from './replaceable.js'
 import { type MetadataOnDisk, readStoredUsers } from './scram/stored-users.js'
 import { openServerMechanism } from './server-mechanism.js'
@@ -33,6 +34,8 @@ export interface NodeSaslParts {
   readonly image: () => MetadataImage
   /** Reads the metadata from disk. Called at most once, if a SCRAM login arrives before the metadata is loaded. */
   readonly stored: () => MetadataOnDisk
+  /** Lists the PLAIN logins with which other nodes are connected. */
+  readonly peerLogins?: () => readonly PeerLogin[]
 }
 
 const ENABLED = 'sasl.enabled.mechanisms'
@@ -123,7 +126,8 @@ export class NodeSasl {
     const trial = new AbortController()
     try {
       const opening = changed.map(async ([key, recipe]) => [key, await recipe.open(trial.signal)] as const)
-      return await this.#findLockOut(next, new Map(await Promise.all(opening)))
+      const opened = new Map(await Promise.all(opening))
+      return (await this.#findLockOut(next, opened)) ?? this.#findDroppedLogin(opened)
     } catch (error) {
       return (error as Error).message
     } finally {
@@ -153,6 +157,22 @@ export class NodeSasl {
       return (
         `this would lock the nodes out. They log in to each other with the username and password in the ${name} ` +
         `JAAS config of listener ${listenerName}, and the new one ${cause}. See ${ROTATION_GUIDE}`
+      )
+    }
+    return null
+  }
+
+  /** Objects if the `changed` mechanisms refuse the PLAIN login of another node that is accepted now. */
+  #findDroppedLogin(changed: ReadonlyMap<string, Opened>): string | null {
+    for (const connected of this.#parts.peerLogins?.() ?? []) {
+      const { listenerName, user, passwordDigest } = withStoredLogin(connected, this.#parts.image().configs)
+      const key = serverKey(listenerName, 'PLAIN')
+      const accepts = (server?: Opened | null) =>
+        typeof server === 'function' && server().hasUser!(user, passwordDigest)
+      if (!changed.has(key) || accepts(changed.get(key)) || !accepts(this.#mechanisms.get(key)?.value)) continue
+      return (
+        `this would lock the nodes out. Another node logs in to listener ${listenerName} as user ${quoted(user)}, ` +
+        `so the PLAIN JAAS config must keep that user and its password. See ${ROTATION_GUIDE}`
       )
     }
     return null

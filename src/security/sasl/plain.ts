@@ -5,7 +5,7 @@ import { failure, NO_BYTES, otherAuthorizationId, quoted } from './login-steps.j
 import type { ClientMechanism, LoginStep, ServerLogin } from './mechanism.js'
 
 /** Hashes a password for comparison. All hashes are equally long, so timing does not reveal a password's length. */
-function digest(password: string): Buffer {
+export function digest(password: string): Buffer {
   return createHash('sha256').update(password).digest()
 }
 
@@ -16,7 +16,7 @@ export function plainServer(passwords: ReadonlyMap<string, string>): ServerLogin
   const digests = new Map(users.map(([user, password]) => [user, digest(password)]))
   const decoy = randomBytes(32)
   return {
-    hasUser: name => digests.has(name),
+    hasUser: (name, passwordDigest) => digests.has(name) && (passwordDigest?.equals(digests.get(name)!) ?? true),
     step(message): LoginStep {
       const parts = message.toString().split('\0', 4)
       if (parts.length !== 3) {
@@ -31,7 +31,13 @@ export function plainServer(passwords: ReadonlyMap<string, string>): ServerLogin
         return failure(reason, 'Authentication failed: Invalid username or password')
       }
       if (authorizationId !== '' && authorizationId !== user) return otherAuthorizationId(user)
-      return { kind: 'success', bytes: NO_BYTES, principal: userPrincipal(user), expiresAt: null }
+      return {
+        kind: 'success',
+        bytes: NO_BYTES,
+        principal: userPrincipal(user),
+        expiresAt: null,
+        passwordDigest: expected,
+      }
     },
   }
 }

@@ -153,6 +153,32 @@ test('a node whose stored dynamic config has a wrong password comes back with th
   await nodes.start(2)
 })
 
+test('a dynamic PLAIN config must keep the logins of the other nodes, until they have moved to another', async t => {
+  const jaas = (user: string, accepted: string, password = 'secret') =>
+    `org.apache.kafka.common.security.plain.PlainLoginModule required username=${user} password=${password} ${accepted};`
+  const nodes = await startSaslNodes(t, () => nodeLogin('PLAIN', jaas('node', 'user_node=secret')))
+  const change = async (id: number, value: string) => {
+    const configs = [{ name: 'listener.name.controller.plain.sasl.jaas.config', configOperation: 0, value }]
+    const request = {
+      resources: [{ resourceType: ResourceType.BROKER, resourceName: String(id), configs }],
+      validateOnly: false,
+    }
+    const { responses } = await (await logIn(t, nodes.addressOf(id), 'admin')).send(IncrementalAlterConfigs, 1, request)
+    await nodes.catchUp()
+    return responses[0]!.errorMessage ?? ''
+  }
+  const [both, onlyNew] = ['user_node=secret user_node2=secret', 'user_node2=secret']
+  const leader = nodes.broker(1).activeControllerId
+  const ofOthers = /Another node logs in to listener CONTROLLER as user "node"/
+  assert.match(await change(leader, jaas('node', 'user_bob=secret')), /would lock the nodes out/)
+  assert.match(await change(leader, jaas('node2', onlyNew)), ofOthers)
+  assert.match(await change(leader, jaas('node', 'user_node=typo', 'typo')), ofOthers)
+
+  for (const value of [jaas('node', both), jaas('node2', both), jaas('node2', onlyNew)]) {
+    for (const id of [1, 2, 3]) assert.equal(await change(id, value), '')
+  }
+})
+
 /** Runs the steps of a rotation while a client writes. Each record must be acknowledged and stored. */
 async function whileWriting(
   nodes: Nodes,
