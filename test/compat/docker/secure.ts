@@ -137,6 +137,7 @@ async function imageVariables(docker: Docker, folder: string): Promise<void> {
     'SSL_KEYSTORE_FILENAME=node.p12',
     'SSL_TRUSTSTORE_FILENAME=trust.jks',
     'SSL_CLIENT_AUTH=required',
+    'LISTENER_NAME_SASL__SSL_SSL_CLIENT_AUTH=required',
     ...['KEY', 'KEYSTORE', 'TRUSTSTORE'].map(name => `SSL_${name}_CREDENTIALS=password`),
   ]
   const flags = ['--volume', `${folder}:/etc/kafka/secrets:ro`, ...variables.flatMap(one => ['--env', `KAFKA_${one}`])]
