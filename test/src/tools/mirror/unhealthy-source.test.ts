@@ -149,7 +149,8 @@ describe('a mirror', { concurrency: 4 }, () => {
         String((await first.reaches(has('partition-stopped'))).problems),
         /damaged batch at or after offset 2/,
       )
-      const { partitions, problems } = await first.reaches(() => true)
+      // The problem may be reported while the two records before it are still on their way to the target.
+      const { partitions, problems } = await first.reaches(status => status.partitions[0]!.lagRecords <= 3)
       assert.deepEqual([partitions[0]!.lagRecords, /topics delete/.test(String(problems))], [3, false])
       await first.stop()
       const { isCaughtUp, missingDetails } = await promote({ acceptsUnfinished: true })
