@@ -176,7 +176,10 @@ function valueSteps(): Step[] {
     ...set([`${lag}.ms`, '-1'], ['log.local.retention.ms', '1000']),
     ...set([`${lag}.bytes`, '2000'], ['log.retention.bytes', '1000']),
     ...set([`${lag}.bytes`, '2000'], ['log.local.retention.bytes', '1000'], ['log.retention.bytes', '5000']),
-    ...['delete,delete', ',', 'a,b,,', 'compact, compact'].flatMap(value => set(['log.cleanup.policy', value])),
+    ...['delete,delete', ',', 'a,b,,', 'compact, compact'].flatMap(value => [
+      ...set(['log.cleanup.policy', value]),
+      ...set(['sasl.enabled.mechanisms', value]),
+    ]),
     alter(BROKER, '1', ['log.cleanup.policy', 2, 'compact,compact']),
     ask('IncrementalAlterConfigs', 1, {
       resources: [changing(GROUP, 'odd', [['consumer.assignor.offload.enable', 0, ' FALSE ']])],
