@@ -31,6 +31,12 @@ export const RELEASE_COMMITS: Readonly<Record<string, string>> = {
   '0.1.0': 'b9843584',
 }
 
+/** The oldest version whose nodes may run beside this version's. Older clusters stop, upgrade and start. */
+export const OLDEST_ROLLING_RELEASE = '0.22.0'
+
+/** The version before this one. */
+export const PREVIOUS_RELEASE = Object.keys(RELEASE_COMMITS)[0] as string
+
 /** Converts the name of a release, or any revision of Git, to an argument for `git rev-parse`. */
 export function toGitCommit(revision: string): string {
   return `${RELEASE_COMMITS[revision] ?? revision}^{commit}`
