@@ -90,6 +90,7 @@ export async function writeContents(address: string): Promise<void> {
 
 /** Fails unless the cluster at 'host:port' has the contents. */
 export async function checkContents(address: string): Promise<void> {
+  await Promise.all(compressionTypes.map(type => loadCompression(type)))
   for (const partition of PARTITIONS) {
     assert.deepEqual(await valuesOf(await leaderOf(address, partition), partition), expectedValues(partition))
   }

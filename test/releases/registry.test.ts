@@ -1,6 +1,6 @@
 /**
- * A directory and a program of the first release with a schema registry. The directory has the schemas below, a fourth
- * one that was deleted permanently, the level FULL, and the topic `orders`, which validates the ids of its values.
+ * A directory of the first release with a schema registry. It has the schemas below, a fourth one that was deleted
+ * permanently, the level FULL, and the topic `orders`, which validates the ids of its values.
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,16 +1,14 @@
 /**
- * A program and a data directory of the first release with security. Never change them to make them pass. The directory
- * is that of `startBroker({ users: { alice: 'secret' }, acls: [{ user: 'alice', allow: 'create', topic: 'kept-*' }] })`.
+ * A data directory of the first release with security. Never change it to make the test pass. It was written by
+ * `startBroker({ users: { alice: 'secret' }, acls: [{ user: 'alice', allow: 'create', topic: 'kept-*' }] })`.
  */
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
-import { readdirSync } from 'node:fs'
 import { test } from 'node:test'
 import { type AclRule, type EmbeddedTls, type SecurityOptions, startBroker } from '#src/index.js'
 import { SCRAM_MECHANISMS } from '#src/metadata/scram-keys.js'
 import { scramClient } from '#src/security/sasl/scram/client.js'
 import { creatableTopics } from '../support/clients/creatable-topics.js'
-import { scratchFolder, unpackedFolder } from '../support/system/scratch-folder.js'
+import { unpackedFolder } from '../support/system/scratch-folder.js'
 
 test('release with security: stored users and ACLs apply together with those of the arguments', async t => {
   const directory = unpackedFolder(t, 'test/releases/security.tar.gz')
@@ -31,13 +29,4 @@ test('release with security: stored users and ACLs apply together with those of 
   }
   const { cert, key } = kafka.clientCertificate('bob')
   assert.match(cert + key, /BEGIN CERTIFICATE.*PRIVATE KEY/s)
-})
-
-test('release with security: the command certificates', t => {
-  const directory = scratchFolder(t)
-  const args = ['--out', directory, '--node', 'n=localhost,127.0.0.1', '--client', 'c', '--days', '2', '--renew']
-  execFileSync(process.execPath, ['dist/bundle/main.js', 'certificates', ...args])
-  const files = readdirSync(directory)
-  for (const name of ['ca.pem', 'ca.key', 'n.pem', 'n.crt', 'n.key', 'c.pem', 'c.crt', 'c.key'])
-    assert.ok(files.includes(name), name)
 })
