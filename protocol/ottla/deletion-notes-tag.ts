@@ -8,6 +8,7 @@
  * - compaction may have removed records at or after the fetch offset.
  */
 
+import { ProtocolError } from '../errors.js'
 import type { Reader } from '../reader.js'
 import { writeInt64 } from '../records/batch.js'
 import { writeUnsignedVarint } from '../writer.js'
@@ -40,15 +41,16 @@ export function writeDeletionNotes(target: Buffer, at: number, notes: DeletionNo
   return at + 1 + VALUE_BYTES
 }
 
+/** Throws ProtocolError for a short field. A follower that ignored it could keep deleted records. */
 export function readDeletionNotes(reader: Reader, size: number): DeletionNotes {
+  if (size < VALUE_BYTES) throw new ProtocolError('the leader is too old for a rolling upgrade: stop and upgrade it')
   const notes = {
     deletedBelow: reader.int64(),
     purgedBelow: reader.int64(),
     cleanedBelow: reader.int64(),
     gapsEnd: reader.int64(),
+    thinnedBelow: reader.int64(),
   }
-  // Versions before 0.17.0 send only the first four offsets.
-  const thinnedBelow = size < VALUE_BYTES ? notes.cleanedBelow : reader.int64()
-  if (size > VALUE_BYTES) reader.take(size - VALUE_BYTES)
-  return { ...notes, thinnedBelow }
+  reader.take(size - VALUE_BYTES)
+  return notes
 }

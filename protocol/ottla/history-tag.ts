@@ -1,6 +1,6 @@
 /**
- * A private tagged field that carries a node's history. Kafka and earlier versions ignore it. A response has the field
- * only if its request has it. In DescribeQuorum, the field lists the nodes with a conflicting history.
+ * A private tagged field that carries a node's history. Kafka ignores it. A response has the field only if its request
+ * has it. In DescribeQuorum, the field lists the nodes with a conflicting history.
  */
 
 import { array, bool, int32, int64, message, struct } from '../schema.js'

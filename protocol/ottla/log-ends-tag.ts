@@ -38,10 +38,7 @@ const LogEndsMessage = message({
         highWatermark: int64,
         /** The newest leader epochs that have records in this log, oldest first. */
         epochs: array(struct({ epoch: int32, startOffset: int64 })),
-        /**
-         * Empty, or one entry that names absent brokers whose replicas are not ahead of this log. Controllers before
-         * 0.13.0 ignore this field.
-         */
+        /** Empty, or one entry that names absent brokers whose replicas are not ahead of this log. */
         absences: array(struct(ABSENCE_FIELDS)).tagged(0),
       }),
     ),

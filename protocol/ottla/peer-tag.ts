@@ -36,7 +36,7 @@ const QuestionMessage = message({
     leaderEpoch: int32.default(-1),
     fromOffset: int64.default(0),
     toOffset: int64.default(0),
-    /** With `read`: the receiver checks the batches, but sends only their size. Versions before 0.17.0 send them. */
+    /** With `read`: the receiver checks the batches, but sends only their size. */
     omitsBatches: bool.tagged(0).default(false),
   },
 })

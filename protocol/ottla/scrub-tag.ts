@@ -1,7 +1,7 @@
 /**
  * A private tagged field of DescribeLogDirs. With it, an operator starts a scrub, reads the results of a scrub, or
- * allows a repair to drop damaged records ('give-up'). Kafka and Ottla before 0.13.0 ignore the field in a request, and
- * do not send it in the response.
+ * allows a repair to drop damaged records ('give-up'). Kafka ignores the field in a request, and does not send it in
+ * the response.
  */
 
 import { array, bool, type DecodedFields, int32, int64, message, string, struct } from '../schema.js'

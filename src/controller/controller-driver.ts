@@ -211,7 +211,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
       records.push({ type: 'AbortTransactionRecord', version: 0, value: { reason: 'Controller failover' } })
     }
     // The log is new if it is empty or ends inside its bootstrap transaction. A missing metadata.version alone is not
-    // enough, because logs from old releases may lack one.
+    // enough, because logs of old Kafka releases may lack one.
     const isNew = state.offset === -1 || (state.inTransaction && !state.features.hasMetadataVersion)
     const { log, staticConfig } = this.#parts
     const minIsr = staticConfig.get('min.insync.replicas')

@@ -15,7 +15,7 @@ export function readLinkReport(response: Tagged): LinkReport {
 }
 
 /**
- * Returns the broken connections among `voters`. A voter that is unreachable or runs an older version sends no report.
+ * Returns the broken connections among `voters`. A voter that is unreachable or runs Kafka sends no report.
  * Such a voter is assumed to have the same problems as the leader, and no alternative addresses.
  */
 export function brokenLinks({ links }: LinkReport, leader: number, voters: readonly number[]): VoterLink[] {

@@ -93,7 +93,7 @@ export async function skipLostStart(parts: SourceParts, partition: Partition): P
 
 /**
  * Asks the other replicas where their logs start. The result has null for each broker that does not answer. Brokers
- * that run Kafka or an older version of Ottla are not asked.
+ * that run Kafka are not asked.
  */
 function askStarts(
   { nodeId, peers, image }: SourceParts,

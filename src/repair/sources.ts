@@ -98,8 +98,8 @@ function splitBatches(bytes: Uint8Array | null, nextOffset: number): Buffer[] | 
 }
 
 /**
- * Reads with a Fetch request from a broker that runs Kafka or an older Ottla. Such a broker cannot say what its
- * compaction has removed, so for a compacted topic we assume that it may have removed any tombstone.
+ * Reads with a Fetch request from a broker that runs Kafka. Such a broker cannot say what its compaction has removed,
+ * so for a compacted topic we assume that it may have removed any tombstone.
  */
 async function fetchFrom(peers: Peers, partition: Partition, nodeId: number, fetchOffset: number): Promise<Read> {
   const { topic, index, config, isr } = partition

@@ -14,7 +14,7 @@ export interface BrokerView {
   hasDirectory(brokerId: number, directoryId: string): boolean
   /**
    * Whether a broker keeps integrity records: files that list the segments and gaps that each log should have. Kafka
-   * and older versions of Ottla do not keep them.
+   * does not keep them.
    */
   keepsIntegrityRecords?(brokerId: number): boolean
 }

@@ -1,7 +1,7 @@
 /**
  * An unbroken series of runs of one node, all of which keep the logs' `integrity-checkpoint` files up to date. A run of
- * Kafka or of an older Ottla ends the series, because it deletes and compacts segments without updating those files. So
- * such a file is valid only in the lineage that wrote it.
+ * Kafka ends the series, because it deletes and compacts segments without updating those files. So such a file is valid
+ * only in the lineage that wrote it. A directory from before these files existed is treated like one of Kafka.
  */
 export interface Lineage {
   readonly id: string

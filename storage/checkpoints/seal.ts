@@ -36,7 +36,7 @@ export function addSeal(disk: Disk, lineage: Lineage | null, path: string, conte
 /**
  * Checks a file against its stored checksums (seals). Returns true if one of them matches, or if the file is missing.
  * Throws an Error if none matches. Returns false if there is no checksum to check, or only checksums from before Kafka
- * or an older Ottla last ran.
+ * last ran.
  */
 export function expectSealed(disk: Disk, lineage: Lineage | null, path: string): boolean {
   if (lineage === null || !disk.exists(path)) return true

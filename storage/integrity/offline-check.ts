@@ -17,8 +17,8 @@ export interface FolderDamage {
 type Listed = RecordContent['segments'][number]
 
 /**
- * Checks the segments in the folder of a log that is not open, and changes nothing. If Kafka or an older Ottla has
- * deleted or compacted segments since the integrity record was written, the check reports those changes as damage.
+ * Checks the segments in the folder of a log that is not open, and changes nothing. If Kafka has deleted or compacted
+ * segments since the integrity record was written, the check reports those changes as damage.
  */
 export async function checkFolder(
   disk: Disk,

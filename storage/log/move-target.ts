@@ -5,7 +5,7 @@
  *   move-to.<directory id>   the copy in that directory may continue
  *   move-to.nowhere          no copy may continue
  *
- * Kafka and older releases neither write nor read the file. Without it, any copy may continue.
+ * Kafka neither writes nor reads the file. Without it, any copy may continue.
  */
 import type { PartitionLog } from './log.js'
 

@@ -53,7 +53,7 @@ export async function requireCopySupport(client: Client): Promise<void> {
 /** Throws a Failure if a node has ignored a WriteCopies request, or has refused it as a whole. */
 export function checkCopiesResponse(response: CopiesResponse | null, subject: string): CopiesResponse {
   if (response !== null) return checked(response, subject)
-  const message = `${subject} cannot take records with their offsets: it runs Apache Kafka or an older version of Ottla`
+  const message = `${subject} cannot take records with their offsets: it runs Apache Kafka`
   throw new Failure(message, Status.FAILED, ErrorCode.UNSUPPORTED_VERSION)
 }
 

@@ -19,7 +19,7 @@ export function copySupportProblem(cluster: ClusterImage): string | null {
   const ids = nodesWithout(cluster, COPY_FEATURE)
   if (ids.length === 0) return null
   return (
-    `These nodes run Apache Kafka or an Ottla version without restored and mirrored topics: ${ids.join(', ')}. ` +
-    'Upgrade them, or unregister those that are gone.'
+    `These nodes run Apache Kafka, which has no restored or mirrored topics: ${ids.join(', ')}. ` +
+    'Replace them with Ottla, or unregister those that are gone.'
   )
 }

@@ -7,8 +7,7 @@ import { findPageCacheId, wasKilled } from './recovery-features.js'
  * A broker that keeps integrity records and helps to repair other replicas registers a feature with this prefix. The
  * rest of the feature's name is a lineage id. A *lineage* is an unbroken series of processes on one node that all keep
  * integrity records (see storage/checkpoints/lineage.ts). A new process copies the id from its node's previous
- * registration. If that registration came from Kafka or from an older version of Ottla, the process starts a new
- * lineage.
+ * registration. If that registration has no id, like one from Kafka, the process starts a new lineage.
  */
 const PREFIX = 'ottla.integrity:'
 

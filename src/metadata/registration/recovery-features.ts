@@ -20,7 +20,7 @@ export function reportingFeature(pageCacheId: string | null): SupportedFeature {
   return { name: REPORTING_PREFIX + (pageCacheId ?? ''), minSupportedVersion: 0, maxSupportedVersion: 0 }
 }
 
-/** Whether a broker can report where its logs end. Kafka's brokers and older Ottla versions cannot. */
+/** Whether a broker can report where its logs end. Kafka's brokers cannot. */
 export function reportsLogEnds(broker: Registered): boolean {
   return findPageCacheId(broker) !== undefined
 }

@@ -1,5 +1,5 @@
 /**
- * Three files beside the metadata log record its history. Kafka and earlier versions of Ottla ignore them.
+ * Three files beside the metadata log record its history. Kafka ignores them.
  *
  *   quorum-history     the offset range of each epoch before the newest snapshot; outlives the deleted records
  *   quorum-committed   committed offsets with their epochs; the last intact entry counts

@@ -20,7 +20,7 @@ export function spanOfSnapshot({ id, lastContainedLogTimestamp: timeMs }: Snapsh
 
 /**
  * Builds the history of a metadata folder from its log and snapshot. The saved history files are used only where they
- * agree with the log, because Kafka or an earlier version may have changed the folder without updating them.
+ * agree with the log, because Kafka may have changed the folder without updating them.
  */
 export class HistoryReader {
   /** Whether `add` also needs the batches that the snapshot covers, because the saved history ends too early. */

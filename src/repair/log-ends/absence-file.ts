@@ -25,7 +25,7 @@ export function formatAbsences(lineage: string, absences: StoredAbsence[]): Buff
 
 /**
  * Parses the file. Returns an empty list if the file is damaged, or if its stored id differs from `lineage`. That id
- * changes whenever Kafka or an older Ottla has run on this node, which makes the file's content outdated.
+ * changes whenever Kafka has run on this node, which makes the file's content outdated.
  */
 export function parseAbsences(lineage: string, file: Buffer): StoredAbsence[] {
   if (file.length <= CHECKSUM_BYTES || file.readUInt32BE() !== crc32c(file, CHECKSUM_BYTES, file.length)) return []

@@ -47,7 +47,7 @@ export class AbsentReplicas implements MetadataSubscriber {
   /** The brokers that have fetched since `#timer` was set. */
   readonly #heard = new Set<number>()
   #timer: Timer | null = null
-  /** An id that changes whenever Kafka or an older Ottla has run on this node; null until the file is loaded. */
+  /** An id that changes whenever Kafka has run on this node; null until the file is loaded. */
   #lineage: string | null = null
   /** True while some broker is fenced or unregistered. Only then can a partition change make a broker absent. */
   #isWatching = false

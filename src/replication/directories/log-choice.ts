@@ -18,7 +18,7 @@ export function chooseLog(logs: readonly PartitionLog[], named: PartitionLog | u
 
 /**
  * Compares two logs of a partition by generation, a counter that each move between directories increments. Ties are
- * broken by last leader epoch, then by end offset. Logs written by Kafka or older releases have no generation.
+ * broken by last leader epoch, then by end offset. Logs written by Kafka have no generation.
  */
 function isNewer(log: PartitionLog, other: PartitionLog): boolean {
   const lead = readGeneration(log).number - readGeneration(other).number

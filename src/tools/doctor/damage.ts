@@ -18,10 +18,10 @@ const LOSS_MS = 7 * RECENT_MS
 /** The default of `clock.skew.max.ms`. */
 const SKEW_MS_MAX = 60_000
 
-/** Reports damage, repairs and clock skew. `all` has each broker's status, or null for Kafka and older Ottla. */
+/** Reports damage, repairs and clock skew. `all` has each broker's status, or null for Kafka. */
 export function examineIntegrity(all: ReadonlyMap<number, ScrubStatus | null>, nowMs: number): Examined {
   const statuses = [...all].flatMap(([node, status]) => (status === null ? [] : { node, ...status }))
-  if (statuses.length === 0) throw new CheckSkipped('needs Ottla 0.13.0 or newer')
+  if (statuses.length === 0) throw new CheckSkipped('Apache Kafka does not report damage')
   const damaged = statuses.flatMap(({ node, damaged }) => damaged.map(one => ({ node, ...one })))
   const lost = [...groupBy(damaged.filter(isLost), nameOf).values()]
   const findings = [

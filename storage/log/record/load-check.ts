@@ -16,8 +16,8 @@ import { readDigest, readEnd } from './segment-ends.js'
 
 /**
  * Reads a log's `integrity-checkpoint` file. Removes the file and returns null if it is damaged, belongs to another
- * log, or is outdated because Kafka or an older Ottla has run since it was written. Returns 'misplaced' if the segments
- * belong to that other log too.
+ * log, or is outdated because Kafka has run since it was written. Returns 'misplaced' if the segments belong to that other
+ * log too.
  */
 export function loadRecord(environment: LogEnvironment, folder: string, log: string) {
   const { lineage, disk, onRestored } = environment
@@ -288,8 +288,8 @@ export function describeSize({ baseOffset, size }: { baseOffset: number; size: n
 export function adoptLog(state: LogState): void {
   const { integrity, config, environment, logStartOffset } = state
   integrity.isComplete = integrity.isEnabled
-  // If Kafka or an older Ottla ran last, no log has an `integrity-checkpoint` file yet, so we trust the segments that
-  // we find. Otherwise this log may have lost that file, and some segments with it.
+  // If Kafka ran last, no log has an `integrity-checkpoint` file yet, so we trust the segments that we find.
+  // Otherwise this log may have lost that file, and some segments with it.
   if (environment.lineage?.isNew === true) {
     // An empty log may just have set its records aside because of a wrong start offset. Nobody has deleted those.
     if (state.size > 0) integrity.noteDeleted(logStartOffset)

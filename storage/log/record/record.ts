@@ -95,7 +95,7 @@ export class IntegrityRecord {
     return this.#log.environment.lineage !== null && this.#log.topic !== metadataTopic
   }
 
-  /** Whether Kafka or an older version may have written the log last, so that nothing is known about its end. */
+  /** Whether Kafka may have written the log last, so that nothing is known about its end. */
   get isForeign(): boolean {
     return !this.isEnabled || this.#log.environment.lineage!.isNew
   }

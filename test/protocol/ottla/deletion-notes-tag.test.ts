@@ -15,7 +15,7 @@ test('the notes keep their bytes, and a reader skips the fields of a later versi
   reader.finish()
 })
 
-test('the notes of 0.16.0 have four offsets', () => {
-  const reader = new Reader(Buffer.from(VALUE, 'hex').subarray(0, 32))
-  assert.deepEqual(readDeletionNotes(reader, 32), { ...NOTES, thinnedBelow: NOTES.cleanedBelow })
+test('short notes are refused, so that the bytes after them are not read as an offset', () => {
+  const reader = new Reader(Buffer.from(VALUE, 'hex'))
+  assert.throws(() => readDeletionNotes(reader, 32), { name: 'ProtocolError', message: /too old for a rolling/ })
 })

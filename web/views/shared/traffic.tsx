@@ -13,7 +13,7 @@ const POLL_MS = 5000
 
 const REASONS: Record<MissingBroker['reason'], string> = {
   silent: 'No traffic report has arrived from',
-  unsupported: 'Apache Kafka and older versions of Ottla report no traffic. This applies to',
+  unsupported: 'Apache Kafka brokers report no traffic. This applies to',
   pending: 'Waiting for the next measurement of',
   truncated: 'There are too many topics to report them all on',
 }

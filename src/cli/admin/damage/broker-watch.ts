@@ -98,7 +98,7 @@ export class BrokerWatch {
 
   #keep(status: ScrubStatus | null): void {
     const previous = this.status ?? status
-    if (status === null) this.fail('unsupported', 'runs Kafka or Ottla before 0.13.0, which cannot scrub')
+    if (status === null) this.fail('unsupported', 'runs Kafka, which cannot scrub')
     else if (hasRestarted(previous!, status)) this.fail('restarted', 'has restarted meanwhile')
     else {
       const count = status.repairCount - previous!.repairCount

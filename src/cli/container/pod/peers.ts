@@ -31,7 +31,7 @@ export async function fetchReadiness(host: string, port: number, query = ''): Pr
   return Array.isArray(body?.reasons) ? (body as Readiness) : null
 }
 
-/** The fields are missing if the pod has another token, or runs a version before 0.9.0. */
+/** The fields are missing if the pod has another token. */
 export function fetchRevisions(host: string, port: number, token: string): Promise<Partial<Revisions> | null> {
   return fetchJson({ host, port, path: REVISIONS_PATH, headers: { authorization: `Bearer ${token}` } })
 }

@@ -20,7 +20,7 @@ export interface PodState {
   readonly isOutdated: boolean
 }
 
-/** Reads the revisions of this pod. The Job has those of the upgrade. Charts before 0.9.0 set none. */
+/** Reads the revisions of this pod. The Job has those of the upgrade. */
 export function ownRevisions(): Revisions {
   return { chart: process.env.POD_CHART_REVISION ?? '', kubernetes: process.env.POD_REVISION ?? '' }
 }
@@ -37,7 +37,7 @@ export function surveyPods(pod: Pod, count: number, kind: keyof Revisions): Prom
     ])
     return { readiness, isOutdated: revisions?.[kind] !== own }
   }
-  return Promise.all(idsBelow(own === '' ? 0 : count).map(survey))
+  return Promise.all(idsBelow(count).map(survey))
 }
 
 /** Explains why an upgrade must not begin. Without any ready pod, there is nothing to protect, and all may change. */
@@ -88,7 +88,7 @@ export class RolloutPause {
 }
 
 function findBlocker(settings: PodSettings, pods: readonly PodState[]): string | null {
-  const { name, namespace, upgradeWhileDown = [] } = settings
+  const { name, namespace, upgradeWhileDown } = settings
   const next = pods.findLastIndex(pod => pod.isOutdated && hasStarted(pod))
   const down = idsBelow(Math.max(next, 0)).filter(id => !isReady(pods[id]!))
   if (down.every(id => upgradeWhileDown.includes(id))) return null

@@ -28,10 +28,10 @@ export interface PodSettings {
   readonly stopWaitSeconds: number
   /** Further arguments of `ottla cluster remove`. */
   readonly removeArguments: readonly string[]
-  /** The nodes for which a rollout does not wait. Charts before 0.9.0 write neither this field nor the next. */
-  readonly upgradeWhileDown?: readonly number[]
+  /** The nodes for which a rollout does not wait. */
+  readonly upgradeWhileDown: readonly number[]
   /** The longest expected time between two backups of the CronJob; 0 without one. */
-  readonly backupIntervalSeconds?: number
+  readonly backupIntervalSeconds: number
 }
 
 export interface ExternalSettings {

@@ -14,7 +14,7 @@ export interface TimedCounters extends TrafficCounters {
   readonly at: Millis
 }
 
-/** A broker's counters, or why there are none. Apache Kafka and older versions of Ottla are 'unsupported'. */
+/** A broker's counters, or why there are none. Apache Kafka is 'unsupported'. */
 export type Reading = TimedCounters | 'silent' | 'unsupported'
 
 /** Asks brokers for their counters in parallel, and returns the readings by broker id. */

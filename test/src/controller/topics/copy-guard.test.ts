@@ -50,7 +50,7 @@ test('no copy is created while a fenced broker or a controller lacks the feature
   controller.run(registerController({ ...registration(7), controllerId: 7, zkMigrationReady: false }))
   const { errorCode, errorMessage } = create().response.topics[0]!
   assert.equal(errorCode, ErrorCode.UNSUPPORTED_VERSION)
-  assert.match(errorMessage!, /: 2, 7\. Upgrade them/)
+  assert.match(errorMessage!, /: 2, 7\. Replace them with Ottla/)
 })
 
 test('a broker without the feature can register only after the last copy is released', () => {

@@ -33,9 +33,8 @@ export type ClientRates = Omit<TrafficRates, 'replicationBytesIn'>
 export interface MissingBroker {
   readonly broker: number
   /**
-   * 'silent': the broker is stopped or fenced, or did not respond in time. 'unsupported': it runs Apache Kafka or an
-   * older Ottla. 'pending': a rate needs a second reading, as after a restart. 'truncated': it has too many topics to
-   * report them all.
+   * 'silent': the broker is stopped or fenced, or did not respond in time. 'unsupported': it runs Apache Kafka.
+   * 'pending': a rate needs a second reading, as after a restart. 'truncated': it has too many topics to report.
    */
   readonly reason: 'silent' | 'unsupported' | 'pending' | 'truncated'
 }

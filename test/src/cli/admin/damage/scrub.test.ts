@@ -84,7 +84,7 @@ test('scrub fails if it cannot vouch for all replicas of a broker', async () => 
     assert.equal(stderr, 'ottla: the scrub is incomplete on node 4\n')
   }
   const { lines } = await runScripted(scrub, {}, ['kafka'])
-  assert.deepEqual(lines, ['Not checked: Node 1 runs Kafka or Ottla before 0.13.0, which cannot scrub.'])
+  assert.deepEqual(lines, ['Not checked: Node 1 runs Kafka, which cannot scrub.'])
 })
 
 test('scrub --topic ignores other topics, and brokers without its replicas', async () => {
