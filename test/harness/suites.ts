@@ -1,4 +1,5 @@
 /** The table of suites. `.ci/run`, `npm run compat`, the GitHub workflows and the manual's list all come from it. */
+import { PREVIOUS_RELEASE } from '../releases/commits.js'
 import type { Load } from './runner/schedule.js'
 
 export interface SuiteRow {
@@ -233,7 +234,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       load: 'cpu',
     },
     mistakes: {
-      question: "Do committed records survive an operator's mistakes, and upgrades from each release?",
+      question: "Do committed records survive an operator's mistakes, and rolling upgrades?",
       short: [''],
       long: ['--long'],
       budget: 100,
@@ -262,7 +263,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     lifecycle: {
       question: 'Can the command upgrade, grow, repair and shrink a cluster under load?',
       short: ['--no-upgrade --only grow,balance,voter,remove'],
-      long: ['', '--from 0.25.0', '--kafka'],
+      long: ['', `--from ${PREVIOUS_RELEASE}`, '--kafka'],
       budget: 70,
       load: 'cpu',
     },

@@ -26,7 +26,7 @@ type Rendered = Record<keyof typeof RELEASES, Manifest[]>
 
 export const suite = defineSuite({
   about: 'Renders the Helm chart with many values, and validates the results. It runs no pod.',
-  flags: { long: toggle('also upgrade each released chart') },
+  flags: { long: toggle('also upgrade released charts, which needs the Git history') },
   async run(context, { flags }) {
     const [programs, schemas] = await Promise.all([
       condaPackages('chart', {
@@ -44,7 +44,9 @@ export const suite = defineSuite({
     await checkContents(context, helm, rendered, schemas)
     await checkWithServer(context, helm, server, rendered)
     if (flags.long) {
-      await check(context, 'each released chart upgrades with its values', () => expectReleasesUpgrade(helm, folder))
+      await check(context, 'released charts upgrade with their values', () =>
+        expectReleasesUpgrade(helm, server, folder),
+      )
     }
     await check(context, 'a parent chart can switch it, and use it twice', () => expectWorksAsSubchart(helm, folder))
   },

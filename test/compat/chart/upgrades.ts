@@ -3,11 +3,12 @@ import assert from 'node:assert/strict'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { runOrThrow } from '../../harness/process.js'
-import { RELEASE_COMMITS } from '../../releases/commits.js'
+import { OLDEST_ROLLING_RELEASE, PREVIOUS_RELEASE, RELEASE_COMMITS } from '../../releases/commits.js'
 import type { ApiServer } from './api-server.js'
 import { CHART, type Helm, type Manifest, NAMESPACE, only } from './helm.js'
+import { expectNodesStart, settingsIn } from './rendered.js'
 
-/** The first release with a chart. It had no backups. */
+/** The first release with a chart. It had no backups, and is too old for a rolling upgrade. */
 const FIRST_CHART = '0.5.0'
 
 export async function expectUpgradesKeepSecrets(helm: Helm, server: ApiServer): Promise<void> {
@@ -48,21 +49,47 @@ export async function expectUpgradesKeepSecrets(helm: Helm, server: ApiServer): 
 }
 
 /** The API server refuses a change of an immutable field, and `--reuse-values` leaves out all newer values. */
-export async function expectReleasesUpgrade(helm: Helm, folder: string): Promise<void> {
-  const versions = Object.keys(RELEASE_COMMITS)
+export async function expectReleasesUpgrade(helm: Helm, server: ApiServer, folder: string): Promise<void> {
+  const kubectl = (...args: string[]) => server.kubectl(['--namespace', NAMESPACE, ...args])
+  const flags = ['--no-hooks', '--disable-openapi-validation']
   const upgradeFrom = async (version: string) => {
     const name = `from-${version.replaceAll('.', '-')}`
     const chart = join(folder, name)
     mkdirSync(chart)
     await runOrThrow('git', ['archive', '--output', `${chart}.tar`, `${RELEASE_COMMITS[version]}:deploy/helm/ottla`])
     await runOrThrow('tar', ['-C', chart, '-xf', `${chart}.tar`])
-    const flags = ['--no-hooks', '--disable-openapi-validation']
     const backup = version === FIRST_CHART ? undefined : { url: 's3://backups' }
-    await helm.succeed(['install', name, chart, ...flags, '--values', '-'], { backup, tls: { existingSecret: 'tls' } })
+    await helm.succeed(['install', name, chart, ...flags, '--values', '-'], { backup })
+    const readObjects = async (): Promise<Manifest[]> => {
+      const own = `--selector=app.kubernetes.io/instance=${name}`
+      return JSON.parse(
+        await kubectl('get', 'statefulsets,configmaps,secrets,clusterrolebindings', own, '--output=json'),
+      ).items
+    }
+    const before = await readObjects()
+
+    // This is the manual's step for older clusters. Without controllers, --cascade=foreground would wait forever.
+    if (version === FIRST_CHART) await kubectl('delete', 'statefulset', `${name}-ottla`)
     const { manifest } = JSON.parse(await helm.succeed(['upgrade', name, CHART, ...flags, '--reuse-values', '-o=json']))
     if (backup) assert.match(manifest, /activeDeadlineSeconds: 3600$/m)
+    const after = await readObjects()
+    assert.deepEqual(identityOf(after), identityOf(before))
+    await expectNodesStart(after)
+
     await helm.succeed(['upgrade', name, CHART, ...flags, '--reuse-values', '--set', 'mirror.source=kafka:9092'])
     await helm.succeed(['template', CHART, '--values', join(chart, 'values.yaml'), '--set', 'tls.existingSecret=tls'])
   }
-  await Promise.all(versions.slice(0, versions.indexOf(FIRST_CHART) + 1).map(upgradeFrom))
+  await Promise.all([FIRST_CHART, OLDEST_ROLLING_RELEASE, PREVIOUS_RELEASE].map(upgradeFrom))
+}
+
+/** What new pods need in order to find the old data, each other and their clients. */
+function identityOf(objects: readonly Manifest[]) {
+  const { replicas, serviceName, volumeClaimTemplates, persistentVolumeClaimRetentionPolicy } = only(
+    objects,
+    'StatefulSet',
+  ).spec
+  const { name, domain, logDirs, nodeUser } = settingsIn(objects)
+  assert.equal(persistentVolumeClaimRetentionPolicy.whenDeleted, 'Retain')
+  const secrets = ['-auth', '-ca'].map(suffix => only(objects, 'Secret', suffix).data)
+  return { replicas, serviceName, volumeClaimTemplates, name, domain, logDirs, nodeUser, secrets }
 }

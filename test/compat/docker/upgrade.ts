@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { check, part, type SuiteContext, step } from '../../harness/checks.js'
-import { RELEASE_COMMITS } from '../../releases/commits.js'
+import { OLDEST_ROLLING_RELEASE, PREVIOUS_RELEASE } from '../../releases/commits.js'
 import { eventually } from '../../support/wait.js'
 import { projectDirectory } from '../broker.js'
 import { checkSequences, endLoads, goOn, kafkajsLoad, kcatLoad, type Load } from '../cluster/load.js'
@@ -15,9 +15,9 @@ import { Checkout, expectSuccess, installCompose, SCRIPT_TIMEOUT_MS } from './ch
 import type { Docker } from './daemon.js'
 import { cacheBuildStage, IMAGE } from './images.js'
 
-const OLD = '0.21.0'
+const OLD = OLDEST_ROLLING_RELEASE
 /** The secured cluster is upgraded from the last release. */
-const LAST = Object.keys(RELEASE_COMMITS)[0]!
+const LAST = PREVIOUS_RELEASE
 const NEW: string = JSON.parse(readFileSync(join(projectDirectory, 'package.json'), 'utf8')).version
 const ADDRESSES = ['localhost:9192', 'localhost:9292', 'localhost:9392']
 const BOOTSTRAP = ADDRESSES.join()
@@ -58,6 +58,7 @@ function readBlocks() {
   const [functions, upgrade, rollBack, secure, ...unused] = blocksOf('Upgrade and roll back')
   assert.ok(start && startSecure && functions && upgrade && rollBack && secure, 'the page lacks a block')
   assert.deepEqual(unused, [], 'the suite must run each block of the section')
+  assert.ok(rollBack.includes(OLD), `the page must roll back to ${OLD}`)
   assert.ok(page.includes(`\`${FAILED_NODE_FIRST}\``), 'the page has other advice for a failed node')
   return { start, startSecure, functions, upgrade, rollBack, secure }
 }

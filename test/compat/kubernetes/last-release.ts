@@ -2,13 +2,14 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { type SuiteContext, step } from '../../harness/checks.js'
+import { PREVIOUS_RELEASE } from '../../releases/commits.js'
 import { healthy, succeeded } from './changes.js'
 import { adminKcat, startClientPod } from './client-pod.js'
 import { mostPodsDown } from './disruption.js'
 import { checkKeys } from './features.js'
 import { removeInstallation } from './mishaps.js'
 import { deploy, helm, inNamespace, NAME, ottla } from './release.js'
-import { installLastRelease, LAST_RELEASE, OTTLA_IMAGE } from './rig/images.js'
+import { installLastRelease, OTTLA_IMAGE } from './rig/images.js'
 import { PARTITIONS, TOPIC, Writer } from './writer.js'
 
 export async function checkLastRelease(context: SuiteContext): Promise<void> {
@@ -25,7 +26,7 @@ export async function checkLastRelease(context: SuiteContext): Promise<void> {
     await writer.catchUp()
   }
 
-  await step(context, `the chart of ${LAST_RELEASE} gives three nodes, and a client writes`, async () => {
+  await step(context, `the chart of ${PREVIOUS_RELEASE} gives three nodes, and a client writes`, async () => {
     const chart = join(await installLastRelease(), 'deploy/helm/ottla')
     succeeded(await helm(['install', NAME, chart, '--set', `image.repository=${OTTLA_IMAGE.repository}`]))
     await healthy(3)

@@ -6,6 +6,7 @@ import { number, text, texts, toggle, UsageError } from '../../harness/flags.js'
 import { logPath } from '../../harness/folders.js'
 import type { Kind } from '../../harness/node.js'
 import { defineSuite } from '../../harness/suite.js'
+import { OLDEST_ROLLING_RELEASE } from '../../releases/commits.js'
 import { clusterPart } from '../mixed/cluster-part.js'
 import { MixedCluster } from '../mixed/mixed-cluster.js'
 import type { MixedPlan } from '../mixed/node.js'
@@ -18,8 +19,6 @@ import { Load } from './load.js'
 import { MIN_ISR, Site } from './site.js'
 import { STEPS_FOR_KAFKA, type Step, stepsForOttla } from './steps.js'
 
-/** The release from which the suite upgrades. */
-const EARLIER = '0.3.0'
 /** Five nodes share the cores with the clients, so these write less often than in the chaos suite. */
 const INTERVAL_MS = 50
 
@@ -28,7 +27,7 @@ export const suite = defineSuite({
 acks=all and in transactions. Prints the longest pause of a writer for each step.`,
   flags: {
     kafka: toggle('operate a cluster of Apache Kafka, with racks'),
-    from: text('NAME', 'the release or commit with which the nodes start', EARLIER),
+    from: text('NAME', 'the release or commit with which the nodes start', OLDEST_ROLLING_RELEASE),
     'no-upgrade': toggle('start with this version, which needs no Git history'),
     interval: number('the milliseconds between the batches of each writer', INTERVAL_MS),
     override: texts('NAME=VALUE', 'set an option of all nodes'),

@@ -23,7 +23,10 @@ const AREAS: Readonly<Record<string, { about: string; scenarios: readonly Scenar
   files: { about: 'files and directories that are missing, unreadable or replaced', scenarios: fileScenarios },
   'set-aside': { about: 'records that a node sets aside', scenarios: setAsideScenarios },
   procedures: { about: 'the procedures of the manual', scenarios: procedureScenarios },
-  upgrades: { about: 'upgrades from earlier versions', scenarios: upgradeScenarios },
+  upgrades: {
+    about: 'rolling upgrades from the oldest supported release and the previous one',
+    scenarios: upgradeScenarios,
+  },
 }
 
 export const suite = defineSuite({
