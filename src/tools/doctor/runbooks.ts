@@ -144,7 +144,7 @@ const PAGES: Partial<Record<Finding['id'], string>> = {
   'records-lost': 'docs/operate/corruption.md#if-no-replica-has-the-records',
   'records-set-aside': 'docs/operate/corruption.md#recover-records-that-were-set-aside',
   'stray-logs': 'docs/operate/corruption.md#recover-records-that-were-set-aside',
-  'open-directory': 'docs/operate/file-permissions.md#close-an-older-directory',
+  'open-directory': 'docs/operate/file-permissions.md#close-an-open-directory',
   'other-history': 'docs/operate/quorum.md#another-history',
   'voter-address': 'docs/operate/quorum.md#new-addresses',
 }
