@@ -1,7 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { decodeText } from '../config/text-file.js'
 import { Failure, Status, usage } from '../kafka-client/failure.js'
 import { CertificateAuthority } from '../security/tls/certificate-authority.js'
 import { writeDurableFile } from './durable-file.js'
@@ -114,7 +113,7 @@ function parseNode(text: string): CertificateSubject {
 function readAuthority(path: string, keyPath: string): CertificateAuthority | null {
   if (!existsSync(path) && !existsSync(keyPath)) return null
   try {
-    return CertificateAuthority.fromPem(decodeText(readFileSync(path)), decodeText(readFileSync(keyPath)))
+    return CertificateAuthority.fromPem(readFileSync(path, 'utf8'), readFileSync(keyPath, 'utf8'))
   } catch (cause) {
     throw new Error(`cannot use the authority in ${path} and ${keyPath}: ${(cause as Error).message}`, { cause })
   }

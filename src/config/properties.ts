@@ -1,3 +1,5 @@
+import { isText } from './text-file.js'
+
 /** The contents of a file in the format of `java.util.Properties`. */
 export type PropertiesFile =
   | {
@@ -102,6 +104,18 @@ function unescapeText(text: string): string | null {
 const UNESCAPED_WINDOWS_PATH = /(?:^|,)\s*(?:[A-Za-z]:|\.\.?|\\\\[\w.-]+)\\\w/
 const PATH_ADVICE = 'write a path with / or with \\\\'
 
+/**
+ * Decodes a properties file as UTF-8, and drops its byte-order mark. Kafka reads ISO-8859-1, so a file that is not
+ * UTF-8 may have any bytes in its comments. Its properties must be ASCII, which means the same in both encodings.
+ */
+export function decodeProperties(bytes: Uint8Array, refusal = (problem: string) => new Error(problem)): string {
+  const text = new TextDecoder().decode(bytes)
+  const unclear = isText(bytes) ? undefined : logicalLines(text).find(line => /[\0\x80-\uffff]/.test(line.text))
+  if (unclear === undefined) return text
+  const fix = 'save it as UTF-8, or write escapes such as \\u00e9'
+  throw refusal(`it is not UTF-8 text, so line ${unclear.line} could be misread; ${fix}`)
+}
+
 /** Parses a properties file. `fileName` is for messages. A repeated name is an error if `undoesProtection` says so. */
 export function parseProperties(
   text: string,
@@ -112,11 +126,7 @@ export function parseProperties(
   const lines = new Map<string, number>()
   const problems: string[] = []
   const warnings: string[] = []
-  if (text.includes('\0')) {
-    const problem = `${fileName}: contains null bytes, like UTF-16 without a byte-order mark; save the file as UTF-8`
-    return { ok: false, problems: [problem] }
-  }
-  for (const { text: content, line } of logicalLines(text.startsWith('\ufeff') ? text.slice(1) : text)) {
+  for (const { text: content, line } of logicalLines(text)) {
     const nameEnd = endOfName(content)
     const name = unescapeText(content.slice(0, nameEnd))
     const written = content.slice(startOfValue(content, nameEnd))

@@ -114,5 +114,6 @@ function readAllowed(path: string, { sources, parameter }: Lookup): string {
   const allowed = splitList(parameter('allowed.paths')?.trim() ?? '')
   const isWithin = (folder: string): boolean => join(resolve(path), sep).startsWith(join(resolve(folder), sep))
   if (allowed.length > 0 && !allowed.some(isWithin)) throw new Error(`${path} is not in allowed.paths`)
-  return decodeText(sources.readFile(path))
+  // Kafka's providers read strict UTF-8 too, also from properties files.
+  return decodeText(sources.readFile(path), problem => new Error(`${path}: ${problem}`))
 }

@@ -1,15 +1,22 @@
-/**
- * The text of a file that a user wrote: UTF-8, UTF-16 with a byte-order mark, or else Latin-1, the encoding in which
- * Kafka reads properties files.
- */
-export function decodeText(bytes: Uint8Array): string {
-  try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(bytes)
-  } catch {
-    const [first, second] = bytes
-    if (first === 0xff && second === 0xfe) return new TextDecoder('utf-16le').decode(bytes)
-    if (first === 0xfe && second === 0xff) return new TextDecoder('utf-16be').decode(bytes)
-    // Decode with Buffer, because TextDecoder treats 'latin1' as Windows-1252.
-    return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1')
-  }
+import { isUtf8 } from 'node:buffer'
+
+/** Whether the bytes are UTF-8 text. Null bytes rule that out: UTF-16 without a byte-order mark is valid UTF-8. */
+export function isText(bytes: Uint8Array): boolean {
+  return isUtf8(bytes) && !bytes.includes(0)
+}
+
+/** Decodes UTF-8 text, and drops its byte-order mark. For other bytes, throws the error that `refusal` creates. */
+export function decodeText(
+  bytes: Uint8Array,
+  refusal = (problem: string) => new Error(problem),
+  fix = 'save it as UTF-8',
+): string {
+  if (isText(bytes)) return new TextDecoder().decode(bytes)
+
+  // Decoding replaces invalid bytes, so the first of them is where the bytes differ after a round trip.
+  const replaced = Buffer.from(Buffer.from(bytes).toString())
+  let at = 0
+  let line = 1
+  for (; bytes[at] && bytes[at] === replaced[at]; at++) if (bytes[at] === 0x0a) line++
+  throw refusal(`it is not UTF-8 text at line ${line}, byte ${at + 1}; ${fix}`)
 }

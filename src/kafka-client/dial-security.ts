@@ -4,8 +4,7 @@ import { nodeDisk } from '#storage/system/node-disk.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import type { ConfigMap } from '../config/layers.js'
 import { type Endpoint, securityProtocolOf, usesSasl, usesTls } from '../config/listeners.js'
-import { parseProperties } from '../config/properties.js'
-import { decodeText } from '../config/text-file.js'
+import { decodeProperties, parseProperties } from '../config/properties.js'
 import type { DialSecurity } from '../peers/dialer.js'
 import { silentLogger } from '../runtime/logger.js'
 import { createNodeClock } from '../runtime/node/clock.js'
@@ -26,7 +25,7 @@ export async function accessOfFile(path: string, bytes?: Uint8Array): Promise<Di
 export async function readCommandConfig(path: string | undefined, mskIam?: string, bytes?: Uint8Array) {
   // Prefer `bytes` to reading the file again, because the path may be a pipe.
   try {
-    const file = parseProperties(path === undefined ? '' : decodeText(bytes ?? readFileSync(path)), path ?? '')
+    const file = parseProperties(path === undefined ? '' : decodeProperties(bytes ?? readFileSync(path)), path ?? '')
     // Do not pass on the parser's messages: they quote lines, which may contain passwords.
     if (!file.ok) throw new Error('not a properties file; write a backslash as \\\\')
     const properties = mskIam === undefined ? file.properties : withIam(file.properties, mskIam)

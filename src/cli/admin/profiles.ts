@@ -36,7 +36,7 @@ const PATH_OPTION = /(ssl|sasl)\..*\.(location|file)$/
 export function list(profiles: Profiles): Output {
   const chosen = profiles.chosen()
   const rows = profiles.names().map(name => {
-    const properties = profiles.read(name) ?? new Map()
+    const properties = readIfValid(profiles, name)
     const { 'bootstrap.servers': bootstrapServer = null, 'schema.registry.url': registry = null } = shown(properties)
     return { name, inUse: name === chosen, bootstrapServer, registry }
   })
@@ -49,11 +49,20 @@ export function list(profiles: Profiles): Output {
   return { data: rows, lines }
 }
 
+/** One damaged profile must not hide the others. `profiles show` says what is wrong with it. */
+function readIfValid(profiles: Profiles, name: string): ConfigMap {
+  try {
+    return profiles.read(name)
+  } catch (error) {
+    if (error instanceof Failure) return new Map()
+    throw error
+  }
+}
+
 export function show(profiles: Profiles, _options: unknown, given?: string): Output {
   const name = given ?? profiles.chosen()
   if (name === null) throw usage('no profile is in use; name one')
   const [properties, file] = [profiles.read(name), profiles.pathOf(name)]
-  if (properties === null) throw usage(`${file}: not a properties file; write a backslash as \\\\`)
   const settings = shown(properties)
   const others = properties.size - Object.keys(settings).length
   const lines = Object.entries(settings).map(([option, value]) => `  ${option}=${value}`)

@@ -72,7 +72,10 @@ async function readPassword(terminal: Terminal): Promise<string> {
   const { stdin } = terminal.stdio
   const password = stdin.isTTY
     ? await terminal.ask('Password:', true)
-    : decodeText(await readAll(stdin, PASSWORD_BYTES_MAX)).replace(/\r?\n$/, '')
+    : decodeText(await readAll(stdin, PASSWORD_BYTES_MAX), problem => usage(`the password: ${problem}`)).replace(
+        /\r?\n$/,
+        '',
+      )
   if (!/^[^\r\n]+$/.test(password)) throw usage('standard input must have the password, in one line')
   if (stdin.isTTY && (await terminal.ask('Password again:', true)) !== password) throw usage('the passwords differ')
   return password

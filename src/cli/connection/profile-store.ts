@@ -10,7 +10,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join, posix, win32 } from 'node:path'
 import type { ConfigMap } from '../../config/layers.js'
-import { parseProperties, renderProperties } from '../../config/properties.js'
+import { decodeProperties, parseProperties, renderProperties } from '../../config/properties.js'
 import type { Environment } from '../../config/sources.js'
 import { decodeText } from '../../config/text-file.js'
 import { suggestion, usage } from '../../kafka-client/failure.js'
@@ -57,10 +57,13 @@ export class Profiles {
     throw usage(`profile '${name}' does not exist${suggestion(name, names) || '; see `ottla profiles list`'}`)
   }
 
-  /** Reads a profile; null if the file is invalid. The parser's messages are dropped, as they may quote passwords. */
-  read(name: string): ConfigMap | null {
-    const file = parseProperties(decodeText(readFileSync(this.existing(name))), name)
-    return file.ok ? file.properties : null
+  /** Reads a profile, or throws Failure. The parser's messages are dropped, as they may quote passwords. */
+  read(name: string): ConfigMap {
+    const path = this.existing(name)
+    const refusal = (problem: string) => usage(`${path}: ${problem}`)
+    const file = parseProperties(decodeProperties(readFileSync(path), refusal), name)
+    if (file.ok) return file.properties
+    throw refusal('not a properties file; write a backslash as \\\\')
   }
 
   write(name: string, properties: ConfigMap): void {
@@ -74,7 +77,8 @@ export class Profiles {
 
   /** The name of the profile in use. */
   chosen(): string | null {
-    return unlessAbsent(() => decodeText(readFileSync(this.#path('profile'))).trim()) || null
+    const path = this.#path('profile')
+    return unlessAbsent(() => decodeText(readFileSync(path), problem => usage(`${path}: ${problem}`)).trim()) || null
   }
 
   choose(name: string | null): void {

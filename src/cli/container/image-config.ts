@@ -4,7 +4,6 @@ import { nodeDisk } from '#storage/system/node-disk.js'
 import { BrokerConfig } from '../../config/broker-config.js'
 import { imageProfile } from '../../config/profiles.js'
 import { type ConfigSource, type Environment, mergeSources } from '../../config/sources.js'
-import { decodeText } from '../../config/text-file.js'
 import { addressText } from '../../runtime/host-addresses.js'
 import { widestHostOf } from '../../services/http/settings.js'
 import { chooseImageDirectory, IMAGE_VOLUME, namesLogDirectory } from '../node/data-directory.js'
@@ -70,9 +69,9 @@ function keepsDefaults({ properties }: ConfigSource): boolean {
   return properties.size > 0 && [...properties.keys()].every(name => BESIDE_DEFAULTS.test(name))
 }
 
-function readIfThere(path: string): string | null {
+function readIfThere(path: string, decode: (bytes: Buffer) => string = () => ''): string | null {
   try {
-    return decodeText(readFileSync(path))
+    return decode(readFileSync(path))
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     // A missing file is normal. Any other error is reported.

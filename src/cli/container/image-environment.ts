@@ -6,10 +6,11 @@
 
 import { isControllerListener, loopbackOfController } from '../../config/binding/addresses.js'
 import { closestName } from '../../config/closest-name.js'
-import { parseProperties } from '../../config/properties.js'
+import { decodeProperties, parseProperties } from '../../config/properties.js'
 import { undoesProtection } from '../../config/security/repeated-lines.js'
 import { type ConfigSource, type Environment, fileSource, optionOfVariable } from '../../config/sources.js'
 import { JAVA_VARIABLES, systemPropertiesOf } from '../../config/system-properties.js'
+import { decodeText } from '../../config/text-file.js'
 import { printable } from '../../runtime/text.js'
 import type { LogLevelName } from '../node/logger.js'
 import { findIgnoredSecurity } from './security-variables.js'
@@ -47,8 +48,8 @@ const LOG_LEVELS: Readonly<Record<string, LogLevelName>> = {
 }
 
 export interface ImageFiles {
-  /** Returns the text of a file; null if it does not exist. */
-  read(path: string): string | null
+  /** Returns the text of a file, or null if it does not exist. Without `decode`, the file may have any content. */
+  read(path: string, decode?: (bytes: Buffer) => string): string | null
 }
 
 export type ImageOptions =
@@ -266,14 +267,15 @@ function readSecrets(variables: Variables, files: ImageFiles, warnings: string[]
     const isNeeded = advertisesTls && (checksClients || !name.includes('TRUSTSTORE'))
     if (file === '' || (!isNeeded && variables.has(target))) continue
     const path = `${SECRETS_DIRECTORY}/${file}`
-    const text = files.read(path)
+    const isStore = name.endsWith('FILENAME')
+    const text = files.read(path, isStore ? undefined : decodeText)
     if (text === null) {
       if (isNeeded) throw new ImageError(`${name}=${file}: cannot read ${path}`)
       warnings.push(`${name}=${file} is ignored: cannot read ${path}`)
       continue
     }
     // Remove the newline that editors add at the end of a password file.
-    const value = name.endsWith('FILENAME') ? path : text.replace(/[\r\n]+$/, '')
+    const value = isStore ? path : text.replace(/[\r\n]+$/, '')
     variables.set(target, { value, origin: `environment variable ${name}` })
   }
   const hasKey = [...variables.keys()].some(name => /^KAFKA_.*SSL_KEYSTORE_(LOCATION|KEY)$/.test(name))
@@ -296,7 +298,7 @@ function logLevelOf(variables: Variables, warnings: string[]): LogLevelName {
 
 function sourcesOf(variables: Variables, files: ImageFiles): readonly ConfigSource[] {
   const sources: ConfigSource[] = []
-  const mounted = files.read(MOUNTED_PROPERTIES)
+  const mounted = files.read(MOUNTED_PROPERTIES, decodeProperties)
   if (mounted !== null) {
     const file = parseProperties(mounted, MOUNTED_PROPERTIES, undoesProtection)
     if (!file.ok) throw new ImageError(file.problems.join('\n'))

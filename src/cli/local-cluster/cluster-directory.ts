@@ -4,7 +4,7 @@ import type { Disk } from '#storage/disk.js'
 import { parseFolderName } from '#storage/file-names.js'
 import { expectOwner, metaPropertiesName, readMetaProperties } from '#storage/meta-properties.js'
 import { listContent } from '#storage/system-entries.js'
-import { parseProperties } from '../../config/properties.js'
+import { decodeProperties, parseProperties } from '../../config/properties.js'
 import { decodeText } from '../../config/text-file.js'
 import { compareSnapshots } from '../../metadata/snapshot-file.js'
 import { type KeptConfigs, NOTHING_KEPT, readKeptConfigs, updateKeptConfigs } from '../node/kept-configs.js'
@@ -48,7 +48,7 @@ export function readNodesFile(disk: Disk, directory: string): NodesFile | null {
     if (used === undefined) return null
     throw new Error(`${used} has the data of a node, but ${path} is missing. Restore that file, or change --data`)
   }
-  const file = parseNodesFile(decodeText(disk.readFile(path)))
+  const file = parseNodesFile(decodeText(disk.readFile(path), problem => new Error(`${path}: ${problem}`)))
   if (file !== null) return file
   throw new Error(`${path} is damaged. Restore it, or run: ottla cluster ${join(directory, 'node-*.properties')}`)
 }
@@ -84,7 +84,7 @@ export function readClusterConfigs(disk: Disk, directory: string, shape: Cluster
   const kept = readKeptConfigs(directory)
   const path = `${folderOf(directory, shape, 0)}.properties`
   if (!disk.exists(path)) return kept ?? NOTHING_KEPT
-  const text = decodeText(disk.readFile(path))
+  const text = decodeProperties(disk.readFile(path), problem => new Error(`${path}: ${problem}`))
   if (kept !== null && !text.includes(OLDER_HEADER)) return kept
   const file = parseProperties(text, path)
   if (!file.ok) throw new Error(`${path} is damaged. Restore it, or add --unset-all and give all configs again`)

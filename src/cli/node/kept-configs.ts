@@ -42,7 +42,7 @@ export const NOTHING_KEPT: KeptConfigs = { overrides: {} }
 export function readKeptConfigs(directory: string): KeptConfigs | null {
   const path = join(directory, KEPT_CONFIGS_FILE)
   if (!existsSync(path)) return null
-  const text = decodeText(readFileSync(path))
+  const text = decodeText(readFileSync(path), problem => new Error(`${path}: ${problem}`))
   try {
     const kept = JSON.parse(text) as KeptConfigs
     const isValid =

@@ -11,12 +11,11 @@ import type { BrokerConfig } from '../../config/broker-config.js'
 import type { ConfigMap } from '../../config/layers.js'
 import type { Problem } from '../../config/problem.js'
 import { noWaitingProfile, singleNodeProfile } from '../../config/profiles.js'
-import { parseProperties } from '../../config/properties.js'
+import { decodeProperties, parseProperties } from '../../config/properties.js'
 import { undoesProtection } from '../../config/security/repeated-lines.js'
 import { singleNodeOptions } from '../../config/single-node.js'
 import { type ConfigSource, fileSource, mergeSources } from '../../config/sources.js'
 import { brokerConfigFrom, type StartInput } from '../../config/start.js'
-import { decodeText } from '../../config/text-file.js'
 import { storeOptionsOf } from '../../config/tiering/tiering-settings.js'
 import { nodeProviderSources } from '../../runtime/node/system-properties.js'
 import { chooseFileDirectory, chooseOwnDirectory, namesLogDirectory } from './data-directory.js'
@@ -60,9 +59,10 @@ function optionSource(properties: ReadonlyMap<string, string>, origin: string): 
 function readFile(path: string): ReturnType<typeof parseProperties> {
   let text: string
   try {
-    text = decodeText(readFileSync(path))
+    text = decodeProperties(readFileSync(path))
   } catch (error) {
-    const problem = `${path}: ${(error as Error).message}; allowed is the path of a server.properties file`
+    const { code, message } = error as NodeJS.ErrnoException
+    const problem = `${path}: ${message}${code === undefined ? '' : '; allowed is the path of a server.properties file'}`
     return { ok: false, problems: [problem] } as ReturnType<typeof parseProperties>
   }
   return parseProperties(text, path, undoesProtection)

@@ -1,7 +1,5 @@
 /** Finds and reads the JAAS file of the process, as Java's class ConfigFile does. */
-import { isUtf8 } from 'node:buffer'
 import type { SystemProperties } from '../../config/system-properties.js'
-import { decodeText } from '../../config/text-file.js'
 import { type JaasEntry, parseJaasSection } from './jaas.js'
 import { SaslConfigError, type SaslPorts } from './mechanism.js'
 import { fileExists, pathOfUrl, readSmallFile } from './small-file.js'
@@ -17,7 +15,8 @@ type FilePorts = Pick<SaslPorts, 'disk' | 'systemProperties'>
 export function readJaasFile(names: readonly string[], ports: FilePorts): readonly JaasEntry[] {
   const path = jaasPath(ports)
   if (path === null) return []
-  const text = readSmallFile(ports.disk, JAAS_FILE, path, decodeJaas)
+  // As in Java, invalid UTF-8 becomes U+FFFD. That does no harm in a comment, and the parser refuses it elsewhere.
+  const text = readSmallFile(ports.disk, JAAS_FILE, path, bytes => new TextDecoder().decode(bytes))
   return parseJaasSection(text, path, names, value => expand(value, ports.systemProperties))
 }
 
@@ -49,17 +48,4 @@ function expand(value: string, properties: SystemProperties): string | null {
     return found ?? ''
   })
   return isComplete ? expanded : null
-}
-
-/**
- * Decodes a JAAS file as UTF-8, like Java, and reads any invalid byte sequence as Latin-1. Falling back for the whole
- * file would let one Latin-1 comment garble a UTF-8 password.
- */
-function decodeJaas(bytes: Buffer): string {
-  const latin1 = bytes.toString('latin1')
-  if (/^(\xff\xfe|\xfe\xff)/.test(latin1)) return decodeText(bytes)
-  return latin1.replace(/^\xef\xbb\xbf/, '').replace(/[\x80-\xff]+/g, run => {
-    const encoded = Buffer.from(run, 'latin1')
-    return isUtf8(encoded) ? encoded.toString() : run
-  })
 }

@@ -12,6 +12,8 @@ interface Block {
 
 function parseBlocks(text: string): Block[] {
   const marks = [...text.matchAll(/-----(BEGIN|END) ([A-Z\d ]{1,40})-----/g)]
+  // PEM blocks are ASCII, so the encoding of the comments around them does not matter.
+  if (marks.length === 0 && text.includes('\0')) throw new Error('it is binary or UTF-16; save it as PEM in UTF-8')
   const blocks: Block[] = []
   for (let i = 0; i < marks.length; i += 2) {
     const [begin, end] = [marks[i]!, marks[i + 1]]

@@ -1,5 +1,4 @@
 import type { KeyObject, X509Certificate } from 'node:crypto'
-import { decodeText } from '../../config/text-file.js'
 import { TAG } from '../../runtime/x509/der.js'
 import { JKS_MAGIC, readJks } from './jks.js'
 import { UnsupportedAlgorithm } from './password-ciphers.js'
@@ -91,7 +90,7 @@ function openKeyStore(values: SslValues, readFile: ReadFile): TlsIdentity[] {
   if (path === null) return []
   return loading(`ssl.keystore.location ${path}`, () => {
     const bytes = readFile(path)
-    if (isPem) return [pemIdentity(decodeText(bytes), decodeText(bytes), keyPassword)]
+    if (isPem) return [pemIdentity(bytes.toString(), bytes.toString(), keyPassword)]
     const read = detectFormat(bytes, 'ssl.keystore.type')
     if (password === null) throw new Error('ssl.keystore.password is not set')
     const { keys } = read(bytes, password)
@@ -114,7 +113,7 @@ function openTrustStore(values: SslValues, readFile: ReadFile): X509Certificate[
   if (path === null) return null
   return loading(`ssl.truststore.location ${path}`, () => {
     const bytes = readFile(path)
-    if (isPem) return readPemCertificates(decodeText(bytes))
+    if (isPem) return readPemCertificates(bytes.toString())
     const { keys, trusted } = detectFormat(bytes, 'ssl.truststore.type')(bytes, password)
     // As in Java, a private key entry in a trust store makes its own certificate trusted, but not its issuers.
     return [...trusted, ...keys.map(({ chain }) => chain[0]!)]
@@ -125,6 +124,6 @@ function openTrustStore(values: SslValues, readFile: ReadFile): X509Certificate[
 function detectFormat(bytes: Buffer, typeOption: string): (bytes: Buffer, password: string | null) => Store {
   if (bytes.toString('hex', 0, 4) === JKS_MAGIC) return readJks
   if (bytes[0] === TAG.sequence) return readPkcs12
-  const isPem = decodeText(bytes).includes('-----BEGIN ')
+  const isPem = bytes.includes('-----BEGIN ')
   throw new Error(isPem ? `the file is PEM; set ${typeOption}=PEM` : 'the file is neither JKS nor PKCS12')
 }

@@ -3,22 +3,9 @@ import { isUtf8 } from 'node:buffer'
 import { FormatError } from '../formats/format.js'
 import type { Chunks } from './entries.js'
 
-const MARKS = [
-  ['utf-32', 'fffe0000'],
-  ['utf-32', '0000feff'],
-  ['utf-8', 'efbbbf'],
-  ['utf-16le', 'fffe'],
-  ['utf-16be', 'feff'],
-] as const
-const HEAD_BYTES = 4
-const ARCHIVES = [
-  ['504b0304', 'a ZIP file or a workbook; unpack it, or save the sheet as CSV'],
-  ['d0cf11e0', 'a workbook; save the sheet as CSV'],
-  ['1f8b', 'compressed with gzip; unpack it'],
-  ['28b52ffd', 'compressed with zstd; unpack it'],
-] as const
-/** The characters for the bytes 0x80 to 0x9f, which some versions of Node.js wrongly decode as Latin-1. */
-const WINDOWS_1252 = '€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ'
+const MARKS = Object.entries({ efbbbf: 'utf-8', fffe: 'utf-16le', feff: 'utf-16be' })
+/** UTF-16, archives and workbooks have a null byte among their first bytes. */
+const HEAD_BYTES = 16
 export const NAME_THE_ENCODING = 'name its encoding, as in --encoding windows-1252'
 
 /** Decodes UTF-8. Throws FormatError if the bytes are invalid. */
@@ -28,54 +15,62 @@ export function utf8Text(bytes: Buffer): string {
 }
 
 /**
- * Converts a stream to UTF-8. A byte-order mark is removed, and takes precedence over `encoding`. Without either,
- * UTF-16 is detected by its zero bytes if `isText` is set. Throws FormatError.
+ * Converts a stream from `encoding` to UTF-8, and drops its byte-order mark. Throws FormatError if the mark belongs to
+ * another encoding, or if the stream is binary although `isText` is set.
  */
-export async function* asUtf8(input: Chunks, encoding: string | undefined, isText: boolean): AsyncGenerator<Buffer> {
-  let head = Buffer.alloc(0)
-  let convert: Converter | undefined
-  const start = () => {
-    const hex = head.toString('hex', 0, HEAD_BYTES)
-    const [marked, mark = ''] = MARKS.find(([, mark]) => hex.startsWith(mark)) ?? []
-    convert = createConverter(marked ?? encoding ?? (isText ? guessEncoding(hex) : 'utf-8'))
-    return convert(head.subarray(mark.length / 2))
-  }
+export function asUtf8(input: Chunks, encoding = 'utf-8', isText: boolean): AsyncGenerator<Buffer> {
+  const unmarked = (head: Buffer) => withoutMark(head, encoding)
+  if (encoding === 'utf-8') return withHead(input, head => (isText ? expectText(unmarked(head)) : unmarked(head)))
+  return withHead(decode(withHead(input, unmarked), encoding), expectText)
+}
+
+/** Passes the first bytes through `check`. It waits only for the end of a line, which may come from a terminal. */
+async function* withHead(input: Chunks, check: (head: Buffer) => Buffer): AsyncGenerator<Buffer> {
+  let head: Buffer | null = Buffer.alloc(0)
   for await (const chunk of input) {
-    if (convert !== undefined) yield convert(chunk)
+    if (head === null) yield chunk
     else {
       head = Buffer.concat([head, chunk])
-      // Stop buffering once a byte-order mark is ruled out, so that a short line from a terminal is not delayed.
-      if (head.length >= HEAD_BYTES || (!isText && !MARKS.some(([, mark]) => mark.startsWith(head.toString('hex')))))
-        yield start()
+      if (head.length < HEAD_BYTES && !head.includes('\n')) continue
+      yield check(head)
+      head = null
     }
   }
-  if (convert === undefined) yield start()
-  yield convert!()
+  if (head !== null) yield check(head)
 }
 
-function guessEncoding(hex: string): string {
-  const archive = ARCHIVES.find(([start]) => hex.startsWith(start))
-  if (archive !== undefined) throw new FormatError(`the input is ${archive[1]}`)
-  if (/^(..000000|000000..)/.test(hex)) return 'utf-32'
-  return /^..00/.test(hex) ? 'utf-16le' : hex.startsWith('00') ? 'utf-16be' : 'utf-8'
+function withoutMark(head: Buffer, encoding: string): Buffer {
+  const [mark = '', marked = encoding] = MARKS.find(([mark]) => head.toString('hex', 0, 3).startsWith(mark)) ?? []
+  if (marked === encoding) return head.subarray(mark.length / 2)
+  throw new FormatError(
+    `the input begins with the byte-order mark of ${marked.toUpperCase()}; use --encoding ${marked}`,
+  )
 }
 
-/** Converts a chunk to UTF-8. Call it without a chunk at the end of the input. */
-type Converter = (chunk?: Buffer) => Buffer
+function expectText(head: Buffer): Buffer {
+  const at = head.subarray(0, HEAD_BYTES).indexOf(0)
+  if (at < 0) return head
+  throw new FormatError(
+    `the input is not text, because byte ${at + 1} is null. Unpack an archive, save a workbook as CSV, ` +
+      'or name the encoding, as in --encoding utf-16le',
+  )
+}
 
-function createConverter(encoding: string): Converter {
-  if (encoding === 'utf-32') throw new FormatError('the input is UTF-32; save it as UTF-8')
-  if (encoding === 'utf-8') return chunk => chunk ?? Buffer.alloc(0)
-  if (encoding === 'windows-1252') {
-    const character = (byte: string) => WINDOWS_1252[byte.charCodeAt(0) - 0x80]!
-    return chunk => Buffer.from(chunk?.toString('latin1').replace(/[\x80-\x9f]/g, character) ?? '')
-  }
+async function* decode(input: Chunks, encoding: string): AsyncGenerator<Buffer> {
   const decoder = new TextDecoder(encoding, { fatal: true, ignoreBOM: true })
-  return chunk => {
+  let line = 1
+  const convert = (chunk?: Buffer) => {
     try {
-      return Buffer.from(decoder.decode(chunk, { stream: chunk !== undefined }))
+      // Outside of stream mode, Node.js decodes Windows-1252 as Latin-1, and so loses the euro sign.
+      const text = decoder.decode(chunk, { stream: chunk !== undefined })
+      line += text.split('\n').length - 1
+      return Buffer.from(text)
     } catch {
-      throw new FormatError(`the input is not valid ${encoding}`)
+      const [valid = ''] = new TextDecoder(encoding).decode(chunk).split('\ufffd', 1)
+      const place = line + valid.split('\n').length - 1
+      throw new FormatError(`the input is not valid ${encoding} in or after line ${place}; check --encoding`)
     }
   }
+  for await (const chunk of input) yield convert(chunk)
+  yield convert()
 }

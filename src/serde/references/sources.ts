@@ -125,8 +125,6 @@ function describeFailure(path: string, error: unknown): string {
 function schemaText(bytes: Buffer): string {
   if (bytes.toString('latin1', 0, 4) === 'Obj\x01') throw new FormatError('it is an Avro data file, not a schema')
   const text = decodeText(bytes).replace(/\r\n?/g, '\n')
-  if (text.includes('\0'))
-    throw new FormatError('it is not text: save it as UTF-8, or as UTF-16 with a byte-order mark')
   if (text.trim() === '') throw new FormatError('it is empty')
   return text
 }

@@ -31,7 +31,7 @@ export class RequestBody {
   }
 
   async json(): Promise<unknown> {
-    const text = decodeText(await this.bytes())
+    const text = bodyText(await this.bytes())
     if (text.length > VALUES_MAX && countOutsideStrings(text, precedesValue, VALUES_MAX) > VALUES_MAX)
       throw tooMany(VALUES_MAX, 'values')
     try {
@@ -84,10 +84,14 @@ export function parseRecordsBody(bytes: Buffer, isVerbatim: IsVerbatim): unknown
     }
   }
   try {
-    return parseJsonDocument(decodeText(bytes), isVerbatim, count).value
+    return parseJsonDocument(bodyText(bytes), isVerbatim, count).value
   } catch (error) {
     throw error instanceof DocumentError ? new HttpError(400, `position ${error.offset}: ${error.message}`) : error
   }
+}
+
+function bodyText(bytes: Buffer): string {
+  return decodeText(bytes, problem => new HttpError(400, `the body: ${problem}`), 'send it as UTF-8')
 }
 
 /** Whether the character can precede an item of a list or object. Counting these estimates the number of values. */

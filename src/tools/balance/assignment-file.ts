@@ -21,7 +21,7 @@ const FIELDS = ['topic', 'partition', 'replicas', 'log_dirs']
 
 /** Parses a reassignment file. Throws a TypeError whose message begins with 'file:line:column'. */
 export function parseAssignmentFile(file: string, bytes: Uint8Array): AssignmentFile {
-  const text = decodeText(bytes).replace(/\r\n?/g, '\n')
+  const text = decodeText(bytes, problem => new Place([], () => file).error(problem)).replace(/\r\n?/g, '\n')
   try {
     expectNoHeadings(text)
     const { value, offsetOf } = parseJsonDocument(text, () => false)

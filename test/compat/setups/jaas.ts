@@ -102,8 +102,8 @@ const FILES: Readonly<Record<string, string | Buffer>> = {
   'unused: a wrong flag': `Client { a.B needed; };\n${ALICE}`,
   'unused: a section twice': `Client { }; Client { };\n${ALICE}`,
   'lenient: a byte-order mark': `\ufeff${ALICE}`,
-  'lenient: UTF-16': Buffer.from(`\ufeff${ALICE}`, 'utf16le'),
-  'lenient: a password in Latin-1': Buffer.from(server('user_a="pä"'), 'latin1'),
+  'UTF-16': Buffer.from(`\ufeff${ALICE}`, 'utf16le'),
+  'a password in Latin-1': Buffer.from(server('user_a="pä"'), 'latin1'),
 }
 
 const INLINE_ALICE = { ...PLAIN, [INLINE]: `${PLAIN_MODULE} user_alice="x";` }
@@ -143,8 +143,13 @@ export const jaasPart: Part = {
     { name: /: unused class: /, ottla: /^starts .*"alice"/, reason: 'Ottla ignores a class that no login needs' },
     {
       name: /: lenient: /,
-      ottla: /\["alice","alice-secret"\]|\["a","(x y|1234|a\*b|pä)"\]/,
-      reason: 'Ottla reads other encodings and some values without double quotes as they were meant',
+      ottla: /\["alice","alice-secret"\]|\["a","(x y|1234|a\*b)"\]/,
+      reason: 'Ottla reads a byte-order mark and some values without double quotes as they were meant',
+    },
+    {
+      name: /: a password in Latin-1/,
+      ottla: /^does not start$/,
+      reason: 'Ottla refuses a password that is not UTF-8; Kafka replaces its bytes by U+FFFD',
     },
     {
       name: /an own login in each module/,
@@ -233,7 +238,7 @@ function locationSetups(folder: string): Setup[] {
 function damagedSetups(folder: string): Setup[] {
   const random = new SeededRandom(1)
   return Array.from({ length: DAMAGED_FILES }, (_, index) => {
-    // The text is valid UTF-8, because the lenient cases cover other encodings.
+    // The text is valid UTF-8, because other cases cover other encodings.
     const text = damaged(random, Buffer.from(SHARED_FILE)).toString()
     return fileSetup(folder, `damaged file ${index}`, text)
   })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { parseProperties, renderProperties } from '#src/config/properties.js'
+import { decodeProperties, parseProperties, renderProperties } from '#src/config/properties.js'
 
 function read(text: string): Readonly<Record<string, string>> {
   const file = parseProperties(text, 'server.properties')
@@ -42,18 +42,26 @@ test('escape sequences are replaced by their characters', () => {
   assert.deepEqual(read('a\\=b\\ c=\\t\\n\\u00e4\\x'), { 'a=b c': '\t\n\u00e4x' })
 })
 
-test('UTF-16 without a byte-order mark is refused with a message that says so', () => {
-  const text = Buffer.from('a=1\r\n', 'utf16le').toString('utf8')
-  const parsed = parseProperties(text, 'server.properties')
-  assert.ok(!parsed.ok)
-  assert.match(
-    String(parsed.problems),
-    /^server\.properties: contains null bytes, like UTF-16 without a byte-order mark; save the file as UTF-8$/,
-  )
+test('a file is UTF-8, or has other bytes only in its comments', () => {
+  const decode = (text: string, encoding: BufferEncoding) => read(decodeProperties(Buffer.from(text, encoding)))
+  assert.deepEqual(decode('\ufefflog.dirs=/données', 'utf8'), { 'log.dirs': '/données' })
+  assert.deepEqual(decode('# für\nlog.dirs=/donn\\u00e9es', 'latin1'), { 'log.dirs': '/données' })
 })
 
-test('all kinds of line ends are accepted, and a byte-order mark is ignored', () => {
-  assert.deepEqual(read('\ufeffa=1\r\nb=2\rc=3'), { a: '1', b: '2', c: '3' })
+test('a value that depends on the encoding of the file is refused with its line', () => {
+  const files = {
+    'Latin-1': Buffer.from('a=1\nb=é', 'latin1'),
+    'UTF-8 after a comment in Latin-1': Buffer.concat([Buffer.from('# für\n', 'latin1'), Buffer.from('b=é')]),
+    'a continued line that looks like a comment': Buffer.from('a=1\nb=\\\n#é', 'latin1'),
+    'UTF-16 without a byte-order mark': Buffer.from('#\nb=1', 'utf16le'),
+  }
+  for (const [name, bytes] of Object.entries(files)) {
+    assert.throws(() => decodeProperties(bytes), /line 2 could be misread; save it as UTF-8, or .* \\u00e9$/, name)
+  }
+})
+
+test('all kinds of line ends are accepted', () => {
+  assert.deepEqual(read('a=1\r\nb=2\rc=3'), { a: '1', b: '2', c: '3' })
 })
 
 test('later lines win, and the line of each name is reported', () => {

@@ -2,20 +2,21 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeText } from '#src/config/text-file.js'
 
-const text = 'broker.rack=Zürich\n'
+const text = 'a\nZürich\n'
 
-test('a file is read in the encoding in which it was saved', () => {
-  const utf16 = Buffer.from(`\ufeff${text}`, 'utf16le')
-  const files = {
-    'UTF-8': Buffer.from(text),
-    'UTF-8 with a byte-order mark': Buffer.from(`\ufeff${text}`),
-    'UTF-16, little endian': utf16,
-    'UTF-16, big endian': Buffer.from(utf16).swap16(),
-    'Latin-1': Buffer.from(text, 'latin1'),
-  }
-  for (const [encoding, bytes] of Object.entries(files)) assert.equal(decodeText(bytes), text, encoding)
+test('a file is UTF-8, with or without a byte-order mark', () => {
+  for (const mark of ['', '\ufeff']) assert.equal(decodeText(Buffer.from(mark + text)), text)
+  assert.equal(decodeText(Buffer.alloc(0)), '')
 })
 
-test('an empty file has no text', () => {
-  assert.equal(decodeText(Buffer.alloc(0)), '')
+test('other bytes are refused with their place', () => {
+  const files = {
+    'line 2, byte 4': Buffer.from(text, 'latin1'),
+    'line 3, byte 7': Buffer.concat([Buffer.from('\ufffd\n\na'), Buffer.of(0xff)]),
+    'line 1, byte 1': Buffer.from(`\ufeff${text}`, 'utf16le'),
+    'line 1, byte 2': Buffer.from('ab', 'utf16le'),
+  }
+  for (const [place, bytes] of Object.entries(files)) {
+    assert.throws(() => decodeText(bytes), { message: `it is not UTF-8 text at ${place}; save it as UTF-8` })
+  }
 })

@@ -101,15 +101,12 @@ test('a JSON schema refers to files by their path or their $id, and files may re
   assert.throws(() => shown(file, '{"const":"a"}'), refused(/at \/const/))
 })
 
-test('encodings and line endings do not change a schema', async t => {
+test('a byte-order mark and line endings do not change a schema', async t => {
   const text = proto('// Größe\nmessage A { string a = 1 [json_name = "größe"]; }\n')
   const forms = {
     bom: `\ufeff${text}`,
     crlf: text.replaceAll('\n', '\r\n'),
     cr: text.replaceAll('\n', '\r'),
-    latin: Buffer.from(text, 'latin1'),
-    little: Buffer.from(`\ufeff${text}`, 'utf16le'),
-    big: Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
   }
   const read = schemasIn(t, forms)
   for (const name of Object.keys(forms)) assert.equal((await read(name)).text, text, name)
@@ -132,6 +129,7 @@ test('an error names the file that is at fault, and the cause', async t => {
     'b.proto': proto('import "a.proto";'),
     'types.proto': proto('message A { Missing a = 1; }'),
     'empty.proto': ' \n',
+    'latin.proto': Buffer.from(proto('// Größe'), 'latin1'),
     'wide.proto': Buffer.from(proto(''), 'utf16le'),
     'user.avsc': record('User', { id: 'Id' }),
     'id-1.avsc': record('Id', { a: 'int' }),
@@ -153,6 +151,7 @@ test('an error names the file that is at fault, and the cause', async t => {
     'a.proto': /use each other: .*a\.proto -> .*b\.proto -> .*a\.proto/,
     'types.proto': /types\.proto: Could not resolve type: Missing/,
     'empty.proto': /it is empty/,
+    'latin.proto': /latin\.proto: it is not UTF-8 text at line 2/,
     'wide.proto': /save it as UTF-8/,
     'user.avsc': /id-1\.avsc and .*id-2\.avsc define Id differently/,
     'outer.avsc': /inner\.avsc: Record has no fields/,

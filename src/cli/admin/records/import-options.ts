@@ -44,7 +44,7 @@ export function addImportOptions(command: Command): Command {
     ),
   )
   input(
-    new Option('--encoding <name>', 'character encoding, such as windows-1252 (default: UTF-8 or UTF-16)').argParser(
+    new Option('--encoding <name>', 'character encoding, such as windows-1252 or utf-16 (default: utf-8)').argParser(
       once(encoding),
     ),
   )

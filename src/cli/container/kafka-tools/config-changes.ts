@@ -1,7 +1,6 @@
 /** Parses the changes of kafka-configs --alter. Any value may be a password, so no message quotes one. */
 import { readFileSync } from 'node:fs'
-import { parseProperties } from '../../../config/properties.js'
-import { decodeText } from '../../../config/text-file.js'
+import { decodeProperties, parseProperties } from '../../../config/properties.js'
 import type { ConfigChange } from '../../../kafka-client/admin/configs.js'
 import { usage } from '../../../kafka-client/failure.js'
 import { SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN } from '../../../metadata/scram-keys.js'
@@ -35,9 +34,10 @@ function parseAdded(text: string): ReadonlyMap<string, string> {
 function readAdded(path: string): ReadonlyMap<string, string> {
   let text: string
   try {
-    text = decodeText(readFileSync(path))
+    text = decodeProperties(readFileSync(path))
   } catch (error) {
-    throw usage(`cannot read the file of --add-config-file: ${(error as NodeJS.ErrnoException).code}`)
+    const { code, message } = error as NodeJS.ErrnoException
+    throw usage(`cannot read the file of --add-config-file: ${code ?? message}`)
   }
   const file = parseProperties(text, path)
   if (file.ok && [...file.properties.keys()].every(name => NAME.test(name))) return file.properties

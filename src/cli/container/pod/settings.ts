@@ -1,4 +1,5 @@
 /** The settings that the Helm chart passes to a pod. The chart's _settings.tpl must write the same fields. */
+import { isUtf8 } from 'node:buffer'
 import { readFileSync } from 'node:fs'
 
 export interface PodSettings {
@@ -81,7 +82,9 @@ export class Pod {
   /** The text of a key of a mounted Secret; null if the Secret has no such key. */
   secret(volume: 'auth' | 'tls' | 'options', key: string): string | null {
     try {
-      return readFileSync(`${this.mounts}/${volume}/${key}`, 'utf8')
+      const bytes = readFileSync(`${this.mounts}/${volume}/${key}`)
+      if (volume === 'tls' || isUtf8(bytes)) return bytes.toString()
+      throw new Error(`the key ${key} of the ${volume} Secret is not UTF-8 text; save it as UTF-8`)
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
       throw error

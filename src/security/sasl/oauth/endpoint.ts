@@ -1,5 +1,4 @@
 import { BackOff, doubling } from '../../../base/back-off.js'
-import { decodeText } from '../../../config/text-file.js'
 import type { Millis, TlsSettings, WebRequest } from '../../../runtime/ports.js'
 import { clientTlsSettings } from '../../tls/client-settings.js'
 import { quoted } from '../login-steps.js'
@@ -96,7 +95,8 @@ export class ProviderEndpoint {
     try {
       const request = { ...this.#request, headers: { accept: 'application/json', ...headers }, body }
       const { status, body: bytes } = await this.#ports.web.request(request)
-      const text = decodeText(bytes)
+      // Tokens and keys are ASCII, and an error page in another encoding must not hide the status.
+      const text = new TextDecoder().decode(bytes)
       if (status === 200 || status === 201) return { text }
       const hint = status >= 300 && status < 400 ? '. Ottla follows no redirects, so set the final URL' : ''
       const problem = `HTTP status ${status}${providerError(text, secrets)}${hint}`

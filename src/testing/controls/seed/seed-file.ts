@@ -1,4 +1,3 @@
-import { isUtf8 } from 'node:buffer'
 import { DocumentError, type ParsedDocument, positionIn } from '../../../base/document.js'
 import { parseJsonDocument } from '../../../base/json-document.js'
 import { type Path, Place, shown } from '../../../base/place.js'
@@ -28,11 +27,7 @@ const RULE_FIELDS = ['user', 'allow', 'deny', 'topic', 'group', 'transactionalId
 export async function parseSeedFile(file: string, bytes: Uint8Array): Promise<Seed> {
   const refusal = (where: string, message: string): TypeError => new Place([], () => where).error(message)
   if (bytes.length > SEED_BYTES_MAX) throw refusal(file, `a seed file may have at most ${SEED_BYTES_MAX / MIB} MiB`)
-  // Other encodings are refused, because a guessed code page would silently change records and passwords.
-  if (!isUtf8(bytes) && !['fffe', 'feff'].includes(Buffer.from(bytes.subarray(0, 2)).toString('hex'))) {
-    throw refusal(file, 'save the file as UTF-8, or as UTF-16 with a byte-order mark')
-  }
-  const text = decodeText(bytes).replace(/\r\n?/g, '\n')
+  const text = decodeText(bytes, problem => refusal(file, problem)).replace(/\r\n?/g, '\n')
   const positionOf = (offset: number): string => positionIn(file, text, offset)
   try {
     const { value, offsetOf } = await parse(file, text)

@@ -9,7 +9,7 @@ import { scratchFolder } from '../../../support/system/scratch-folder.js'
 test('the address comes from the option, then from the command config, then from the default', async context => {
   const folder = scratchFolder(context, join('dist', 'settings-'))
   const commandConfig = join(folder, 'client.properties')
-  writeFileSync(commandConfig, '\ufeffbootstrap.servers=one:1, [::1]:2\r\nclient.id=app\r\n', 'utf16le')
+  writeFileSync(commandConfig, '\ufeffbootstrap.servers=one:1, [::1]:2\r\nclient.id=app\r\n')
   const read = async (options: object) => {
     const { clientId, bootstrap } = await loadClientSettings({ ...options, timeout: 1 })
     return [clientId, ...bootstrap.map(addressText)]

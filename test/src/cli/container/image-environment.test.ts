@@ -220,3 +220,12 @@ test('mistakes in the variables of Ottla are named, but not the variables of a K
   const { warnings } = read({ OTTLA_CONTROL: 'true', OTTLA_PORT: 'tcp://a:1', OTTLA_SERVICE_HOST: 'a' })
   assert.deepEqual(warnings, ['OTTLA_CONTROL is ignored: did you mean OTTLA_CONTROLS?'])
 })
+
+test('a key store may be binary, but its password must be UTF-8', () => {
+  const files: ImageFiles = {
+    read: (path, decode) => (path.includes('/secrets/') ? (decode?.(Buffer.of(0xfe, 0xed)) ?? '') : null),
+  }
+  const { properties } = read({ KAFKA_SSL_KEYSTORE_FILENAME: 'node.jks' }, [], files)
+  assert.equal(properties['ssl.keystore.location'], '/etc/kafka/secrets/node.jks')
+  assert.throws(() => read({ KAFKA_SSL_KEYSTORE_CREDENTIALS: 'password' }, [], files), /not UTF-8 text at line 1/)
+})

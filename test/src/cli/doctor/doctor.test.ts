@@ -44,7 +44,7 @@ test('the second example logs in with a file from Windows, and prints JSON', asy
   writeFileSync(join(cwd, 'ca.pem'), ca)
   const properties = blocks('properties')[0]!
   const examine = (text: string) => {
-    writeFileSync(join(cwd, 'client.properties'), `\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le')
+    writeFileSync(join(cwd, 'client.properties'), `\ufeff${text.replaceAll('\n', '\r\n')}`)
     return ottla(blocks('sh')[1]!.replace(':9092', `:${port}`))
   }
   const [finding] = JSON.parse((await examine(properties)).stdout).findings

@@ -94,7 +94,7 @@ test('--command-config takes the settings of a Java client', async context => {
   const withFile = (...changes: string[]) => {
     const tls = ['security.protocol=SASL_SSL', 'ssl.truststore.type=PEM', 'ssl.truststore.location=ca.pem']
     const login = ['sasl.mechanism=PLAIN', `sasl.jaas.config=${PLAIN} username="node" password="one";`]
-    writeFileSync(join(cwd, 'client'), `\ufeff${[...tls, ...login, ...changes].join('\r\n')}`, 'utf16le')
+    writeFileSync(join(cwd, 'client'), `\ufeff${[...tls, ...login, ...changes].join('\r\n')}`)
     return health({}, address, '--command-config', 'client')
   }
   assert.equal(withFile(), 'healthy')

@@ -54,9 +54,13 @@ test('a comment in another encoding does not change a password', () => {
   for (const bytes of [
     Buffer.concat([Buffer.from('// für\n', 'latin1'), Buffer.from(text)]),
     Buffer.from(`\ufeff${text}`),
-    Buffer.from(`\ufeff${text}`, 'utf16le'),
   ]) {
     assert.equal(read(bytes), 'pä€')
   }
-  assert.equal(read(Buffer.from(withValue('pä'), 'latin1')), 'pä')
+})
+
+test('a password or a file in another encoding is refused', () => {
+  for (const encoding of ['latin1', 'utf16le'] as const) {
+    assert.throws(() => read(Buffer.from(withValue('pä'), encoding)), /line 1, column \d+: .*save it as UTF-8/)
+  }
 })

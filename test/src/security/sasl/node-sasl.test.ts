@@ -35,7 +35,7 @@ test('the option comes before the section of the listener, and that before Kafka
   const rig = new SaslRig()
   const text = `KafkaServer { ${SCRAM_MODULE} username=other password=y; ${PLAIN_MODULE} username=node password=x user_node=x; };
     a.KafkaServer { ${PLAIN_MODULE} user_bob=b; }; KafkaClient { ${PLAIN_MODULE} username=bob password=b; };`
-  rig.files.set('/jaas.conf', Buffer.from(`\ufeff${text}`, 'utf16le'))
+  rig.files.set('/jaas.conf', Buffer.from(`\ufeff${text}`))
   rig.systemProperties.set('java.security.auth.login.config', '/jaas.conf')
   const bob = await openClientLogin(mapOf({ 'sasl.mechanism': 'PLAIN' }), rig)
   const sasl = await rig.open({ 'sasl.enabled.mechanisms': 'PLAIN', ...saslController })

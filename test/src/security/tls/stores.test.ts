@@ -61,7 +61,8 @@ test('reads plain and encrypted PEM keys with any kind of line break', () => {
 
 test('reads PEM files with comments and a byte-order mark', () => {
   const text = `\ufeffBag Attributes\n${chain}comment\n${fixture('node.key')}`
-  for (const encoding of ['utf8', 'utf16le'] as const) expectNode(open(PEM_FILE, () => Buffer.from(text, encoding)))
+  for (const encoding of ['utf8', 'latin1'] as const) expectNode(open(PEM_FILE, () => Buffer.from(text, encoding)))
+  assert.throws(() => open(PEM_FILE, () => Buffer.from(text, 'utf16le')), /UTF-16; save it as PEM in UTF-8/)
 })
 
 test('errors name the option and contain no secret', () => {

@@ -53,13 +53,9 @@ test('a bad line is named, and does not hide the lines after it', async () => {
   ])
 })
 
-test('text in another encoding is decoded, or refused with the cause', async () => {
-  for (const bytes of [Buffer.from('{"a":"ä"}', 'utf16le'), Buffer.from('{"a":"ä"}', 'utf16le').swap16()]) {
-    assert.deepEqual((await read([bytes], { format: 'json' })).values, ['{"a":"ä"}'])
-  }
+test('text in another encoding is refused with its line', async () => {
   const latin1 = [Buffer.from('{"value":"ä"}', 'latin1')]
   assert.match((await read(latin1, { format: 'records' })).values[0]!, /line 1: .*not UTF-8.*--encoding/)
-  await assert.rejects(read([Buffer.from('1f8b0800', 'hex')], { format: 'json' }), /gzip/)
 })
 
 test('the output of kcat keeps its bytes, headers and times', async () => {

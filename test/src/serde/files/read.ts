@@ -43,13 +43,9 @@ function inChunks(random: SeededRandom, bytes: Buffer): Buffer[] {
   return chunks
 }
 
-/** The text in one of the encodings that need no option, in chunks of random sizes. */
+/** The text in UTF-8, with or without a byte-order mark, in chunks of random sizes. */
 export function saved(random: SeededRandom, text: string): Buffer[] {
-  const marked = (encoding: BufferEncoding) => Buffer.from(`\ufeff${text}`, encoding)
-  return inChunks(
-    random,
-    random.pick([Buffer.from(text), marked('utf8'), marked('utf16le'), marked('utf16le').swap16()]),
-  )
+  return inChunks(random, Buffer.from(random.pick(['', '\ufeff']) + text))
 }
 
 export function damaged(random: SeededRandom, text: string): Buffer[] {

@@ -43,12 +43,13 @@ test('routes get decoded parameters, and mistakes are explained', async t => {
   assert.equal(logger.lines.length, 1)
 })
 
-test('bodies may be UTF-16, are not quoted in errors, and have a limit', async t => {
+test('bodies must be UTF-8, are not quoted in errors, and have a limit', async t => {
   const { ask } = await start(t)
   const post = (body: string | Buffer) => ask('/echo', { method: 'POST', body })
   assert.equal(await post('{"password": secret}'), '400 {"error":"the body is not valid JSON"}')
   assert.match(await post(Buffer.alloc(65 * 1048576)), /^413 /)
-  assert.equal(await post(Buffer.from('\ufeff["ü"]\r\n', 'utf16le')), '200 ["ü"]')
+  assert.equal(await post(Buffer.from('\ufeff["ü"]\r\n')), '200 ["ü"]')
+  assert.match(await post(Buffer.from('["ü"]', 'latin1')), /^400 .*not UTF-8 text at line 1, byte 3; send it as UTF-8/)
   assert.equal(await post(' '.repeat(1048576)), '200 null')
 })
 

@@ -12,7 +12,6 @@ const ENTRY = `{${ORDERS},"replicas":[2,1]}`
 test('files are read as tools and people write them', () => {
   const expected = [{ topic: 'orders', partition: 0, replicas: [2, 1], directories: [null, null] }]
   const text = fileWith(ENTRY)
-  const utf16 = Buffer.from(`\ufeff${text}`, 'utf16le')
   const forms = [
     text,
     `{"partitions":[${ENTRY}]}`,
@@ -20,10 +19,9 @@ test('files are read as tools and people write them', () => {
     fileWith(`{${ORDERS},"replicas":[2,1],"log_dirs":["any","any"]}`),
     fileWith(`{${ORDERS},"replicas":[2,1],"log_dirs":null,"observers":[],"_replicas":[3,1],"size":7}`),
     `\ufeff${text.replaceAll('\n', '\r\n')}`,
-    utf16,
-    Buffer.from(utf16).swap16(),
   ]
   for (const form of forms) assert.deepEqual(parse(form), expected)
+  assert.throws(() => parse(Buffer.from(text, 'utf16le')), /not UTF-8 text at line 1.*save it as UTF-8/)
   const [withPath] = parse(fileWith(`{${ORDERS},"replicas":[2,1],"log_dirs":["any","D:\\\\kafka"]}`))
   assert.deepEqual(withPath!.directories, [null, 'D:\\kafka'])
 })

@@ -189,3 +189,14 @@ test('produce keeps all digits of numbers', async t => {
   assert.equal((await produce('{"topic":"t","records":[')).status, 400)
   assert.deepEqual(await kafka.records('t'), [{ key: null, value }])
 })
+
+test('produce refuses a body with an invalid byte, and stores nothing', async t => {
+  const { kafka, url } = await serve(t)
+  const produce = (...parts: Buffer[]) => fetch(`${url}/test/produce`, { method: 'POST', body: Buffer.concat(parts) })
+  const [start, end] = [Buffer.from('{"topic":"t","records":[{"value":"café'), Buffer.from('"}]}')]
+  const refused = await produce(start, Buffer.of(0xff), end)
+  assert.equal(refused.status, 400)
+  assert.match(await refused.text(), /not UTF-8 text at line 1, byte 40/)
+  await produce(start, end)
+  assert.deepEqual(await kafka.records('t'), [{ key: null, value: 'café' }])
+})
