@@ -18,7 +18,6 @@ export interface AwsEndpoint {
 
 const ACCELERATE = 's3.use_accelerate_endpoint'
 const DUAL_STACK = ['AWS_USE_DUALSTACK_ENDPOINT', 'use_dualstack_endpoint']
-const IGNORE_ENDPOINTS = ['AWS_IGNORE_CONFIGURED_ENDPOINT_URLS', 'ignore_configured_endpoint_urls']
 const GLOBAL_STS = ['AWS_STS_REGIONAL_ENDPOINTS', 'sts_regional_endpoints']
 const GLOBAL_S3 = [
   'AWS_S3_US_EAST_1_REGIONAL_ENDPOINT',
@@ -75,7 +74,7 @@ export function resolveInstanceService(settings: AwsSettings): string {
 
 /** Finds the endpoint that the variables or the profile give a service. */
 function findEndpoint(settings: AwsSettings, service: 's3' | 'sts'): AwsSetting | undefined {
-  if (settings.enabled(...IGNORE_ENDPOINTS)) return undefined
+  if (settings.enabled('AWS_IGNORE_CONFIGURED_ENDPOINT_URLS', 'ignore_configured_endpoint_urls')) return undefined
   const key = `services.${service}.endpoint_url`
   const found = settings.find(`AWS_ENDPOINT_URL_${service.toUpperCase()}`, 'AWS_ENDPOINT_URL', key)
   if (found !== undefined) return found
@@ -90,28 +89,16 @@ function findEndpoint(settings: AwsSettings, service: 's3' | 'sts'): AwsSetting 
   // Only a plugin of the AWS CLI reads an endpoint that is nested in the profile itself.
   const nested = settings.find(`${service}.endpoint_url`, `${service}api.endpoint_url`)
   const general = settings.find('endpoint_url')
-  if (nested !== undefined && !isSameUrl(nested, general)) {
+  if (nested !== undefined && nested.value.replace(/\/$/, '') !== general?.value.replace(/\/$/, '')) {
     refuse(`${nested.name} is not supported; move it to a services section`)
   }
   return general
 }
 
-/**
- * Finds the server of a bucket, or returns undefined for AWS's own hosts.
- *
- * Releases before 0.9 used the plain endpoint even if another setting overrode it, so a store may have its objects at
- * either server. Choosing the wrong one would split the store, so the user must decide.
- */
+/** Finds the server of a bucket, or returns undefined for AWS's own hosts. */
 function findServer({ endpoint }: BucketLocation, settings: AwsSettings): AwsSetting | undefined {
   if (endpoint !== undefined) return { name: 'the endpoint of the store', value: endpoint }
   const server = findEndpoint(settings, 's3')
-  const plain = settings.find('AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL', 'endpoint_url')
-  if (plain !== undefined && !isSameUrl(plain, server)) {
-    refuse(
-      `${(server ?? settings.find(...IGNORE_ENDPOINTS))!.name} overrides ${plain.name}, where Ottla before 0.9 ` +
-        'stored its objects. To choose, add endpoint=URL to the URL of the store, or remove the wrong setting',
-    )
-  }
   refuseTogether(settings.enabled(ACCELERATE), server)
   return server
 }
@@ -163,10 +150,6 @@ function expectAwsRegion({ name }: AwsRegion): void {
 
 function isLegacy(settings: AwsSettings, names: readonly string[]): boolean {
   return settings.choice(['regional', 'legacy'], ...names) === 'legacy'
-}
-
-function isSameUrl(one: AwsSetting, other: AwsSetting | undefined): boolean {
-  return one.value.replace(/\/$/, '') === other?.value.replace(/\/$/, '')
 }
 
 function refuseTogether(one: AwsSetting | undefined, other: AwsSetting | undefined): void {

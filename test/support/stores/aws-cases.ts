@@ -100,11 +100,8 @@ const PRECEDENCE: readonly AwsCase[] = [
   { config: profile('endpoint_url = https://s3.test:9000/a/', SERVICES) },
   { config: profile(GENERAL, 'services = own', '[services own]', 'sqs =', '  endpoint_url = https://sqs.test') },
   { config: profile(GENERAL, 's3 =', `  ${GENERAL}`) },
-  { config: profile(GENERAL, SERVICES), refusals: { s3: /services.s3.endpoint_url .* overrides endpoint_url/ } },
-  {
-    variables: { AWS_IGNORE_CONFIGURED_ENDPOINT_URLS: 'true', ...ENDPOINTS },
-    refusals: { s3: /AWS_IGNORE_CONFIGURED_ENDPOINT_URLS overrides AWS_ENDPOINT_URL_S3/ },
-  },
+  { config: profile(GENERAL, SERVICES) },
+  { variables: { AWS_IGNORE_CONFIGURED_ENDPOINT_URLS: 'true', ...ENDPOINTS } },
   {
     variables: { AWS_DEFAULT_PROFILE: 'other' },
     config: profile('[profile other]', 'region = us-west-2'),

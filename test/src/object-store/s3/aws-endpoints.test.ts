@@ -22,8 +22,6 @@ import {
   prepareHome,
   withDefaults,
 } from '../../../support/stores/aws-cases.js'
-import { failsAs } from '../../../support/stores/store-contract.js'
-import { KEY, mockBucket, mockNames } from './support.js'
 
 const BUCKET: BucketLocation = { kind: 'bucket', bucket: 'records', prefix: '' }
 
@@ -61,20 +59,6 @@ test("hosts and signing regions are those of AWS's SDKs, or the settings are ref
     }
   }
   assert.ok(differences.length === 0, differences.join('\n'))
-})
-
-test('a store uses the server of a services section, unless its objects may be at endpoint_url', async context => {
-  mockNames(context)
-  const { mock, open, file } = await mockBucket(context)
-  const { mock: earlier } = await mockBucket(context)
-  const services = `services = own\n[services own]\ns3 =\n  endpoint_url = ${mock.endpoint}`
-  const variables = { ...KEY, AWS_ENDPOINT_URL: '', AWS_CONFIG_FILE: file('config', `[default]\n${services}`) }
-  await open({ variables }).get('k', 99)
-  file('config', `[default]\nendpoint_url = ${earlier.endpoint}\n${services}`)
-  await failsAs(open({ variables }).delete(['k']), 'refused', /before 0.9 stored its objects.* add endpoint=URL/)
-  assert.deepEqual([mock.requests.length, earlier.requests.length], [1, 0])
-  await open({ variables, location: { endpoint: earlier.endpoint } }).get('k', 99)
-  assert.deepEqual([mock.requests.length, earlier.requests.length], [1, 1])
 })
 
 test("the endpoint in a store's URL overrides other settings, but not a demand for FIPS", () => {
