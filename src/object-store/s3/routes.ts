@@ -5,18 +5,17 @@
 import * as http from 'node:http'
 import * as https from 'node:https'
 import { isIP } from 'node:net'
-import type { Duplex } from 'node:stream'
-import * as tls from 'node:tls'
+import { HttpsProxyAgent } from 'https-proxy-agent'
 import { connectionLookup } from '../../runtime/node/name-lookups.js'
 import type { Millis } from '../../runtime/ports.js'
 import { type HttpProxy, hostAndPort } from './proxies.js'
 import { kindOfCode, S3Error } from './s3-error.js'
 
-type OnConnection = (error: Error | null, socket?: Duplex) => void
+type Trust = Pick<https.RequestOptions, 'ca' | 'rejectUnauthorized'>
 
 interface RouteOptions extends https.RequestOptions {
-  /** Opens a CONNECT tunnel through the proxy. The HTTPS agent calls it when it has no idle tunnel to reuse. */
-  readonly openTunnel?: (done: OnConnection) => void
+  /** Closes the connection to the proxy. Destroying a request does not, while it still waits for its tunnel. */
+  readonly tunnelSignal?: AbortSignal
 }
 
 export interface StartedRequest {
@@ -29,80 +28,69 @@ export interface StartedRequest {
 export class Routes {
   readonly #plain: http.Agent
   readonly #secure: https.Agent
-  readonly #tunnels: https.Agent
-  readonly #trust: tls.ConnectionOptions
+  /** One agent is enough, because a client has only one proxy for HTTPS. */
+  #tunnels: http.Agent | undefined
+  readonly #options: https.AgentOptions
+  readonly #trust: Trust
 
-  constructor(unusedMs: Millis, trust: Pick<tls.ConnectionOptions, 'ca' | 'rejectUnauthorized'>) {
-    const reuse = { keepAlive: true, timeout: unusedMs }
-    this.#plain = new http.Agent(reuse)
-    this.#secure = new https.Agent({ ...reuse, ...trust })
-    this.#tunnels = Object.assign(new https.Agent({ ...reuse, ...trust }), {
-      createConnection: (options: RouteOptions, done: OnConnection) => options.openTunnel!(done),
-    })
+  constructor(unusedMs: Millis, trust: Trust) {
+    this.#options = { keepAlive: true, noDelay: true, timeout: unusedMs, ...trust }
+    this.#plain = new http.Agent(this.#options)
+    this.#secure = new https.Agent(this.#options)
     this.#trust = trust
   }
 
   start(method: string, url: URL, headers: http.OutgoingHttpHeaders, proxy: HttpProxy | null): StartedRequest {
-    let connect: http.ClientRequest | undefined
-    let sent: http.ClientRequest
-    if (proxy === null) sent = this.#request(url, { method, headers })
-    else if (url.protocol === 'http:') sent = this.#askProxy(proxy, method, url.href, { ...headers, host: url.host })
-    else {
-      const openTunnel = (done: OnConnection): void => {
-        connect = this.#openTunnel(proxy, url, done)
-      }
-      sent = this.#request(url, { method, headers, agent: this.#tunnels, openTunnel })
+    if (proxy === null) return this.#request(url, { method, headers })
+    if (url.protocol === 'http:') {
+      // Verify the proxy's certificate against the proxy's name. By default, Node.js would use the Host header.
+      const { host } = hostAndPort(proxy.url)
+      const forwarded = { method, path: url.href, headers: { ...headers, ...proxy.headers, host: url.host } }
+      return this.#request(proxy.url, { ...forwarded, servername: isIP(host) === 0 ? host : '' })
     }
-    const destroy = (): void => {
-      sent.destroy()
-      connect?.destroy()
-    }
-    return { sent, destroy }
+    this.#tunnels ??= createTunnelAgent(proxy, this.#options)
+    return this.#request(url, { method, headers, agent: this.#tunnels, ...this.#trust }, new AbortController())
   }
 
   close(): void {
-    for (const agent of [this.#plain, this.#secure, this.#tunnels]) agent.destroy()
+    for (const agent of [this.#plain, this.#secure, this.#tunnels]) agent?.destroy()
   }
 
-  #request(url: URL, options: RouteOptions): http.ClientRequest {
+  #request(url: URL, options: https.RequestOptions, tunnel?: AbortController): StartedRequest {
     const isSecure = url.protocol === 'https:'
+    const destroy = (error?: Error): void => {
+      sent.destroy(error)
+      tunnel?.abort()
+    }
     const sent: http.ClientRequest = (isSecure ? https : http).request(url, {
       agent: isSecure ? this.#secure : this.#plain,
       lookup: connectionLookup({
-        isWaiting: () => !sent.destroyed && sent.socket?.connecting === true,
-        abort: reason => sent.destroy(new Error(reason)),
+        isWaiting: () => !sent.destroyed && sent.socket?.connecting !== false,
+        abort: reason => destroy(new Error(reason)),
       }),
+      ...(tunnel && { tunnelSignal: tunnel.signal }),
       ...options,
     })
-    return sent
-  }
-
-  #askProxy(proxy: HttpProxy, method: string, path: string, headers: http.OutgoingHttpHeaders): http.ClientRequest {
-    // Verify the proxy's certificate against the proxy's name. By default, Node.js would use the Host header.
-    const servername = serverName(proxy.url)
-    return this.#request(proxy.url, { method, path, headers: { ...headers, ...proxy.headers }, servername })
-  }
-
-  #openTunnel(proxy: HttpProxy, url: URL, done: OnConnection): http.ClientRequest {
-    const { host, port } = hostAndPort(url)
-    const target = `${url.hostname}:${port}`
-    const connect = this.#askProxy(proxy, 'CONNECT', target, { host: target })
-    connect.on('error', done)
-    connect.on('connect', ({ statusCode: status = 0 }, socket) => {
-      if (status >= 200 && status < 300) {
-        done(null, tls.connect({ ...this.#trust, socket, host, servername: serverName(url) }))
-        return
-      }
-      socket.destroy()
-      const reason = status === 407 ? ', which asks for a valid user and password' : ''
-      done(new S3Error(kindOfCode('', status), `CONNECT ${target} was answered with HTTP status ${status}${reason}`))
-    })
-    return connect.end()
+    return { sent, destroy }
   }
 }
 
-/** The TLS server name (SNI) for a URL. It is empty for an IP address, which TLS does not allow there. */
-function serverName(url: URL): string {
-  const { host } = hostAndPort(url)
-  return isIP(host) === 0 ? host : ''
+function createTunnelAgent(proxy: HttpProxy, options: https.AgentOptions): http.Agent {
+  const agent = new HttpsProxyAgent(proxy.url, { ...options, headers: proxy.headers })
+  const connect = agent.connect.bind(agent)
+  agent.connect = async (sent, target) => {
+    const { lookup, tunnelSignal: signal, host, port } = target as RouteOptions
+    Object.assign(agent.connectOpts, { lookup, signal })
+    let status = 0
+    sent.once('proxyConnect', ({ statusCode }) => (status = statusCode))
+    const socket = await connect(sent, target)
+    if (status === 200) return socket
+    // The agent would pass the proxy's refusal on as if it were the answer of the server.
+    const reason = status === 407 ? ', which asks for a valid user and password' : ''
+    throw new S3Error(
+      kindOfCode('', status),
+      `CONNECT ${host}:${port} was answered with HTTP status ${status}${reason}`,
+    )
+  }
+  return agent
 }
