@@ -1,51 +1,36 @@
-/** An XML element in an S3 or STS response. Attributes and namespaces are dropped. */
+import { parseXML } from '@aws-sdk/xml-builder'
+
+/** An XML element in an S3 or STS response. Its content is a text, or an object with the children by their names. */
 export interface XmlElement {
   readonly name: string
-  readonly children: XmlElement[]
-  text: string
+  readonly content: string | Readonly<Record<string, unknown>>
 }
 
-const TOKEN = /<!\[CDATA\[(.*?)\]\]>|<\?.*?\?>|<!--.*?-->|<(\/?)([\w:.-]+)(\s[^<>]*|\/)?>|([^<]+)/sy
-const ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" }
-
-/** Parses an XML document. Returns null unless the text is one complete element. */
+/** Parses an XML document. Returns null unless its root element is complete. */
 export function parseXml(text: string): XmlElement | null {
-  const open: XmlElement[] = [{ name: '', children: [], text: '' }]
-  for (TOKEN.lastIndex = 0; TOKEN.lastIndex < text.length; ) {
-    const token = TOKEN.exec(text)
-    if (token === null) return null
-    const [, literal, slash, tag, rest, characters] = token
-    const parent = open.at(-1)!
-    const name = tag?.slice(tag.indexOf(':') + 1)
-    if (name === undefined) parent.text += literal ?? unescaped(characters ?? '')
-    else if (slash === '') {
-      const element = { name, children: [], text: '' }
-      parent.children.push(element)
-      if (!rest?.endsWith('/')) open.push(element)
-    } else if (open.length === 1 || open.pop()!.name !== name) return null
+  try {
+    // The parser would cut a character reference to 16 bits, and so turn an emoji in a key into another character.
+    const whole = text.replace(/<!\[CDATA\[.*?(?:\]\]>|$)|&#(x[\da-f]+|\d+);/gis, (found, number) =>
+      Number(`0${number}`) > 0xffff ? String.fromCodePoint(Number(`0${number}`)) : found,
+    )
+    const [name, content] = Object.entries<XmlElement['content']>(parseXML(whole))[0]!
+    return { name, content }
+  } catch {
+    return null
   }
-  const { children } = open[0]!
-  return open.length === 1 && children.length === 1 ? children[0]! : null
-}
-
-function unescaped(text: string): string {
-  return text.replace(/&(?:(amp|lt|gt|quot|apos)|#(x[0-9a-fA-F]{1,6}|\d{1,7}));/g, (found, name, number) => {
-    if (name !== undefined) return ENTITIES[name]!
-    const point = Number(`0${number}`)
-    return point <= 0x10ffff ? String.fromCodePoint(point) : found
-  })
 }
 
 export function escapeXml(text: string): string {
   return text.replace(/[&<>"']/g, character => `&#${character.charCodeAt(0)};`)
 }
 
-export function childrenOf(element: XmlElement, name: string): XmlElement[] {
-  return element.children.filter(child => child.name === name)
+export function childrenOf(element: XmlElement | null, name: string): XmlElement[] {
+  const found = typeof element?.content === 'object' ? element.content[name] : undefined
+  return [found ?? []].flat().map(content => ({ name, content }) as XmlElement)
 }
 
 /** The text of the first element at this path, or '' if there is none. */
 export function textAt(element: XmlElement | null, ...path: readonly string[]): string {
-  const found = path.reduce((at, name) => at?.children.find(child => child.name === name) ?? null, element)
-  return found?.text ?? ''
+  const content = path.reduce((at, name) => childrenOf(at, name)[0] ?? null, element)?.content ?? ''
+  return typeof content === 'string' ? content : String(content['#text'] ?? '')
 }

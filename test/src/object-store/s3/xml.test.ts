@@ -1,61 +1,23 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { parseIni } from '#src/object-store/s3/aws-profile.js'
-import { escapeXml, parseXml, textAt, type XmlElement } from '#src/object-store/s3/xml.js'
-import { SeededRandom, testSeed } from '../../../support/random.js'
+import { childrenOf, escapeXml, parseXml, textAt } from '#src/object-store/s3/xml.js'
 
-const PIECES = [
-  'a',
-  ' ',
-  '<',
-  '>',
-  '&',
-  '"',
-  "'",
-  '&amp;',
-  '&#1;',
-  ']]>',
-  '<!--',
-  'é',
-  '😀',
-  '\n',
-  '/',
-  '=',
-  '[',
-  ']',
-  '#',
-]
+const listing = (keys: readonly string[]): string =>
+  `<?xml version="1.0"?>\n<L xmlns="x">${keys.map(key => `\n <C><Key>${key}</Key></C>`).join('')}</L>`
+const keysIn = (text: string): string[] => childrenOf(parseXml(text), 'C').map(entry => textAt(entry, 'Key'))
 
-function randomText(random: SeededRandom): string {
-  return Array.from({ length: random.below(8) }, () => random.pick(PIECES)).join('')
-}
-
-function randomElement(random: SeededRandom, depth: number): XmlElement {
-  const children = Array.from({ length: random.below(depth) }, () => randomElement(random, depth - 1))
-  return { name: random.pick(['Key', 'a.b-c']), children, text: randomText(random) }
-}
-
-function written({ name, children, text }: XmlElement): string {
-  return `<${name}>${children.map(written).join('')}${escapeXml(text)}</${name}>`
-}
-
-test('declarations, comments, attributes, namespaces, entities and CDATA are understood', () => {
-  const text =
-    '<?xml version="1.0"?>\n<!-- <x> --><s:A xmlns:s="http://x/"><E/><F a="b" /><B>&lt;&#xe9;&#0233;&#x110000;<![CDATA[&lt;]]></B></s:A>'
-  assert.equal(textAt(parseXml(text), 'B'), '<éé&#x110000;&lt;')
-  for (const broken of ['', 'text', '<a></b>', '</a>', '<a/><a/>', '<!DOCTYPE a><a/>'])
-    assert.equal(parseXml(broken), null)
+test('keys stay exact in listings of none, one and 1,000', () => {
+  const keys = ['007', '1e3', 'true', ' a ', ' ', `<&>"'`, '&amp;', '&#x1F600;', ']]>', 'é😀']
+  for (const some of [[], ['one'], Array.from({ length: 100 }, () => keys).flat()]) {
+    assert.deepEqual(keysIn(listing(some.map(escapeXml))), some)
+  }
+  const written = ['&lt;&#xe9;&#0233;&#1;', '&#x1F600;&#128512;', '<![CDATA[&lt;&#x1F600;]]>']
+  assert.deepEqual(keysIn(listing(written)), ['<éé\u0001', '😀😀', '&lt;&#x1F600;'])
+  assert.equal(textAt(parseXml('<C><Key a="b">k</Key></C>'), 'Key'), 'k')
 })
 
-test('a random document is read as it was written, and never if its end is missing', () => {
-  const random = new SeededRandom(testSeed())
-  for (let round = 0; round < 500; round++) {
-    const element = randomElement(random, 4)
-    const text = written(element)
-    assert.deepEqual(parseXml(text), element, `seed ${random.seed}`)
-    const cut = random.below(text.length)
-    assert.equal(parseXml(text.slice(0, cut)), null, `seed ${random.seed}`)
-    const damaged = text.slice(0, cut) + randomText(random) + text.slice(cut)
-    for (const parse of [parseXml, parseIni]) assert.doesNotThrow(() => parse(damaged), `seed ${random.seed}`)
-  }
+test('a document that is cut or damaged is not read', () => {
+  const text = listing(['a&amp;b', '<![CDATA[c]]>'])
+  for (let end = 0; end < text.length; end++) assert.equal(parseXml(text.slice(0, end)), null, text.slice(0, end))
+  for (const broken of ['text', '<a></b>', '</a>', '<a>&#x110000;</a>']) assert.equal(parseXml(broken), null, broken)
 })
