@@ -33,6 +33,10 @@ export async function readProfile(given: string | undefined, variables: Variable
     throw new S3Error('refused', `the profile ${chosen} is in neither of AWS's files config and credentials`)
   }
   const profile = new Map(sections.flatMap(section => [...(section ?? [])]))
+  const session = profile.get('sso_session')
+  if (session !== undefined && config(`sso-session ${session}`) === undefined) {
+    throw new S3Error('refused', `the profile ${name} needs the section [sso-session ${session}] in AWS's config file`)
+  }
   const services = profile.has('services') ? config(`services ${profile.get('services')}`) : undefined
   for (const [key, value] of services ?? []) profile.set(`services.${key}`, value)
   return profile
@@ -80,10 +84,14 @@ export function parseIni(text: string): Map<string, IniSection> {
     }
     const indent = whole.search(/\S/)
     const parent = outer !== undefined && indent > outer.indent ? outer : undefined
+    if (parent?.key === 'credential_process') {
+      section.settings.set(parent.key, `${section.settings.get(parent.key) ?? ''} ${line}`)
+      continue
+    }
     // A colon may replace the equals sign, unless it is the colon of a URL.
     const [, name, value = ''] = /^([^\s=:]+)\s*(?:=|:(?!\/\/))\s*(.*)$/s.exec(line) ?? []
     if (name === undefined) {
-      // An indented line may continue a long value of another program, such as a command.
+      // An indented line may continue a long value of another program.
       if (!parent?.value) section.invalidLine ??= index + 1
       continue
     }

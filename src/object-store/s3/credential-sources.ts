@@ -1,3 +1,4 @@
+import { exec } from 'node:child_process'
 import { AwsV4Signer } from 'aws4fetch'
 import type { AccessKey } from '../../config/tiering/store-url.js'
 import { dateOf, wallTime } from '../../runtime/node/real-time.js'
@@ -18,7 +19,7 @@ export interface CredentialContext {
   readonly location: AwsLocation
   readonly variables: Variables
   readonly region: string
-  readonly client: Pick<HttpClient, 'send'>
+  readonly client: Pick<HttpClient, 'send' | 'idleMs'>
   /** For error messages: how the user enables the credentials of an EC2 instance. */
   readonly instanceAdvice?: string
 }
@@ -32,7 +33,7 @@ export interface IamRole {
 const CONTAINER_SERVICE = 'http://169.254.170.2'
 /** The only hosts that may get a container's token without TLS: loopback, and the ECS and EKS agents. */
 const LOCAL_HOSTS = /^(localhost|127\.\d+\.\d+\.\d+|\[::1\]|169\.254\.170\.(2|23)|\[fd00:ec2::23\])$/
-const UNSUPPORTED_SETTINGS = ['credential_process', 'sso_session', 'sso_start_url', 'sso_role_name', 'login_session']
+const SSO_SETTINGS = ['sso_session', 'sso_start_url', 'sso_account_id', 'sso_role_name']
 const CHAINED_ROLES_MAX = 5
 /** We compensate for clock skew above this threshold. AWS rejects 15 minutes of skew, and some servers 5. */
 const SKEW_MS: Millis = 240_000
@@ -47,7 +48,7 @@ export async function findCredentials(context: CredentialContext): Promise<AwsCr
     const tokenFile = variables.AWS_WEB_IDENTITY_TOKEN_FILE
     if (tokenFile) return fromWebIdentity(context, tokenFile, variables.AWS_ROLE_ARN, variables.AWS_ROLE_SESSION_NAME)
   }
-  const found = await fromProfile(context, await readProfile(location.profile, variables))
+  const found = await fromProfile(context, location.profile)
   if (found !== null) return found
   if (variables.AWS_CONTAINER_CREDENTIALS_RELATIVE_URI || variables.AWS_CONTAINER_CREDENTIALS_FULL_URI) {
     return fromContainer(context)
@@ -70,28 +71,53 @@ function fromVariables(variables: Variables): AwsCredentials {
 }
 
 /** Loads a profile's credentials. If reached through source_profile, its access key overrides its role_arn. */
-async function fromProfile(context: CredentialContext, profile: Profile, depth = 0): Promise<AwsCredentials | null> {
+async function fromProfile(context: CredentialContext, name?: string, depth = 0): Promise<AwsCredentials | null> {
+  const profile = await readProfile(name, context.variables)
   const tokenFile = profile.get('web_identity_token_file')
   if (tokenFile !== undefined) {
     return fromWebIdentity(context, tokenFile, profile.get('role_arn'), profile.get('role_session_name'))
   }
-  const hasKey = profile.has('aws_access_key_id')
-  const arn = hasKey && depth > 0 ? undefined : profile.get('role_arn')
-  const unsupported = (arn ? ['mfa_serial'] : hasKey ? [] : UNSUPPORTED_SETTINGS).find(name => profile.has(name))
-  if (unsupported !== undefined) {
-    const advice = 'set the variables that `aws configure export-credentials --format env` prints'
-    throw new S3Error('refused', `${unsupported} in an AWS profile is not supported; ${advice}`)
-  }
+  const arn = profile.has('aws_access_key_id') && depth > 0 ? undefined : profile.get('role_arn')
   if (arn !== undefined) {
+    expectUnset(profile, 'mfa_serial')
     const role = { arn, session: profile.get('role_session_name'), externalId: profile.get('external_id') }
     return assumeRole(context, await sourceOfRole(context, profile, depth), role)
   }
-  if (!hasKey && !profile.has('aws_secret_access_key')) return null
-  return checked('the profile', {
-    accessKeyId: profile.get('aws_access_key_id'),
-    secretAccessKey: profile.get('aws_secret_access_key'),
-    sessionToken: profile.get('aws_session_token') ?? profile.get('aws_security_token'),
-  })
+  if (profile.has('aws_access_key_id') || profile.has('aws_secret_access_key')) {
+    return checked('the profile', {
+      accessKeyId: profile.get('aws_access_key_id'),
+      secretAccessKey: profile.get('aws_secret_access_key'),
+      sessionToken: profile.get('aws_session_token') ?? profile.get('aws_security_token'),
+    })
+  }
+  if (profile.has('credential_process')) return fromProcess(context, profile.get('credential_process')!)
+  if (SSO_SETTINGS.some(setting => profile.has(setting))) {
+    const { loadSsoCredentials } = await import('./sso.js')
+    const key = await loadSsoCredentials(name || context.variables.AWS_PROFILE || 'default', context.client)
+    return checked('the answer of AWS SSO', key, key.expiration?.toISOString())
+  }
+  expectUnset(profile, 'login_session')
+  return null
+}
+
+function expectUnset(profile: Profile, setting: string): void {
+  if (!profile.has(setting)) return
+  const advice = 'set the variables that `aws configure export-credentials --format env` prints'
+  throw new S3Error('refused', `${setting} in an AWS profile is not supported; ${advice}`)
+}
+
+/** Runs a profile's credential_process. Errors quote neither the command nor its output, which may have secrets. */
+function fromProcess({ variables, client }: CredentialContext, command: string): Promise<AwsCredentials> {
+  const source = 'the credential_process of the AWS profile'
+  const options = { env: variables, timeout: client.idleMs, killSignal: 'SIGKILL', windowsHide: true } as const
+  return new Promise<string>((resolve, reject) => {
+    // The program replaces the shell, or the timeout would end only the shell.
+    exec(process.platform === 'win32' ? command : `exec ${command}`, options, (error, output) => {
+      if (error === null) resolve(output)
+      else if (error.killed) reject(new S3Error('unavailable', `${source} did not end within ${client.idleMs} ms`))
+      else reject(new S3Error('refused', `${source} failed (${error.signal ?? error.code}); run it to see why`))
+    }).stdin?.end()
+  }).then(output => fromJson(source, output, 'SessionToken'))
 }
 
 async function sourceOfRole(context: CredentialContext, profile: Profile, depth: number): Promise<AwsCredentials> {
@@ -100,7 +126,7 @@ async function sourceOfRole(context: CredentialContext, profile: Profile, depth:
     throw new S3Error('refused', 'an AWS profile cannot have both source_profile and credential_source')
   }
   if (name !== undefined && depth < CHAINED_ROLES_MAX) {
-    const found = await fromProfile(context, await readProfile(name, context.variables), depth + 1)
+    const found = await fromProfile(context, name, depth + 1)
     if (found !== null) return found
   } else if (source === 'Environment') return fromVariables(context.variables)
   else if (source === 'EcsContainer') return fromContainer(context)
@@ -247,7 +273,7 @@ function retriedRefusal(message: string): S3Error {
   return new S3Error('refused', message, '', true)
 }
 
-function fromJson(source: string, text: string): AwsCredentials {
+function fromJson(source: string, text: string, token = 'Token'): AwsCredentials {
   let fields: Record<string, unknown> = {}
   try {
     fields = Object(JSON.parse(text))
@@ -255,7 +281,7 @@ function fromJson(source: string, text: string): AwsCredentials {
     // Drop the parser's error, because it would quote text that may have secrets.
   }
   if (!fields.AccessKeyId) throw retriedRefusal(`the answer of ${source} has no key`)
-  const key = { accessKeyId: fields.AccessKeyId, secretAccessKey: fields.SecretAccessKey, sessionToken: fields.Token }
+  const key = { accessKeyId: fields.AccessKeyId, secretAccessKey: fields.SecretAccessKey, sessionToken: fields[token] }
   return checked(`the answer of ${source}`, key, fields.Expiration)
 }
 

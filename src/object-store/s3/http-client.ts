@@ -49,7 +49,7 @@ export class HttpClient {
   readonly #routes: Routes
   readonly #ranges: RangeDownloads
   readonly #proxies: Proxies | undefined
-  readonly #idleMs: Millis
+  readonly idleMs: Millis
 
   /** `authorities`, if given, replaces the default CA certificates of Node.js. */
   constructor(idleMs: Millis, authorities: string | undefined, proxies?: Proxies) {
@@ -57,7 +57,7 @@ export class HttpClient {
     this.#routes = new Routes(UNUSED_MS, secure)
     this.#ranges = new RangeDownloads({ idleMs, unusedMs: UNUSED_MS, secure })
     this.#proxies = proxies
-    this.#idleMs = idleMs
+    this.idleMs = idleMs
   }
 
   /** Sends a request once, without following redirects. Resolves with the answer, whatever its status. */
@@ -98,7 +98,7 @@ export class HttpClient {
         reject(error)
       }
       const abort = (): void => fail(signal!.reason)
-      const watch = new ProgressWatch(this.#idleMs, (body?.length ?? 0) + (request.answerBytes ?? 0), fail)
+      const watch = new ProgressWatch(this.idleMs, (body?.length ?? 0) + (request.answerBytes ?? 0), fail)
       signal?.addEventListener('abort', abort)
       sent.on('error', fail)
       sent.on('response', response => {

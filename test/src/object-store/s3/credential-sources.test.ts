@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { parseIni } from '#src/object-store/s3/aws-profile.js'
 import { CredentialCache } from '#src/object-store/s3/credential-cache.js'
 import { findCredentials } from '#src/object-store/s3/credential-sources.js'
+import { SeededRandom, testSeed } from '../../../support/random.js'
 import { answerError } from '../../../support/stores/mock-s3.js'
 import { failsAs } from '../../../support/stores/store-contract.js'
 import { KEY, mockBucket, signerOf } from './support.js'
@@ -52,12 +54,41 @@ test('settings that cannot work are refused without a request, also to the insta
     [{ ...KEY, AWS_CA_BUNDLE: `${file('x', '')}-absent` }, /cannot read the CA bundle/],
     [{ ...KEY, AWS_CA_BUNDLE: file('empty', '') }, /the file in AWS_CA_BUNDLE is empty/],
     [{ AWS_CONFIG_FILE: file('login', '[default]\nlogin_session = s') }, /login_session in an AWS profile is not/],
+    [{ AWS_CONFIG_FILE: file('sso', '[default]\nsso_session = s') }, /needs the section \[sso-session s\]/],
     [{ AWS_CONFIG_FILE: file('half', '[default]\naws_secret_access_key = s') }, /a part of the key is missing/],
     [{ AWS_CONFIG_FILE: file('two', '[default]\nrole_arn=r\nsource_profile=a\ncredential_source=b') }, /have both/],
     [{ AWS_WEB_IDENTITY_TOKEN_FILE: file('empty', ''), AWS_ROLE_ARN: 'r' }, /identity token is empty/],
   ] as const
   for (const [variables, message] of cases) await failsAs(open({ variables }).get('k', 99), 'refused', message)
   assert.equal(mock.requests.length, 0)
+})
+
+test('no text makes the parser of profiles throw', () => {
+  const random = new SeededRandom(testSeed())
+  const pieces = [...'a \n\r[]=:#"é', 'credential_process']
+  for (let round = 0; round < 500; round++) {
+    const text = Array.from({ length: 30 }, () => random.pick(pieces)).join('')
+    assert.doesNotThrow(() => parseIni(text), `seed ${random.seed}`)
+  }
+})
+
+test('a credential_process gives the key, also for a role, and its failures quote nothing', async context => {
+  const { mock, open, file } = await mockBucket(context)
+  mock.intercept = ({ method }, answer) => method === 'POST' && answer.end(stsKey('AssumeRole', 'role')) !== undefined
+  const get = (script: string, profile = 'default', limits = {}) => {
+    const command = `credential_process = "${process.execPath}" "${file('a b.cjs', script)}"\n  --key=hunter2`
+    const config = file('config', `[default]\n${command}\n[profile role]\nrole_arn=r\nsource_profile=default`)
+    const variables = { AWS_CONFIG_FILE: config, AWS_CONTAINER_CREDENTIALS_FULL_URI: mock.endpoint }
+    return open({ variables, location: { profile }, limits: { attemptsMax: 1, ...limits } }).get('k', 99)
+  }
+  const key = `{ Version: 1, AccessKeyId: process.argv[2].slice(2, 5), SecretAccessKey: 's', SessionToken: 't' }`
+  await get(`console.log(JSON.stringify(${key}))`)
+  await get(`console.log(JSON.stringify(${key}))`, 'role')
+  await failsAs(get('console.error("hunter2"); process.exit(3)'), 'refused', /^(?!.*hunter2).*failed \(3\); run it/s)
+  await failsAs(get('console.log("{hunter2")'), 'refused', /^(?!.*hunter2).*has no key$/s)
+  await failsAs(get('setInterval(() => {}, 9)', 'default', { idleMs: 50 }), 'unavailable', /not end within 50 ms$/)
+  assert.deepEqual(mock.requests.map(signerOf), ['key us-east-1', 'key us-east-1', 'role us-east-1'])
+  assert.equal(mock.requests[0]!.headers['x-amz-security-token'], 't')
 })
 
 test('a web identity is exchanged once, and again with the new file when its key has expired', async context => {
@@ -168,7 +199,7 @@ test('the token of a container goes to no other host without TLS', async context
       location: { kind: 'bucket', bucket: 'b', prefix: '' },
       variables: { ...files, AWS_CONTAINER_CREDENTIALS_FULL_URI: uri },
       region: 'r',
-      client: { send },
+      client: { send, idleMs: 1000 },
     })
   await assert.rejects(find('http://service.test/v1'), /must be an https URL, or a local http URL/)
   await find('https://service.test/v1')
