@@ -17,7 +17,7 @@ const HealthMessage = message({
     pauseMs: int32,
     /** True if some replicas lag for a reason that the broker deals with itself: a stalled directory, or damage. */
     isHandingOver: bool,
-    isFastFailover: bool.tagged(0),
+    // Do not reuse tag 0: versions before 0.28.0 send it with a meaning of their own.
   },
 })
 
@@ -25,10 +25,7 @@ export type HealthReport = DecodedFields<typeof HealthMessage.fields>
 
 export const BROKER_HEALTH_TAG = privateMessageTag(30_001, HealthMessage)
 
-/**
- * The answer to a report: whether the broker should hand over its leaderships, because its fault has lasted.
- * Controllers before 0.22.0 do not answer, and take the leaderships instead.
- */
+/** The answer to a report: whether the broker should hand over its leaderships. Kafka's controller gives none. */
 export const HAND_OVER_TAG = privateTag<boolean>(30_001, {
   encode: isAsked => Uint8Array.of(Number(isAsked)),
   decode: data => data[0] === 1,

@@ -20,7 +20,10 @@ const ProbeAnswerMessage = message({
   versions: '0',
   flexible: '0+',
   fields: {
-    /** The offset of the receiver's metadata if that shows the sender as fenced or replaced; otherwise -1. */
+    /**
+     * The offset of the receiver's metadata if that shows the sender as fenced; otherwise -1. Versions before 0.28.0
+     * also give it, without `isFenced`, if their controller has taken the leaderships of the demoted sender.
+     */
     deposedAtOffset: int64,
     isFenced: bool,
     /** Whether a log directory of the receiver is stalled. */

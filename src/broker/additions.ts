@@ -6,7 +6,6 @@ import { PeerWatch, type PeerWatchParts } from '../health/peer-watch.js'
 import { PlannedHandOver } from '../health/planned-hand-over.js'
 import { ServingStates } from '../health/serving-states.js'
 import { Succession } from '../health/succession.js'
-import { isFastFailover } from '../metadata/demotion.js'
 import type { RaftDriver } from '../raft/driver.js'
 import { AbsentReplicas } from '../repair/log-ends/absent-replicas.js'
 import { createRepairHooks } from '../repair/repair-hooks.js'
@@ -113,7 +112,7 @@ export class Additions {
         handOver.adopt(partition)
         return true
       },
-      refusesWrite: (mobility, needsFollowers) => peerWatch.refusesWrite(mobility, needsFollowers),
+      refusesWrite: needsFollowers => peerWatch.refusesWrite(needsFollowers),
       mayBeReplaced: ({ topic, index }) => peerWatch.mayBeReplaced(topic.name, index),
       onFollowerServed: (followerId, bytes) => peerWatch.onFollowerServed(followerId, bytes),
       isStalled: directory => watches.stateOf(directory) === 'stalled',
@@ -122,16 +121,12 @@ export class Additions {
   }
 }
 
-function makeServingStates({ config, current, directories, watches, quorum }: AdditionParts) {
+function makeServingStates({ config, directories, watches, quorum }: AdditionParts) {
   const isOff = config.get('log.dir.stall.timeout.ms') === 0
   return new ServingStates<LogDirectory>({
     ...directories,
     stalledAt: directory => (isOff ? Infinity : watches.stalledAt(directory)),
     stuckMs: directory => watches.of(directory).stuckMs,
-    forcedMs: () => {
-      if (config.effective.has('log.dir.stall.timeout.ms')) return 0
-      return isFastFailover(current()) ? current().get('sick.broker.timeout.ms') : Infinity
-    },
     metadataWaitsForDisk: () => quorum.waitsForDisk,
     sessionTimeoutMs: config.get('broker.session.timeout.ms'),
   })

@@ -117,6 +117,11 @@ export class BrokerConfig {
     return this.values[name]
   }
 
+  /** Whether a number differs from its default. A default that is only written down has no other meaning. */
+  isChanged(name: BrokerOptionName): boolean {
+    return this.values[name] !== defaultValues()[name]
+  }
+
   /** The value for one listener: `listener.name.<listener>.<name>` if it is set, otherwise the broker's value. */
   getForListener<N extends BrokerOptionName>(listenerName: string, name: N): BrokerValues[N] {
     const full = `listener.name.${listenerName.toLowerCase()}.${name}`

@@ -265,10 +265,10 @@ export class HandOver {
     const succession = successionOf(partition)
     if (succession === undefined) return true
     const isDamaged = repairs.isOut(partition)
-    const urgency = servingStates.urgencyOf(partition.directory)
-    if (urgency === 'forced' || (isDamaged && repairs.blocksFollowers(partition))) return true
+    if (isDamaged && repairs.blocksFollowers(partition)) return true
     // Nodes may share their storage, and then a new leader would be no better.
-    const isStuckAlone = urgency === 'lasting' && partition.isr.some(id => id !== nodeId && isPeerWell(id))
+    const isStuckAlone =
+      servingStates.hasLasted(partition.directory) && partition.isr.some(id => id !== nodeId && isPeerWell(id))
     if (!isStuckAlone && !isDamaged && !this.#isAsked) return false
     // Damage does not end by itself, so it is worth the requests that a producer with acks=0 loses.
     if (!isDamaged && succession.hasAcksNoneProducer) return false

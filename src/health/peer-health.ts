@@ -1,7 +1,7 @@
 import type { HealthReport } from '#protocol/ottla/broker-health-tag.js'
 import { BackOff, doubling } from '../base/back-off.js'
 import { entryOf } from '../base/lists.js'
-import { LASTING_MS, Mobility } from '../metadata/demotion.js'
+import { LASTING_MS } from '../metadata/demotion.js'
 import type { Millis } from '../runtime/ports.js'
 import { TICK_MS } from '../runtime/ticker.js'
 
@@ -31,13 +31,12 @@ export interface HealthTick {
   /** The id of the demoted broker, or -1. */
   readonly demotedId: number
   readonly timeoutMs: Millis
-  readonly isFastFailover: boolean
   /** `broker.session.timeout.ms` */
   readonly sessionMs: Millis
 }
 
-/** `demoted` and `fenced` are answers that say so of this broker, while its own metadata does not. */
-export type ProbeOutcome = 'answered' | 'stalled' | 'demoted' | 'fenced' | 'refused' | 'failed'
+/** `deposed` is an answer that says that this broker has lost its partitions, while its own metadata does not. */
+export type ProbeOutcome = 'answered' | 'stalled' | 'deposed' | 'refused' | 'failed'
 
 export type HealthEvent =
   | HealthTick
@@ -53,8 +52,8 @@ export type HealthEffect =
   | { readonly type: 'reconnect'; readonly id: number }
   /** Send a heartbeat with the report now. */
   | { readonly type: 'report' }
-  /** Make the clients of partitions with at least this Mobility look up their leaders and coordinators again. */
-  | { readonly type: 'dismissClients'; readonly mobility: number }
+  /** Make the clients of partitions that can move look up their leaders and coordinators again. */
+  | { readonly type: 'dismissClients' }
   | { readonly type: 'standing'; readonly standing: Standing }
 
 /** Whether this broker still has its partitions: certainly not if it is deposed, and perhaps not if it is isolated. */
@@ -113,10 +112,6 @@ export class PeerHealth {
   standing: Standing = 'connected'
   /** True while this broker reaches nobody, but may still have its session. */
   isUndecided = false
-  /** By the peers' latest answers, the partitions with at least this Mobility have other leaders. */
-  #movedMobility: number = Infinity
-  /** By the time that has passed in isolation, those with at least this Mobility may have. */
-  #doubtedMobility: number = Infinity
   readonly #dismissals = new BackOff(DISMISSALS)
   readonly #nodeId: number
   readonly #peers = new Map<number, PeerState>()
@@ -160,9 +155,9 @@ export class PeerHealth {
     return peer !== undefined && peer.outcome !== 'stalled' && peer.silence.ms <= OVERDUE_MS
   }
 
-  /** Whether a write to a partition of this Mobility would be lost, or could only time out. */
-  refusesWrite(mobility: number, needsFollowers: boolean): boolean {
-    return mobility >= this.#movedMobility || (needsFollowers && mobility >= this.#doubtedMobility)
+  /** Whether a write to a partition that can move would be lost, or could only time out. */
+  refusesWrite(needsFollowers: boolean): boolean {
+    return this.#deposedSince !== Infinity || (needsFollowers && this.standing === 'isolated')
   }
 
   step(event: HealthEvent): readonly HealthEffect[] {
@@ -178,8 +173,7 @@ export class PeerHealth {
     if (peer === undefined) return
     peer.probe = outcome === 'refused' || outcome === 'failed' ? 'none' : 'answered'
     peer.outcome = outcome
-    if (outcome !== 'demoted' && outcome !== 'fenced') return
-    this.#movedMobility = outcome === 'fenced' ? Mobility.AT_FENCING : Mobility.AT_DEMOTION
+    if (outcome !== 'deposed') return
     this.#deposedSince = Math.min(this.#deposedSince, this.#now)
     this.#deposedAt = this.#now
   }
@@ -240,7 +234,7 @@ export class PeerHealth {
   }
 
   #updateStanding(tick: HealthTick): HealthEffect[] {
-    if (this.#now - this.#deposedAt > ALERT_MS) this.#deposedSince = this.#movedMobility = Infinity
+    if (this.#now - this.#deposedAt > ALERT_MS) this.#deposedSince = Infinity
     const standing = this.#findStanding(tick)
     const effects: HealthEffect[] = []
     if (standing !== this.standing) {
@@ -252,12 +246,10 @@ export class PeerHealth {
 
     const hearsNobody = this.#now - this.#heardAt > OVERDUE_MS
     this.isUndecided = standing === 'connected' && this.isCutOff && hearsNobody && !this.#hasExpired(tick)
-    const mobility = this.#hasExpired(tick) ? Mobility.AT_FENCING : Mobility.AT_DEMOTION
-    this.#doubtedMobility = standing === 'isolated' ? mobility : Infinity
-    if (standing === 'deposed') effects.push({ type: 'dismissClients', mobility: this.#movedMobility })
+    if (standing === 'deposed') effects.push({ type: 'dismissClients' })
     else if (standing === 'isolated' && this.#now >= this.#dismissAt) {
       this.#dismissAt = this.#now + this.#dismissals.next()
-      effects.push({ type: 'dismissClients', mobility })
+      effects.push({ type: 'dismissClients' })
     }
     return effects
   }
@@ -268,12 +260,11 @@ export class PeerHealth {
   }
 
   #findStanding(tick: HealthTick): Standing {
-    const { peers, timeoutMs, isFastFailover } = tick
+    const { peers, timeoutMs } = tick
     // Wait for a second answer, because the metadata usually arrives meanwhile. It then names the new leaders.
-    const isKnown = tick.demotedId === this.#nodeId && this.#movedMobility === Mobility.AT_DEMOTION
-    if (this.#deposedAt > this.#deposedSince && !isKnown) return 'deposed'
-    // Without fast failover, nobody takes the leaderships of a broker that has a session.
-    if (!isFastFailover && !this.#hasExpired(tick)) return 'connected'
+    if (this.#deposedAt > this.#deposedSince) return 'deposed'
+    // Nobody takes the leaderships of a broker that has a session.
+    if (!this.#hasExpired(tick)) return 'connected'
     if (this.#now - this.#heardAt < timeoutMs || peers.some(({ fetches }) => fetches === 'flowing')) return 'connected'
 
     // A peer that has closed our connections and refuses new ones has stopped, and so has not taken over. A firewall

@@ -5,7 +5,7 @@ import { PROBE_ANSWER_TAG, PROBE_TAG, type Probe, type ProbeAnswer } from '#prot
 import type { BrokerConfig } from '../config/broker-config.js'
 import { INTERNAL_TOPICS, TRANSACTION_TOPIC } from '../controller/internal-topics.js'
 import type { MetadataDelta, MetadataSubscriber } from '../metadata/delta.js'
-import { allowsDemotion, demotionIn, isFastFailover, Mobility, sickTimeoutOf } from '../metadata/demotion.js'
+import { allowsDemotion, sickTimeoutOf } from '../metadata/demotion.js'
 import type { MetadataImage } from '../metadata/image.js'
 import type { ConnectedBrokers } from '../peers/broker-clients.js'
 import { isConnectionRefused } from '../peers/versioned-peer.js'
@@ -19,13 +19,9 @@ import type { DamagedReplicas, HandOver } from './hand-over.js'
 import { type HealthEffect, PeerHealth, type PeerSample, type Standing, type Traffic } from './peer-health.js'
 
 export interface DismissalRound {
-  /** Whether other brokers have certainly taken over. */
+  /** Whether other brokers have certainly taken over. Otherwise this may still be the place that keeps acks=0 records. */
   readonly isDeposed: boolean
-  /** Whether producers with acks=0 stay, because this broker may still be the place that keeps their records. */
-  readonly sparesAcksNone: boolean
-  /** The partitions with at least this Mobility are affected. */
-  readonly mobility: number
-  /** The internal topics in which this broker leads such a partition. Only their coordinators can move. */
+  /** The internal topics in which this broker leads a partition that can move, and its coordinator with it. */
   readonly coordinatorTopics: readonly string[]
 }
 
@@ -69,7 +65,6 @@ export class PeerWatch implements MetadataSubscriber {
   #followerIds: ReadonlySet<number> | null = null
   /** The followers that have fetched since the last tick. */
   readonly #fetchedIds = new Set<number>()
-  #hasOldController = false
   #isClosed = false
 
   constructor(parts: PeerWatchParts) {
@@ -99,8 +94,8 @@ export class PeerWatch implements MetadataSubscriber {
     return this.#health?.isWell(brokerId) ?? true
   }
 
-  refusesWrite(mobility: number, needsFollowers: boolean): boolean {
-    return this.#health?.refusesWrite(mobility, needsFollowers) === true
+  refusesWrite(needsFollowers: boolean): boolean {
+    return this.#health?.refusesWrite(needsFollowers) === true
   }
 
   onAppended(partition: Partition): void {
@@ -116,7 +111,7 @@ export class PeerWatch implements MetadataSubscriber {
   /** Whether the controller may have given a partition another leader, without this broker's metadata showing it. */
   mayBeReplaced(topic: string, index: number): boolean {
     const partition = this.#parts.replicas.topics.byName(topic)?.hosted[index]
-    if (this.#health === null || partition === undefined || partition.mobility === Mobility.NEVER) return false
+    if (this.#health === null || !partition?.canMove) return false
     return this.#health.isCutOff || partition.isLeadershipInDoubt
   }
 
@@ -128,21 +123,14 @@ export class PeerWatch implements MetadataSubscriber {
   successorOf(topic: string, index: number): number | undefined {
     const { topics, nodeId } = this.#parts.replicas
     const partition = topics.byName(topic)?.hosted[index]
-    if (partition?.isLeader !== true || !this.#health?.refusesWrite(partition.mobility, topic === TRANSACTION_TOPIC))
-      return undefined
+    const isRefused = partition?.isLeader && partition.canMove && this.refusesWrite(topic === TRANSACTION_TOPIC)
+    if (!isRefused) return undefined
     return partition.replicas.find(id => id !== nodeId && partition.isr.includes(id))
   }
 
   onHeartbeat(response: BrokerHeartbeatResponse): void {
     this.#health?.step({ type: 'renewed' })
-    const isAsked = HAND_OVER_TAG.read(response)
-    this.#hasOldController = isAsked === null
-    this.#parts.handOver.setAsked(isAsked === true)
-  }
-
-  /** Whether the controller takes the leaderships of a demoted broker. */
-  get #isFast(): boolean {
-    return this.#hasOldController || isFastFailover(this.#parts.config())
+    this.#parts.handOver.setAsked(HAND_OVER_TAG.read(response) === true)
   }
 
   /** Returns the report for the next heartbeat, or null if this broker watches nobody. */
@@ -156,7 +144,6 @@ export class PeerWatch implements MetadataSubscriber {
       timeoutMs: Math.min(this.#timeoutMs, 2 ** 31 - 1),
       minInsyncReplicas: this.#parts.config().get('min.insync.replicas'),
       isHandingOver: this.#isHandingOver,
-      isFastFailover: isFastFailover(this.#parts.config()),
     }
   }
 
@@ -164,13 +151,7 @@ export class PeerWatch implements MetadataSubscriber {
     if (alerts) this.#health?.step({ type: 'alerted' })
     const { image } = this.#parts.replicas
     const isFenced = image?.cluster.broker(brokerId)?.fenced === true
-    const demotion = image === null ? null : demotionIn(image)
-    const isReplaced = demotion?.brokerId === brokerId && !demotion.keepsLeaders
-    return {
-      deposedAtOffset: isFenced || isReplaced ? image!.offset : -1,
-      isFenced,
-      isStalled: this.#parts.watches.isAnyStalled,
-    }
+    return { deposedAtOffset: isFenced ? image!.offset : -1, isFenced, isStalled: this.#parts.watches.isAnyStalled }
   }
 
   close(): void {
@@ -191,11 +172,11 @@ export class PeerWatch implements MetadataSubscriber {
 
   /**
    * Whether HandOver deals with this broker's lagging replicas. A stall that is only about to be noticed counts if
-   * waiting for that would spare other directories, or if the user has chosen its timeout.
+   * waiting for that would spare other directories, or if the user has changed its timeout.
    */
   get #isHandingOver(): boolean {
     const { replicas, watches, config, repairs } = this.#parts
-    const isAwaited = replicas.directories.length > 1 || config().effective.has('log.dir.stall.timeout.ms')
+    const isAwaited = replicas.directories.length > 1 || config().isChanged('log.dir.stall.timeout.ms')
     const hasStall = replicas.directories
       .map(directory => watches.of(directory))
       .some(
@@ -222,25 +203,13 @@ export class PeerWatch implements MetadataSubscriber {
     const [{ demotedId }, isStalled] = [replicas, watches.isAnyStalled]
     const [peers, timeoutMs] = [this.#samplePeers(), this.#timeoutMs]
     const lagMs = this.#waits.tick(replicas.now(), timeoutMs)
-    const configs = {
-      timeoutMs,
-      isFastFailover: this.#isFast,
-      sessionMs: config().get('broker.session.timeout.ms'),
-    }
-    for (const effect of health.step({
-      type: 'tick',
-      peers,
-      lagMs,
-      diskMs,
-      isStalled,
-      pauseMs,
-      demotedId,
-      ...configs,
-    })) {
+    const sessionMs = config().get('broker.session.timeout.ms')
+    const tick = { peers, lagMs, diskMs, isStalled, pauseMs, demotedId, timeoutMs, sessionMs }
+    for (const effect of health.step({ type: 'tick', ...tick })) {
       if (effect.type === 'probe') void this.#probe(health, effect)
       else if (effect.type === 'reconnect') probes.reset(effect.id)
       else if (effect.type === 'report') sendHeartbeat()
-      else if (effect.type === 'dismissClients') this.#dismissClients(health.standing, effect.mobility)
+      else if (effect.type === 'dismissClients') this.#dismissClients(health.standing)
       else this.#enter(effect.standing)
     }
   }
@@ -273,22 +242,18 @@ export class PeerWatch implements MetadataSubscriber {
       const response = await probes.call(id, DescribeLogDirs, 2, { topics: [], ...PROBE_TAG.write(probe) })
       const { deposedAtOffset = -1, isFenced = false, isStalled = false } = PROBE_ANSWER_TAG.read(response) ?? {}
       const isNews = deposedAtOffset > replicas.image!.offset && (isFenced || replicas.demotedId !== replicas.nodeId)
-      const news = isFenced ? 'fenced' : 'demoted'
-      health.step({ type: 'probed', id, outcome: isNews ? news : isStalled ? 'stalled' : 'answered' })
+      health.step({ type: 'probed', id, outcome: isNews ? 'deposed' : isStalled ? 'stalled' : 'answered' })
     } catch (error) {
       health.step({ type: 'probed', id, outcome: isConnectionRefused(error) ? 'refused' : 'failed' })
     }
   }
 
-  #dismissClients(standing: Standing, mobility: number): void {
+  #dismissClients(standing: Standing): void {
     const { replicas, dismissClients } = this.#parts
     const coordinatorTopics = INTERNAL_TOPICS.filter(name =>
-      replicas.topics
-        .byName(name)
-        ?.hosted.some(partition => partition?.isLeader === true && partition.mobility >= mobility),
+      replicas.topics.byName(name)?.hosted.some(partition => partition?.isLeader === true && partition.canMove),
     )
-    const isDeposed = standing === 'deposed'
-    dismissClients({ isDeposed, sparesAcksNone: !isDeposed && !this.#isFast, mobility, coordinatorTopics })
+    dismissClients({ isDeposed: standing === 'deposed', coordinatorTopics })
   }
 
   #enter(standing: Standing): void {

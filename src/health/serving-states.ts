@@ -10,9 +10,6 @@ import type { Millis } from '../runtime/ports.js'
  */
 export type ServingState = 'out' | 'held' | 'in'
 
-/** Whether a leader that is `out` stays for now, leaves once its followers have its records, or leaves at once. */
-type Urgency = 'none' | 'lasting' | 'forced'
-
 export interface ServingStatesParts<Directory> {
   /** The directories of `log.dirs`. */
   readonly data: readonly Directory[]
@@ -21,8 +18,6 @@ export interface ServingStatesParts<Directory> {
   readonly stalledAt: (directory: Directory) => Millis
   /** How long a stalled directory has had its fault, or 0 if it responds at the moment. */
   readonly stuckMs: (directory: Directory) => Millis
-  /** The time after which fast failover forces the leaders of a stalled directory out; Infinity if it is off. */
-  readonly forcedMs: () => Millis
   /** Whether metadata updates are blocked by the metadata disk. Early in a stall, they continue in memory. */
   readonly metadataWaitsForDisk: () => boolean
   /** `broker.session.timeout.ms` */
@@ -66,11 +61,9 @@ export class ServingStates<Directory extends { readonly offline: Error | null }>
     return this.#now < until ? 'held' : 'in'
   }
 
-  urgencyOf(directory: Directory): Urgency {
-    if (this.of(directory) !== 'out') return 'none'
-    const stuckMs = this.#parts.stuckMs(directory)
-    if (stuckMs >= this.#parts.forcedMs()) return 'forced'
-    return stuckMs >= LASTING_MS || this.cannotServe ? 'lasting' : 'none'
+  /** Whether a directory has been `out` for so long that its leaders should leave too. */
+  hasLasted(directory: Directory): boolean {
+    return this.of(directory) === 'out' && (this.#parts.stuckMs(directory) >= LASTING_MS || this.cannotServe)
   }
 
   update(now: Millis): void {

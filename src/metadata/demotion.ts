@@ -47,19 +47,20 @@ export interface Demotion {
   readonly evidence: readonly Delay[]
   /** The longest recent wait of the broker for its own disks, at the time of the verdict. */
   readonly diskMs: Millis
-  /** True unless fast failover has taken the broker's leaderships, as all demotions before 0.22.0 did. */
-  readonly keepsLeaders?: true
+}
+
+/** Returns the value of DEMOTION_OPTION. Without `keepsLeaders`, nodes before 0.28.0 would take the leaderships. */
+export function formatDemotion(demotion: Demotion): string {
+  return JSON.stringify({ ...demotion, keepsLeaders: true })
 }
 
 /** Parses the value of DEMOTION_OPTION. Returns null if it is missing or invalid. */
 export function parseDemotion(text: string | null | undefined): Demotion | null {
   try {
-    const { brokerId, brokerEpoch, holdMs, evidence, diskMs, keepsLeaders } = JSON.parse(text ?? '') as Demotion
+    const { brokerId, brokerEpoch, holdMs, evidence, diskMs } = JSON.parse(text ?? '') as Demotion
     const numbers = [brokerId, brokerEpoch, holdMs, diskMs, ...evidence.flatMap(({ from, to, ms }) => [from, to, ms])]
     const isValid = numbers.every(Number.isSafeInteger) && evidence.every(({ kind }) => DELAY_KINDS.includes(kind))
-    return isValid
-      ? { brokerId, brokerEpoch, holdMs, evidence, diskMs, ...(keepsLeaders === true && { keepsLeaders }) }
-      : null
+    return isValid ? { brokerId, brokerEpoch, holdMs, evidence, diskMs } : null
   } catch {
     return null
   }
@@ -92,10 +93,7 @@ export function canSpareReplica(otherMembers: number, minInsyncReplicas: number)
   return otherMembers >= Math.max(2, minInsyncReplicas)
 }
 
-/** What it takes for a partition to leave a leader that has lost the controller. A higher number moves sooner. */
-export const Mobility = { NEVER: 0, AT_FENCING: 1, AT_DEMOTION: 2 } as const
-
-/** Kafka's timeouts for a broker that does not respond. Whoever sets one has said how long such a broker may take. */
+/** Kafka's timeouts for a broker that does not respond. Whoever changes one has said how long such a broker may take. */
 export const KAFKA_TIMEOUTS = ['broker.session.timeout.ms', 'replica.lag.time.max.ms'] as const
 
 /** Returns how long a broker may hold up others before it counts as sick, or Infinity if none ever does. */
@@ -103,13 +101,8 @@ export function sickTimeoutOf(config: BrokerConfig): Millis {
   // Followers that ask for large responses make a few records wait on purpose.
   const batchingMs = config.get('replica.fetch.min.bytes') > 1 ? config.get('replica.fetch.wait.max.ms') : 0
   const ownMs = (config.get(SICK_TIMEOUT_OPTION) || Infinity) + batchingMs
-  if (config.effective.has(SICK_TIMEOUT_OPTION)) return ownMs
-  return Math.max(ownMs, ...KAFKA_TIMEOUTS.filter(name => config.effective.has(name)).map(name => config.get(name)))
-}
-
-/** Whether the user has asked for fast failover, which takes a sick broker's leaderships without its consent. */
-export function isFastFailover(config: BrokerConfig): boolean {
-  return config.effective.has(SICK_TIMEOUT_OPTION) && config.get(SICK_TIMEOUT_OPTION) > 0
+  if (config.isChanged(SICK_TIMEOUT_OPTION)) return ownMs
+  return Math.max(ownMs, ...KAFKA_TIMEOUTS.filter(name => config.isChanged(name)).map(name => config.get(name)))
 }
 
 /** Describes the evidence of a demotion, with one clause for each delay. */

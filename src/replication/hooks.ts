@@ -29,8 +29,8 @@ export interface HealthHooks extends LeaderHooks {
   isPaused(partition: Partition): boolean
   /** Offers a replica that an earlier process has handed over. Returns false if the caller must take it back. */
   adopt(partition: Partition): boolean
-  /** Whether a write must go to another broker, although the metadata does not show it. */
-  refusesWrite(mobility: number, needsFollowers: boolean): boolean
+  /** Whether a write to a partition that can move must go elsewhere, although the metadata does not show it. */
+  refusesWrite(needsFollowers: boolean): boolean
   /** Whether the controller may have given the partition another leader, although the metadata does not show it. */
   mayBeReplaced(partition: Partition): boolean
   onFollowerServed(followerId: number, bytes: number): void

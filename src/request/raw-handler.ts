@@ -91,8 +91,8 @@ export interface Channel extends WorkSource {
   isDismissed?: boolean
   /** Set by Produce if the client writes with acks=0. It would lose records if the broker closed the connection. */
   hasAcksNone?: boolean
-  /** Records the Mobility of a partition that the client uses, for ClientDismissal. */
-  noteMobility?(mobility: number): void
+  /** True once the client has used a partition that can move to another broker. ClientDismissal reads it. */
+  canMove?: boolean
   /** Set by Produce while a request is `chained`. Resolves after the last one, with whether later ones may proceed. */
   produceChain?: Promise<boolean> | null
   /** Whether requests or responses of any connection have to wait for memory. */

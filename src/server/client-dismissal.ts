@@ -49,9 +49,9 @@ export class ClientDismissal {
   dismiss(connections: Iterable<ServerConnection>, round: DismissalRound): void {
     this.#round = round
     for (const connection of [...connections]) {
-      const { mobility, redirects, responses } = connection
-      if (isExempt(connection) || (connection.hasAcksNone && round.sparesAcksNone)) continue
-      connection.isDismissed = mobility >= round.mobility
+      const { canMove, redirects, responses } = connection
+      if (isExempt(connection) || (connection.hasAcksNone && !round.isDeposed)) continue
+      connection.isDismissed = canMove
       if (redirects.size === 0) this.#toRedirect.add(connection)
 
       const redirected = [...redirects].filter(({ topic }) => round.coordinatorTopics.includes(topic))

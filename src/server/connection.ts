@@ -125,8 +125,7 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   throttle: Throttle | null = null
   hasWideRequests = false
   produceChain: Promise<boolean> | null = null
-  /** The highest Mobility of the partitions that the client has used. */
-  mobility = 0
+  canMove = false
   isDismissed = false
   hasAcksNone = false
   /** The requests that wait for a coordinator of the internal `topic`. `answer` ends one with NOT_COORDINATOR. */
@@ -192,10 +191,6 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
 
   get isFollower(): boolean {
     return this.#isFollower
-  }
-
-  noteMobility(mobility: number): void {
-    if (mobility > this.mobility) this.mobility = mobility
   }
 
   expectReplication(): void {

@@ -128,7 +128,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
       else {
         fetched.share = share
         led.push(fetched)
-        this.#channel.noteMobility?.(share.partition.mobility)
+        this.#channel.canMove ||= share.partition.canMove
       }
     }
     // Rotate the first partition with each request, so that a busy partition does not starve the others.

@@ -21,7 +21,6 @@ const OPTIONS: Readonly<Record<string, string>> = {
   'broker.session.timeout.ms': '3000',
   'broker.heartbeat.interval.ms': '500',
   'replica.lag.time.max.ms': '4000',
-  'sick.broker.timeout.ms': '2000',
   'replica.socket.timeout.ms': '3000',
   'controller.socket.timeout.ms': '3000',
   'request.timeout.ms': '3000',

@@ -131,12 +131,11 @@ export function drawPlan(seed: number, wanted: Wanted): Plan {
   return { ...plan, damage, options: new Map([...plan.options, ...options, ...drawSickTimeout(seed, wanted)]) }
 }
 
-/** Without this option, leaders move only by consent, and the seed's session timeout and lag time delay demotions. */
+/** An eighth of the seeds turn demotion off. In the others, the seed's session timeout and lag time may delay it. */
 function drawSickTimeout(seed: number, { demotion }: Wanted): [string, string][] {
   const random = new SeededRandom(Math.imul(seed + 41, 0x7feb352d) >>> 0)
-  const isOn = demotion ?? (random.below(4) < 3 || random.pick([false, null]))
-  if (isOn === null || (isOn && demotion == null && seed % 3 === 0)) return []
-  return [['sick.broker.timeout.ms', isOn ? '2000' : '0']]
+  const isOn = demotion ?? (random.below(4) < 3 || random.pick([false, true]))
+  return isOn ? [] : [['sick.broker.timeout.ms', '0']]
 }
 
 function drawFeatures(seed: number, wanted: Wanted): Plan {

@@ -61,7 +61,7 @@ export interface RunOptions {
    * Whether the run damages files and moves clocks by years. By default, half of the seeds do.
    */
   readonly damage?: boolean | Faulty | null
-  /** Whether sick brokers are demoted after two seconds, or never. By default, three quarters of the seeds do that. */
+  /** Whether sick brokers are demoted. By default, they are in seven of eight seeds. */
   readonly demotion?: boolean | null
   /** Whether the nodes sync each write, as with default configs. By default, four of five seeds do. */
   readonly sync?: boolean | null

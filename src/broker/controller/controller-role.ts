@@ -28,8 +28,6 @@ import type { BalancerParts } from './start-balancer.js'
 const CONTROLLER_REQUESTS_MAX = 10_000
 /** The timeout of one controller registration attempt. */
 const REGISTRATION_MS_MAX = 5000
-/** The time for the brokers to learn of a demotion, before the election of a new controller would delay that. */
-const RESIGN_MS = 1000
 
 export interface ControllerRoleParts {
   readonly config: BrokerConfig
@@ -174,7 +172,7 @@ export class ControllerRole {
 function findResignationMs(image: MetadataImage, nodeId: number): Millis | null {
   const demotion = demotionIn(image)
   if (demotion === null) return null
-  if (demotion.brokerId === nodeId) return demotion.keepsLeaders ? LASTING_MS : RESIGN_MS
+  if (demotion.brokerId === nodeId) return LASTING_MS
   const isCut = String(peersIn(demotion)) === String(nodeId) && demotion.evidence.some(({ kind }) => kind === 'silence')
-  return isCut && demotion.keepsLeaders ? TICK_MS : null
+  return isCut ? TICK_MS : null
 }

@@ -92,8 +92,8 @@ export const logOptions = {
   ),
   'log.dir.stall.timeout.ms': int(
     2000,
-    'Time without progress after which a log directory is stalled, and its followers leave their ISRs. If it is ' +
-      'set, its leaders leave at once too, even with records that no follower has. Otherwise they wait for 6 s. ' +
+    'Time without progress after which a log directory is stalled, and its followers leave their ISRs. Its ' +
+      'leaders hand over their partitions once the stall has also lasted for 6 s. ' +
       'With 0, a stall is only reported. Stalls are not noticed if log.dir.io.mode is inline. Not in Kafka.',
     { rule: atLeast(0), importance: 'MEDIUM', internal: true },
   ),

@@ -55,10 +55,9 @@ export const quorumOptions = {
   ),
   'sick.broker.timeout.ms': int(
     2000,
-    'How long one broker may hold up the others before it leaves the ISRs. If it is set, the broker also loses its ' +
-      'leaderships then, which can lose records with acks=0 or acks=1. If not, a longer broker.session.timeout.ms or ' +
-      "replica.lag.time.max.ms that is set applies instead. With 0, only Kafka's timeouts apply; other values begin " +
-      'at 1000. Not in Kafka.',
+    'How long one broker may hold up the others before it leaves the ISRs. At the default, a longer ' +
+      'broker.session.timeout.ms or replica.lag.time.max.ms applies instead if you have changed it. With 0, only ' +
+      "Kafka's timeouts apply; other values begin at 1000. Not in Kafka.",
     { rule: atLeast(0), importance: 'MEDIUM', mode: 'cluster-wide', internal: true },
   ),
   'sick.broker.state': string(

@@ -3,7 +3,6 @@ import { NO_LEADER, ResourceType } from '../../metadata/image.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { effectiveMinIsr, hasOnlineReplica, isActiveBroker } from '../cluster-view.js'
 import type { ControllerContext } from '../command.js'
-import { INTERNAL_TOPICS } from '../internal-topics.js'
 import { partitionChanger } from '../partitions/partition-changer.js'
 
 /** The `min.insync.replicas` that the leaders apply to a topic. Their default may be above the controller's. */
@@ -13,9 +12,9 @@ export function minIsrOfLeaders(context: ControllerContext, topic: string): numb
 }
 
 /**
- * Removes a demoted broker from the ISRs that can spare it. Only fast failover does so where the broker leads.
+ * Removes a demoted broker from the ISRs that it follows in, and that can spare it.
  *
- * Otherwise a new verdict on a cut link removes the other end of that link there. So each end leaves the ISRs of the
+ * Where it leads, a new verdict on a cut link removes the other end of that link. So each end leaves the ISRs of the
  * other, and no leader has to move. A new verdict passes `isHeard`, because a follower that has not reported may be cut
  * off from the leader too.
  */
@@ -24,7 +23,7 @@ export function demoteInPartitions(
   demotion: Demotion,
   isHeard = (_brokerId: number) => false,
 ): MetadataRecord[] {
-  const { brokerId, evidence, keepsLeaders } = demotion
+  const { brokerId, evidence } = demotion
   const { cluster, topics } = context.image
   const change = partitionChanger(context)
   const cutOffIds = evidence.flatMap(({ kind, from, to }) => (kind === 'silence' && to === brokerId ? from : []))
@@ -35,21 +34,17 @@ export function demoteInPartitions(
     const minIsr = minIsrOfLeaders(context, topic.name)
     for (const [partitionId, partition] of topic.partitions.entries()) {
       if (partition.leader === NO_LEADER) continue
-      const isKept = partition.leader === brokerId && keepsLeaders
-      if (isKept && !(isOneLink && partition.isr.every(id => id === brokerId || isHeard(id)))) continue
-      const leavingIds = isKept ? cutOffIds : [brokerId]
+      const leads = partition.leader === brokerId
+      if (leads && !(isOneLink && partition.isr.every(id => id === brokerId || isHeard(id)))) continue
+      const leavingIds = leads ? cutOffIds : [brokerId]
       const isr = partition.isr.filter(id => !leavingIds.includes(id))
       const fit = isr.filter(id => isActiveBroker(cluster, id) && hasOnlineReplica(cluster, partition, id))
       if (isr.length === partition.isr.length || !canSpareReplica(fit.length, minIsr)) continue
 
-      // Prefer a successor that could still reach the leader, because it also has the latest acks=1 records.
-      // Coordinators have none, and move in the order of their replicas, so that a cut-off broker knows its successor.
-      const connected = INTERNAL_TOPICS.includes(topic.name) ? [] : fit.filter(id => !cutOffIds.includes(id))
-      const leaders = partition.leader === brokerId && connected.length > 0 ? connected : fit
       const record = change(topic, partitionId, {
         target: { isr },
         election: 'online',
-        isActive: id => leaders.includes(id),
+        isActive: id => fit.includes(id),
       })
       if (record !== null) records.push(record)
     }

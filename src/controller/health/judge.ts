@@ -10,9 +10,8 @@ export interface JudgedCluster {
   readonly active: ReadonlyMap<number, number>
   readonly controllerId: number
   readonly demotion: Demotion | null
-  /** `sick.broker.timeout.ms` on the controller, and whether it is set there. */
+  /** `sick.broker.timeout.ms` on the controller. */
   readonly timeoutMs: Millis
-  readonly isFast: boolean
 }
 
 export type Verdict = { readonly type: 'demote'; readonly demotion: Demotion } | { readonly type: 'readmit' }
@@ -34,7 +33,6 @@ interface Testimony {
   readonly reports: ReadonlyMap<number, HealthReport>
   readonly delays: readonly ReportedDelay[]
   readonly timeoutMs: Millis
-  readonly isFast: boolean
 }
 
 /** The current or last fault of a broker that was demoted. */
@@ -92,12 +90,11 @@ export class Judge {
   decide(cluster: JudgedCluster, now: Millis): Verdict | null {
     const testimony = this.#gather(cluster, now)
     const { demotion } = cluster
-    this.lastingId = demotion?.keepsLeaders && this.#hasLasted(demotion, testimony, now) ? demotion.brokerId : -1
+    this.lastingId = demotion !== null && this.#hasLasted(demotion, testimony, now) ? demotion.brokerId : -1
     const hasServedHold = demotion !== null && this.#servesHold(demotion, testimony, now)
 
     const brokerId = findSuspect(testimony, cluster)
-    // A user may turn fast failover on to get the leaderships away from a broker that is demoted already.
-    const isKnown = brokerId === demotion?.brokerId && !(demotion.keepsLeaders && testimony.isFast)
+    const isKnown = brokerId === demotion?.brokerId
     if (brokerId === null || isKnown || !findProof(brokerId, testimony).some(({ ms }) => ms >= testimony.timeoutMs)) {
       return hasServedHold ? { type: 'readmit' } : null
     }
@@ -114,8 +111,10 @@ export class Judge {
       .sort((a, b) => b.ms - a.ms)
       .slice(0, EVIDENCE_MAX)
     const diskMs = testimony.reports.get(brokerId)?.diskMs ?? 0
-    const next = { brokerId, brokerEpoch, holdMs, evidence, diskMs: diskMs >= SLOW_MS ? diskMs : 0 }
-    return { type: 'demote', demotion: testimony.isFast ? next : { ...next, keepsLeaders: true } }
+    return {
+      type: 'demote',
+      demotion: { brokerId, brokerEpoch, holdMs, evidence, diskMs: diskMs >= SLOW_MS ? diskMs : 0 },
+    }
   }
 
   /** Returns the known fault of a broker's process, or a new one whose hold begins at `since`. */
@@ -126,7 +125,7 @@ export class Judge {
     return this.#faults.get(brokerId)!
   }
 
-  #gather({ active, timeoutMs, isFast }: JudgedCluster, now: Millis): Testimony {
+  #gather({ active, timeoutMs }: JudgedCluster, now: Millis): Testimony {
     const reports = new Map<number, HealthReport>()
     const delays: ReportedDelay[] = []
     for (const [from, { report, at }] of this.#reports) {
@@ -135,7 +134,6 @@ export class Judge {
         continue
       }
       timeoutMs = Math.max(timeoutMs, report.timeoutMs)
-      isFast ||= report.isFastFailover
       if (now - at > FRESH_MS) continue
       reports.set(from, report)
       for (const delay of report.delays) {
@@ -143,7 +141,7 @@ export class Judge {
         if (kind !== undefined && active.has(delay.to)) delays.push({ ...delay, from, kind, reportedAt: at })
       }
     }
-    return { reports, delays, timeoutMs, isFast }
+    return { reports, delays, timeoutMs }
   }
 
   /**

@@ -6,7 +6,7 @@ import {
   type Demotion,
   demotionIn,
   describeEvidence,
-  isFastFailover,
+  formatDemotion,
   sickTimeoutOf,
   storedDemotionText,
 } from '../../metadata/demotion.js'
@@ -76,8 +76,7 @@ export class SickBrokers {
     this.#judgeAt = Infinity
     const brokers = [...image.cluster.brokers.values()].filter(({ id }) => isActiveBroker(image.cluster, id))
     const active = new Map(brokers.map(({ id, epoch }) => [id, epoch]))
-    const cluster = { active, controllerId: identity.nodeId, demotion, timeoutMs, isFast: isFastFailover(config) }
-    const verdict = this.#judge.decide(cluster, now)
+    const verdict = this.#judge.decide({ active, controllerId: identity.nodeId, demotion, timeoutMs }, now)
     if (verdict === null) return NO_CHANGE
     if (verdict.type === 'readmit') return this.#store(context, null, 'it is healthy again')
     return this.#store(context, verdict.demotion, 'another broker is sick')
@@ -91,7 +90,7 @@ export class SickBrokers {
       notes.push({ level: 'info', brokerId: lastId, message: `broker ${lastId} is readmitted: ${whyReadmitted}` })
     }
 
-    const state = configRecord(ResourceType.BROKER, '', DEMOTION_OPTION, next && JSON.stringify(next))
+    const state = configRecord(ResourceType.BROKER, '', DEMOTION_OPTION, next && formatDemotion(next))
     if (next === null) return { records: [state], response: undefined, notes }
 
     const { brokerId } = next

@@ -34,8 +34,7 @@ export function truncationCause(
   // be committed, because only an unclean election loses committed records, and that puts followers outside the ISR.
   const isInSync = partition.isr.includes(nodeId)
   const dropsAll = offset <= logStartOffset
-  // A leader that fast failover has replaced keeps its tail, because Kafka would have kept those acks=1 records.
-  if (isInSync && !dropsAll && !partition.isSidelined) return null
+  if (isInSync && !dropsAll) return null
   return { kind: 'precaution', reason: `${leader} lacks them; they are not known to be committed`, timeMs }
 }
 

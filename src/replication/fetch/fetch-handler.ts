@@ -299,7 +299,7 @@ export class FetchHandler {
 
   #read({ parameters, channel }: FetchOperation, asked: FetchPartition, partition: Partition, pass: FetchPass): void {
     const { rackId } = parameters
-    channel.noteMobility?.(partition.mobility)
+    channel.canMove ||= partition.canMove
     const preferred =
       rackId === '' ? -1 : this.#preferred.of(partition, asked.fetchOffset, rackId, channel.listenerName)
     pass.read(asked, partition, preferred === -1 && this.mayGetRecords(partition, parameters))

@@ -5,7 +5,6 @@ import type { PartitionLog } from '#storage/log/log.js'
 import type { LocalBeginning } from '#storage/log/tiering-types.js'
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import { SHARE_TOPIC } from '../../controller/internal-topics.js'
-import { canSpareReplica, Mobility } from '../../metadata/demotion.js'
 import { DirectoryId } from '../../metadata/directory-id.js'
 import type { PartitionImage } from '../../metadata/image.js'
 import type { Millis } from '../../runtime/ports.js'
@@ -261,11 +260,9 @@ export class Partition {
     return this.leader?.isAlone !== true && this.#host.mayBeDeposed(this)
   }
 
-  /** How soon the clients of this replica must go elsewhere if this broker is cut off. One of Mobility. */
-  get mobility(): number {
-    const others = this.isr.length - 1
-    if (this.leader === null || canSpareReplica(others, this.config.minInsyncReplicas)) return Mobility.AT_DEMOTION
-    return others > 0 ? Mobility.AT_FENCING : Mobility.NEVER
+  /** Whether another broker can serve the clients of this replica if this broker is fenced. */
+  get canMove(): boolean {
+    return this.leader === null || this.isr.length > 1
   }
 
   /** Whether this replica follows because it is sick. It may copy nothing, so consumers must go to the leader. */

@@ -504,10 +504,10 @@ export class ProduceOperation {
     return this.#turnsAway(raw, partition) || !partition.isLeader ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.NONE
   }
 
-  #turnsAway({ channel }: RawRequest, { mobility }: Partition): boolean {
-    channel.noteMobility?.(mobility)
+  #turnsAway({ channel }: RawRequest, { canMove }: Partition): boolean {
+    channel.canMove ||= canMove
     if (this.#request.acks === ACKS_NONE) channel.hasAcksNone = true
-    if (!this.#options.hooks.health.refusesWrite(mobility, this.#request.acks === ACKS_ALL)) return false
+    if (!canMove || !this.#options.hooks.health.refusesWrite(this.#request.acks === ACKS_ALL)) return false
     channel.isDismissed = true
     return true
   }

@@ -2,7 +2,7 @@
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { groupBy, sortedBy } from '../../base/lists.js'
 import type { ConfigLayers } from '../../broker/overridden-settings.js'
-import { quorumOptions } from '../../config/broker-options/quorum.js'
+import { type BrokerOptionName, brokerOptions } from '../../config/options.js'
 import { DEMOTION_REQUEST, describedDemotion, prevailingDemotion } from '../../kafka-client/admin/brokers.js'
 import {
   DEMOTION_OPTION,
@@ -115,7 +115,7 @@ export function chooseHealthyLink(brokers: readonly VisitedBroker[], demotion: D
 }
 
 export function demotionFinding(demotion: Demotion, state: 'responding' | 'silent' | 'fenced'): Finding {
-  const { brokerId, holdMs, evidence, diskMs, keepsLeaders } = demotion
+  const { brokerId, holdMs, evidence, diskMs } = demotion
   const peers = peersIn(demotion)
   const isOwnDisk = evidence.some(({ from, to }) => from === to)
   const mayBeLink = peers.length === 1 && !isOwnDisk && state !== 'silent'
@@ -127,9 +127,8 @@ export function demotionFinding(demotion: Demotion, state: 'responding' | 'silen
   const network = `the network and firewalls between node ${brokerId} and ${otherEnd}`
   const suspectsDisk = isOwnDisk || (diskMs > 0 && evidence.every(({ kind }) => kind === 'lag'))
   const places = suspectsDisk ? [disks, network] : [network, disks]
-  const effect = keepsLeaders
-    ? 'it has left the ISRs that can spare it. If the fault lasts, it hands over each leadership that can move without loss'
-    : 'it has lost its leaderships and left the ISRs, wherever other replicas can take over'
+  const effect =
+    'it has left the ISRs that can spare it. If the fault lasts, it hands over each leadership that can move without loss'
   const healthy = holdMs === 0 ? 'is healthy' : `has been healthy for ${ageText(holdMs)}`
   const look = state === 'responding' ? 'Read the log' : 'Check the machine and the process'
   const evidenceText = sentenceStart(firstFew(describeEvidence(demotion, 'node')).join('; '))
@@ -147,12 +146,13 @@ export function demotionFinding(demotion: Demotion, state: 'responding' | 'silen
 
 /** Reports Kafka's timeouts where they delay demotions, which a user who has copied them may not expect. */
 export function* delayedDemotionFindings(brokers: readonly ConfigLayers[]): Generator<Finding> {
-  const usualMs = Number(quorumOptions[SICK_TIMEOUT_OPTION].defaultText)
+  const defaultOf = (name: BrokerOptionName) => Number(brokerOptions[name].defaultText)
+  const usualMs = defaultOf(SICK_TIMEOUT_OPTION)
   const delays = brokers.flatMap(({ nodeId, staticConfig, clusterConfig, brokerConfig }) => {
     const configs = new Map([...staticConfig, ...clusterConfig, ...brokerConfig])
-    const names = configs.has(SICK_TIMEOUT_OPTION)
-      ? []
-      : KAFKA_TIMEOUTS.filter(name => Number(configs.get(name)) > usualMs)
+    const isChanged = (name: BrokerOptionName) => configs.has(name) && Number(configs.get(name)) !== defaultOf(name)
+    if (isChanged(SICK_TIMEOUT_OPTION)) return []
+    const names = KAFKA_TIMEOUTS.filter(name => isChanged(name) && Number(configs.get(name)) > usualMs)
     return names.map(name => ({ nodeId, setting: `${name}=${configs.get(name)}` }))
   })
   for (const [setting, same] of groupBy(delays, ({ setting }) => setting)) {
@@ -160,9 +160,7 @@ export function* delayedDemotionFindings(brokers: readonly ConfigLayers[]): Gene
       problem:
         `${setting} is set on ${nodesText(same.map(({ nodeId }) => nodeId))}, so a sick broker may hold up writes for ` +
         `that long instead of ${ageText(usualMs)}.`,
-      fix:
-        'If you do not need this value, remove it, even if it is the default of Kafka. To keep only the timeouts of ' +
-        'Kafka, turn demotion off:',
+      fix: 'If you do not need this value, remove it. To keep only the timeouts of Kafka, turn demotion off:',
       commands: [`ottla configs set --cluster ${SICK_TIMEOUT_OPTION}=0`],
     })
   }

@@ -1,4 +1,5 @@
 /** Fixed scenarios that need no run on Kafka. In most, Ottla 0.21.0 harmed its clients, and Kafka did not. */
+import { OLDEST_ROLLING_RELEASE } from '../../releases/commits.js'
 import { burstOf, IDLE, narrowLinksWith, type Scenario, STEADY } from './scenario.js'
 
 export interface Row {
@@ -71,8 +72,8 @@ export const ROWS: Readonly<Record<string, Row>> = {
     zero: /alerts/,
   },
   upgrade: {
-    about: 'the nodes are upgraded from 0.21.0 one by one, while one of them is demoted',
-    scenario: { ...USUAL, fault: 'upgrade', faultMs: 15_000, release: '0.21.0' },
+    about: `the nodes are upgraded from ${OLDEST_ROLLING_RELEASE} one by one, while one of them is demoted`,
+    scenario: { ...USUAL, fault: 'upgrade', faultMs: 15_000, release: OLDEST_ROLLING_RELEASE },
     // A restart loses records with acks=0 or acks=1 on Kafka too.
     zero: /(kafkajs|transactions|librdkafka|java) lost|dead|alerts/,
   },

@@ -17,14 +17,13 @@ import { frozenFileSystem, stoppedProcess } from './frozen.js'
 import { type Case, Report } from './report.js'
 import { rollingPartitions } from './roll.js'
 import { sickSyncs } from './sick-syncs.js'
-import { stalledDirectory, stalledOnlyDisk, stalledWithFastFailover } from './stall.js'
+import { stalledDirectory, stalledOnlyDisk } from './stall.js'
 import { slowSyncs } from './syncs.js'
 
 const CASES: readonly Case[] = [
   coldConsumer,
   emptyReplica,
   stalledDirectory,
-  stalledWithFastFailover,
   stalledOnlyDisk,
   frozenFileSystem,
   stoppedProcess,

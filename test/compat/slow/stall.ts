@@ -12,9 +12,8 @@ import { CLIENTS, Writers } from './writers.js'
 
 const TOPIC = 'written'
 const STALL_MS = 15_000
-/** A leader stays for six seconds, unless the stall timeout is set. */
-const GAP_MS_MAX = { usual: 9000, fast: 5000 }
-const FAST_FAILOVER = 'log.dir.stall.timeout.ms=2000'
+/** A leader stays for six seconds. */
+const GAP_MS_MAX = 9000
 /** How long a node may take after the stall to be in sync again. */
 const RETURN_MS_MAX = 45_000
 /** A node stays away twice as long after each further stall, so each gets only one before the cluster is replaced. */
@@ -25,13 +24,7 @@ const JOURNAL_MS = 5000
 /** Each node leads one partition in each directory. All replicas of a partition are in the same kind of directory. */
 const directoryOf = (partition: number): number => Math.floor(partition / 3)
 
-async function stallOnce(
-  cluster: SlowCluster,
-  writers: Writers,
-  run: Run,
-  what: Observation,
-  gapMsMax: number,
-): Promise<void> {
+async function stallOnce(cluster: SlowCluster, writers: Writers, run: Run, what: Observation): Promise<void> {
   const [disk, { directories }] = [cluster.diskOf(what.victim), what.victim]
   let begun = 0
   await observe(cluster, run, what, async () => {
@@ -57,7 +50,7 @@ async function stallOnce(
     for (const client of CLIENTS) {
       const gaps = partitions.map(partition => writers.longestGapMs(client, [partition], begun, ended))
       run.figure(`${client}, ${kind} ms`, Math.max(...gaps))
-      if (Math.max(...gaps) <= gapMsMax) continue
+      if (Math.max(...gaps) <= GAP_MS_MAX) continue
       run.missed(`${client} waited ${gaps.join(', ')} ms for the partitions of nodes 1 to 3 on the ${kind} disk`)
     }
   }
@@ -66,7 +59,6 @@ async function stallOnce(
 
 async function stallEachNode(cluster: SlowCluster, plan: ClusterPlan, runs: number, report: Report): Promise<void> {
   const isOnlyDisk = plan.directories.length === 1
-  const gapMsMax = plan.options?.includes(FAST_FAILOVER) ? GAP_MS_MAX.fast : GAP_MS_MAX.usual
   const first = await cluster.quorumLeader()
   // If a node loses its only disk, the other clients use the two other nodes.
   await prepareBystanders(cluster, isOnlyDisk ? 2 : 3)
@@ -78,7 +70,7 @@ async function stallEachNode(cluster: SlowCluster, plan: ClusterPlan, runs: numb
       await pause((Math.random() * JOURNAL_MS) / 2)
       const victim = cluster.after(first, index)
       const what = isOnlyDisk ? { victim, serving: cluster.after(victim), mayStepDown: true } : { victim }
-      await report.measure(run => stallOnce(cluster, writers, run, what, gapMsMax))
+      await report.measure(run => stallOnce(cluster, writers, run, what))
     }
   })
 }
@@ -99,14 +91,6 @@ export const stalledDirectory: Case = {
   runs: 3,
   isStall: true,
   run: stalls({ name: 'stall', directories: ['fast', 'slow'] }),
-}
-
-export const stalledWithFastFailover: Case = {
-  name: 'stall-fast',
-  about: `the same with ${FAST_FAILOVER}, on the quorum leader`,
-  runs: 1,
-  isStall: true,
-  run: stalls({ name: 'stall-fast', directories: ['fast', 'slow'], options: [FAST_FAILOVER] }),
 }
 
 export const stalledOnlyDisk: Case = {

@@ -1,6 +1,6 @@
 import { SeededRandom } from '../../support/random.js'
 import type { Plan } from '../plan.js'
-import { type Choices, drawCalmPlan, planTopic } from '../sick/plan.js'
+import { type Choices, drawSickPlan, planTopic } from '../sick/plan.js'
 
 /** A topic with three replicas, which stays writable while one node restarts. */
 export const WIDE_TOPIC = 'wide'
@@ -11,7 +11,7 @@ const AUTOMATIC_ELECTIONS = Object.entries({ 'leader.imbalance.check.interval.se
 
 /** Draws a cluster without faults. In half of them, the controller elects preferred leaders every two seconds. */
 export function drawMovesPlan(seed: number, choices: Choices): Plan {
-  const plan = drawCalmPlan(seed, choices)
+  const plan = drawSickPlan(seed, 'none', choices)
   const isAutomatic = new SeededRandom(Math.imul(seed + 47, 0x846ca68b) >>> 0).below(2) === 0
   return {
     ...plan,

@@ -28,7 +28,7 @@ export const SICK_MUTANTS: readonly Mutant[] = [
     ...during('isolated', 20_000),
     name: 'sick broker keeps its clients while it is cut off',
     file: 'src/health/peer-watch.js',
-    find: 'this.#dismissClients(health.standing, effect.mobility)',
+    find: 'this.#dismissClients(health.standing)',
     put: 'void 0',
     breaks: PROGRESS,
   },

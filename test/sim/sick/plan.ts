@@ -14,7 +14,8 @@ export const LOOSE_TOPIC = 'loose'
 /** A fault of at most this length moves no leader. */
 export const SHORT_MS = 5000
 
-const FAST_FAILOVER = Object.entries({ 'sick.broker.timeout.ms': '2000', 'log.dir.stall.timeout.ms': '2000' })
+/** Writing down a default changes nothing. */
+const DEFAULTS = Object.entries({ 'sick.broker.timeout.ms': '2000', 'log.dir.stall.timeout.ms': '2000' })
 const UNSYNCED = Object.entries({ 'log.flush.interval.messages': LONG_MAX_TEXT })
 
 /** All timers keep their defaults. */
@@ -31,7 +32,6 @@ const OPTIONS = Object.entries({
 export interface SickPlan extends Plan {
   /** A key of CONDITIONS. It lasts for `safetyMs`. */
   readonly condition: string
-  readonly isFastFailover: boolean
 }
 
 export interface Choices {
@@ -53,7 +53,7 @@ export function drawSickPlan(seed: number, condition: string, choices: Choices):
   const lastingMs = SHORT_MS + random.below(11_000)
   // A few faults outlast replica.lag.time.max.ms, and many outlast a broker's session.
   const drawnMs = random.below(16) === 0 ? 50_000 : random.pick([shortMs, shortMs, lastingMs, lastingMs, lastingMs])
-  const isFastFailover = random.below(4) === 0
+  const writesDefaults = random.below(4) === 0
   const io = (choices.io ?? 'mixed') === 'mixed' ? mode : choices.io!
   const name = condition === 'yes' ? CONDITION_NAMES[seed % CONDITION_NAMES.length]! : condition
   const initialVoters = random.pick([null, controllerIds.length])
@@ -62,12 +62,11 @@ export function drawSickPlan(seed: number, condition: string, choices: Choices):
   const isFlushed = random.below(4) > 0 || CONDITIONS[name]?.isInSyncs === true
   return {
     condition: name,
-    isFastFailover,
     safetyMs: choices.safetyMs ?? drawnMs,
     nodes,
     controllerIds,
     initialVoters,
-    options: new Map([...OPTIONS, ...(isFastFailover ? FAST_FAILOVER : []), ...(isFlushed ? [] : UNSYNCED)]),
+    options: new Map([...OPTIONS, ...(writesDefaults ? DEFAULTS : []), ...(isFlushed ? [] : UNSYNCED)]),
     directories: ['/data'],
     metadataDirectory,
     io: drawIo(seed, Math.max(nodes, ...controllerIds), io, false),
@@ -85,12 +84,6 @@ export function drawSickPlan(seed: number, condition: string, choices: Choices):
     faultMs: Infinity,
     faults: new Map(),
   }
-}
-
-/** The cluster of a run with a sick node, with default failover, for a run that has no fault. */
-export function drawCalmPlan(seed: number, choices: Choices): Plan {
-  const plan = drawSickPlan(seed, 'none', choices)
-  return { ...plan, options: new Map([...OPTIONS, ...(plan.isFlushed ? [] : UNSYNCED)]) }
 }
 
 export function planTopic(name: string, partitions: number, replicationFactor: number, minIsr: number): TopicPlan {

@@ -23,13 +23,13 @@ const GIVE_UP_MS = 1000
 const PATIENT_MS = 30_000
 /** The longest pause of a writer: the verdict, the next metadata, and one last request to the old leader. */
 const WRITE_PAUSE_MS = 3600
-/** The same without fast failover if the leader is sick: until it hands over, or else until its session has expired. */
+/** The same if the leader is sick: until it hands over, or else until its session has expired. */
 const HAND_OVER_PAUSE_MS = 8000
 const FENCING_PAUSE_MS = 11_500
 /** A writer may pause this much longer if the quorum must elect a leader first. */
 const ELECTION_MS = 800
-/** The longest pause of the other clients, with and without fast failover. */
-const CLIENT_PAUSE_MS = { fast: 10_000, usual: 15_000 }
+/** The longest pause of the other clients. */
+const CLIENT_PAUSE_MS = 15_000
 /** The default of replica.lag.time.max.ms. */
 const REPLICA_LAG_MS = 30_000
 /** The longest time for the cluster to become whole. A broker that has relapsed must be healthy for a while first. */
@@ -113,9 +113,9 @@ export class SickRun {
   }
 
   #describe(suspects: readonly SimNode[]): string {
-    const { condition, safetyMs, nodes, controllerIds, isFastFailover } = this.#plan
+    const { condition, safetyMs, nodes, controllerIds } = this.#plan
     const fault = `${condition} of node ${suspects.map(({ id }) => id).join(' to ')} for ${safetyMs} ms`
-    return `${fault}; ${nodes} brokers; controller ${this.#world.truth.leaderId} of ${controllerIds}${isFastFailover ? '; fast' : ''}`
+    return `${fault}; ${nodes} brokers; controller ${this.#world.truth.leaderId} of ${controllerIds}`
   }
 
   /** Starts all clients, and returns the writers. */
@@ -126,11 +126,9 @@ export class SickRun {
     hitsController: boolean,
   ): Probe[] {
     const world = this.#world
-    const { isFastFailover } = this.#plan
-    const limitMs = isFastFailover ? CLIENT_PAUSE_MS.fast : CLIENT_PAUSE_MS.usual
     const scout = this.#startScout()
     const start = (client: ClusterClient, create: (client: ClusterClient) => Attempt, pace = {}): Probe => {
-      const probe = { client, attempt: create(client), intervalMs: 1500, limitMs, ...pace }
+      const probe = { client, attempt: create(client), intervalMs: 1500, limitMs: CLIENT_PAUSE_MS, ...pace }
       progress.start(probe)
       return probe
     }
@@ -149,7 +147,7 @@ export class SickRun {
     const sickLeaderMs = isHeard && !isMute?.(victim) ? HAND_OVER_PAUSE_MS : FENCING_PAUSE_MS
     return histories.map(history => {
       const isLeaderSick = suspects.some(({ id }) => id === partitions[history.partition]!.leader)
-      const usualMs = isLeaderSick && !isFastFailover && !isHiccup ? sickLeaderMs : WRITE_PAUSE_MS
+      const usualMs = isLeaderSick && !isHiccup ? sickLeaderMs : WRITE_PAUSE_MS
       const pace = { intervalMs: 400, limitMs: Math.max(writePauseMs, usualMs + (hitsController ? ELECTION_MS : 0)) }
       return start(hasty(history.name), client => writer(world, client, scout, history), pace)
     })
@@ -165,7 +163,7 @@ export class SickRun {
   }
 
   #checkChanges(delta: MetadataDelta, suspects: readonly SimNode[]): void {
-    const { isFastFailover, safetyMs } = this.#plan
+    const { safetyMs } = this.#plan
     const isHealthy = (nodeId: number) => !this.#condition.isErratic && !suspects.some(({ id }) => id === nodeId)
     for (const { topic, name, before, after, text } of leaderOrIsrChanges(delta)) {
       this.#world.note('sim', text)
@@ -173,15 +171,14 @@ export class SickRun {
       if (this.#condition.isHiccup) fail('a hiccup moves nothing')
       if (after.leader !== before.leader) {
         // A machine that has lost its power registers again, perhaps without having been fenced.
-        const isTaken = delta.brokers.has(before.leader)
-        if (isTaken || isFastFailover) this.#accepted.get(name)?.excuse(before.leader)
+        if (delta.brokers.has(before.leader)) this.#accepted.get(name)?.excuse(before.leader)
         else this.#world.coverage.count('sick: leadership given')
         const hasDied = this.#world.nodes[before.leader - 1]!.incarnation > 1
         const isShort = safetyMs + (this.#condition.lingersMs ?? 0) <= SHORT_MS
-        if (isShort && !isFastFailover && !hasDied) fail('a short fault moves no leader')
+        if (isShort && !hasDied) fail('a short fault moves no leader')
       }
       // A follower that cannot reach a sick leader may leave that leader's ISR.
-      const isLedBySick = !isFastFailover && suspects.some(({ id }) => id === before.leader)
+      const isLedBySick = suspects.some(({ id }) => id === before.leader)
       if (!isLedBySick && before.isr.some(id => isHealthy(id) && !after.isr.includes(id)))
         fail('healthy replicas stay in the ISR')
       // A partition may stay with a sick leader for its acks=1 records. Its ISR then shrinks as in Kafka, after 30 s.

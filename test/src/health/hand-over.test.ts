@@ -15,13 +15,11 @@ import { VirtualClock } from '../../support/virtual-clock.js'
 import { StallingCluster } from './stalling-cluster.js'
 
 const { NONE, NOT_LEADER_OR_FOLLOWER } = ErrorCode
-/** With this config, a leader does not wait for six seconds. succession.test.ts has the default behaviour. */
-const FAST = { 'log.dir.stall.timeout.ms': '2000' }
-const ONE_DISK = { ...FAST, 'log.dirs': '/a', 'metadata.log.dir': '/a' }
+const ONE_DISK = { 'log.dirs': '/a', 'metadata.log.dir': '/a' }
 
 for (const mode of ['queued', 'adaptive']) {
   test(`${mode}: a stalled directory leaves leaderships and ISRs, and rejoins the ISRs`, async t => {
-    const cluster = await StallingCluster.start(t, { ...FAST, 'log.dir.io.mode': mode })
+    const cluster = await StallingCluster.start(t, { 'log.dir.io.mode': mode })
     const [one] = cluster.nodes
     for (const [name, replicas] of Object.entries({ led: [1, 2, 3], healthy: [1, 2, 3], followed: [2, 1, 3] })) {
       await cluster.createTopic(name, [replicas])
@@ -33,9 +31,9 @@ for (const mode of ['queued', 'adaptive']) {
     one.stall('/a')
     const start = cluster.clock.now()
     assert.equal(await cluster.produce(1, 'healthy', 0, 100), NONE)
-    assert.equal(await cluster.produce(1, 'led'), NOT_LEADER_OR_FOLLOWER)
+    assert.equal(await cluster.produce(1, 'led', 0, 7500), NOT_LEADER_OR_FOLLOWER)
     assert.deepEqual([await cluster.produce(2, 'led'), await cluster.produce(2, 'followed')], [NONE, NONE])
-    assert.ok(cluster.clock.now() - start < 3500)
+    assert.ok(cluster.clock.now() - start < 7500)
     const states = () => ['led', 'healthy', 'followed'].map(topic => cluster.state(topic)).join(' | ')
     await cluster.clock.advance(12_000)
     assert.deepEqual([states(), cluster.isFenced(1)], ['2: 2,3 | 1: 1,2,3 | 2: 2,3', false])
@@ -150,12 +148,13 @@ test('with one disk for everything, each node hands over in time, is fenced afte
     await cluster.createTopic(topic, [[id, ...others]])
     node.stall('/a')
     const start = cluster.clock.now()
-    assert.equal(await cluster.produce(id, topic), NOT_LEADER_OR_FOLLOWER)
+    assert.equal(await cluster.produce(id, topic, 0, 8000), NOT_LEADER_OR_FOLLOWER)
     const { topics } = await cluster.ask(id, [Metadata, 9], { topics: [{ name: topic }] })
     assert.equal(topics[0]!.partitions[0]!.leaderId, others[0])
     assert.equal(await cluster.produce(others[0]!, topic), NONE)
-    assert.ok(cluster.clock.now() - start < 4000)
-    assert.ok((await cluster.until(() => cluster.isFenced(id), 10_000)) > 8000)
+    assert.ok(cluster.clock.now() - start < 8000)
+    await cluster.until(() => cluster.isFenced(id), 6000)
+    assert.ok(cluster.clock.now() - start > 10_000)
     node.recover()
     await cluster.until(() => !cluster.isFenced(id) && cluster.state(topic) === `${others[0]}: 1,2,3`, 10_000)
   }
@@ -174,7 +173,7 @@ test('a broker with the only replica of a partition keeps its session, and stops
 })
 
 test('a broker whose metadata stands still stops leading what it gave up, and sends clients to others', async t => {
-  const cluster = await StallingCluster.start(t, FAST)
+  const cluster = await StallingCluster.start(t)
   const id = cluster.nodes[0].broker.activeControllerId === 1 ? 2 : 1
   const node = cluster.nodes[id - 1]!
   await cluster.createTopic('led', [[id, 3 - id, 3]])
@@ -184,7 +183,7 @@ test('a broker whose metadata stands still stops leading what it gave up, and se
   const resumed = new Promise<void>(resolve => (resume = resolve))
   replicas.onMetadata = (delta, image) => resumed.then(() => apply(delta, image))
   node.stall('/a')
-  assert.equal(await cluster.produce(id, 'led'), NOT_LEADER_OR_FOLLOWER)
+  assert.equal(await cluster.produce(id, 'led', 0, 9000), NOT_LEADER_OR_FOLLOWER)
   const client = node.connect()
   client.send(Metadata, 9, { topics: null })
   await cluster.until(() => client.transport.isEnded || client.transport.isDestroyed, 100)

@@ -2,14 +2,13 @@
  * Transcripts of broker 1, whose peers are 2 and 3. The commands:
  *
  *   2 responses=missing fetches=unused probes=refused connected=no lag=1000   sets how a peer behaves from now on
- *   demoted 2 | fenced 2 | alerted | renewed | fast failover
+ *   demoted 2 | fenced 2 | alerted | renewed
  *   wait 1000     lets time pass, and lists the times of each effect
  *   report        shows the delays of the next heartbeat
  */
 
 import { entryOf } from '#src/base/lists.js'
 import { type HealthEffect, PeerHealth, type ProbeOutcome, type Traffic } from '#src/health/peer-health.js'
-import { Mobility } from '#src/metadata/demotion.js'
 import { TICK_MS } from '#src/runtime/ticker.js'
 import { sourceFolder, testTranscripts } from '../../support/transcript.js'
 
@@ -25,8 +24,7 @@ const HEALTHY: Behaviour = { responses: 'flowing', fetches: 'flowing', probes: '
 
 function describe(effect: HealthEffect): string {
   if (effect.type === 'standing') return effect.standing
-  if (effect.type === 'dismissClients')
-    return `dismiss clients as if ${effect.mobility === Mobility.AT_FENCING ? 'fenced' : 'demoted'}`
+  if (effect.type === 'dismissClients') return 'dismiss clients'
   if (effect.type !== 'probe') return effect.type
   return `${effect.isPadded ? 'padded ' : ''}probe of ${effect.id}${effect.alerts ? ' with alert' : ''}`
 }
@@ -39,7 +37,7 @@ function describeTimes(times: readonly number[]): string {
 testTranscripts(sourceFolder(import.meta.url, 'transcripts'), () => {
   const health = new PeerHealth(1)
   const behaviours = new Map([2, 3].map(id => [id, { ...HEALTHY }]))
-  const configs = { timeoutMs: 2000, sessionMs: 9000, isFastFailover: false }
+  const configs = { timeoutMs: 2000, sessionMs: 9000 }
   let demotedId = -1
 
   const wait = (ms: number): string[] => {
@@ -68,7 +66,6 @@ testTranscripts(sourceFolder(import.meta.url, 'transcripts'), () => {
     if (first === 'demoted') demotedId = Number(words[0])
     else if (first === 'fenced') behaviours.delete(Number(words[0]))
     else if (first === 'alerted' || first === 'renewed') health.step({ type: first })
-    else if (first === 'fast') configs.isFastFailover = true
     else Object.assign(behaviours.get(Number(first))!, Object.fromEntries(words.map(word => word.split('='))))
     return []
   }

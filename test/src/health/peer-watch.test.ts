@@ -1,5 +1,3 @@
-/** Three nodes with fast failover. test/src/health/succession.test.ts has the default behaviour. */
-
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
@@ -21,10 +19,11 @@ import { batchOf, produceRequest } from '../handlers/replica-support.js'
 import { StallingCluster } from './stalling-cluster.js'
 
 const { NONE, NOT_LEADER_OR_FOLLOWER } = ErrorCode
+const CONTROLLER_PORT = 9093
 
 /** Starts a cluster in which broker 2 leads the topic `t`, and node 1 is the active controller. */
 async function begin(t: TestContext, options: Record<string, string> = {}, replicas = [2, 1, 3]) {
-  const cluster = await StallingCluster.start(t, { 'sick.broker.timeout.ms': '2000', ...options })
+  const cluster = await StallingCluster.start(t, options)
   await cluster.createTopic('t', [replicas])
   assert.equal(await cluster.produce(replicas[0]!, 't'), NONE)
   assert.equal(cluster.nodes[2].broker.parts!.quorum.leaderPlace.leaderId, 1)
@@ -32,7 +31,12 @@ async function begin(t: TestContext, options: Record<string, string> = {}, repli
     for (const other of [1, 2, 3]) cluster.network.cut(`node${id}`, `node${other}`)
   }
   const demotedId = () => demotionIn(cluster.nodes[2].broker.parts!.image())?.brokerId ?? null
-  return { cluster, two: cluster.nodes[1], isolate, demotedId }
+  /** Cuts broker 2 off from the controllers only. Returns when it is fenced, which only its peers can tell it. */
+  const depose = () => {
+    for (const other of [1, 3]) cluster.network.cut('node2', `node${other}`, CONTROLLER_PORT)
+    return cluster.until(() => cluster.isFenced(2), 10_000)
+  }
+  return { cluster, two: cluster.nodes[1], isolate, depose, demotedId }
 }
 
 /** A fetch as kafkajs sends it, without a leader epoch. */
@@ -41,21 +45,10 @@ function fetchAt(fetchOffset: number, maxWaitMs: number) {
   return { maxWaitMs, minBytes: 1, topics }
 }
 
-test('a leader that is cut off is replaced within three seconds, and rejoins the ISR after it has healed', async t => {
-  const { cluster, isolate, demotedId } = await begin(t)
-  isolate(2)
-  await cluster.until(() => cluster.state('t') === '1: 1,3', 2750)
-  assert.deepEqual([await cluster.produce(1, 't', 0, 250), demotedId(), cluster.isFenced(2)], [NONE, 2, false])
-
-  cluster.network.heal()
-  await cluster.until(() => cluster.state('t') === '1: 1,2,3', 15_000)
-  assert.equal(demotedId(), null)
-})
-
-test('an active controller that is cut off is replaced within four seconds', async t => {
+test('an active controller that is cut off is replaced when its session expires', async t => {
   const { cluster, isolate } = await begin(t, {}, [1, 2, 3])
   isolate(1)
-  await cluster.until(() => cluster.state('t') === '2: 2,3', 3750)
+  await cluster.until(() => cluster.state('t') === '2: 2,3', 10_000)
 })
 
 test("with sick.broker.timeout.ms=0, a cut link changes nothing before Kafka's timeouts", async t => {
@@ -141,7 +134,7 @@ test('an isolated broker closes the connections of consumers, but still serves t
   idle.send(Fetch, 11, fetchAt(0, 0))
   admin.send(Metadata, 9, { topics: null })
   isolate(2)
-  await cluster.until(() => waiting.transport.isDestroyed, 3000)
+  await cluster.until(() => waiting.transport.isDestroyed, 10_000)
   assert.equal(idle.transport.isDestroyed, false)
 
   idle.send(Fetch, 11, fetchAt(0, 0))
@@ -157,7 +150,7 @@ test('an isolated broker keeps the connection of the console', async t => {
   ofConsole.clientId = CONSOLE_CLIENT_ID
   for (const client of [consumer, ofConsole]) client.send(Fetch, 11, fetchAt(1, 30_000))
   isolate(2)
-  await cluster.until(() => consumer.transport.isDestroyed, 3000)
+  await cluster.until(() => consumer.transport.isDestroyed, 10_000)
   assert.equal(ofConsole.transport.isDestroyed, false)
 })
 
@@ -188,16 +181,16 @@ test('an isolated coordinator answers NOT_COORDINATOR, but can still be found', 
   }
   assert.equal(await commit(500), NONE)
   isolate(nodeId)
-  assert.deepEqual([await commit(3000), await commit(100)], [ErrorCode.NOT_COORDINATOR, ErrorCode.NOT_COORDINATOR])
+  assert.deepEqual([await commit(10_000), await commit(100)], [ErrorCode.NOT_COORDINATOR, ErrorCode.NOT_COORDINATOR])
 
   consumer.send(FindCoordinator, 2, { key: 'group' })
   await cluster.until(() => consumer.hasFrame, 100)
   assert.equal(consumer.receive(FindCoordinator, 2).nodeId, nodeId)
 })
 
-/** Lets broker 2 coordinate the transactional ids 'b' and 'a', with different orders of replicas, and cuts its links. */
-async function beginCutOff(t: TestContext, peers: readonly number[]) {
-  const { cluster } = await begin(t)
+/** Lets broker 2 coordinate the transactional ids 'b' and 'a', with different orders of replicas, and cuts it off. */
+async function beginCutOff(t: TestContext, standing: string) {
+  const { cluster, isolate, depose } = await begin(t)
   await cluster.createTopic(TRANSACTION_TOPIC, [
     [2, 1, 3],
     [2, 3, 1],
@@ -205,14 +198,15 @@ async function beginCutOff(t: TestContext, peers: readonly number[]) {
   const initIdempotent = async () =>
     (await cluster.ask(2, [InitProducerId, 4], { transactionalId: null, transactionTimeoutMs: -1 })).errorCode
   assert.equal(await initIdempotent(), NONE)
-  for (const id of peers) cluster.network.cut('node2', `node${id}`)
-  await cluster.clock.advance(4000)
+  if (standing === 'isolated') isolate(2)
+  await depose()
+  await cluster.clock.advance(2000)
   return { cluster, initIdempotent }
 }
 
-for (const [standing, peers] of Object.entries({ deposed: [1], isolated: [1, 3] })) {
+for (const standing of ['deposed', 'isolated']) {
   test(`a broker that is ${standing} names the new coordinators of transactional producers`, async t => {
-    const { cluster } = await beginCutOff(t, peers)
+    const { cluster } = await beginCutOff(t, standing)
     for (const [key, successor] of Object.entries({ a: 3, b: 1 })) {
       const find = async (id: number) => (await cluster.ask(id, [FindCoordinator, 1], { key, keyType: 1 })).nodeId
       assert.deepEqual({ named: await find(2), elected: await find(3) }, { named: successor, elected: successor })
@@ -220,7 +214,7 @@ for (const [standing, peers] of Object.entries({ deposed: [1], isolated: [1, 3] 
   })
 
   test(`a broker that is ${standing} gives ids to idempotent producers, which have no coordinator`, async t => {
-    const { initIdempotent } = await beginCutOff(t, peers)
+    const { initIdempotent } = await beginCutOff(t, standing)
     assert.equal(await initIdempotent(), NONE)
   })
 }
@@ -253,7 +247,7 @@ for (const [unreplicated, expected] of [
   ['transaction.state.log', { commit: ErrorCode.NOT_COORDINATOR, transaction: NONE }],
 ] as const)
   test(`a deposed broker keeps the clients of a coordinator with ${unreplicated}.replication.factor=1`, async t => {
-    const { cluster } = await begin(t, {
+    const { cluster, depose } = await begin(t, {
       'offsets.topic.num.partitions': '3',
       'transaction.state.log.num.partitions': '3',
       'transaction.state.log.min.isr': '1',
@@ -273,18 +267,18 @@ for (const [unreplicated, expected] of [
     await cluster.clock.advance(500)
     assert.deepEqual(await askBoth(), { commit: NONE, transaction: NONE })
 
-    cluster.network.cut('node1', 'node2')
-    await cluster.clock.advance(4000)
+    await depose()
+    await cluster.clock.advance(2000)
     assert.deepEqual(await askBoth(), expected)
   })
 
-test('a leader that gets no metadata learns of its demotion from a peer, and closes its clients', async t => {
-  const { cluster, two } = await begin(t)
+test('a leader that gets no metadata learns from a peer that it is fenced, and closes its clients', async t => {
+  const { cluster, two, depose } = await begin(t)
   const consumer = two.connect()
   consumer.send(Fetch, 11, fetchAt(1, 30_000))
-  cluster.network.cut('node1', 'node2')
-  await cluster.until(() => consumer.transport.isDestroyed, 4000)
-  assert.equal(cluster.state('t'), '3: 1,3')
+  await depose()
+  await cluster.until(() => consumer.transport.isDestroyed, 2000)
+  assert.equal(cluster.state('t'), '1: 1,3')
 })
 
 for (const fault of ['stalled', 'isolated'] as const) {
@@ -305,34 +299,32 @@ for (const fault of ['stalled', 'isolated'] as const) {
 }
 
 test('a deposed leader counts no lag against its former followers', async t => {
-  const { cluster, two } = await begin(t)
+  const { cluster, two, depose } = await begin(t)
   const tick = t.mock.method(CommitWaits.prototype, 'tick')
   const laggingIds = () => tick.mock.calls.slice(-cluster.nodes.length).flatMap(({ result }) => [...result!.keys()])
-  cluster.network.cut('node1', 'node2')
+  await depose()
   two.connect().send(Produce, 9, produceRequest(batchOf(['record'])))
-  await cluster.clock.advance(1500)
-  assert.deepEqual(laggingIds(), [1])
+  await cluster.until(() => laggingIds().length > 0, 1000)
 
   await cluster.clock.advance(2500)
   assert.deepEqual(laggingIds(), [])
 })
 
-for (const replicas of [[2], [2, 3]])
-  test(`a deposed broker refuses writes, but not to the replicas ${replicas}, which it still leads`, async t => {
-    const { cluster, two } = await begin(t)
-    await cluster.createTopic('kept', [replicas])
-    const producer = two.connect()
-    cluster.network.cut('node1', 'node2')
-    for (let round = 0; round < 10; round++) {
-      producer.send(Produce, 9, produceRequest(batchOf(['record']), { topic: 'kept' }))
-      await cluster.clock.advance(500)
-      assert.equal(producer.receive(Produce, 9).responses[0]!.partitionResponses[0]!.errorCode, NONE)
-    }
-    assert.equal(await cluster.produce(2, 't', 0, 100), NOT_LEADER_OR_FOLLOWER)
-  })
+test('a deposed broker refuses writes, but not to a partition that has no other replica', async t => {
+  const { cluster, two, depose } = await begin(t)
+  await cluster.createTopic('kept', [[2]])
+  const producer = two.connect()
+  await depose()
+  for (let round = 0; round < 6; round++) {
+    producer.send(Produce, 9, produceRequest(batchOf(['record']), { topic: 'kept' }))
+    await cluster.clock.advance(500)
+    assert.equal(producer.receive(Produce, 9).responses[0]!.partitionResponses[0]!.errorCode, NONE)
+  }
+  assert.equal(await cluster.produce(2, 't', 0, 100), NOT_LEADER_OR_FOLLOWER)
+})
 
 test('a deposed broker closes only the share consumers of partitions that have moved', async t => {
-  const { cluster, two } = await begin(t, { 'offsets.topic.num.partitions': '1' })
+  const { cluster, two, depose } = await begin(t, { 'offsets.topic.num.partitions': '1' })
   await cluster.createTopic('kept', [[2]])
   const { nodeId } = await cluster.ask(2, [FindCoordinator, 2], { key: 'group' })
   await cluster.clock.advance(500)
@@ -348,8 +340,8 @@ test('a deposed broker closes only the share consumers of partitions that have m
     return consumer
   }
   const [moved, kept] = [await consume('t'), await consume('kept')]
-  cluster.network.cut('node1', 'node2')
-  await cluster.until(() => moved.transport.isDestroyed, 4000)
+  await depose()
+  await cluster.until(() => moved.transport.isDestroyed, 2000)
   assert.deepEqual(
     { isClosed: kept.transport.isDestroyed, isAnswered: kept.hasFrame },
     { isClosed: false, isAnswered: false },
@@ -359,18 +351,18 @@ test('a deposed broker closes only the share consumers of partitions that have m
 test('a replica that is handed over ends a waiting fetch with an error', async t => {
   const { cluster, two, demotedId } = await begin(t)
   two.stall(two.pathOf('t'))
-  const { responses } = await cluster.ask(2, [Fetch, 11], fetchAt(1, 30_000), 4000)
+  const { responses } = await cluster.ask(2, [Fetch, 11], fetchAt(1, 30_000), 8000)
   assert.deepEqual([responses[0]!.partitions[0]!.errorCode, demotedId()], [NOT_LEADER_OR_FOLLOWER, null])
 })
 
-test('a leader that is replaced sets its acks=1 records aside', async t => {
-  const { cluster } = await begin(t, {}, [3, 2, 1])
-  for (const { broker } of cluster.nodes.slice(0, 2))
-    broker.parts!.broker!.replicas.cluster!.fetchers.stop(broker.parts!.broker!.replicas.partitionOf('t', 0))
-  await cluster.ask(3, [Produce, 9], produceRequest(batchOf(['only here']), { acks: 1 }))
-  await cluster.until(() => cluster.partition('t').leader === 2, 3000)
-  const { directory } = cluster.nodes[2].broker.parts!.broker!.replicas.partitionOf('t', 0)
-  await cluster.until(() => directory.setAside.entries.length === 1, 8000)
+test('a leader that is fenced sets its acks=1 records aside, and rejoins the ISR after it has healed', async t => {
+  const { cluster, two, isolate } = await begin(t)
+  isolate(2)
+  await cluster.ask(2, [Produce, 9], produceRequest(batchOf(['only here']), { acks: 1 }))
+  await cluster.until(() => cluster.state('t') === '1: 1,3', 10_000)
+  cluster.network.heal()
+  await cluster.until(() => cluster.state('t') === '1: 1,2,3', 15_000)
+  assert.equal(two.broker.parts!.broker!.replicas.partitionOf('t', 0).directory.setAside.entries.length, 1)
 })
 
 test('connections that a firewall has forgotten are replaced, and no leader moves', async t => {
@@ -445,7 +437,7 @@ test('a demoted node gives up the leadership of the quorum', async t => {
   cluster.nodes[0].broker.parts!.broker!.replicas.cluster!.fetchers.close()
   two.connect().send(Produce, 9, produceRequest(batchOf(['record']), { topic: 'strict' }))
   await cluster.until(() => demotedId() === 1, 3000)
-  await cluster.until(() => cluster.nodes[2].broker.parts!.quorum.leaderPlace.leaderId > 1, 2000)
+  await cluster.until(() => cluster.nodes[2].broker.parts!.quorum.leaderPlace.leaderId > 1, 7000)
 })
 
 test('records that wait for replica.fetch.min.bytes demote nobody', async t => {

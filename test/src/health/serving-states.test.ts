@@ -11,7 +11,6 @@ function setUp() {
     metadata,
     stalledAt: ({ stalledAt }) => stalledAt,
     stuckMs: () => 0,
-    forcedMs: () => Infinity,
     metadataWaitsForDisk: () => quorum.waitsForDisk,
     sessionTimeoutMs: 9000,
   })

@@ -1,19 +1,17 @@
-/** Failover with default configs: a short fault moves no leader, and a lasting one loses no accepted record. */
+/** Failover: a short fault moves no leader, and a lasting one loses no accepted record. */
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
-import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { Produce } from '#protocol/messages/produce.js'
-import { HAND_OVER_TAG } from '#protocol/ottla/broker-health-tag.js'
-import { demotionIn } from '#src/metadata/demotion.js'
-import { ResourceType } from '#src/metadata/image.js'
 import { batchOf, produceRequest } from '../handlers/replica-support.js'
 import { StallingCluster } from './stalling-cluster.js'
 
 const { NONE, NOT_LEADER_OR_FOLLOWER } = ErrorCode
+/** Writing down a default changes nothing. */
+const WRITTEN_DEFAULTS = { 'sick.broker.timeout.ms': '2000', 'log.dir.stall.timeout.ms': '2000' }
 
 /** Starts a cluster in which broker 2 leads the topic `led`, and follows in `followed`. Node 1 is the controller. */
 async function begin(t: TestContext, options: Record<string, string> = {}) {
@@ -41,12 +39,11 @@ async function begin(t: TestContext, options: Record<string, string> = {}) {
   const cut = (...peers: readonly number[]) => {
     for (const id of peers) cluster.network.cut('node2', `node${id}`)
   }
-  const demotedId = () => demotionIn(cluster.nodes[2].broker.parts!.image())?.brokerId ?? null
-  return { cluster, replicasOf, send, setCopying, cut, demotedId }
+  return { cluster, replicasOf, send, setCopying, cut }
 }
 
 test('a leader that is cut off for five seconds leaves only the ISRs of others, and fails no request', async t => {
-  const { cluster, send, cut } = await begin(t)
+  const { cluster, send, cut } = await begin(t, WRITTEN_DEFAULTS)
   cut(1, 3)
   assert.equal(await cluster.produce(3, 'followed', 0, 3000), NONE)
   const [withAll, withOne] = [send(-1), send(1)]
@@ -70,15 +67,6 @@ test('a leader that reaches nobody keeps its partition and its clients until its
   const late = send(-1)
   await cluster.clock.advance(50)
   assert.equal(late.code(), NOT_LEADER_OR_FOLLOWER)
-})
-
-test('under a controller of 0.21.0, a broker that reaches nobody sends its clients away after two seconds', async t => {
-  t.mock.method(HAND_OVER_TAG, 'write', () => ({}))
-  const { cluster, send, cut } = await begin(t)
-  await cluster.clock.advance(2500)
-  cut(1, 3)
-  const { producer } = send(-1)
-  await cluster.until(() => producer.transport.isDestroyed, 3000)
 })
 
 test('an offset commit at a broker that reaches nobody waits until it is sent to another coordinator', async t => {
@@ -199,21 +187,8 @@ test('a partition stays after a write with acks=0, even if its followers have th
   assert.deepEqual([cluster.partition('led').leader, cluster.partition('other').leader], [2, 1])
 })
 
-test('turning fast failover on moves a partition that has stayed with a sick leader', async t => {
-  const { cluster, send, setCopying, demotedId } = await begin(t)
-  setCopying(false)
-  send(1)
-  await cluster.clock.advance(10_000)
-  assert.deepEqual([demotedId(), cluster.partition('led').leader], [2, 2])
-
-  const configs = [{ name: 'sick.broker.timeout.ms', configOperation: 0, value: '2000' }]
-  const resources = [{ resourceType: ResourceType.BROKER, resourceName: '', configs }]
-  await cluster.ask(3, [IncrementalAlterConfigs, 1], { resources, validateOnly: false })
-  await cluster.until(() => cluster.partition('led').leader === 1, 1000)
-})
-
 test('a disk that stalls for five seconds moves no leader, and one that stalls for longer does', async t => {
-  const { cluster, send } = await begin(t)
+  const { cluster, send } = await begin(t, WRITTEN_DEFAULTS)
   const two = cluster.nodes[1]
   two.stall('/a')
   const early = send(-1)

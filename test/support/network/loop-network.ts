@@ -47,10 +47,10 @@ export class LoopNetwork {
     for (const end of [...this.#ends]) if (end.host === host || end.peerHost === host) end.break()
   }
 
-  /** Cuts the link between two nodes. Connections stay open, as with lost packets. */
-  cut(a: string, b: string): void {
-    this.#cut.add(`${a} ${b}`)
-    this.#cut.add(`${b} ${a}`)
+  /** Cuts the link between two nodes, or only its connections to a port. They stay open, as with lost packets. */
+  cut(a: string, b: string, port: number | 'all' = 'all'): void {
+    this.#cut.add(`${a} ${b} ${port}`)
+    this.#cut.add(`${b} ${a} ${port}`)
   }
 
   /** Drops all further bytes of the open connections, like a firewall that has lost its state. New ones work. */
@@ -68,8 +68,8 @@ export class LoopNetwork {
     }
   }
 
-  isCut(a: string, b: string): boolean {
-    return this.#cut.has(`${a} ${b}`)
+  isCut(a: string, b: string, port: number): boolean {
+    return this.#cut.has(`${a} ${b} all`) || this.#cut.has(`${a} ${b} ${port}`)
   }
 
   #listen(host: string, { port }: ListenOptions, onConnection: (connection: Connection) => void): Promise<Listener> {
@@ -80,12 +80,12 @@ export class LoopNetwork {
   }
 
   async #connect(from: string, { host, port, timeoutMs }: ConnectOptions): Promise<Connection> {
-    const cut = this.isCut(from, host)
+    const cut = this.isCut(from, host, port)
     await this.#wait(cut ? timeoutMs : this.latencyMs())
     const onConnection = this.#hosts.get(host)?.get(port)
     if (cut || onConnection === undefined) throw new Error(`cannot connect to ${host}:${port}`)
-    const here = new LoopEnd(this, from, host)
-    const there = new LoopEnd(this, host, from)
+    const here = new LoopEnd(this, from, host, port)
+    const there = new LoopEnd(this, host, from, port)
     here.peer = there
     there.peer = here
     this.#ends.add(here).add(there)
@@ -115,6 +115,7 @@ class LoopEnd implements Connection {
   hasLost = false
   isSilenced = false
   readonly #network: LoopNetwork
+  readonly #serverPort: number
   #handler: ConnectionHandler | null = null
   readonly #incoming: Buffer[] = []
   #isPaused = false
@@ -122,7 +123,8 @@ class LoopEnd implements Connection {
   #lastAt = 0
   readonly #shared = Buffer.alloc(SHARED_BYTES)
 
-  constructor(network: LoopNetwork, host: string, peerHost: string) {
+  constructor(network: LoopNetwork, host: string, peerHost: string, serverPort: number) {
+    this.#serverPort = serverPort
     this.#network = network
     this.host = host
     this.peerHost = peerHost
@@ -139,7 +141,7 @@ class LoopEnd implements Connection {
     done?.()
     const { peer } = this
     if (this.#isClosed || peer === null) return false
-    if (this.isSilenced || this.#network.isCut(this.host, this.peerHost)) {
+    if (this.isSilenced || this.#network.isCut(this.host, this.peerHost, this.#serverPort)) {
       this.hasLost = true
       return true
     }
@@ -152,7 +154,7 @@ class LoopEnd implements Connection {
 
   #receive(bytes: Buffer): void {
     if (this.#isClosed) return
-    if (this.#network.isCut(this.host, this.peerHost)) {
+    if (this.#network.isCut(this.host, this.peerHost, this.#serverPort)) {
       this.hasLost = true
       return
     }
@@ -189,7 +191,7 @@ class LoopEnd implements Connection {
     const { peer } = this
     const { clock, latencyMs } = this.#network
     // A cut link does not deliver the end of a connection either.
-    if (peer !== null && !this.#network.isCut(this.host, this.peerHost)) {
+    if (peer !== null && !this.#network.isCut(this.host, this.peerHost, this.#serverPort)) {
       this.#lastAt = Math.max(this.#lastAt, clock.now() + latencyMs())
       clock.at(this.#lastAt, () => peer.break())
     } else if (peer !== null) peer.hasLost = true

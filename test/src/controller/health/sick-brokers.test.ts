@@ -5,7 +5,7 @@
  *   topic t 1,2,3 2,3 [NAME=VALUE] creates a topic with these replicas and configs
  *   2 reports silence:3=2000 disk=700
  *                                  sets what broker 2 reports from now on; `=0/1500` is a delay with an earlier peak
- *                                  With `growing`, the delays go on. With `fast`, the broker has set its timeout
+ *                                  With `growing`, the delays go on
  *   2 is mute | is fenced | restarts | runs Kafka | catches up
  *   set NAME=VALUE | fail over | elect preferred
  *   wait 1000                      lets time pass, with four heartbeats a second
@@ -37,7 +37,6 @@ function parseReport(words: readonly string[]): HealthReport {
     diskMs: Number(disk),
     pauseMs: Number(pause),
     isHandingOver: words.includes('hand-over'),
-    isFastFailover: words.includes('fast'),
     delays: Object.entries(delays).map(([name, times]) => {
       const [kind, to] = name.split(':')
       const [ms, peakMs = ms] = times.split('/').map(Number)
@@ -156,12 +155,10 @@ test('a heartbeat with a malformed health report is refused', () => {
   assert.throws(() => controller.heartbeat(1, BROKER_HEALTH_TAG.request), /Malformed BrokerHealth/)
 })
 
-test('a demotion that 0.18.0 or 0.22.0 has stored is readable', () => {
+test('a stored demotion with invalid evidence is ignored', () => {
   const evidence = '[{"from":1,"to":3,"kind":"silence","ms":2000}]'
   const stored = `{"brokerId":3,"brokerEpoch":9,"holdMs":5000,"evidence":${evidence},"diskMs":0}`
   assert.deepEqual(parseDemotion(stored), JSON.parse(stored))
-  const keeping = stored.replace('5000', '0').replace(/}$/, ',"keepsLeaders":true}')
-  assert.deepEqual(parseDemotion(keeping), JSON.parse(keeping))
   assert.equal(parseDemotion(stored.replace('silence', '<b>')), null)
   assert.equal(parseDemotion(stored.replace('2000', '"2 s"')), null)
 })

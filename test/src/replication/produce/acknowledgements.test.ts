@@ -150,8 +150,8 @@ test('a turn checks for a pause once', async t => {
 })
 
 /** Whole nodes, of which only the active controller is left. It leads the only partition of `t`. */
-async function lastNode(t: TestContext, options: Record<string, string> = {}) {
-  const cluster = await StallingCluster.start(t, options)
+async function lastNode(t: TestContext) {
+  const cluster = await StallingCluster.start(t)
   const id = cluster.nodes[0].broker.parts!.quorum.leader.leaderId!
   const node = cluster.nodes[id - 1]!
   await cluster.createTopic('t', [[id, ...[1, 2, 3].filter(other => other !== id)]])
@@ -180,9 +180,11 @@ test('a paused node does not trust its own controller, but waits for the quorum'
 })
 
 test('a queued write is not acknowledged while the result of a hand-over is unknown', async t => {
-  const { clock, node, client } = await lastNode(t, { 'log.dir.stall.timeout.ms': '2000' })
+  const { clock, node, client } = await lastNode(t)
   node.stall(node.pathOf('t'))
   send(client)
+  await clock.advance(100)
+  node.broker.parts!.broker!.additions.handOver.setAsked(true)
   await clock.advance(5000)
   node.recover()
   await clock.advance(500)

@@ -68,14 +68,16 @@ test('a broker that has waited for its own disk is told to check its disks first
   assert.match(demotionFinding(demotion, 'responding').fix, /^Check the disks/)
 })
 
-test("the doctor reports Kafka's timeouts that delay demotions, unless the timeout of demotions is set", () => {
+test("the doctor reports Kafka's timeouts that delay demotions, unless the timeout of demotions is changed", () => {
   const problemsWith = (own: Record<string, string>, ofCluster: Record<string, string> = {}) => {
     const [staticConfig, clusterConfig] = [new Map(Object.entries(own)), new Map(Object.entries(ofCluster))]
     const layers = { nodeId: 1, staticConfig, clusterConfig, brokerConfig: new Map(), minIsrOf: () => undefined }
     return [...delayedDemotionFindings([layers])].map(({ problem }) => problem)
   }
-  const copied = { 'replica.lag.time.max.ms': '30000' }
-  assert.match(problemsWith(copied).join(), /^replica.lag.time.max.ms=30000 is set on node 1, .* instead of 2 seconds/)
+  const copied = { 'replica.lag.time.max.ms': '60000' }
+  assert.match(problemsWith(copied).join(), /^replica.lag.time.max.ms=60000 is set on node 1, .* instead of 2 seconds/)
   assert.deepEqual(problemsWith(copied, { 'sick.broker.timeout.ms': '0' }), [])
+  assert.deepEqual(problemsWith(copied, { 'sick.broker.timeout.ms': '2000' }), problemsWith(copied))
+  assert.deepEqual(problemsWith({ 'replica.lag.time.max.ms': '30000' }), [])
   assert.deepEqual(problemsWith({ 'broker.session.timeout.ms': '2000' }), [])
 })
