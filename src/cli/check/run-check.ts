@@ -43,7 +43,8 @@ const FLAGS: Readonly<Record<string, string>> = {
   doneCommand: 'done-command',
   dependencies: 'dependency',
 }
-const INPUT_FLAGS = /^(format|encoding|startLine|keySeparator|delimiter|decimalMark|headerLine|\w+Columns?)$/
+const INPUT_FLAGS =
+  /^(format|encoding|keySeparator|delimiter|decimalMark|nullCells|dateFormat|timeZone|\w+Line|\w*[cC]olumn\w*)$/
 
 /** Runs `ottla check`, and returns its exit status: the status of the verdict, or 2 if the check cannot run. */
 export async function runCheck(command: readonly string[], flags: CheckFlags): Promise<number> {

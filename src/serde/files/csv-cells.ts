@@ -17,6 +17,8 @@ const DIGITS_MAX = 15
 /** No program prints a double with more characters by default. */
 const FLOAT_LENGTH_MAX = 40
 const SIMPLE_INTEGER = /^-?(0|[1-9]\d{0,14})$/
+/** A number that is valid JSON as it is, if the decimal mark is the point. It has at most 15 digits. */
+const SIMPLE_DECIMAL = /^-?(0|[1-9]\d{0,8})\.\d{1,6}$/
 const BOOLEAN = /^(true|false)$/i
 const TRUE = /^(true|t|yes|1|wahr|vrai)$/i
 const FALSE = /^(false|f|no|0|falsch|faux)$/i
@@ -26,6 +28,13 @@ const INFINITY = /^[+-]?inf(inity)?$/i
 const MISSING = /^(#?n\/?a|<na>|null|none|\\N|-)$/i
 /** Ids that seem to have an exponent: a code such as 12E3, or 16 to 20 digits that a spreadsheet has rounded. */
 const ID_WITH_EXPONENT = /^-?\d+[eE]\d|E\+0?1[5-9]$/
+
+export const NUMERIC: readonly unknown[] = ['integer', 'decimal', 'float']
+
+/** The fast path for most numbers, which need no conversion. */
+function isSimpleNumber(cell: string, mark: DecimalMark | undefined): boolean {
+  return SIMPLE_INTEGER.test(cell) || (mark === '.' && SIMPLE_DECIMAL.test(cell))
+}
 
 /** Whether the cell can become a JSON number without losing anything. 007, +49, 1e5 and long ids cannot. */
 function isPlainNumber(cell: string, mark: DecimalMark): boolean {
@@ -96,7 +105,7 @@ export function untypedReader(
       }
       return '""'
     }
-    if (hasNumbers && SIMPLE_INTEGER.test(given)) return given
+    if (hasNumbers && isSimpleNumber(given, mark)) return given
     const cell = given.trim()
     refuseRounded(cell)
     if (hasNumbers || hasBooleans) {
@@ -116,9 +125,11 @@ export function untypedReader(
 export function typedReader(type: FieldType, mark: DecimalMark | undefined, sample: string[], note?: Note): CellReader {
   const { kind, isNullable, items } = type
   const readBytes = kind === 'bytes' ? bytesReader(sample, note) : undefined
+  const isNumeric = NUMERIC.includes(kind)
   const readItem = items && typedReader(items, '.', [])
   return given => {
     if (given === null) return isNullable ? 'null' : kind === 'text' ? '""' : undefined
+    if (isNumeric && isSimpleNumber(given, kind === 'integer' ? undefined : mark)) return given
     const cell = given.trim()
     if (kind === 'text') {
       refuseRounded(cell)

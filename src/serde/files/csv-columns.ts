@@ -1,17 +1,23 @@
 /** Converts CSV rows to records. Columns are either value fields (`amount`) or record paths (`key`, `value.amount`). */
+import { groupBy } from '../../base/lists.js'
 import { listed, shown } from '../../base/place.js'
+import { shellWord } from '../../runtime/text.js'
 import { parseFieldPath } from '../fields.js'
 import { type FieldType, FormatError, type ParsedSchema, unlessInvalid } from '../formats/format.js'
 import type { Part } from '../types.js'
 import { escapeCell, unescapeCell } from './cells.js'
-import { areNumbers, type CellReader, typedReader, untypedReader } from './csv-cells.js'
+import { describeMissing, findName, fittingNames, hasField, similarName } from './column-names.js'
+import { areNumbers, type CellReader, NUMERIC, typedReader, untypedReader } from './csv-cells.js'
+import { type DateColumn, type DateOptions, DateReader } from './csv-dates.js'
 import { type DecimalMark, provenMark, refuseRounded } from './csv-numbers.js'
 import type { Cell } from './csv-splitter.js'
 import type { Note } from './entries.js'
-import { isJson, joinObject } from './json-parts.js'
-import { describeMissing, inField, type PartInput, parseColumnTime, type RecordInput } from './record-input.js'
+import { isJson } from './json-parts.js'
+import { inField, type PartInput, parseColumnTime, type RecordInput } from './record-input.js'
 
-export interface ColumnOptions {
+export interface ColumnOptions extends DateOptions {
+  /** The columns to import. The key and the timestamp may come from others. */
+  readonly columns?: readonly string[] | undefined
   readonly keyColumn?: string | undefined
   readonly timestampColumn?: string | undefined
   readonly textColumns?: readonly string[] | undefined
@@ -41,93 +47,154 @@ interface Column {
   readonly root: string
   readonly steps: readonly string[]
   readonly type?: FieldType | undefined
+  /** Set if the schema refuses the column. It is a suggestion for a misspelled name, or the empty string. */
+  readonly refusal?: string
 }
 
-interface Leaf {
-  readonly column: Column
-  readonly read: CellReader
+/** How a file writes its cells. */
+interface Notation {
+  readonly mark: DecimalMark | undefined
+  readonly dates: DateReader
+  /** Whether the columns are record paths, as `consume --columns` writes them. */
+  readonly hasPaths: boolean
 }
 
-/** An object in the key or value. Each member is a column or a nested object. */
-interface Branch {
-  readonly members: Map<string, Branch | Leaf>
-  readonly isNullable: boolean
-}
+type Row = readonly Cell[]
 
 /**
  * Matches a dot that is punctuation, not the separator of a nested field: a dot between digits, beside a space or in
  * brackets, as in `PM2.5` and `Avg. price`.
  */
 const PUNCTUATION = /\d\.\d|\s\.|\.\s|[([][^()[\]]*\./
-const NUMERIC: readonly unknown[] = ['integer', 'decimal', 'float']
+const COLUMN_OPTIONS = ['columns', 'keyColumn', 'timestampColumn', 'textColumns', 'columnDots', 'nullCells'] as const
+const CELL_OPTIONS = ['decimalMark', 'dateFormat', 'timeZone'] as const
 
 /**
  * Throws FormatError if any column option is set. Call it when the input is an export of whole records, to which these
  * options do not apply.
  */
 export function refuseColumnOptions(options: ColumnOptions): void {
-  const { keyColumn, timestampColumn, textColumns, decimalMark, columnDots, nullCells } = options
-  if ((keyColumn ?? timestampColumn ?? textColumns ?? decimalMark ?? columnDots ?? nullCells) === undefined) return
+  if ([...COLUMN_OPTIONS, ...CELL_OPTIONS].every(name => options[name] === undefined)) return
   throw new FormatError('the input is an export of whole records, so the flags for columns do not apply')
 }
 
 /** Creates a row-to-record converter. An invalid header, or later an invalid row, throws FormatError. */
-export function rowReader(table: Table, options: ColumnOptions): (cells: readonly Cell[]) => RecordInput {
-  const { keyColumn, timestampColumn, textColumns = [] } = options
+export function rowReader(table: Table, given: ColumnOptions): (cells: Row) => RecordInput {
   const { names } = table
-  for (const name of [keyColumn, timestampColumn, ...textColumns]) {
-    if (name === undefined || names.includes(name)) continue
-    const index = `column 1 has no name; if it is the index of pandas, use to_csv(index_label="${shown(name)}")`
-    throw new FormatError(describeMissing('column', name, names) + (names[0] === '' ? ` (${index})` : ''))
-  }
+  const options = withHeaderNames(given, names)
+  const { keyColumn, timestampColumn, textColumns = [] } = options
   const isLiteral = options.columnDots === 'literal' && names.some(name => name.includes('.'))
   const paths = isLiteral ? undefined : recordPaths(names)
   if (paths !== undefined) options.note('the columns are read as parts of the record, such as its key and its value')
-  const plain = (cells: readonly Cell[]) => (paths === undefined ? cells : cells.map(unprotected))
-  const columns = typed(paths ?? valuePaths(names, options), options)
-  const rows = table.rows.map(plain)
-  const sampleOf = ({ index }: Column) => rows.map(cells => cells[index]?.trim() ?? '').filter(cell => cell !== '')
-  const fields = columns.filter(({ root, steps }) => (root === 'key' || root === 'value') && steps.length > 0)
-  const mark =
-    options.decimalMark ?? (paths === undefined ? inferDecimalMark(table, fields, sampleOf, textColumns) : '.')
-  const readerOf = (column: Column): CellReader => {
-    const { name, type } = column
-    const hasNulls = options.nullCells !== undefined
-    const missing = hasNulls && type?.isNullable !== false ? null : ''
-    if (textColumns.includes(name)) return cell => JSON.stringify(cell ?? missing)
-    const note: Note = text => options.note(`the column ${shown(name)} ${text}`)
-    if (type !== undefined) return typedReader(type, mark, sampleOf(column), note)
-    const read = untypedReader(sampleOf(column), mark, hasNulls, note)
-    return paths === undefined ? read : cell => (cell && /^[[{]/.test(cell) && isJson(cell) ? cell : read(cell))
+  const columns = (paths ?? valuePaths(names, options))
+    .filter(({ name }) => options.columns?.includes(name) ?? true)
+    .map(column => withType(column, names, options))
+  if (options.columns !== undefined && !columns.some(({ root }) => root === 'value')) {
+    throw new FormatError('--columns names no column for the value')
   }
   const whole = (root: string, name?: string) =>
     name === undefined ? columns.find(one => one.root === root && one.steps.length === 0)?.index : names.indexOf(name)
-  const partReader = (part: Part, index: number | undefined) => {
-    const own = fields.filter(({ root }) => root === part)
-    // A column with the whole key or value takes precedence over the columns of its fields.
-    if (index !== undefined || own.length === 0) return (cells: readonly Cell[]) => wholePart(names, cells, index)
-    const tree = buildTree(own, readerOf, steps => typeAt(options, part, steps)?.isNullable === true)
-    return (cells: readonly Cell[]): PartInput => ({ kind: 'json', text: buildJson(tree, cells) })
-  }
-  const [key, value] = [partReader('key', whole('key', keyColumn)), partReader('value', whole('value'))]
+  const wholes = { key: whole('key', keyColumn), value: whole('value') }
   const [time, partition] = [whole('timestamp', timestampColumn), whole('partition')]
+  // A column with the whole key or value takes precedence over the columns of its fields.
+  const fields = columns.filter(({ root }) => (root === 'key' || root === 'value') && wholes[root] === undefined)
+  refuseExtraColumns(fields, columns)
+
+  const plain = (cells: Row) => (paths === undefined ? cells : cells.map(unprotected))
+  const rows = table.rows.map(plain)
+  const sampleOf = ({ index }: { index: number }) => rows.map(cells => cells[index]?.trim() ?? '').filter(Boolean)
+  const mark =
+    options.decimalMark ?? (paths === undefined ? inferDecimalMark(table, fields, sampleOf, textColumns) : '.')
+  const dated = fields.filter(({ name, type }) => type?.time !== undefined && !textColumns.includes(name))
+  const dates = dateReader(options, [
+    ...dated.map(column => ({ kind: column.type!.time!, sample: sampleOf(column) })),
+    ...(time === undefined ? [] : [{ kind: 'record-time' as const, sample: sampleOf({ index: time }) }]),
+  ])
+  const readerOf = (column: Column) => cellReader(column, sampleOf(column), { mark, dates, hasPaths: !!paths }, options)
+  const partReader = (part: Part): ((cells: Row) => PartInput) => {
+    const own = fields.filter(({ root }) => root === part)
+    if (own.length === 0) return cells => wholePart(names, cells, wholes[part])
+    const build = objectBuilder(own, 0, readerOf, steps => typeAt(options, part, steps)?.isNullable === true)
+    return cells => ({ kind: 'json', text: build(cells) })
+  }
+  const [key, value] = [partReader('key'), partReader('value')]
   const headers = columns.filter(({ root }) => root === 'headers')
+  const readTime = (cell: string) => parseColumnTime(dates.read(cell, 'record-time'))
+  const number = (cells: Row, index: number | undefined, read: (cell: string) => number) =>
+    index === undefined || !cells[index]?.trim() ? undefined : inField(names[index]!, () => read(cells[index]!.trim()))
   return given => {
     const cells = plain(given)
-    const number = (index: number | undefined, read: (cell: string) => number) =>
-      index === undefined || !cells[index]?.trim()
-        ? undefined
-        : inField(names[index]!, () => read(cells[index]!.trim()))
     return {
       key: key(cells),
       value: value(cells),
       headers: headers
         .filter(({ index }) => cells[index] !== null)
         .map(({ index, steps }) => ({ key: steps[0]!, value: Buffer.from(cells[index]!) })),
-      timestamp: number(time, parseColumnTime),
-      partition: number(partition, cellPartition),
+      timestamp: number(cells, time, readTime),
+      partition: number(cells, partition, cellPartition),
     }
   }
+}
+
+function cellReader(
+  column: Column,
+  sample: string[],
+  { mark, dates, hasPaths }: Notation,
+  options: ColumnOptions,
+): CellReader {
+  const { name, type } = column
+  const hasNulls = options.nullCells !== undefined
+  const missing = hasNulls && type?.isNullable !== false ? null : ''
+  if (options.textColumns?.includes(name)) return cell => JSON.stringify(cell ?? missing)
+  const note: Note = text => options.note(`the column ${shown(name)} ${text}`)
+  if (type === undefined) {
+    const read = untypedReader(sample, mark, hasNulls, note)
+    return hasPaths ? cell => (cell && /^[[{]/.test(cell) && isJson(cell) ? cell : read(cell)) : read
+  }
+  const [read, kind] = [typedReader(type, mark, sample, note), type.time]
+  // JSON Schema does not validate `format`, so its dates are converted only on request.
+  const isJsonSchema = options.schemaOf(column.root as Part).schema?.type === 'JSON'
+  if (kind === undefined || (isJsonSchema && !options.dateFormat && !options.timeZone)) return read
+  return cell => read(cell?.trim() ? dates.read(cell.trim(), kind) : cell)
+}
+
+/** Returns the options with each column spelled as in the header. Throws FormatError if a column is missing. */
+function withHeaderNames(options: ColumnOptions, names: readonly string[]): ColumnOptions {
+  const find = (name: string) => {
+    const found = findName(name, names)
+    if (found !== undefined) return found
+    const index = `column 1 has no name; if it is the index of pandas, use to_csv(index_label="${shown(name)}")`
+    throw new FormatError(describeMissing('column', name, names) + (names[0] === '' ? ` (${index})` : ''))
+  }
+  const [keyColumn, timestampColumn] = [options.keyColumn, options.timestampColumn].map(name => name && find(name))
+  const [columns, textColumns] = [options.columns?.map(find), options.textColumns?.map(find)]
+  const dropped = textColumns?.find(name => columns?.includes(name) === false)
+  if (dropped !== undefined) throw new FormatError(`--text-columns names ${shown(dropped)}, but --columns does not`)
+  return { ...options, keyColumn, timestampColumn, columns, textColumns }
+}
+
+/** Throws FormatError if the schema refuses some of the `fields`. The message lists the other `columns`. */
+function refuseExtraColumns(fields: readonly Column[], columns: readonly Column[]): void {
+  const extra = fields.filter(({ refusal }) => refusal !== undefined)
+  if (extra.length === 0) return
+  const [names, isOne] = [listed(extra.map(({ name }) => name)), extra.length === 1]
+  const problem = `the schema has no field for the ${isOne ? 'column' : 'columns'} ${names}`
+  const hint = extra.find(({ refusal }) => refusal)?.refusal ?? '.'
+  const others = columns.filter(column => !extra.includes(column)).map(({ name }) => name)
+  if (others.length === 0) throw new FormatError(`${problem}${hint} The header must have the names of the fields`)
+  const value = others.some(name => name.includes(',') || shown(name) !== name) ? 'NAMES' : shellWord(`${others}`)
+  throw new FormatError(`${problem}${hint} To import only the other columns, add --columns ${value}`)
+}
+
+/** Creates the reader for the columns with dates. Throws FormatError if an option for dates would have no effect. */
+function dateReader(options: DateOptions, columns: readonly DateColumn[]): DateReader {
+  if (options.dateFormat !== undefined && columns.length === 0) {
+    throw new FormatError('--date-format needs --timestamp-column, or a column that is a date or timestamp in a schema')
+  }
+  if (options.timeZone !== undefined && !columns.some(({ kind }) => kind === 'timestamp' || kind === 'record-time')) {
+    throw new FormatError('--time-zone needs --timestamp-column, or a column that is a timestamp in a schema')
+  }
+  return new DateReader(options, columns)
 }
 
 /** Parses a header of field paths, such as `timestamp,value.amount`. Returns undefined for any other header. */
@@ -150,13 +217,15 @@ function recordPaths(names: readonly string[]): Column[] | undefined {
 }
 
 function valuePaths(names: readonly string[], options: ColumnOptions): Column[] {
-  const { schema } = options.schemaOf('value')
+  const { schema, message } = options.schemaOf('value')
   const columns = names.flatMap((name, index) => {
     const steps = isNested(name, options) ? name.split('.') : [name]
     const isChosen = name === options.keyColumn || name === options.timestampColumn
     // The key and timestamp columns are also copied into the value, unless the value's schema lacks that field.
-    const isLeftOut = isChosen && schema !== null && typeAt(options, 'value', steps) === undefined
-    return name === '' || isLeftOut ? [] : [{ index, name, root: 'value', steps }]
+    const isLeftOut =
+      isChosen && schema !== null && !typeAt(options, 'value', steps) && !hasField(schema, name, message)
+    const isWanted = options.columns?.includes(name) ?? (name !== '' && !isLeftOut)
+    return isWanted ? [{ index, name, root: 'value', steps }] : []
   })
   const guessed = columns.filter(({ steps }) => steps.length > 1 && typeAt(options, 'value', steps) === undefined)
   if (guessed.length > 0 && options.columnDots === undefined) {
@@ -179,11 +248,21 @@ function isNested(name: string, options: ColumnOptions): boolean {
   return typeAt(options, 'value', steps) !== undefined || !PUNCTUATION.test(name)
 }
 
-function typed(columns: readonly Column[], options: ColumnOptions): Column[] {
-  return columns.map(column => {
-    const { root, steps } = column
-    return root === 'key' || root === 'value' ? { ...column, type: typeAt(options, root, steps) } : column
-  })
+/** Finds the column's field. If the schema would refuse the name, a field that differs only in case is taken. */
+function withType(column: Column, names: readonly string[], options: ColumnOptions): Column {
+  const { root } = column
+  if (root !== 'key' && root !== 'value') return column
+  const steps: string[] = []
+  for (const step of column.steps) {
+    const fields = typeAt(options, root, steps)?.fields
+    // `@unknown` holds the unknown fields of a Protobuf message.
+    const isExact = fields === undefined || fields.has(step) || step === '@unknown'
+    const [name, other] = isExact ? [step] : fittingNames(step, [...fields.keys()])
+    if (name === undefined || other !== undefined) return { ...column, refusal: similarName(step, [...fields!.keys()]) }
+    steps.push(name)
+  }
+  const isTaken = steps.some((step, at) => step !== column.steps[at]) && names.includes(steps.join('.'))
+  return isTaken ? { ...column, refusal: '' } : { ...column, steps, type: typeAt(options, root, steps) }
 }
 
 function typeAt(options: ColumnOptions, part: Part, steps: readonly string[]): FieldType | undefined {
@@ -213,50 +292,36 @@ function inferDecimalMark(
   )
 }
 
-function buildTree(
+/** Returns a function that builds the JSON object of columns whose first `depth` steps are the same. */
+function objectBuilder(
   columns: readonly Column[],
+  depth: number,
   readerOf: (column: Column) => CellReader,
   isNullable: (steps: readonly string[]) => boolean,
-): Branch {
-  const root: Branch = { members: new Map(), isNullable: false }
-  for (const column of columns) {
-    let { members } = root
-    for (const [depth, step] of column.steps.entries()) {
-      const isLast = depth === column.steps.length - 1
-      const found = members.get(step)
-      if (found !== undefined && (isLast || 'column' in found)) {
-        throw new FormatError(`the column ${shown(column.name)} and another one both fill the field ${shown(step)}`)
-      }
-      if (isLast) members.set(step, { column, read: readerOf(column) })
-      else {
-        const branch = found ?? { members: new Map(), isNullable: isNullable(column.steps.slice(0, depth + 1)) }
-        members.set(step, branch)
-        members = (branch as Branch).members
-      }
+): (cells: Row) => string {
+  const members = [...groupBy(columns, ({ steps }) => steps[depth]!)].map(([step, group]) => {
+    const label = `${JSON.stringify(step)}:`
+    const leaf = group.find(({ steps }) => steps.length === depth + 1)
+    if (leaf === undefined) return { label, build: objectBuilder(group, depth + 1, readerOf, isNullable) }
+    if (group.length > 1) {
+      throw new FormatError(`the column ${shown(group[1]!.name)} and another one both fill the field ${shown(step)}`)
     }
+    const read = readerOf(leaf)
+    return { label, build: (cells: Row) => inField(leaf.name, () => read(cells[leaf.index] ?? null)) }
+  })
+  const mayBeNull = depth > 0 && isNullable(columns[0]!.steps.slice(0, depth))
+  return cells => {
+    if (mayBeNull && columns.every(({ index }) => cells[index] === null)) return 'null'
+    let text = ''
+    for (const { label, build } of members) {
+      const json = build(cells)
+      if (json !== undefined) text += (text && ',') + label + json
+    }
+    return `{${text}}`
   }
-  return root
 }
 
-function buildJson(branch: Branch, cells: readonly Cell[]): string {
-  if (branch.isNullable && isEmpty(branch, cells)) return 'null'
-  const members: [string, string][] = []
-  for (const [name, member] of branch.members) {
-    const json =
-      'column' in member
-        ? inField(member.column.name, () => member.read(cells[member.column.index] ?? null))
-        : buildJson(member, cells)
-    if (json !== undefined) members.push([name, json])
-  }
-  return joinObject(members)
-}
-
-function isEmpty(node: Branch | Leaf, cells: readonly Cell[]): boolean {
-  if ('column' in node) return cells[node.column.index] === null
-  return [...node.members.values()].every(member => isEmpty(member, cells))
-}
-
-function wholePart(names: readonly string[], cells: readonly Cell[], index: number | undefined): PartInput {
+function wholePart(names: readonly string[], cells: Row, index: number | undefined): PartInput {
   if (index === undefined || cells[index] === null) return null
   inField(names[index]!, () => refuseRounded(cells[index]!))
   return { kind: 'text', text: cells[index]! }

@@ -85,6 +85,8 @@ class CsvReader {
    * only padding in a spreadsheet.
    */
   readonly #keepsNullRows: boolean
+  /** Whether cells in a column without a name are refused. They are dropped if the user has chosen the columns. */
+  readonly #needsNames: boolean
   #hasTotals = false
 
   constructor({ delimiter, titles, header, rows, hasQuotedEmpty }: CsvLayout, options: CsvOptions) {
@@ -100,6 +102,7 @@ class CsvReader {
     this.#isSpaced = filled.length > 0 && filled.every(cell => cell![0] === ' ')
     const names = inField(`line ${header.line}`, () => readNames(this.#cellsOf(header), options))
     this.#names = names
+    this.#needsNames = names.includes('') && options.columns === undefined
     if (titles.length > 0) options.note(`line ${header.line} is read as the header, and the text above it is skipped`)
     const smallNames = names.map(name => name.toLowerCase())
     this.#isExport = isExportedCsv(smallNames)
@@ -150,11 +153,12 @@ class CsvReader {
       const isWide = cells.length > names.length
       throw new FormatError(isWide ? `${counts}. A cell with the delimiter needs quotes. ${OTHER_HEADER}` : counts)
     }
-    const unnamed = names.findIndex((name, at) => name === '' && cells[at]?.trim())
+    const unnamed = this.#needsNames ? names.findIndex((name, at) => name === '' && cells[at]?.trim()) : -1
     // Allow an unnamed first column in an export, because pandas and R add one for the row numbers.
     if (unnamed >= 0 && !(this.#isExport && unnamed === 0)) {
       const advice = unnamed === 0 ? '. If it has the row numbers of pandas, save the file with index=False' : ''
-      throw new FormatError(`column ${unnamed + 1} has no name in the header on line ${this.#headerLine}${advice}`)
+      const problem = `column ${unnamed + 1} has no name in the header on line ${this.#headerLine}`
+      throw new FormatError(`${problem}${advice}${this.#isExport ? '' : '. --columns chooses the columns to import'}`)
     }
     if (!this.#hasTotals && TOTAL.test(cells[0] ?? '') && cells.some(cell => !cell)) {
       this.#hasTotals = true

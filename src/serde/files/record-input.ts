@@ -1,5 +1,4 @@
 /** A record read from a file, before its key and value are encoded. */
-import { listed, shown, suggestion } from '../../base/place.js'
 import { dateOf } from '../../runtime/node/real-time.js'
 import { FormatError } from '../formats/format.js'
 import type { ContentInput, RecordBytes } from '../types.js'
@@ -41,17 +40,6 @@ export function inField<T>(name: string, work: () => T): T {
   } catch (error) {
     throw error instanceof FormatError ? new FormatError(`${name}: ${error.message}`) : error
   }
-}
-
-/**
- * Returns the error message for a column or field that the user has named but the input lacks. The message suggests a
- * similar name, or lists the existing names.
- */
-export function describeMissing(what: 'column' | 'field', name: string, names: readonly string[]): string {
-  const named = names.filter(other => other !== '')
-  // Suggest nothing for a name of one or two letters, because every other short name would count as similar.
-  const hint = name.length > 2 ? suggestion(name, named) : ''
-  return `there is no ${what} ${shown(name)}${hint || (named.length === 0 ? '' : `, only ${listed(named)}`)}`
 }
 
 /** The smallest accepted timestamp (March 1973). Smaller numbers are probably seconds or spreadsheet days. */

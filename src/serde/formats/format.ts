@@ -56,6 +56,10 @@ export interface FieldType {
   readonly isNullable: boolean
   /** For a list, the type of its items, if the schema specifies it. */
   readonly items?: FieldType | undefined
+  /** For an object that accepts no other fields, its fields by name. */
+  readonly fields?: ReadonlyMap<string, unknown> | undefined
+  /** Set for a 'symbol' that contains a date. */
+  readonly time?: 'date' | 'timestamp' | 'local-timestamp' | undefined
 }
 
 export interface ParsedSchema {

@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { usage } from '../../../kafka-client/failure.js'
 import type { Note } from '../../../serde/files/entries.js'
 import { encodingNamed, formatOfFile, INPUT_FORMATS, type InputFormat } from '../../../serde/files/input-names.js'
-import { integer, listed, nonEmpty, once } from '../../flag-values.js'
+import { integer, listed, nonEmpty, once, repeated } from '../../flag-values.js'
 
 /** The place of a record in the input. `item` counts from 1 among the records that begin on the line. */
 export interface InputPlace {
@@ -21,6 +21,9 @@ export interface ImportFlags {
   readonly startLine?: InputPlace
   readonly delimiter?: string
   readonly headerLine?: number
+  readonly columns?: readonly string[]
+  readonly dateFormat?: readonly string[]
+  readonly timeZone?: string
   readonly keyColumn?: string
   readonly timestampColumn?: string
   readonly textColumns?: readonly string[]
@@ -29,7 +32,17 @@ export interface ImportFlags {
   readonly nullCells?: 'unquoted' | 'empty'
 }
 
-const CSV_FLAGS = ['delimiter', 'headerLine', 'textColumns', 'decimalMark', 'columnDots', 'nullCells'] as const
+const CSV_FLAGS = [
+  'delimiter',
+  'headerLine',
+  'columns',
+  'dateFormat',
+  'timeZone',
+  'textColumns',
+  'decimalMark',
+  'columnDots',
+  'nullCells',
+] as const
 /** These flags name a column of a CSV file, or a field if the input is JSON. */
 const FIELD_FLAGS = ['keyColumn', 'timestampColumn'] as const
 
@@ -51,6 +64,9 @@ export function addImportOptions(command: Command): Command {
   input(new Option('--start-line <line>', 'skip the records before this line').argParser(once(place)))
   field(new Option('--key-column <name>', 'the column or field of the key').argParser(once(nonEmpty)).conflicts('key'))
   field(new Option('--timestamp-column <name>', 'the column or field of the timestamp').argParser(once(nonEmpty)))
+  csv(new Option('--columns <names>', 'import only these columns').argParser(listed(nonEmpty)))
+  csv(new Option('--date-format <pattern>', 'such as dd.MM.yyyy (repeatable)').argParser(repeated(nonEmpty)))
+  csv(new Option('--time-zone <name>', 'of times without one, such as Europe/Berlin').argParser(once(nonEmpty)))
   csv(
     new Option('--text-columns <names>', 'read these columns as text, even if they look like numbers').argParser(
       listed(nonEmpty),

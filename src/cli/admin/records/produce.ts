@@ -2,13 +2,14 @@ import { createReadStream, statSync } from 'node:fs'
 import type { Readable } from 'node:stream'
 import type { CompressionType } from '#protocol/records/compression/compression.js'
 import { readClusterName } from '../../../kafka-client/cluster-identity.js'
-import { Failure, missing, shellWord } from '../../../kafka-client/failure.js'
+import { Failure, missing, shellWord, usage } from '../../../kafka-client/failure.js'
 import { ImportCheck } from '../../../kafka-client/imports/import-check.js'
 import { readTopicRules } from '../../../kafka-client/imports/read-rules.js'
 import { findExcess, type TopicRules } from '../../../kafka-client/imports/topic-rules.js'
 import type { PartitionerName } from '../../../kafka-client/partitioners.js'
 import { findTopics, partitionOf, type Topic, topicNames } from '../../../kafka-client/partitions.js'
 import { createPartitionChooser, type PartitionChooser, Producer } from '../../../kafka-client/producer.js'
+import { DateReader } from '../../../serde/files/csv-dates.js'
 import { ENTRY_BYTES_MAX, type Entries, type InputEntry } from '../../../serde/files/entries.js'
 import { type InputOptions, readEntries } from '../../../serde/files/input-formats.js'
 import { inputOfBytes } from '../../../serde/files/lines.js'
@@ -86,6 +87,7 @@ const FOREIGN_ID =
 export async function produce(session: AdminSession, options: ProduceOptions, name: string): Promise<void> {
   const note = (message: string) => session.terminal.note(`Note: ${message}.`)
   const format = chooseInputFormat(options, note)
+  checkDateFlags(options)
   const codec = wantsCodec(session, options)
     ? await openWritingCodec(session, options, name)
     : new RecordCodec(name, new SchemaLookup(null, new SchemaCache()))
@@ -137,6 +139,14 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
   }
   if (isReadTwice) await expectNoLoss({ ...run, warnings: new ImportCheck(target, () => {}) })
   await (options.dryRun ? check(run) : write(run))
+}
+
+function checkDateFlags(flags: ImportFlags): void {
+  try {
+    new DateReader(flags)
+  } catch (error) {
+    throw error instanceof FormatError ? usage(error.message) : error
+  }
 }
 
 /** Describes the topic. A missing one is not created, even if the brokers would do so, because it may be a typo. */

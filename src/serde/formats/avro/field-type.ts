@@ -27,11 +27,15 @@ export function avroFieldType(root: AvroLayout, path: readonly string[]): FieldT
     layout = (kind === 'map' ? members[0] : members.find(member => member.name === name))?.layout
     if (layout === undefined) return undefined
   }
-  const { kind, logical, members } = withoutNull(layout)
+  const { kind, logical, members, type } = withoutNull(layout)
   const isNullable = kind === 'null' || (layout.kind === 'union' && layout.members.some(({ name }) => name === 'null'))
   if (kind === 'array') return { kind: 'structure', isNullable, items: avroFieldType(members[0]!.layout, []) }
   if (kind === 'union' && members.some(({ name }) => name === 'string')) return { kind: 'text-union', isNullable }
+  if (type.kind === 'record' && logical === undefined) return { kind: 'structure', isNullable, fields: type.fields }
   const name = logical === undefined || logical.name === 'opaque' ? kind : logical.name
+  if (name === 'date' || name === 'timestamp' || name === 'local-timestamp') {
+    return { kind: 'symbol', isNullable, time: name }
+  }
   return { kind: KINDS[name] ?? 'symbol', isNullable }
 }
 

@@ -40,7 +40,18 @@ function typeOfAll(document: SchemaDocument, schemas: readonly Json[], depth: nu
     return { kind: 'structure', isNullable, items: typeOfAll(document, withParts(document, items), depth + 1) }
   }
   const hasForm = schemas.some(schema => ['enum', 'format'].some(keyword => memberOf(schema, keyword) !== undefined))
-  return kind && { kind: kind === 'text' && hasForm ? 'symbol' : kind, isNullable }
+  if (kind !== 'text' || !hasForm) return kind && { kind, isNullable, fields: closedFields(schemas) }
+  const formats = schemas.map(schema => memberOf(schema, 'format'))
+  const time = formats.includes('date-time') ? 'timestamp' : formats.includes('date') ? 'date' : undefined
+  return { kind: 'symbol', isNullable, time }
+}
+
+/** Returns the properties if exactly one of the schemas describes an object, and it allows no others. */
+function closedFields(schemas: readonly Json[]): FieldType['fields'] {
+  const [only, other] = schemas.filter(schema => memberOf(schema, 'properties') || typesOf(schema).includes('object'))
+  const properties = memberOf(only, 'properties')
+  const isClosed = memberOf(only, 'additionalProperties') === false && !memberOf(only, 'patternProperties')
+  return isClosed && other === undefined && properties instanceof Map ? properties : undefined
 }
 
 /** Returns the schemas, plus every schema reachable from them through `$ref`, allOf, anyOf and oneOf. */

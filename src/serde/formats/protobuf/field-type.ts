@@ -14,6 +14,11 @@ const SCALAR_KINDS = new Map<ScalarType | undefined, Kind>([
   [ScalarType.DOUBLE, 'float'],
 ])
 
+const TIMES = new Map<string, FieldType['time']>([
+  ['google.type.Date', 'date'],
+  ['google.protobuf.Timestamp', 'timestamp'],
+])
+
 /** Returns the type of the field at `path`. Optional fields with presence are nullable: null leaves them unset. */
 export function protobufFieldType(root: MessageType, path: readonly string[]): FieldType | undefined {
   let message: MessageType | undefined = root
@@ -35,7 +40,8 @@ export function protobufFieldType(root: MessageType, path: readonly string[]): F
     if (result !== undefined && field.kind === 'list') result = { ...result, items: withKind(itemKind, false) }
     map = !isItem && field.kind === 'map' ? field : undefined
   }
-  return result
+  if (result === undefined || message === undefined) return result
+  return formOf(message) ? { ...result, time: TIMES.get(message.name) } : { ...result, fields: message.byName }
 }
 
 function withKind(kind: Kind | undefined, isNullable: boolean): FieldType | undefined {

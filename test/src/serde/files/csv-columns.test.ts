@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { RecordInput } from '#src/serde/files/record-input.js'
+import { loadFormat } from '#src/serde/formats/format.js'
 import { avro, record } from '../formats/examples.js'
 import { type ReadOptions, read, textOfInput } from './read.js'
 import { exportColumns } from './spreadsheets.js'
@@ -91,4 +92,37 @@ test('empty text in chosen columns is neither null nor a tombstone', async () =>
 test('a missing column is reported with the others, and with advice for the index of pandas', async () => {
   await assert.rejects(csv(',a,name\n0,1,x', { keyColumn: 'id' }), /no column id, only a, name .*index_label="id"/)
   await assert.rejects(csv('a,name\n1,x', { keyColumn: 'nmae' }), /no column nmae; did you mean name\?$/)
+})
+
+test('flags and schemas match a column in another case, unless two columns fit', async () => {
+  const keyOf = async (text: string, keyColumn: string) =>
+    textOfInput(((await read(text, { format: 'csv', keyColumn })).records[0] as RecordInput).key)
+  assert.equal(await keyOf('ID,n\n1,2', 'id'), '1')
+  assert.equal(await keyOf('ID,id\n1,2', 'id'), '2')
+  await assert.rejects(keyOf('ID,Id\n1,2', 'id'), /id may mean ID or Id/)
+  assert.equal((await csv('Zip,N\n1,2', { textColumns: ['zip'], columns: ['ZIP'] })).values, '{"Zip":"1"}')
+  assert.equal((await csv('A,B\nx,y', { schema, keyColumn: 'a' })).values, '{"a":"x","b":"y"}')
+  await assert.rejects(csv('A,a\nx,y', { schema }), /no field for the column A\. .*--columns a$/)
+})
+
+test('a column that the schema lacks is dropped only by --columns, which the refusal names', async () => {
+  const closed = '{"properties":{"a":{},"name":{}},"type":"object","additionalProperties":false}'
+  for (const schema of [
+    avro(record('R', { a: 'string', name: 'string' })),
+    (await loadFormat('PROTOBUF')).parse('syntax = "proto3"; message R { string a = 1; string name = 2; }'),
+    (await loadFormat('JSON')).parse(closed),
+  ]) {
+    const text = 'k,a,Remarks,name\n1,x,y,z'
+    await assert.rejects(csv(text, { schema, keyColumn: 'k' }), /no field for the column Remarks\. .*--columns a,name$/)
+    assert.equal((await csv(text, { schema, keyColumn: 'k', columns: ['a', 'name'] })).values, '{"a":"x","name":"z"}')
+    await assert.rejects(csv('a,nmae\nx,y', { schema }), /column nmae; did you mean name\?/)
+  }
+})
+
+test('--columns drops unnamed columns, and is refused where it cannot apply', async () => {
+  assert.equal((await csv(',a,b\n0,1,2', { columns: ['b'] })).values, '{"b":2}')
+  await assert.rejects(csv('a,b\n1,2', { columns: ['c'] }), /there is no column c/)
+  await assert.rejects(csv('a,b\n1,2', { columns: ['a'], textColumns: ['b'] }), /names b, but --columns does not/)
+  await assert.rejects(csv('key,value.a\n1,2', { columns: ['key'] }), /no column for the value/)
+  await assert.rejects(csv('key,value,encoding\n1,2,', { columns: ['value'] }), /an export of whole records/)
 })

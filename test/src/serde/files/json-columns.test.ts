@@ -18,6 +18,8 @@ test('a field of JSON becomes the key, and the value stays unchanged', async () 
     ['{"id":{"a": 1}}', 'id', '{"a":1}'],
     ['{"a":{"id":1}}', 'a.id', '1'],
     ['{"a":null}', 'a.id', null],
+    ['{"A":{"ID":1}}', 'a.id', '1'],
+    ['{"ID":1,"id":2}', 'id', '2'],
     ['{"a":{"id":1},"a.id":2}', 'a.id', '2'],
   ] as const) {
     assert.deepEqual(await first(text, { keyColumn }), [key, text, undefined])
@@ -35,6 +37,7 @@ test('a field of JSON becomes the timestamp', async () => {
 test('a value without the field is refused, and so is an export', async () => {
   assert.equal(await first('{"a":1,"b":2}', { keyColumn: 'id' }), 'line 1: there is no field id, only a, b')
   assert.equal(await first('{"a":{"b":2}}', { keyColumn: 'a.id' }), 'line 1: a: there is no field id, only b')
+  assert.match(`${await first('{"ID":1,"Id":2}', { keyColumn: 'id' })}`, /id may mean ID or Id/)
   assert.match(`${await first('["id",1]', { keyColumn: 'id' })}`, /need a JSON object/)
   const exported = '{"topic":"t","partition":0,"offset":1,"key":"k","value":"v"}'
   await assert.rejects(first(exported, { keyColumn: 'key' }), /an export of whole records/)
@@ -49,4 +52,7 @@ test('the field leaves the value only if the schema has no place for it', async 
   ] as const) {
     assert.deepEqual(await first(text, { keyColumn: 'id', schema }), ['1', value, undefined])
   }
+  // Without the field, the value would silently get the default.
+  const schema = avro({ type: 'record', name: 'R', fields: [{ name: 'id', type: 'int', default: 0 }] })
+  assert.deepEqual(await first('{"ID":1}', { keyColumn: 'id', schema }), ['1', '{"ID":1}', undefined])
 })

@@ -114,6 +114,8 @@ test('the extension of a file chooses its format, unless an option does', async 
   }
   await fails('produce t --format records --key-column id', 2, /--key-column cannot be used with --format records/)
   await fails('produce t --format json --key-column id --text-columns a', 2, /--text-columns cannot be used with/)
+  await fails('produce t --format jsonl --columns a', 2, /--columns cannot be used with --format jsonl/)
+  await fails('produce t --date-format dd.MM.yy', 2, /a two-digit year has no century/)
   await fails('produce extension-0 --key-column id', 1, /seems to be JSON.*--format json/, {
     input: '{"id":1,"a":"b"}',
   })
