@@ -129,7 +129,7 @@ function isCopyOf(owner: string, original: string): boolean {
       (here.dev !== there.dev || here.ino !== there.ino) && fs.readFileSync(owner).equals(fs.readFileSync(original))
     )
   } catch {
-    return false // The directory may have been renamed, and earlier versions name no original.
+    return false // The directory may have been renamed, or the file names no original.
   }
 }
 

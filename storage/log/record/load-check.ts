@@ -16,8 +16,8 @@ import { readDigest, readEnd } from './segment-ends.js'
 
 /**
  * Reads a log's `integrity-checkpoint` file. Removes the file and returns null if it is damaged, belongs to another
- * log, or is outdated because Kafka has run since it was written. Returns 'misplaced' if the segments belong to that other
- * log too.
+ * log, or is outdated because Kafka has run since it was written. Returns 'misplaced' if the segments belong to that
+ * other log too.
  */
 export function loadRecord(environment: LogEnvironment, folder: string, log: string) {
   const { lineage, disk, onRestored } = environment
