@@ -57,6 +57,7 @@ const dataModules =
 const isHot = matching(
   /dist\/protocol\/(reader|writer)\.js/,
   /dist\/storage\/(log|producers|queue|segment|system)\//,
+  /dist\/src\/base\/json-reader\.js/,
   /dist\/src\/(copies|health|raft|repair|replication|server)\//,
   /dist\/src\/runtime\/([\w-]+|node\/(network|busy-poll))\.js/,
 )

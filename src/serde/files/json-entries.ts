@@ -1,7 +1,8 @@
 /** Reads JSON input. Each JSON value either becomes the value of a record, or describes a whole record. */
 import { isUtf8 } from 'node:buffer'
-import { DocumentError } from '../../base/document.js'
+import { JsonReader } from '../../base/json-reader.js'
 import { compact } from '../../base/json-scanner.js'
+import { DEPTH_MAX } from '../formats/budget.js'
 import { FormatError, unlessInvalid } from '../formats/format.js'
 import { type ColumnOptions, refuseColumnOptions } from './csv-columns.js'
 import { utf8Text } from './encodings.js'
@@ -15,25 +16,29 @@ import {
   TOO_LARGE,
 } from './entries.js'
 import { recordWithColumns } from './json-columns.js'
-import { checkJson, isJson, splitObject } from './json-parts.js'
+import { isJson, splitObject } from './json-parts.js'
 import { isExportedRecord, parseRecord } from './json-record.js'
-import { type JsonPiece, JsonSplitter } from './json-splitter.js'
+import { type JsonPiece, JsonSplitter, type OpensLists } from './json-splitter.js'
 import { doubtAboutValue, isOfRpk } from './other-dumps.js'
 import type { RecordInput } from './record-input.js'
 
 export interface JsonOptions extends ColumnOptions {
-  /** With 'jsonl', a top-level array is one record. Otherwise each item is a record. */
   readonly format: 'json' | 'jsonl' | 'records'
+  /** Whether the user has chosen the format. Otherwise it comes from the file's extension. */
+  readonly isChosen?: boolean
   /** The encoding, if the user has named one. */
   readonly encoding?: string | undefined
 }
 
+const LIST_OPEN = 0x5b
+const SPLIT_LIST = 'For a record of each item, use --format json'
+const ONLY_A_LIST = `the file is one JSON list, not JSON Lines. ${SPLIT_LIST}. For one record, use --format jsonl`
 const NO_HEADERS: RecordInput['headers'] = []
 /** rpk prints this escape for each byte that is not UTF-8. It prints a real U+FFFD without an escape. */
 const LOST_BYTE = /(?<!\\)(?:\\\\)*\\ufffd/
 
 export async function* jsonEntries(input: Chunks, options: JsonOptions): Entries {
-  const splitter = new JsonSplitter(options.format !== 'jsonl')
+  const splitter = new JsonSplitter(chooseLists(options))
   let hasRecords = options.format === 'records' ? true : undefined
   const noted = new Set<string>()
   const noteOnce: Note = message => {
@@ -46,14 +51,36 @@ export async function* jsonEntries(input: Chunks, options: JsonOptions): Entries
     const read = hasRecords ? () => readRecord(piece, options.encoding, noteOnce) : () => valueIn(piece, options)
     return { line: piece.line, lastLine: piece.lastLine, read }
   }
-  for await (const chunk of input) {
-    yield splitter.push(chunk).map(entryOf)
-    if (splitter.pending.length > ENTRY_BYTES_MAX) return yield [brokenEntry(splitter.firstLine, TOO_LARGE)]
+  // A list is a valid line. But if it is all that a .jsonl file has, the user may have meant its items. So a first
+  // value that is a list is held back until another value follows.
+  let held: JsonPiece[] | null = options.format === 'jsonl' && !options.isChosen ? [] : null
+  const release = (pieces: JsonPiece[]) => {
+    if (held === null) return pieces.map(entryOf)
+    const all = held.concat(pieces)
+    held = all.length <= 1 && all.every(({ bytes, isInList }) => bytes[0] === LIST_OPEN && !isInList) ? all : null
+    return held === null ? all.map(entryOf) : []
   }
-  yield splitter.end().map(entryOf)
+  for await (const chunk of input) {
+    yield release(splitter.push(chunk))
+    if (splitter.pending.length <= ENTRY_BYTES_MAX) continue
+    const advice = options.format === 'jsonl' ? '. If it is a list of records, use --format json' : ''
+    return yield [...(held ?? []).map(entryOf), brokenEntry(splitter.firstLine, TOO_LARGE + advice)]
+  }
+  yield release(splitter.end())
+  if (held?.[0]) yield [brokenEntry(held[0].line, ONLY_A_LIST)]
   if (splitter.isInList) {
     yield [brokenEntry(splitter.firstLine || splitter.line, 'the input ends before the ] of its list')]
   }
+}
+
+/** In JSON Lines, a list is one record. But a .jsonl file may be a list of records if no record can be a list. */
+function chooseLists(options: JsonOptions): OpensLists {
+  if (options.format !== 'jsonl') return 'always'
+  if (options.isChosen) return 'never'
+  const { schema, message } = options.schemaOf('value')
+  const hasFields =
+    schema !== null && schema.fieldNames.length > 0 && !unlessInvalid(() => schema.encode('[]', message))
+  return hasFields || (options.keyColumn ?? options.timestampColumn) !== undefined ? 'if-first' : 'never'
 }
 
 /** Detects an export from the input's first value. Returns undefined for invalid JSON; then the next one is tried. */
@@ -61,8 +88,7 @@ function isExport({ bytes, isInList }: JsonPiece, note: Note): boolean | undefin
   const text = bytes.toString()
   if (!isJson(text)) return undefined
   const members = text[0] === '{' ? unlessInvalid(() => splitObject(text)) : undefined
-  if (!isInList && /^\[\s*\{/.test(text))
-    note('a list is written as one value. For a record of each item, add --format json')
+  if (!isInList && /^\[\s*\{/.test(text)) note(`a list is read as one value. ${SPLIT_LIST}`)
   if (members === undefined) return false
   if (isExportedRecord(members)) {
     note('the input is read as exported records, with their keys, headers and times')
@@ -77,11 +103,15 @@ function isExport({ bytes, isInList }: JsonPiece, note: Note): boolean | undefin
 }
 
 function valueIn(piece: JsonPiece, options: JsonOptions): RecordInput {
-  const text = checked(utf8Text(piece.bytes), piece)
   // Keep a single-line, top-level value unchanged. Strip the white space from multi-line values and list items.
   const isLine = piece.line === piece.lastLine && !piece.isInList
+  const hasColumns = (options.keyColumn ?? options.timestampColumn) !== undefined
+  const text = utf8Text(piece.bytes)
+  // A schema parses the value to encode it, so a line with a whole object need not be parsed here too.
+  const isParsedLater = isLine && !hasColumns && text.endsWith('}') && options.schemaOf('value').schema !== null
+  if (!isParsedLater) checked(text, piece)
   const value = isLine ? text : compact(text)
-  if ((options.keyColumn ?? options.timestampColumn) !== undefined) return recordWithColumns(value, options)
+  if (hasColumns) return recordWithColumns(value, options)
   return { key: null, value: { kind: 'json', text: value }, headers: NO_HEADERS }
 }
 
@@ -111,15 +141,13 @@ function readRecord(piece: JsonPiece, encoding: string | undefined, note: Note):
   return parseRecord(text, note)
 }
 
+/** Returns valid JSON, or throws FormatError with the place of the mistake. JSON.parse would quote the text instead. */
 function checked(text: string, { line }: JsonPiece): string {
-  try {
-    checkJson(text)
-    return text
-  } catch (error) {
-    if (!(error instanceof DocumentError)) throw error
-    const lines = text.slice(0, Math.min(error.offset, text.trimEnd().length)).split(/\r\n?|\n/)
-    const column = lines.at(-1)!.length + 1
-    const place = lines.length === 1 ? `character ${column}` : `line ${line + lines.length - 1}, column ${column}`
-    throw new FormatError(`${error.message.replace('the end of the file', 'the end of the value')} at ${place}`)
-  }
+  if (isJson(text)) return text
+  const reader = new JsonReader(text, { depthMax: DEPTH_MAX })
+  reader.read()
+  const lines = text.slice(0, Math.min(reader.at, text.trimEnd().length)).split(/\r\n?|\n/)
+  const column = lines.at(-1)!.length + 1
+  const place = lines.length === 1 ? `character ${column}` : `line ${line + lines.length - 1}, column ${column}`
+  throw new FormatError(`invalid JSON: ${reader.problem} at ${place}`)
 }

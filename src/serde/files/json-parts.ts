@@ -1,7 +1,5 @@
 /** Splits and joins JSON without parsing the values, because JSON.parse would round numbers and reorder keys. */
 
-import { DocumentError } from '../../base/document.js'
-import { parseJsonDocument } from '../../base/json-document.js'
 import { compact, splitItems, unquote } from '../../base/json-scanner.js'
 import { shown } from '../../base/place.js'
 import { FormatError } from '../formats/format.js'
@@ -13,13 +11,6 @@ export function isJson(text: string): boolean {
   } catch {
     return false
   }
-}
-
-/** Validates JSON. Throws DocumentError, which has the position of the mistake but does not quote the text. */
-export function checkJson(text: string): void {
-  if (isJson(text)) return
-  parseJsonDocument(text, () => false)
-  throw new DocumentError(0, 'invalid JSON')
 }
 
 /** Whether two texts differ at most in white space and escapes. */

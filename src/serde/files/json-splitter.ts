@@ -14,6 +14,9 @@ const CLOSE = 0x7d
 /** Bytes ignored between values: white space, byte-order marks (from concatenated files), and DOS's final Ctrl-Z. */
 const BETWEEN_VALUES = new Set([SPACE, 0x09, LF, CR, 0xef, 0xbb, 0xbf, 0x1a])
 
+/** Whether each item of a top-level list is a separate value. With 'if-first', the input must begin with a list. */
+export type OpensLists = 'always' | 'if-first' | 'never'
+
 /** The text of one value. It may be invalid. */
 export interface JsonPiece {
   readonly bytes: Buffer
@@ -27,7 +30,7 @@ export interface JsonPiece {
  * only strings and brackets. If it detects a missing quote or bracket, it ends the value at the line break, so that one
  * bad line does not swallow the following lines.
  *
- * It cannot use `JsonScanner`, which needs the whole decoded text and stops at the first error. The splitter works on
+ * It cannot use `JsonReader`, which needs the whole decoded text and stops at the first error. The splitter works on
  * bytes that may not be UTF-8, and can resume at any chunk boundary.
  */
 export class JsonSplitter {
@@ -36,7 +39,7 @@ export class JsonSplitter {
   /** Whether the splitter is inside a list that it is splitting into items. */
   isInList = false
   readonly pending = new Pending()
-  readonly #opensLists: boolean
+  #opensLists: OpensLists
   /** The first line of the current value, or 0 between values. */
   firstLine = 0
   #lastLine = 0
@@ -47,8 +50,7 @@ export class JsonSplitter {
   /** The last byte of the current value that is not white space or inside a string. */
   #token = 0
 
-  /** With `opensLists`, each item of a top-level list is returned as a separate value. */
-  constructor(opensLists: boolean) {
+  constructor(opensLists: OpensLists) {
     this.#opensLists = opensLists
   }
 
@@ -81,10 +83,11 @@ export class JsonSplitter {
     if (BETWEEN_VALUES.has(byte)) return false
     // Skip commas between list items. Also skip one after a top-level object, which may be pasted from a list.
     if (byte === COMMA && (this.isInList || this.#token === CLOSE)) return false
-    if (this.isInList ? byte === LIST_CLOSE : byte === LIST_OPEN && this.#opensLists) {
+    if (this.isInList ? byte === LIST_CLOSE : byte === LIST_OPEN && this.#opensLists !== 'never') {
       this.isInList = !this.isInList
       return false
     }
+    if (this.#opensLists === 'if-first' && !this.isInList) this.#opensLists = 'never'
     this.firstLine = this.line
     return true
   }

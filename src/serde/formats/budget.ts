@@ -1,8 +1,8 @@
 /** Limits the work spent on one input. A size limit is not enough, because types can be shared and recursive. */
 import { FormatError } from './format.js'
 
-const DEPTH_MAX = 500
-const STEPS_MAX = 1_000_000
+export const DEPTH_MAX = 500
+export const STEPS_MAX = 1_000_000
 /** A comparison reports at most this many reasons. */
 export const REASONS_MAX = 100
 const CHARACTERS_PER_STEP = 32
@@ -46,6 +46,11 @@ export class Budget {
   /** `subject` names the input at the start of error messages, for example "The schema". */
   constructor(subject: string) {
     this.#subject = subject
+  }
+
+  /** The most steps that `spend` still accepts. */
+  get stepsLeft(): number {
+    return Math.floor(Math.min(STEPS_MAX - this.#steps, briefStepsLeft))
   }
 
   spend(steps = 1): void {

@@ -5,6 +5,9 @@ import { isReadableNumber, type Json, JsonNumber, textOf } from './json-text.js'
 
 /** The most digits that `toExponential` prints. */
 const FLOAT_DIGITS_MAX = 101
+/** The usual numbers, which need not be printed to be checked. A double keeps any 15 digits. */
+const FITS_DOUBLE = /^-?[\d.]{1,15}$/
+const PLAIN_FRACTION = /\.\d*[1-9]$/
 export const NON_FINITE: readonly Json[] = ['NaN', 'Infinity', '-Infinity']
 
 /** Parses a number such as "12.50", "+007" or ".5e3". */
@@ -39,12 +42,14 @@ type FloatKind = 'float' | 'double'
 export function floatProblem(number: JsonNumber, kind: FloatKind): string | undefined {
   const stored = storedAs(kind, number)
   if (!Number.isFinite(stored)) return `the number is too large for a ${kind}`
+  if (stored !== 0 && PLAIN_FRACTION.test(number.text)) return undefined
   if (keepsDigits(number, kind) || (stored !== 0 && significantPart(number.text).exponent < 0)) return undefined
   return `a ${kind} would round the number to ${shortestText(kind, stored)}`
 }
 
 /** Whether the number prints with the same digits after being stored. In a float, 0.1 does; 1234567.89 does not. */
 export function keepsDigits(number: JsonNumber, kind: FloatKind): boolean {
+  if (kind === 'double' && FITS_DOUBLE.test(number.text)) return true
   const stored = storedAs(kind, number)
   if (!Number.isFinite(stored)) return false
   const shortest = shortestText(kind, stored)

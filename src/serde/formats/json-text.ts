@@ -1,7 +1,7 @@
 /** JSON that keeps what `JSON.parse` loses: the digits of numbers and the order of keys that look like numbers. */
 import { lineAndColumn } from '../../base/document.js'
-import { JsonScanner } from '../../base/json-scanner.js'
-import { Budget } from './budget.js'
+import { JsonReader, type JsonRules, type JsonTree } from '../../base/json-reader.js'
+import { Budget, DEPTH_MAX } from './budget.js'
 import { FormatError } from './format.js'
 
 export class JsonNumber {
@@ -28,102 +28,42 @@ export class JsonNumber {
 }
 
 export type JsonMap = Map<string, Json>
-export type Json = null | boolean | string | JsonNumber | Json[] | JsonMap
+export type Json = JsonTree<JsonNumber>
 
 /** Options of the parser. Confluent accepts comments and trailing text in schemas. */
-export interface JsonSyntax {
-  readonly comments?: boolean
-  /** Ignores the text after the first value. */
-  readonly trailingText?: boolean
-  /** Refuses an object that has a key twice, because one of the values would be lost. */
-  readonly uniqueKeys?: boolean
-}
+export type JsonSyntax = Pick<JsonRules<never>, 'comments' | 'trailingText' | 'uniqueKeys'>
 
-const SHORT_EXPONENT = /[eE][+-]?\d{1,9}/y
-const NUMBER_LENGTH_MAX = 1000
+const READABLE_NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d{1,9})?$/
+export const NUMBER_LENGTH_MAX = 1000
 const EXCERPT_LENGTH_MAX = 500
 
 /** Whether the parser accepts the length and the exponent of this number. */
 export function isReadableNumber(text: string): boolean {
-  const scanner = new JsonScanner(text)
-  return text.length <= NUMBER_LENGTH_MAX && scanner.takeNumber(SHORT_EXPONENT) && scanner.at === text.length
+  return text.length <= NUMBER_LENGTH_MAX && READABLE_NUMBER.test(text)
 }
 
-/** Parses JSON, or throws FormatError. A repeated key keeps its first position and its last value. */
+/** Parses JSON, or throws FormatError. */
 export function parseJson(text: string, syntax: JsonSyntax = {}, budget = new Budget('The JSON text')): Json {
-  return new Parser(text, syntax, budget).document()
-}
-
-class Parser {
-  readonly #scanner: JsonScanner
-  readonly #syntax: JsonSyntax
-  readonly #budget: Budget
-
-  constructor(text: string, syntax: JsonSyntax, budget: Budget) {
-    this.#scanner = new JsonScanner(budget.text(text), syntax.comments)
-    this.#syntax = syntax
-    this.#budget = budget
-    this.#scanner.at = text.startsWith('\ufeff') ? 1 : 0
+  const fail = (problem: string): never => {
+    const [line, column] = lineAndColumn(text, reader.at)
+    throw new FormatError(`Invalid JSON at line ${line}, column ${column}: ${problem}`)
   }
-
-  document(): Json {
-    const value = this.#value()
-    if (!this.#syntax.trailingText && this.#scanner.peek() !== undefined) this.#fail('the end of the text')
-    return value
+  const number = (_: string, start: number, end: number) => {
+    const digits = text.slice(start, end)
+    // A short number cannot exceed either limit.
+    if (digits.length < 12 || isReadableNumber(digits)) return new JsonNumber(digits)
+    return fail(`expected a number of at most ${NUMBER_LENGTH_MAX} characters, with at most 9 digits in its exponent`)
   }
-
-  #value(): Json {
-    this.#budget.spend()
-    const first = this.#scanner.peek()
-    if (first === '"') return this.#string()
-    if (first === '{') return this.#budget.nested(() => this.#object())
-    if (first === '[') return this.#budget.nested(() => this.#array())
-    const start = this.#scanner.at
-    if (!this.#scanner.takeNumber(SHORT_EXPONENT)) {
-      const constant = this.#scanner.readConstant()
-      return constant === undefined ? this.#fail('a value') : constant
-    }
-    const number = this.#scanner.since(start)
-    if (number.length > NUMBER_LENGTH_MAX) this.#fail(`a number of at most ${NUMBER_LENGTH_MAX} characters`)
-    return new JsonNumber(number)
-  }
-
-  #object(): JsonMap {
-    const object: JsonMap = new Map()
-    this.#scanner.at++
-    if (this.#scanner.take('}')) return object
-    do {
-      if (this.#scanner.peek() !== '"') this.#fail('a key in double quotes')
-      const key = this.#string()
-      if (this.#syntax.uniqueKeys && object.has(key)) this.#fail(`the key ${excerpt(key)} only once`)
-      if (!this.#scanner.take(':')) this.#fail('a colon')
-      object.set(key, this.#value())
-    } while (this.#scanner.take(','))
-    return this.#scanner.take('}') ? object : this.#fail('a comma or }')
-  }
-
-  #array(): Json[] {
-    const array: Json[] = []
-    this.#scanner.at++
-    if (this.#scanner.take(']')) return array
-    do array.push(this.#value())
-    while (this.#scanner.take(','))
-    return this.#scanner.take(']') ? array : this.#fail('a comma or ]')
-  }
-
-  #string(): string {
-    const start = this.#scanner.at
-    const string = this.#scanner.readString()
-    if (string !== undefined) return string
-    this.#scanner.at = start
-    return this.#fail('a closed string with valid escapes and no control characters')
-  }
-
-  #fail(expected: string): never {
-    if (this.#syntax.comments && this.#scanner.text[this.#scanner.at] === '/') expected = 'a closed comment'
-    const [line, column] = lineAndColumn(this.#scanner.text, this.#scanner.at)
-    throw new FormatError(`Invalid JSON at line ${line}, column ${column}: expected ${expected}`)
-  }
+  const { comments, trailingText, uniqueKeys } = syntax
+  budget.text(text)
+  const rules = { number, depthMax: DEPTH_MAX, valuesMax: budget.stepsLeft, comments, trailingText, uniqueKeys }
+  const reader: JsonReader<JsonNumber> = new JsonReader(text, rules)
+  const value = reader.read()
+  budget.spend(reader.values)
+  if (value !== undefined) return value
+  return fail(
+    reader.kind === 'repeated' ? `expected the key ${excerpt(reader.repeatedName)} only once` : reader.problem,
+  )
 }
 
 /** Prints compact JSON, escaped like Jackson (Confluent's JSON library). `spell` formats each number. */

@@ -1,6 +1,6 @@
 /**
  * Formats JSON token by token. JSON.parse would round large numbers, drop duplicate keys and reorder numeric keys.
- * Unlike the server's `JsonScanner`, these functions also accept truncated and invalid JSON.
+ * Unlike the server's `JsonReader`, these functions also accept truncated and invalid JSON.
  */
 
 const INDENT_MAX = 24

@@ -38,7 +38,7 @@ test('a value without the field is refused, and so is an export', async () => {
   assert.equal(await first('{"a":1,"b":2}', { keyColumn: 'id' }), 'line 1: there is no field id, only a, b')
   assert.equal(await first('{"a":{"b":2}}', { keyColumn: 'a.id' }), 'line 1: a: there is no field id, only b')
   assert.match(`${await first('{"ID":1,"Id":2}', { keyColumn: 'id' })}`, /id may mean ID or Id/)
-  assert.match(`${await first('["id",1]', { keyColumn: 'id' })}`, /need a JSON object/)
+  assert.match(`${await first('["id",1]', { keyColumn: 'id', isChosen: true })}`, /need a JSON object/)
   const exported = '{"topic":"t","partition":0,"offset":1,"key":"k","value":"v"}'
   await assert.rejects(first(exported, { keyColumn: 'key' }), /an export of whole records/)
 })

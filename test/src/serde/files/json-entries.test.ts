@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { RecordInput } from '#src/serde/files/record-input.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
+import { avro, record } from '../formats/examples.js'
 import { damaged, onlyFormatError, read, saved, textOfInput } from './read.js'
 
 function randomJson(random: SeededRandom, depth = 0): unknown {
@@ -22,7 +23,7 @@ test('random values are found in lines, in lists and in pretty JSON, however the
     const text = isList ? JSON.stringify(values, null, indent) : texts.join('')
     const input = saved(random, text.replaceAll('\n', random.pick(['\n', '\r\n', '\r'])))
     const format = isList ? 'json' : 'jsonl'
-    const found = await read(input, { format })
+    const found = await read(input, { format, isChosen: true })
     assert.deepEqual(
       found.values,
       values.map(value => JSON.stringify(value)),
@@ -51,6 +52,28 @@ test('a bad line is named, and does not hide the lines after it', async () => {
     '1',
     'line 2: the input ends before the ] of its list',
   ])
+})
+
+test('one list in a .jsonl file gives its items if no record can be a list, or else names both formats', async () => {
+  const items = ['{"id":1}', '{"id":2}']
+  const schema = avro(record('R', { id: 'int' }))
+  for (const text of [`[${items}]`, `\n[\n  ${items.join(',\n  ')}\n]\n`]) {
+    for (const options of [{ schema }, { keyColumn: 'id' }]) {
+      assert.deepEqual((await read(text, { format: 'jsonl', ...options })).values, items)
+    }
+    for (const options of [{}, { schema: avro({ type: 'array', items: record('R', { id: 'int' }) }) }]) {
+      const { values } = await read(text, { format: 'jsonl', ...options })
+      assert.match(values.join(), /^line \d: the file is one JSON list.*--format json\..*--format jsonl$/)
+    }
+    assert.deepEqual((await read(text, { format: 'jsonl', isChosen: true })).values, [`[${items}]`])
+  }
+})
+
+test('a list among other lines is one value', async () => {
+  const chunks = ['[1,2]\n', '[]\n'].map(line => Buffer.from(line))
+  assert.deepEqual((await read(chunks, { format: 'jsonl' })).values, ['[1,2]', '[]'])
+  const { values } = await read('{"id":1}\n[]', { format: 'jsonl', keyColumn: 'id' })
+  assert.match(values[1]!, /^line 2: .* need a JSON object/)
 })
 
 test('text in another encoding is refused with its line', async () => {

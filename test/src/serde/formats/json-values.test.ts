@@ -10,7 +10,7 @@ import { SeededRandom, testSeed } from '../../../support/random.js'
 const SCALARS = String.raw`0 -0 7 -12 0.5 -0.050 999999999999999 9007199254740993 -12345678901234567.89 1e3 1.5E-7 true
   false null "" "a" "ü\u00fc\n\"\\" "__proto__"`.split(/\s+/)
 const FIELDS = new Set(['a'])
-const DAMAGE = [...'{}[],:"\\.-+e0x \n\t\0\u00a0', '']
+const DAMAGE = [...'{}[],:"\\.-+e0x \n\t\0\v\f\u00a0\u2028/', '/**/', '//\n', '']
 
 function jsonOf(random: SeededRandom, depth: number): string {
   if (depth === 0 || random.below(3) === 0) return random.pick(SCALARS)

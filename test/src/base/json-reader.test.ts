@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { JsonReader } from '#src/base/json-reader.js'
+
+const RULES = { number: (text: string, start: number, end: number) => Number(text.slice(start, end)), depthMax: 10 }
+
+test('strings of any length are read, and the reader stops at their first mistake', () => {
+  for (let length = 0; length < 140; length++) {
+    const plain = 'x'.repeat(length)
+    for (const text of [plain, `${plain}"\n${plain}\\`]) {
+      assert.equal(new JsonReader(JSON.stringify(text), RULES).read(), text)
+    }
+    for (const mistake of ['', '\n"', '\\x"', '\\u12"']) {
+      const reader = new JsonReader(`"${plain}${mistake}`, RULES)
+      assert.deepEqual([reader.read(), reader.at], [undefined, 1 + length])
+    }
+  }
+})
+
+test('comments are skipped only on request, however many there are', () => {
+  const text = `${'/**/'.repeat(100_000)} [1, // 2,\r3 /* 4\n*/ ] //`
+  assert.deepEqual(new JsonReader(text, { ...RULES, comments: true }).read(), [1, 3])
+  assert.equal(new JsonReader(text, RULES).read(), undefined)
+})
