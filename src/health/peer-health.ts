@@ -1,7 +1,7 @@
 import type { HealthReport } from '#protocol/ottla/broker-health-tag.js'
 import { BackOff, doubling } from '../base/back-off.js'
 import { entryOf } from '../base/lists.js'
-import { LASTING_MS } from '../metadata/demotion.js'
+import { countSilenceTests, OVERDUE_MS } from '../metadata/demotion.js'
 import type { Millis } from '../runtime/ports.js'
 import { TICK_MS } from '../runtime/ticker.js'
 
@@ -59,8 +59,6 @@ export type HealthEffect =
 /** Whether this broker still has its partitions: certainly not if it is deposed, and perhaps not if it is isolated. */
 export type Standing = 'connected' | 'isolated' | 'deposed'
 
-/** Idle fetches return every 500 ms, so a shorter silence is normal. At this point, the peer is probed. */
-const OVERDUE_MS: Millis = 750
 const ALERT_MS: Millis = 1000
 /** A peak is remembered for one to two such periods. */
 const PEAK_PERIOD_MS: Millis = 2500
@@ -95,8 +93,6 @@ class PeerState {
   /** The state of the last probe. A tick uses up an answer. */
   probe: 'none' | 'pending' | 'answered' = 'none'
   outcome: ProbeOutcome = 'answered'
-  /** How long probes have been under way since the last answer. */
-  unansweredMs: Millis = 0
   /** Whether this broker or the peer is demoted. Their link is then probed at each tick. */
   isSuspect = false
 }
@@ -198,8 +194,8 @@ export class PeerHealth {
 
     const effects = this.#updateStanding(tick)
     for (const [id, peer] of this.#peers) {
-      // TCP may wait for seconds after a fault has ended. Only a new connection shows that the fault still goes on.
-      if (peer.silence.ms === LASTING_MS - TICK_MS || peer.unansweredMs === LASTING_MS - OVERDUE_MS) {
+      const isTestDue = countSilenceTests(peer.silence.ms) > countSilenceTests(peer.silence.ms - TICK_MS)
+      if (isTestDue && peer.probe === 'pending') {
         effects.push({ type: 'reconnect', id })
         peer.probe = 'none'
       }
@@ -225,8 +221,7 @@ export class PeerHealth {
     const isMissed = responses === 'missing' || fetches === 'missing' || isAwaited || isSuspect
     peer.isSuspect = isSuspect
     if (isHeard) this.#heardAt = this.#now
-    if (peer.probe === 'answered') [peer.probe, peer.unansweredMs] = ['none', 0]
-    else if (peer.unansweredMs > 0 || peer.probe === 'pending') peer.unansweredMs += TICK_MS
+    if (peer.probe === 'answered') peer.probe = 'none'
     peer.silence.set(isMissed && !isHeard ? peer.silence.ms + TICK_MS : 0, this.#now)
     peer.lag.set(lagMs.get(id) ?? 0, this.#now)
     peer.withoutFetchMs = fetches === 'missing' ? peer.withoutFetchMs + TICK_MS : 0

@@ -13,6 +13,20 @@ export const SICK_TIMEOUT_OPTION = 'sick.broker.timeout.ms'
 
 /** A new leader costs clients errors and duplicates, so a leader stays until its fault has lasted this long. */
 export const LASTING_MS: Millis = 6000
+/** Idle fetches return every 500 ms, so a shorter silence is normal. At this point, the peer is probed. */
+export const OVERDUE_MS: Millis = 750
+
+/**
+ * Returns how often a silence of this length has been tested on a new connection. TCP backs off, so an older connection
+ * may stay silent for seconds after its fault has ended, and proves nothing.
+ *
+ * The first test shows that the silence has begun in a fault. The second follows when a short fault would be over, so
+ * it shows that the fault lasts. Brokers run the tests by this count, and the controller weighs their reports by it.
+ */
+export function countSilenceTests(silenceMs: Millis): number {
+  const shortFaultMs = LASTING_MS - 1000
+  return 1 + Math.floor((silenceMs - OVERDUE_MS) / shortFaultMs)
+}
 
 /** Nodes that know demotions say so in their registration. */
 export const DEMOTION_FEATURE: SupportedFeature = {

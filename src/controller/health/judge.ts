@@ -1,6 +1,6 @@
 import type { HealthReport } from '#protocol/ottla/broker-health-tag.js'
 import { type Hold, nextHoldMs } from '../../base/hold.js'
-import { DELAY_KINDS, type Delay, type Demotion, LASTING_MS } from '../../metadata/demotion.js'
+import { countSilenceTests, DELAY_KINDS, type Delay, type Demotion, LASTING_MS } from '../../metadata/demotion.js'
 import type { Millis } from '../../runtime/ports.js'
 import { TICK_MS } from '../../runtime/ticker.js'
 
@@ -190,12 +190,11 @@ export class Judge {
 }
 
 /**
- * Returns how long a delay may go on after its fault has ended, because TCP backs off. A silence is tested with a new
- * connection just before LASTING_MS, so a shorter one proves the fault only at its start. Records wait for a follower
- * until their connection has been replaced.
+ * Returns how long a delay may have gone on after its fault. A silence proves only its start until a second test has
+ * failed. Records wait for a follower until their connection has been replaced.
  */
 function findOverhangMs({ kind, from, to, ms }: Delay): Millis {
-  if (kind === 'silence') return ms >= LASTING_MS ? TICK_MS : ms
+  if (kind === 'silence') return countSilenceTests(ms - TICK_MS) >= 2 ? TICK_MS : ms
   return from === to ? TICK_MS : FRESH_MS
 }
 
