@@ -8,6 +8,7 @@
  *                                  With `growing`, the delays go on
  *   2 is mute | is fenced | restarts | runs Kafka | catches up
  *   set NAME=VALUE | fail over | elect preferred
+ *   stored {...}                     stores a demotion as an earlier version did; EPOCH is that of broker 3
  *   wait 1000                      lets time pass, with four heartbeats a second
  *
  * The output has the controller's log lines, and the partitions that have changed.
@@ -17,7 +18,7 @@ import { test } from 'node:test'
 import { BROKER_HEALTH_TAG, HAND_OVER_TAG, type HealthReport } from '#protocol/ottla/broker-health-tag.js'
 import { alterPartition } from '#src/controller/partitions/alter-partition.js'
 import { balanceLeaders } from '#src/controller/partitions/elect-leaders.js'
-import { DEMOTION_FEATURE, parseDemotion, storedDemotionText } from '#src/metadata/demotion.js'
+import { DEMOTION_FEATURE, DEMOTION_OPTION, parseDemotion, storedDemotionText } from '#src/metadata/demotion.js'
 import { ResourceType } from '#src/metadata/image.js'
 import { configRecord } from '#src/metadata/image-to-records.js'
 import { registeredFeatures } from '#src/metadata/supported-features.js'
@@ -70,6 +71,9 @@ class Scene {
     } else if (first === 'set') {
       const [name, value] = words[0]!.split('=')
       controller.append([configRecord(ResourceType.BROKER, '', name!, value!)])
+    } else if (first === 'stored') {
+      const text = words[0]!.replace('EPOCH', String(controller.image.cluster.broker(3)!.epoch))
+      controller.append([configRecord(ResourceType.BROKER, '', DEMOTION_OPTION, text)])
     } else if (first === 'fail') controller.failOver()
     else if (first === 'elect') controller.run(balanceLeaders)
     else this.#act(Number(first), words)

@@ -33,6 +33,7 @@ test('the doctor names a demoted broker that is its bootstrap broker and has sta
   const { problem } = expectFindings(
     await diagnose(sick.bootstrapServers),
     'warning broker-sick',
+    'warning broker-sick',
     'warning under-replicated',
   )
   assert.match(problem, new RegExp(`^Node ${sick.nodeId}\\b.* is sick\\. .*got no answer`))
