@@ -14,6 +14,7 @@ import type { GroupCoordinator } from '../coordinator/group/group-coordinator.js
 import type { OffsetWaiter } from '../replication/partition/offset-waiters.js'
 import type { Partition } from '../replication/partition/partition.js'
 import { whileInPlace } from '../replication/partition/partition-lookup.js'
+import { prepareAppend } from '../replication/produce/directory-wait.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
 import { type Handler, handler } from '../request/handler.js'
 import type { Parkable } from '../runtime/parked.js'
@@ -174,8 +175,7 @@ class MarkerAppends implements Parkable {
       partition.requireLeader(-1)
       if (partition.config.copyWriter != null) return append.end(answerForCopy(partition, marker))
 
-      const { log } = partition
-      const waiting = log.prepare() ?? (log.io.isFull ? log.io.whenRoom() : null)
+      const waiting = prepareAppend(partition.log)
       if (waiting !== null) {
         // After the wait, skip the marker if the request has timed out. The coordinator may have resent it by then, and
         // a late duplicate could end the producer's next transaction.

@@ -19,7 +19,7 @@ export function lostLeadershipCode(needsAll: boolean): ErrorCode {
   return needsAll ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.REQUEST_TIMED_OUT
 }
 
-interface DelayedProduceParts {
+export interface DelayedProduceParts {
   readonly parking: ParkingPlace
   readonly acknowledgements: Acknowledgements
 }

@@ -4,20 +4,30 @@ import type { Channel } from '../../request/raw-handler.js'
 import type { Parkable, ParkingPlace } from '../../runtime/parked.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
 import type { Partition } from '../partition/partition.js'
+import type { RoomLine } from './room-line.js'
 
 /** How often a waiting request rechecks its partitions. A disk operation that takes this long counts as stalled. */
 const CHECK_MS: Millis = 1000
+
+/**
+ * The minimum time that a request waits for its log directories. Clients without acks=all may send a timeout of 0,
+ * because Kafka applies the timeout only to replication.
+ */
+export const DIRECTORY_TIMEOUT_MS_MIN: Millis = 1000
 
 export interface DirectoryWaitParts {
   readonly clock: Clock
   readonly parking: ParkingPlace
 }
 
-/** Returns a promise if an append must wait for the log's state or for room in the write queue, otherwise null. */
-export function prepareAppend(log: PartitionLog): Promise<void> | null {
+/**
+ * Returns a promise if an append must wait for the log's state or for room in the write queue, otherwise null. With a
+ * `line`, the append waits for its turn there. Otherwise it is woken as soon as the queue has room.
+ */
+export function prepareAppend(log: PartitionLog, line?: RoomLine, bytes = 0, hasWaited = false): Promise<void> | null {
   const { io } = log
   if (log.failure !== null) return null
-  return log.prepare() ?? (io.isFull ? io.whenRoom() : null)
+  return log.prepare() ?? (io.isFull ? (line?.join(io, bytes, hasWaited) ?? io.whenRoom()) : null)
 }
 
 /**

@@ -2,44 +2,32 @@ import { ErrorCode } from '#protocol/errors.js'
 import * as batch from '#protocol/records/batch.js'
 import { InvalidRecordError, LargeBatchError } from '#protocol/records/error.js'
 import type { RunBatchJob } from '#protocol/records/jobs.js'
-import { checkProduceRecords, keepsCompression, validateHeader } from '#protocol/records/validate.js'
+import { keepsCompression, validateHeader } from '#protocol/records/validate.js'
 import type { VerificationGuard } from '#storage/producers/verification-guards.js'
 import { explainReadOnly } from '../../config/copy-writer.js'
 import type { PartitionVerifier } from '../../coordinator/transaction/partition-verifier.js'
-import type { ProducerIdentity } from '../../coordinator/transaction/transaction-coordinator.js'
 import type { DeferredOrder, RawRequest, Response } from '../../request/raw-handler.js'
-import type { ParkingPlace } from '../../runtime/parked.js'
-import type { Clock, Logger, Millis, ValidationPool } from '../../runtime/ports.js'
+import type { Logger, ValidationPool } from '../../runtime/ports.js'
 import type { Turn } from '../../runtime/turn.js'
 import { HEAVY_BYTES, type WorkBudget } from '../../runtime/work-budget.js'
-import type { Hooks } from '../hooks.js'
-import type { FirstSequences } from '../partition/first-sequences.js'
 import type { LeaderHint } from '../partition/leader-hint.js'
 import type { Partition } from '../partition/partition.js'
-import { absenceCode, type HostedTopic, NAME_BYTES_MAX, type TopicIndex, UUID_BYTES } from '../partition/topic-index.js'
-import type { ProduceChecks } from '../permission-checks.js'
+import type { HostedTopic } from '../partition/topic-index.js'
 import { apiError, isExpectedError, produceErrorCodeOf } from '../replication-error.js'
-import type { Acknowledgements } from './acknowledgements.js'
-import { DelayedProduce, lostLeadershipCode } from './delayed-produce.js'
-import { DirectoryWait } from './directory-wait.js'
-import type { GatheredAppends } from './gathered-appends.js'
+import { lostLeadershipCode } from './delayed-produce.js'
+import { DIRECTORY_TIMEOUT_MS_MIN, DirectoryWait, prepareAppend } from './directory-wait.js'
 import { KeptRequest } from './kept-request.js'
 import { type Need, PendingProduce } from './pending-produce.js'
-import { ProduceRequestReader } from './produce-request.js'
-import { responseBytesMax, writeResponse } from './produce-response.js'
+import { type AdmissionParts, ProduceAdmission } from './produce-admission.js'
+import { ACKS_ALL, ACKS_LEADER, ACKS_NONE, ProduceRequestReader } from './produce-request.js'
+import { ProduceResponder, type ResponderParts } from './produce-responder.js'
+import { LEADER_FROM } from './produce-response.js'
 import type { RoomLine } from './room-line.js'
 import type { Later, SchemaCheck, SchemaCheckedBatch } from './schema-check.js'
-import { type TransactionalBatch, TransactionVerification, type VerificationRetry } from './transaction-verification.js'
-
-const TOPIC_IDS_FROM = 13
-const LEADER_FROM = 10
+import type { VerificationRetry } from './transaction-verification.js'
 
 /** The only client that may write to internal topics. */
 const ADMIN_CLIENT = Buffer.from('__admin_client')
-
-const ACKS_NONE = 0
-const ACKS_LEADER = 1
-const ACKS_ALL = -1
 
 /**
  * If a request has at least this many partitions, its appends count as costly, because each may need a slow segment
@@ -54,18 +42,7 @@ const REUSED_PARTITIONS_MAX = 1024
 /** A request with at least this many partitions makes its connection use a large read buffer. */
 const WIDE_PARTITIONS_MIN = 16
 
-/**
- * The minimum time that a request waits for its log directories. Clients without acks=all may send a timeout of 0,
- * because Kafka applies the timeout only to replication.
- */
-const DIRECTORY_TIMEOUT_MS_MIN: Millis = 1000
-
-export interface ProduceOptions {
-  readonly topics: TopicIndex
-  readonly appends: GatheredAppends
-  readonly acknowledgements: Acknowledgements
-  readonly parking: ParkingPlace
-  readonly clock: Clock
+export interface ProduceOptions extends AdmissionParts, ResponderParts {
   readonly turn: Turn
   readonly logger: Logger
   readonly work: WorkBudget
@@ -78,15 +55,12 @@ export interface ProduceOptions {
   readonly verifier: PartitionVerifier
   readonly retry: VerificationRetry
   readonly config: { readonly checksAcksOne: boolean }
-  readonly checks: ProduceChecks | null
-  readonly hooks: Hooks
-  readonly firstSequences: FirstSequences
   readonly schemaCheck: () => SchemaCheck
 }
 
 /**
- * A Produce request in progress: reads it in place, gathers its batches and writes the response, which is sent at the
- * end of the turn. Error codes and their order follow Kafka's KafkaApis.handleProduceRequest and ReplicaManager.
+ * A Produce request in progress: reads it in place, and gathers the batches that ProduceAdmission lets through. Then
+ * ProduceResponder writes the response, which is sent at the end of the turn.
  *
  * Most requests are handled in one turn. A request continues in later turns in four cases. If a thread reads its
  * batches, or if its transaction must be verified, the whole request waits. If a batch needs CPU time or a check (see
@@ -99,11 +73,15 @@ export class ProduceOperation {
   readonly #onReusable: (operation: ProduceOperation) => void
   readonly #request = new ProduceRequestReader()
   readonly #pending = new PendingProduce()
+  readonly #admission: ProduceAdmission
+  readonly #responder: ProduceResponder
 
   constructor(options: ProduceOptions, wallTime: () => number, onReusable: (operation: ProduceOperation) => void) {
     this.#onReusable = onReusable
     this.#options = options
     this.#wallTime = wallTime
+    this.#admission = new ProduceAdmission(options, this.#request, this.#pending)
+    this.#responder = new ProduceResponder(options, this.#request, this.#pending)
   }
 
   /** Whether the request continues in later turns. Otherwise this object may begin the next request. */
@@ -129,10 +107,10 @@ export class ProduceOperation {
       return void this.#defer(raw, 'serial', (kept, response) => this.#finish(kept, response, next))
     }
 
-    if (pending.hasErrors) this.#noteRefusals(raw)
-    if (acks === ACKS_NONE) this.#respondNothing(raw)
-    else if (pending.mustWait) this.#respondLater(raw)
-    else this.#respond(raw)
+    if (pending.hasErrors) this.#admission.noteRefusals(raw)
+    if (acks === ACKS_NONE) this.#responder.respondNothing(raw)
+    else if (pending.mustWait) this.#responder.respondLater(raw)
+    else this.#responder.respond(raw)
   }
 
   /**
@@ -141,7 +119,7 @@ export class ProduceOperation {
    */
   #start(raw: RawRequest): number | null {
     const pending = this.#pending
-    if (this.#rejectsWhole(raw)) return null
+    if (this.#admission.rejectsWhole(raw)) return null
     const nowMs = this.#wallTime()
     if (pending.verification !== null && !this.#beginVerification(raw, nowMs)) return -1
     const allowInternal = isAdminClient(raw)
@@ -165,9 +143,9 @@ export class ProduceOperation {
     for (let i = 0; i < partitionCount; i++) {
       const code = recordsBytes[i]! < batch.BATCH_HEADER_BYTES ? 0 : batch.compressionCode(buffer, recordsAt[i]!)
       if (code === 0 || !pool.isWanted(raw.end - raw.start, code)) continue
-      const topic = this.#topicOf(raw, i)
+      const topic = this.#admission.topicOf(raw, i)
       const partition = topic?.hosted[partitionIndex[i]!]
-      if (partition?.isLeader !== true || this.#checkRequest(raw, i, topic) !== ErrorCode.NONE) continue
+      if (partition?.isLeader !== true || this.#admission.checkRequest(raw, i, topic) !== ErrorCode.NONE) continue
       if (keepsCompression(buffer, recordsAt[i]!, partition.appender.policy)) (offered ??= []).push(i)
     }
     if (offered === undefined) return null
@@ -364,35 +342,7 @@ export class ProduceOperation {
   }
 
   #partitionOf(raw: RawRequest, i: number): Partition | undefined {
-    return this.#topicOf(raw, i)?.hosted[this.#request.partitionIndex[i]!]
-  }
-
-  /** Runs the checks that apply to the whole request. If one fails, fails all partitions and returns true. */
-  #rejectsWhole(raw: RawRequest): boolean {
-    const request = this.#request
-    let hasTransactional = false
-    try {
-      for (let i = 0; i < request.partitionCount && !hasTransactional; i++) {
-        const at = request.recordsAt[i]!
-        const bytes = request.recordsBytes[i]!
-        if (bytes > 0 && batch.batchExtentAt(raw.buffer, at, at + bytes) > 0 && raw.buffer[at + 16] === 2) {
-          hasTransactional = batch.isTransactional(raw.buffer, at)
-        }
-      }
-    } catch (error) {
-      if (!(error instanceof InvalidRecordError)) throw error
-      this.#failAll(produceErrorCodeOf(error), error.message)
-      return true
-    }
-    if (!hasTransactional) return false
-    const { transactionalIdAt: idAt, transactionalIdBytes: idBytes } = request
-    const id = idBytes < 0 ? null : raw.buffer.utf8Slice(idAt, idAt + idBytes)
-    const { checks } = this.#options
-    if (id !== null && (checks === null || checks.transactionalId.allows(raw.channel.session, id))) {
-      return this.#rejectsTransaction(raw, id)
-    }
-    this.#failAll(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED, null)
-    return true
+    return this.#admission.topicOf(raw, i)?.hosted[this.#request.partitionIndex[i]!]
   }
 
   /** Starts to verify the transaction. Returns false if that must wait for the coordinator or for producer state. */
@@ -400,50 +350,19 @@ export class ProduceOperation {
     const pending = this.#pending
     const verification = pending.verification!
     for (const partition of verification.replicas()) {
-      if (this.#turnsAway(raw, partition)) verification.reject(partition, ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      if (this.#admission.turnsAway(raw, partition)) verification.reject(partition, ErrorCode.NOT_LEADER_OR_FOLLOWER)
       const loading = partition.log.prepare()
       if (loading !== null) (pending.skipped ??= new DirectoryWait(this.#options, raw.channel)).add(partition, loading)
     }
     return pending.skipped === null && verification.begin(nowMs)
   }
 
-  /** Prepares the transaction's verification. Returns true if it fails the request for mixing several producers. */
-  #rejectsTransaction(raw: RawRequest, transactionalId: string): boolean {
-    const request = this.#request
-    const { buffer, apiVersion } = raw
-    const batches: TransactionalBatch[] = []
-    let producer: ProducerIdentity = { producerId: batch.NO_PRODUCER_ID, producerEpoch: batch.NO_PRODUCER_EPOCH }
-    for (let i = 0; i < request.partitionCount; i++) {
-      const topic = this.#topicOf(raw, i)
-      if (this.#checkRequest(raw, i, topic) !== ErrorCode.NONE) continue
-      const at = request.recordsAt[i]!
-      if (!batch.isTransactional(buffer, at) || !batch.hasProducerId(buffer, at)) continue
-      const producerId = batch.producerId(buffer, at)
-      const producerEpoch = batch.producerEpoch(buffer, at)
-      if (batches.length === 0) producer = { producerId, producerEpoch }
-      else if (producerId !== producer.producerId || producerEpoch !== producer.producerEpoch) {
-        const text = 'Transactional records contained more than one producer ID'
-        this.#failAll(ErrorCode.INVALID_PRODUCER_ID_MAPPING, text)
-        return true
-      }
-      const partition = request.partitionIndex[i]!
-      batches.push({ position: i, topic: topic!, partition, baseSequence: batch.baseSequence(buffer, at) })
-    }
-    this.#pending.verification = new TransactionVerification(transactionalId, producer, apiVersion, batches)
-    return false
-  }
-
-  #failAll(code: ErrorCode, message: string | null): void {
-    const details = message === null ? null : { recordErrors: [], message }
-    for (let i = 0; i < this.#request.partitionCount; i++) this.#pending.fail(i, code, -1, details)
-  }
-
   #append(raw: RawRequest, i: number, nowMs: number, allowInternal: boolean): void {
     const pending = this.#pending
-    const topic = this.#topicOf(raw, i)
+    const topic = this.#admission.topicOf(raw, i)
     const verdict = pending.verification?.verdictOf(i)
     const isRejected = verdict !== undefined && verdict.code !== ErrorCode.NONE
-    const code = isRejected ? verdict.code : this.#checkPartition(raw, i, topic, allowInternal)
+    const code = isRejected ? verdict.code : this.#admission.checkPartition(raw, i, topic, allowInternal)
     if (code === ErrorCode.NONE) {
       const partition = topic!.hosted[this.#request.partitionIndex[i]!]!
       if (partition.config.copyWriter == null) this.#appendTo(raw, i, partition, nowMs, verdict?.guard ?? null)
@@ -455,102 +374,10 @@ export class ProduceOperation {
     }
   }
 
-  /** Tells FirstSequences about the refused batches. Call this before the connection's next request starts. */
-  #noteRefusals(raw: RawRequest): void {
-    const { partitionCount, partitionIndex, recordsAt, recordsBytes } = this.#request
-    for (let i = 0; i < partitionCount; i++) {
-      const code = this.#pending.results.errorCode[i]!
-      if (code === ErrorCode.NONE || recordsBytes[i]! <= 0) continue
-      const topic = this.#topicOf(raw, i)?.name ?? this.#readUnknownTopic(raw, i)
-      const records = raw.buffer.subarray(recordsAt[i]!, recordsAt[i]! + recordsBytes[i]!)
-      this.#options.firstSequences.noteRefusal(topic, partitionIndex[i]!, records, code)
-    }
-  }
-
-  /** Returns the name or the id by which the request refers to a topic that this broker does not know. */
-  #readUnknownTopic({ buffer, apiVersion }: RawRequest, i: number): string {
-    const topic = this.#request.partitionTopic[i]!
-    const at = this.#request.topicAt[topic]!
-    if (apiVersion >= TOPIC_IDS_FROM) return buffer.toString('base64url', at, at + UUID_BYTES)
-    return buffer.toString('latin1', at, at + Math.min(this.#request.topicBytes[topic]!, NAME_BYTES_MAX))
-  }
-
   #refuseCopy(i: number, partition: Partition): void {
     const message = explainReadOnly(partition.topic.name, partition.config.copyWriter!)
     this.#failAppend(i, partition, apiError('POLICY_VIOLATION'))
     this.#pending.results.details[i] = { recordErrors: [], message }
-  }
-
-  #topicOf(raw: RawRequest, i: number): HostedTopic | undefined {
-    const request = this.#request
-    const { topics } = this.#options
-    const topic = request.partitionTopic[i]!
-    const at = request.topicAt[topic]!
-    if (raw.apiVersion >= TOPIC_IDS_FROM) return topics.byIdBytes(raw.buffer, at)
-    return topics.byNameBytes(raw.buffer, at, request.topicBytes[topic]!)
-  }
-
-  /** Runs the checks that do not need the partition's log. Returns an error code, or NONE if they pass. */
-  #checkPartition(raw: RawRequest, i: number, topic: HostedTopic | undefined, allowInternal: boolean): ErrorCode {
-    const code = this.#checkRequest(raw, i, topic)
-    if (code !== ErrorCode.NONE) return code
-    const { acks, partitionIndex } = this.#request
-    if (acks !== ACKS_NONE && acks !== ACKS_LEADER && acks !== ACKS_ALL) return ErrorCode.INVALID_REQUIRED_ACKS
-    if (topic!.isInternal && !allowInternal) return ErrorCode.INVALID_TOPIC_EXCEPTION
-    const index = partitionIndex[i]!
-    const partition = topic!.hosted[index]
-    if (partition === undefined) return absenceCode(topic!, index)
-    if (partition.isOffline) return ErrorCode.KAFKA_STORAGE_ERROR
-    return this.#turnsAway(raw, partition) || !partition.isLeader ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.NONE
-  }
-
-  #turnsAway({ channel }: RawRequest, { canMove }: Partition): boolean {
-    channel.canMove ||= canMove
-    if (this.#request.acks === ACKS_NONE) channel.hasAcksNone = true
-    if (!canMove || !this.#options.hooks.health.refusesWrite(this.#request.acks === ACKS_ALL)) return false
-    channel.isDismissed = true
-    return true
-  }
-
-  /**
-   * Whether the client lacks permission to write to the topic. A denial stays in force for the whole request. Denied
-   * batches skip transaction verification, so they must not be appended if the ACLs change while the request waits.
-   */
-  #isDenied(raw: RawRequest, i: number, topic: HostedTopic | undefined, checks: ProduceChecks): boolean {
-    const pending = this.#pending
-    const request = this.#request
-    const position = request.partitionTopic[i]!
-    if (pending.denied?.has(position)) return true
-    let name = topic?.name
-    if (name === undefined) {
-      // Skip unknown topic ids: ACLs need a name. Check an unknown name only at its first partition, as it may be long.
-      if (raw.apiVersion >= TOPIC_IDS_FROM || i !== request.topicFirst[position]) return false
-      const at = request.topicAt[position]!
-      name = raw.buffer.utf8Slice(at, at + request.topicBytes[position]!)
-    }
-    if (checks.topic.allows(raw.channel.session, name)) return false
-    pending.denied = (pending.denied ?? new Set<number>()).add(position)
-    return true
-  }
-
-  /** The error code for a missing permission, an unknown partition or malformed records, else NONE. */
-  #checkRequest(raw: RawRequest, i: number, topic: HostedTopic | undefined): ErrorCode {
-    const { partitionIndex, recordsAt, recordsBytes } = this.#request
-    const { checks } = this.#options
-    if (checks !== null && this.#isDenied(raw, i, topic, checks)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
-    if (topic === undefined) {
-      return raw.apiVersion >= TOPIC_IDS_FROM ? ErrorCode.UNKNOWN_TOPIC_ID : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-    }
-    const index = partitionIndex[i]!
-    if (index < 0 || index >= topic.partitionCount) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-    const at = recordsAt[i]!
-    try {
-      checkProduceRecords(raw.buffer, at, at + Math.max(0, recordsBytes[i]!), raw.apiVersion)
-    } catch (error) {
-      if (!(error instanceof InvalidRecordError)) throw error
-      return produceErrorCodeOf(error)
-    }
-    return ErrorCode.NONE
   }
 
   #addLeaderHint(raw: RawRequest, i: number, topic: HostedTopic): void {
@@ -610,7 +437,10 @@ export class ProduceOperation {
   #skips(raw: RawRequest, i: number, partition: Partition): boolean {
     const pending = this.#pending
     if (pending.skipped?.has(partition) !== true) {
-      const preparing = partition.leader!.succession.hold ?? this.#prepareAppend(i, partition)
+      const hasWaited = pending.timeoutAt !== null
+      const preparing =
+        partition.leader!.succession.hold ??
+        prepareAppend(partition.log, this.#options.roomLine, this.#request.recordsBytes[i]!, hasWaited)
       if (preparing === null) return false
       pending.skipped ??= new DirectoryWait(this.#options, raw.channel)
       pending.skipped.add(partition, preparing)
@@ -619,13 +449,6 @@ export class ProduceOperation {
     pending.results.set(i, ErrorCode.REQUEST_TIMED_OUT, -1, -1, -1)
     pending.partitions[i] = null
     return true
-  }
-
-  /** Returns a promise if an append must wait for the log's state or for room in the write queue, otherwise null. */
-  #prepareAppend(i: number, { log }: Partition): Promise<void> | null {
-    if (log.failure !== null) return null
-    const hasWaited = this.#pending.timeoutAt !== null
-    return log.prepare() ?? this.#options.roomLine.join(log.io, this.#request.recordsBytes[i]!, hasWaited)
   }
 
   /** Returns what the batch must wait for before its records are validated, or null. Throws InvalidRecordError. */
@@ -666,47 +489,6 @@ export class ProduceOperation {
     this.#pending.fail(i, code, isSilent ? -1 : partition.log.logStartOffset, details)
   }
 
-  /** With acks=0 there is no response. After an error the connection is closed, so that the producer notices it. */
-  #respondNothing(raw: RawRequest): void {
-    const pending = this.#pending
-    if (pending.hasErrors) {
-      const code = pending.results.errorCode.find((each, i) => i < pending.results.count && each !== ErrorCode.NONE)
-      raw.channel.refuse(`records sent with acks=0 were rejected with error ${code}`)
-    }
-    this.#note(raw, null)
-  }
-
-  /** Registers the results whose records are not written yet, so that a failed write can correct the response. */
-  #note(raw: RawRequest, target: Buffer | null): void {
-    const pending = this.#pending
-    const { appends } = this.#options
-    const { results } = pending
-    for (let i = 0; i < results.count; i++) {
-      const partition = pending.partitions[i]!
-      if (partition === null || pending.ends[i]! <= partition.log.logEndOffset) continue
-      const errorAt = target === null ? 0 : results.errorAt[i]!
-      appends.note(partition, pending.ends[i]!, target, errorAt, raw.apiVersion, raw.channel)
-    }
-  }
-
-  #respond(raw: RawRequest): void {
-    const pending = this.#pending
-    const { responses } = raw.channel
-    responses.reserve(responseBytesMax(this.#request, pending.results))
-    const target = responses.buffer
-    const { apiVersion, correlationId, buffer } = raw
-    const end = writeResponse(target, responses.at, apiVersion, correlationId, buffer, this.#request, pending.results)
-    responses.commit(end)
-    this.#note(raw, target)
-    const { acknowledgements } = this.#options
-    const { count, errorAt } = pending.results
-    for (let i = 0; i < count; i++) {
-      const partition = pending.partitions[i]!
-      if (partition === null || !partition.dependsOnLeadership(pending.ends[i]!)) continue
-      acknowledgements.add(partition, pending.ends[i]!, raw.channel, target, errorAt[i]!, this.#request.timeoutMs)
-    }
-  }
-
   /** Responds to a request whose appends took several event loop turns. */
   #respondDeferred(raw: RawRequest, response: Response): void {
     const pending = this.#pending
@@ -720,41 +502,12 @@ export class ProduceOperation {
       else if (partition.leader !== pending.findings!.leaders[i])
         pending.fail(i, lostLeadershipCode(this.#request.acks === ACKS_ALL), -1, null)
     }
-    if (pending.hasErrors) this.#noteRefusals(raw)
+    if (pending.hasErrors) this.#admission.noteRefusals(raw)
     response.allowNext?.()
     if (this.#request.acks === ACKS_NONE) {
-      this.#respondNothing(raw)
+      this.#responder.respondNothing(raw)
       response.sendNothing()
-    } else this.#respondLater(raw, response)
-  }
-
-  #respondLater(raw: RawRequest, response = raw.channel.responses.defer('free', 0)): void {
-    const pending = this.#pending
-    const { clock } = this.#options
-    const request = this.#request
-    const { results } = pending
-    const { apiVersion, correlationId, buffer } = raw
-    const target = Buffer.allocUnsafe(responseBytesMax(request, results))
-    const end = writeResponse(target, 0, apiVersion, correlationId, buffer, request, results)
-    const deadline = pending.timeoutAt ?? clock.now() + Math.max(this.#timeoutMsMin(), request.timeoutMs)
-    const frame = target.subarray(0, end)
-    const delayed = new DelayedProduce(this.#options, raw.channel, response, frame, deadline, request.timeoutMs)
-    for (let i = 0; i < results.count; i++) {
-      const partition = pending.partitions[i]!
-      if (partition !== null) delayed.add(partition, pending.ends[i]!, results.errorAt[i]!, request.acks === ACKS_ALL)
-    }
-    this.#note(raw, target)
-    delayed.start()
-  }
-
-  /** The lower bound for the request's timeout. It is 0 unless the response waits only for queued disk writes. */
-  #timeoutMsMin(): Millis {
-    if (this.#request.timeoutMs >= DIRECTORY_TIMEOUT_MS_MIN) return 0
-    const needsAll = this.#request.acks === ACKS_ALL
-    const waitsForQueue = (partition: Partition | null): boolean =>
-      partition === null || (partition.log.io.mode !== 'inline' && (!needsAll || partition.isr.length === 1))
-    const { partitions, results } = this.#pending
-    return partitions.slice(0, results.count).every(waitsForQueue) ? DIRECTORY_TIMEOUT_MS_MIN : 0
+    } else this.#responder.respondLater(raw, response)
   }
 }
 

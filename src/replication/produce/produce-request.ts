@@ -1,9 +1,13 @@
 import { ProtocolError } from '#protocol/errors.js'
 
+export const ACKS_NONE = 0
+export const ACKS_LEADER = 1
+export const ACKS_ALL = -1
+
 const PARTITIONS_MAX = 500_000
 
 const FLEXIBLE_FROM = 9
-const TOPIC_IDS_FROM = 13
+export const TOPIC_IDS_FROM = 13
 const NO_BYTES = Buffer.alloc(0)
 
 /**

@@ -10,15 +10,14 @@ import {
   writeEndpoints,
 } from '../partition/leader-hint.js'
 import { writeCount, writeText } from '../wire.js'
-import type { ProduceRequestReader } from './produce-request.js'
+import { type ProduceRequestReader, TOPIC_IDS_FROM } from './produce-request.js'
 
 const CURRENT_LEADER_TAG = 0
 const APPEND_TIME_BYTES = 8
 const LOG_START_FROM = 5
 const RECORD_ERRORS_FROM = 8
 const FLEXIBLE_FROM = 9
-const LEADER_FROM = 10
-const TOPIC_IDS_FROM = 13
+export const LEADER_FROM = 10
 
 /** Maximum encoded sizes of a partition entry, a topic entry and the remaining fields, excluding error details. */
 const PARTITION_BYTES = 4 + 2 + 8 + APPEND_TIME_BYTES + 8 + 4 + 2 + 3 + CURRENT_LEADER_BYTES
