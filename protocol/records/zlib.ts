@@ -8,3 +8,19 @@ let zlib: Zlib | undefined
 export function loadZlib(): Zlib {
   return (zlib ??= createRequire(import.meta.url)('node:zlib') as Zlib)
 }
+
+type Write = (flush: number, from: Uint8Array, at: number, bytes: number, ...to: [Uint8Array, number, number]) => void
+
+/**
+ * A decoder of node:zlib with its internal members. Only they decompress synchronously into the caller's buffer. Wrong
+ * arguments to the handle crash the process.
+ */
+export interface ZlibStream {
+  readonly _handle: { readonly writeSync: Write; onerror: (message: string) => void }
+  /** After a write without an error: the room that is left in the output, and the bytes that are left in the input. */
+  readonly _writeState: Uint32Array
+  readonly destroyed: boolean
+  on(event: 'error', listener: () => void): void
+  reset(): void
+  destroy(): void
+}

@@ -78,7 +78,7 @@ function inflateGzip(source: Uint8Array, bytesMax: number): Buffer {
   } catch (error) {
     if ((error as { code?: string }).code === 'ERR_BUFFER_TOO_LARGE') throw tooLarge('gzip', bytesMax)
     // node:zlib takes trailing bytes after the gzip data for another header, and fails. Kafka ignores such bytes, so
-    // retry with our own decoder, which does too.
+    // retry in pieces, where we read the headers ourselves.
     if (!headerErrors.has((error as Error).message)) throw corrupt('gzip', (error as Error).message)
     return inflateGzipInPieces(source, bytesMax)
   }

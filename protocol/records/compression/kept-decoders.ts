@@ -1,35 +1,23 @@
-import { loadZlib } from '../zlib.js'
+import { loadZlib, type ZlibStream } from '../zlib.js'
 
 /**
  * Decompresses gzip and zstd into the caller's buffer, reusing native node:zlib decoders between calls.
  *
  * `gunzipSync` and `zstdDecompressSync` allocate a decoder, a window and a result on every call, which can take as long
  * as the decompression itself. No public API avoids that, so this module calls a stream's internal handle directly.
- * Wrong arguments to the handle crash the process, so the module is enabled only on tested major versions of Node.js,
- * and never on Bun or Deno.
+ * The module is enabled only on tested major versions of Node.js, and never on Bun or Deno. Deno, for example, does
+ * not destroy a stream at once after an error.
  */
 const testedMajorVersions = [20, 22, 24, 26]
 
 type KeptType = 'gzip' | 'zstd'
-type Write = (flush: number, from: Uint8Array, at: number, bytes: number, ...to: [Uint8Array, number, number]) => void
-
-interface Stream {
-  readonly _handle: { readonly writeSync: Write }
-  /** After a write: the room that is left in the output, and the bytes that are left in the input. */
-  readonly _writeState: Uint32Array
-  /** Becomes true after a decoding error. */
-  readonly destroyed: boolean
-  on(event: 'error', listener: () => void): void
-  reset(): void
-  destroy(): void
-}
 
 const creatorNames = { gzip: 'createGunzip', zstd: 'createZstdDecompress' }
-const findCreator = (type: KeptType) => (loadZlib() as unknown as Record<string, () => Stream>)[creatorNames[type]]
+const findCreator = (type: KeptType) => (loadZlib() as unknown as Record<string, () => ZlibStream>)[creatorNames[type]]
 const Z_FINISH = 4
 /** The flush modes. Z_FINISH rejects incomplete gzip data; zstd frames are checked by the caller. */
 const flushes = { gzip: Z_FINISH, zstd: 0 }
-const streams: Record<KeptType, Stream | null> = { gzip: null, zstd: null }
+const streams: Record<KeptType, ZlibStream | null> = { gzip: null, zstd: null }
 let isEnabled = false
 
 /** The content of `process.versions`. */

@@ -1,8 +1,8 @@
 import { Decompress as ZstdPieces } from 'fzstd'
-import { continueCrc32 } from '../checksum/crc32.js'
+import { crc32 } from '../checksum/crc32.js'
 import { corrupt, type InvalidRecordError } from '../error.js'
+import { loadZlib, type ZlibStream } from '../zlib.js'
 import type { CompressionType } from './compression.js'
-import { Inflater } from './inflate.js'
 import { lz4Pieces } from './lz4.js'
 import { snappyPieces } from './snappy.js'
 
@@ -31,30 +31,56 @@ export function decompressInPieces(type: CompressionType, source: Uint8Array): G
 }
 
 const TRAILER_BYTES = 8
+/** The size of a piece of gzip data. It matches Kafka's, so that both read equally far into damaged data. */
+const GZIP_PIECE_BYTES = 16 * 1024
 
 /** Decompresses all members of a gzip file. As in Kafka, trailing bytes are ignored. */
 function* gzipPieces(source: Uint8Array): Generator<Uint8Array, void, void> {
-  for (let at = 0; at === 0 || source.length - at > 18; ) {
-    const start = gzipHeaderEnd(source, at)
-    if (start < 0) {
-      if (at > 0) return
-      throw corrupt('gzip', 'not in gzip format')
+  const stream = loadZlib().createInflateRaw({ chunkSize: 64 }) as unknown as ZlibStream
+  const target = new Uint8Array(GZIP_PIECE_BYTES)
+  try {
+    for (let at = 0; at === 0 || source.length - at > 18; stream.reset()) {
+      const start = gzipHeaderEnd(source, at)
+      if (start < 0) {
+        if (at > 0) return
+        throw corrupt('gzip', 'not in gzip format')
+      }
+      at = yield* memberPieces(stream, source, start, target)
     }
-    const inflater = new Inflater(source, start)
-    let crc = 0
-    let length = 0
-    for (let piece = inflater.next(); piece !== null; piece = inflater.next()) {
-      crc = continueCrc32(crc, piece)
-      length += piece.length
-      yield piece
-    }
-    at = inflater.end
-    if (source.length - at < TRAILER_BYTES) throw corrupt('gzip', 'unexpected end of file')
-    const trailer = new DataView(source.buffer, source.byteOffset + at, TRAILER_BYTES)
-    if (trailer.getUint32(0, true) !== crc) throw corrupt('gzip', 'incorrect data check')
-    if (trailer.getUint32(4, true) !== length % 2 ** 32) throw corrupt('gzip', 'incorrect length check')
-    at += TRAILER_BYTES
+  } finally {
+    stream.destroy()
   }
+}
+
+/** Decompresses the DEFLATE data at `start` and checks the trailer behind it. Returns the end of the member. */
+function* memberPieces(stream: ZlibStream, source: Uint8Array, start: number, target: Uint8Array) {
+  const zlib = loadZlib()
+  let failure: string | null = null
+  stream._handle.onerror = message => {
+    failure = message
+  }
+
+  let at = start
+  let crc = 0
+  let length = 0
+  // zlib leaves room in the target only at the end of the DEFLATE data, or if the source is cut off before that.
+  for (let roomLeft = 0; roomLeft === 0; ) {
+    stream._handle.writeSync(zlib.constants.Z_SYNC_FLUSH, source, at, source.length - at, target, 0, target.length)
+    if (failure !== null) throw corrupt('gzip', failure)
+    roomLeft = stream._writeState[0]!
+    at = source.length - stream._writeState[1]!
+    if (roomLeft === target.length) break
+    const piece = target.subarray(0, target.length - roomLeft)
+    crc = zlib.crc32(piece, crc)
+    length += piece.length
+    yield piece
+  }
+
+  if (source.length - at < TRAILER_BYTES) throw corrupt('gzip', 'unexpected end of file')
+  const trailer = new DataView(source.buffer, source.byteOffset + at, TRAILER_BYTES)
+  if (trailer.getUint32(0, true) !== crc) throw corrupt('gzip', 'incorrect data check')
+  if (trailer.getUint32(4, true) !== length % 2 ** 32) throw corrupt('gzip', 'incorrect length check')
+  return at + TRAILER_BYTES
 }
 
 const HEADER_CHECKSUM_FLAG = 2
@@ -73,7 +99,10 @@ function gzipHeaderEnd(source: Uint8Array, start: number): number {
     if (zero < 0) return -1
     at = zero + 1
   }
-  if (flags & HEADER_CHECKSUM_FLAG) at += 2
+  if (flags & HEADER_CHECKSUM_FLAG) {
+    if ((source[at]! | (source[at + 1]! << 8)) !== (crc32(source, start, at) & 0xffff)) return -1
+    at += 2
+  }
   return at <= source.length ? at : -1
 }
 

@@ -3,7 +3,9 @@ import { nodeOfVersion } from '../cache.js'
 import { versions } from '../versions.js'
 import type { ProjectCheck, Runtime } from './runtime.js'
 
-const TESTS = ['kept-decoders', 'compression'].map(name => `dist/test/protocol/records/compression/${name}.test.js`)
+const TESTS = ['kept-decoders', 'compression', 'pieces'].map(
+  name => `dist/test/protocol/records/compression/${name}.test.js`,
+)
 
 function checkOf(version: string): ProjectCheck {
   return {

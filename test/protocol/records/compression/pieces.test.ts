@@ -72,6 +72,23 @@ test('gzip members of every kind of block are read, one after the other', () => 
   assert.ok(joined('gzip', Buffer.concat(members)).equals(Buffer.concat(members.map(() => plain))))
 })
 
+test('a gzip member is refused if Java refuses it, although its trailer fits its content', () => {
+  const wrongStoredLength = gzipSync('text', { level: 0 })
+  wrongStoredLength[13]!++
+  assert.throws(() => joined('gzip', wrongStoredLength), /invalid stored block lengths/)
+
+  const withHeaderChecksum = (checksum: string) =>
+    Buffer.concat([Buffer.from(`1f8b0802000000000003${checksum}`, 'hex'), gzipSync('text').subarray(10)])
+  assert.equal(joined('gzip', withHeaderChecksum('a777')).toString(), 'text')
+  assert.throws(() => joined('gzip', withHeaderChecksum('a778')), { kind: 'CORRUPT_MESSAGE' })
+})
+
+test('gzip data that is cut off gives its readable part, and then an error', () => {
+  const pieces = decompressInPieces('gzip', gzipSync('some text', { level: 0 }).subarray(0, 19))
+  assert.equal(Buffer.from(pieces.next().value!).toString(), 'some')
+  assert.throws(() => pieces.next(), /unexpected end of file/)
+})
+
 test('bytes behind the last gzip member are ignored, as in Kafka', () => {
   const member = gzipSync('text')
   for (const rest of ['junk', 'more junk than a header has bytes', '\x1f\x8b\x00 junk that begins like a member']) {

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { createRequire } from 'node:module'
+import { constants, gzipSync } from 'node:zlib'
 import { startBroker } from 'ottla'
 import { clientOf, read, readMessages, write } from '../client.mjs'
 import { closedAtEnd, patiently, scenario } from '../scenario.mjs'
@@ -22,6 +23,12 @@ function compressLz4(bytes) {
   const frame = Buffer.from(lz4.compress(bytes))
   frame.write('607073', 4, 'hex')
   return frame
+}
+
+/** Makes the last block of a gzip member invalid, but leaves its content and trailer correct. */
+function withUnknownBlockType(bytes) {
+  const blocks = gzipSync(bytes, { finishFlush: constants.Z_SYNC_FLUSH })
+  return Buffer.concat([blocks, Buffer.from([7]), gzipSync(bytes).subarray(-8)])
 }
 
 // The broker uses this package too, and must not mind that the program has started it.
@@ -48,6 +55,12 @@ await scenario(async () => {
       values,
     )
   }
+
+  // The broker decompresses in pieces if a batch is too large for memory, and to find the cause of damage.
+  await kafka.createTopics({ pieces: {} })
+  await write(client, 'pieces', ['x'.repeat(20_000_000)], { compression: CompressionTypes.GZIP })
+  CompressionCodecs[CompressionTypes.GZIP] = codecOf({ compress: withUnknownBlockType })
+  await assert.rejects(write(client, 'pieces', ['x'.repeat(20_000_000)], { compression: CompressionTypes.GZIP }))
 
   const large = Array.from({ length: 8 }, () => randomBytes(900_000))
   for (const value of large) await write(client, 'large', [{ key: 'key', value, headers: { from: 'Prague' } }])
