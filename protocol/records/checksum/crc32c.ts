@@ -6,11 +6,6 @@ import { makeFoldedCrc } from './crc32c-wasm.js'
 /** Computes the CRC-32C of `buffer[start, end)` as an unsigned 32 bit number. */
 export type Crc32c = (buffer: Uint8Array, start: number, end: number) => number
 
-export interface Crc32cImplementation {
-  readonly name: 'native' | 'wasm' | 'tables'
-  readonly crc32c: Crc32c
-}
-
 const tables = makeCrcTables(0x82f63b78)
 
 /** Smaller inputs use the table-based CRC, because a native call has too much overhead for them. */
@@ -44,76 +39,37 @@ function loadNative(): NativeCrc {
   return requireTested(require, crcPackage, crcPackage, crcPackageVersions) as NativeCrc
 }
 
-function native(): Crc32cImplementation {
+function makeNative(): Crc32c {
   const { crc32c: compute } = loadNative()
-  const probe = Buffer.from('123456789')
-  if (compute(probe) !== 0xe3069283) throw new Error('@node-rs/crc32 does not compute CRC-32C')
-  return {
-    name: 'native',
-    crc32c: (buffer, start, end) => {
-      if (end - start < NATIVE_BYTES_MIN) return ~runCrc(tables, -1, buffer, start, end) >>> 0
-      return compute(start === 0 && end === buffer.length ? buffer : buffer.subarray(start, end))
-    },
-  }
+  if (compute(Buffer.from('123456789')) !== 0xe3069283) throw new Error(`${crcPackage} does not compute CRC-32C`)
+  return (buffer, start, end) => compute(start === 0 && end === buffer.length ? buffer : buffer.subarray(start, end))
 }
 
-function wasm(): Crc32cImplementation {
+function makeWasm(): Crc32c {
   const run = makeFoldedCrc(tables)
-  return { name: 'wasm', crc32c: (buffer, start, end) => ~run(-1, buffer, start, end) >>> 0 }
+  return (buffer, start, end) => ~run(-1, buffer, start, end) >>> 0
 }
 
-/** Wraps `small` so that large inputs use WebAssembly instead. To save memory, that is compiled on first use. */
-function withFolding(small: Crc32cImplementation): Crc32cImplementation {
-  let large: Crc32c | undefined
-  const begin = (): Crc32c => {
-    try {
-      return wasm().crc32c
-    } catch {
-      return small.crc32c
-    }
-  }
-  return {
-    name: small.name,
-    crc32c: (buffer, start, end) => {
-      if (end - start < FOLDED_BYTES_MIN) return small.crc32c(buffer, start, end)
-      large ??= begin()
-      return large(buffer, start, end)
-    },
-  }
-}
+/** Creates each implementation. Only the plain one, `tables`, works everywhere; the others may throw. */
+export const crc32cMakers = { native: makeNative, wasm: makeWasm, tables: () => byTables }
 
-const pure: Crc32cImplementation = { name: 'tables', crc32c: byTables }
-
-/** The implementations that work on this platform, the fastest first. The last one is plain JavaScript. */
-export function crc32cImplementations(): Crc32cImplementation[] {
-  const working = []
-  for (const make of [native, wasm]) {
-    try {
-      working.push(make())
-    } catch {
-      // Skip an implementation that is not installed or that the engine does not support.
-    }
-  }
-  return [...working, pure]
-}
-
-function fastest(): Crc32cImplementation {
+function tryToMake(make: () => Crc32c, what: string): Crc32c | null {
   try {
-    return withFolding(native())
+    return make()
   } catch (error) {
-    noteFallback('checksums are computed without native code', error)
-  }
-  try {
-    return wasm()
-  } catch {
-    return pure
+    noteFallback(`checksums are computed without ${what}`, error)
+    return null
   }
 }
 
-const chosen = fastest()
-
-/** The implementation that `crc32c` uses for small buffers. */
-export const crc32cName: Crc32cImplementation['name'] = chosen.name
+const native = tryToMake(makeNative, 'native code')
+/** To save memory, the WebAssembly is compiled on first use. */
+let forLarge: Crc32c | undefined
 
 /** Returns the unsigned CRC-32C (Castagnoli) of `buffer[start, end)`. Used by v2 batches and producer snapshots. */
-export const crc32c: Crc32c = chosen.crc32c
+export function crc32c(buffer: Uint8Array, start: number, end: number): number {
+  if (end - start < NATIVE_BYTES_MIN) return byTables(buffer, start, end)
+  if (end - start < FOLDED_BYTES_MIN && native !== null) return native(buffer, start, end)
+  forLarge ??= tryToMake(makeWasm, 'WebAssembly') ?? native ?? byTables
+  return forLarge(buffer, start, end)
+}

@@ -5,7 +5,6 @@
 import { readFileSync } from 'node:fs'
 import { stamp } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { crc32cName } from '#protocol/records/checksum/crc32c.js'
 import { compressionTypes, loadCompressionsWhenNeeded } from '#protocol/records/compression/compression.js'
 import { checkProduceRecords, newValidatedBatch, validateBatch, validateRecords } from '#protocol/records/validate.js'
 import { DEFAULT_POLICY } from '../../support/fixtures/append-policy.js'
@@ -25,7 +24,7 @@ function lines(bytes: number): Buffer {
 }
 
 loadCompressionsWhenNeeded(path => readFileSync(path), process.versions)
-console.log(`node ${process.version}, CRC-32C by ${crc32cName}`)
+console.log(`node ${process.version}`)
 const into = newValidatedBatch()
 for (const [count, size] of [
   [1, 1000],

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { crc32, crc32ByTables } from '#protocol/records/checksum/crc32.js'
-import { crc32c, crc32cImplementations } from '#protocol/records/checksum/crc32c.js'
+import { crc32 } from '#protocol/records/checksum/crc32.js'
+import { crc32c, crc32cMakers } from '#protocol/records/checksum/crc32c.js'
 import { xxhash32 } from '#protocol/records/checksum/xxhash32.js'
 import { SeededRandom } from '../../../support/random.js'
 
@@ -15,10 +15,11 @@ const knownAnswers: [string, Buffer, number][] = [
   ['31 to 0', Buffer.from(Array.from({ length: 32 }, (_, index) => 31 - index)), 0x113fdb5c],
 ]
 
-for (const implementation of crc32cImplementations()) {
-  test(`CRC-32C by ${implementation.name} gives the known answers`, () => {
+for (const [implementation, make] of Object.entries(crc32cMakers)) {
+  test(`CRC-32C by ${implementation} gives the known answers`, () => {
+    const compute = make()
     for (const [name, bytes, expected] of knownAnswers) {
-      assert.equal(implementation.crc32c(bytes, 0, bytes.length), expected, name)
+      assert.equal(compute(bytes, 0, bytes.length), expected, name)
     }
   })
 }
@@ -26,12 +27,7 @@ for (const implementation of crc32cImplementations()) {
 test('all implementations of CRC-32C agree at every length around their thresholds and at any place', t => {
   const random = new SeededRandom(20_240_817)
   t.diagnostic(`seed ${random.seed}`)
-  const implementations = crc32cImplementations()
-  assert.equal(implementations.at(-1)?.name, 'tables', 'plain JavaScript is always there')
-  assert.ok(
-    implementations.some(({ name }) => name === 'wasm'),
-    'WebAssembly with SIMD works here',
-  )
+  const implementations = Object.values(crc32cMakers).map(make => make())
   const bytes = random.bytes(200_000)
   const around = (...places: number[]) => places.flatMap(place => [place - 1, place, place + 1])
   const lengths = [
@@ -44,17 +40,14 @@ test('all implementations of CRC-32C agree at every length around their threshol
   ]
   for (const length of lengths) {
     const start = random.below(64)
-    const results = implementations.map(({ crc32c: compute }) => compute(bytes, start, start + length))
+    const results = implementations.map(compute => compute(bytes, start, start + length))
     assert.deepEqual(new Set(results).size, 1, `length ${length} at ${start}: ${results}`)
     assert.equal(crc32c(bytes, start, start + length), results[0])
   }
 })
 
-test('CRC-32 is the IEEE one, by node:zlib and by tables', () => {
-  const bytes = Buffer.from('..123456789..')
-  assert.equal(crc32(bytes, 2, 11), 0xcbf43926)
-  assert.equal(crc32ByTables(bytes, 2, 11), 0xcbf43926)
-  assert.equal(crc32ByTables(bytes, 0, 0), 0)
+test('CRC-32 is the IEEE one', () => {
+  assert.equal(crc32(Buffer.from('..123456789..'), 2, 11), 0xcbf43926)
 })
 
 test('xxHash32 gives the known answers', () => {
