@@ -2,9 +2,12 @@
 import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { CompiledScripts } from './cli/compiled-scripts.js'
+import { explainOldNode } from './cli/node-build.js'
 
 /** The exit status if the event loop empties before the command ends. Node.js uses it for an unsettled `await`. */
 const UNFINISHED = 13
+/** The exit status if Node.js is too old. Status 1 of `ottla check` would mean lost records. */
+const CANNOT_RUN = 2
 
 /**
  * The size of libuv's thread pool: enough for a busy log directory plus DNS lookups, crypto and zlib. More threads
@@ -16,6 +19,13 @@ const POOL_COMMANDS = ['start', 'docker-start', 'kafka-server-start', 'backup', 
 
 /** Runs the command. There is no top-level `await`, because the bundle is CommonJS, which starts faster. */
 async function main(): Promise<void> {
+  const problem = explainOldNode()
+  if (problem !== null) {
+    console.error(problem)
+    process.exitCode = CANNOT_RUN
+    return
+  }
+
   // UV_THREADPOOL_SIZE has no effect once the pool has started, and the ES module loader starts it before we get here.
   // So set it only in the CommonJS bundle, or for `cluster`, whose child processes inherit it.
   // The image calls Kafka's scripts as `kafka-tool -- NAME`.

@@ -36,3 +36,10 @@ export function identifyNodeBuild(executable = process.execPath): string | null 
   }
   return `${process.version}-${(hash >>> 0).toString(16).padStart(8, '0')}`
 }
+
+/** Returns a message if this Node.js is not one of `engines` in package.json, which npm does not enforce. */
+export function explainOldNode(version = process.versions.node): string | null {
+  const [major = 0, minor = 0] = version.split('.').map(Number)
+  if (major > 22 || (major === 22 && minor >= 2) || (major === 20 && minor >= 19)) return null
+  return `Ottla needs Node.js 20.19, 22.2 or newer, but this is Node.js ${version}. Install a newer version.`
+}

@@ -1,13 +1,12 @@
 /**
- * The Node.js versions on which the tarball is installed: the first and a recent release of each major version, because
- * newer native packages can crash old releases. 20.19 is included because it crashes on the bytecode of 20.20, although
+ * The Node.js versions on which the tarball is installed: the first supported and a recent release of each major
+ * version, because newer native packages can crash old releases. 20.19 also crashes on the bytecode of 20.20, although
  * both have the same V8 version.
  */
 export const nodes = {
-  'Node.js 20.0': '20.0.0',
-  'Node.js 20.19': '20.19.5',
+  'Node.js 20.19': '20.19.0',
   'Node.js 20': '20.20.2',
-  'Node.js 22.0': '22.0.0',
+  'Node.js 22.2': '22.2.0',
   'Node.js 22.11': '22.11.0',
   'Node.js 22': '22.23.3',
   'Node.js 24.0': '24.0.0',

@@ -48,7 +48,7 @@ export function scriptsOf(paths: readonly string[], cores: number): string[] {
 export function canRunInTurn(text: string): boolean {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
   if (major > 24) return !/^(await|(const|let) .*\bawait) /m.test(text)
-  return major === 24 || (major === 22 && minor >= 23) || (major === 20 && minor >= 19)
+  return major === 24 || (major === 22 && minor >= 23) || major === 20
 }
 
 function writeScript(kind: string, members: readonly string[]): string {

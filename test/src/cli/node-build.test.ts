@@ -3,7 +3,7 @@ import { truncateSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { identifyNodeBuild } from '#src/cli/node-build.js'
+import { explainOldNode, identifyNodeBuild } from '#src/cli/node-build.js'
 import { scratchFolder } from '../../support/system/scratch-folder.js'
 
 test('a build is known by the header and size of its executable, and a launcher also by its time', t => {
@@ -27,4 +27,9 @@ test('a build is known by the header and size of its executable, and a launcher 
 test('an executable that cannot be read has no known build', () => {
   assert.equal(identifyNodeBuild(tmpdir()), null)
   assert.equal(identifyNodeBuild(join(tmpdir(), 'no', 'such', 'node')), null)
+})
+
+test('versions of Node.js that are too old are refused by name', () => {
+  for (const old of ['18.20.8', '20.18.3', '21.7.3', '22.1.0']) assert.ok(explainOldNode(old)?.includes(old), old)
+  for (const version of ['20.19.0', '22.2.0', '23.0.0', '26.15.1']) assert.equal(explainOldNode(version), null)
 })
