@@ -81,8 +81,12 @@ export function refusal(text: string, allowed: string): InvalidArgumentError {
   return new InvalidArgumentError(advice === null ? allowed : `${allowed} Note that ${advice}.`)
 }
 
-/** Parses a duration to milliseconds. Returns NaN for invalid text. */
+/** Parses a duration to milliseconds. Returns NaN for invalid text. Throws if a number other than 0 has no unit. */
 function durationOf(text: string): number {
+  const number = text.trim()
+  if (/^[\d.]+$/.test(number) && Number(number) > 0) {
+    throw new InvalidArgumentError(`A duration needs a unit, as in ${number}s or ${number}ms.`)
+  }
   try {
     return parseDuration(text)
   } catch {
@@ -98,6 +102,7 @@ function timeOf(text: string): number {
   return isDay ? dateOf(`${day}T${time}${zone}`).getTime() : Number.NaN
 }
 
+/** A number without a unit is refused later, by `expectMeant`, so that a scheduled job still makes its backup. */
 export function parseKeep(text: string): Keep {
-  return { ms: duration(text), text: text.trim() }
+  return { ms: /^\s*\d{1,15}\s*$/.test(text) ? Number(text) : duration(text), text: text.trim() }
 }

@@ -1,7 +1,6 @@
 import { parseAddress } from '../../kafka-client/address.js'
 import { readCommandConfig } from '../../kafka-client/dial-security.js'
 import { shellWord } from '../../kafka-client/failure.js'
-import { parseDuration } from '../../runtime/duration.js'
 import type { Address } from '../../runtime/host-addresses.js'
 import { lookUpAllAddresses } from '../../runtime/node/name-lookups.js'
 import { printable } from '../../runtime/text.js'
@@ -10,6 +9,7 @@ import type { ExaminedClient } from '../../tools/doctor/client.js'
 import { examine } from '../../tools/doctor/examine.js'
 import type { DoctorReport } from '../../tools/doctor/finding.js'
 import { resolveServers } from '../connection/target.js'
+import { duration } from '../flag-values.js'
 import { errorLine } from '../json-errors.js'
 import { say, USAGE_STATUS } from '../output.js'
 import { reportJson, reportText } from './report.js'
@@ -73,8 +73,12 @@ function addressesOf(servers: string): Address[] {
 }
 
 function timeoutOf(text: string): number {
-  const timeoutMs = parseDuration(text, '--timeout')
-  if (timeoutMs >= TIMEOUT_MS_MIN && timeoutMs <= TIMEOUT_MS_MAX) return timeoutMs
+  try {
+    const timeoutMs = duration(text)
+    if (timeoutMs >= TIMEOUT_MS_MIN && timeoutMs <= TIMEOUT_MS_MAX) return timeoutMs
+  } catch (cause) {
+    throw new Error(`--timeout '${text}' is invalid. ${(cause as Error).message}`, { cause })
+  }
   throw new Error(`--timeout '${text}': allowed is 100ms to 1d, such as 30s`)
 }
 

@@ -20,7 +20,7 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     breaks: 'kept backups stay',
     episode: 'mistyped-keep',
     seed: 3,
-    edits: [{ file: 'src/tools/backup/keep.js', find: '&& ms < HOUR_MS', put: '&& false' }],
+    edits: [{ file: 'src/tools/backup/keep.js', find: '.test(text)', put: '.test(text) && false' }],
   },
   {
     name: 'takes --keep 6m as minutes',

@@ -36,7 +36,7 @@ const KEEPS = [
   KEEP_SECOND,
   KEEP_DAY,
   { text: '30m', meantMs: 30 * MINUTE_MS },
-  { text: '7200000', meantMs: 2 * HOUR_MS },
+  { text: '7200000ms', meantMs: 2 * HOUR_MS },
 ]
 const MISTAKEN_KEEPS = [
   { text: '30', meantMs: 30 * DAY_MS },

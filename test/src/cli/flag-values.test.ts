@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { InvalidArgumentError } from 'commander'
-import { integer, position, timeout } from '#src/cli/flag-values.js'
+import { duration, integer, position, timeout } from '#src/cli/flag-values.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
 
 test('times are UTC unless they have a zone, and must exist', () => {
@@ -25,4 +25,9 @@ test('random text gives a usable number or is refused', () => {
       assert.ok(error instanceof InvalidArgumentError, `seed ${random.seed}: '${text}'`)
     }
   }
+})
+
+test('a duration needs a unit, unless it is 0', () => {
+  for (const parse of [timeout, duration]) assert.throws(() => parse('30'), /needs a unit, as in 30s or 30ms/)
+  assert.deepEqual(['0', '30s', '30ms'].map(duration), [0, 30_000, 30])
 })

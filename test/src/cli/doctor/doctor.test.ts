@@ -73,7 +73,8 @@ test('wrong arguments end with status 2', async () => {
   for (const [args, message] of [
     ['kafka.invalid', /allowed is host:port/],
     ['alice:secret@kafka.invalid:9092', /^ottla: '\.\.\.@kafka/],
-    ['kafka.invalid:9092 --timeout 30', /allowed is 100ms to 1d/],
+    ['kafka.invalid:9092 --timeout 30ms', /allowed is 100ms to 1d/],
+    ['kafka.invalid:9092 --timeout 300', /needs a unit, as in 300s/],
     ['kafka.invalid:9092 --command-config missing', /missing: ENOENT/],
   ] as const) {
     const { code, stderr } = await ottla(`ottla doctor ${args}`)

@@ -129,7 +129,7 @@ test('list, verify and prune need no cluster', async () => {
 test('a --keep without a unit deletes nothing', async () => {
   const folder = join(path, 'unitless')
   await ok(`backup ${folder}`)
-  await fails(`backup ${folder} --keep 3`, 1, /the backup is complete, but .* 3 milliseconds; write 3d for days/)
+  await fails(`backup ${folder} --keep 3`, 1, /the backup is complete, but .* 3 needs a unit; write 3d for days/)
   await alone.fails(`backup prune ${folder} --keep 3 -y`, 2, /write 3d/)
   assert.equal((await alone.json(`backup list ${folder}`)).length, 2)
 })
