@@ -1,16 +1,17 @@
 /**
  * The errors that the library exports. Their classes and codes are stable; their messages may change. An invalid
- * argument throws a TypeError or a RangeError instead. Three classes leave `name` as 'Error', because existing programs
- * match on text such as "Error: options: …".
+ * argument throws a TypeError or a RangeError instead.
  */
 
 /** The options of a node are invalid. The message has one line for each problem. */
 export class ConfigError extends Error {
+  override readonly name = 'ConfigError'
   readonly code = 'OTTLA_CONFIG'
 }
 
 /** A node could not start, for example because its port or its data directory is in use. */
 export class StartError extends Error {
+  override readonly name = 'StartError'
   readonly code = 'OTTLA_START'
 }
 
@@ -22,6 +23,7 @@ export class RefusedError extends Error {
 
 /** A call failed because of the state of the cluster, not its arguments. It may have had a partial effect. */
 export class OperationError extends Error {
+  override readonly name = 'OperationError'
   readonly code = 'OTTLA_OPERATION'
 }
 
@@ -39,5 +41,5 @@ export function toStartError(error: unknown): unknown {
   if (!(error instanceof Error) || error instanceof TypeError || error instanceof RangeError) return error
   const { code, syscall } = error as { code?: unknown; syscall?: unknown }
   if (String(code).startsWith('OTTLA_') || syscall !== undefined) return error
-  return Object.assign(new StartError(error.message, { cause: error.cause ?? error }), { name: error.name })
+  return new StartError(error.message, { cause: error.cause ?? error })
 }

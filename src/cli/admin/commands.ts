@@ -349,10 +349,7 @@ function addProfiles(parent: Command, host: Host): void {
     .description('choose the default profile, for commands that name no cluster')
     .option('--none', 'use no profile')
     .action(run(profiles.use))
-  withUnneededYes(parent.command('remove <profile>'))
-    .alias('delete')
-    .description('delete a profile')
-    .action(run(profiles.remove))
+  withUnneededYes(parent.command('remove <profile>')).description('delete a profile').action(run(profiles.remove))
 }
 
 function addCluster(add: (syntax: string) => Command, run: RunTask, runLocally: RunTask): void {

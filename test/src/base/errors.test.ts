@@ -17,6 +17,7 @@ import {
 function is(type: new () => Error, code: string, message: RegExp): (error: Error & { code: string }) => boolean {
   return error => {
     assert.ok(error instanceof type, error.stack)
+    assert.equal(error.name, type.name)
     assert.equal(error.code, code)
     assert.match(error.message, message)
     return true
