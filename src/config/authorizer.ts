@@ -1,4 +1,4 @@
-import { editDistance } from './closest-name.js'
+import { distance as editDistance } from 'fastest-levenshtein'
 import { trimText } from './java-text.js'
 import type { BrokerValues } from './options.js'
 import { type Problem, problem } from './problem.js'

@@ -1,3 +1,4 @@
+import { ipBytes } from './ip-address.js'
 import { splitList } from './values.js'
 
 /** The security protocols, indexed by their id in a broker registration. */
@@ -153,7 +154,6 @@ function endpointConflict(
 
 /** Returns 4 or 6 for an IP address, and null for a host name or a missing host. */
 function ipVersion(host: string | null): 4 | 6 | null {
-  if (host === null) return null
-  if (/^\d{1,3}(\.\d{1,3}){3}$/.test(host) && host.split('.').every(part => Number(part) <= 255)) return 4
-  return host.includes(':') && /^[0-9a-fA-F:.]+(%\w+)?$/.test(host) ? 6 : null
+  const bytes = ipBytes(host ?? '')
+  return bytes && (bytes.length === 4 ? 4 : 6)
 }

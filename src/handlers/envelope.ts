@@ -1,6 +1,6 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { Envelope } from '#protocol/messages/envelope.js'
-import { addressText } from '../peers/address-bytes.js'
+import { ipText } from '../config/ip-address.js'
 import { clusterHandler } from '../request/handler.js'
 import type { RequestContext } from '../request/request-context.js'
 import { decodePrincipal, type Principal } from '../security/principal.js'
@@ -29,7 +29,7 @@ export const envelope = clusterHandler(
     // Copy the data: byte fields are valid only until the first await.
     const data = Buffer.from(request.requestData)
     const principal = readPrincipal(request.requestPrincipal)
-    const clientAddress = addressText(request.clientHostAddress)
+    const clientAddress = ipText(request.clientHostAddress)
     if (clientAddress === null) {
       throw new ApiError(ErrorCode.INVALID_REQUEST, 'Failed to parse client address from the envelope')
     }

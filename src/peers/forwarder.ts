@@ -4,12 +4,12 @@ import { DescribeQuorum } from '#protocol/messages/describe-quorum.js'
 import { Envelope } from '#protocol/messages/envelope.js'
 import { ListPartitionReassignments } from '#protocol/messages/list-partition-reassignments.js'
 import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
+import { ipBytes } from '../config/ip-address.js'
 import { METADATA_TOPIC } from '../metadata/metadata-log.js'
 import type { PublishedWait } from '../metadata/publisher.js'
 import type { Clock, Logger, Millis, Timer } from '../runtime/ports.js'
 import { encodePrincipal } from '../security/principal.js'
 import type { Session } from '../security/session.js'
-import { addressBytes } from './address-bytes.js'
 import type { ControllerChannel } from './controller-channel.js'
 
 /** The header and client of a forwarded request. */
@@ -71,7 +71,7 @@ export class Forwarder {
     const enveloped = {
       requestData: frame.subarray(FRAME_SIZE_BYTES),
       requestPrincipal: encodePrincipal(session.principal),
-      clientHostAddress: addressBytes(session.clientAddress),
+      clientHostAddress: ipBytes(session.clientAddress) ?? Buffer.alloc(4),
     }
     const { errorCode, responseData } = await channel.call(Envelope, enveloped, deadline)
     if (errorCode !== ErrorCode.NONE || responseData === null) throw envelopeError(errorCode as ErrorCode)

@@ -1,5 +1,5 @@
 /** Recognizes unknown arguments of `startBroker`, `startCluster` and `addNode` that ask for a protection. */
-import { editDistance } from '../config/closest-name.js'
+import { distance as editDistance } from 'fastest-levenshtein'
 import { LISTENER_PREFIX } from '../config/listener-options.js'
 import { findMeantConfig, isDefault, wordsOf } from '../config/security/names.js'
 import type { SecurityOptions } from './security-options.js'

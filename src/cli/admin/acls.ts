@@ -1,4 +1,5 @@
 import { unique } from '../../base/lists.js'
+import { canonicalHost } from '../../config/ip-address.js'
 import { isKnownSuperUser, supportsRanges } from '../../kafka-client/admin/access/authorizer-settings.js'
 import { findLockOut } from '../../kafka-client/admin/access/lock-out.js'
 import {
@@ -23,7 +24,6 @@ import {
   PermissionType,
   WILDCARD,
 } from '../../metadata/acl/acl-codes.js'
-import { canonicalHost } from '../../metadata/acl/acl-hosts.js'
 import { findAclMistake, withoutIdlePairs } from '../../security/acl/mistakes.js'
 import type { AdminSession } from './session.js'
 import { counted, table } from './table.js'

@@ -1,5 +1,5 @@
 /** Finds variables that are meant as security configs, but that never become configs because of their prefix. */
-import { editDistance } from '../../config/closest-name.js'
+import { distance as editDistance } from 'fastest-levenshtein'
 import { GUARDS, isDefault, wordsOf } from '../../config/security/names.js'
 import { printable } from '../../runtime/text.js'
 

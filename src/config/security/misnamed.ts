@@ -1,7 +1,8 @@
 /** Finds configs that are meant as security configs, but that the node would ignore because of their names. */
+
+import { distance as editDistance } from 'fastest-levenshtein'
 import { needsAuthentication } from '../binding/open-listeners.js'
 import type { BrokerConfig, NodeConfig } from '../broker-config.js'
-import { editDistance } from '../closest-name.js'
 import { LISTENER_PREFIX, listenersInUse, listenersOf, whyPrefixIsIgnored } from '../listener-options.js'
 import { securityProtocolOf, usesSasl } from '../listeners.js'
 import { findOption } from '../options.js'

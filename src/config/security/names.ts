@@ -1,5 +1,5 @@
 /** Knows the names of the security configs, and recognizes an unknown name that is meant as one of them. */
-import { editDistance } from '../closest-name.js'
+import { distance as editDistance } from 'fastest-levenshtein'
 import { brokerOptions, findOption } from '../options.js'
 
 const SECURITY_CONFIG = new RegExp(

@@ -1,3 +1,4 @@
+import { canonicalHost } from '../../config/ip-address.js'
 import type { Random } from '../../runtime/ports.js'
 
 /** The longest member id that a record can store, because strings in records have a 16-bit length. */
@@ -16,14 +17,5 @@ export function makeMemberId(prefix: string, random: Random): string | null {
  * IPv4 addresses that are mapped to IPv6 become IPv4.
  */
 export function formatClientHost(address: string): string {
-  if (!address.includes(':')) return `/${address}`
-  const plain = address.replace(/%.*$/, '')
-  const mapped = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(plain)
-  if (mapped !== null) return `/${mapped[1]}`
-  const [left = '', right = ''] = plain.split('::')
-  const before = left === '' ? [] : left.split(':')
-  const after = right === '' ? [] : right.split(':')
-  const zeros = plain.includes('::') ? Array<string>(Math.max(0, 8 - before.length - after.length)).fill('0') : []
-  const groups = [...before, ...zeros, ...after].map(group => Number.parseInt(group, 16).toString(16))
-  return `/${groups.join(':')}`
+  return `/${canonicalHost(address)}`
 }

@@ -1,7 +1,8 @@
 import { addCount, entryOf } from '../../base/lists.js'
+import { canonicalHost } from '../../config/ip-address.js'
 import type { AclEntry } from '../image.js'
 import { PatternType, PermissionType, WILDCARD, WILDCARD_PRINCIPAL } from './acl-codes.js'
-import { addressBits, hostText, parseRange, rangeKey } from './acl-hosts.js'
+import { addressBits, parseRange, rangeKey } from './acl-hosts.js'
 
 /** The ACLs of one resource pattern by subject. A subject is a principal together with a host. */
 export type PatternAcls = ReadonlyMap<string, readonly AclEntry[]>
@@ -74,7 +75,7 @@ export class AclIndex {
     const bits = addressBits(address)
     const hosts = [WILDCARD]
     if (bits !== null) {
-      hosts.push(hostText(bits))
+      hosts.push(canonicalHost(address))
       for (const length of this.#rangeLengths.keys()) if (length <= bits.length) hosts.push(rangeKey({ bits, length }))
     }
     return hosts.flatMap(host => [subjectKey(principal, host), subjectKey(WILDCARD_PRINCIPAL, host)])

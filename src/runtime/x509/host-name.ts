@@ -1,3 +1,4 @@
+import { ipBytes } from '../../config/ip-address.js'
 import { type Certificate, EXTENSION, entriesOf } from './certificate.js'
 import { childOf, childrenOf, oidOf } from './der.js'
 import { isMalformed, NAME } from './form.js'
@@ -13,13 +14,9 @@ const BMP_STRING = 0x1e
 /** One label of a host name. Unlike Java, this allows underscores, which container names often have. */
 const LABEL = /^(?!-)[\w*-]{1,63}(?<!-)$/
 
-/** Parses an IP address to its 4 or 16 bytes. Returns null if the text is not an IP address. */
+/** Parses the IP address of a certificate. It has no zone, and no leading zeros, which a resolver reads as octal. */
 export function addressBytes(host: string): Buffer | null {
-  if (/^((25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)\.){4}$/.test(`${host}.`)) return Buffer.from(host.split('.').map(Number))
-  if (!/^[\da-f:.]+$/i.test(host) || !URL.canParse(`tcp://[${host}]`)) return null
-  const halves = new URL(`tcp://[${host}]`).hostname.slice(1, -1).split('::')
-  const [head = '', tail = ''] = halves.map(half => half.replace(/(\w+):?/g, (_, group) => group.padStart(4, '0')))
-  return Buffer.from(head.padEnd(32 - tail.length, '0') + tail, 'hex')
+  return /%|\b0\d+\.|\.0\d/.test(host) ? null : ipBytes(host)
 }
 
 /**

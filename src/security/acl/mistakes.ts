@@ -3,6 +3,7 @@
  * protects nothing. The tools that create ACLs refuse them. CreateAcls does not, because copies must be exact.
  */
 
+import { canonicalHost } from '../../config/ip-address.js'
 import {
   AclOperation,
   AclResourceType,
@@ -12,7 +13,7 @@ import {
   WILDCARD,
   WILDCARD_PRINCIPAL,
 } from '../../metadata/acl/acl-codes.js'
-import { addressBits, canonicalHost, parseRange } from '../../metadata/acl/acl-hosts.js'
+import { addressBits, parseRange } from '../../metadata/acl/acl-hosts.js'
 import type { AclEntry } from '../../metadata/image.js'
 import { abridged } from '../../runtime/text.js'
 import { operationBits, SUPPORTED_OPERATIONS } from './authorizer.js'

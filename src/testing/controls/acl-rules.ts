@@ -1,4 +1,5 @@
 import type { CreateAclsRequest } from '#protocol/messages/create-acls.js'
+import { canonicalHost } from '../../config/ip-address.js'
 import {
   AclOperation,
   AclResourceType,
@@ -6,7 +7,6 @@ import {
   PatternType,
   PermissionType,
 } from '../../metadata/acl/acl-codes.js'
-import { canonicalHost } from '../../metadata/acl/acl-hosts.js'
 import { findAclMistake, withoutIdlePairs } from '../../security/acl/mistakes.js'
 import type { AclOperationName, AclRule } from './control-types.js'
 

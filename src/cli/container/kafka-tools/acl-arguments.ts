@@ -1,5 +1,7 @@
 /** Converts the arguments of kafka-acls to resource patterns and their entries. */
+
 import { unique } from '../../../base/lists.js'
+import { canonicalHost } from '../../../config/ip-address.js'
 import type { Acl, Pattern } from '../../../kafka-client/admin/acls.js'
 import { usage } from '../../../kafka-client/failure.js'
 import {
@@ -13,7 +15,6 @@ import {
   PermissionType,
   WILDCARD,
 } from '../../../metadata/acl/acl-codes.js'
-import { canonicalHost } from '../../../metadata/acl/acl-hosts.js'
 import { hasOperation } from '../../../security/acl/mistakes.js'
 import { parseOperation, ROLES } from '../../admin/acls.js'
 import type { ToolArguments } from './tool.js'

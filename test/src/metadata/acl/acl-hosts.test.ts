@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { BlockList, isIPv6, SocketAddress } from 'node:net'
 import { test } from 'node:test'
-import { addressBits, hostText, parseRange, rangeKey } from '#src/metadata/acl/acl-hosts.js'
-import { addressText } from '#src/peers/address-bytes.js'
+import { canonicalHost, ipText } from '#src/config/ip-address.js'
+import { addressBits, parseRange, rangeKey } from '#src/metadata/acl/acl-hosts.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 
 test('ranges contain the same addresses as those of Node.js', () => {
@@ -13,7 +13,7 @@ test('ranges contain the same addresses as those of Node.js', () => {
       ['ipv6', 16],
     ] as const)
     const bytes = random.bytes(size).map(byte => (random.below(2) === 0 ? 0 : byte % 254))
-    const shortText = () => new SocketAddress({ address: addressText(bytes)!, family }).address
+    const shortText = () => new SocketAddress({ address: ipText(bytes)!, family }).address
     const length = random.below(size * 8 + 1)
     const list = new BlockList()
     list.addSubnet(shortText(), length, family)
@@ -21,8 +21,8 @@ test('ranges contain the same addresses as those of Node.js', () => {
     bytes[random.below(size)]! ^= 1 << random.below(8)
     const bits = addressBits(shortText())!
     assert(typeof range !== 'string', `seed ${random.seed}: ${range}`)
-    const found = [rangeKey({ bits, length }) === rangeKey(range), hostText(bits)]
-    assert.deepEqual(found, [list.check(shortText(), family), addressText(bytes)], `seed ${random.seed}`)
+    const found = [rangeKey({ bits, length }) === rangeKey(range), canonicalHost(shortText())]
+    assert.deepEqual(found, [list.check(shortText(), family), ipText(bytes)], `seed ${random.seed}`)
   }
 })
 

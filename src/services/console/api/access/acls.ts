@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { ErrorCode } from '#protocol/errors.js'
 import { HttpError } from '../../../../base/http.js'
+import { canonicalHost } from '../../../../config/ip-address.js'
 import { isKnownSuperUser, supportsRanges } from '../../../../kafka-client/admin/access/authorizer-settings.js'
 import { findLockOut } from '../../../../kafka-client/admin/access/lock-out.js'
 import {
@@ -16,7 +17,6 @@ import {
 import type { Client } from '../../../../kafka-client/client.js'
 import { Failure, hasCode } from '../../../../kafka-client/failure.js'
 import { AclOperation, AclResourceType, PatternType, PermissionType } from '../../../../metadata/acl/acl-codes.js'
-import { canonicalHost } from '../../../../metadata/acl/acl-hosts.js'
 import { findAclMistake } from '../../../../security/acl/mistakes.js'
 import type { HttpRequest } from '../../../http/route.js'
 import type { ConsoleContext } from '../../route.js'
