@@ -39,6 +39,20 @@ export function sizeText(bytes: number): string {
   return power === 0 ? `${bytes} B` : `${(bytes / 1024 ** power).toFixed(1)} ${'KMGTP'[power - 1]}iB`
 }
 
+/** The shortest duration that is shown in a unit, the length of the unit, and its name. */
+const TIME_UNITS = [
+  [72 * 3_600_000, 86_400_000, 'day'],
+  [120 * 60_000, 3_600_000, 'hour'],
+  [60_000, 60_000, 'minute'],
+] as const
+
+/** Formats a duration, such as '0.4 seconds', '45 minutes' or '3.5 hours'. It rounds down. */
+export function durationText(ms: number): string {
+  const [, unitMs, unit] = TIME_UNITS.find(([fromMs]) => ms >= fromMs) ?? [0, 1000, 'second']
+  const tenths = Math.floor((ms * 10) / unitMs)
+  return counted(tenths < 100 ? tenths / 10 : Math.floor(tenths / 10), unit)
+}
+
 /** Quotes a name for a shell command that the user may paste. Names of groups can contain any character. */
 export function shellWord(name: string): string {
   return /^[\w.:@/+=,-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`

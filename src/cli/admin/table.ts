@@ -1,7 +1,7 @@
 import { dateOf } from '../../runtime/node/real-time.js'
 import { printable } from '../../runtime/text.js'
 
-export { counted, sizeText } from '../../runtime/text.js'
+export { counted, durationText, sizeText } from '../../runtime/text.js'
 
 export type Cell = string | number | null | readonly (string | number)[]
 /** Maps each column heading to a function that returns the column's cell for a row. */
@@ -29,12 +29,6 @@ export function table<Row>(rows: readonly Row[], columns: Columns<Row>): string[
 
 function cellText(cell: Cell): string {
   return printable(String(cell ?? '')) || '-'
-}
-
-/** Formats a duration, such as '45 s', '12 min' or '3.5 h'. */
-export function durationText(ms: number): string {
-  if (ms < 120_000) return `${Math.round(ms / 1000)} s`
-  return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${(ms / 3_600_000).toFixed(1)} h`
 }
 
 /** Formats a timestamp as an ISO time, or as a number if it is negative or too large for a date. */

@@ -28,7 +28,6 @@ export interface TierFlags {
 }
 
 const POLL_MS = 50
-const DAY_MS = 86_400_000
 
 /** Reads the local and remote state of each partition of the tiered topics. The keys are partition names. */
 export async function readTiers(
@@ -111,6 +110,6 @@ function retentionSentences(tiering: TopicTiering): string {
 }
 
 function retentionText({ ms, bytes }: RetentionLimits): string {
-  const time = ms === null ? [] : [ms >= 2 * DAY_MS ? `${Number((ms / DAY_MS).toFixed(1))} d` : durationText(ms)]
+  const time = ms === null ? [] : [durationText(ms)]
   return [...time, ...(bytes === null ? [] : [`${sizeText(bytes)} for each partition`])].join(' or ') || 'unlimited'
 }

@@ -8,11 +8,11 @@ import { PeerError } from '../../peers/peer.js'
 import type { Address } from '../../runtime/host-addresses.js'
 import { withTimeout } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
-import { nodesText } from '../../runtime/text.js'
+import { durationText, nodesText } from '../../runtime/text.js'
 import type { VisitedBroker } from './advertised.js'
 import type { Visit } from './client.js'
 import type { BrokerLink } from './connect.js'
-import { ageText, type Finding, newWarning, type Subject, sentenceStart, subjectsOfNode } from './finding.js'
+import { type Finding, newWarning, type Subject, sentenceStart, subjectsOfNode } from './finding.js'
 import type { ReplicaOverview } from './partitions.js'
 import { probe } from './probe.js'
 import type { ExaminedQuorum } from './quorum.js'
@@ -122,7 +122,7 @@ function explain(state: AbsentNode['state'], nodes: readonly AbsentNode[]) {
     }
   }
   const { silentMs } = nodes[0]!
-  const since = !isOne ? 'are down' : silentMs === undefined ? 'is down' : `has been down for ${ageText(silentMs)}`
+  const since = !isOne ? 'are down' : silentMs === undefined ? 'is down' : `has been down for ${durationText(silentMs)}`
   return {
     problem: `${subject} ${since}.`,
     fix:

@@ -5,8 +5,8 @@ import { Survey } from '../../kafka-client/admin/survey.js'
 import type { Client } from '../../kafka-client/client.js'
 import { shellWord } from '../../kafka-client/failure.js'
 import type { Millis } from '../../runtime/ports.js'
-import { abridged, counted } from '../../runtime/text.js'
-import { ageText, CheckSkipped, type Examined, type Finding, firstFew, newWarning } from './finding.js'
+import { abridged, counted, durationText } from '../../runtime/text.js'
+import { CheckSkipped, type Examined, type Finding, firstFew, newWarning } from './finding.js'
 
 /** Reports overdue backups. Having no backup is not a finding, because many clusters need none. */
 export async function examineBackups(client: Client, nowMs: Millis, scope: string): Promise<Examined> {
@@ -14,7 +14,7 @@ export async function examineBackups(client: Client, nowMs: Millis, scope: strin
   const backups = await recordedBackups(survey, await listGroups(survey), nowMs)
   if (backups.length === 0 && survey.gaps.length > 0) throw new CheckSkipped(survey.gaps.join(' '))
   const texts = backups.map(({ name, ageMs, problems }) => {
-    return `${name} ${ageText(ageMs)} ago${problems > 0 ? ` with ${counted(problems, 'problem')}` : ''}`
+    return `${name} ${durationText(ageMs)} ago${problems > 0 ? ` with ${counted(problems, 'problem')}` : ''}`
   })
   const none = scope === '' ? 'none is recorded; ottla backup DESTINATION makes one' : `no backup${scope}`
   return {
@@ -25,7 +25,7 @@ export async function examineBackups(client: Client, nowMs: Millis, scope: strin
 
 function oldBackup({ name, destination, ageMs }: RecordedBackup): Finding {
   return newWarning('backup-old', {
-    problem: `The backup ${name} to ${destination} was last completed ${ageText(ageMs)} ago.`,
+    problem: `The backup ${name} to ${destination} was last completed ${durationText(ageMs)} ago.`,
     fix:
       'Find out why the job that runs ottla backup has stopped or fails. This warning ends by itself after ' +
       `7 days, or offsets.retention.minutes if you set it. If the backup is no longer needed, run: ottla groups delete ${shellWord(backupGroupOf(name))}`,

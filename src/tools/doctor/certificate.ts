@@ -3,7 +3,8 @@ import { shellWord } from '../../kafka-client/failure.js'
 import { type Address, addressText } from '../../runtime/host-addresses.js'
 import { dateOf } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
-import { ageText, type Finding, newError, type Step } from './finding.js'
+import { durationText } from '../../runtime/text.js'
+import { type Finding, newError, type Step } from './finding.js'
 
 /** Warn 14 days before a certificate expires. For a short-lived one, warn only in the last 10% of its validity. */
 const NOTICE_MS = 14 * 86_400_000
@@ -22,7 +23,7 @@ export function datesFinding(
   const state =
     now < from
       ? `is not valid before ${certificate.validFrom}`
-      : `${now > until ? 'expired' : `expires in ${ageText(until - now)},`} on ${certificate.validTo}`
+      : `${now > until ? 'expired' : `expires in ${durationText(until - now)},`} on ${certificate.validTo}`
   const problem = `The certificate of ${holder} ${state}.`
   const isValid = now >= from && now <= until
   const more = isValid ? 'From then on, clients cannot connect.' : `The time here is ${dateOf(now).toUTCString()}.`

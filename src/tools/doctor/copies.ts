@@ -5,8 +5,8 @@ import { Survey } from '../../kafka-client/admin/survey.js'
 import type { Client } from '../../kafka-client/client.js'
 import { findTopics } from '../../kafka-client/partitions.js'
 import type { Millis } from '../../runtime/ports.js'
-import { abridged, counted } from '../../runtime/text.js'
-import { ageText, CheckSkipped, type Examined, type Finding, firstFew, newError, newWarning } from './finding.js'
+import { abridged, counted, durationText } from '../../runtime/text.js'
+import { CheckSkipped, type Examined, type Finding, firstFew, newError, newWarning } from './finding.js'
 
 /** Checks the mirrors that write to this cluster, and looks for unfinished restores and promotions. */
 export async function examineCopies(client: Client, nowMs: Millis, scope: string): Promise<Examined> {
@@ -43,7 +43,9 @@ function judgeMirror(mirror: RecordedMirror): Finding[] {
 }
 
 function silentMirror({ name, mark, lagMs }: RecordedMirror): Finding {
-  const lag = mark?.isFirstCopy ? 'Its first copy is unfinished' : `It is ${ageText(lagMs ?? 0)} behind ${mark?.source}`
+  const lag = mark?.isFirstCopy
+    ? 'Its first copy is unfinished'
+    : `It is ${durationText(lagMs ?? 0)} behind ${mark?.source}`
   return newWarning('mirror-silent', {
     problem: `The mirror ${name} does not run, or cannot reach this cluster.${mark === null ? '' : ` ${lag}.`}`,
     fix:
@@ -54,7 +56,7 @@ function silentMirror({ name, mark, lagMs }: RecordedMirror): Finding {
 
 function laggingMirror({ name, mark, lagMs }: RecordedMirror): Finding {
   const { source, lagRecords, isSourceUnreachable } = mark!
-  const [age, records] = [ageText(lagMs!), counted(lagRecords, 'record')]
+  const [age, records] = [durationText(lagMs!), counted(lagRecords, 'record')]
   const commands = [buildMirrorCommand('status', name)]
   if (isSourceUnreachable) {
     return newWarning('mirror-behind', {

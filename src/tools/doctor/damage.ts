@@ -5,8 +5,8 @@ import { groupBy, sortedBy, sum, unique } from '../../base/lists.js'
 import { shellWord } from '../../kafka-client/failure.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
 import { addRange } from '../../repair/offset-ranges.js'
-import { abridged, counted, nodesText } from '../../runtime/text.js'
-import { ageText, CheckSkipped, type Examined, type Finding, firstFew, newError, newWarning } from './finding.js'
+import { abridged, counted, durationText, nodesText } from '../../runtime/text.js'
+import { CheckSkipped, type Examined, type Finding, firstFew, newError, newWarning } from './finding.js'
 
 export type Damage = ScrubStatus['damaged'][number] & { readonly node: number }
 export type Repair = ScrubStatus['repairs'][number] & { readonly node: number }
@@ -34,7 +34,7 @@ export function examineIntegrity(all: ReadonlyMap<number, ScrubStatus | null>, n
   const details = [
     counted(sum(statuses.map(({ damagedCount }) => damagedCount)), 'damaged replica'),
     counted(sum(statuses.map(({ repairCount }) => repairCount)), 'repair'),
-    oldestPassMs < 0 ? 'no full scrub yet' : `last full scrub ${ageText(Math.max(0, nowMs - oldestPassMs))} ago`,
+    oldestPassMs < 0 ? 'no full scrub yet' : `last full scrub ${durationText(Math.max(0, nowMs - oldestPassMs))} ago`,
     ...(others.length > 0 ? [`${nodesText(others)} cannot scrub`] : []),
   ]
   return { detail: details.join(', '), findings }
@@ -115,7 +115,7 @@ function* brokerFindings(node: number, status: ScrubStatus, nowMs: number): Gene
   const { clockSkewMs, isExpirySuspended } = status
   const isSkewed = Math.abs(clockSkewMs) > SKEW_MS_MAX
   if (isSkewed || isExpirySuspended) {
-    const skew = `${ageText(Math.abs(clockSkewMs))} ${clockSkewMs > 0 ? 'ahead of' : 'behind'} the other brokers`
+    const skew = `${durationText(Math.abs(clockSkewMs))} ${clockSkewMs > 0 ? 'ahead of' : 'behind'} the other brokers`
     const effect = isExpirySuspended ? ' The broker deletes and expires nothing by time, so its logs grow.' : ''
     yield newWarning('clock-skew', {
       problem: `The clock of node ${node} is ${isSkewed ? skew : 'not confirmed by other brokers'}.${effect}`,

@@ -1,5 +1,4 @@
 import type { Location } from '../../planner/goal.js'
-import { counted } from '../../runtime/text.js'
 
 /** The ids of all findings. Users' scripts rely on them, and docs/operate/doctor.md explains each. */
 export const FINDING_IDS = [
@@ -225,12 +224,4 @@ export function firstFew<T>(items: readonly T[]): T[] {
 
 export function sentenceStart(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1)
-}
-
-export function ageText(ageMs: number): string {
-  const minutes = Math.floor(ageMs / 60_000)
-  if (minutes === 0) return counted(Math.floor(ageMs / 1000), 'second')
-  if (minutes < 120) return counted(minutes, 'minute')
-  const hours = Math.floor(minutes / 60)
-  return hours < 72 ? counted(hours, 'hour') : counted(Math.floor(hours / 24), 'day')
 }

@@ -2,8 +2,8 @@
 
 import type { NodeLoginsReport } from '#protocol/ottla/node-logins-tag.js'
 import { ascending, groupBy, sortedBy, unique } from '../../base/lists.js'
-import { abridged, nodesText, printable } from '../../runtime/text.js'
-import { ageText, type Finding, newWarning, type Subject, sentenceStart, subjectsOfNode } from './finding.js'
+import { abridged, durationText, nodesText, printable } from '../../runtime/text.js'
+import { type Finding, newWarning, type Subject, sentenceStart, subjectsOfNode } from './finding.js'
 
 /** Reports what running nodes say about themselves. Nodes with the same problem share a finding. */
 export function lockoutFindings(reports: readonly NodeLoginsReport[]): Finding[] {
@@ -59,7 +59,7 @@ export function refusalFinding(id: number, reports: readonly NodeLoginsReport[],
   }
   return newWarning('node-login-failed', {
     problem:
-      `Node ${id} cannot join the cluster, because its login is refused. Node ${by} refused it ${ageText(ageMs)} ago, ` +
+      `Node ${id} cannot join the cluster, because its login is refused. Node ${by} refused it ${durationText(ageMs)} ago, ` +
       `from ${address} on listener ${listener}: ${printable(reason)}.`,
     fix:
       `Put credentials that the other nodes accept into the sasl.jaas.config of that listener on node ${id}, and ` +

@@ -16,11 +16,11 @@ import {
 import { type Address, addressText } from '../../runtime/host-addresses.js'
 import { withTimeout } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
-import { nodesText } from '../../runtime/text.js'
+import { durationText, nodesText } from '../../runtime/text.js'
 import { type VisitedBroker, visitBroker } from './advertised.js'
 import type { Visit } from './client.js'
 import { type BrokerLink, connect } from './connect.js'
-import { ageText, type Finding, firstFew, newWarning, sentenceStart, subjectsOfNode } from './finding.js'
+import { type Finding, firstFew, newWarning, sentenceStart, subjectsOfNode } from './finding.js'
 
 /** How long to wait for a broker that is known to be sick. A few full timeouts would use up the examination's time. */
 const SICK_WAIT_MS: Millis = 1000
@@ -129,7 +129,7 @@ export function demotionFinding(demotion: Demotion, state: 'responding' | 'silen
   const places = suspectsDisk ? [disks, network] : [network, disks]
   const effect =
     'it has left the ISRs that can spare it. If the fault lasts, it hands over each leadership that can move without loss'
-  const healthy = holdMs === 0 ? 'is healthy' : `has been healthy for ${ageText(holdMs)}`
+  const healthy = holdMs === 0 ? 'is healthy' : `has been healthy for ${durationText(holdMs)}`
   const look = state === 'responding' ? 'Read the log' : 'Check the machine and the process'
   const evidenceText = sentenceStart(firstFew(describeEvidence(demotion, 'node')).join('; '))
   return newWarning('broker-sick', {
@@ -159,7 +159,7 @@ export function* delayedDemotionFindings(brokers: readonly ConfigLayers[]): Gene
     yield newWarning('demotion-delayed', {
       problem:
         `${setting} is set on ${nodesText(same.map(({ nodeId }) => nodeId))}, so a sick broker may hold up writes for ` +
-        `that long instead of ${ageText(usualMs)}.`,
+        `that long instead of ${durationText(usualMs)}.`,
       fix: 'If you do not need this value, remove it. To keep only the timeouts of Kafka, turn demotion off:',
       commands: [`ottla configs set --cluster ${SICK_TIMEOUT_OPTION}=0`],
     })

@@ -18,8 +18,8 @@ import { shellWord } from '../../kafka-client/failure.js'
 import { fetchedBatches, fetchFromLeader, LATEST } from '../../kafka-client/leader-requests.js'
 import { findTopics, nameOf, type PartitionInfo } from '../../kafka-client/partitions.js'
 import type { Millis } from '../../runtime/ports.js'
-import { abridged, counted } from '../../runtime/text.js'
-import { ageText, type Examined, type Finding, firstFew, newWarning } from './finding.js'
+import { abridged, counted, durationText } from '../../runtime/text.js'
+import { type Examined, type Finding, firstFew, newWarning } from './finding.js'
 
 /** A partition in which a group has not committed old records. */
 interface Backlog extends PartitionInfo {
@@ -146,8 +146,8 @@ function stuckGroup(stuck: readonly Suspect[], nowMs: Millis, watchMs: Millis): 
   return newWarning('stuck-consumer', {
     problem:
       `Group '${group.group}' is stuck or slow in ${abridged(stuck.map(nameOf))}. Its oldest uncommitted record in ` +
-      `${nameOf(first)} has the offset ${next.offset} and is ${ageText(nowMs - next.timeMs)} old. The lag there is ` +
-      `${first.lag}, and the group committed nothing new in the ${ageText(watchMs)} for which the doctor watched.`,
+      `${nameOf(first)} has the offset ${next.offset} and is ${durationText(nowMs - next.timeMs)} old. The lag there is ` +
+      `${first.lag}, and the group committed nothing new in the ${durationText(watchMs)} for which the doctor watched.`,
     fix:
       `Read the log of the consumer with the client id '${member.clientId}', which connects from ${member.host}. ` +
       'If it works through a long batch, wait. Otherwise it hangs or fails on this record or a later one:',

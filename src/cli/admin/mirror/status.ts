@@ -36,7 +36,7 @@ export function noMirror({ client }: AdminSession): Failure {
 export function summarizeStatus({ name, state, partitions, lagRecords, lagMs, problems }: MirrorStatus): string {
   // Without contact to the source, nobody knows how many records it has got since.
   const records = counted(lagRecords, 'record') + (state in TROUBLES ? ' at the last contact' : '')
-  const lag = [counted(partitions.length, 'partition'), `lag ${records} (${lagText(lagMs)} behind)`]
+  const lag = [counted(partitions.length, 'partition'), `lag ${records} (${durationText(lagMs)} behind)`]
   const parts = [
     state,
     ...(partitions.length > 0 ? lag : []),
@@ -64,7 +64,7 @@ function topicTable(partitions: readonly PartitionStatus[]): string[] {
     PARTITIONS: some => some.length,
     STOPPED: some => some.filter(({ stopped }) => stopped !== null).length,
     LAG: some => sum(some.map(({ lagRecords }) => lagRecords)),
-    BEHIND: some => lagText(some.reduce((most, { lagMs }) => Math.max(most, lagMs), 0)),
+    BEHIND: some => durationText(some.reduce((most, { lagMs }) => Math.max(most, lagMs), 0)),
   })
 }
 
@@ -75,11 +75,7 @@ function partitionTable(partitions: readonly PartitionStatus[]): string[] {
     END: one => one.endOffset,
     'SOURCE-END': one => one.sourceEndOffset,
     LAG: one => one.lagRecords,
-    BEHIND: one => lagText(one.lagMs),
+    BEHIND: one => durationText(one.lagMs),
     STOPPED: one => one.stopped,
   })
-}
-
-function lagText(ms: number): string {
-  return ms < 10_000 ? `${(ms / 1000).toFixed(1)} s` : durationText(ms)
 }

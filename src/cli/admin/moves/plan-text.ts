@@ -6,7 +6,7 @@ import { copiedBytes } from '../../../planner/outcome.js'
 import { copiesOf } from '../../../planner/schedule.js'
 import type { MoveProgress } from '../../../tools/balance/progress.js'
 import type { Summary } from '../../../tools/balance/summary.js'
-import { counted, sizeText, table } from '../table.js'
+import { counted, durationText, sizeText, table } from '../table.js'
 
 const SHOWN_MOVES_MAX = 10
 
@@ -16,7 +16,10 @@ export function planLines(summary: Summary, throttle: number | null): string[] {
   if (moves.length === 0) return waiting
   const reorders = moves.filter(({ from, to }) => to.length === from.length).filter(one => copiesOf(one).length === 0)
   const share = reorders.length > 0 ? ` (${reorders.length} only of the preferred leader)` : ''
-  const pace = throttle === null ? 'without a throttle' : `about ${timeText(estimatedMs!)} at ${sizeText(throttle)}/s`
+  const pace =
+    throttle === null
+      ? 'without a throttle'
+      : `about ${durationText(Math.max(estimatedMs!, 1000))} at ${sizeText(throttle)}/s`
   const copy = summary.copiedBytes > 0 ? `${sizeText(summary.copiedBytes)} to copy, ${pace}` : 'nothing to copy'
   return [
     ...moveLines(moves),
@@ -64,13 +67,6 @@ export function progressText(progress: MoveProgress): string {
   const parts = [`${doneMoves} of ${counted(totalMoves, 'move')} done`, `${runningMoves} running`]
   if (totalBytes > 0) parts.push(`${sizeText(copied)} of ${sizeText(totalBytes)}`)
   if (totalBytes > 0 && bytesPerSecond !== null) parts.push(`${sizeText(bytesPerSecond)}/s`)
-  if (remainingMs !== null) parts.push(`${timeText(remainingMs)} left`)
+  if (remainingMs !== null) parts.push(`${durationText(Math.max(remainingMs, 1000))} left`)
   return parts.join(', ')
-}
-
-function timeText(ms: number): string {
-  const seconds = Math.max(Math.ceil(ms / 1000), 1)
-  const minutes = Math.round(seconds / 60)
-  if (seconds < 100) return `${seconds} s`
-  return minutes < 100 ? `${minutes} min` : `${Math.floor(minutes / 60)} h ${minutes % 60} min`
 }

@@ -44,10 +44,10 @@ test('list and describe show both tiers, and what waits while the store fails', 
 
 test('tiering is turned on with a summary of the retentions, and off only with consent', async () => {
   const { stderr } = await run('topics create lazy --tiered -c retention.ms=365d')
-  assert.match(stderr, /Local retention: 365 d. Total retention: 365 d. To save disk space/)
+  assert.match(stderr, /Local retention: 365 days. Total retention: 365 days. To save disk space/)
   assert.equal(
     await ok('topics alter lazy --local-retention 90min --local-retention 10GiB'),
-    'Topic lazy is tiered. Local retention: 90 min or 10.0 GiB for each partition. Total retention: 365 d.\n',
+    'Topic lazy is tiered. Local retention: 90 minutes or 10.0 GiB for each partition. Total retention: 365 days.\n',
   )
   await ok('topics alter plain --tiered --dry-run')
   assert.deepEqual((await json('topics describe plain'))[0].config, {})

@@ -25,7 +25,7 @@ test('a fenced node that still answers is cut off, and once it is killed it is d
   kafka.partition([1], [2])
   await expectOnlyCause(/^Node 2 runs, but does not reach the active controller\.$/)
   second.kill()
-  await expectOnlyCause(/^Node 2 has been down for \d+ seconds?\.$/)
+  await expectOnlyCause(/^Node 2 has been down for [\d.]+ seconds?\.$/)
 })
 
 test('a controller that has just lost its majority is no quorum, and gets no commands', async context => {

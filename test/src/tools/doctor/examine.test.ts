@@ -96,7 +96,7 @@ test('a stopped broker leaves partitions offline, blocked and under-replicated u
     ['broker-down', 'min-isr'],
   )
   const [{ problem, consequences, steps }] = report.causes as [Cause]
-  assert.match(problem, /^Node 2 has been down for \d+ seconds?\.$/)
+  assert.match(problem, /^Node 2 has been down for [\d.]+ seconds?\.$/)
   assert.deepEqual(consequences, [
     'Reads and writes fail in 1 partition without a leader: alone-0.',
     'Writes with acks=all fail in 1 partition with too few replicas in sync: strict-0.',

@@ -41,7 +41,7 @@ export const CASES: Readonly<Record<string, (address: string) => Promise<void>>>
     assert.match(await ok('transactions'), /^idle +Empty +- +0 .*^slow +Ongoing +\d+ s +1 /ms)
     assert.deepEqual([await ids('--state open'), await ids('--state empty')], [['slow'], ['idle']])
     assert.deepEqual([await ids('--longer-than 0s'), await ids('--longer-than 1h')], [['slow'], []])
-    assert.match(await ok('transactions describe slow'), /Ongoing, open for .*timeout 60 s.*partitions: slow-0\n$/s)
+    assert.match(await ok('transactions describe slow'), /Ongoing, open for .*timeout 1 minute.*partitions: slow-0\n$/s)
     await fails('transactions describe slov', 1, /does not exist. Did you mean 'slow'/)
     assert.equal(await ok('transactions hanging slow'), 'No transaction hangs in 1 partition.\n')
     await fails('transactions abort --topic slow -p 0 --start-offset 0 --yes', 1, /does not hang.*abort slow\n/)
