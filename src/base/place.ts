@@ -64,16 +64,24 @@ export class Place {
   }
 
   /** Checks that the value is an integer in the range. Returns null for undefined. */
-  integer(value: unknown, min: number, max = Infinity): number | null {
+  integer(given: unknown, min: number, max = Infinity): number | null {
+    const value = this.#unquoted(given)
     if (value === undefined) return null
     if (typeof value === 'number' && Number.isSafeInteger(value) && value >= min && value <= max) return value
     throw this.error(`expected an integer ${max === Infinity ? `of at least ${min}` : `from ${min} to ${max}`}`)
   }
 
   /** Checks that the value is a boolean. Returns false for undefined. */
-  flag(value: unknown = false): boolean {
+  flag(given: unknown = false): boolean {
+    const value = this.#unquoted(given)
     if (typeof value !== 'boolean') throw this.error('expected true or false')
     return value
+  }
+
+  /** In a file, an integer or a boolean may be in quotes, as templates write them. */
+  #unquoted(value: unknown): unknown {
+    const isQuoted = this.#locate !== null && typeof value === 'string' && /^(true|false|0|-?[1-9]\d*)$/.test(value)
+    return isQuoted ? JSON.parse(value) : value
   }
 }
 

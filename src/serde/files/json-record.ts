@@ -230,7 +230,7 @@ function field<T>(members: Members, name: string, read: (json: string) => T): T 
 }
 
 function readInteger(json: string): number {
-  const number = Number(json)
+  const number = Number(json.replace(/^"(\d+)"$/, '$1'))
   if (Number.isInteger(number) && number >= 0 && number <= INT32_MAX) return number
   throw new FormatError(`expected an integer from 0 to ${INT32_MAX}`)
 }

@@ -105,9 +105,9 @@ function usersOf(given: unknown, place: Place): SeedUser[] {
 }
 
 function ruleOf(given: unknown, place: Place): SeedAcl[] {
-  const rule = place.fields(given, RULE_FIELDS)
+  const rule = { ...place.fields(given, RULE_FIELDS) }
   for (const [field, value] of Object.entries(rule)) {
-    if (field === 'cluster' || field === 'force') place.at(field).flag(value)
+    if (field === 'cluster' || field === 'force') rule[field] = place.at(field).flag(value)
     else for (const name of [value].flat()) expectName(name, place.at(field))
   }
   const range = typeof rule.host === 'string' && rule.host.includes('/') ? parseRange(rule.host) : null

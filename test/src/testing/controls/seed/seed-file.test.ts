@@ -126,3 +126,17 @@ test('YAML keeps the digits of numbers, or refuses them', async () => {
 test('a file in a code page of Windows is refused', async () => {
   await assert.rejects(parseSeedFile('s.yaml', Buffer.from('records: { t: [5 \x80] }', 'latin1')), /as UTF-8/)
 })
+
+test('integers and booleans may be in quotes', async () => {
+  const seed = (quote: (value: number | boolean) => unknown) => ({
+    topics: { a: quote(2), b: { partitions: quote(3), replicationFactor: quote(1) } },
+    records: {
+      a: { allowExpiry: quote(true), repartition: quote(false), records: [{ value: 'x', partition: quote(1) }] },
+    },
+    acls: [{ user: 'u', allow: 'read', topic: 'a', cluster: quote(false) }],
+  })
+  for (const file of ['s.yaml', 's.json']) {
+    const quoted = await parse(JSON.stringify(seed(String)), file)
+    assert.deepEqual(quoted, await parse(JSON.stringify(seed(value => value)), file))
+  }
+})
