@@ -62,7 +62,7 @@ export function expectedBytes({ logical }: AvroLayout): string {
     case 'uuid':
       return EXPECTED_UUID
     case 'opaque':
-      return 'expected {"hex": "..."}, because this logical type cannot be written as a number'
+      return `the schema's logical type is unusable: ${logical.cause}. Correct the schema, or write {"hex": "..."}`
     default:
       return 'expected {"text": "..."}, {"hex": "..."}, or a string with a character up to \\u00ff for each byte'
   }

@@ -18,7 +18,8 @@ export interface DecimalType extends Decimal {
 export type LogicalType =
   | TimeType
   | DecimalType
-  | { readonly name: 'big-decimal' | 'variable-decimal' | 'duration' | 'uuid' | 'opaque' }
+  | { readonly name: 'big-decimal' | 'variable-decimal' | 'duration' | 'uuid' }
+  | { readonly name: 'opaque'; readonly cause: string }
 
 /** The time types, keyed by the Avro type and the `logicalType` or `connect.name`. */
 const TIME_TYPES: Readonly<Record<string, TimeType>> = {
@@ -55,12 +56,16 @@ export function findLogicalType(type: AvroType): LogicalType | undefined {
     case 'fixed': {
       const size = type.kind === 'fixed' ? type.size : undefined
       if (name === 'uuid' && size === 16) return { name }
-      if (name === 'duration') return { name: size === 12 ? name : 'opaque' }
-      if (name === 'big-decimal') return { name: size === undefined ? name : 'opaque' }
-      if (name === 'decimal') return convertible(decimalType(type), size)
+      if (name === 'duration') return size === 12 ? { name } : opaque('a duration needs a fixed type of size 12')
+      if (name === 'big-decimal') return size === undefined ? { name } : opaque('a big-decimal needs the type bytes')
+      if (name === 'decimal') {
+        const decimal = decimalType(type)
+        return decimal === undefined ? opaque(describeInvalidDecimal(type.properties)) : convertible(decimal, size)
+      }
       if (connectName !== 'org.apache.kafka.connect.data.Decimal' || size !== undefined) return undefined
       const scale = textOf(memberOf(type.properties, 'connect.parameters'), 'scale') ?? ''
-      return convertible(/^\d+$/.test(scale) ? { precision: DECIMAL_DIGITS_MAX, scale: Number(scale) } : undefined)
+      if (!/^\d+$/.test(scale)) return opaque('"connect.parameters" needs a "scale" in quotes, such as "2"')
+      return convertible({ precision: DECIMAL_DIGITS_MAX, scale: Number(scale) })
     }
     case 'record': {
       if (connectName !== 'io.debezium.data.VariableScaleDecimal') return undefined
@@ -72,8 +77,20 @@ export function findLogicalType(type: AvroType): LogicalType | undefined {
   }
 }
 
-function convertible(decimal: Decimal | undefined, size = 0): LogicalType {
-  if (decimal === undefined || Math.max(decimal.scale, size) > DECIMAL_DIGITS_MAX) return { name: 'opaque' }
+function opaque(cause: string): LogicalType {
+  return { name: 'opaque', cause }
+}
+
+function describeInvalidDecimal(properties: ReadonlyMap<string, unknown>): string {
+  const quoted = ['precision', 'scale'].find(name => typeof properties.get(name) === 'string')
+  return quoted === undefined
+    ? 'a decimal needs a "precision" of at least 1 that fits its size, and a "scale" from 0 to the precision'
+    : `"${quoted}" must be a number without quotes`
+}
+
+function convertible(decimal: Decimal, size = 0): LogicalType {
+  if (Math.max(decimal.scale, size) > DECIMAL_DIGITS_MAX)
+    return opaque(`its scale or size exceeds ${DECIMAL_DIGITS_MAX}`)
   const precision = Math.min(decimal.precision, DECIMAL_DIGITS_MAX)
   return { name: 'decimal', precision, scale: decimal.scale, limit: 10n ** BigInt(precision) }
 }

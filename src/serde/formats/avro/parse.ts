@@ -234,6 +234,7 @@ function readSymbols(json: JsonMap): Pick<EnumType, 'symbols' | 'indexes' | 'def
 
 function readSize(json: JsonMap): number {
   const size = json.get('size')
+  if (typeof size === 'string') fail('Invalid or no size; write "size" as a number without quotes', json)
   return size instanceof JsonNumber && size.fits(32) && size.value >= 0 ? size.value : fail('Invalid or no size', json)
 }
 

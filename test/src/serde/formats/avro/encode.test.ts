@@ -223,3 +223,12 @@ test('in a union like the data of CloudEvents, a wrapper or a default chooses by
     assert.equal(shown(['int', event], json), '{"R":{"data":{"bytes":{"hex":"fc"}}}}')
   }
 })
+
+test('a number in quotes in a schema is named as the cause', () => {
+  for (const name of ['precision', 'scale']) {
+    const schema = avro(record('R', { price: ['null', { ...money, [name]: '2' }] }))
+    for (const json of ['{"price":0.5}', '{"price":"0.5"}'])
+      refused(() => schema.encode(json), new RegExp(`/price: .*"${name}" must be a number without quotes`))
+  }
+  refused(() => avro({ ...fixedMoney, size: '6' }), /write "size" as a number without quotes/)
+})
