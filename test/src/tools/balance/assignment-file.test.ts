@@ -73,7 +73,7 @@ test('random assignments are read back, and damaged ones are valid or refused wi
     try {
       damaged = parse(text.slice(0, at) + random.pick(pieces) + text.slice(at + random.below(4)))
     } catch (error) {
-      assert.match((error as Error).message, /^a\.json:\d+:\d+: /, seed)
+      assert.match((error as Error).message, /^a\.json:(\d+:\d+: | it is not UTF-8 text at line \d)/, seed)
     }
     for (const { replicas, directories } of damaged) {
       assert.ok(replicas.length > 0 && replicas.every(id => Number.isInteger(id) && id >= 0), seed)

@@ -71,7 +71,7 @@ test('text that is no decimal of the type is refused with its path', () => {
     { type: 'fixed', name: 'D', size: 12, logicalType: 'big-decimal' },
     { type: 'bytes', logicalType: 'duration' },
   ]) {
-    refused(() => avro(type).encode('"123456789.50"'), /cannot be written as a number/)
+    refused(() => avro(type).encode('"123456789.50"'), /logical type is unusable: .* or write \{"hex"/)
   }
 })
 
