@@ -151,7 +151,7 @@ test('max.connections.per.ip.overrides takes host names and all forms of address
 
 test('an unknown host name in max.connections.per.ip.overrides is reported at start', async () => {
   const options = { 'max.connections.per.ip.overrides': '127.0.0.1:5,nobody.invalid:3' }
-  await assert.rejects(startBroker({ options }), /^Error: max\.connections\.per\.ip\.overrides: nobody\.invalid: /)
+  await assert.rejects(startBroker({ options }), /^StartError: max\.connections\.per\.ip\.overrides: nobody\.invalid: /)
 })
 
 test('no node of a closed cluster can start', async context => {
@@ -170,6 +170,6 @@ test('a new cluster is refused in a directory with data but without cluster.json
   rmSync(join(dataDirectory, 'cluster.json'))
   await assert.rejects(
     startCluster({ brokers: 1, dataDirectory }),
-    /^Error: dataDirectory: .*node-1 contains data, but there is no cluster\.json/,
+    /^StartError: dataDirectory: .*node-1 contains data, but there is no cluster\.json/,
   )
 })

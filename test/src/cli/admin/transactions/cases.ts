@@ -38,7 +38,7 @@ export const CASES: Readonly<Record<string, (address: string) => Promise<void>>>
     await ok('produce slow', { input: 'behind\n' })
     const ids = async (flags: string) =>
       (await json(`transactions list ${flags}`)).map((one: { transactionalId: string }) => one.transactionalId)
-    assert.match(await ok('transactions'), /^idle +Empty +- +0 .*^slow +Ongoing +\d+ s +1 /ms)
+    assert.match(await ok('transactions'), /^idle +Empty +- +0 .*^slow +Ongoing +[\d.]+ seconds? +1 /ms)
     assert.deepEqual([await ids('--state open'), await ids('--state empty')], [['slow'], ['idle']])
     assert.deepEqual([await ids('--longer-than 0s'), await ids('--longer-than 1h')], [['slow'], []])
     assert.match(await ok('transactions describe slow'), /Ongoing, open for .*timeout 1 minute.*partitions: slow-0\n$/s)
