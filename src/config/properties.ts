@@ -8,7 +8,7 @@ export type PropertiesFile =
       readonly properties: ReadonlyMap<string, string>
       /** The number of the line, from 1, on which each property begins. */
       readonly lines: ReadonlyMap<string, number>
-      /** Warnings about repeated names, and about Windows paths whose backslashes were read as escapes. */
+      /** Warnings about repeated names, values in quotes, and Windows paths whose backslashes were read as escapes. */
       readonly warnings: readonly string[]
     }
   | {
@@ -147,6 +147,9 @@ export function parseProperties(
       }
       if (isWindowsPath) {
         warnings.push(`${fileName}:${line}: ${name} loses its backslashes, as in Kafka; ${PATH_ADVICE}`)
+      }
+      if (/^(["']).*\1\s*$/.test(written)) {
+        warnings.push(`${fileName}:${line}: the quotes are part of the value of ${name}, as in Kafka`)
       }
       properties.set(name, value)
       lines.set(name, line)

@@ -133,3 +133,10 @@ test('a repeated name overrides the earlier one, with a warning', () => {
   assert.equal(read.properties.get('a'), '3')
   assert.deepEqual(read.warnings, ['x.properties:3: a overrides its value in line 1'])
 })
+
+test('a value keeps its quotes as in Java, with a warning', () => {
+  const file = parseProperties('log.dirs="/data"\na=x="y"', 'f')
+  assert.ok(file.ok)
+  assert.equal(file.properties.get('log.dirs'), '"/data"')
+  assert.deepEqual(file.warnings, ['f:1: the quotes are part of the value of log.dirs, as in Kafka'])
+})

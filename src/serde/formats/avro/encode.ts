@@ -255,7 +255,8 @@ class AvroEncoder {
     if (bytes === undefined && !this.#isStrict) {
       bytes = readableBytes(layout, value) ?? (layout.logical?.name === 'big-decimal' ? bigDecimal(value) : undefined)
     }
-    if (bytes === undefined) return { path: '', problem: expectedBytes(layout), isUnfit: typeof value === 'string' }
+    const isUnfit = typeof value === 'string' || (value instanceof JsonNumber && layout.logical?.name === 'opaque')
+    if (bytes === undefined) return { path: '', problem: expectedBytes(layout), isUnfit }
     if (typeof bytes === 'string') return unfit(bytes)
     if (layout.logical !== undefined) this.#budget.spend(Math.min(bytes.length / 8, 32))
     if (layout.size !== undefined && bytes.length !== layout.size) return unfit(`expected ${layout.size} bytes`)

@@ -84,7 +84,7 @@ function opaque(cause: string): LogicalType {
 function describeInvalidDecimal(properties: ReadonlyMap<string, unknown>): string {
   const quoted = ['precision', 'scale'].find(name => typeof properties.get(name) === 'string')
   return quoted === undefined
-    ? 'a decimal needs a "precision" of at least 1 that fits its size, and a "scale" from 0 to the precision'
+    ? 'a decimal needs an integer "precision" above 0 that fits its size, and an integer "scale" from 0 to that'
     : `"${quoted}" must be a number without quotes`
 }
 

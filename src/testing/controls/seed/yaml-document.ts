@@ -18,6 +18,11 @@ const MESSAGES: Partial<Record<ErrorCode, string>> = {
   TAB_AS_INDENT: 'indent with spaces, not with tabs',
   TAG_RESOLVE_FAILED: `unknown tag; ${QUOTE}`,
 }
+/** What copying from a web page leaves in a file. The parser reports these as other errors. */
+const PASTED = [
+  [/^```/m, 'remove the Markdown fence'],
+  [/^ *(?:- )?[\w.-]*:?\u00a0/m, 'replace the no-break space by a space'],
+] as const
 
 /**
  * How an unquoted YAML number or boolean is read:
@@ -36,6 +41,8 @@ export function parseYaml(text: string, formOf: (path: Path) => ScalarForm): Par
   const { contents, errors, warnings } = parseDocument(text, options)
   const problem = errors[0] ?? warnings[0]
   if (problem !== undefined) {
+    const [pasted, advice] = PASTED.find(([pattern]) => pattern.test(text)) ?? []
+    if (pasted !== undefined) throw new DocumentError(text.search(pasted), `invalid YAML: ${advice}`)
     const message = MESSAGES[problem.code] ?? `check the indentation, and ${QUOTE}`
     throw new DocumentError(problem.pos[0], `invalid YAML: ${message}`)
   }
