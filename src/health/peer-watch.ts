@@ -241,6 +241,7 @@ export class PeerWatch implements MetadataSubscriber {
     try {
       const response = await probes.call(id, DescribeLogDirs, 2, { topics: [], ...PROBE_TAG.write(probe) })
       const { deposedAtOffset = -1, isFenced = false, isStalled = false } = PROBE_ANSWER_TAG.read(response) ?? {}
+      // An older peer may also mean a demotion (see PROBE_ANSWER_TAG). That is no news once our metadata shows it.
       const isNews = deposedAtOffset > replicas.image!.offset && (isFenced || replicas.demotedId !== replicas.nodeId)
       health.step({ type: 'probed', id, outcome: isNews ? 'deposed' : isStalled ? 'stalled' : 'answered' })
     } catch (error) {
