@@ -424,7 +424,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       long: ['', '--mode queued --only stall,stall-only-disk,fsfreeze'],
       load: 'alone',
     },
-    copies: { question: 'Are copies of slow sources complete, and do those of 0.10.0 continue?', load: 'cpu' },
+    copies: { question: 'Are copies of slow sources complete?', load: 'cpu' },
     memory: {
       question: 'Do default options fit into 512 MB of memory, also if a parent cgroup has the limit?',
       long: ['', '--parent'],

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import type { MirrorStatus, Promotion } from '#src/tools/mirror/types.js'
 import { type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import { outputOf, run } from '../../harness/process.js'
 import { Program } from '../../harness/program.js'
@@ -15,10 +14,7 @@ const POLL_MS = 250
 const BATCH_RECORDS = 100
 const VALUE_BYTES = 500
 
-/**
- * A source cluster and a target cluster of one node each, and a folder for backups. In the methods, `script` is the
- * path of the `ottla` version to run.
- */
+/** A source cluster and a target cluster of one node each, and a folder for backups. */
 export class Site {
   readonly context: SuiteContext
   readonly source: string
@@ -56,7 +52,7 @@ export class Site {
    */
   async createTopic(name: string, configs: readonly string[], partitions = 1): Promise<void> {
     const flags = [`--partitions ${partitions}`, ...configs.map(one => `--config ${one}`)].join(' ')
-    await eventually(() => ottla(builtOttla(), `topics create ${name} ${flags} -b ${this.source}`), SETTLE_MS)
+    await eventually(() => ottla(`topics create ${name} ${flags} -b ${this.source}`), SETTLE_MS)
   }
 
   /** Writes a record of 500 bytes for each of the keys `from` to `to - 1`. */
@@ -68,17 +64,19 @@ export class Site {
     }
   }
 
-  startMirror(script: string): void {
-    this.#mirror = new Program('copies-mirror', [process.execPath, script, 'mirror', this.source, '-b', this.target])
+  startMirror(): void {
+    this.#mirror = new Program('copies-mirror', [
+      process.execPath,
+      builtOttla(),
+      'mirror',
+      this.source,
+      '-b',
+      this.target,
+    ])
   }
 
   async killMirror(): Promise<void> {
     await this.#mirror?.stop('SIGKILL')
-  }
-
-  async status(script: string): Promise<MirrorStatus> {
-    const { stdout, stderr } = await attempt(script, `mirror status --json -b ${this.target}`)
-    return JSON.parse(stdout || '[]')[0] ?? assert.fail(`there is no status: ${stderr}`)
   }
 
   /** Repeats `expect` until it passes. Fails at once if the mirror ends. */
@@ -95,22 +93,22 @@ export class Site {
   }
 
   /** Promotes the target, and asserts that the promotion reports no missing data. */
-  async promote(script: string): Promise<void> {
+  async promote(): Promise<void> {
     const line = `mirror promote --yes --json --wait ${SETTLE_MS}ms -b ${this.target}`
-    const { isCaughtUp, hasExactOffsets, missing }: Promotion = JSON.parse(await ottla(script, line))
-    assert.deepEqual({ isCaughtUp, hasExactOffsets, missing }, { isCaughtUp: true, hasExactOffsets: true, missing: [] })
+    const { isCaughtUp, hasExactOffsets, missingDetails } = JSON.parse(await ottla(line))
+    assert.deepEqual([isCaughtUp, hasExactOffsets, missingDetails], [true, true, []])
   }
 
   /** Makes a backup, which must exit with status 0. Resolves with the number of bytes that the backup has added. */
-  async backUp(script: string): Promise<number> {
-    return JSON.parse(await ottla(script, `backup ${this.backups} --json -b ${this.source}`)).addedBytes
+  async backUp(): Promise<number> {
+    return JSON.parse(await ottla(`backup ${this.backups} --json -b ${this.source}`)).addedBytes
   }
 
   /** Restores the newest backup as a new node, which runs during `body`. */
-  async withRestored<T>(script: string, body: (address: string) => Promise<T>): Promise<T> {
+  async withRestored<T>(body: (address: string) => Promise<T>): Promise<T> {
     const data = join(temporaryFolder(this.context, 'restored'), 'data')
-    await ottla(script, `restore ${this.backups} --data ${data}`)
-    return withNodeOn(data, script, body)
+    await ottla(`restore ${this.backups} --data ${data}`)
+    return withNodeOn(data, builtOttla(), body)
   }
 
   /** Compares the committed records that librdkafka reads from the source and from `address`. */
@@ -126,15 +124,14 @@ export class Site {
   }
 }
 
-export async function readRecords(address: string, topic: string): Promise<string[]> {
+async function readRecords(address: string, topic: string): Promise<string[]> {
   return (await readSorted(address, topic, '%p %o %T %k %s\n')).filter(Boolean)
 }
 
-function attempt(script: string, line: string) {
-  return run(process.execPath, [script, ...line.split(' ')], { timeoutMs: 2 * SETTLE_MS })
-}
-
-/** Runs the `ottla` at `script` with the arguments in `line`, and returns its stdout. Throws unless the status is 0. */
-export async function ottla(script: string, line: string): Promise<string> {
-  return outputOf(`ottla ${line}`, await attempt(script, line))
+/** Runs `ottla` with the arguments in `line`, and returns its stdout. Throws unless the status is 0. */
+export async function ottla(line: string): Promise<string> {
+  return outputOf(
+    `ottla ${line}`,
+    await run(process.execPath, [builtOttla(), ...line.split(' ')], { timeoutMs: 2 * SETTLE_MS }),
+  )
 }

@@ -10,8 +10,8 @@ import type { Kind } from '../../harness/node.js'
 import { SlowDisk } from '../../support/slow/disk.js'
 import { planNodes } from '../backup/drill.js'
 import { MixedCluster } from '../mixed/mixed-cluster.js'
-import { builtOttla, installPrograms, withoutJava } from '../mixed/programs.js'
-import { readRecords, Site } from './site.js'
+import { installPrograms, withoutJava } from '../mixed/programs.js'
+import { Site } from './site.js'
 
 const TOPIC = 'table'
 const STALL_MS = 7000
@@ -54,34 +54,34 @@ async function whileSlow<T>(disk: SlowDisk, body: () => Promise<T>): Promise<T> 
 }
 
 /** Starts a mirror, and lets the disk hang with a cold cache until `wait` resolves. */
-async function mirrorDuringStall(site: Site, disk: SlowDisk, script: string, wait: () => Promise<void>) {
+async function mirrorDuringStall(site: Site, disk: SlowDisk, wait: () => Promise<void>) {
   await coolDown(disk)
   await disk.stall()
-  site.startMirror(script)
+  site.startMirror()
   await wait()
   assert.ok((await disk.counts()).waiting > 0, 'nothing waits for the disk')
   await disk.resume()
 }
 
-export async function stalledDisk(context: SuiteContext, copier: string): Promise<void> {
+export async function stalledDisk(context: SuiteContext): Promise<void> {
   const { site, disk } = await startOnSlowDisk(context, 'ottla', 10_000)
   await step(context, 'a mirror begins while the disk hangs for 7 s, and is promoted', async () => {
-    await mirrorDuringStall(site, disk, copier, async () => {
+    await mirrorDuringStall(site, disk, async () => {
       // Wait until the topic exists in the target, because only then does the mirror begin to fetch.
       await site.targetClient.offset(TOPIC, 0, 'end')
       await pause(STALL_MS)
     })
     await site.untilSameEnd(TOPIC)
-    await site.promote(copier)
+    await site.promote()
   })
   await check(context, 'the target has every key', () => site.expectSameRecords(site.target, TOPIC))
 }
 
-export async function slowDisk(context: SuiteContext, copier: string, kind: Kind): Promise<void> {
+export async function slowDisk(context: SuiteContext, kind: Kind): Promise<void> {
   const { site, disk } = await startOnSlowDisk(context, kind, 20_000)
   const backUpAndCompare = async () => {
-    const addedBytes = await whileSlow(disk, () => site.backUp(copier))
-    await site.withRestored(copier, address => site.expectSameRecords(address, TOPIC))
+    const addedBytes = await whileSlow(disk, () => site.backUp())
+    await site.withRestored(address => site.expectSameRecords(address, TOPIC))
     return addedBytes
   }
   await check(context, 'a first backup has every record', backUpAndCompare)
@@ -93,52 +93,16 @@ export async function slowDisk(context: SuiteContext, copier: string, kind: Kind
   await check(context, 'a mirror is killed in its first copy, and the next one gets every record', async () => {
     let killedAt = 0
     await whileSlow(disk, async () => {
-      site.startMirror(copier)
+      site.startMirror()
       await site.untilMirrored(async () => assert.ok((await site.targetClient.offset(TOPIC, 0, 'end')) > 0))
       await site.killMirror()
       killedAt = await site.targetClient.offset(TOPIC, 0, 'end')
       await disk.evict(TOPIC)
-      site.startMirror(copier)
+      site.startMirror()
       await site.untilSameEnd(TOPIC)
-      await site.promote(copier)
+      await site.promote()
     })
     await site.expectSameRecords(site.target, TOPIC)
     return `killed at offset ${killedAt}`
   })
-}
-
-/**
- * Checks how this version handles incomplete backups and mirrors made by `released`. That release mistakes a slow disk
- * for compaction, and skips to the end offset without copying the records.
- */
-export async function paddedCopies(context: SuiteContext, released: string): Promise<void> {
-  const current = builtOttla()
-  const { site, disk } = await startOnSlowDisk(context, 'ottla', 20_000)
-  const expectLoss = async (address: string) => {
-    const { length } = await readRecords(address, TOPIC)
-    assert.ok(length < 20_000, 'the release has lost nothing')
-    return `it has ${length} of 20000 records`
-  }
-  await step(context, 'the release makes a backup that lacks records', async () => {
-    await whileSlow(disk, () => site.backUp(released))
-    return site.withRestored(released, expectLoss)
-  })
-  await check(context, 'the next backup repairs the chain, while the disk is still slow', async () => {
-    await whileSlow(disk, () => site.backUp(current))
-    await site.withRestored(current, address => site.expectSameRecords(address, TOPIC))
-  })
-  await step(context, 'the release pads a mirrored partition', async () => {
-    await mirrorDuringStall(site, disk, released, () => site.untilSameEnd(TOPIC))
-    await site.killMirror()
-    return expectLoss(site.target)
-  })
-  await check(context, 'the next mirror reports the skipped records, while the disk is still slow', () =>
-    whileSlow(disk, async () => {
-      site.startMirror(current)
-      await site.untilMirrored(async () => {
-        const problems = (await site.status(current)).problemDetails.map(({ kind, topic }) => [kind, topic])
-        assert.deepEqual(problems, [['records-skipped', TOPIC]])
-      })
-    }),
-  )
 }

@@ -21,7 +21,7 @@ const SLOW_READS = 12
  * Tests copying from a Kafka with slow tiered storage. By default, Kafka abandons a remote read after 500 ms, and then
  * responds with neither records nor an error.
  */
-export async function slowStore(context: SuiteContext, copier: string): Promise<void> {
+export async function slowStore(context: SuiteContext): Promise<void> {
   const fixtures = join(await localTieredStorage(), '*')
   const file = join(compatDirectory, 'copies', 'SlowStore.java')
   const classes = (await compileJava('SlowStore', [file], `${fixtures}:${await kafkaJars('core')}`)).split(':').at(-1)
@@ -44,10 +44,10 @@ export async function slowStore(context: SuiteContext, copier: string): Promise<
     await eventually(async () => assert.ok(segments().length <= 2, 'the segments are still local'), SETTLE_MS)
   })
   await step(context, 'the mirror gets past the slow remote reads, and is promoted', async () => {
-    site.startMirror(copier)
+    site.startMirror()
     for (const topic of [TIERED, COMPACTED]) await site.untilSameEnd(topic)
     assert.equal(readFileSync(node.logFile, 'utf8').match(/slow remote read/g)?.length, SLOW_READS)
-    await site.promote(copier)
+    await site.promote()
   })
   await check(context, 'the target has every key', () => site.expectSameRecords(site.target, COMPACTED))
   await check(context, 'the target has every tiered record', () => site.expectSameRecords(site.target, TIERED))

@@ -1,4 +1,3 @@
-import { part } from '../../harness/checks.js'
 import { toggle } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
 import { planNodes } from '../backup/drill.js'
@@ -11,7 +10,6 @@ import { ClusterPair } from './cluster-pair.js'
 import { lostSource } from './lost-source.js'
 import { plannedMove } from './planned-move.js'
 import { refusals } from './refusals.js'
-import { releasedLosses } from './released-losses.js'
 
 const PARTS: Readonly<Record<string, { about: string; run: (pair: ClusterPair) => Promise<void> }>> = {
   'lost-source': {
@@ -34,7 +32,7 @@ const PARTS: Readonly<Record<string, { about: string; run: (pair: ClusterPair) =
 
 export const suite = defineSuite({
   about: 'Mirrors Apache Kafka into three nodes of Ottla.',
-  parts: { ...PARTS, 'released-losses': '(long) verify finds what mirrors and backups of 0.10.0 have lost' },
+  parts: PARTS,
   flags: {
     long: toggle('also the long parts; lost-source has three brokers of Kafka, and kills a leader on each side'),
     ...CLUSTER_FLAGS,
@@ -43,10 +41,6 @@ export const suite = defineSuite({
   async run(parent, { flags, parts, isNarrowed }) {
     const programs = await installPrograms()
     for (const name of flags.long || isNarrowed ? parts : ['lost-source']) {
-      if (name === 'released-losses') {
-        await part(parent, name, releasedLosses)
-        continue
-      }
       const brokers = flags.long && name === 'lost-source' ? 3 : 1
       const [source, target] = await Promise.all([
         MixedCluster.make(planNodes('kafka', brokers), programs, placeOf({ keep: flags.keep }, name)),
