@@ -27,7 +27,7 @@ export interface ClusterTraits {
 
 export interface ClusterIdentity {
   readonly clusterId: string | null
-  readonly traits?: ClusterTraits | undefined
+  readonly traits: ClusterTraits
   /** The ids of some topics of the cluster. */
   readonly topicIds?: readonly string[]
   /** A time at which the cluster existed, by the clock of a tool. */
@@ -38,8 +38,8 @@ export interface ClusterIdentity {
 
 export function compareClusters(earlier: ClusterIdentity, later: ClusterIdentity): 'same' | 'other' | 'unknown' {
   if ((earlier.clusterId ?? '') !== (later.clusterId ?? '')) return 'other'
-  const { traits: before = {}, topicIds = [], existedMs = Infinity } = earlier
-  const { foundedMs, offsetsTopicId } = later.traits ?? {}
+  const { traits: before, topicIds = [], existedMs = Infinity } = earlier
+  const { foundedMs, offsetsTopicId } = later.traits
   if (before.foundedMs !== undefined && foundedMs !== undefined)
     return before.foundedMs === foundedMs ? 'same' : 'other'
 
@@ -49,8 +49,8 @@ export function compareClusters(earlier: ClusterIdentity, later: ClusterIdentity
     return before.offsetsTopicId === offsetsTopicId ? 'same' : 'other'
   }
 
-  // Releases before 0.16.0 stored no traits. The remaining signs are weaker, for example because they compare two
-  // clocks. So they count only if the cluster had topics, which are all gone.
+  // The traits decide nothing. The remaining signs are weaker, for example because they compare two clocks. So they
+  // count only if the cluster had topics, which are all gone.
   const isYounger = foundedMs !== undefined && foundedMs > existedMs
   const hasLostOffsets = earlier.hadOffsetsTopic && offsetsTopicId === null
   return topicIds.length > 0 && (isYounger || hasLostOffsets) ? 'other' : 'unknown'
@@ -61,7 +61,7 @@ export function isOtherCluster(earlier: ClusterIdentity, later: ClusterIdentity)
 }
 
 /** Names a cluster in a message that contrasts it with the cluster `known`. */
-export function nameOtherCluster(known: ClusterIdentity, { clusterId }: ClusterIdentity): string {
+export function nameOtherCluster(known: Pick<ClusterIdentity, 'clusterId'>, { clusterId }: ClusterIdentity): string {
   return clusterId === known.clusterId ? `${clusterId} with another history` : String(clusterId)
 }
 
@@ -91,7 +91,7 @@ export async function readIdentity(client: Client): Promise<ClusterIdentity> {
   const all = await readIdentifyingMetadata(client, null)
   const identity = identityOf(all)
   const lacksTopicIds = all.topics.length > 0 && identity.topicIds!.length === 0
-  if (lacksTopicIds || identity.traits!.foundedMs !== undefined || identity.traits!.offsetsTopicId) return identity
+  if (lacksTopicIds || identity.traits.foundedMs !== undefined || identity.traits.offsetsTopicId) return identity
 
   // A list omits the topics that ACLs hide. Only a request by name tells a hidden topic from an absent one.
   const { topics } = await client.metadata([OFFSETS_TOPIC])
@@ -107,7 +107,7 @@ export async function findOtherCluster(
   known: ClusterIdentity,
   seen?: ClusterIdentity,
 ): Promise<ClusterIdentity | null> {
-  const { foundedMs, offsetsTopicId } = known.traits ?? {}
+  const { foundedMs, offsetsTopicId } = known.traits
   const names = foundedMs === undefined && offsetsTopicId ? [OFFSETS_TOPIC] : []
   const first = seen ?? identityOf(await readIdentifyingMetadata(client, names))
   const verdict = compareClusters(known, first)
@@ -149,5 +149,5 @@ async function lacksTopicOf(client: Client, own: ClusterMetadata, other: Cluster
 export async function readClusterName(transport: Transport): Promise<string> {
   const request = { topics: [], allowAutoTopicCreation: false, ...FOUNDING_TAG.request }
   const { clusterId, traits } = identityOf(await transport.toAny(Metadata, request))
-  return [clusterId ?? 'unknown', traits?.foundedMs ?? []].flat().join('@')
+  return [clusterId ?? 'unknown', traits.foundedMs ?? []].flat().join('@')
 }

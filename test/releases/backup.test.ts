@@ -25,8 +25,8 @@ test('the backups are listed and intact', async t => {
   const source = unpacked(t)
   const [second, first] = await alone.json(`backup list ${source}`)
   assert.match(`${first.id} ${second.id}`, /^1-\w+ 2-\w+$/)
-  const { topics, groups, acls, quotas, usersWithoutSecrets, problems } = second
-  assert.deepEqual([topics, groups, acls, quotas, usersWithoutSecrets, problems], [3, 2, 1, 1, ['ann'], []])
+  const { topics, groups, acls, quotas, usersWithoutSecrets, problemDetails } = second
+  assert.deepEqual([topics, groups, acls, quotas, usersWithoutSecrets, problemDetails], [3, 2, 1, 1, ['ann'], []])
   assert.deepEqual((await alone.json(`backup verify ${source} --all`)).faults, [])
 })
 

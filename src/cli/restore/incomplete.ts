@@ -34,9 +34,7 @@ export function findLacks(manifest: BackupManifest, scope: RestoreScope): Proble
     'security-not-copied': restoresCluster,
     'configs-not-copied': restoresCluster,
   }
-  // The problems of older backups have no kind and no topic, so each of them may concern this restore.
-  const problems = manifest.problemDetails ?? manifest.problems.map((text): Problem => ({ kind: 'other', text }))
-  return problems.filter(({ kind, topic }) => {
+  return manifest.problems.filter(({ kind, topic }) => {
     // The source cluster had already deleted these records when the backup was made, so the restore lacks nothing.
     if (kind === 'records-deleted') return false
     if (kind === 'schemas-unknown' && !restoresSchemas) return false

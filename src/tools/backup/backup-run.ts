@@ -68,7 +68,10 @@ export interface RunParts {
   readonly mark: MarkState
 }
 
-type Contents = Omit<BackupManifest, 'id' | 'completedMs' | 'index' | 'indexChunksMax'>
+type Contents = Omit<
+  BackupManifest,
+  'id' | 'completedMs' | 'fullSequence' | 'clusterTraits' | 'index' | 'indexChunksMax'
+>
 
 export class BackupRun {
   /** Whether this full backup was numbered after a concurrent backup that may have newer data. */
@@ -149,7 +152,6 @@ export class BackupRun {
       hasExactOffsets: snapshot.hasExactOffsets,
       ...security,
       problems: report.problems,
-      problemDetails: report.details,
       notes: report.notes,
       addedBytes: this.#writer.bytes,
     }
@@ -218,7 +220,7 @@ export class BackupRun {
     const { client, cluster, options } = this.#parts
     // A Kafka cluster is recognized by its `__consumer_offsets`. If our mark is going to create that topic, let the
     // lookup of the mark create it now, so that the first manifest has its id too.
-    if (cluster.traits?.offsetsTopicId === null && options.markName !== undefined)
+    if (cluster.traits.offsetsTopicId === null && options.markName !== undefined)
       await fetchMarks(client, options.markName)
     const current = await readIdentity(client)
     if (isOtherCluster(cluster, current)) throw new Failure('the cluster was replaced')

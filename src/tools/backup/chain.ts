@@ -12,7 +12,7 @@
 import { sortedBy } from '../../base/lists.js'
 import { type ClusterIdentity, isOtherCluster, nameOtherCluster } from '../../kafka-client/cluster-identity.js'
 import { type ObjectStore, StoreFailure } from '../../object-store/object-store.js'
-import { covers, selectionOf } from './coverage.js'
+import { covers } from './coverage.js'
 import { isDamage } from './format/document.js'
 import { type BackupName, sequenceOf } from './format/keys.js'
 import { type BackupManifest, findBackup, listSequences, readManifest, type SavedSelection } from './format/manifest.js'
@@ -75,7 +75,7 @@ export async function readEntries(
     })
     entries.push({ name, manifest })
   }
-  return sortedBy(entries, ({ manifest }) => (manifest instanceof StoreFailure ? 0 : -(manifest.fullSequence ?? 0)))
+  return sortedBy(entries, ({ manifest }) => (manifest instanceof StoreFailure ? 0 : -manifest.fullSequence))
 }
 
 /** Searches the backups of a destination. Searches reject if the newest backup is of another cluster. */
@@ -110,11 +110,11 @@ export class Chain {
       // Do not look past a damaged manifest (`notes` is then not empty). It may belong to a `--full` backup, and we
       // must not build on backups from before that.
       if (!this.#isOwn(manifest) || notes.length > 0 || passed.length === SEARCHED_BACKUPS_MAX) break
-      if (covers(selectionOf(manifest), selection)) {
-        return { sequence, base: manifest, fullSequence: manifest.fullSequence ?? 0, repairs: after(manifest), notes }
+      if (covers(manifest.selection, selection)) {
+        return { sequence, base: manifest, fullSequence: manifest.fullSequence, repairs: after(manifest), notes }
       }
       newest ??= manifest
-      passed.push({ selection: selectionOf(manifest), fullSequence: manifest.fullSequence ?? 0 })
+      passed.push({ selection: manifest.selection, fullSequence: manifest.fullSequence })
     }
     return { sequence, base: newest, fullSequence: null, repairs: after(newest), notes }
   }
@@ -133,7 +133,7 @@ export class Chain {
       const found = manifest instanceof StoreFailure ? null : manifest
       if (found !== null && concurrent.length === 0) this.#expectOwn(found)
       const isOwn = found !== null && this.#isOwn(found)
-      const fullSequence = isOwn ? (found.fullSequence ?? 0) : -1
+      const fullSequence = isOwn ? found.fullSequence : -1
       concurrent.push({ sequence: sequenceOf(name.id), timeMs: name.timeMs, fullSequence })
     }
     return concurrent

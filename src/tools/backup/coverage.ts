@@ -9,7 +9,6 @@ import type { BackupManifest, SavedSelection } from './format/manifest.js'
 import { areOfDifferentClusters } from './saved-identity.js'
 
 const NAMES_SHOWN_MAX = 10
-const EVERYTHING: SavedSelection = { topics: [], exclude: [], without: [] }
 const TOPIC_OMISSIONS = ['topic-not-copied', 'source-hides-topics', 'other']
 const GROUP_OMISSIONS = ['group-not-copied', 'groups-not-copied', 'source-hides-groups', 'other']
 /** The values of `--without`, each with the manifest field that it leaves empty. */
@@ -20,20 +19,13 @@ const PARTS = [
   ['users', 'scramUsers'],
 ] as const
 
-/** The selection of a backup. An old manifest without one counts as a backup of the whole cluster. */
-export function selectionOf({ selection }: Pick<BackupManifest, 'selection'>): SavedSelection {
-  return selection ?? EVERYTHING
-}
-
 /**
  * Whether the backup would contain a topic of this name, had the topic existed. That requires that the backup's topic
  * patterns select the name, and that the backup reports no problem that could have made it skip the topic.
  */
-export function wouldHaveTopic(manifest: BackupManifest, name: string): boolean {
-  const mayLack = manifest.problemDetails?.some(
-    ({ kind, topic = name }) => topic === name && TOPIC_OMISSIONS.includes(kind),
-  )
-  return isSelected(selectionOf(manifest), name) && !(mayLack ?? manifest.problems.length > 0)
+export function wouldHaveTopic({ selection, problems }: BackupManifest, name: string): boolean {
+  const mayLack = problems.some(({ kind, topic = name }) => topic === name && TOPIC_OMISSIONS.includes(kind))
+  return isSelected(selection, name) && !mayLack
 }
 
 /** Whether `wide` selects all that `narrow` selects, in any cluster. The relation is transitive. */
@@ -70,15 +62,14 @@ export function selectionText(selection: SavedSelection): string {
 
 /** Lists the data in `older` that `newer` excluded or failed to read, or that the cluster lost but did not delete. */
 export function findOmissions(newer: BackupManifest, older: BackupManifest): string[] {
-  const selection = selectionOf(newer)
+  const { selection } = newer
   const hasProblems = newer.problems.length > 0
   const newerTopics = new Map(newer.topics.map(topic => [topic.name, topic]))
   const refused = new Set(newer.refusedTopics)
   const mayLackTopic = findUnread(newer, older, TOPIC_OMISSIONS, 'topic')
-  // Tell a deleted topic from an excluded one. Manifests in the old format lack `selection`, so we look for the note
-  // that the backup wrote about the deletion.
+  // Tell a deleted topic from an excluded one. If the selection is unknown, only the backup's note proves a deletion.
   const isDeleted = (name: string) =>
-    newer.selection === undefined
+    newer.isSelectionUnknown
       ? newer.notes.includes(`Topic '${name}' was deleted.`)
       : isSelected(selection, name) && !refused.has(name) && !mayLackTopic(name)
   const isOfOtherCluster = areOfDifferentClusters(older, newer)
@@ -112,15 +103,14 @@ export function findOmissions(newer: BackupManifest, older: BackupManifest): str
  * Returns a function that tests whether the backup `newer` may have failed to read a topic or group.
  *
  * If `newer` reports a problem that names no topic or group, any of them may be missing. But we ignore that problem if
- * `older` reports a nameless problem too, because a user with restricted ACLs gets one in every backup. Without this
- * exception, that user could never prune a backup that contains a deleted topic or group.
+ * `older` has a nameless problem of the same kind, because a user with restricted ACLs gets one in every backup.
+ * Otherwise that user could never prune a backup that contains a deleted topic or group.
  */
 function findUnread(newer: BackupManifest, older: BackupManifest, kinds: readonly string[], field: 'topic' | 'group') {
-  const listNames = ({ problemDetails = [] }: BackupManifest) =>
-    new Set(problemDetails.filter(({ kind }) => kinds.includes(kind)).map(problem => problem[field]))
-  const names = listNames(newer)
-  const mayLackAny = names.has(undefined) && !listNames(older).has(undefined)
-  return (name: string) => mayLackAny || names.has(name)
+  const problems = newer.problems.filter(({ kind }) => kinds.includes(kind))
+  const usualKinds = older.problems.flatMap(one => (one[field] === undefined ? one.kind : []))
+  const mayLackAny = problems.some(one => one[field] === undefined && !usualKinds.includes(one.kind))
+  return (name: string) => mayLackAny || problems.some(one => one[field] === name)
 }
 
 export function omissionsText(omissions: readonly string[]): string {
@@ -149,8 +139,7 @@ function lacksRecords(newer: SavedPartition | undefined, older: SavedPartition):
   if (missing !== undefined && newer.log !== older.log && missing.startOffset < older.endOffset) {
     if (older.missing?.endOffset !== missing.endOffset || older.missing.startOffset > missing.startOffset) return true
   }
-  // A completely copied partition lacks nothing. Old-format manifests have no `isStale` flag, and mark an unreadable
-  // partition with end offset 0 instead.
+  // A completely copied partition lacks nothing. An end offset of 0 proves nothing, even without `isStale`.
   if (!newer.isStale && newer.endOffset > 0) return false
   if (newer.endOffset < older.endOffset) return true
   return newer.log !== older.log && (!older.isStale || newer.unread !== undefined)

@@ -104,7 +104,7 @@ export function reportMirroredCommits(
   hasUncutCommits: boolean,
   report: Report,
 ): void {
-  const mayHaveEarlier = hasUncutCommits || base?.problems.includes(MIRRORED_COMMITS)
+  const mayHaveEarlier = hasUncutCommits || base?.problems.some(({ text }) => text === MIRRORED_COMMITS)
   const logs = topics.flatMap(({ name, logs }) => (mirrored.has(name) ? logs : []))
   if (logs.some(log => log.hasCommits || mayHaveEarlier)) report.problem('unproven-transaction', MIRRORED_COMMITS)
 }
@@ -166,6 +166,6 @@ export function savedGroups(
 export function listAbsentGroups(groups: readonly SavedGroup[], previous: BackupManifest | null): string[] {
   const present = new Set(groups.map(({ id }) => id))
   const saved = previous?.groups.flatMap(({ id, offsets }) => (offsets.length > 0 ? id : [])) ?? []
-  const hidden = previous?.problemDetails?.filter(({ kind }) => kind === 'source-hides-groups') ?? []
+  const hidden = previous?.problems.filter(({ kind }) => kind === 'source-hides-groups') ?? []
   return unique([...saved, ...hidden.flatMap(({ group }) => group ?? [])]).filter(id => !present.has(id))
 }

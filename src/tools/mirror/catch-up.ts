@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { findOtherCluster, nameOtherCluster } from '../../kafka-client/cluster-identity.js'
 import { Failure, isOutage } from '../../kafka-client/failure.js'
+import { textOf } from '../transfer/report.js'
 import { runMirror } from './mirror.js'
 import { sourceIdentityOf } from './source-identity.js'
 import { describeStatus, getWriter } from './status.js'
@@ -97,7 +98,7 @@ async function explainTimeout({ name, target, clock }: PromotionJob, { state }: 
   const isReceiving = waitsFor.some(({ kind }) => kind === 'partition-receiving')
   const sentences = [
     `nothing was promoted, because ${isReceiving ? 'the source still gets records' : 'the mirror has not caught up'} (lag: ${lagRecords}).`,
-    ...problems.slice(0, 3),
+    ...problems.slice(0, 3).map(textOf),
     ...waitsFor.slice(0, 3).map(({ text }) => text),
     isReceiving ? 'Stop the producers of the source, or raise --wait.' : 'Raise --wait, or see `ottla mirror status`.',
     'To promote only what has arrived, add --no-wait.',

@@ -16,7 +16,7 @@ import { EARLIEST } from '../../kafka-client/leader-requests.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
 import { type Problem, type ProblemKind, partitionOf } from '../transfer/report.js'
 import type { GroupName, SavedGroup } from '../transfer/saved.js'
-import { describeProblems } from './reporter.js'
+import { listProblems } from './reporter.js'
 import type { MirrorSession } from './session.js'
 import type { SettingsFollower } from './settings-follower.js'
 import { CutSearch, checkpointAbandoned } from './source/cut-search.js'
@@ -200,8 +200,8 @@ export class Checkpointer {
     const isStill = startedAt - this.#changedAt >= QUIET_MS
     const isQuiet = isStill && this.#schemas.catchUp(this.#changedAt) && (await this.#settings.syncWhileQuiet())
 
-    session.problems.set('groups', groups.report.details)
-    const hasAllGroups = job.settings.copiesGroups && groups.report.details.length === 0 && !this.#topics.mayHideGroups
+    session.problems.set('groups', groups.report.problems)
+    const hasAllGroups = job.settings.copiesGroups && groups.report.problems.length === 0 && !this.#topics.mayHideGroups
     const checkpoint = {
       number: (state.values.checkpoint?.number ?? 0) + 1,
       timeMs,
@@ -221,7 +221,7 @@ export class Checkpointer {
       cuts: [...cuts.filter((entry, at) => !isSameCut(entry[1], before[at])), ...otherCuts],
       offsets,
       topics: topicRows(state, logs, leftOut),
-      ...describeProblems(session),
+      problems: listProblems(session),
     })
     await session.storeHistories(logs)
     await session.endOnFailure(target.update(change))

@@ -19,6 +19,7 @@ import { mirrorGroupOf, mirrorTopicOf } from '../../kafka-client/admin/mirror-ma
 import { claimCopies, newCopyWriter, releaseCopies, requireCopySupport } from '../../kafka-client/copies/copy-topics.js'
 import { Failure, hasCode, Status } from '../../kafka-client/failure.js'
 import { inOrder } from '../../kafka-client/partitions.js'
+import { textOf } from '../transfer/report.js'
 import { catchUp } from './catch-up.js'
 import { describeGroups, describePlan, withoutRemedy, withProblems } from './promotion-plan.js'
 import { explainRefusal } from './refusals.js'
@@ -41,7 +42,7 @@ export async function promoteMirror(job: PromotionJob): Promise<Promotion> {
   const state = await reader.catchUp()
   if (writer === null) {
     if (state.values.promotion === undefined) throw new Failure(`topic ${mirrorTopicOf(name)} has no mirror's state`)
-    return { ...withProblems(state.values.promotion.result, []), wasPromoted: true }
+    return { ...state.values.promotion.result, wasPromoted: true }
   }
   await requireCopySupport(target)
   const isBegun = writer.kind === 'promotion'
@@ -77,7 +78,7 @@ function listEnds({ cuts }: MirrorState): Map<string, number> {
 function expectComplete({ missing, unprovenProducers }: PromotionPlan): void {
   const unproven = unprovenProducers.map(id => `The last transaction of producer ${id} is not proven to be whole.`)
   if (missing.length + unproven.length === 0) return
-  const listed = [...missing, ...unproven].slice(0, 10).join(' ')
+  const listed = [...missing.map(textOf), ...unproven].slice(0, 10).join(' ')
   throw new Failure(`nothing was promoted, because the copy is incomplete (--strict). ${listed}`, INCOMPLETE_STATUS)
 }
 
@@ -123,7 +124,7 @@ async function complete(job: PromotionJob, target: MirrorTarget, quietEnds: Read
     await releaseCopies(target.client, unique([...copies.values()].map(({ topic }) => topic)))
     await deleteMark(job, target)
     await releaseCopies(job.target, [mirrorTopicOf(job.name)])
-    return withProblems(state.values.promotion!.result, [])
+    return state.values.promotion!.result
   } catch (error) {
     return explainInterruption(error)
   }

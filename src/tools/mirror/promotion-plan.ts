@@ -57,7 +57,6 @@ export function describePlan(
     isCaughtUp: isQuiet && partial.length + absent.length === 0,
     checkpointMs: checkpoint?.timeMs ?? null,
     missing: report.problems,
-    missingDetails: report.details,
     groupsAhead: [],
     unprovenProducers: checkpoint?.unprovenProducers ?? [],
     hasExactOffsets: checkpoint?.hasExactOffsets ?? false,
@@ -90,15 +89,11 @@ function reportPartitions(state: MirrorState, ends: ReadonlyMap<string, number> 
   }
 }
 
-/**
- * Returns `plan` with `problems` added to its list of missing data. A plan that an older Ottla version has stored has
- * no `missingDetails`, so we build them from the sentences in `missing`.
- */
+/** Returns `plan` with `problems` added to its list of missing data. */
 export function withProblems<T extends PromotionPlan>(plan: T, problems: readonly Problem[]): T {
   const report = new Report()
-  report.add(plan.missingDetails ?? plan.missing.map(text => ({ kind: 'other', text })))
-  report.add(problems)
-  return { ...plan, groupsAhead: plan.groupsAhead ?? [], missing: report.problems, missingDetails: report.details }
+  report.add([...plan.missing, ...problems])
+  return { ...plan, missing: report.problems }
 }
 
 /**

@@ -109,7 +109,6 @@ export class Pumps {
         throw refusal({ errorCode: ErrorCode.FENCED_LEADER_EPOCH }, log.name)
       return log.stop(`the source has diverged: it lacks copied records before offset ${endOffset}`)
     }
-    if (verdict === 'skipped') log.remember({ skippedBefore: endOffset })
     // The source no longer has the last batch that we mirrored. Without topic ids, we cannot tell whether compaction
     // removed that batch or the topic was recreated. So request a comparison of the keys in the source and the target.
     if (verdict === 'plausible' && log.topicId === ZERO_UUID && log.compaction.isOn) log.suspectTombstones()

@@ -3,7 +3,7 @@ import { commitOffsets } from '../../kafka-client/admin/group-offsets.js'
 import { encodeMirrorMark, mirrorGroupOf, mirrorTopicOf } from '../../kafka-client/admin/mirror-marks.js'
 import { shellWord } from '../../kafka-client/failure.js'
 import { nameOf } from '../../kafka-client/partitions.js'
-import { type Problem, partitionOf, Report } from '../transfer/report.js'
+import { type Problem, partitionOf, Report, textOf } from '../transfer/report.js'
 import { silence } from '../transfer/source/empty-tail.js'
 import { describeGap, trim } from '../transfer/source/losses.js'
 import { type MirrorSession, PATIENCE_MS } from './session.js'
@@ -20,7 +20,7 @@ const WAITS_MAX = 10
 /** Stores the lag and the problems in the target. `told` has the problems that the user knows already. */
 export async function reportStatus(session: MirrorSession, told: Set<string>, isRunning: boolean): Promise<void> {
   const { job, target } = session
-  const { problems } = describeProblems(session)
+  const problems = listProblems(session).map(textOf)
   for (const problem of problems) if (!told.has(problem)) job.say('problem', problem)
   if (told.size > 0 && problems.length === 0) job.say('note', 'The mirror has no problems now.')
   told.clear()
@@ -40,7 +40,7 @@ export async function reportStatus(session: MirrorSession, told: Set<string>, is
       const row = progressOf(log, timeMs)
       if (!isSameProgress(row, target.state.progress.get(log.name))) progress.push([log.name, row])
     }
-    return { heartbeat, ...describeProblems(session), progress }
+    return { heartbeat, problems: listProblems(session), progress }
   })
   if (isRunning) job.onStatus?.(describeStatus(job.name, target.state, target.writer, job.clock.wallTime()))
 }
@@ -64,7 +64,7 @@ export async function commitMark({ job, target }: MirrorSession): Promise<void> 
     partitions: partitions.length,
     stoppedPartitions: partitions.filter(({ stopped }) => stopped !== null).length,
     problems: problems.length,
-    firstProblem: problems[0] ?? null,
+    firstProblem: problems.map(textOf)[0] ?? null,
   })
   const { id, endOffset } = target.staging
   const offsets = [{ topic: mirrorTopicOf(job.name), partition: id.partition, offset: endOffset }]
@@ -83,8 +83,7 @@ function isSourceReachable({ job, sourceSeenAt }: MirrorSession): boolean {
   return job.clock.now() - sourceSeenAt < SOURCE_SILENCE_MS
 }
 
-/** Returns the current problems in the form in which the state topic stores them. */
-export function describeProblems(session: MirrorSession) {
+export function listProblems(session: MirrorSession): Problem[] {
   const { settings } = session.job
   const report = new Report(settings)
   if (!isSourceReachable(session))
@@ -118,7 +117,7 @@ export function describeProblems(session: MirrorSession) {
     }
     for (const log of logs) reportPartition(session, log, report)
   }
-  return { problems: report.problems, problemDetails: report.details }
+  return report.problems
 }
 
 function reportPartition(session: MirrorSession, log: SourceLog, report: Report): void {
@@ -139,7 +138,7 @@ function reportPartition(session: MirrorSession, log: SourceLog, report: Report)
 
 /** Lists the records that a mirrored partition lacks and will never get. Gaps before `startOffset` are ignored. */
 export function describeLosses(history: HistoryRow, startOffset: number): Problem[] {
-  const { topic, deleted, skippedBefore = 0 } = history
+  const { topic, deleted } = history
   const missing = trim(history.missing ?? null, startOffset)
   const problems = missing === null ? [] : [describeGap(history, missing)]
   if (deleted) {
@@ -147,10 +146,6 @@ export function describeLosses(history: HistoryRow, startOffset: number): Proble
     const text = `${nameOf(history)} lacks records at ${offsets}: the source has deleted them before they were copied.`
     const remedy = `To accept that, start the mirror once with --allow-gaps ${topic}.`
     problems.push({ kind: 'records-deleted', ...partitionOf(history), ...deleted, text, remedy })
-  }
-  if (skippedBefore > startOffset) {
-    const text = `${nameOf(history)} lacks records before offset ${skippedBefore}, which an earlier version has skipped.`
-    problems.push({ kind: 'records-skipped', ...partitionOf(history), text, remedy: recopyAdvice(topic) })
   }
   return problems
 }

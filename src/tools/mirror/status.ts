@@ -48,7 +48,7 @@ export function describeStatus(
   writer: CopyWriter | null,
   nowMs: number,
 ): MirrorStatus {
-  const { origin, heartbeat, checkpoint, problems = [] } = stored.values
+  const { origin, heartbeat, checkpoint } = stored.values
   const reportedMs = heartbeat?.timeMs ?? origin?.startedMs ?? 0
   const state = classify(stored, writer, nowMs)
   // The clock of the reader may differ from that of the mirror, so it counts only if the mirror is silent.
@@ -72,8 +72,7 @@ export function describeStatus(
     lagRecords: sum(running.map(({ lagRecords }) => lagRecords)),
     lagMs: running.reduce((most, { lagMs }) => Math.max(most, lagMs), 0),
     partitions,
-    problems: state === 'promoted' ? [] : problems,
-    problemDetails: state === 'promoted' ? [] : stored.problems,
+    problems: state === 'promoted' ? [] : stored.problems,
     waitsFor: (writer?.kind === 'mirror' && state !== 'not running' && heartbeat?.waitsFor) || [],
   }
 }

@@ -194,7 +194,7 @@ export class TopicFollower {
     }
     for (const pattern of unmatched)
       report.problem('topic-not-copied', `The source shows no topic that matches '${pattern}'.`)
-    session.problems.set('topics', report.details)
+    session.problems.set('topics', report.problems)
   }
 
   #refuse(name: string, reason: string, mayEndSoon: boolean): void {
@@ -235,7 +235,7 @@ export class TopicFollower {
     const { target } = this.#session
     const origin = target.state.values.origin!
     const traits = { ...origin.traits, ...seen.traits }
-    if (isDeepStrictEqual(traits, origin.traits ?? {})) return
+    if (isDeepStrictEqual(traits, origin.traits)) return
     await this.#session.endOnFailure(target.update(() => ({ origin: { ...origin, traits } })))
   }
 

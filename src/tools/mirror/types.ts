@@ -69,8 +69,7 @@ export interface MirrorStatus {
   readonly lagRecords: number
   readonly lagMs: number
   readonly partitions: readonly PartitionStatus[]
-  readonly problems: readonly string[]
-  readonly problemDetails: readonly Problem[]
+  readonly problems: readonly Problem[]
   /** What delays the next checkpoint, or would delay a failover. These entries do not count as problems. */
   readonly waitsFor: readonly Problem[]
 }
@@ -114,9 +113,8 @@ export interface PromotionPlan {
   readonly isCaughtUp: boolean
   /** What the source got after this time may be missing. Null if the first copy is unfinished. */
   readonly checkpointMs: number | null
-  /** Sentences that say what is or may be missing. */
-  readonly missing: readonly string[]
-  readonly missingDetails: readonly Problem[]
+  /** What is or may be missing. */
+  readonly missing: readonly Problem[]
   readonly groupsAhead: readonly GroupAhead[]
   /** The producers whose last transaction is not proven to be whole. */
   readonly unprovenProducers: readonly number[]

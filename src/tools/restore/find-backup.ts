@@ -9,7 +9,7 @@ import { Failure, suggestion } from '../../kafka-client/failure.js'
 import { StoreFailure } from '../../object-store/object-store.js'
 import { abridged } from '../../runtime/text.js'
 import { readEntries, SEARCHED_BACKUPS_MAX } from '../backup/chain.js'
-import { findOmissions, omissionsText, selectionOf } from '../backup/coverage.js'
+import { findOmissions, omissionsText } from '../backup/coverage.js'
 import { type BackupName, isNamedBy } from '../backup/format/keys.js'
 import { type BackupManifest, listSequences } from '../backup/format/manifest.js'
 import { ahead } from '../backup/format/read-batches.js'
@@ -110,7 +110,7 @@ export class BackupFinder {
   async #lookBack(newest: Entry, earlier: AsyncIterable<Entry>): Promise<Entry & Pick<FoundBackup, 'warnings'>> {
     let chosen = newest
     let [count, partitions] = [0, 0]
-    let hasSeenAll = selectionOf(newest.manifest).topics.length === 0
+    let hasSeenAll = newest.manifest.selection.topics.length === 0
     /** One warning for each topic, about the newest backup that differs. */
     const warnings = new Map<string, string>()
     for await (const entry of earlier) {
@@ -122,7 +122,7 @@ export class BackupFinder {
         chosen = entry
         warnings.clear()
       }
-      hasSeenAll ||= selectionOf(manifest).topics.length === 0
+      hasSeenAll ||= manifest.selection.topics.length === 0
       for (const [topic, text] of compareTopics(chosen.manifest, older))
         if (!warnings.has(topic)) warnings.set(topic, text)
       partitions += sum(manifest.topics.map(topic => topic.partitions.length))

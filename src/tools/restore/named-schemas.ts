@@ -73,8 +73,8 @@ async function expectNoForeignIds(job: TopicRestoreJob, source: Source, known: R
   const isUnknown = (id: SchemaId) => typeof id === 'number' && !known.has(id)
   const listed = manifest.topics.flatMap(({ name, schemaIds = [] }) => schemaIds.map(id => ({ name, id })))
   const hasUnknown = listed.some(({ id }) => isUnknown(id))
-  // A manifest lacks the ids of the records that a version before 0.27.0 has saved. Reading the records takes long, so
-  // we do that only if the backup has no schemas at all, as with an external registry.
+  // A manifest may list only some of the ids, or none. Reading the records takes long, so we do that only if the backup
+  // has no schemas at all, as with an external registry.
   const mustSample = known.size === 0
   if (!hasUnknown && !mustSample) return
 

@@ -74,7 +74,7 @@ export async function planTopicRestore(job: TopicRestoreJob): Promise<TopicResto
   })
   const groups = job.restoresGroups ? await planGroups(job, source.manifest.groups, changes) : []
   const schemas = job.restoresSchemas && stage !== 'sealed' ? await planNamedSchemas(job, found.manifest, source) : null
-  const lacksGroups = job.restoresGroups && found.manifest.selection?.without.includes('groups')
+  const lacksGroups = job.restoresGroups && found.manifest.selection.without.includes('groups')
   const warnings = [
     ...found.warnings,
     ...(lacksGroups ? ['this backup has no consumer group offsets'] : []),

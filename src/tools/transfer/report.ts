@@ -6,7 +6,7 @@ const LISTED_MAX = 100
 export type ProblemKind =
   | `source-${'unreachable' | 'hides-topics' | 'hides-groups'}`
   | `partition-${'unreadable' | 'stopped' | 'behind' | 'receiving'}`
-  | `records-${'unread' | 'missing' | 'deleted' | 'overtaken' | 'skipped' | 'lost-in-target' | 'after-checkpoint'}`
+  | `records-${'unread' | 'missing' | 'deleted' | 'overtaken' | 'lost-in-target' | 'after-checkpoint'}`
   | `${'topic' | 'group' | 'groups' | 'configs' | 'schemas' | 'security'}-not-copied`
   | `unproven-${'tombstones' | 'values' | 'transaction' | 'offsets'}`
   | `topic-${'unfinished' | 'left-out'}`
@@ -77,12 +77,8 @@ export class Report {
     this.acceptances = acceptances
   }
 
-  get details(): Problem[] {
+  get problems(): Problem[] {
     return limited([...this.#problems.values()], text => ({ kind: 'other', text }))
-  }
-
-  get problems(): string[] {
-    return this.details.map(textOf)
   }
 
   get notes(): string[] {

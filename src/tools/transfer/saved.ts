@@ -11,9 +11,9 @@ export interface SavedTopic {
   readonly replicationFactor: number
   /** The options that are set for the topic itself. */
   readonly options: Readonly<Record<string, string>>
-  /** The defaults that the topic inherits from its brokers. Old manifests have only eight of them. */
+  /** The defaults that the topic inherits from its brokers. An absent one is unknown. */
   readonly inherited: Readonly<Record<string, string>>
-  /** Some of the schema ids that the records have. Absent if none were found, and in manifests before 0.27.0. */
+  /** Some of the schema ids that the records have. Absent if none are known. */
   readonly schemaIds?: readonly SchemaId[]
   /** The partitions, indexed by their number. */
   readonly partitions: readonly SavedPartition[]

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import type { MirrorStatus, Promotion } from '#src/tools/mirror/types.js'
+import { textOf } from '#src/tools/transfer/report.js'
 import { check, type SuiteContext, step } from '../../harness/checks.js'
 import { type Finished, outputOf, run } from '../../harness/process.js'
 import { Program } from '../../harness/program.js'
@@ -73,9 +74,10 @@ export class ClusterPair {
   async promote(): Promise<Promotion> {
     const { code, stdout, stderr } = await attempt(this.target, 'mirror promote --yes --json')
     assert(code === 0 || code === 4, stderr)
-    const promotion: Promotion = JSON.parse(stdout)
+    const { missingDetails: missing, ...rest } = JSON.parse(stdout)
+    const promotion: Promotion = { ...rest, missing }
     assert.equal(code, promotion.missing.length + promotion.unprovenProducers.length > 0 ? 4 : 0, stderr)
-    const lines = [...promotion.missing, `${promotion.abortedTransactions} parts of transactions were aborted`]
+    const lines = [...missing.map(textOf), `${promotion.abortedTransactions} parts of transactions were aborted`]
     for (const line of lines) process.stdout.write(`     ${line}\n`)
     return promotion
   }

@@ -91,7 +91,7 @@ export class Auditor {
     this.#auditSoon()
     if (!command.isWhole) return
     this.#announcedMs = Math.max(this.#announcedMs, timeMs)
-    if (!command.isFull || restored.told.problemDetails.length > 0) return
+    if (!command.isFull || restored.told.problems.length > 0) return
     if (this.hasDamage) this.#world.count('check: full backup after damage')
     this.#healedMs = Math.max(this.#healedMs, command.startedMs)
   }
@@ -157,11 +157,11 @@ export class Auditor {
   }
 
   #compare({ id }: BackupName, restored: Restored, command: Command): void {
-    const { timeMs, problemDetails, notes, hasExactOffsets } = restored.told
+    const { timeMs, problems, notes, hasExactOffsets } = restored.told
     const { nowMs, scheduler } = this.#world
     this.#world.count(
       'check: backup compared',
-      `${id} as of ${Math.round(scheduler.now + timeMs - nowMs)} ${problemDetails.map(({ text }) => text).join(' ')}`,
+      `${id} as of ${Math.round(scheduler.now + timeMs - nowMs)} ${problems.map(({ text }) => text).join(' ')}`,
     )
     if (notes.some(note => note.includes('continues an unfinished')))
       this.#world.count('backup: continues an unfinished one')
@@ -169,7 +169,7 @@ export class Auditor {
     if (timeMs < Math.floor(command.startedMs) || timeMs > nowMs)
       throw new Violation('records', 'its time is not within its run')
     expectCauses(this.#cluster, command, restored.told)
-    for (const { kind } of problemDetails) this.#world.count(`problem: ${kind}` as Occurrence)
+    for (const { kind } of problems) this.#world.count(`problem: ${kind}` as Occurrence)
     this.#expectHiddenReported(restored, command)
     this.#expectDeletionsReported(restored, command)
     const topics = new TopicComparison(this.#cluster, restored, command)
@@ -185,7 +185,7 @@ export class Auditor {
   #expectHiddenReported({ told }: Restored, { hasTopic, hasGroups }: Command): void {
     const existing = [...this.#cluster.names].filter(([, timeline]) => !timeline.since(told.timeMs).includes(null))
     const topics = existing.map(([name]) => name).filter(hasTopic)
-    const wrong = findSilentlyHidden(this.#cluster, told.problemDetails, { topics, hasGroups })
+    const wrong = findSilentlyHidden(this.#cluster, told.problems, { topics, hasGroups })
     if (wrong !== undefined) throw new Violation('reported', wrong)
   }
 
@@ -197,7 +197,7 @@ export class Auditor {
     // previous one began. That command may have saved the deleted records, or forced this backup to start from scratch.
     const isAlone = ([other, atMs]: [Command, number]) =>
       other === command || other === base.command || atMs < base.command.startedMs
-    if (![...this.#changedAtMs].every(isAlone) || this.#damage.size > 0 || base.restored.told.problemDetails.length > 0)
+    if (![...this.#changedAtMs].every(isAlone) || this.#damage.size > 0 || base.restored.told.problems.length > 0)
       return
     for (const log of this.#cluster.logs) {
       const saved = base.restored.topics.get(log.topic)?.logs[log.partition]
@@ -205,7 +205,7 @@ export class Auditor {
       if (saved === undefined || !isSame || log.topic.endsWith('-repartition')) continue
       if (log.start.at(command.startedMs) <= saved.end) continue
       this.#world.count('check: deleted record reported')
-      if (!isReported(told.problemDetails, 'records-deleted', log, saved.end))
+      if (!isReported(told.problems, 'records-deleted', log, saved.end))
         throw new Violation('reported', `nothing tells that offset ${saved.end} of ${log.name} was deleted unsaved`)
     }
   }
@@ -234,7 +234,7 @@ export class Auditor {
     }
     // Check that pruning has not deleted the only backup with a group's offsets. Skip a group that ACLs hide now, if
     // the pruned backup reported hidden groups: a later backup asks only for the groups that its base has known.
-    const wasRestricted = isReported(gone.restored.told.problemDetails, 'source-hides-groups', {})
+    const wasRestricted = isReported(gone.restored.told.problems, 'source-hides-groups', {})
     for (const { id, commits } of this.#cluster.userGroups) {
       if (wasRestricted && !this.#cluster.showsGroup(id)) continue
       for (const [log, timeline] of commits) {

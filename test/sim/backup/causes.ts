@@ -13,11 +13,11 @@ export interface Run {
   isImpaired: boolean
 }
 
-export function expectCauses(cluster: SourceCluster, run: Run, { problemDetails, hasExactOffsets }: Restored['told']) {
-  const wrong = findFalseAlarm(problemDetails, listCauses(cluster, run))
+export function expectCauses(cluster: SourceCluster, run: Run, { problems, hasExactOffsets }: Restored['told']) {
+  const wrong = findFalseAlarm(problems, listCauses(cluster, run))
   if (wrong !== undefined) throw new Violation('false alarms', wrong)
   const hasReason =
-    problemDetails.length > 0 || !cluster.showsInternalTopics || isTroubled(cluster, run, cluster.offsetsTopic.logs)
+    problems.length > 0 || !cluster.showsInternalTopics || isTroubled(cluster, run, cluster.offsetsTopic.logs)
   if (!hasExactOffsets && run.hasGroups && !hasReason)
     throw new Violation('false alarms', 'the offsets are said to be inexact')
 }

@@ -129,7 +129,7 @@ export class Commands {
       }
       const job = new BackupJob(client, store, { ...options, markName }, { onBackup })
       if (flags.follow !== undefined) await job.next().then(() => pause(flags.follow!, signal))
-      return (await job.next()).problemDetails!
+      return (await job.next()).problems
     })
     this.runningBackups--
     return result

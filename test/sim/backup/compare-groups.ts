@@ -32,13 +32,13 @@ export class GroupComparison {
   }
 
   expectSame(): void {
-    const { problemDetails } = this.#restored.told
+    const { problems } = this.#restored.told
     for (const group of this.#cluster.userGroups.filter(({ id }) => this.#cluster.showsGroup(id))) {
       const options = this.#restored.groups.get(group.id)?.options ?? {}
       if (!group.options.since(this.#timeMs).some(one => isDeepStrictEqual(one, options))) {
         throw new Violation('options', `group ${group.id} has ${JSON.stringify(options)}`)
       }
-      if (isReported(problemDetails, 'groups-not-copied')) {
+      if (isReported(problems, 'groups-not-copied')) {
         this.#expectEarlierCommits(group)
         continue
       }
@@ -111,7 +111,7 @@ export class GroupComparison {
     // What was deleted before the commit, the pipeline of the source could not have repeated either.
     const isPurged = ({ offset }: { offset: number }) => offset < restored.start && offset >= log.start.at(appliedMs)
     const lost = inputs.find(batch => this.#isInPast(batch) && batch.rows.some(isPurged))
-    if (lost === undefined || isReported(this.#restored.told.problemDetails, 'records-overtaken', log)) return
+    if (lost === undefined || isReported(this.#restored.told.problems, 'records-overtaken', log)) return
     throw new Violation(
       'pipelines',
       `${subject}, but its input at ${lost.baseOffset} is before the start, ${restored.start}`,
@@ -129,8 +129,8 @@ export class GroupComparison {
 
   /** Otherwise the user was told that a pipeline may process some records twice. */
   #isExact(producerId: number): boolean {
-    const { hasExactOffsets, problemDetails } = this.#restored.told
-    return hasExactOffsets && !isReported(problemDetails, 'unproven-transaction', { producerId })
+    const { hasExactOffsets, problems } = this.#restored.told
+    return hasExactOffsets && !isReported(problems, 'unproven-transaction', { producerId })
   }
 
   /** A share group skips no record. If its state is readable or its lag was 0, it starts after the finished ones. */

@@ -46,7 +46,7 @@ export class TopicComparison {
     this.#restored = restored
     this.#request = request
     this.#timeMs = restored.told.timeMs
-    this.#problems = restored.told.problemDetails
+    this.#problems = restored.told.problems
   }
 
   /** Whether the restore must have all of a committed transaction. */

@@ -293,7 +293,7 @@ export class Operator {
     this.#cluster.access.set(FULL_ACCESS)
     const hasGaps = this.#cluster.logs.some(log => log.gaps.length > 0 || hasGapsWithoutPolicy(this.#cluster, log))
     const flags = hasGaps ? { allowGaps: ['*'] } : {}
-    const lacked = commands.auditor.newestWhole?.restored.told.problemDetails ?? []
+    const lacked = commands.auditor.newestWhole?.restored.told.problems ?? []
     if (lacked.some(({ kind }) => kind === 'partition-unreadable' || kind === 'records-unread'))
       this.#world.count('check: chain repaired')
 

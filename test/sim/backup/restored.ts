@@ -53,7 +53,7 @@ export interface Restored {
   /** What a topic has without options of its own. */
   readonly defaults: Options
   /** What the user was told about the backup. */
-  readonly told: Required<Pick<Restore['manifest'], 'timeMs' | 'problemDetails' | 'notes' | 'hasExactOffsets'>>
+  readonly told: Pick<Restore['manifest'], 'timeMs' | 'problems' | 'notes' | 'hasExactOffsets'>
 }
 
 export async function restore(store: ObjectStore, choices: Partial<RestoreOptions> = {}): Promise<Restored> {
@@ -77,7 +77,7 @@ export async function restore(store: ObjectStore, choices: Partial<RestoreOption
   }
   const groups = readGroups(image, topics)
   for (const name of [OFFSETS_TOPIC, SHARE_TOPIC]) topics.delete(name)
-  return { topics, groups, defaults: readDefaults(image), told: { problemDetails: [], ...prepared.manifest } }
+  return { topics, groups, defaults: readDefaults(image), told: prepared.manifest }
 }
 
 function readLog(disk: SimDisk, folder: string, checkpointedStart: number): RestoredLog {

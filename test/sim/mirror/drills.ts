@@ -75,10 +75,8 @@ export class Drills {
     const isNamed = () => {
       // Skip the check if the partition is online again. The end of an earlier outage can bring it back too soon.
       if (isOffline && log.isOnline) return true
-      const { reportedMs, waitsFor, problemDetails } = this.#mirrors.status!
-      const named = [...waitsFor, ...problemDetails].filter(
-        one => one.topic === log.topic && one.partition === log.partition,
-      )
+      const { reportedMs, waitsFor, problems } = this.#mirrors.status!
+      const named = [...waitsFor, ...problems].filter(one => one.topic === log.topic && one.partition === log.partition)
       return (
         reportedMs > sinceMs && named.some(({ kind }) => ['partition-behind', 'partition-unreadable'].includes(kind))
       )

@@ -111,7 +111,7 @@ export class Mirrors {
     const wrong = status.partitions.find(one => one.stopped !== null && !this.#source.mayStop(one))
     if (wrong !== undefined) this.#world.target.fail(new Violation(`only divergence stops a copy: ${wrong.stopped}`))
     try {
-      expectCauses(this.#world, this.#source, status.problemDetails)
+      expectCauses(this.#world, this.#source, status.problems)
     } catch (error) {
       this.#world.target.fail(error as Error)
     }

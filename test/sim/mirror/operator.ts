@@ -182,7 +182,7 @@ export class MirrorOperator {
     await world.expectSoon(() => {
       const { status } = this.#mirrors
       if (status?.state === 'following' && status.checkpointMs! > nowMs) return null
-      return `the mirror has no new checkpoint: ${status?.state}. ${status?.problems.join(' ')}`
+      return `the mirror has no new checkpoint: ${status?.state}. ${status?.problems.map(({ text }) => text).join(' ')}`
     })
     world.repairedMs = nowMs
     world.count('check: checkpoint of a busy source')

@@ -33,7 +33,7 @@ export class Promises {
     this.#isPlanned = world.mirrorPlan.ending === 'planned'
     this.timeMs = this.#isPlanned || told.isCaughtUp ? startedMs : (told.checkpointMs ?? 0)
     this.isCaughtUp = told.isCaughtUp
-    for (const { kind } of told.missingDetails) world.target.coverage.count(`problem: ${kind}`)
+    for (const { kind } of told.missing) world.target.coverage.count(`problem: ${kind}`)
     if (told.abortedTransactions > 0) world.count('promotion: transactions aborted')
     if (told.isCaughtUp) world.count('promotion: caught up')
   }
@@ -44,11 +44,11 @@ export class Promises {
    */
   expectHonest(): void {
     const { cluster } = this.#source
-    const { missingDetails, unprovenProducers, hasExactOffsets, checkpointMs } = this.#told
+    const { missing, unprovenProducers, hasExactOffsets, checkpointMs } = this.#told
     // With --group-offsets, it is not reported as a problem that a group's committed offset is higher in the target
     // than in the source. We still check that something in the simulation has caused the difference.
     const ahead = this.#told.groupsAhead.map(one => ({ ...one, kind: 'group-ahead' as const, text: one.group }))
-    expectCauses(this.#world, this.#source, [...missingDetails, ...ahead], checkpointMs ?? Infinity)
+    expectCauses(this.#world, this.#source, [...missing, ...ahead], checkpointMs ?? Infinity)
     if (checkpointMs === null) return
 
     const idle = unprovenProducers.find(id => !cluster.hadTransaction(checkpointMs, id))
@@ -59,7 +59,7 @@ export class Promises {
 
     const existing = [...cluster.names].filter(([, timeline]) => !timeline.since(checkpointMs).includes(null))
     const topics = existing.map(([name]) => name).filter(name => !this.#world.mirrorPlan.excluded.includes(name))
-    const wrong = findSilentlyHidden(cluster, missingDetails, { topics, hasGroups: true })
+    const wrong = findSilentlyHidden(cluster, missing, { topics, hasGroups: true })
     if (wrong !== undefined) throw new Violation(`what a copy lacks is reported: ${wrong}`)
   }
 
@@ -69,7 +69,7 @@ export class Promises {
    */
   expectReported(kind: 'records-missing' | 'records-deleted', log: SourceLog, offset: number): void {
     this.#world.count(kind === 'records-missing' ? 'check: missing record reported' : 'check: deleted record reported')
-    const problems = this.#told.missingDetails
+    const problems = this.#told.missing
     if (kind === 'records-missing' ? isMissingReported(problems, log, offset) : isReported(problems, kind, log, offset))
       return
     throw new Violation(
@@ -107,7 +107,7 @@ export class Promises {
   isLostOnBothSides(log: SourceLog, offset: number): boolean {
     const marker = findMarkers(log.branch.value).get(findBatch(log.branch.value, offset)!)
     const isTold = [offset, marker?.baseOffset ?? offset].some(one =>
-      isReported(this.#told.missingDetails, 'records-deleted', log, one),
+      isReported(this.#told.missing, 'records-deleted', log, one),
     )
     return this.#excuse('excused: a disaster has hit a copy', isTold && this.#world.lostAtMs.has(log.name))
   }
@@ -168,7 +168,7 @@ export class Promises {
   }
 
   #says(kind: ProblemKind, { topic, partition }: TopicPartition): boolean {
-    return isReported(this.#told.missingDetails, kind, { topic, partition })
+    return isReported(this.#told.missing, kind, { topic, partition })
   }
 
   #excuse(excuse: (typeof EXCUSES)[number], applies: boolean): boolean {

@@ -177,7 +177,7 @@ export class StagedMove {
     for (const topic of STAGES[name]) this.#unmoved.delete(topic)
 
     await this.#runCommand('promote', async (_, command) => {
-      const { missingDetails } = await promoteMirror({
+      const { missing } = await promoteMirror({
         ...this.#describeJob(name, command),
         waitMs: 30_000,
         acceptsUnfinished: false,
@@ -185,7 +185,7 @@ export class StagedMove {
         openSource: async () => this.#connect(command),
         confirm: async () => {},
       })
-      expectCauses(world, this.#source, missingDetails)
+      expectCauses(world, this.#source, missing)
     })
     if (random.below(3) > 0) return
     world.target.nodes[0]!.kill()

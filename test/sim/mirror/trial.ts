@@ -58,6 +58,6 @@ export function expectGroupsAheadListed(world: MirrorWorld, told: Promotion, off
   if (offset === 0) return
   world.count('check: group ahead in the target')
   if (choice === 'source') fail(`${TRIAL_GROUP} has not got the offset of the source`)
-  if (isReported(told.missingDetails, 'group-ahead', { ...PARTITION, group: TRIAL_GROUP }) !== (choice === undefined))
+  if (isReported(told.missing, 'group-ahead', { ...PARTITION, group: TRIAL_GROUP }) !== (choice === undefined))
     fail('that must be a problem unless the operator has chosen the offsets of the target')
 }

@@ -55,7 +55,7 @@ for (const [story, before, after, verdict] of CHANGES) {
   })
 }
 
-const WITHOUT_TRAITS = { clusterId: 'id', topicIds: ['a'], existedMs: 150, hadOffsetsTopic: true }
+const WITHOUT_TRAITS = { traits: {}, clusterId: 'id', topicIds: ['a'], existedMs: 150, hadOffsetsTopic: true }
 const UPGRADES: [story: string, after: View, verdict: string][] = [
   ['a wiped Ottla', { foundedMs: 200 }, 'other'],
   ['a wiped Kafka', {}, 'other'],

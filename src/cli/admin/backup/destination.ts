@@ -3,7 +3,7 @@ import { StoreUrlError } from '../../../config/tiering/store-url.js'
 import { Failure, Status, usage } from '../../../kafka-client/failure.js'
 import { type ObjectStore, StoreFailure } from '../../../object-store/object-store.js'
 import { openStore } from '../../../object-store/open-store.js'
-import { selectionOf, selectionText } from '../../../tools/backup/coverage.js'
+import { selectionText } from '../../../tools/backup/coverage.js'
 import type { BackupManifest } from '../../../tools/backup/format/manifest.js'
 import type { PrunePlan } from '../../../tools/backup/prune.js'
 import { interruptible } from '../session.js'
@@ -36,15 +36,14 @@ export function summarizeBackup(manifest: BackupManifest) {
     topics: topics.length,
     partitions: partitions.length,
     offsets: sum(partitions.map(({ startOffset, endOffset }) => endOffset - startOffset)),
-    selection: selectionText(selectionOf(manifest)),
+    selection: selectionText(manifest.selection),
     groups: manifest.groups.length,
     acls: manifest.acls.length,
     quotas: manifest.quotas.length,
     usersWithoutSecrets: [...new Set(manifest.scramUsers.map(({ user }) => user))],
     addedBytes,
     hasExactOffsets,
-    problems,
-    problemDetails: manifest.problemDetails ?? problems.map(text => ({ kind: 'other', text })),
+    problemDetails: problems,
     notes,
   }
 }

@@ -14,6 +14,7 @@ import { BackupJob, PruneError } from '../../../tools/backup/job.js'
 import { type Keep, monthsAdvice } from '../../../tools/backup/keep.js'
 import { commitMark, expectEarlierBackups } from '../../../tools/backup/mark.js'
 import type { PrunePlan } from '../../../tools/backup/prune.js'
+import { textOf } from '../../../tools/transfer/report.js'
 import type { AdminSession } from '../session.js'
 import { counted, sizeText } from '../table.js'
 import { summarizeBackup, summarizePrune, withDestination } from './destination.js'
@@ -146,7 +147,7 @@ class BackupRunner {
     const line = `Backup ${summary.id} has ${contents} as of ${summary.time}. It added ${sizeText(summary.addedBytes)}.`
     await session.show(summary, [line])
     const notes = [...manifest.notes, ...this.#explainUnusedRegistry(manifest), ...(await this.#mark(manifest))]
-    const warnings = [...manifest.problems.map(text => `Problem: ${text}`), ...notes.map(text => `Note: ${text}`)]
+    const warnings = [...manifest.problems.map(one => `Problem: ${textOf(one)}`), ...notes.map(text => `Note: ${text}`)]
     for (const warning of warnings) if (!this.#warnings.has(warning)) session.terminal.note(warning)
     this.#warnings = new Set(warnings)
   }

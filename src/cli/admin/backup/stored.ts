@@ -45,7 +45,7 @@ export function list(session: AdminSession, options: { readonly all?: boolean },
       OFFSETS: ({ offsets }) => offsets,
       GROUPS: ({ groups }) => groups,
       ADDED: ({ addedBytes }) => sizeText(addedBytes),
-      PROBLEMS: ({ problems }) => problems.length,
+      PROBLEMS: ({ problemDetails }) => problemDetails.length,
       ...(rows.some(({ selection }) => selection !== '') && { ONLY: ({ selection }) => selection }),
     })
     await session.show(rows, names.length > 0 ? lines : [`There is no backup in ${store.url}.`])

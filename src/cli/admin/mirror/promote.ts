@@ -4,6 +4,7 @@ import { Failure, Status, usage } from '../../../kafka-client/failure.js'
 import { INCOMPLETE_STATUS, promoteMirror } from '../../../tools/mirror/promote.js'
 import { listMirrors } from '../../../tools/mirror/status.js'
 import type { Promotion, PromotionPlan } from '../../../tools/mirror/types.js'
+import { textOf } from '../../../tools/transfer/report.js'
 import type { AdminSession } from '../session.js'
 import { counted } from '../table.js'
 import { isInterruption, runJob } from './job.js'
@@ -41,7 +42,7 @@ export async function promote(session: AdminSession, options: Options): Promise<
   await runJob(session, connector, async ports => {
     const confirm = async (plan: PromotionPlan) => {
       const interrupted = once(ports.signal, 'abort').then(() => terminal.stdio.stdin.destroy())
-      await Promise.race([session.confirm(describeAction(plan), plan, describePlan(plan)), interrupted])
+      await Promise.race([session.confirm(describeAction(plan), toData(plan), describePlan(plan)), interrupted])
       ports.signal.throwIfAborted()
       terminal.progress('Promoting')
     }
@@ -51,8 +52,8 @@ export async function promote(session: AdminSession, options: Options): Promise<
     const result = await promoteMirror({ ...ports, ...choices, name, openSource, confirm })
     if (isDryRun && !result.wasPromoted) {
       const first = waitMs === null ? '' : 'wait for a lag of 0 if the source answers, and then '
-      await session.confirm(first + describeAction(result), result, describePlan(result))
-    } else await session.show(result, describeResult(result))
+      await session.confirm(first + describeAction(result), toData(result), describePlan(result))
+    } else await session.show(toData(result), describeResult(result))
     isShown = true
     if (!isDryRun && result.missing.length + result.unprovenProducers.length > 0) {
       const advice = 'The warnings say what. The promotion is complete, so repeating it changes nothing'
@@ -75,13 +76,17 @@ export async function findOnlyMirror(session: AdminSession): Promise<string> {
   return names[0]!
 }
 
+function toData({ missing, ...rest }: PromotionPlan) {
+  return { ...rest, missingDetails: missing }
+}
+
 function describeAction({ name, topics }: PromotionPlan): string {
   return `end mirror '${name}' for good, and make ${counted(topics.length, 'topic')} writable`
 }
 
 function describePlan(plan: PromotionPlan): string[] {
   const { topics, isCaughtUp, checkpointMs, unprovenProducers, hasExactOffsets } = plan
-  const warnings = [...plan.missing]
+  const warnings = plan.missing.map(textOf)
   if (unprovenProducers.length > 0) {
     warnings.push(
       `The last transaction of these producer ids is not proven to be whole: ${listSome(unprovenProducers)}.`,

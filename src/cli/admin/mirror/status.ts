@@ -5,6 +5,7 @@ import { Failure } from '../../../kafka-client/failure.js'
 import { REAL_TIME } from '../../../runtime/node/real-time.js'
 import { listMirrors, readMirrorStatus } from '../../../tools/mirror/status.js'
 import type { MirrorStatus, PartitionStatus } from '../../../tools/mirror/types.js'
+import { textOf } from '../../../tools/transfer/report.js'
 import type { AdminSession } from '../session.js'
 import { counted, durationText, instantText, table } from '../table.js'
 
@@ -20,7 +21,8 @@ export async function status(session: AdminSession, options: { readonly name?: s
   const all: MirrorStatus[] = []
   for (const name of options.name ? [options.name] : await listMirrors(client))
     all.push(await readMirrorStatus(client, name, REAL_TIME))
-  await session.show(all, all.flatMap(one => ['', ...describeStatus(one, options.verbose ?? false)]).slice(1))
+  const data = all.map(({ problems, ...rest }) => ({ ...rest, problemDetails: problems }))
+  await session.show(data, all.flatMap(one => ['', ...describeStatus(one, options.verbose ?? false)]).slice(1))
   if (all.length === 0) throw noMirror(session)
   const troubles = all.flatMap(({ name, state, problems }) => {
     const trouble = TROUBLES[state] ?? (problems.length > 0 ? `has ${counted(problems.length, 'problem')}` : null)
@@ -54,7 +56,7 @@ function describeStatus(status: MirrorStatus, isVerbose: boolean): string[] {
     ...(state === 'not running' && reportedMs > 0 ? [`Last report: ${instantText(reportedMs)}`] : []),
     ...(partitions.length === 0 ? [] : ['', ...(isVerbose ? partitionTable : topicTable)(partitions)]),
     ...(waitsFor.length === 0 ? [] : ['', 'A promotion would wait:', ...waitsFor.map(({ text }) => `  ${text}`)]),
-    ...(problems.length === 0 ? [] : ['', ...problems.map(problem => `Problem: ${problem}`)]),
+    ...(problems.length === 0 ? [] : ['', ...problems.map(problem => `Problem: ${textOf(problem)}`)]),
   ]
 }
 

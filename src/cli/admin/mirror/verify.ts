@@ -8,6 +8,7 @@ import { StateReader } from '../../../tools/mirror/target/state-log.js'
 import type { MirrorSettings } from '../../../tools/mirror/types.js'
 import { type VerifyJob, verifyMirror } from '../../../tools/mirror/verify.js'
 import { KEYS_MAX } from '../../../tools/transfer/compare/log-comparison.js'
+import { textOf } from '../../../tools/transfer/report.js'
 import { isSelected, matches } from '../../../tools/transfer/source/selection.js'
 import { DIFFERENT_STATUS, describeComparison, showProgress } from '../comparison.js'
 import type { AdminSession } from '../session.js'
@@ -43,11 +44,12 @@ export async function verify(session: AdminSession, options: Options, addresses:
     terminal.note('Note: The mirror may read its schemas from a registry. To compare those, add --source-registry.')
   }
   const status = describeStatus(name, state, writer, wallTime())
-  const problems = promotion?.result.missing ?? status.problems
+  const reported = promotion?.result.missing ?? status.problems
+  const problems = reported.map(textOf)
   const scope = chooseScope(options, origin.settings)
   // If retention deleted records before they were mirrored, both clusters lack them, and a comparison cannot notice. So
   // we take these losses from the mirror's own report.
-  const deleted = (promotion?.result.missingDetails ?? status.problemDetails)
+  const deleted = reported
     .filter(
       ({ kind, topic = '' }) =>
         kind === 'records-deleted' && isSelected(scope.selection, topic) && !scope.allowsGaps(topic),

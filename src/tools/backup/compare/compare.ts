@@ -45,17 +45,16 @@ export async function compareBackup(
     findings,
     signal,
     isSource,
-    isSuspect: isSource && manifest.selection === undefined,
+    isSuspect: isSource && manifest.isSelectionUnknown === true,
     wallTime: options.wallTime ?? wallTime,
     allowGaps: [options.allowGaps ?? [], manifest.allowGaps ?? []].flat(),
     schemaIds: new Map(),
     onProgress: options.onProgress ?? (() => {}),
   }
-  // The comparison looks for unknown schemas itself, because earlier versions have not reported them.
-  const ofSchemas = manifest.problemDetails?.filter(({ kind }) => kind === 'schemas-unknown').map(textOf) ?? []
-  for (const text of manifest.problems.filter(one => !ofSchemas.includes(one)))
-    findings.add(isSource ? 'wrong' : 'unchecked', `The backup has a problem: ${text}`)
-  const without = manifest.selection?.without ?? []
+  // The comparison looks for unknown schemas itself, because a backup knows only a sample of the schema ids.
+  for (const problem of manifest.problems.filter(({ kind }) => kind !== 'schemas-unknown'))
+    findings.add(isSource ? 'wrong' : 'unchecked', `The backup has a problem: ${textOf(problem)}`)
+  const { without } = manifest.selection
   if (without.length > 0) findings.add('unchecked', `The backup was made --without ${without.join(',')}.`)
   const pairs = await compareTopics(context, store)
   await compareSecurity(context, without)

@@ -7,10 +7,7 @@ export interface Context extends Reading {
   readonly manifest: BackupManifest
   /** Whether the backup was made from this cluster. Any other cluster is assumed to be restored from it. */
   readonly isSource: boolean
-  /**
-   * True if the backup was written by an Ottla version that could silently omit data. For such a backup, inconclusive
-   * differences count as errors.
-   */
+  /** True if the backup may have left out data without recording that. Inconclusive differences then are errors. */
   readonly isSuspect: boolean
   /** Name patterns of the topics whose offset gaps are accepted even if they are not compacted. `*` is a wildcard. */
   readonly allowGaps: readonly string[]

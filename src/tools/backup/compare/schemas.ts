@@ -1,10 +1,9 @@
 import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
-import { Report } from '../../transfer/report.js'
+import { Report, textOf } from '../../transfer/report.js'
 import { findUnknownIds, joinIds, listSchemaIds } from '../../transfer/schema-ids.js'
 import { replayRecords } from '../../transfer/schema-merge.js'
 import { isSelected } from '../../transfer/source/selection.js'
-import { selectionOf } from '../coverage.js'
 import { readSavedSchemas } from '../format/saved-schemas.js'
 import type { Context } from './context.js'
 
@@ -13,9 +12,9 @@ export async function findMissingSchemas({ manifest, findings, signal, schemaIds
   const topics = manifest.topics
     .map(topic => ({ name: topic.name, ids: joinIds(topic.schemaIds ?? [], schemaIds.get(topic.name)?.ids ?? []) }))
     .filter(({ ids }) => ids.length > 0)
-  if (topics.length === 0 || !isSelected(selectionOf(manifest), SCHEMAS_TOPIC)) return
+  if (topics.length === 0 || !isSelected(manifest.selection, SCHEMAS_TOPIC)) return
   const known = listSchemaIds(replayRecords(await readSavedSchemas({ store, signal }, manifest)))
   const report = new Report(manifest)
   for (const { name, ids } of topics) report.add(findUnknownIds(name, ids, known, '--registry'))
-  for (const text of report.problems) findings.add('wrong', text)
+  for (const problem of report.problems) findings.add('wrong', textOf(problem))
 }

@@ -33,7 +33,7 @@ export async function compareTopics(context: Context, store: ObjectStore): Promi
   const { client, manifest, findings, isSource } = context
   const unpaired = new Map(manifest.topics.map(topic => [topic.name, topic]))
   const everything = { topics: [], exclude: [] }
-  const isWanted = (name: string) => unpaired.has(name) || isSelected(manifest.selection ?? everything, name)
+  const isWanted = (name: string) => unpaired.has(name) || isSelected(manifest.selection, name)
   const all = (await client.metadata(null)).topics.filter(({ name }) => isSelected(everything, name!))
   const leftOut = all.filter(({ name }) => !isWanted(name!)).length
   if (leftOut > 0)

@@ -19,6 +19,7 @@ import type {
 import { DOCUMENT_BYTES_MAX, damaged, decodeDocument, encodeDocument } from './document.js'
 import { INDEX_REFERENCE, type IndexReference } from './index-pages.js'
 import { type BackupName, MANIFESTS, parseManifestKey, sequenceOf } from './keys.js'
+import { migrateManifest, type StoredManifest, toStoredManifest } from './migration.js'
 import { count, flag, type Guard, integer, listOf, mapOf, nullable, number, optional, recordOf, text } from './shape.js'
 
 const FORMAT_VERSION = 1
@@ -34,27 +35,29 @@ export interface BackupManifest {
    * logs for those of the source.
    */
   readonly clusterId: string
-  /** Tells the source from other clusters with its id. Absent in manifests before 0.16.0. */
-  readonly clusterTraits?: ClusterTraits
-  /** The command-line flags that selected what to save. Absent in old manifests. */
-  readonly selection?: SavedSelection
+  /** Tells the source from other clusters with its id. */
+  readonly clusterTraits: ClusterTraits
+  /** The command-line flags that selected what to save. */
+  readonly selection: SavedSelection
+  /** Set if the backup has not recorded its flags. `selection` then names the whole cluster, which may be too much. */
+  readonly isSelectionUnknown?: true
   /** The patterns of --allow-gaps. Gaps in these topics are not reported as problems. */
   readonly allowGaps?: readonly string[]
   /** The patterns of --allow-unknown-schemas. */
   readonly allowUnknownSchemas?: readonly string[]
   /** The selected topics that the user may not read. The next backup asks for them again. */
-  readonly refusedTopics?: readonly string[]
+  readonly refusedTopics: readonly string[]
   /** The sequence number of the latest `--full` backup among this one and its ancestors, or 0 if none. */
-  readonly fullSequence?: number
+  readonly fullSequence: number
   /** The largest saved producer id that is not foreign, or -1. A restored cluster must hand out only larger ones. */
   readonly producerIdMax: number
   readonly topics: readonly SavedTopic[]
   /** The groups that have offsets or options. */
   readonly groups: readonly SavedGroup[]
-  /** The options of the brokers. Absent if the user may not read them, and in old manifests. */
+  /** The options of the brokers. Absent if they are unknown, as when the user may not read them. */
   readonly brokerOptions?: SavedBrokerOptions
   /** The options of each client metrics subscription. */
-  readonly clientMetrics?: Readonly<Record<string, Readonly<Record<string, string>>>>
+  readonly clientMetrics: Readonly<Record<string, Readonly<Record<string, string>>>>
   /** Whether transactional offset commits match the saved records exactly. If not, groups may repeat work. */
   readonly hasExactOffsets: boolean
   /** The ACLs, with the numeric codes of Kafka's protocol. */
@@ -64,10 +67,8 @@ export interface BackupManifest {
   readonly scramUsers: readonly { readonly user: string; readonly mechanism: string }[]
   /** Present if the backup connected with TLS or SASL. */
   readonly isSecured?: boolean
-  /** Messages about data that is missing from the backup, or not proven to be consistent. */
-  readonly problems: readonly string[]
-  /** The entries of `problems` as objects, each with its kind. Absent in manifests before 0.12.0. */
-  readonly problemDetails?: readonly Problem[]
+  /** The data that is missing from the backup, or not proven to be consistent. */
+  readonly problems: readonly Problem[]
   /** Informational messages that do not indicate missing data. */
   readonly notes: readonly string[]
   /** The bytes of batches that this backup has added to the destination. */
@@ -188,7 +189,7 @@ export const SELECTION = recordOf<SavedSelection>({
   without: listOf(text),
 })
 
-const MANIFEST = recordOf<BackupManifest>({
+const MANIFEST = recordOf<StoredManifest>({
   id: text,
   timeMs: count,
   completedMs: count,
@@ -224,10 +225,10 @@ export function isOfSecuredCluster({ isSecured, scramUsers, acls }: BackupManife
 }
 
 export function encodeManifest(manifest: BackupManifest): Promise<Buffer> {
-  return encodeDocument({ format: FORMAT, version: FORMAT_VERSION, ...manifest })
+  return encodeDocument({ format: FORMAT, version: FORMAT_VERSION, ...toStoredManifest(manifest) })
 }
 
-/** Reads and validates a manifest. Rejects with a StoreFailure or a NewerFormatError. */
+/** Reads, validates and migrates a manifest. Rejects with a StoreFailure or a NewerFormatError. */
 export async function readManifest(
   store: ObjectStore,
   name: BackupName,
@@ -244,7 +245,7 @@ export async function readManifest(
   }
   if (!MANIFEST(value)) throw damaged(store, key, 'a field is missing or has a wrong type')
   if (value.id !== name.id) throw damaged(store, key, 'it belongs to another backup')
-  return value
+  return migrateManifest(value)
 }
 
 /** Lists the completed backups lazily, the newest first, without reading their manifests. */

@@ -4,7 +4,7 @@ import { type ObjectStore, StoreFailure } from '../../../object-store/object-sto
 import { dateOf } from '../../../runtime/node/real-time.js'
 import { isSelected, type TopicSelection } from '../../transfer/source/selection.js'
 import { type ChainEntry, readChain, SEARCHED_BACKUPS_MAX } from '../chain.js'
-import { covers, findOmissions, omissionsText, selectionOf, selectionText } from '../coverage.js'
+import { covers, findOmissions, omissionsText, selectionText } from '../coverage.js'
 import { type BackupName, isNamedBy } from '../format/keys.js'
 import { type BackupManifest, readManifest } from '../format/manifest.js'
 import { areOfDifferentClusters } from '../saved-identity.js'
@@ -87,7 +87,7 @@ async function lookBack(
     if (areOfDifferentClusters(manifest, newest.manifest)) break
     const older = { ...manifest, topics: manifest.topics.filter(topic => isSelected(wanted, topic.name)) }
     const isBetter = !hasSeenAll && isWider(older, chosen.manifest, wanted)
-    hasSeenAll ||= selectionOf(manifest).topics.length === 0
+    hasSeenAll ||= manifest.selection.topics.length === 0
     if (isBetter) {
       chosen = { name, manifest }
       elsewhere = null
@@ -99,7 +99,7 @@ async function lookBack(
   }
   const notes = [...selectionNotes(chosen.manifest), ...(elsewhere === null ? [] : [elsewhere])]
   if (chosen === newest) return { ...chosen, notes }
-  const partial = `${describeBackup(newest.manifest)} is newer, but was made with ${selectionText(selectionOf(newest.manifest))}`
+  const partial = `${describeBackup(newest.manifest)} is newer, but was made with ${selectionText(newest.manifest.selection)}`
   if (newest.name.timeMs - chosen.name.timeMs > OLDER_MS_MAX && !allowsAnyAge) {
     throw new Failure(`${describeBackup(chosen.manifest)} has more topics; ${partial}. Choose one with --backup`)
   }
@@ -107,8 +107,8 @@ async function lookBack(
 }
 
 /** Decides how many earlier backups to search for data that this backup lacks. */
-function searchDepth({ selection, problems }: BackupManifest, wanted: TopicSelection): number {
-  if (selection === undefined) return 1
+function searchDepth({ selection, isSelectionUnknown, problems }: BackupManifest, wanted: TopicSelection): number {
+  if (isSelectionUnknown) return 1
   const isCovered = covers(selection, { ...wanted, without: [] })
   if (!isCovered && selection.topics.length > 0) return SEARCHED_BACKUPS_MAX
   return isCovered && problems.length === 0 ? 0 : COMPARED_BACKUPS_MAX
@@ -116,8 +116,7 @@ function searchDepth({ selection, problems }: BackupManifest, wanted: TopicSelec
 
 /** Whether `older` covers all the wanted topics in `newer`, plus a topic that `newer` did not select. */
 export function isWider(older: BackupManifest, newer: BackupManifest, wanted: TopicSelection): boolean {
-  const isNamed = (by: BackupManifest, name: string) =>
-    isSelected({ topics: selectionOf(by).topics, exclude: [] }, name)
+  const isNamed = (by: BackupManifest, name: string) => isSelected({ topics: by.selection.topics, exclude: [] }, name)
   return (
     older.topics.some(({ name }) => !isNamed(newer, name)) &&
     newer.topics.every(({ name }) => !isSelected(wanted, name) || isNamed(older, name))
@@ -125,7 +124,7 @@ export function isWider(older: BackupManifest, newer: BackupManifest, wanted: To
 }
 
 function selectionNotes(manifest: BackupManifest): string[] {
-  const flags = selectionText(selectionOf(manifest))
+  const flags = selectionText(manifest.selection)
   return flags === '' ? [] : [`this backup was made with ${flags}, so it has only a part of the cluster`]
 }
 

@@ -115,7 +115,7 @@ function planContents(source: Source, broker: BrokerConfig, choices: PlanChoices
     ...manifest.groups.flatMap(one =>
       configRecords(ResourceType.GROUP, one.id, adaptGroupOptions(one, broker, changes)),
     ),
-    ...Object.entries(manifest.clientMetrics ?? {}).flatMap(([name, options]) =>
+    ...Object.entries(manifest.clientMetrics).flatMap(([name, options]) =>
       configRecords(ResourceType.CLIENT_METRICS, name, adaptSubscriptionOptions(name, options, changes)),
     ),
     ...accessRecords(manifest, { broker, random, changes }),

@@ -2,6 +2,7 @@
 import { Failure, suggestion } from '../../../kafka-client/failure.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { dateOf } from '../../../runtime/node/real-time.js'
+import { textOf } from '../../transfer/report.js'
 import { limitOffset, type SavedGroup, type SavedTopic } from '../../transfer/saved.js'
 import { mayBeCompacted } from '../../transfer/source/options.js'
 import { isSelected, matches } from '../../transfer/source/selection.js'
@@ -44,7 +45,7 @@ export async function narrowSource(
 ): Promise<Source> {
   const { atMs, schemaTopic } = part
   if (!isCoherent(whole.topics)) throw damaged(store, chosen.key, 'its topics contradict each other')
-  const notes = [...ofChoice, ...whole.problems.map(problem => `the backup reports: ${problem}`)]
+  const notes = [...ofChoice, ...whole.problems.map(problem => `the backup reports: ${textOf(problem)}`)]
   if (!whole.hasExactOffsets && whole.groups.length > 0) {
     notes.push('groups that commit in transactions may be behind their output, and process some records again')
   }

@@ -94,7 +94,7 @@ export class SourceSnapshotter {
       unproven = [...guessed, ...assumed]
       const wantsMore = (unproven.length > 0 || !isCausal) && level < SERIES.length - 1
       if (isValid && (isLast || (!wantsMore && !isOvertaken && isCausal))) {
-        this.#parts.report.add(report.details)
+        this.#parts.report.add(report.problems)
         for (const sentence of report.notes) this.#parts.report.note(sentence)
         return snapshot
       }
@@ -226,7 +226,7 @@ function describeLosses(
     report.problem('topic-not-copied', `Topic '${topic}' ${text}.`, { topic })
   for (const topic of needed) lacks(topic, 'was deleted during the backup, and its groups may lack its records')
   for (const topic of missingTopics) lacks(topic, 'may be left out or incomplete: the brokers disagree about it')
-  return report.details
+  return report.problems
 }
 
 function reportCut({ guessed, assumed, isCausal }: Cut, coordinators: Coordinators, report: Report): void {

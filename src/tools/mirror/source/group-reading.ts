@@ -62,7 +62,7 @@ export class GroupReading {
     const shared = [...this.#groups.values()].filter(({ type }) => type === 'share')
     const ask = (group: GroupName) => askForGroup(this.#client, group, this.#groups, this.report, ends)
     await mapConcurrently([...unlisted, ...shared], ask)
-    this.#unread = new Set(this.report.details.map(({ group }) => group))
+    this.#unread = new Set(this.report.problems.map(({ group }) => group))
   }
 
   /** Whether we failed to read this group's offsets. A failure without a group id counts for every group. */

@@ -20,7 +20,7 @@ import { isTailEmpty, silence } from '../../transfer/source/empty-tail.js'
 import type { MirrorSession } from '../session.js'
 import type { MirrorTarget } from '../target/mirror-target.js'
 import { batchFetcher } from '../target/read-log.js'
-import { identifyBatch, isAdded, type LastBatch } from './batch-identity.js'
+import { identifyBatch, type LastBatch } from './batch-identity.js'
 import { findEpochEnd, listAll, positionAt } from './requests.js'
 import type { SourceLog } from './source-log.js'
 
@@ -38,11 +38,9 @@ const SAMPLED_BYTES = 64 * 1024
  *
  *   same        The source has that batch.
  *   plausible   We cannot confirm that the source has that batch, but nothing shows a divergence.
- *   skipped     The mirror has padded offsets as a gap, although the source has records there. Versions before 0.12.0
- *               did this when they mistook a slow source for a compacted one.
  *   diverged    The source's log is shorter than the mirrored log, or has other records.
  */
-export type HistoryVerdict = 'same' | 'plausible' | 'skipped' | 'diverged'
+export type HistoryVerdict = 'same' | 'plausible' | 'diverged'
 
 export async function checkHistory({ job, target }: MirrorSession, log: SourceLog): Promise<HistoryVerdict> {
   const source = job.source.client
@@ -58,9 +56,8 @@ export async function checkHistory({ job, target }: MirrorSession, log: SourceLo
   // The tail begins with a batch that we have copied, so transactions cannot explain it.
   const tail = { startOffset: led.offset, endOffset: sourceEnd, cause: 'unknown' } as const
   if (found === undefined && !(await isTailEmpty(source, led, tail, job.settings))) throw silence(led)
-  const isAtEnd = found != null && found.baseOffset < endOffset
-  if (last === null) return isAtEnd && !found.isAdded ? 'skipped' : 'plausible'
-  if (isAtEnd) {
+  if (last === null) return 'plausible'
+  if (found != null && found.baseOffset < endOffset) {
     const isOtherEpoch = log.lastEpoch >= 0 && found.leaderEpoch !== log.lastEpoch
     if (found.endOffset !== endOffset || isOtherEpoch) return 'diverged'
     return last === undefined ? 'plausible' : compareBatches(last, found)
@@ -87,7 +84,7 @@ async function readLastBatch({ client, signal }: MirrorTarget, log: SourceLog): 
   if (bytes !== null) log.setLastBatch(bytes, 0)
   if (log.history.schemaIds !== undefined) return
 
-  // A version before 0.27.0 may have copied the records, without looking for schema ids.
+  // The state lists no schema ids, but that does not prove that the copied records have none.
   const from = Math.max(copy.startOffset, copy.endOffset - SAMPLED_OFFSETS)
   const tail = await batchFetcher(client, copy, SAMPLED_BYTES, signal)(from).catch(nullIfFailure)
   if (tail !== null) await log.sampleSchemaIds(tail)
@@ -109,5 +106,5 @@ async function readSourceBatch(source: Client, log: SourceLog, led: FetchPositio
   }
   const [at] = positions
   if (at === undefined) return undefined
-  return { ...identifyBatch(records, at, partitionLeaderEpoch(records, at)), isAdded: isAdded(records, at) }
+  return identifyBatch(records, at, partitionLeaderEpoch(records, at))
 }

@@ -8,16 +8,17 @@ import { Failure } from '../../../kafka-client/failure.js'
 import type { OffsetRange } from '../../../kafka-client/gaps.js'
 import type { TopicPartition } from '../../../kafka-client/partitions.js'
 import type { SchemaId } from '../../../serde/framing.js'
-import { type Problem, textOf } from '../../transfer/report.js'
+import type { Problem } from '../../transfer/report.js'
 import type { TopicSelection } from '../../transfer/source/selection.js'
 import type { MirrorSettings, Promotion } from '../types.js'
+import { migrateChange, type StoredChange, toStoredChange } from './migration.js'
 
 const VERSION = 1
 
 export interface MirrorOrigin {
   readonly clusterId: string | null
-  /** Tells the source from other clusters with its id. Absent until a mirror of 0.16.0 or later has run. */
-  readonly traits?: ClusterTraits | undefined
+  /** Tells the source from other clusters with its id. */
+  readonly traits: ClusterTraits
   /** Marks the schemas of this source in the target. If it is absent, the cluster id marks them. */
   readonly schemaLabel?: string | undefined
   readonly settings: MirrorSettings
@@ -35,9 +36,9 @@ export interface Checkpoint {
   readonly hasExactOffsets: boolean
   readonly unprovenProducers: readonly number[]
   /** Some of the producers that have an open transaction in the source. */
-  readonly openProducers?: readonly number[]
+  readonly openProducers: readonly number[]
   /** The compacted partitions in which the target may lack the latest value of some keys. */
-  readonly unprovenTables?: readonly TopicPartition[]
+  readonly unprovenTables: readonly TopicPartition[]
   readonly selection: TopicSelection
   /** The selected topics that have no copy in the target. */
   readonly absentTopics: readonly string[]
@@ -50,8 +51,8 @@ export interface Heartbeat {
   /** False in the last heartbeat of a mirror that was told to stop. */
   readonly isRunning: boolean
   /** Whether this run has taken no checkpoint yet, so that its lag may be higher than it knows. */
-  readonly isCatchingUp?: boolean
-  readonly waitsFor?: readonly Problem[]
+  readonly isCatchingUp: boolean
+  readonly waitsFor: readonly Problem[]
 }
 
 /** The options that a mirror has set. Null stands for a change that the target may or may not have taken. */
@@ -106,8 +107,6 @@ export interface HistoryRow extends TopicPartition {
   readonly missing?: OffsetRange | null
   /** The range of the records that the source deleted before they were copied. */
   readonly deleted?: OffsetRange | null
-  /** The end of an offset range that a mirror wrongly padded as a gap, although the source has records there. */
-  readonly skippedBefore?: number
 }
 
 export interface ProgressRow extends TopicPartition {
@@ -133,9 +132,7 @@ export interface Singles {
   readonly origin: MirrorOrigin
   readonly checkpoint: Checkpoint
   readonly heartbeat: Heartbeat
-  /** The problems as plain sentences. Versions before 0.12.0 know only this field, and not `problemDetails`. */
-  readonly problems: readonly string[]
-  readonly problemDetails: readonly Problem[]
+  readonly problems: readonly Problem[]
   /** The keys of the ACLs that the mirror has created. */
   readonly acls: readonly string[]
   /** It is stored when all staged batches are appended. Once it `isSettled`, the topics only need to be released. */
@@ -201,15 +198,8 @@ export class MirrorState {
   readonly groupOptions = new Map<string, Rows['groupOptions']>()
 
   /** The problems that the mirror has last reported. */
-  get problems(): Problem[] {
-    const { problems = [], problemDetails = [] } = this.values
-    const details = new Map(problemDetails.map(one => [textOf(one), one]))
-    // In earlier versions, a problem's sentence could end with the advice to delete the mirrored topic. Move that
-    // advice to `remedy`, which is not shown at a failover, when the topic may hold the only copy of its records.
-    return problems.map(sentence => {
-      const [text, remedy] = sentence.split(/ (?=To give the copy up and start again)/)
-      return details.get(sentence) ?? { kind: 'other', text: text!, ...(remedy && { remedy }) }
-    })
+  get problems(): readonly Problem[] {
+    return this.values.problems ?? []
   }
 
   /** Encodes the part of `change` that differs from the state. Returns null if nothing does. */
@@ -253,17 +243,18 @@ function differs(a: unknown, b: unknown): boolean {
 }
 
 function encode(change: StateChange, isSnapshot: boolean): Buffer {
-  return Buffer.from(JSON.stringify({ version: VERSION, isSnapshot, change }))
+  return Buffer.from(JSON.stringify({ version: VERSION, isSnapshot, change: toStoredChange(change) }))
 }
 
 function decode(record: Uint8Array): { readonly isSnapshot: boolean; readonly change: StateChange } {
-  let found: { version?: unknown; isSnapshot: boolean; change: StateChange } | null = null
+  let found: { version?: unknown; isSnapshot: boolean; change: StoredChange } | null = null
   try {
     found = JSON.parse(Buffer.from(record).toString())
   } catch {
     // The check below reports it.
   }
-  if (found?.version === VERSION && found.change instanceof Object) return found
+  if (found?.version === VERSION && found.change instanceof Object)
+    return { ...found, change: migrateChange(found.change) }
   if (typeof found?.version !== 'number' || found.version <= VERSION) {
     throw new Failure("the mirror's state topic has a record that no mirror has written")
   }

@@ -95,8 +95,7 @@ export class SavedLog implements TopicPartition {
   #gapEnd: number
   /**
    * Whether this run has confirmed that the source has no batches between the last saved one and `#gapEnd`. We do not
-   * trust the previous backup on this, because earlier Ottla versions mistook a slow broker's empty responses for a
-   * gap.
+   * trust the previous backup on this, because a repaired source may have records there again.
    */
   #isGapShown = false
   readonly #gaps = new GapFinder()

@@ -15,7 +15,7 @@ const ONE = { partitions: [{ batches: [data(0, ['a'])] }] }
 const UNREAD: Problem = { kind: 'partition-unreadable', topic: 'cut', partition: 0, text: 'cut-0 cannot be read.' }
 const FAILURE = /ottla: the restore has finished, but its backup has 1 problem \(cut\): cut-0 cannot be read\n/
 const backups = await newBackups()
-await backups.save({ cut: ONE, whole: ONE }, { problems: [UNREAD.text], problemDetails: [UNREAD] })
+await backups.save({ cut: ONE, whole: ONE }, { problems: [UNREAD] })
 
 test('a restore into a cluster does its work, and ends with 4 if a chosen topic lacks records', async () => {
   await backups.expect('--topics cut --dry-run', 0, /the backup reports: cut-0/)
@@ -44,9 +44,8 @@ test('only the problems of the restored parts count', () => {
     restoresSchemas: false,
     restoresCluster: false,
   }
-  const counts = (problem: Omit<Problem, 'text'> | null, changes: Partial<RestoreScope> = {}) => {
-    const details = problem && { problemDetails: [{ ...problem, text: '' }] }
-    const manifest = { topics: [{ name: 't' }], problems: [''], ...details } as unknown as BackupManifest
+  const counts = (problem: Omit<Problem, 'text'>, changes: Partial<RestoreScope> = {}) => {
+    const manifest = { topics: [{ name: 't' }], problems: [problem] } as unknown as BackupManifest
     return findLacks(manifest, { ...narrow, ...changes }).length === 1
   }
   const [all, matching] = [[], ['*']].map(topics => ({ selection: { topics, exclude: [] } }))
@@ -65,5 +64,5 @@ test('only the problems of the restored parts count', () => {
     assert.deepEqual([counts(problem), counts(problem, changes)], [false, true], problem.kind)
   }
   assert.equal(counts({ kind: 'records-deleted', topic: 't' }), false)
-  assert.deepEqual([counts(null), counts({ kind: 'unproven-transaction' })], [true, true])
+  assert.deepEqual([counts({ kind: 'other' }), counts({ kind: 'unproven-transaction' })], [true, true])
 })

@@ -1,4 +1,5 @@
 /** Backups of a source that changes. */
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
@@ -7,6 +8,7 @@ import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { MemoryStore } from '../../../support/stores/memory-store.js'
+import { textsOf } from '../problems.js'
 import { HOUR_MS, ModelCluster, ModelLog } from './model-cluster.js'
 import { newestManifest, savedBytes, savedRecords } from './saved-records.js'
 
@@ -68,7 +70,7 @@ test('a selection always has the schemas, and never the state of the cluster', a
   cluster.groups.set('ottla-backup.x', [offsetOf('shop-a', 0)])
   const some = await cluster.backUp(store, { topics: ['shop-*', 'typo'], exclude: ['*logs', '_*'] })
   assert.deepEqual(some.topics.map(({ name }) => name).join(), '_schemas,shop-a')
-  assert.deepEqual(some.problems, ["No topic that can be saved matches 'typo'."])
+  assert.deepEqual(textsOf(some.problems), ["No topic that can be saved matches 'typo'."])
   // The offset was after the end.
   assert.deepEqual(some.groups, [{ id: 'g', type: 'classic', options: {}, offsets: [offsetOf('shop-a', 0)] }])
   const all = await cluster.backUp(store, { exclude: ['_schemas'], without: ['groups'] })
@@ -117,10 +119,14 @@ test('records that were deleted before they were saved are reported, also during
   assert.deepEqual(await savedRecords(store), { 't-0': ['1:b'] })
   for (const value of 'cde') log.write([value])
   log.start = 3
-  assert.deepEqual((await cluster.backUp(store)).problems, ['t-0: offsets 2 to 2 were deleted before they were saved.'])
+  assert.deepEqual(textsOf((await cluster.backUp(store)).problems), [
+    't-0: offsets 2 to 2 were deleted before they were saved.',
+  ])
   for (const value of 'fg') log.write([value])
   cluster.before = api => api === 'Fetch' && (log.start = 6)
-  assert.deepEqual((await cluster.backUp(store)).problems, ['t-0: offsets 5 to 5 were deleted before they were saved.'])
+  assert.deepEqual(textsOf((await cluster.backUp(store)).problems), [
+    't-0: offsets 5 to 5 were deleted before they were saved.',
+  ])
   assert.deepEqual(await savedRecords(store), { 't-0': ['6:g'] })
 })
 
@@ -175,7 +181,10 @@ test('a partition that fails stays as it was, unless that could split a transact
   cluster.responseBytes = 1
   let fetches = 0
   cluster.errorOf = (api, _, at) => (api === 'Fetch' && at === 0 && ++fetches > 2 ? ErrorCode.KAFKA_STORAGE_ERROR : 0)
-  assert.match((await cluster.backUp(store)).problems.join(), /^t-0 cannot be read, and is as in the previous backup/)
+  assert.match(
+    textsOf((await cluster.backUp(store)).problems).join(),
+    /^t-0 cannot be read, and is as in the previous backup/,
+  )
   assert.deepEqual(await savedRecords(store), { 't-0': ['0:a'], 't-1': ['0:a', '1:b', '2:c'] })
   assert.equal((await newestManifest(store)).hasExactOffsets, false)
 
@@ -194,14 +203,17 @@ test('a batch with a wrong checksum is not saved', async () => {
   const { cluster, log, store } = setUp()
   log.write(['abc'])
   log.batches[0]!.bytes[66]! ^= 1
-  assert.match((await cluster.backUp(store)).problems.join(), /t-0: the batch at offset 0 has a wrong checksum/)
+  assert.match(
+    textsOf((await cluster.backUp(store)).problems).join(),
+    /t-0: the batch at offset 0 has a wrong checksum/,
+  )
 })
 
 test('empty responses for a tiered topic are never taken for its end', async () => {
   const { cluster, log, store } = setUp()
   log.write(['a'])
   log.isSilent = () => true
-  assert.match((await cluster.backUp(store)).problems.join(), /t-0 cannot be read, and is empty/)
+  assert.match(textsOf((await cluster.backUp(store)).problems).join(), /t-0 cannot be read, and is empty/)
   let fetches = 0
   log.isSilent = () => ++fetches < 8
   await cluster.backUp(store)
@@ -216,7 +228,7 @@ test('groups keep their previous offsets while their coordinator does not respon
   cluster.errorOf = api => (api === 'ListGroups' ? ErrorCode.COORDINATOR_LOAD_IN_PROGRESS : 0)
   const { groups, problems } = await cluster.backUp(store)
   assert.deepEqual(groups[0]!.offsets, [offsetOf('t', 1)])
-  assert.match(problems.join(), /Some groups cannot be read/)
+  assert.match(textsOf(problems).join(), /Some groups cannot be read/)
 })
 
 test('whatever happens during backups, the next calm one equals the source', async () => {
@@ -252,7 +264,7 @@ test('whatever happens during backups, the next calm one equals the source', asy
       })
       assert.deepEqual(await savedRecords(store), Object.fromEntries(expected), `SEED=${seed + run}`)
       assert.deepEqual(
-        (await newestManifest(store)).problems.filter(one => !one.includes('deleted before')),
+        (await newestManifest(store)).problems.filter(one => !one.text.includes('deleted before')),
         [],
       )
     }

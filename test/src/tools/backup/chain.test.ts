@@ -149,7 +149,7 @@ test('a full backup of the damaged topic repairs the backups of the whole cluste
 test('a backup that does not tell its selection replaces none that has more topics', async () => {
   const { cluster, store, pruneAll, restore } = setUp()
   await cluster.backUp(store)
-  const { selection: _, ...partial } = await cluster.backUp(store, { topics: ['a'] })
+  const partial = { ...(await cluster.backUp(store, { topics: ['a'] })), selection: undefined as never }
   await store.put(manifestKey(partial.id, partial.timeMs), await encodeManifest(partial))
   assert.equal((await pruneAll()).length, 2)
   assert.match((await restore()).notes, /lacks what backup 1-.* has: topic b/)
@@ -283,7 +283,7 @@ async function chainOf(texts: readonly string[], takesOver = false) {
     )
     if (kind === 'damaged') await store.put(manifestKey(id, timeMs), Buffer.from('x'))
   }
-  return { store, chain: new Chain(store, { clusterId: 'old' }, takesOver, signal) }
+  return { store, chain: new Chain(store, { clusterId: 'old', traits: {} }, takesOver, signal) }
 }
 
 test('a backup builds on the newest that covers it, but never across damage or another cluster', async () => {

@@ -1,4 +1,5 @@
 /** The source removes or changes things between the moment of a backup and its copy. */
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
@@ -6,6 +7,7 @@ import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import type { Api } from '#protocol/schema.js'
 import { refusal } from '#src/kafka-client/failure.js'
 import { MemoryStore } from '../../../support/stores/memory-store.js'
+import { textsOf } from '../problems.js'
 import { ModelCluster } from './model-cluster.js'
 import { savedRecords } from './saved-records.js'
 
@@ -79,7 +81,10 @@ test('records that are purged before each fetch are a problem', async () => {
   const { cluster, store, step } = startPipeline('app-x-repartition')
   cluster.before = api => api === 'Fetch' && step()
   const { problems } = await cluster.backUp(store)
-  assert.match(problems.join(), /^app-x-repartition-0: records before offset \d+ were deleted during the backup/)
+  assert.match(
+    textsOf(problems).join(),
+    /^app-x-repartition-0: records before offset \d+ were deleted during the backup/,
+  )
 })
 
 test('a backup moves its moment if records are replaced or their topic is deleted before the copy', async () => {
@@ -147,7 +152,7 @@ test('a topic that stale metadata hides is saved or reported', async () => {
       },
     })
     const { problems } = await cluster.backUp(store)
-    if (staleAt === 'always') assert.match(problems.join(), /Topic 't' may be left out/)
+    if (staleAt === 'always') assert.match(textsOf(problems).join(), /Topic 't' may be left out/)
     else assert.deepEqual([problems, await savedRecords(store)], [[], { 't-0': ['0:a', '1:b'] }])
   }
 })
@@ -160,7 +165,10 @@ test('a coordinator that is stuck between two COMMIT markers is a problem', asyn
   logs[0]!.append(buildEndTransactionMarker({ ...producer, type: 'COMMIT', coordinatorEpoch: 0, timestamp: 1 }))
   cluster.transactions.set(7, 'PrepareCommit')
   cluster.before = () => (cluster.nowMs += 1000)
-  assert.match((await cluster.backUp(new MemoryStore())).problems.join(), /producer 7 is not proven to be whole/)
+  assert.match(
+    textsOf((await cluster.backUp(new MemoryStore())).problems).join(),
+    /producer 7 is not proven to be whole/,
+  )
 })
 
 test('a silent transaction is a problem if a coordinator is away, but not if some requests are lost', async () => {
@@ -216,7 +224,7 @@ test('a first copy has the records around unreadable segments, and gets the othe
     log.write(['g'])
     const { problems, topics, addedBytes } = await cluster.backUp(store)
     assert.deepEqual(await savedRecords(store), { 't-0': ['2:c', '3:d', '5:f', '6:g'] })
-    assert.deepEqual(problems, ['t-0 cannot be read at offsets 0 to 4, and lacks records there.'])
+    assert.deepEqual(textsOf(problems), ['t-0 cannot be read at offsets 0 to 4, and lacks records there.'])
     assert.deepEqual([topics[0]!.partitions[0]!.isStale, addedBytes], [true, log.batches[6]!.bytes.length])
     if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) log.start = 5
     else bad.clear()
@@ -230,7 +238,7 @@ test('a first copy that cannot reach the end keeps its records, and the next bac
   const { cluster, log, store } = createDamaged('abc', bad, ErrorCode.KAFKA_STORAGE_ERROR)
   const first = await cluster.backUp(store)
   assert.deepEqual(await savedRecords(store), { 't-0': ['0:a', '1:b'] })
-  assert.match(first.problems.join(), /^t-0 cannot be read, and is saved only before offset 2/)
+  assert.match(textsOf(first.problems).join(), /^t-0 cannot be read, and is saved only before offset 2/)
   bad.clear()
   const { problems, addedBytes, topics } = await cluster.backUp(store)
   assert.deepEqual([problems, addedBytes], [[], log.batches[2]!.bytes.length])

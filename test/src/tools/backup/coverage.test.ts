@@ -9,7 +9,7 @@ import { SeededRandom, testSeed } from '../../../support/random.js'
 const NAMES = ['a', 'b', 'ab', 'ba', 'aa', 'aba', 'acb', 'c', '_schemas', '_x']
 const PATTERNS = ['a', 'b', 'ab', '*', 'a*', 'b*', '*b', '*a', 'a*b', 'ab*', '*b*', '_*', '_schemas']
 const ALL = { topics: [], exclude: [], without: [] }
-const PROBLEM = { problems: ['loss'] }
+const PROBLEM = { problems: [{ kind: 'records-missing' }] }
 
 test('covering is reflexive and transitive, and implies having all topics', () => {
   const seed = testSeed()
@@ -65,11 +65,11 @@ function manifestWith(rest: object = {}, partition: object = {}, topic: object =
   const partitions = [{ log: 'same', startOffset: 0, endOffset: 10, ...partition }]
   const lists = { groups: [], acls: [], quotas: [], scramUsers: [], problems: [], notes: [] }
   const topics = [{ name: 't', id: 'id', partitions, ...topic }]
-  return { id: '1-a', timeMs: 1, clusterId: 'c', selection: ALL, topics, ...lists, ...rest } as never
+  return { id: '1-a', timeMs: 1, clusterId: 'c', clusterTraits: {}, selection: ALL, topics, ...lists, ...rest } as never
 }
 
 /** Returns the fields of a manifest that reports one problem. `subject` names its topic or group. */
-const problem = (kind: string, subject = {}) => ({ ...PROBLEM, problemDetails: [{ kind, ...subject }] })
+const problem = (kind: string, subject = {}) => ({ problems: [{ kind, ...subject }] })
 
 for (const { title, backup, wouldHave } of [
   { title: 'it has no problems', backup: {}, wouldHave: true },
@@ -79,7 +79,6 @@ for (const { title, backup, wouldHave } of [
     backup: problem('topic-not-copied', { topic: 'other' }),
     wouldHave: true,
   },
-  { title: 'its problem has no details', backup: PROBLEM, wouldHave: false },
   { title: 'its problem names that topic', backup: problem('topic-not-copied', { topic: 'u' }), wouldHave: false },
   { title: 'its problem may concern any topic', backup: problem('other'), wouldHave: false },
   { title: 'it did not select that topic', backup: { selection: { ...ALL, topics: ['t'] } }, wouldHave: false },
@@ -102,12 +101,12 @@ for (const { title, newer, older = {}, omissions } of [
   },
   {
     title: 'without a selection lacks a topic that is gone without a note',
-    newer: { ...NO_TOPICS, selection: undefined },
+    newer: { ...NO_TOPICS, isSelectionUnknown: true },
     omissions: ['topic t'],
   },
   {
     title: 'without a selection does not lack a topic whose deletion it notes',
-    newer: { ...NO_TOPICS, selection: undefined, notes: ["Topic 't' was deleted."] },
+    newer: { ...NO_TOPICS, isSelectionUnknown: true, notes: ["Topic 't' was deleted."] },
     omissions: [],
   },
   {
@@ -169,6 +168,12 @@ for (const { title, newer, older = {}, omissions } of [
     title: 'a group is lacking if the source has begun to hide groups',
     newer: HIDES_GROUPS,
     older: HIDES_TOPICS,
+    omissions: ['group g'],
+  },
+  {
+    title: 'a group is lacking if the source hides groups, and the older backup has a problem of an unknown kind',
+    newer: HIDES_GROUPS,
+    older: problem('other'),
     omissions: ['group g'],
   },
   {

@@ -1,8 +1,10 @@
 /** A key must not come back because its tombstone was cleaned before a backup read it. */
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { MemoryStore } from '../../../support/stores/memory-store.js'
+import { textsOf } from '../problems.js'
 import { HOUR_MS, ModelCluster } from './model-cluster.js'
 import { savedRecords } from './saved-records.js'
 
@@ -78,7 +80,7 @@ test('tombstones that vanish during each copy are a problem, and the next calm b
     for (const text of [`k${key + 3}=1`, `k${key++}=`]) log.write([text])
     log.compact()
   }
-  assert.match((await cluster.backUp(store)).problems.join(), /t-0 may have deleted keys/)
+  assert.match(textsOf((await cluster.backUp(store)).problems).join(), /t-0 may have deleted keys/)
   cluster.before = () => {}
   assert.deepEqual((await cluster.backUp(store)).problems, [])
   assert.equal((await savedRecords(store))['t-0']!.length, 3)

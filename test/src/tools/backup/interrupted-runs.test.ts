@@ -1,10 +1,12 @@
 /** Backups that continue what interrupted ones have uploaded. */
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { StoreFailure } from '#src/object-store/object-store.js'
 import type { BackupOptions } from '#src/tools/backup/back-up.js'
 import { planPrune, prune } from '#src/tools/backup/prune.js'
 import { MemoryStore, type StoreCall } from '../../../support/stores/memory-store.js'
+import { textsOf } from '../problems.js'
 import { DEFAULTS, HOUR_MS, ModelCluster } from './model-cluster.js'
 import { savedBytes } from './saved-records.js'
 
@@ -117,7 +119,9 @@ test('a problem that the interrupted backup has found is still reported', async 
   write()
   logs[0]!.start = 5
   await kill(10)
-  assert.deepEqual((await cluster.backUp(store)).problems, ['t-0: offsets 4 to 4 were deleted before they were saved.'])
+  assert.deepEqual(textsOf((await cluster.backUp(store)).problems), [
+    't-0: offsets 4 to 4 were deleted before they were saved.',
+  ])
 })
 
 test('the uploads of a full backup that nobody continues are deleted after two weeks', async () => {

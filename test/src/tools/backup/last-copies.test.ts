@@ -108,7 +108,7 @@ test('a saved group that an ACL begins to hide is reported by every backup, and 
   await backUp({ without: ['acls'] })
   const newest = await backUp({ without: ['acls'] })
   assert.deepEqual(
-    newest.problemDetails!.map(({ kind, group }) => ({ kind, group })),
+    newest.problems.map(({ kind, group }) => ({ kind, group })),
     [{ kind: 'source-hides-groups', group: 'other' }],
   )
   assert.deepEqual(await listIds(), [before.id, newest.id])

@@ -1,4 +1,5 @@
 /** Tests the state from which a backup run starts, and what its manifest says about partitions and groups. */
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeDocument } from '#src/tools/backup/format/document.js'
@@ -7,10 +8,11 @@ import type { BackupManifest } from '#src/tools/backup/format/manifest.js'
 import { dropUnfinishedFull, findInterruptedRuns } from '#src/tools/backup/interrupted-runs.js'
 import { addedTo, reportMirroredCommits, savedGroups, savedTopics } from '#src/tools/backup/saved-state.js'
 import { StartingPoint } from '#src/tools/backup/starting-point.js'
-import { Report } from '#src/tools/transfer/report.js'
+import { type Problem, Report } from '#src/tools/transfer/report.js'
 import type { SavedPartition } from '#src/tools/transfer/saved.js'
 import { SavedLog } from '#src/tools/transfer/source/saved-log.js'
 import { MemoryStore } from '../../../support/stores/memory-store.js'
+import { textsOf } from '../problems.js'
 import { data, group, saveBackup } from './restore/saved.js'
 
 const { signal } = new AbortController()
@@ -37,7 +39,7 @@ function save(log: SavedLog, old?: SavedPartition, { isAway = false, hasUncutCom
   const report = new Report()
   const snapshot = { topics, cut: { late: new Set() }, timeMs: 0 }
   const saved = savedTopics(snapshot as never, partitions as never, hasUncutCommits, report)[0]!.partitions[0]!
-  return { saved, text: `${saved.endOffset}${saved.isStale ? ' stale' : ''} ${report.problems}`.trim() }
+  return { saved, text: `${saved.endOffset}${saved.isStale ? ' stale' : ''} ${textsOf(report.problems)}`.trim() }
 }
 
 test('a partition is stale unless it is whole, and an unreadable one keeps the better of its copies', () => {
@@ -70,7 +72,7 @@ test('a partition is stale unless it is whole, and an unreadable one keeps the b
 })
 
 test('commits in a mirrored topic are a problem, also in later backups', () => {
-  const problemsOf = (name: string, hasCommits: boolean, hasUncutCommits: boolean, problems: string[] = []) => {
+  const problemsOf = (name: string, hasCommits: boolean, hasUncutCommits: boolean, problems: Problem[] = []) => {
     const [snapshot, report] = [{ topics: [{ name, logs: [{ hasCommits }] }] }, new Report()]
     reportMirroredCommits(
       snapshot as never,
@@ -82,7 +84,7 @@ test('commits in a mirrored topic are a problem, also in later backups', () => {
     return report.problems
   }
   const first = problemsOf('copy', true, false)
-  assert.match(String(first), /mirrored topics are not proven/)
+  assert.match(textsOf(first).join(), /mirrored topics are not proven/)
   const later = [problemsOf('copy', false, true), problemsOf('copy', false, false, first)]
   assert.deepEqual([...later, problemsOf('copy', false, false), problemsOf('own', true, true)], [first, first, [], []])
 })
@@ -206,7 +208,13 @@ test('a run takes over the logs of its receipts, and checks that their objects s
     )
     const { from, report, ends } = startOn(store, base)
     await from.resume([{ id: idOf('a'), objects: 2 }])
-    const state = [ends(), report.problems, from.hasUncutCommits, from.parent?.objects, from.objects[0]!.chunks.length]
+    const state = [
+      ends(),
+      textsOf(report.problems),
+      from.hasUncutCommits,
+      from.parent?.objects,
+      from.objects[0]!.chunks.length,
+    ]
     assert.deepEqual(state, [id === null ? '1,9' : '0,9', problems, id !== null, 1, 1])
     assert.match(String(report.notes), /continues an unfinished one/)
     await from.expectObjects()

@@ -1,10 +1,12 @@
 /** A share group that has finished all records, in a cluster that hides `__share_group_state`. */
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { refusal } from '#src/kafka-client/failure.js'
 import { MemoryStore } from '../../../support/stores/memory-store.js'
+import { textsOf } from '../problems.js'
 import { ModelCluster } from './model-cluster.js'
 
 function setUp() {
@@ -44,5 +46,5 @@ test('it is a problem if its coordinator goes away before it has told the lag', 
     throw refusal({ errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE }, 'workers')
   }
   const { problems } = await cluster.backUp(new MemoryStore())
-  assert.match(problems.join(), /acknowledgements of share group 'workers' cannot be read/)
+  assert.match(textsOf(problems).join(), /acknowledgements of share group 'workers' cannot be read/)
 })

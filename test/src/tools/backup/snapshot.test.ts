@@ -1,4 +1,5 @@
 /** Backups of a model cluster whose producers take random steps between any two partitions of a sample. */
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
@@ -10,6 +11,7 @@ import type { BackupManifest } from '#src/tools/backup/format/manifest.js'
 import type { SavedOffset } from '#src/tools/transfer/saved.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { MemoryStore } from '../../../support/stores/memory-store.js'
+import { textsOf } from '../problems.js'
 import { ModelCluster, type ModelLog } from './model-cluster.js'
 import { savedRecords } from './saved-records.js'
 
@@ -119,7 +121,7 @@ function check(
     Object.entries(records).flatMap(([name, all]) => all.map(one => `${name} ${parseInt(one, 10)}`)),
   )
   const isKept = ({ records }: Transaction) => records.some(one => saved.has(one))
-  const warnings = [...manifest.problems, ...manifest.notes].join()
+  const warnings = [...textsOf(manifest.problems), ...manifest.notes].join()
   const proven = transactions.filter(({ producerId }) => !warnings.toLowerCase().includes(`producer ${producerId} `))
   for (const one of transactions) if (!one.isCommitted) assert.ok(!isKept(one), 'an aborted transaction is committed')
   for (const one of proven.filter(({ isCommitted }) => isCommitted)) {
@@ -179,7 +181,7 @@ test('a producer that is too fast for a proof is reported, and its boundary is f
     count++
   }
   const store = new MemoryStore()
-  assert.match((await cluster.backUp(store)).problems.join(), /producer 7 is not proven to be whole/)
+  assert.match(textsOf((await cluster.backUp(store)).problems).join(), /producer 7 is not proven to be whole/)
   const records = await savedRecords(store)
   assert.deepEqual(records['t-0'], records['t-1'])
   assert.ok(records['t-0']!.length > count / 2)

@@ -1,4 +1,5 @@
 /** Tests that a backup of a slow, old, damaged or restricted source is either complete or reports what it lacks. */
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
@@ -8,6 +9,7 @@ import { manifestKey } from '#src/tools/backup/format/keys.js'
 import { type BackupManifest, encodeManifest } from '#src/tools/backup/format/manifest.js'
 import { message, wrapper } from '../../../protocol/records/legacy-messages.js'
 import { MemoryStore } from '../../../support/stores/memory-store.js'
+import { textsOf } from '../problems.js'
 import { ModelCluster } from './model-cluster.js'
 import { savedRecords } from './saved-records.js'
 
@@ -26,8 +28,8 @@ function setUp(values: string, options: Record<string, string> = {}) {
   return { cluster, log, store, write, saved }
 }
 
-function brief({ problemDetails }: BackupManifest): string[] {
-  return problemDetails!.map(({ kind, topic, partition, startOffset, endOffset }) =>
+function brief({ problems }: BackupManifest): string[] {
+  return problems.map(({ kind, topic, partition, startOffset, endOffset }) =>
     [kind, topic, partition, startOffset, endOffset].filter(one => one !== undefined).join(' '),
   )
 }
@@ -88,7 +90,7 @@ test('a flipped bit in a base offset ends the saved log with a problem', async (
       const { cluster, log, store, saved } = setUp('abcde', options)
       log.batches[2]!.bytes.writeUInt16BE(2 ^ bit, 6)
       const manifest = await cluster.backUp(store)
-      assert.match(String(manifest.problems), /t-0 cannot be read/)
+      assert.match(textsOf(manifest.problems).join(), /t-0 cannot be read/)
       assert.match(await saved(), /^ab[de]*$/)
       log.batches[2]!.bytes.writeUInt16BE(2, 6)
       assert.deepEqual([brief(await cluster.backUp(store)), await saved()], [[], 'abcde'])

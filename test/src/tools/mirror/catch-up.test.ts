@@ -5,9 +5,10 @@ import { Failure, Status } from '#src/kafka-client/failure.js'
 import { catchUp } from '#src/tools/mirror/catch-up.js'
 import type { MirrorState } from '#src/tools/mirror/target/state.js'
 import { StateReader } from '#src/tools/mirror/target/state-log.js'
+import { problemsWith } from '../problems.js'
 import { fails, failure, Models, outage } from './models.js'
 
-const RUNNING = { number: 1, timeMs: 0, isRunning: true, isSourceReachable: true }
+const RUNNING = { number: 1, timeMs: 0, isRunning: true, isSourceReachable: true, isCatchingUp: false, waitsFor: [] }
 const STOPPED = { heartbeat: { ...RUNNING, isRunning: false } }
 
 /**
@@ -38,7 +39,7 @@ test('only a quiet checkpoint that has begun after the command ends the wait', a
 })
 
 test('a timeout tells what is in the way', async () => {
-  const behind = await waitFor(() => ({ problems: ['A.', 'B.', 'C.', 'D.'] }))
+  const behind = await waitFor(() => ({ problems: problemsWith('A.', 'B.', 'C.', 'D.') }))
   assert.match(behind, /^6100 ms: .*has not caught up \(lag: 0\)\. A\. B\. C\. Raise --wait.* add --no-wait\.$/)
   const waitsFor = [{ kind: 'partition-receiving', text: 'Busy.' }]
   const models = new Models()

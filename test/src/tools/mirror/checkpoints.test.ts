@@ -286,10 +286,10 @@ test('a checkpoint releases its commits and stores the histories only once it ha
   assert.equal(logOf().transactions.windowOffset, Infinity)
 
   others.syncSchemas = async () => {}
-  logOf().remember({ skippedBefore: 1 })
+  logOf().remember({ caughtUpOffset: 1 })
   await take()
   assert.equal(target.read('t'), 'a b COMMIT')
-  assert.equal(state.histories.get('t-0')!.skippedBefore, 1)
+  assert.equal(state.histories.get('t-0')!.caughtUpOffset, 1)
   assert.equal(session.signal.aborted, false)
 })
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { readMirrorStatus } from '#src/tools/mirror/status.js'
+import { textsOf } from '../problems.js'
 import { COMPACTED, edits, fails, failure, Models, outage, STATE_TOPIC } from './models.js'
 import { at } from './verifying.js'
 
@@ -20,7 +21,7 @@ test('a mirror runs all its tasks, and says farewell', async () => {
   await clock.advance(2400)
   const copied = [target.read('t'), target.log('t').start, target.topics.get('t')!.options['segment.ms']]
   assert.deepEqual([...copied, ...target.groups.keys()], ['1 1 _ 1 _ 1', 1, '5000', 'ottla-mirror.m', 'g'])
-  assert.deepEqual([models.status!.state, models.status!.problemDetails[0]!.kind], ['following', 'unproven-tombstones'])
+  assert.deepEqual([models.status!.state, models.status!.problems[0]!.kind], ['following', 'unproven-tombstones'])
   assert.equal(await mirror.stop(), 'stopped')
   assert.equal((await readMirrorStatus(target.client, 'm', clock)).state, 'not running')
   await clock.advance(200)
@@ -137,8 +138,8 @@ test('what the source may hide stays a problem after a restart, until the source
   const models = new Models('')
   const { stored } = await models.open()
   const kinds = ['source-hides-topics', 'source-hides-groups', 'group-not-copied', 'task-failing'] as const
-  await stored.update(() => ({ problems: kinds, problemDetails: kinds.map(kind => ({ kind, text: kind })) }))
+  await stored.update(() => ({ problems: kinds.map(kind => ({ kind, text: kind })) }))
   models.source.on.Metadata = (send, { topics }) => (topics === null ? new Promise(() => {}) : send())
   await models.start(600)
-  assert.deepEqual([models.status!.problems, models.status!.checkpointMs], [kinds.slice(0, 3), null])
+  assert.deepEqual([textsOf(models.status!.problems), models.status!.checkpointMs], [kinds.slice(0, 3), null])
 })

@@ -11,6 +11,7 @@ import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js
 import { readTargetOffsets, writeTargetOffsets } from '#src/tools/transfer/group-offsets.js'
 import { until } from '../../../support/wait.js'
 import { commandsFor } from '../../cli/admin/run.js'
+import { textsOf } from '../problems.js'
 import { readRecords, startPair } from './mirroring.js'
 
 const TABLE = {
@@ -91,7 +92,7 @@ describe('a mirror', { concurrency: 4 }, () => {
     const mirror = await follow()
     await commandsFor(source).ok('topics delete t --yes')
     for (const value of ['new', 'newer']) await source.produce('t', value)
-    await mirror.reaches(({ problems }) => /'t' is stopped: .* created again/.test(String(problems)))
+    await mirror.reaches(({ problems }) => /'t' is stopped: .* created again/.test(textsOf(problems).join()))
     assert.deepEqual(await readRecords(target, 't'), ['0:old'])
     await commandsFor(target).ok('topics delete t --yes')
     await mirror.reaches(({ problems, partitions }) => problems.length === 0 && partitions[0]?.endOffset === 2)
@@ -104,8 +105,11 @@ describe('a mirror', { concurrency: 4 }, () => {
       { records: { t: ['a', 'b'] } },
       { records: { t: ['own'] } },
     )
-    assert.match(String((await (await start()).settled()).problems), /'t' is not mirrored: the target has a topic/)
-    assert.match(String((await promote()).missing), /'t' was not mirrored/)
+    assert.match(
+      textsOf((await (await start()).settled()).problems).join(),
+      /'t' is not mirrored: the target has a topic/,
+    )
+    assert.match(textsOf((await promote()).missing).join(), /'t' was not mirrored/)
     assert.deepEqual(await readRecords(target, 't'), ['0:own'])
   })
 
@@ -129,7 +133,7 @@ describe('a mirror', { concurrency: 4 }, () => {
       await pair[side].start()
       for (const value of 'cd') await pair.source.produce('t', value)
       const { problems } = await (await pair.start()).settled()
-      assert.match(String(problems), side === 'source' ? /'t' is stopped: the source has diverged/ : /^$/)
+      assert.match(textsOf(problems).join(), side === 'source' ? /'t' is stopped: the source has diverged/ : /^$/)
       assert.deepEqual(await readRecords(pair.target, 't'), [
         '0:a',
         '1:b',
@@ -166,7 +170,7 @@ describe('a mirror', { concurrency: 4 }, () => {
       await source.produce('t', { key: 'k', value })
       await compact(source)
       await source.createTopics({ t: { partitions: 1, config } })
-      assert.match(String((await promote()).missing), value === null ? /t-0 may lack tombstones/ : /^$/)
+      assert.match(textsOf((await promote()).missing).join(), value === null ? /t-0 may lack tombstones/ : /^$/)
     })
   }
 
@@ -186,7 +190,7 @@ describe('a mirror', { concurrency: 4 }, () => {
       await compact(source)
       await source.createTopics({ t: { partitions: 1, config: { 'cleanup.policy': policy } } })
       const { problems } = await (await start()).settled()
-      assert.match(String(problems), /compacted the end of the transaction at offset 0/)
+      assert.match(textsOf(problems).join(), /compacted the end of the transaction at offset 0/)
       assert.deepEqual(await readRecords(target, 't'), [])
     })
   }
@@ -205,7 +209,9 @@ describe('a mirror', { concurrency: 4 }, () => {
       await producer.send(topic, partition, ['new'])
       await producer.end(true)
       const endedMs = Date.now()
-      await mirror.reaches(one => one.checkpointMs! > endedMs || /wait for a checkpoint/.test(String(one.problems)))
+      await mirror.reaches(
+        one => one.checkpointMs! > endedMs || /wait for a checkpoint/.test(textsOf(one.problems).join()),
+      )
       assert.deepEqual(await readRecords(target, 'a'), [])
       await uncordon()
       await mirror.settled()
@@ -232,7 +238,7 @@ describe('a mirror', { concurrency: 4 }, () => {
       await producer.send('a', 0, [value])
       await producer.end(true)
     }
-    await mirror.reaches(({ problems }) => /--staging-limit/.test(String(problems)))
+    await mirror.reaches(({ problems }) => /--staging-limit/.test(textsOf(problems).join()))
     await source.produce('a', 'last')
     blocked.clear()
     await mirror.settled()
@@ -249,7 +255,7 @@ describe('a mirror', { concurrency: 4 }, () => {
     await commandsFor(source).ok('topics delete other --yes')
     for (const topic of ['t', 'other', 'other']) await source.produce(topic, 'b')
     await (await start()).reaches(({ partitions }) => partitions[1]?.endOffset === 2)
-    assert.match(String((await promote({ acceptsUnfinished: true })).missing), /other-0 was stopped/)
+    assert.match(textsOf((await promote({ acceptsUnfinished: true })).missing).join(), /other-0 was stopped/)
     assert.deepEqual([await readRecords(target, 't'), await readRecords(target, 'other')], [['0:a', '1:b'], ['0:a']])
   })
 

@@ -242,7 +242,7 @@ export class Models {
     this.target.setWriter(STATE_TOPIC, formatCopyWriter(writer))
     const stored = await MirrorTarget.open(job.target, writer, job.signal, clock)
     const session = new MirrorSession(job, stored, new AbortController())
-    const origin = { clusterId: 'model', settings: job.settings, startedMs: 0, readsRegistry: false }
+    const origin = { clusterId: 'model', traits: {}, settings: job.settings, startedMs: 0, readsRegistry: false }
     await stored.update(() => ({ origin }))
     const topics = new TopicFollower(session, syncAcls)
     await topics.resume()

@@ -25,8 +25,7 @@ async function setUp(later = '', models = new Models('a b')) {
   return { ...opened, models, promote }
 }
 
-const kindsOf = ({ missingDetails }: { missingDetails: readonly { kind: string }[] }) =>
-  missingDetails.map(one => one.kind).join()
+const kindsOf = ({ missing }: { missing: readonly { kind: string }[] }) => missing.map(one => one.kind).join()
 
 test('a promotion aborts what came after the checkpoint, sets start offsets and groups, and happens once', async () => {
   const models = new Models('a b')

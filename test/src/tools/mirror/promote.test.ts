@@ -5,6 +5,7 @@ import { readMirrorStatus } from '#src/tools/mirror/status.js'
 import { readTargetOffsets } from '#src/tools/transfer/group-offsets.js'
 import { setTransactionVersion } from '../../../support/transaction-version.js'
 import { TransactionalProducer } from '../../../support/transactional-producer.js'
+import { textsOf } from '../problems.js'
 import { readRecords, startPair } from './mirroring.js'
 
 describe('a promotion', { concurrency: 4 }, () => {
@@ -40,7 +41,7 @@ describe('a promotion', { concurrency: 4 }, () => {
 
       const { isCaughtUp, abortedTransactions, missing } = await promote({ waitMs: null })
       assert.deepEqual([isCaughtUp, abortedTransactions], [false, 1])
-      assert.match(missing[0]!, /What the source got after .* may be missing/)
+      assert.match(missing[0]!.text, /What the source got after .* may be missing/)
       assert.match(String(await mirror.ended), /promoted, and writes no more/)
       const client = await connect(target.bootstrapServers)
       assert.equal((await readTargetOffsets(client, { id: 'g', type: 'classic' }))[0]!.offset, 1)
@@ -62,7 +63,7 @@ describe('a promotion', { concurrency: 4 }, () => {
     await producer.send('t', 0, ['open'])
     await source.produce('t', 'b')
     const result = await promote()
-    const kinds = result.missingDetails.map(({ kind }) => kind)
+    const kinds = result.missing.map(({ kind }) => kind)
     assert.deepEqual([result.isCaughtUp, kinds, result.abortedTransactions], [true, ['transaction-open'], 1])
     await target.produce('t', 'c')
     assert.deepEqual(await promote(), { ...result, wasPromoted: true })
@@ -91,6 +92,9 @@ describe('a promotion', { concurrency: 4 }, () => {
     await mirror.stop()
     await source.stop()
     await assert.rejects(promote(), /first copy of .* is unfinished.*--accept-unfinished/)
-    assert.match(String((await promote({ acceptsUnfinished: true })).missing), /first copy of topic 'b' is unfinished/)
+    assert.match(
+      textsOf((await promote({ acceptsUnfinished: true })).missing).join(),
+      /first copy of topic 'b' is unfinished/,
+    )
   })
 })

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { describeGroups, describePlan, withProblems } from '#src/tools/mirror/promotion-plan.js'
+import { describeGroups, describePlan } from '#src/tools/mirror/promotion-plan.js'
 import { describeStatus } from '#src/tools/mirror/status.js'
 import { MirrorState, type StateChange } from '#src/tools/mirror/target/state.js'
-import type { PromotionPlan } from '#src/tools/mirror/types.js'
+import { problemsWith, textsOf } from '../problems.js'
 
 const ID = { topic: 't', partition: 0 }
 const SELECTION = { topics: [], exclude: [] }
@@ -15,17 +15,26 @@ const SETTINGS = {
   copiesAcls: false,
   replicationFactor: null,
 }
-const ORIGIN = { clusterId: 'c', settings: SETTINGS, startedMs: 5, readsRegistry: false }
+const ORIGIN = { clusterId: 'c', traits: {}, settings: SETTINGS, startedMs: 5, readsRegistry: false }
 const CHECKPOINT = {
   number: 1,
   timeMs: 1000,
   isQuiet: true,
   hasExactOffsets: true,
   unprovenProducers: [],
+  openProducers: [],
+  unprovenTables: [],
   selection: SELECTION,
   absentTopics: [],
 }
-const HEARTBEAT = { number: 1, timeMs: 2000, isSourceReachable: true, isRunning: true }
+const HEARTBEAT = {
+  number: 1,
+  timeMs: 2000,
+  isSourceReachable: true,
+  isRunning: true,
+  isCatchingUp: false,
+  waitsFor: [],
+}
 const TOPIC = { sourceId: null, id: 'id', isUnfinished: false, leftOutSinceMs: null, options: {} }
 const CUT = { ...ID, startOffset: 0, endOffset: 10, lateCommits: [] }
 const HISTORY = { ...ID, epochs: [], firstLeader: 1, stopped: null, mayLackTombstones: false }
@@ -50,7 +59,7 @@ function stateWith(...changes: StateChange[]): MirrorState {
 
 function summarize(change: StateChange, end?: number, isQuiet = true): string {
   const plan = describePlan('m', stateWith(change), isQuiet, end === undefined ? undefined : new Map([['t-0', end]]))
-  return [plan.isCaughtUp, ...plan.missingDetails.map(({ kind }) => kind)].join(' ')
+  return [plan.isCaughtUp, ...plan.missing.map(({ kind }) => kind)].join(' ')
 }
 
 test('a plan is caught up only if the source was quiet, and no topic is left out', () => {
@@ -73,35 +82,22 @@ test('a plan compares the ends of the copies with the checkpoint and with the so
 
 test('a plan has the losses of a history, unless they are accepted or lie before the start offset', () => {
   const range = { startOffset: 2, endOffset: 4 }
-  const histories = [['t-0', { ...HISTORY, missing: range, deleted: range, skippedBefore: 4 }]] as const
+  const histories = [['t-0', { ...HISTORY, missing: range, deleted: range }]] as const
   const startAt = (startOffset: number) => summarize({ histories, cuts: [['t-0', { ...CUT, startOffset }]] })
-  assert.deepEqual(
-    [startAt(3), startAt(4)],
-    ['true records-missing records-deleted records-skipped', 'true records-deleted'],
-  )
+  assert.deepEqual([startAt(3), startAt(4)], ['true records-missing records-deleted', 'true records-deleted'])
   const origin = { ...ORIGIN, settings: { ...SETTINGS, allowGaps: ['t'] } }
-  assert.equal(summarize({ histories, origin }), 'true records-skipped')
+  assert.equal(summarize({ histories, origin }), 'true')
   const suspect = { ...HISTORY, stopped: 'why', mayLackTombstones: true }
   assert.equal(summarize({ histories: [['t-0', suspect]] }), 'true partition-stopped unproven-tombstones')
 })
 
-test('a plan repeats the problems of a mirror without their remedies, also those of an earlier version', () => {
-  const problemDetails = [
+test('a plan repeats the problems of a mirror without their remedies', () => {
+  const problems = [
     { kind: 'staging-full', text: 'Full.', remedy: 'Wait.' },
     { kind: 'records-missing', text: 'Gap.' },
-    { kind: 'task-failing', text: 'Outdated.' },
   ] as const
-  const problems = ['Full. Wait.', 'Gap.', 'Old. To give the copy up and start again, run it.']
-  const state = stateWith({ problems, problemDetails })
-  assert.deepEqual(state.problems.at(-1), {
-    kind: 'other',
-    text: 'Old.',
-    remedy: 'To give the copy up and start again, run it.',
-  })
-  const reported = 'The mirror has reported:'
-  assert.deepEqual(describePlan('m', state, true).missing, [`${reported} Full.`, 'Gap.', `${reported} Old.`])
-  const old = withProblems({ missing: ['Old.'] } as unknown as PromotionPlan, [])
-  assert.deepEqual([old.missingDetails, old.groupsAhead], [[{ kind: 'other', text: 'Old.' }], []])
+  const { missing } = describePlan('m', stateWith({ problems }), true)
+  assert.deepEqual(textsOf(missing), ['The mirror has reported: Full.', 'Gap.'])
 })
 
 test('the choice of offsets decides which groups are a problem', () => {
@@ -129,22 +125,22 @@ test('the lag of a status leaves out stopped partitions, and grows while the mir
   const waitsFor = [{ kind: 'partition-behind', text: 'Behind.' }] as const
   const state = stateWith({
     heartbeat: { ...HEARTBEAT, waitsFor },
-    problems: ['Problem.'],
+    problems: problemsWith('Problem.'),
     progress: [
       ['t-0', { ...PROGRESS, sourceEndOffset: 13, currentMs: 1500 }],
       ['t-1', { ...PROGRESS, partition: 1, sourceEndOffset: 50, currentMs: 0, stopped: 'why' }],
     ],
   })
   const brief = (writer: typeof WRITER | null, nowMs: number) => {
-    const { lagRecords, lagMs, problems, problemDetails, waitsFor } = describeStatus('m', state, writer, nowMs)
-    return [lagRecords, lagMs, problems.length, problemDetails.length, waitsFor.length]
+    const { lagRecords, lagMs, problems, waitsFor } = describeStatus('m', state, writer, nowMs)
+    return [lagRecords, lagMs, problems.length, waitsFor.length]
   }
   assert.deepEqual(
     [brief(WRITER, 3000), brief(WRITER, 31_500), brief(null, 3000)],
     [
-      [3, 500, 1, 1, 1],
-      [3, 30_000, 1, 1, 0],
-      [0, 0, 0, 0, 0],
+      [3, 500, 1, 1],
+      [3, 30_000, 1, 0],
+      [0, 0, 0, 0],
     ],
   )
 })

@@ -151,20 +151,8 @@ for (const { title, hasTopicIds = false, options = COMPACTED, start, mayLackTomb
     const { stage, history } = logOf()
     assert.equal(stage.name, 'copying')
     assert.equal(history.mayLackTombstones, mayLackTombstones)
-    assert.equal(history.skippedBefore, undefined)
   })
 }
-
-test('a filler where the source has records is remembered', async () => {
-  const models = new Models('a FILLER')
-  const { source, state, clock, logOf } = await setUp(models)
-  source.log('t').batches.pop()
-  source.log('t').end = 1
-  source.write('t', 'b')
-  logOf().requireRecheck()
-  await clock.advance(200)
-  assert.equal(state.histories.get('t-0')!.skippedBefore, 2)
-})
 
 /** Fails a fetch with `error`, after `meanwhile` has run. Returns the state of the log when the session next wakes. */
 async function failFetch(error: Error, meanwhile: (log: SourceLog) => void = () => {}) {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeMirrorMark } from '#src/kafka-client/admin/mirror-marks.js'
-import { commitMark, describeProblems, reportStatus } from '#src/tools/mirror/reporter.js'
+import { commitMark, listProblems, reportStatus } from '#src/tools/mirror/reporter.js'
+import { textsOf } from '../problems.js'
 import { COMPACTED, fails, Models, outage } from './models.js'
 
 async function setUp(models = new Models()) {
@@ -10,10 +11,10 @@ async function setUp(models = new Models()) {
   await opened.pump()
   const { session } = opened
   const kinds = () =>
-    describeProblems(session)
-      .problemDetails.map(({ kind }) => kind)
+    listProblems(session)
+      .map(({ kind }) => kind)
       .join()
-  return { ...opened, models, kinds, texts: () => describeProblems(session).problems.join('\n') }
+  return { ...opened, models, kinds, texts: () => textsOf(listProblems(session)).join('\n') }
 }
 type Opened = Awaited<ReturnType<typeof setUp>>
 
@@ -23,7 +24,7 @@ test('a problem is told once, and so is the end of all problems', async () => {
   for (const texts of [[], ['A.'], ['A.', 'B.'], ['B.'], ['A.'], [], []]) {
     session.report('task', 'other', texts)
     await reportStatus(session, told, true)
-    assert.deepEqual(models.status!.problems, texts)
+    assert.deepEqual(textsOf(models.status!.problems), texts)
   }
   const said = models.said.filter(text => !text.includes('retention.ms'))
   assert.deepEqual(said, ['problem: A.', 'problem: B.', 'problem: A.', 'note: The mirror has no problems now.'])
@@ -86,7 +87,7 @@ test('stopped partitions are named by their topic if all have the same reason, w
   }
   const { session, logOf } = await setUp()
   logOf().stop('why')
-  assert.equal(describeProblems(session).problemDetails[0]!.partition, 0)
+  assert.equal(listProblems(session)[0]!.partition, 0)
   const wide = new Models()
   wide.source.create('w', 3)
   const some = await setUp(wide)
@@ -102,7 +103,6 @@ test('a silent source, a full staging area, gaps and deleted keys are problems',
     ['staging-full', ({ stored }) => (stored.stagedBytes = 10 * 1024 ** 3)],
     ['records-missing', ({ logOf }) => logOf().seeEmptyTail(3, 0)],
     ['', ({ logOf }) => Object.assign(logOf(), { compaction: { isOn: true, tombstoneMs: 1 } }).seeEmptyTail(3, 0)],
-    ['records-skipped', ({ logOf }) => logOf().remember({ skippedBefore: 1 })],
     ['', ({ logOf }) => logOf().suspectTombstones()],
     ['', ({ logOf, session }) => session.withDeletedKeys.add(logOf())],
     [

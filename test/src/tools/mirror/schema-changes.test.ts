@@ -6,6 +6,7 @@ import { planSchemaChanges } from '#src/tools/mirror/schema-changes.js'
 import { replayRecords } from '#src/tools/transfer/schema-merge.js'
 import { numberedSchema, registryJson } from '../../../support/registry/registry-request.js'
 import { commandsFor } from '../../cli/admin/run.js'
+import { textsOf } from '../problems.js'
 import { startPair } from './mirroring.js'
 
 const ID_MAX = 2 ** 31 - 1
@@ -49,7 +50,7 @@ test('in a move in stages, the registries never give one id to two schemas', asy
 
   await register(source, 'both', 8)
   const { problems } = await second.reaches(({ problems }) => problems.length > 0)
-  assert.match(problems.join(), /version 1 of this subject is schema 1000002 in the target/)
+  assert.match(textsOf(problems).join(), /version 1 of this subject is schema 1000002 in the target/)
 })
 
 test('the range of the target begins at least 500,000 above all ids of the source, in any context', () => {

@@ -38,6 +38,6 @@ test('a second mirror has its own label for schemas only if its source is anothe
   const { models, source } = await follow()
   const job = { ...models.job, name: 'second' }
   assert.equal(await chooseSchemaLabel(job, await readIdentity(source.client)), undefined)
-  assert.equal(await chooseSchemaLabel(job, { clusterId: 'other' }), undefined)
+  assert.equal(await chooseSchemaLabel(job, { clusterId: 'other', traits: {} }), undefined)
   assert.equal(await chooseSchemaLabel(job, { clusterId: 'model', traits: { offsetsTopicId: 'new' } }), 'model/second')
 })

@@ -8,7 +8,16 @@ import { COMPACTED, edits, fails, failure, type Model, Models, outage, STATE_TOP
 
 const ID = { topic: 't', partition: 0 }
 const CHECKPOINT = {
-  ...{ number: 1, timeMs: 5, isQuiet: false, hasExactOffsets: true, unprovenProducers: [], absentTopics: [] },
+  ...{
+    number: 1,
+    timeMs: 5,
+    isQuiet: false,
+    hasExactOffsets: true,
+    unprovenProducers: [],
+    openProducers: [],
+    unprovenTables: [],
+    absentTopics: [],
+  },
   selection: { topics: [], exclude: [] },
 }
 

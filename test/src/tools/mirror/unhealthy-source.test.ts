@@ -4,7 +4,6 @@ import assert from 'node:assert/strict'
 import { describe, type TestContext, test } from 'node:test'
 import { ConsumerGroupHeartbeat } from '#protocol/messages/consumer-group-heartbeat.js'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
-import { buildFiller } from '#protocol/records/foreign-producers.js'
 import type { StartBrokerOptions } from '#src/index.js'
 import { findAcls } from '#src/kafka-client/admin/acls.js'
 import type { Client } from '#src/kafka-client/client.js'
@@ -16,6 +15,7 @@ import { readTargetOffsets, writeTargetOffsets } from '#src/tools/transfer/group
 import type { Problem } from '#src/tools/transfer/report.js'
 import { until } from '../../../support/wait.js'
 import { commandsFor } from '../../cli/admin/run.js'
+import { textsOf } from '../problems.js'
 import { readRecords, startPair } from './mirroring.js'
 
 const TABLE = { partitions: 1, config: { 'cleanup.policy': 'compact' } }
@@ -53,7 +53,7 @@ function brief(problems: readonly Problem[]): string[] {
 }
 
 function has(kind: Problem['kind']) {
-  return ({ problemDetails }: MirrorStatus) => problemDetails.some(one => one.kind === kind)
+  return ({ problems }: MirrorStatus) => problems.some(one => one.kind === kind)
 }
 
 function commit(client: Client, offset: number) {
@@ -73,8 +73,8 @@ describe('empty responses', { concurrency: 4 }, () => {
       await until(() => relay.emptyResponses > 20)
       assert.deepEqual((await mirror.reaches(({ lagRecords }) => lagRecords > 0)).problems, [])
       clock.skippedMs += 11_000
-      const { problemDetails, waitsFor } = await mirror.reaches(has('partition-unreadable'))
-      assert.deepEqual(brief(problemDetails), ['partition-unreadable t 0'])
+      const { problems, waitsFor } = await mirror.reaches(has('partition-unreadable'))
+      assert.deepEqual(brief(problems), ['partition-unreadable t 0'])
       assert.ok(brief(waitsFor).includes('partition-behind t 0'))
       await assert.rejects(promote({ waitMs: 1 }), /t-0 cannot be read: .* sends no records at offset/)
       relay.isSilent = () => false
@@ -111,23 +111,11 @@ describe('empty responses', { concurrency: 4 }, () => {
     relay.hasOldCleaner = true
     relay.lacks = (_, offset) => offset >= 2
     const mirror = await start()
-    assert.deepEqual(brief((await mirror.reaches(has('records-missing'))).problemDetails), ['records-missing t 0 2 4'])
+    assert.deepEqual(brief((await mirror.reaches(has('records-missing'))).problems), ['records-missing t 0 2 4'])
     await mirror.settled()
     relay.lacks = () => false
     await until(copied, values => values === 'abcd', { pause: 50 })
     assert.deepEqual((await promote()).missing, [])
-  })
-
-  test('that an earlier version has padded are found', async context => {
-    const { start, copyOnce, promote, write, to } = await startWith(context, 'a', { topics: { t: TABLE } })
-    await copyOnce()
-    await write('bc')
-    const [writer, topicId] = [(await readCopyWriters(to, ['t'])).get('t')!, (await to.topics(['t']))[0]!.id]
-    await new CopyAppender(to, writer).append([
-      { topic: 't', topicId, partition: 0, afterOffset: 1, records: buildFiller(2) },
-    ])
-    await (await start()).reaches(has('records-skipped'))
-    assert.deepEqual(brief((await promote()).missingDetails), ['records-skipped t 0'])
   })
 })
 
@@ -146,15 +134,15 @@ describe('a mirror', { concurrency: 4 }, () => {
       }
       const first = await start()
       assert.match(
-        String((await first.reaches(has('partition-stopped'))).problems),
+        textsOf((await first.reaches(has('partition-stopped'))).problems).join(),
         /damaged batch at or after offset 2/,
       )
       // The problem may be reported while the two records before it are still on their way to the target.
       const { partitions, problems } = await first.reaches(status => status.partitions[0]!.lagRecords <= 3)
-      assert.deepEqual([partitions[0]!.lagRecords, /topics delete/.test(String(problems))], [3, false])
+      assert.deepEqual([partitions[0]!.lagRecords, /topics delete/.test(textsOf(problems).join())], [3, false])
       await first.stop()
-      const { isCaughtUp, missingDetails } = await promote({ acceptsUnfinished: true })
-      assert.ok(brief(missingDetails).includes('partition-stopped t 0'))
+      const { isCaughtUp, missing } = await promote({ acceptsUnfinished: true })
+      assert.ok(brief(missing).includes('partition-stopped t 0'))
       assert.deepEqual([isCaughtUp, await copied()], [false, 'ab'])
     })
   }
@@ -174,7 +162,7 @@ describe('a mirror', { concurrency: 4 }, () => {
     const { relay, start, follow, promote, copied } = await startWith(context, 'abcde')
     relay.lacks = (_, offset) => offset === 1 || offset === 2
     const first = await start()
-    assert.deepEqual(brief((await first.settled()).problemDetails), ['records-missing t 0 1 3'])
+    assert.deepEqual(brief((await first.settled()).problems), ['records-missing t 0 1 3'])
     await first.stop()
     await assert.rejects(promote({ isStrict: true }), { status: 4, message: /t-0 lacks records at offsets 1 to 2/ })
     const second = await start({ allowGaps: ['t*'] })
@@ -202,11 +190,11 @@ describe('a mirror', { concurrency: 4 }, () => {
       timeoutMs: 60_000,
     })
     const second = await start()
-    assert.deepEqual(brief((await second.settled()).problemDetails), ['records-deleted t 0 1 3'])
+    assert.deepEqual(brief((await second.settled()).problems), ['records-deleted t 0 1 3'])
     await second.stop()
-    const { missing, missingDetails } = await promote()
-    assert.deepEqual(brief(missingDetails), ['records-deleted t 0 1 3'])
-    assert.doesNotMatch(missing[0]!, /--allow-gaps/)
+    const { missing } = await promote()
+    assert.deepEqual(brief(missing), ['records-deleted t 0 1 3'])
+    assert.doesNotMatch(textsOf(missing)[0]!, /--allow-gaps/)
   })
 
   for (const isRecreated of [false, true]) {
@@ -219,7 +207,7 @@ describe('a mirror', { concurrency: 4 }, () => {
       await write('xyz')
       const second = await start()
       await until(() => relay.configRequests.length > 4)
-      assert.deepEqual(brief((await second.settled()).problemDetails), isRecreated ? ['partition-stopped t 0'] : [])
+      assert.deepEqual(brief((await second.settled()).problems), isRecreated ? ['partition-stopped t 0'] : [])
       assert.equal(await copied(), isRecreated ? 'ab' : 'abxyz')
       assert.ok(!relay.configRequests.includes(GROUP_RESOURCE))
     })
@@ -250,7 +238,7 @@ describe('a mirror', { concurrency: 4 }, () => {
         const nowMs = Date.now()
         await mirror.reaches(({ checkpointMs }) => checkpointMs! > nowMs)
       }
-      const { missingDetails } = await promote({ waitMs: null })
+      const { missing } = await promote({ waitMs: null })
       isBusy = false
       await writing
       assert.ok((await readRecords(target, 't')).length > 0)
@@ -260,7 +248,7 @@ describe('a mirror', { concurrency: 4 }, () => {
         ...(kind === 'a table' ? ['unproven-values'] : []),
       ]
       assert.deepEqual(
-        missingDetails.filter(one => !allowed.includes(one.kind)),
+        missing.filter(one => !allowed.includes(one.kind)),
         [],
       )
     })
@@ -276,9 +264,9 @@ describe('a promotion', { concurrency: 4 }, () => {
       acls: [...ofTopics('*'), { user: 'ANONYMOUS', allow: 'read', group: 'ottla-*' }],
     })
     const first = await start()
-    assert.deepEqual(brief((await first.settled()).problemDetails), ['source-hides-groups'])
-    const { missingDetails, hasExactOffsets } = await promote({ isDryRun: true })
-    assert.deepEqual([brief(missingDetails).at(-1), hasExactOffsets], ['source-hides-groups', false])
+    assert.deepEqual(brief((await first.settled()).problems), ['source-hides-groups'])
+    const { missing, hasExactOffsets } = await promote({ isDryRun: true })
+    assert.deepEqual([brief(missing).at(-1), hasExactOffsets], ['source-hides-groups', false])
     await first.stop()
     for (const choice of [{ copiesGroups: false }, { acceptsHidden: true }]) {
       const mirror = await start(choice)
@@ -291,9 +279,9 @@ describe('a promotion', { concurrency: 4 }, () => {
     const { start } = await startWith(context, 'a', { topics: ['t'], acls: ofTopics('t*') })
     const countHidden = async (topics: string[], copiesSchemas: boolean) => {
       const mirror = await start({ selection: { topics, exclude: [] }, copiesGroups: false, copiesSchemas })
-      const { problemDetails } = await mirror.settled()
+      const { problems } = await mirror.settled()
       await mirror.stop()
-      return problemDetails.filter(({ kind }) => kind === 'source-hides-topics').length
+      return problems.filter(({ kind }) => kind === 'source-hides-topics').length
     }
     assert.deepEqual(
       [await countHidden([], false), await countHidden(['t*'], false), await countHidden(['t'], true)],
@@ -314,7 +302,7 @@ describe('a promotion', { concurrency: 4 }, () => {
       await assert.rejects(promote({ isStrict: true }), /Group 'g' is at offset 4 of t-0 .* --group-offsets source/)
       const result = await promote({ groupOffsets, confirm: async plan => assert.deepEqual(plan.groupsAhead, ahead) })
       assert.deepEqual(result.groupsAhead, groupOffsets === 'source' ? [] : ahead)
-      assert.deepEqual(brief(result.missingDetails), groupOffsets === undefined ? ['group-ahead t 0 1 4'] : [])
+      assert.deepEqual(brief(result.missing), groupOffsets === undefined ? ['group-ahead t 0 1 4'] : [])
       assert.equal((await readTargetOffsets(to, GROUP))[0]!.offset, offset)
     })
   }
@@ -326,10 +314,7 @@ describe('a promotion', { concurrency: 4 }, () => {
     ] as const
     const options = { 'allow.everyone.if.no.acl.found': true, 'offsets.topic.num.partitions': 1 }
     const { start } = await startWith(context, 'a', { topics: ['t', 'pay'], acls, options })
-    assert.deepEqual(brief((await (await start()).settled()).problemDetails), [
-      'source-hides-topics',
-      'source-hides-groups',
-    ])
+    assert.deepEqual(brief((await (await start()).settled()).problems), ['source-hides-topics', 'source-hides-groups'])
   })
 
   for (const [config, isLost] of [
@@ -345,7 +330,7 @@ describe('a promotion', { concurrency: 4 }, () => {
       await follow()
       const [writer, topicId] = [(await readCopyWriters(to, ['t'])).get('t')!, (await to.topics(['t']))[0]!.id]
       await new CopyAppender(to, writer).append([{ topic: 't', topicId, partition: 0, afterOffset: 3, startOffset: 2 }])
-      assert.deepEqual(brief((await promote()).missingDetails), isLost ? ['records-lost-in-target t 0 0 2'] : [])
+      assert.deepEqual(brief((await promote()).missing), isLost ? ['records-lost-in-target t 0 0 2'] : [])
       assert.equal((await commandsFor(target).run('mirror verify')).status, isLost ? 4 : 0)
     })
   }
@@ -366,7 +351,7 @@ describe('a promotion', { concurrency: 4 }, () => {
       (await commandsFor(target).fails('mirror verify --wait 1s', 4, /differs/)).stdout,
       /u-0 in the target, and none/,
     )
-    assert.deepEqual(brief((await promote({ isDryRun: true })).missingDetails).slice(1), ['group-ahead u 0 0 1'])
+    assert.deepEqual(brief((await promote({ isDryRun: true })).missing).slice(1), ['group-ahead u 0 0 1'])
     assert.deepEqual((await promote({ isStrict: true, groupOffsets: 'source' })).missing, [])
     assert.deepEqual(
       (await readTargetOffsets(to, GROUP)).map(({ topic }) => topic),
@@ -411,7 +396,7 @@ describe('a promotion', { concurrency: 4 }, () => {
     const options = { topics: ['t', 'payments', 'payroll'], acls: [...ofTopics('*'), ...rules] }
     const { target, start } = await startWith(context, 'a', options)
     const mirror = await start({ selection: { topics: [], exclude: ['payroll'] } })
-    assert.deepEqual(brief((await mirror.settled()).problemDetails), ['source-hides-topics payments'])
+    assert.deepEqual(brief((await mirror.settled()).problems), ['source-hides-topics payments'])
     assert.match(
       (await commandsFor(target).fails('mirror verify', 1, /incomplete/)).stdout,
       /Not checked: .*'payments'/,
@@ -423,10 +408,10 @@ describe('a promotion', { concurrency: 4 }, () => {
     const member = { groupId: 'g', memberId: 'trial', memberEpoch: 0, rebalanceTimeoutMs: 60_000 }
     const join = { ...member, subscribedTopicNames: ['t'], topicPartitions: [] }
     await to.toCoordinator('g', ConsumerGroupHeartbeat, join, response => [response])
-    assert.deepEqual(brief((await promote({ isDryRun: true })).missingDetails), ['records-after-checkpoint'])
+    assert.deepEqual(brief((await promote({ isDryRun: true })).missing), ['records-after-checkpoint'])
     await commit(from, 3)
     await assert.rejects(promote({ isStrict: true, groupOffsets: 'source' }), /'g' has members in the target/)
-    assert.deepEqual(brief((await promote()).missingDetails), ['group-not-copied'])
+    assert.deepEqual(brief((await promote()).missing), ['group-not-copied'])
   })
 
   test('is not verified while it has a copy that the mirror no longer selects', async context => {

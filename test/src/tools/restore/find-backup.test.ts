@@ -5,6 +5,7 @@ import type { BackupManifest } from '#src/tools/backup/format/manifest.js'
 import { BackupFinder, selectTopics } from '#src/tools/restore/find-backup.js'
 import type { TopicRestoreJob } from '#src/tools/restore/job.js'
 import { group } from '../backup/restore/saved.js'
+import { problemsWith } from '../problems.js'
 import { hour, memoryBackups } from './jobs.js'
 
 /**
@@ -29,7 +30,7 @@ async function backupsOf(texts: readonly string[]) {
     const { id, timeMs } = await backups.save(Object.fromEntries(topics), {
       selection: { topics: /only:(\S+)/.exec(text)?.[1]?.split(',') ?? [], exclude: [], without: [] },
       ...(words.includes('foreign') && { clusterId: 'other' }),
-      ...(words.includes('short') ? { problems: ['unreadable'] } : { groups: [group('g', 'classic', [])] }),
+      ...(words.includes('short') ? { problems: problemsWith('unreadable') } : { groups: [group('g', 'classic', [])] }),
     })
     if (words.includes('damaged')) await backups.store.put(manifestKey(id, timeMs), Buffer.from('x'))
     if (words.includes('pruned')) pruned.add(manifestKey(id, timeMs))

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { type Acceptances, Report } from '#src/tools/transfer/report.js'
 import { trim, widen } from '#src/tools/transfer/source/losses.js'
 import { ByteThrottle } from '#src/tools/transfer/throttle.js'
+import { textsOf } from '../problems.js'
 
 test('a report has each sentence once, and at most 100 of them', () => {
   const fill = (count: number) => {
@@ -11,7 +12,7 @@ test('a report has each sentence once, and at most 100 of them', () => {
       report.problem('task-failing', `${at % count}.`, { remedy: 'Wait.' })
       report.note(`${at % count}.`)
     }
-    return [report.problems.length, report.problems.at(-1), report.details.at(-1)!.kind, report.notes.at(-1)]
+    return [report.problems.length, report.problems.at(-1)!.text, report.problems.at(-1)!.kind, report.notes.at(-1)]
   }
   assert.deepEqual(fill(100), [100, '99. Wait.', 'task-failing', '99.'])
   assert.deepEqual(fill(101), [101, 'There are 1 more.', 'other', 'There are 1 more.'])
@@ -22,7 +23,7 @@ test('each flag accepts only its own kinds of problems', () => {
   const accepted = (acceptances: Acceptances) => {
     const report = new Report(acceptances)
     for (const kind of kinds) report.problem(kind, kind, { topic: 'orders' })
-    return kinds.filter(kind => !report.problems.includes(kind))
+    return kinds.filter(kind => !textsOf(report.problems).includes(kind))
   }
   assert.deepEqual([accepted({}), accepted({ allowGaps: ['other'], acceptsHidden: false })], [[], []])
   assert.deepEqual(

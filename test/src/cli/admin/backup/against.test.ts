@@ -71,7 +71,7 @@ test('options of a group are missing from a backup of an earlier version', async
   assert.match(await ok(`backup verify ${folder} --against`), /Changed: Group 'queue'/)
   const store = await openStore(folder)
   const name = (await findBackup(store, () => true))!
-  const { selection: _, ...manifest } = await readManifest(store, name)
+  const manifest = { ...(await readManifest(store, name)), isSelectionUnknown: true } as const
   store.close()
   writeFileSync(join(folder, name.key), await encodeManifest(manifest))
   const { stdout } = await fails(`backup verify ${folder} --against`, 4, /--full/)

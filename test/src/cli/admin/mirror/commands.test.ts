@@ -79,7 +79,6 @@ test('a log gets a line for each state, and one a minute while the mirror is beh
       state: seconds < 90 ? 'first copy' : 'following',
       partitions: [],
       problems: [],
-      problemDetails: [],
       waitsFor: [],
     })
   restore()

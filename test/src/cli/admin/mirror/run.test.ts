@@ -79,8 +79,10 @@ test('a promotion copies the rest, can be repeated, and ends the mirror', async 
   await source.ok('topics alter orders --partitions 2 --yes')
   await source.ok('configs set --topic orders retention.ms=30d --yes')
   await source.ok('groups reset-offsets billing --topic orders -p 0 --to 3 --yes')
-  const { isCaughtUp, topics, missing, ends } = await json(`mirror promote --source-config ${source.login} --yes`)
-  assert.deepEqual([isCaughtUp, topics, missing, ends.length], [true, ['orders'], [], 2])
+  const { isCaughtUp, topics, missingDetails, ends } = await json(
+    `mirror promote --source-config ${source.login} --yes`,
+  )
+  assert.deepEqual([isCaughtUp, topics, missingDetails, ends.length], [true, ['orders'], [], 2])
   await target.ok('produce orders', { input: 'x' })
   assert.match(await target.ok('groups describe billing'), /^orders +0 +3 /m)
   assert.doesNotMatch(await target.ok('groups list'), /ottla-mirror/)

@@ -7,6 +7,7 @@ import type { BackupManifest } from '#src/tools/backup/format/manifest.js'
 import type { SavedPartition } from '#src/tools/transfer/saved.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
 import { MemoryStore } from '../../../../support/stores/memory-store.js'
+import { problemsWith } from '../../problems.js'
 import { HOUR_MS, ModelCluster, ModelLog } from '../model-cluster.js'
 import { answer, editMetadata, refused } from '../source/parts.js'
 
@@ -39,8 +40,6 @@ function withPartition(manifest: BackupManifest, change: Partial<SavedPartition>
   const topic = manifest.topics[0]!
   return { ...manifest, topics: [{ ...topic, partitions: [{ ...topic.partitions[0]!, ...change }] }] }
 }
-
-const withoutSelection = ({ selection: _, ...manifest }: BackupManifest): BackupManifest => manifest
 
 test('a record may be gone from the cluster only if compaction explains it', async () => {
   const cases: [saved: string, later: string, dropped: number[], wrong: RegExp][] = [
@@ -141,7 +140,7 @@ test('a lost tail, other records, and a wrong start or end are named with their 
   const manifest = await backUp()
   assert.match(await wrong(withPartition(manifest, { startOffset: 2 })), /lacks 2 records \(offsets 0 to 1\)/)
   const empty = withPartition(manifest, { log: 'other', endOffset: 0, lastBatch: null })
-  assert.match(await wrong(withoutSelection(empty)), /lacks the records from offset 0 on/)
+  assert.match(await wrong({ ...empty, isSelectionUnknown: true }), /lacks the records from offset 0 on/)
   assert.match(await wrong(withPartition(empty, { isStale: true })), /could not read them/)
   log.truncate(1)
   assert.match(await wrong(manifest), /has offsets 1 to 2, but the log ends at 1/)
@@ -271,7 +270,7 @@ const failing =
   ({ cluster }) =>
     answer(cluster, api, () => assert.fail(refused(code)))
 const elsewhere = saving({ clusterId: 'other' })
-const suspect = saving({ selection: undefined })
+const suspect = saving({ isSelectionUnknown: true })
 const selecting = (fields: object) => saving({ selection: { topics: [], exclude: [], without: [], ...fields } })
 const DENIED = ErrorCode.CLUSTER_AUTHORIZATION_FAILED
 
@@ -287,8 +286,8 @@ test('a difference in topics is wrong only if time cannot explain it', () => {
   return expectFindings([
     [/$/],
     [/$/, elsewhere, savingTopic({ id: 'other' })],
-    [/wrong: The backup has a problem: loss/, saving({ problems: ['loss'] })],
-    [/unchecked: The backup has a problem: loss/, saving({ problems: ['loss'] }), elsewhere],
+    [/wrong: The backup has a problem: loss/, saving({ problems: problemsWith('loss') })],
+    [/unchecked: The backup has a problem: loss/, saving({ problems: problemsWith('loss') }), elsewhere],
     [/changed: Topic 't' was deleted\./, remove],
     [/wrong: The cluster lacks topic 't'/, remove, elsewhere],
     [/incomplete, unchecked: Records cannot be read/, remove, deny],

@@ -1,4 +1,5 @@
 /** Tests which backup, topics and offsets a cluster restore chooses. */
+
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { manifestKey } from '#src/tools/backup/format/keys.js'
@@ -7,6 +8,7 @@ import { type BackupChoices, chooseBackup } from '#src/tools/backup/restore/choi
 import { noteTimestamp, readSource } from '#src/tools/backup/restore/source.js'
 import type { SavedTopic } from '#src/tools/transfer/saved.js'
 import { MemoryStore } from '../../../../support/stores/memory-store.js'
+import { problemsWith } from '../../problems.js'
 import { data, group, marker, saveBackup, THEN, type TopicToSave } from './saved.js'
 
 const hour = (number: number) => THEN + number * 3_600_000
@@ -32,9 +34,11 @@ async function storeWith(texts: readonly string[]) {
     const topics = Object.fromEntries(text.split(' ').flatMap(word => (word.length === 1 ? [[word, topic]] : [])))
     const { id, timeMs } = await saveBackup(store, topics, {
       ...{ id: idOf(at + 1), timeMs: hour(Number(flag('at')[0] ?? at + 1)) },
-      ...(!text.includes('old') && { selection: { topics: flag('only'), exclude: flag('not'), without: [] } }),
+      selection: text.includes('old')
+        ? (undefined as never)
+        : { topics: flag('only'), exclude: flag('not'), without: [] },
       ...(text.includes('foreign') && { clusterId: 'other' }),
-      ...(text.includes('short') && { problems: ['unreadable'] }),
+      ...(text.includes('short') && { problems: problemsWith('unreadable') }),
     })
     if (text.includes('damaged')) await store.put(manifestKey(id, timeMs), Buffer.from('x'))
   }
@@ -301,7 +305,7 @@ for (const { title, policy = 'compact', atMs, manifest = {}, notes } of [
   },
   {
     title: 'repeats the problems of its backup',
-    manifest: { problems: ['loss'] },
+    manifest: { problems: problemsWith('loss') },
     notes: [/^the backup reports: loss$/],
   },
   { title: 'says where the records are cut', policy: 'delete', atMs: THEN, notes: [/^the records are cut at [^;]*$/] },

@@ -87,7 +87,14 @@ export async function saveBackup(
   const manifest: BackupManifest = {
     ...{ id, timeMs, completedMs: timeMs, clusterId: 'old', producerIdMax: -1, topics, index, indexChunksMax: 0 },
     ...{ groups: [], acls: [], quotas: [], scramUsers: [], problems: [], notes: [], addedBytes: 0 },
-    ...{ hasExactOffsets: true, brokerOptions: { cluster: {}, node: {} }, ...rest },
+    ...{ selection: { topics: [], exclude: [], without: [] }, refusedTopics: [], fullSequence: 0 },
+    ...{
+      clusterTraits: {},
+      clientMetrics: {},
+      hasExactOffsets: true,
+      brokerOptions: { cluster: {}, node: {} },
+      ...rest,
+    },
   }
   await store.put(manifestKey(id, timeMs), await encodeManifest(manifest))
   return manifest

@@ -22,7 +22,7 @@ import { answer, editMetadata, partsOf, refused } from './parts.js'
 const { BROKER, GROUP, CLIENT_METRICS } = ResourceType
 const { CLUSTER_AUTHORIZATION_FAILED: DENIED, REQUEST_TIMED_OUT: TIMED_OUT, UNSUPPORTED_VERSION: TOO_OLD } = ErrorCode
 const FATAL = [new Failure('without a code'), new TypeError('bug')]
-const summary = ({ details, notes }: Report) => [...details.map(({ kind, text }) => `${kind}: ${text}`), ...notes]
+const summary = ({ problems, notes }: Report) => [...problems.map(({ kind, text }) => `${kind}: ${text}`), ...notes]
 const groupOf = (id: string, type: string, count: number, options = {}) =>
   ({ id, type, options, offsets: Array(count).fill({}) }) as SavedGroup
 
@@ -208,7 +208,7 @@ test('a registry without a readable topic is saved through its API, and again on
   const registry = async () => ({ request }) as never
   const describe = async ({ topics, addedBytes, problems }: BackupManifest) => {
     const records = (await savedRecords(store))['_schemas-0']?.map(text => /Level":"(\w+)/.exec(text)![1])
-    return [topics.length, records, addedBytes > 0, problems.map(text => text.split(':')[0])]
+    return [topics.length, records, addedBytes > 0, problems.map(({ text }) => text.split(':')[0])]
   }
   const next = async (options = {}) => describe(await cluster.backUp(store, { registry, ...options }))
   status = 500

@@ -7,6 +7,7 @@ import { Copier, reportUnsaved } from '#src/tools/backup/source/copier.js'
 import { restartRepaired, skipUnreadable } from '#src/tools/backup/source/unreadable.js'
 import { Report } from '#src/tools/transfer/report.js'
 import { MemoryStore } from '../../../../support/stores/memory-store.js'
+import { textsOf } from '../../problems.js'
 import { HOUR_MS, ModelCluster } from '../model-cluster.js'
 import { answer, fill, partsOf, refused } from './parts.js'
 
@@ -100,7 +101,7 @@ for (const { title, isFirst = false, start, problems = [], volatile = [] } of [
     const base = await cluster.backUp(new MemoryStore())
     fill(source, 'b', 'c').start = start
     const found = await sampled(cluster, isFirst ? {} : { base })
-    assert.deepEqual(found.report.problems, problems)
+    assert.deepEqual(textsOf(found.report.problems), problems)
     assert.deepEqual(found.volatile(), volatile)
     assert.equal(found.log.startOffset, start)
   })

@@ -150,7 +150,7 @@ test('an outage is a problem for groups that may get records again, and a lastin
     hooks.lag = () => assert.fail(refused(code))
     assert.deepEqual(await read(groups), ['4 [6-7]', '2 unknown'])
     assert.deepEqual(
-      report.details.map(({ kind, group }) => `${kind} ${group}`),
+      report.problems.map(({ kind, group }) => `${kind} ${group}`),
       expected,
     )
   }

@@ -33,7 +33,7 @@ async function take(
   }
   const snapshot = await new SourceSnapshotter(parts, true).take()
   const ends = snapshot.topics.flatMap(({ logs }) => logs.map(({ name, offset }) => `${name}:${offset}`)).join(' ')
-  const problems = parts.report.details.map(({ kind, topic, producerId }) => `${kind} ${topic ?? producerId}`)
+  const problems = parts.report.problems.map(({ kind, topic, producerId }) => `${kind} ${topic ?? producerId}`)
   return { ...snapshot, ...parts, attempts: lists / 2, ends, problems }
 }
 

@@ -71,6 +71,7 @@ const VERDICTS: Record<string, Record<string, Case>> = {
     },
     'both logs end with a filler': { copied: '0 1F', source: '0 1F' },
     'a filler stands for a gap in the source': { copied: '0 1F', source: '0 2' },
+    'a filler stands for a record that another replica has compacted away': { copied: '0 1F', source: '0 1' },
     'a filler stands for a deleted record': { copied: '0 1F', source: '0 1 2', change: deleteBefore(2) },
     'the batch is gone, and its epoch ends right after it': { source: '0 2e1', sourceEpoch: 1, epochEnd: 2 },
     'the batch is gone, and the end of its epoch is unknown': { source: '0 2e1', sourceEpoch: 1 },
@@ -80,7 +81,6 @@ const VERDICTS: Record<string, Record<string, Case>> = {
     'the batch was in a tail that is now empty': { source: '0', change: withTail },
     'Kafka 4 sends no batch, and gaps are allowed': { source: '0', change: asKafka4(['t']) },
   },
-  skipped: { 'the source has a record where the copy has a filler': { copied: '0 1F', source: '0 1' } },
   diverged: {
     'the source is shorter than the copy': { source: '0' },
     'the batch has another value': { copied: '0 1=a', source: '0 1=b' },

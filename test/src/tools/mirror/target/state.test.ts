@@ -50,17 +50,6 @@ test('a record of a newer version is told from one that no mirror has written', 
   assert.throws(replay('{"version":2,"change":{}}'), /has version 2, and needs a newer Ottla/)
 })
 
-test('the sentences of earlier versions become problems, with their advice as the remedy', () => {
-  const known = { kind: 'group-ahead', text: 'Known.', remedy: 'Wait.' } as const
-  const remedy = 'To give the copy up and start again, delete it.'
-  const problems = ['Known. Wait.', 'Plain.', `Stopped. ${remedy}`]
-  assert.deepEqual(stateOf({ problems, problemDetails: [known, { ...known, text: 'Outdated.' }] }).problems, [
-    known,
-    { kind: 'other', text: 'Plain.' },
-    { kind: 'other', text: 'Stopped.', remedy },
-  ])
-})
-
 /** The type of `changes` needs every field, so a new field cannot be forgotten in the comparison. */
 function expectEachFieldCompared<Row>(
   isSame: (row: Row, old: Row | undefined) => boolean,

@@ -7,6 +7,7 @@ import { Report } from '#src/tools/transfer/report.js'
 import type { SavedGroup } from '#src/tools/transfer/saved.js'
 import { askCoordinatorsOnce } from '#src/tools/transfer/source/groups.js'
 import { ModelCluster } from '../../backup/model-cluster.js'
+import { textsOf } from '../../problems.js'
 
 interface Source {
   /** Whether OffsetFetch takes only one group, as before version 8. */
@@ -36,7 +37,7 @@ async function ask({ isOld = false, errorCode = 0, shareError }: Source) {
   const [groups, report] = [new Map<string, SavedGroup>(), new Report()]
   await askCoordinatorsOnce(client, groups, report)
   const found = [...groups.values()].map(({ id, type, offsets }) => `${id} ${type} ${offsets[0]!.offset}`)
-  return [...found.sort(), ...report.problems]
+  return [...found.sort(), ...textsOf(report.problems)]
 }
 
 test('the offsets of all kinds of groups are read, also from a broker that answers for one group at a time', async () => {
