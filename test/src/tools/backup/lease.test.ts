@@ -23,7 +23,7 @@ const folders = ({ bucket }: MemoryStore) =>
     .keys()
     .map(key => key.split('/')[0])
     .join(' ')
-const publish = (lease: Lease) => lease.publish({ id: lease.id, timeMs: 0 } as BackupManifest)
+const publish = (lease: Lease) => lease.publish({ id: lease.id, timeMs: 0, problems: [] } as unknown as BackupManifest)
 
 test('the end of a lease deletes only what no backup and no later run can use', async () => {
   for (const [hasReceipt, outcome, left] of [
