@@ -70,13 +70,12 @@ export async function remove(
 /** Reads a password from a prompt or standard input. An argument would show in process lists and shell history. */
 async function readPassword(terminal: Terminal): Promise<string> {
   const { stdin } = terminal.stdio
+  const refusal = (problem: string) => usage(`the password: ${problem}`)
   const password = stdin.isTTY
     ? await terminal.ask('Password:', true)
-    : decodeText(await readAll(stdin, PASSWORD_BYTES_MAX), problem => usage(`the password: ${problem}`)).replace(
-        /\r?\n$/,
-        '',
-      )
+    : decodeText(await readAll(stdin, PASSWORD_BYTES_MAX), refusal).replace(/[\r\n]\s*$/, '')
   if (!/^[^\r\n]+$/.test(password)) throw usage('standard input must have the password, in one line')
+  if (password !== password.trim()) terminal.note('The password begins or ends with a space, which is part of it.')
   if (stdin.isTTY && (await terminal.ask('Password again:', true)) !== password) throw usage('the passwords differ')
   return password
 }

@@ -25,7 +25,9 @@ test('a terminal is asked twice for the password, and does not show it', async (
 
 test('a password has one line, and deleting it needs consent', async () => {
   for (const input of ['', '\n', 'a\nb\n']) await fails('users set bob', 2, /in one line/, { input })
-  await ok('users set bob', { input: '\ufeffhush\r\n' })
+  await fails('users set bob', 2, /not UTF-8 text at line 1/, { input: Buffer.from('hüsh', 'latin1') })
+  await fails('users set bob', 0, /ends with a space/, { input: 'hush \r\n' })
+  await ok('users set bob', { input: '\ufeffhush\r\n\r\n' })
   await fails('users delete bob', 2, /add --yes to delete 2 passwords/)
   await fails('users delete bob bobb -y', 1, /Did you mean 'bob'/)
   assert.equal((await json('users delete bob -y')).length, 2)

@@ -16,7 +16,7 @@ test('a node is drained, stays empty, and is filled again, and no record is lost
   const shown = await ok('cluster drain 3 --dry-run --throttle 1KiB')
   assert.match(
     shown,
-    /\nand 2 more; .*\n3 +12 -> 0 +6 -> 0 .*\n12 moves: .* about \d s at 1.0 KiB\/s.\nCordons node 3/s,
+    /\nand 2 more; .*\n3 +12 -> 0 +6 -> 0 .*\n12 moves: .* about [\d.]+ seconds? at 1.0 KiB\/s.\nCordons node 3/s,
   )
   assert.equal((await json('cluster drain 3 --dry-run')).moves.length, 12)
   await fails('cluster drain 3', 2, /add --yes to drain node 3/)
