@@ -40,7 +40,7 @@ const line = (...parts: string[]) => new RegExp(`^${parts.join('\\. ')}\\.$`)
 export const INCIDENTS: Readonly<Record<string, Incident>> = {
   'dead-node': {
     cause: 'broker-down',
-    summary: line('Node 3 (has been down for \\d+ seconds?|is down)', WORKS, 'Do not stop another node'),
+    summary: line('Node 3 (has been down for [\\d.]+ seconds?|is down)', WORKS, 'Do not stop another node'),
     findings: ['broker-down', 'connection-refused', 'under-replicated', 'voter-behind'],
     async begin(site) {
       await site.node(3).kill()

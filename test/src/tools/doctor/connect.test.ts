@@ -111,7 +111,7 @@ test('a certificate that has expired, is not valid yet, or expires soon', async 
   const cases = [
     [400, 'error', /expired on/],
     [-9, 'error', /not valid before/],
-    [360, 'warning', /expires in \d days, on/],
+    [360, 'warning', /expires in [\d.]+ days, on/],
   ] as const
   for (const [ageDays, severity, text] of cases) {
     const request = { name: 'node', hosts: ['127.0.0.1'], now: Date.now() - ageDays * DAY_MS, days: 365 }
