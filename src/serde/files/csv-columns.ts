@@ -66,6 +66,7 @@ type Row = readonly Cell[]
  * brackets, as in `PM2.5` and `Avg. price`.
  */
 const PUNCTUATION = /\d\.\d|\s\.|\.\s|[([][^()[\]]*\./
+export const OTHER_HEADER = 'If the header is on another line, add --header-line'
 const COLUMN_OPTIONS = ['columns', 'keyColumn', 'timestampColumn', 'textColumns', 'columnDots', 'nullCells'] as const
 const CELL_OPTIONS = ['decimalMark', 'dateFormat', 'timeZone'] as const
 
@@ -81,7 +82,7 @@ export function refuseColumnOptions(options: ColumnOptions): void {
 /** Creates a row-to-record converter. An invalid header, or later an invalid row, throws FormatError. */
 export function rowReader(table: Table, given: ColumnOptions): (cells: Row) => RecordInput {
   const { names } = table
-  const options = withHeaderNames(given, names)
+  const options = withHeaderNames(given, table)
   const { keyColumn, timestampColumn, textColumns = [] } = options
   const isLiteral = options.columnDots === 'literal' && names.some(name => name.includes('.'))
   const paths = isLiteral ? undefined : recordPaths(names)
@@ -103,6 +104,10 @@ export function rowReader(table: Table, given: ColumnOptions): (cells: Row) => R
   const plain = (cells: Row) => (paths === undefined ? cells : cells.map(unprotected))
   const rows = table.rows.map(plain)
   const sampleOf = ({ index }: { index: number }) => rows.map(cells => cells[index]?.trim() ?? '').filter(Boolean)
+  const keys = keyColumn === undefined || options.schemaOf('key').schema ? [] : sampleOf({ index: wholes.key! })
+  if (keys.length > 0 && keys.every(key => /^\d+\.0$/.test(key))) {
+    options.note(`keys are text, so ${shown(keys[0]!)} keeps its .0. If the keys are integers, save them without it`)
+  }
   const mark =
     options.decimalMark ?? (paths === undefined ? inferDecimalMark(table, fields, sampleOf, textColumns) : '.')
   const dated = fields.filter(({ name, type }) => type?.time !== undefined && !textColumns.includes(name))
@@ -159,10 +164,13 @@ function cellReader(
 }
 
 /** Returns the options with each column spelled as in the header. Throws FormatError if a column is missing. */
-function withHeaderNames(options: ColumnOptions, names: readonly string[]): ColumnOptions {
+function withHeaderNames(options: ColumnOptions, { names, rows }: Table): ColumnOptions {
   const find = (name: string) => {
     const found = findName(name, names)
     if (found !== undefined) return found
+    if (fittingNames(name, rows[0]?.map(cell => cell?.trim() ?? '') ?? []).length > 0) {
+      throw new FormatError(`the header has no column ${shown(name)}, but the row below it has. ${OTHER_HEADER}`)
+    }
     const index = `column 1 has no name; if it is the index of pandas, use to_csv(index_label="${shown(name)}")`
     throw new FormatError(describeMissing('column', name, names) + (names[0] === '' ? ` (${index})` : ''))
   }
@@ -181,7 +189,7 @@ function refuseExtraColumns(fields: readonly Column[], columns: readonly Column[
   const problem = `the schema has no field for the ${isOne ? 'column' : 'columns'} ${names}`
   const hint = extra.find(({ refusal }) => refusal)?.refusal ?? '.'
   const others = columns.filter(column => !extra.includes(column)).map(({ name }) => name)
-  if (others.length === 0) throw new FormatError(`${problem}${hint} The header must have the names of the fields`)
+  if (others.length === 0) throw new FormatError(`${problem}${hint} ${OTHER_HEADER}`)
   const value = others.some(name => name.includes(',') || shown(name) !== name) ? 'NAMES' : shellWord(`${others}`)
   throw new FormatError(`${problem}${hint} To import only the other columns, add --columns ${value}`)
 }

@@ -21,6 +21,7 @@ export interface DateColumn {
 const ISO_DATE = /^\d{4}-\d\d-\d\d/
 const WITHOUT_ZONE = /^\d{4}-\d\d-\d\d(?:[T ]\d\d?:[\d:.,]+)?$/i
 const SHORT_YEAR = /^\d\d?[./ -](\d\d?|[a-z]{3})[./ -]\d\d(?![\d./-])/i
+const SPREADSHEET_DAY = /^[1-9]\d{4}([.,]\d+)?$/
 const ADD_ZONE = '--time-zone with UTC or a name such as Europe/Berlin'
 const SUGGESTED_PATTERNS_MAX = 4
 const DAY_MS = 86_400_000
@@ -42,7 +43,7 @@ export class DateReader {
 
   /** Converts a cell to ISO 8601. Text that is no date is returned for the caller to judge. Throws FormatError. */
   read(cell: string, kind: DateKind): string {
-    const text = this.#converted(cell, kind)
+    const text = this.#patterns.length === 0 && ISO_DATE.test(cell) ? cell : this.#converted(cell, kind)
     if (kind === 'date' || kind === 'local-timestamp' || !WITHOUT_ZONE.test(text)) return text
     if (this.#zone !== undefined) return withOffset(text, this.#zone)
     if (kind === 'record-time') return text
@@ -60,6 +61,9 @@ export class DateReader {
     if (ISO_DATE.test(cell)) return cell
     if (SHORT_YEAR.test(cell)) {
       throw new FormatError(`${shown(cell)} has a two-digit year; save the file with four-digit years`)
+    }
+    if (SPREADSHEET_DAY.test(cell)) {
+      throw new FormatError(`${shown(cell)} seems to be a spreadsheet's number of a day; format the column as dates`)
     }
     if (this.#formats.length > 0) {
       // Another column may count milliseconds. But beside the format yyyyMMddHHmmss, digits are a damaged date.

@@ -1,7 +1,7 @@
 /** Reads CSV input with a header row: either an Ottla export or an arbitrary table. */
 import { listed, shown } from '../../base/place.js'
 import { FormatError } from '../formats/format.js'
-import { type ColumnOptions, refuseColumnOptions, rowReader } from './csv-columns.js'
+import { type ColumnOptions, OTHER_HEADER, refuseColumnOptions, rowReader } from './csv-columns.js'
 import { type CsvLayout, detectLayout, isBlank, type LayoutOptions, quotesEmptyText } from './csv-layout.js'
 import { type Cell, type CsvRow, CsvSplitter, splitCells } from './csv-splitter.js'
 import { RECORD_COLUMNS } from './csv-writer.js'
@@ -30,7 +30,7 @@ const EXPORT_HEADER = Buffer.from(`${RECORD_COLUMNS}\n`)
 const NOT_A_NAME = /^[+-]?\d[\d.,:/ TZ+-]*$/
 const TOTAL = /^((grand |sub)?totals?|sum|summe|gesamt):?$/i
 const JSON_START = /^\s*(\[\s*)?\{\s*"/
-const OTHER_HEADER = 'If the header is on another line, add --header-line'
+const FENCE = '```'
 
 /** Reads CSV input as entries. Throws FormatError if the header is invalid. */
 export async function* csvEntries(input: Chunks, options: CsvOptions): Entries {
@@ -87,6 +87,8 @@ class CsvReader {
   readonly #keepsNullRows: boolean
   /** Whether cells in a column without a name are refused. They are dropped if the user has chosen the columns. */
   readonly #needsNames: boolean
+  /** Whether the table was copied from Markdown with its code fence. */
+  readonly #isFenced: boolean
   #hasTotals = false
 
   constructor({ delimiter, titles, header, rows, hasQuotedEmpty }: CsvLayout, options: CsvOptions) {
@@ -102,6 +104,7 @@ class CsvReader {
     this.#isSpaced = filled.length > 0 && filled.every(cell => cell![0] === ' ')
     const names = inField(`line ${header.line}`, () => readNames(this.#cellsOf(header), options))
     this.#names = names
+    this.#isFenced = titles.some(({ cells }) => cells[0]?.startsWith(FENCE))
     this.#needsNames = names.includes('') && options.columns === undefined
     if (titles.length > 0) options.note(`line ${header.line} is read as the header, and the text above it is skipped`)
     const smallNames = names.map(name => name.toLowerCase())
@@ -119,7 +122,8 @@ class CsvReader {
       if (mayMatter && !nullCells && !this.#hasEmptyText && hasQuotedEmpty) {
         options.note('"" is read as a missing value. If it is empty text, add --null-cells unquoted')
       }
-      const sample = rows.map(({ cells }) => this.#trimmed(cells)).filter(cells => !this.#isHeader(cells))
+      const data = rows.filter(row => !this.#isBlank(row))
+      const sample = data.map(({ cells }) => this.#trimmed(cells)).filter(cells => !this.#isHeader(cells))
       this.#recordOf = rowReader({ delimiter, names, rows: sample }, options)
     }
   }
@@ -131,6 +135,7 @@ class CsvReader {
   }
 
   #isBlank({ bytes }: CsvRow): boolean {
+    if (this.#isFenced && bytes.length === FENCE.length && bytes.toString() === FENCE) return true
     if (this.#keepsNullRows) return bytes.length === 0 && this.#names.length > 1
     // Fast path: a row with an ASCII letter or digit is not blank.
     if (bytes.some(byte => (byte >= 0x30 && byte <= 0x39) || (byte >= 0x41 && byte <= 0x7a))) return false
@@ -147,7 +152,7 @@ class CsvReader {
     const names = this.#names
     const cells = this.#cellsOf(row)
     if (this.#isHeader(cells)) throw new FormatError('the header appears again')
-    if (cells.length < names.length || cells.some((cell, at) => at >= names.length && cell?.trim())) {
+    if (cells.length < names.length || cells.slice(names.length).some(cell => cell?.trim())) {
       const own = cells.length === 1 ? '1 cell' : `${cells.length} cells`
       const counts = `the row has ${own}, but the header on line ${this.#headerLine} has ${names.length}`
       const isWide = cells.length > names.length
@@ -156,15 +161,16 @@ class CsvReader {
     const unnamed = this.#needsNames ? names.findIndex((name, at) => name === '' && cells[at]?.trim()) : -1
     // Allow an unnamed first column in an export, because pandas and R add one for the row numbers.
     if (unnamed >= 0 && !(this.#isExport && unnamed === 0)) {
-      const advice = unnamed === 0 ? '. If it has the row numbers of pandas, save the file with index=False' : ''
+      const advice =
+        unnamed === 0 ? 'If it has the row numbers of pandas, save the file with index=False' : OTHER_HEADER
       const problem = `column ${unnamed + 1} has no name in the header on line ${this.#headerLine}`
-      throw new FormatError(`${problem}${advice}${this.#isExport ? '' : '. --columns chooses the columns to import'}`)
+      throw new FormatError(`${problem}. ${advice}${this.#isExport ? '' : '. --columns chooses the columns to import'}`)
     }
     if (!this.#hasTotals && TOTAL.test(cells[0] ?? '') && cells.some(cell => !cell)) {
       this.#hasTotals = true
       this.#note(`line ${row.line} looks like a row of totals, but is read as a record too`)
     }
-    return this.#recordOf(this.#hasEmptyText ? cells : cells.map(cell => cell || null))
+    return this.#recordOf(this.#hasEmptyText || !cells.includes('') ? cells : cells.map(cell => cell || null))
   }
 
   #cellsOf({ bytes }: CsvRow): readonly Cell[] {

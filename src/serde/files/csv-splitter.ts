@@ -71,28 +71,26 @@ export class CsvSplitter {
 
 /** Splits a row into cells, or returns an error message. Spaces around a quoted cell are dropped. */
 export function splitCells(row: string, delimiter: string): Cell[] | string {
-  if (!row.includes('"')) return row.split(delimiter).map(cell => cell || null)
   const cells: Cell[] = []
-  const afterSpaces = (from: number) => {
-    let at = from
+  const afterSpaces = (at: number) => {
     while (row[at] === ' ' && delimiter !== ' ') at++
     return at
   }
-  for (let at = 0; at <= row.length; at++) {
+  for (let at = 0, end = 0; at <= row.length; at = end + 1) {
     const first = afterSpaces(at)
-    if (row[first] === '"') {
-      let end = row.indexOf('"', first + 1)
-      while (end >= 0 && row[end + 1] === '"') end = row.indexOf('"', end + 2)
-      if (end < 0) return `the quote at the start of cell ${cells.length + 1} is not closed`
-      cells.push(row.slice(first + 1, end).replaceAll('""', '"'))
-      at = afterSpaces(end + 1)
-      if (at < row.length && row[at] !== delimiter) {
-        return `cell ${cells.length} has text after its closing quote; a quote inside a cell is written as ""`
-      }
-    } else {
-      const end = row.indexOf(delimiter, at)
-      cells.push(row.slice(at, end < 0 ? row.length : end) || null)
-      at = end < 0 ? row.length : end
+    if (row[first] !== '"') {
+      end = row.indexOf(delimiter, at)
+      if (end < 0) end = row.length
+      cells.push(row.slice(at, end) || null)
+      continue
+    }
+    let last = row.indexOf('"', first + 1)
+    while (last >= 0 && row[last + 1] === '"') last = row.indexOf('"', last + 2)
+    if (last < 0) return `the quote at the start of cell ${cells.length + 1} is not closed`
+    cells.push(row.slice(first + 1, last).replaceAll('""', '"'))
+    end = afterSpaces(last + 1)
+    if (end < row.length && row[end] !== delimiter) {
+      return `cell ${cells.length} has text after its closing quote; a quote inside a cell is written as ""`
     }
   }
   return cells

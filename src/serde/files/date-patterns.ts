@@ -19,7 +19,7 @@ const PARTS: readonly (readonly [letters: RegExp, name: string, text: string])[]
   [/^a$/, 'half', '[ap]m'],
   [/^X+$/, 'zone', String.raw`Z|UTC|[+-]\d\d(?::?\d\d)?`],
 ]
-/** The parts that a pattern must have, each at most once. A pattern may not put the day between year and month. */
+/** Matches the sorted parts of a pattern that has a whole date, and no part twice. */
 const COMPLETE = /^day,(fraction,)?(half,)?(hour,)?(minute,)?month,(second,)?year(,zone)?$/
 
 /** Throws FormatError if the pattern is invalid. */
@@ -66,7 +66,7 @@ const DATE_FORMS = [
   [/^\d{4}([./])\d\d?\1\d\d?/, 'yyyy$1MM$1dd'],
   [/^\d\d?(\.? |-)[a-z]{3,9}([ -])\d{4}/i, 'dd$1MMM$2yyyy'],
   [/^[a-z]{3,9} \d\d?(,? )\d{4}/i, 'MMM dd$1yyyy'],
-  [/^(19|20)\d\d[01]\d[0-3]\d$/, 'yyyyMMdd'],
+  [/^(19|20)\d\d(0[1-9]|1[0-2])(0[1-9]|[12]\d|3[01])$/, 'yyyyMMdd'],
 ] as const
 const CLOCK = /^(?:(,? |T)\d\d?:\d\d(:\d\d)?(?:([.,])\d+)?(?:(\s?)[ap]m)?(?:( ?)(?:Z|UTC|[+-][\d:]+))?)?$/i
 

@@ -44,6 +44,7 @@ test('a cell that is no date in the format is refused with its line', async () =
     ['31.01.24', /^line 2: a: 31.01.24 has a two-digit year/],
     ['31/01/2024', /^line 2: a: .* does not have the date format dd.MM.yyyy/],
     ['31.01.2024 12:00', /^line 2: a: .*without a time/],
+    ['45322', /a spreadsheet's number of a day/],
     ['2024111', /does not have the date format/],
   ] as const) {
     assert.match(await stored(DATE, [cell], { dateFormat: ['dd.MM.yyyy', 'dd.MM.yyyy HH:mm', 'yyyyMMdd'] }), message)

@@ -41,6 +41,10 @@ test('rows after the sample do not depend on where chunks end', async () => {
   assert.deepEqual(lines, [2, 3, 4, 7, 8])
 })
 
+test('the code fence around a table from Markdown is skipped', async () => {
+  assert.equal(await outcome('```csv\na,b\n1,2\n3,4\n```\n'), '{"a":1,"b":2}\n{"a":3,"b":4}')
+})
+
 test('without a schema, a column has numbers only if that changes none of its cells', async () => {
   assert.equal(
     await outcome('zip,id,amount,ok,ip,code\n007,12345678901234567890,12.50,TRUE,10.100.200.250,1e5\n123,1,,false,,+4'),
@@ -76,6 +80,7 @@ test('what cannot be read is refused with its line and its cause', async () => {
   ] as const) {
     assert.match(await outcome(text), message)
   }
+  assert.match(await outcome('Who,What\nid,b\n1,2', { keyColumn: 'id' }), /the row below it has.*--header-line/)
   assert.equal(await outcome('Day:,Monday\na,b,c\nd,e,f', { headerLine: 2 }), '{"a":"d","b":"e","c":"f"}')
 })
 
@@ -170,5 +175,6 @@ test('choices that may surprise come with a note', async () => {
   ] as const) {
     assert.match((await csv(text)).notes.join(), note)
   }
+  assert.match((await csv('id,b\n1.0,x', { keyColumn: 'id' })).notes.join(), /1.0 keeps its .0/)
   assert.match((await read('a,b\n1,2\n', { format: 'lines' })).notes.join(), /--format csv/)
 })
