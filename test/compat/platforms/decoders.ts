@@ -3,16 +3,20 @@ import { nodeOfVersion } from '../cache.js'
 import { versions } from '../versions.js'
 import type { ProjectCheck, Runtime } from './runtime.js'
 
-const TESTS = ['kept-decoders', 'compression', 'pieces'].map(
-  name => `dist/test/protocol/records/compression/${name}.test.js`,
-)
+const FOLDER = 'dist/test/protocol/records/compression'
+const TESTS = [
+  [`${FOLDER}/kept-decoders.test.js`],
+  [`${FOLDER}/compression.test.js`],
+  // Only the pieces of gzip come from node:zlib.
+  ['--test-name-pattern=gzip', `${FOLDER}/pieces.test.js`],
+]
 
 function checkOf(version: string): ProjectCheck {
   return {
     name: `Node.js ${version}`,
     run: async ({ timeoutMs }) => {
       const program = await nodeOfVersion(version)
-      for (const file of TESTS) await runOrThrow(program, ['--expose-gc', file], { timeoutMs })
+      for (const words of TESTS) await runOrThrow(program, ['--expose-gc', ...words], { timeoutMs })
     },
   }
 }

@@ -58,9 +58,10 @@ await scenario(async () => {
 
   // The broker decompresses in pieces if a batch is too large for memory, and to find the cause of damage.
   await kafka.createTopics({ pieces: {} })
-  await write(client, 'pieces', ['x'.repeat(20_000_000)], { compression: CompressionTypes.GZIP })
+  const writeHuge = () => write(client, 'pieces', ['x'.repeat(20_000_000)], { compression: CompressionTypes.GZIP })
+  await writeHuge()
   CompressionCodecs[CompressionTypes.GZIP] = codecOf({ compress: withUnknownBlockType })
-  await assert.rejects(write(client, 'pieces', ['x'.repeat(20_000_000)], { compression: CompressionTypes.GZIP }))
+  await assert.rejects(writeHuge, { type: 'UNKNOWN' })
 
   const large = Array.from({ length: 8 }, () => randomBytes(900_000))
   for (const value of large) await write(client, 'large', [{ key: 'key', value, headers: { from: 'Prague' } }])
