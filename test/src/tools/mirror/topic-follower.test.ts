@@ -496,8 +496,8 @@ for (const { title, options = COMPACTED, endOffset, before, after } of [
   {
     title: 'a table whose copy has all records of the checkpoint is not unproven',
     endOffset: 1,
-    before: undefined,
-    after: undefined,
+    before: [],
+    after: [],
   },
   {
     title: 'a topic without compaction is not unproven if its copy has lost records',
@@ -512,7 +512,7 @@ for (const { title, options = COMPACTED, endOffset, before, after } of [
     const { session, stored, pump } = await models.open()
     await pump()
     session.end(null)
-    const checkpoint = { ...CHECKPOINT, ...(before && { unprovenTables: before }) }
+    const checkpoint = { ...CHECKPOINT, unprovenTables: before }
     await stored.update(() => ({ checkpoint, cuts: [['t-0', { ...ID, startOffset: 0, endOffset, lateCommits: [] }]] }))
     for (const _ of [1, 2]) assert.deepEqual((await models.open()).state.values.checkpoint!.unprovenTables, after)
   })

@@ -224,7 +224,7 @@ test('a new partition whose first records are gone is a loss, also if it appears
   }
   const { topics } = await new SourceSnapshotter(parts, true).take()
   assert.deepEqual(
-    [topics.length, parts.report.problems],
+    [topics.length, parts.report.problems.map(({ text }) => text)],
     [1, ['new-0: offsets 0 to 1 were deleted before they were saved.']],
   )
 })

@@ -21,7 +21,7 @@ test('a change stores only the values and rows that differ', () => {
   for (const change of same) assert.equal(state.encodeChange(change), null)
   const rows = [null, {}, { a: '2' }, { a: null }, { a: '1', b: '1' }]
   const others = rows.map((row): StateChange => ({ groupOptions: [['g', row]] }))
-  for (const change of [...others, { acls: [] }, { problems: [] }, { groupOptions: [['h', {}] as const] }]) {
+  for (const change of [...others, { acls: [] }, { groupOptions: [['h', {}] as const] }]) {
     const stored = JSON.parse(String(state.encodeChange({ acls: ['a'], topics: [], ...change })))
     assert.deepEqual(stored, { version: 1, isSnapshot: false, change })
   }
