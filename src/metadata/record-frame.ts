@@ -29,8 +29,8 @@ export function encodeFrame(record: MetadataRecord): Buffer {
  * Decodes a record; its bytes are views of `buffer`. Throws ProtocolError for an unknown frame version, record type or
  * record version, and for extra bytes. A node must not skip a record that it cannot read.
  */
-export function decodeFrame(buffer: Buffer, start = 0, end: number = buffer.length): MetadataRecord {
-  const reader = new Reader(buffer, start, end)
+export function decodeFrame(buffer: Buffer): MetadataRecord {
+  const reader = new Reader(buffer, 0, buffer.length)
   const frame = reader.unsignedVarint()
   if (frame !== FRAME_VERSION) {
     throw new ProtocolError(`metadata record with unsupported frame version ${frame}; expected ${FRAME_VERSION}`)

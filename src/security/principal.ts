@@ -12,8 +12,8 @@ export interface Principal {
   readonly tokenAuthenticated: boolean
 }
 
-export function userPrincipal(name: string, tokenAuthenticated = false): Principal {
-  return { type: 'User', name, tokenAuthenticated }
+export function userPrincipal(name: string): Principal {
+  return { type: 'User', name, tokenAuthenticated: false }
 }
 
 /** The principal of a client without login and without certificate. */

@@ -97,17 +97,13 @@ export async function readManifest(
   throw damaged(name, `it has ${manifest.size} bytes for a segment of ${segment.size}`)
 }
 
-export async function readIndexes(
-  store: ObjectStore,
-  segment: RemoteSegment,
-  signal?: AbortSignal,
-): Promise<SegmentIndexes> {
-  const { indexes: places } = await readManifest(store, segment, signal)
+export async function readIndexes(store: ObjectStore, segment: RemoteSegment): Promise<SegmentIndexes> {
+  const { indexes: places } = await readManifest(store, segment)
   const home = storeOf(store, segment)
   const key = keysOf(segment).indexes
   const end = Math.max(...Object.values(places).map(place => (place === null ? 0 : place.position + place.size)))
   // `get` allocates only the real size of the object, so a damaged manifest cannot cause a huge allocation.
-  const bytes = await home.get(key, end, signal)
+  const bytes = await home.get(key, end)
   if (bytes.length < end) throw damaged(objectName(home, key), `it has fewer than ${end} bytes`)
   const part = ({ position, size }: IndexPlace): Buffer => bytes.subarray(position, position + size)
   return {

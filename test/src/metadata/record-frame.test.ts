@@ -33,12 +33,6 @@ test('every record in every version survives encoding and decoding', () => {
   }
 })
 
-test('a frame can be part of a larger buffer', () => {
-  const frame = Buffer.from('010c000e67726f75702e76657273696f6e000100', 'hex')
-  const buffer = Buffer.concat([Buffer.from([255]), frame, Buffer.from([255])])
-  assert.equal(decodeFrame(buffer, 1, 1 + frame.length).type, 'FeatureLevelRecord')
-})
-
 for (const [what, hex] of [
   ['frame version 0', '000c000e67726f75702e76657273696f6e000100'],
   ['frame version 2', '020c000e67726f75702e76657273696f6e000100'],
