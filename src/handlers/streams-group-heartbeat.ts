@@ -18,6 +18,7 @@ import { StatusCode } from '../coordinator/group/streams/status.js'
 import type { StreamsTopics } from '../coordinator/group/streams/streams-topics.js'
 import { nameOf, type TopologyValue, topicNamesOf } from '../coordinator/group/streams/topology.js'
 import { handler } from '../request/handler.js'
+import { abridged } from '../runtime/text.js'
 import type { Permissions } from '../security/acl/authorizer.js'
 
 export interface StreamsServices {
@@ -94,7 +95,6 @@ function creationDenial(names: readonly string[], permissions: Permissions): str
 function creationFailures(names: readonly string[], topics: StreamsTopics): string | null {
   const failures = names.map(name => ({ name, reason: topics.failureOf(name) })).filter(each => each.reason !== null)
   if (failures.length === 0) return null
-  const shown = hashMapOrder(failures, ({ name }) => javaHash(name)).slice(0, FAILURES_SHOWN)
-  const more = failures.length > shown.length ? ` and ${failures.length - shown.length} more` : ''
-  return `Creation failed: ${shown.map(({ name, reason }) => `${name} (${reason})`).join(', ')}${more}`
+  const texts = hashMapOrder(failures, ({ name }) => javaHash(name)).map(({ name, reason }) => `${name} (${reason})`)
+  return `Creation failed: ${abridged(texts, FAILURES_SHOWN)}`
 }

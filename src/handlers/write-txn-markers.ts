@@ -6,7 +6,7 @@ import {
 } from '#protocol/messages/write-txn-markers.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import { isForeignProducerId } from '#protocol/records/foreign-producers.js'
-import { groupBy } from '../base/lists.js'
+import { entryOf, groupBy } from '../base/lists.js'
 import { inSlices } from '../base/slices.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { OFFSETS_TOPIC } from '../controller/internal-topics.js'
@@ -138,9 +138,7 @@ class MarkerAppends implements Parkable {
       for (const { name, partitionIndexes } of marker.topics) {
         for (const index of partitionIndexes.length > 1 ? new Set(partitionIndexes) : partitionIndexes) {
           const append = new MarkerAppend(name, index, this.#onOver)
-          const known = this.#appends.get(marker.producerId)
-          if (known === undefined) this.#appends.set(marker.producerId, [append])
-          else known.push(append)
+          entryOf(this.#appends, marker.producerId, () => []).push(append)
           this.#missing++
           this.#write(append, marker, batch)
           yield

@@ -1,5 +1,5 @@
 /** Decides which moves of a plan may start now. The cluster may have changed since the plan was made. */
-import { entryOf } from '../base/lists.js'
+import { addCount, entryOf } from '../base/lists.js'
 import { type BlockReason, type Move, PARALLEL_MAX } from './goal.js'
 import { type DirectoryLayout, endsBelowMinIsr, type Layout, type NodeLayout, type PartitionLayout } from './layout.js'
 
@@ -86,11 +86,11 @@ class MovesInProgress {
     const kind = kindOfMove(move, bytes)
     this.#freeSlots[kind]--
     if (kind !== 'copying') return
-    increase(this.#sending, leader, 1)
+    addCount(this.#sending, leader, 1)
     for (const copy of copiesOf(move)) {
-      increase(this.#receiving, copy.node, 1)
+      addCount(this.#receiving, copy.node, 1)
       const directory = this.#directoryOf(copy)
-      if (directory !== undefined) increase(this.#promisedBytes, directory, bytes)
+      if (directory !== undefined) addCount(this.#promisedBytes, directory, bytes)
     }
   }
 
@@ -142,8 +142,4 @@ class MovesInProgress {
     const reserve = Math.min(space.totalBytes * RESERVE_SHARE, RESERVE_BYTES_MAX)
     return space.freeBytes - reserve - (this.#promisedBytes.get(directory) ?? 0)
   }
-}
-
-function increase<K>(counts: Map<K, number>, key: K, amount: number): void {
-  counts.set(key, (counts.get(key) ?? 0) + amount)
 }

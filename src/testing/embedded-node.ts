@@ -1,3 +1,4 @@
+import { deferred } from '#storage/control-flow.js'
 import { OperationError, toStartError } from '../base/errors.js'
 import { type Broker, readyLine } from '../broker/create-broker.js'
 import type { BrokerPorts } from '../broker/ports.js'
@@ -181,22 +182,18 @@ export class EmbeddedNode implements ClusterNode {
 /** One attempt to start a node. Calling `end` aborts the attempt. */
 class NodeStart {
   readonly ready: Promise<void>
-  readonly #ended: Promise<never>
-  #reject: (error: Error) => void = () => {}
+  readonly #ended = deferred<never>()
   #error: Error | null = null
 
   constructor(run: (own: NodeStart) => Promise<void>) {
-    this.#ended = new Promise((_resolve, reject) => {
-      this.#reject = reject
-    })
     // Prevents an unhandled rejection if nothing waits for the promise.
-    this.#ended.catch(() => {})
+    this.#ended.promise.catch(() => {})
     this.ready = Promise.resolve().then(() => run(this))
   }
 
   end(error: Error): void {
     this.#error = error
-    this.#reject(error)
+    this.#ended.reject(error)
   }
 
   expectNotEnded(): void {
@@ -204,6 +201,6 @@ class NodeStart {
   }
 
   unlessEnded(step: Promise<void>): Promise<void> {
-    return Promise.race([step, this.#ended])
+    return Promise.race([step, this.#ended.promise])
   }
 }

@@ -1,3 +1,4 @@
+import { valueOr } from '../control-flow.js'
 import type { DirectoryIo } from '../directory-io.js'
 import type { Disk, DiskThreads, File } from '../disk.js'
 import { journalName } from '../file-names.js'
@@ -34,11 +35,7 @@ export class JournalFile {
 
   /** Returns the size of the file system, or Infinity if it does not tell. This call blocks. */
   measureVolume(): number {
-    try {
-      return this.#system.space(this.#directory).totalBytes || Infinity
-    } catch {
-      return Infinity
-    }
+    return valueOr(() => this.#system.space(this.#directory).totalBytes || Infinity, Infinity)
   }
 
   /** Creates the file durably, with `header` as its content. Returns null if that is done already. */

@@ -1,6 +1,7 @@
 import * as fs from 'node:fs'
 import { createRequire } from 'node:module'
 import { noteFallback, requireTested } from '#protocol/records/native-package.js'
+import { valueOr } from '../control-flow.js'
 import { hasCode, type Lock } from '../disk.js'
 import { runNow } from './node-jobs.js'
 import { openOrCreate } from './node-modes.js'
@@ -86,7 +87,7 @@ function lockWithoutNative(path: string): Lock | null {
   const owner = ownerOf(path)
   const mine = `${owner}.${process.pid}`
   fs.closeSync(runNow(openOrCreate(mine, fs.constants.O_WRONLY)))
-  fs.writeFileSync(mine, `${process.pid} ${processStart(process.pid)} ${ownerOf(fs.realpathSync(path))}\n`)
+  fs.writeFileSync(mine, `${process.pid} ${readStartTime(process.pid) ?? ''} ${ownerOf(fs.realpathSync(path))}\n`)
   try {
     for (let attempt = 0; attempt < 2; attempt++) {
       try {
@@ -111,8 +112,8 @@ function isOwnerAlive(owner: string): boolean {
     if (pid === '') return false
     if (isCopyOf(owner, pathParts.join(' '))) return false
     process.kill(Number(pid), 0)
-    const current = processStart(Number(pid))
-    return start === '' || current === '' || current === start
+    const current = readStartTime(Number(pid))
+    return start === '' || current === null || current === start
   } catch (error) {
     // Rethrow Deno's permission error, which does not mean that the owner has exited.
     if ((error as Error).name === 'NotCapable') throw error
@@ -134,13 +135,10 @@ function isCopyOf(owner: string, original: string): boolean {
 }
 
 /** When a process started, in the kernel's ticks. This tells a process apart from an earlier one with the same id. */
-function processStart(pid: number): string {
-  try {
-    const text = fs.readFileSync(`/proc/${pid}/stat`, 'utf8')
-    return text.slice(text.lastIndexOf(')') + 2).split(' ')[19] ?? ''
-  } catch {
-    return '' // /proc is not available.
-  }
+export function readStartTime(pid: number): string | null {
+  const text = valueOr(() => fs.readFileSync(`/proc/${pid}/stat`, 'latin1'), '')
+  // Find field 22. Skip past the program name in parentheses before splitting, because the name may contain spaces.
+  return text.replace(/^.*\) /s, '').split(' ')[19] ?? null
 }
 
 function isLockedByOther(path: string): boolean {

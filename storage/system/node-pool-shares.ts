@@ -1,5 +1,6 @@
 import { access, readdirSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
+import { valueOr } from '../control-flow.js'
 
 /** How many threads of the runtime's pool each kind of work may take. The rest stays free for crypto and zlib. */
 export interface PoolShares {
@@ -40,9 +41,5 @@ function poolSize(): number {
 function threadsOfProcess(): number {
   // Use the thread pool once, which starts all of its threads.
   access('/proc/self', () => {})
-  try {
-    return readdirSync('/proc/self/task').length
-  } catch {
-    return Infinity
-  }
+  return valueOr(() => readdirSync('/proc/self/task').length, Infinity)
 }

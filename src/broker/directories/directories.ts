@@ -1,4 +1,5 @@
 import { takeFallbackNotes } from '#protocol/records/native-package.js'
+import { valueOr } from '#storage/control-flow.js'
 import { type LogDirectory, offlineLogDirectory, openLogDirectory } from '#storage/directory/log-directory.js'
 import type { BufferSource, IoMode } from '#storage/directory-io.js'
 import { type Disk, isDiskError } from '#storage/disk.js'
@@ -180,11 +181,7 @@ function formatIfEmpty(config: BrokerConfig, ports: BrokerPorts, path: string, c
 
 /** Whether the directory belongs to an unfinished restore, in which case the node must not start. */
 function isRestoring(disk: Disk, path: string): boolean {
-  try {
-    return restoringClusterId(disk, path) !== null
-  } catch {
-    return false
-  }
+  return valueOr(() => restoringClusterId(disk, path) !== null, false)
 }
 
 function formatDirectories(

@@ -4,6 +4,7 @@
  * and the next leader would delete them from the store. So such a broker does not start while it holds a replica of a
  * tiered topic, as in Kafka.
  */
+
 import { logStartCheckpointName, readOffsetCheckpoint } from '#storage/checkpoints/checkpoint.js'
 import type { Disk } from '#storage/disk.js'
 import { folderName, logSuffix, offsetOfName, parseFolderName } from '#storage/file-names.js'
@@ -16,6 +17,7 @@ import { type MetadataImage, ResourceType } from '../../metadata/image.js'
 import { METADATA_TOPIC } from '../../metadata/metadata-log.js'
 import { readStoredImage } from '../../metadata/stored-image.js'
 import type { Logger } from '../../runtime/ports.js'
+import { abridged } from '../../runtime/text.js'
 
 /** The maximum number of topics listed in an error message. */
 const NAMED_MAX = 10
@@ -127,10 +129,9 @@ function noStore(config: BrokerConfig): string {
 }
 
 function refusal(config: BrokerConfig, holder: string, topics: readonly string[], note: string): LogError {
-  const more = topics.length > NAMED_MAX ? ` and ${topics.length - NAMED_MAX} more` : ''
   const text =
     `${holder} has replicas of topics with tiered storage (remote.storage.enable=true): ` +
-    `${topics.toSorted().slice(0, NAMED_MAX).join(', ')}${more}. But ${noStore(config)}, so it would lose the ` +
+    `${abridged(topics.toSorted(), NAMED_MAX)}. But ${noStore(config)}, so it would lose the ` +
     `records that are only in the store. ${REMEDY}${note}`
   return new LogError('KAFKA_STORAGE_ERROR', text)
 }

@@ -1,4 +1,5 @@
 import { hashMapCapacity, hashMapSlot, javaHash, partitionHash } from '../../base/java-order.js'
+import { bisect, entryOf } from '../../base/lists.js'
 import type { TopicPartitions } from './marker-order.js'
 
 interface TopicEntry extends TopicPartitions {
@@ -59,9 +60,7 @@ function missingFrom(set: PartitionSet, added: readonly TopicPartitions[]): Map<
     const topic = findTopic(set, name)
     for (const partition of partitions) {
       if (topic !== undefined && contains(topic, partition, capacity)) continue
-      const others = missing.get(name)
-      if (others === undefined) missing.set(name, new Set([partition]))
-      else others.add(partition)
+      entryOf(missing, name, () => new Set()).add(partition)
     }
   }
   return missing
@@ -81,7 +80,8 @@ function findTopic({ topics }: PartitionSet, name: string): TopicEntry | undefin
   const capacity = hashMapCapacity(topics.length)
   const slot = hashMapSlot(javaHash(name), capacity)
   const slotAt = (index: number) => hashMapSlot(topics[index]!.hash, capacity)
-  for (let index = firstAt(topics.length, slotAt, slot); index < topics.length && slotAt(index) === slot; index++) {
+  const first = bisect(0, topics.length, index => slotAt(index) < slot)
+  for (let index = first; index < topics.length && slotAt(index) === slot; index++) {
     if (topics[index]!.name === name) return topics[index]
   }
   return undefined
@@ -90,20 +90,9 @@ function findTopic({ topics }: PartitionSet, name: string): TopicEntry | undefin
 function contains({ hash, partitions }: TopicEntry, partition: number, capacity: number): boolean {
   const slot = hashMapSlot(partitionHash(hash, partition), capacity)
   const slotAt = (index: number) => hashMapSlot(partitionHash(hash, partitions[index]!), capacity)
-  for (let i = firstAt(partitions.length, slotAt, slot); i < partitions.length && slotAt(i) === slot; i++) {
+  const first = bisect(0, partitions.length, i => slotAt(i) < slot)
+  for (let i = first; i < partitions.length && slotAt(i) === slot; i++) {
     if (partitions[i] === partition) return true
   }
   return false
-}
-
-/** Finds the first index whose hash slot is at least `slot`, by binary search. The slots must be sorted. */
-function firstAt(length: number, slotAt: (index: number) => number, slot: number): number {
-  let low = 0
-  let high = length
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if (slotAt(middle) < slot) low = middle + 1
-    else high = middle
-  }
-  return low
 }

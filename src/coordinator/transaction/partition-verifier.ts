@@ -1,5 +1,6 @@
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { AddPartitionsToTxn, type AddPartitionsToTxnResponse } from '#protocol/messages/add-partitions-to-txn.js'
+import { groupBy } from '../../base/lists.js'
 import type { BrokerClients } from '../../peers/broker-clients.js'
 import { type Parkable, ParkingPlace } from '../../runtime/parked.js'
 import type { Clock, Logger, Millis } from '../../runtime/ports.js'
@@ -218,13 +219,8 @@ class Call implements Parkable {
   }
 
   get topics(): readonly TopicPartitions[] {
-    const byName = new Map<string, number[]>()
-    for (const { topic, partition } of this.asked.partitions) {
-      const partitions = byName.get(topic)
-      if (partitions === undefined) byName.set(topic, [partition])
-      else partitions.push(partition)
-    }
-    return Array.from(byName, ([name, partitions]) => ({ name, partitions }))
+    const byName = groupBy(this.asked.partitions, ({ topic }) => topic)
+    return Array.from(byName, ([name, asked]) => ({ name, partitions: asked.map(({ partition }) => partition) }))
   }
 
   onDeadline(): void {

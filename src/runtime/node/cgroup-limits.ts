@@ -2,7 +2,9 @@
  * Finds the limits that Linux control groups put on this process. Node.js reads only the process's own cgroup, but the
  * limits of all its parents apply too, such as those of a systemd slice. Node.js 20 reads no CPU limit at all.
  */
+
 import { readFileSync } from 'node:fs'
+import { valueOr } from '#storage/control-flow.js'
 
 /** For each version of cgroups, reads the limits of a cgroup. `folders` lead from the top down to that cgroup. */
 type LimitReaders = Readonly<Record<1 | 2, (folders: readonly string[]) => readonly (string | number | undefined)[]>>
@@ -70,9 +72,5 @@ function unescapeField(field: string): string {
 }
 
 function readText(path: string): string {
-  try {
-    return readFileSync(path, 'utf8')
-  } catch {
-    return ''
-  }
+  return valueOr(() => readFileSync(path, 'utf8'), '')
 }

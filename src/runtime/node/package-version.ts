@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { valueOr } from '#storage/control-flow.js'
 
 /** Returns the folder of the installed package. */
 export function packageRoot(): URL {
@@ -8,9 +9,5 @@ export function packageRoot(): URL {
 
 /** Reads Ottla's version from package.json. Returns null if a deployment has left that file out. */
 export function readPackageVersion(): string | null {
-  try {
-    return JSON.parse(readFileSync(new URL('package.json', packageRoot()), 'utf8')).version ?? null
-  } catch {
-    return null
-  }
+  return valueOr(() => JSON.parse(readFileSync(new URL('package.json', packageRoot()), 'utf8')).version ?? null, null)
 }

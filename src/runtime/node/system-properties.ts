@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { EOL, homedir, userInfo } from 'node:os'
 import { delimiter, join, sep } from 'node:path'
+import { valueOr } from '#storage/control-flow.js'
 import type { ProviderSources } from '../../config/providers.js'
 import { type SystemProperties, systemPropertiesOf } from '../../config/system-properties.js'
 
@@ -34,11 +35,7 @@ export function processProperties(): SystemProperties {
 
 /** Reads the OS user entry, which Java prefers over `HOME`. Returns null if there is none, as in many containers. */
 function account(): { readonly homedir: string; readonly username: string } | null {
-  try {
-    return userInfo()
-  } catch {
-    return null
-  }
+  return valueOr(() => userInfo(), null)
 }
 
 /** The files and variables of this process, for `config.providers`. */

@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, promises, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs'
 import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { readStartTime } from '#storage/system/node-lock.js'
 import { FILE_MODE, FOLDER_MODE } from '#storage/system/node-modes.js'
 
 /*
@@ -100,20 +101,6 @@ function isRunning({ pid, startTime }: Owner): boolean {
   }
   const current = readStartTime(pid)
   return startTime === null || current === null || current === startTime
-}
-
-/** Field 22 of /proc/<pid>/stat: clock ticks between the boot and the start of the process. */
-function readStartTime(pid: number): string | null {
-  try {
-    // Skip past the program name in parentheses before splitting, because the name may contain spaces.
-    return (
-      readFileSync(`/proc/${pid}/stat`, 'latin1')
-        .replace(/^.*\) /s, '')
-        .split(' ')[19] ?? null
-    )
-  } catch {
-    return null
-  }
 }
 
 /** Identifies the boot and namespace in which process ids are valid. Returns null if they cannot be read. */

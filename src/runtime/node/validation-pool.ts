@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import type { Worker } from 'node:worker_threads'
 import { compressionCode, sizeInBytes } from '#protocol/records/batch.js'
+import { valueOr } from '#storage/control-flow.js'
 import type { Logger, Millis, Summaries, ValidationPool } from '../ports.js'
 import { readCgroupCpuLimit } from './cgroup-limits.js'
 import { IDLE_MS, RETRY_MS, scriptBeside, startWorker } from './job-thread.js'
@@ -64,11 +65,7 @@ export const PROCESS_HOST: PoolHost = {
 }
 
 function hasAddressLimit(): boolean {
-  try {
-    return /^Max address space +\d/m.test(readFileSync('/proc/self/limits', 'utf8'))
-  } catch {
-    return false
-  }
+  return valueOr(() => /^Max address space +\d/m.test(readFileSync('/proc/self/limits', 'utf8')), false)
 }
 
 /**

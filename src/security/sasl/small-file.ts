@@ -1,4 +1,5 @@
 import { fileURLToPath } from 'node:url'
+import { valueOr } from '#storage/control-flow.js'
 import type { Disk } from '#storage/disk.js'
 import { decodeText } from '../../config/text-file.js'
 import { SaslConfigError } from './mechanism.js'
@@ -31,9 +32,5 @@ export function pathOfUrl(option: string, url: string | URL): string {
 
 /** Whether a file exists. As in Java, a file in an inaccessible directory counts as missing. */
 export function fileExists(disk: Pick<Disk, 'fileSize'>, path: string): boolean {
-  try {
-    return disk.fileSize(path) >= 0
-  } catch {
-    return false
-  }
+  return valueOr(() => disk.fileSize(path) >= 0, false)
 }

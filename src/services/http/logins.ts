@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { type Credentials, HttpError } from '../../base/http.js'
+import { addCount } from '../../base/lists.js'
 import type { Broker } from '../../broker/create-broker.js'
 import type { NodeParts } from '../../broker/node-parts.js'
 import { SCRAM_MECHANISMS } from '../../metadata/scram-keys.js'
@@ -95,9 +96,7 @@ export class Logins {
     known.set(key, check)
     const login = await check
     if (login === null) known.delete(key)
-    const left = this.#checksByAddress.get(clientAddress)! - 1
-    if (left === 0) this.#checksByAddress.delete(clientAddress)
-    else this.#checksByAddress.set(clientAddress, left)
+    addCount(this.#checksByAddress, clientAddress, -1)
     return login
   }
 

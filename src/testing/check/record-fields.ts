@@ -1,5 +1,7 @@
 /** Edits the texts and numbers in a record's value and headers, however they are spelled and nested. */
+
 import { isUtf8 } from 'node:buffer'
+import { valueOr } from '#storage/control-flow.js'
 import { kindOf } from '../../base/place.js'
 import type { RecordContent, RecordToProduce } from '../controls/data/data-types.js'
 
@@ -54,7 +56,7 @@ function mapText(text: string, path: readonly string[], edit: Edit): string {
   if (edited !== text || !/^\s*[{["]/.test(text)) return edited
   const names = [...path]
   return text.replace(JSON_TOKEN, (token, string?: string, colon?: string) => {
-    const content = string === undefined ? null : decoded(string)
+    const content = string === undefined ? null : valueOr((): string => JSON.parse(string), null)
     if (token === '{') names.push('')
     else if (token === '}') names.pop()
     else if (string === undefined) return mapNumber(token, names, edit)
@@ -65,12 +67,4 @@ function mapText(text: string, path: readonly string[], edit: Edit): string {
     }
     return token
   })
-}
-
-function decoded(string: string): string | null {
-  try {
-    return JSON.parse(string)
-  } catch {
-    return null
-  }
 }

@@ -1,3 +1,4 @@
+import { deferred } from '#storage/control-flow.js'
 import type { LimitedTask, Limiter } from '#storage/queue/limiter.js'
 import { bisect, sum } from '../../base/lists.js'
 import type { Loan } from '../../replication/partition/remote-log.js'
@@ -34,11 +35,9 @@ export class CachedChunk implements LimitedTask {
     this.start = start
     this.end = end
     this.cost = pooledBytes(end - start)
-    let settle!: (error: unknown) => void
-    this.ended = new Promise(resolve => {
-      settle = resolve
-    })
-    this.run = () => read(this).then(settle)
+    const { promise, resolve } = deferred<unknown>()
+    this.ended = promise
+    this.run = () => read(this).then(resolve)
   }
 }
 

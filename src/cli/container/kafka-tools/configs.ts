@@ -1,6 +1,8 @@
 /** kafka-configs: its entities, and --describe. */
+
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { groupBy, sortedBy } from '../../../base/lists.js'
+import { formatDouble } from '../../../config/java-text.js'
 import { RESOURCE_TYPES } from '../../../kafka-client/admin/configs.js'
 import { groupNames } from '../../../kafka-client/admin/groups.js'
 import { allQuotas } from '../../../kafka-client/admin/quotas.js'
@@ -126,7 +128,9 @@ async function quotaLines(client: Client, owners: readonly Entity<keyof typeof Q
       return found === null ? `the default ${label}` : `${label} '${found}'`
     })
     if (parts.length !== owners.length || parts.length !== Object.keys(entity).length) continue
-    const quotas = sortedBy(Object.entries(values), ([key]) => key).map(([key, value]) => `${key}=${javaDouble(value)}`)
+    const quotas = sortedBy(Object.entries(values), ([key]) => key).map(
+      ([key, value]) => `${key}=${formatDouble(value)}`,
+    )
     lines.push(`Quota configs for ${parts.join(', ')} are ${quotas.join(', ')}`)
   }
 
@@ -139,10 +143,4 @@ async function quotaLines(client: Client, owners: readonly Entity<keyof typeof Q
     }
   }
   return lines.map(printable)
-}
-
-/** Writes a positive number as Java writes a double: 1000.0, or 1.5E7. */
-function javaDouble(value: number): string {
-  const text = value >= 1e7 ? value.toExponential().replace('e+', 'E') : String(value)
-  return text.includes('.') ? text : text.replace(/E|$/, '.0$&')
 }

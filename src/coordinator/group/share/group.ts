@@ -4,6 +4,7 @@ import { addCount } from '../../../base/lists.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { Alarm } from '../../deadlines.js'
 import { type Assignment, NO_ASSIGNMENT } from '../assignors/assignor.js'
+import { namesBytes } from '../consumer/state-bytes.js'
 import type { GroupBase } from '../group-rules.js'
 import type { GroupDue, GroupTables } from '../group-turn.js'
 import { readAssignment } from '../heartbeats.js'
@@ -190,12 +191,6 @@ export function shareMemberBytes(member: ShareMember | undefined): number {
   if (member === undefined) return 0
   const bytes = 1200 + 2 * (member.memberId.length + member.clientId.length + (member.rackId?.length ?? 0))
   return bytes + namesBytes(member.topicNames) + assignmentBytes(member.assigned)
-}
-
-export function namesBytes(names: Iterable<string>): number {
-  let bytes = 0
-  for (const name of names) bytes += 100 + 2 * name.length
-  return bytes
 }
 
 export function assignmentBytes(assignment: Assignment = NO_ASSIGNMENT): number {

@@ -11,19 +11,20 @@
  * offset 0 once it is created. Kafka's record has no field for these awaited names. They are stored as deleting topics
  * with the zero id, because Kafka ignores a deleting topic that does not exist.
  */
+
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { hashMapOrder, uuidHash } from '../../../base/java-order.js'
 import { topicNameProblem } from '../../../controller/topic-name.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { Assignment } from '../assignors/assignor.js'
+import { namesBytes } from '../consumer/state-bytes.js'
 import { type GroupTurn, log, write } from '../group-turn.js'
 import { requireRoom } from '../heartbeats.js'
 import type { GroupTopic } from '../topic-view.js'
 import {
   assignmentBytes,
   findShareGroup,
-  namesBytes,
   requireShareGroup,
   ShareGroup,
   type StatePartitions,

@@ -1,3 +1,4 @@
+import { valueOr } from '#storage/control-flow.js'
 import { countOutsideStrings } from '../../../base/json-scanner.js'
 import { isObject } from '../../../base/objects.js'
 import { trimText } from '../../../config/java-text.js'
@@ -10,12 +11,8 @@ const USER_LENGTH_MAX = 4096
 
 /** Parses a JSON object, or returns null. The parser's error is dropped, because it could quote a secret. */
 export function parseObject(text: string): JoseObject | null {
-  try {
-    const value: unknown = JSON.parse(text)
-    return isObject(value) ? value : null
-  } catch {
-    return null
-  }
+  const value: unknown = valueOr(() => JSON.parse(text), null)
+  return isObject(value) ? value : null
 }
 
 /** Whether an object in valid JSON text has two members with the same name. JSON.parse would keep the last one. */
