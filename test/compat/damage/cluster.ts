@@ -24,8 +24,6 @@ export interface Target {
   readonly script: string
   /** If set, Apache Kafka runs instead. */
   readonly kafka: Programs | null
-  /** False for Kafka and for earlier releases, which do not have the scrubber's configs. */
-  readonly hasScrubber: boolean
   /** How long a check waits for a repair. */
   readonly patienceMs: number
 }
@@ -90,7 +88,8 @@ export class Cluster {
     })
     await site.install(nodeCount, { ...OPTIONS, ...options })
     for (const id of plan.smallDisks ?? []) cluster.#smallDisks.set(id, SmallDisk.mount(site.node(id).data))
-    for (const [id, intervalMs] of Object.entries(target.hasScrubber ? scrubIntervals : {})) {
+    // Kafka has no scrubber.
+    for (const [id, intervalMs] of Object.entries(target.kafka === null ? scrubIntervals : {})) {
       // Raise the scrub rate. At the default, a pass over a thousand small segments would take over half a minute.
       const rate = { 'log.scrub.interval.ms': String(intervalMs), 'log.scrub.bytes.per.second': '1000000000' }
       Object.assign(site.node(Number(id)).properties, rate)

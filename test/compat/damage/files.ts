@@ -221,7 +221,7 @@ export async function damageFiles(context: SuiteContext, target: Target, isLong:
   // Turn off background scrubbing, so that only a node start, `ottla cluster scrub` or a fetch can find the damage.
   await site.kill(VICTIM)
   const killed = damage('killed')
-  if (target.hasScrubber) site.node(VICTIM).properties['log.scrub.bytes.per.second'] = '0'
+  if (target.kafka === null) site.node(VICTIM).properties['log.scrub.bytes.per.second'] = '0'
   await site.start(VICTIM)
   await judge(context, cluster, killed)
 

@@ -3,7 +3,6 @@ import { check, part, type SuiteContext } from '../../harness/checks.js'
 import { MATCH, number, text, toggle } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
 import { projectDirectory } from '../broker.js'
-import { installCommit } from '../lifecycle/earlier-version.js'
 import { installPrograms } from '../mixed/programs.js'
 import { QUICK_CLEANER, QUICK_COMPACTION, QUICK_EXPIRY, returnLate } from './away.js'
 import { OFFSETS, TRANSACTIONS } from './client.js'
@@ -111,17 +110,14 @@ reach consumers. The checks parse the files themselves.`,
   flags: {
     match: MATCH,
     long: toggle('also the long parts and scenarios'),
-    release: text('VERSION', 'test an earlier release, such as 0.10.0, in which each scenario fails'),
     ottla: text('FILE', 'test another build'),
     kafka: toggle('test Apache Kafka: the failures tell what it does'),
     patience: number('wait this many seconds for a repair', 60),
   },
   async run(context, { flags, parts, isNarrowed }) {
-    const built = resolve(flags.ottla ?? join(projectDirectory, 'dist/bundle/main.cjs'))
     const target: Target = {
-      script: flags.release ? await installCommit(flags.release) : built,
+      script: resolve(flags.ottla ?? join(projectDirectory, 'dist/bundle/main.cjs')),
       kafka: flags.kafka ? await installPrograms() : null,
-      hasScrubber: !flags.kafka && flags.release === undefined,
       patienceMs: flags.patience * 1000,
     }
     const chosen = parts.map(name => PARTS[name]!)

@@ -89,7 +89,7 @@ async function copyAroundCompaction(cluster: Cluster): Promise<Table> {
 
 /** Waits until the manifest has the current sizes of all closed segments. */
 async function untilListed(cluster: Cluster, folder: string): Promise<void> {
-  if (!cluster.target.hasScrubber) return
+  if (cluster.target.kafka !== null) return
   await cluster.eventually(() => {
     const manifest = readFileSync(join(folder, MANIFEST), 'utf8')
     for (const { baseOffset, size } of readSegments(folder).slice(0, -1)) {

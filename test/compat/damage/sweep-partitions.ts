@@ -106,7 +106,7 @@ async function sweep(context: SuiteContext, target: Target, cases: readonly Case
   await untilRetentionCheck(cluster)
   await forEachLedger('after a restart', ledger => ledger.untilIntact())
   await forEachLedger('after more records', ledger => ledger.write(20).then(() => ledger.untilIntact()))
-  if (target.hasScrubber)
+  if (target.kafka === null)
     await check(context, `a scrub passes (${state})`, async () => void (await site.ottla('cluster scrub')))
   await site.stop()
   await forEachLedger('after the last stop', ledger => ledger.checkDisks())

@@ -2,7 +2,6 @@ import { resolve } from 'node:path'
 import { check, inParallel, part, type SuiteContext } from '../../harness/checks.js'
 import { number, text, toggle } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
-import { installCommit } from '../lifecycle/earlier-version.js'
 import { installPrograms, withoutJava } from '../mixed/programs.js'
 import { installLibraries } from './clients/application.js'
 import { Day, type DayPlan } from './day.js'
@@ -23,7 +22,6 @@ Ottla's outcome may not be worse than the recorded outcome of Apache Kafka, and 
   flags: {
     long: toggle('first run the stories on Kafka, and check that it does no better than its recording'),
     record: toggle('first run the stories on Kafka, and write its outcomes into test/compat/ordinary/recorded'),
-    release: text('VERSION', 'test an earlier release, such as 0.15.0, which fails'),
     ottla: text('FILE', 'test another build'),
     patience: number('after this many seconds, something counts as not happening', 90),
     rounds: number(
@@ -46,7 +44,7 @@ Ottla's outcome may not be worse than the recorded outcome of Apache Kafka, and 
       const plan: DayPlan = { ...common, kind: 'kafka', programs: await installPrograms(), kafka: null }
       await runAll(JOBS.kafka, (own, story) => runOnKafka(own, story, plan, flags.record))
     }
-    const ottla = flags.release ? await installCommit(flags.release) : flags.ottla && resolve(flags.ottla)
+    const ottla = flags.ottla && resolve(flags.ottla)
     const plan = { ...common, kind: 'ottla', programs: withoutJava(ottla) } as const
     await runAll(JOBS.ottla, (own, story) => runOnOttla(own, story, plan))
 
