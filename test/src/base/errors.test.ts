@@ -12,6 +12,7 @@ import {
   startCluster,
   TimeoutError,
 } from '#src/index.js'
+import { startClusterFor } from '../../support/system/started-nodes.js'
 
 /** A check for `assert.rejects`. The codes are written out in the tests, because they must never change. */
 function is(type: new () => Error, code: string, message: RegExp): (error: Error & { code: string }) => boolean {
@@ -44,8 +45,7 @@ test('a port or a directory that is in use gives a StartError', async context =>
 })
 
 test('controls tell a timeout from a failure and from a refusal', async context => {
-  const cluster = await startCluster({ brokers: 1, hasStaticVoters: true })
-  context.after(() => cluster.close())
+  const cluster = await startClusterFor(context, { brokers: 1, hasStaticVoters: true })
   await assert.rejects(cluster.groupStable('nobody', { timeout: 1 }), is(TimeoutError, 'OTTLA_TIMEOUT', /nobody/))
   await assert.rejects(cluster.addNode({ roles: 'controller' }), is(OperationError, 'OTTLA_OPERATION', /static voters/))
   assert.throws(() => cluster.nodes[0]!.replaceDisk(), is(OperationError, 'OTTLA_OPERATION', /stop it first/))

@@ -10,7 +10,7 @@ import { stampCrc } from '#protocol/records/batch.js'
 import type { Api, FieldSpec, Fields } from '#protocol/schema.js'
 import { brokerHandlers } from '#src/handlers/broker.js'
 import { controllerHandlers } from '#src/handlers/controller.js'
-import { startBroker, startCluster } from '#src/index.js'
+import { startBroker } from '#src/index.js'
 import { versionMaxOf } from '#src/request/api-table.js'
 import { askAddress } from '../../support/cluster-client.js'
 import {
@@ -24,6 +24,7 @@ import {
   withBigints,
 } from '../../support/long-values.js'
 import { keepingLogger } from '../../support/quiet-logger.js'
+import { startClusterFor } from '../../support/system/started-nodes.js'
 import { fillSegment, storeOptions, TIERED, temporaryStore, untilLocalStart } from '../../support/tiered-topic.js'
 import { eventually } from '../../support/wait.js'
 import { commandsFor } from '../cli/admin/run.js'
@@ -241,8 +242,7 @@ const PRIVATE_TAGS = new Set(
 const MALFORMED = [[], [0xff], Array(40).fill(0xff), Array(40).fill(0x7f)].map(bytes => Uint8Array.from(bytes))
 
 test('a malformed private tag is the mistake of the client, in every API', async t => {
-  const cluster = await startCluster({ brokers: 1, logger })
-  t.after(() => cluster.close())
+  const cluster = await startClusterFor(t, { brokers: 1, logger })
   const listeners = [
     [cluster.bootstrapServers, brokerHandlers],
     [cluster.bootstrapControllers, controllerHandlers],

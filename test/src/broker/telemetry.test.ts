@@ -8,6 +8,7 @@ import { ZERO_UUID } from '#protocol/schema.js'
 import { startBroker } from '#src/index.js'
 import { ResourceType } from '#src/metadata/image.js'
 import { askAddress } from '../../support/cluster-client.js'
+import { startBrokerFor } from '../../support/system/started-nodes.js'
 import { until } from '../../support/wait.js'
 import { fieldsAt, startMockCollector } from '../services/metrics/mock-collector.js'
 import { scrape } from '../services/metrics/scrape.js'
@@ -44,8 +45,7 @@ async function advertisedKeys(address: string): Promise<number[]> {
 }
 
 test('a node that exports nothing answers, but does not advertise the APIs', async t => {
-  const broker = await startBroker()
-  t.after(() => broker.close())
+  const broker = await startBrokerFor(t)
   await pushTo(broker.bootstrapServers)
   assert.deepEqual(await advertisedKeys(broker.bootstrapServers), [])
 })
@@ -53,10 +53,9 @@ test('a node that exports nothing answers, but does not advertise the APIs', asy
 test('client metrics appear in /metrics and at the collector', async t => {
   const collector = await startMockCollector()
   t.after(collector.close)
-  const broker = await startBroker({
+  const broker = await startBrokerFor(t, {
     options: { 'http.listener': 0, 'metrics.otlp.endpoint': collector.url, 'metrics.otlp.interval.ms': 100 },
   })
-  t.after(() => broker.close())
   assert.deepEqual(await advertisedKeys(broker.bootstrapServers), [71, 72])
   const id = await pushTo(broker.bootstrapServers)
   assert.equal((await scrape(broker)).get(`${NAME}{client_id="test",client_instance_id="${id}"}`), 3)
@@ -72,8 +71,7 @@ test('a secured node shows no client metrics without a token', async t => {
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:ANONYMOUS',
   }
-  const broker = await startBroker({ options })
-  t.after(() => broker.close())
+  const broker = await startBrokerFor(t, { options })
   await pushTo(broker.bootstrapServers)
   assert.doesNotMatch([...(await scrape(broker)).keys()].join(), /kafka_client_/)
 })

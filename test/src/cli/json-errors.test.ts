@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { after, test } from 'node:test'
-import { startBroker } from '#src/index.js'
+import { startBrokerFor } from '../../support/system/started-nodes.js'
 import { commandsFor } from './admin/run.js'
 
-const kafka = await startBroker({ records: { orders: ['one'] } })
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after }, { records: { orders: ['one'] } })
 const [{ run }, local] = [commandsFor(kafka), commandsFor(null)]
 
 test('with --json, a refusal is a line of JSON with the message and the status', async () => {

@@ -2,11 +2,10 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { after, test } from 'node:test'
-import { startBroker } from '#src/index.js'
+import { startBrokerFor } from '../../support/system/started-nodes.js'
 import { commandsFor } from '../cli/admin/run.js'
 
-const kafka = await startBroker()
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after })
 const { ok, fails, json } = commandsFor(kafka)
 
 test('a server that closes or is silent leads to status 3 and to the doctor, or to the next address', async context => {

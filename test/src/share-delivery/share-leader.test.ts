@@ -7,17 +7,16 @@ import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { ShareFetch, type ShareFetchRequest } from '#protocol/messages/share-fetch.js'
-import { startBroker } from '#src/testing/start-broker.js'
 import { deny } from '../../support/acls.js'
 import { askAddress, peerFor } from '../../support/cluster-client.js'
 import { newTopic } from '../../support/fixtures/new-topics.js'
+import { startBrokerFor } from '../../support/system/started-nodes.js'
 import { until } from '../../support/wait.js'
 import { FETCH, type Range, summaryOf, topicsOf } from './support.js'
 
 /** A whole node with the topics 't' and 'dlq.t', and the share group 'g' at offset 0. */
 async function startQueue(t: TestContext, options: Readonly<Record<string, string>> = {}) {
-  const kafka = await startBroker({ options: { 'consumer.fetch.max.wait.ms': -1, ...options } })
-  t.after(() => kafka.close())
+  const kafka = await startBrokerFor(t, { options: { 'consumer.fetch.max.wait.ms': -1, ...options } })
   const address = kafka.bootstrapServers
   const topics = ['t', 'dlq.t'].map(name => newTopic(name, 1, 1, { 'errors.deadletterqueue.group.enable': true }))
   const { topicId } = (await askAddress(address, CreateTopics, { topics })).topics[0]!

@@ -2,15 +2,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { Metadata } from '#protocol/messages/metadata.js'
-import { startCluster } from '#src/index.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { keepingLogger } from '../../support/quiet-logger.js'
+import { startClusterFor } from '../../support/system/started-nodes.js'
 import { commandsFor } from '../cli/admin/run.js'
 
 test('a new cluster logs no warning and no failure when its first clients start together', async t => {
   const logger = keepingLogger()
-  const cluster = await startCluster({ brokers: 3, keepAlive: true, registry: true, logger })
-  t.after(() => cluster.close())
+  const cluster = await startClusterFor(t, { brokers: 3, keepAlive: true, registry: true, logger })
 
   // Each broker is asked for a new topic, and for the coordinators of a group, a transaction and a share group.
   const keys = ['billing', 'payments', 'workers:AAAAAAAAAAAAAAAAAAAAAg:0']

@@ -9,6 +9,7 @@ import { ResourceType } from '#src/metadata/image.js'
 import type { EmbeddedNode } from '#src/testing/embedded-node.js'
 import type { ClusterNode } from '#src/testing/start-cluster.js'
 import { askAddress } from '../../../support/cluster-client.js'
+import { startClusterFor } from '../../../support/system/started-nodes.js'
 import { until } from '../../../support/wait.js'
 import { batch, change } from '../../coordinator/share/support.js'
 
@@ -51,14 +52,13 @@ test('state is pruned on all replicas, and survives the loss of each node', asyn
 
 test('dead letters wait while their topic does not allow them, and reach a new topic from every node', async t => {
   const config = { 'errors.deadletterqueue.group.enable': true }
-  const cluster = await startCluster({
+  const cluster = await startClusterFor(t, {
     brokers: 2,
     keepAlive: true,
     options: { 'errors.deadletterqueue.auto.create.topics.enable': true },
     topics: { jobs: { partitions: 2 }, 'dlq.closed': {}, payments: { config } },
     records: { jobs: [0, 1].map(partition => ({ partition, key: 'k', value: `job ${partition}` })) },
   })
-  t.after(() => cluster.close())
   const { id: topicId, partitions } = partsOf(cluster.nodes[0]!).image().topics.byName('jobs')!
   for (const [partition, { leader }] of partitions.entries()) {
     const node = cluster.nodes.find(({ nodeId }) => nodeId === leader)!

@@ -2,15 +2,18 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { startBroker, startCluster } from '#src/index.js'
-import { clientOf } from '../../../support/clients/kafka-client.js'
+import { clientFor } from '../../../support/clients/kafka-client.js'
 import { storeRawAcls } from '../../../support/clients/raw-acls.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { eventually } from '../../../support/wait.js'
 import { commandsFor } from './run.js'
 
-const kafka = await startBroker({
-  options: { 'authorizer.class.name': STANDARD_AUTHORIZER, 'super.users': 'User:ANONYMOUS' },
-})
-after(() => kafka.close())
+const kafka = await startBrokerFor(
+  { after },
+  {
+    options: { 'authorizer.class.name': STANDARD_AUTHORIZER, 'super.users': 'User:ANONYMOUS' },
+  },
+)
 const { run, ok, fails, json } = commandsFor(kafka)
 const OPEN = { 'authorizer.class.name': STANDARD_AUTHORIZER, 'allow.everyone.if.no.acl.found': true }
 
@@ -68,8 +71,7 @@ test('each resource gets those of the operations that it has', async () => {
 })
 
 test('a stored ACL that matches nothing is listed with a warning, and can be deleted', async context => {
-  const client = await clientOf(kafka.bootstrapServers)
-  context.after(() => client.close())
+  const client = await clientFor(context, kafka.bootstrapServers)
   const principal = 'user:old'
   await storeRawAcls(client, { principal, host: '::1' }, { principal, host: 'laptop', resourceName: 'a*' })
   assert.match((await run(`acls list --principal ${principal}`)).stderr, /^Warning: .* Write 'User:old'/)

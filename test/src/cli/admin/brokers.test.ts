@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
-import { startCluster } from '#src/index.js'
 import { askAddress } from '../../../support/cluster-client.js'
+import { startClusterFor } from '../../../support/system/started-nodes.js'
 import { eventually } from '../../../support/wait.js'
 import { commandsFor, numbered } from './run.js'
 
 test('the commands show how a cluster loses a node and recovers', async context => {
-  const kafka = await startCluster({ brokers: 3 })
-  context.after(() => kafka.close())
+  const kafka = await startClusterFor(context, { brokers: 3 })
   const { ok, fails, json } = commandsFor(kafka)
   const shows = (line: string, pattern: RegExp) => eventually(async () => assert.match(await ok(line), pattern), 60_000)
   await ok('topics create safe -p 3 -r 3 -c min.insync.replicas=2')

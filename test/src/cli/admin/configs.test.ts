@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { startBroker } from '#src/index.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { commandsFor } from './run.js'
 
-const kafka = await startBroker()
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after })
 const { run, ok, fails, json } = commandsFor(kafka)
 
 await ok('topics create orders')

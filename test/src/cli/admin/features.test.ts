@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { startBroker } from '#src/index.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { until } from '../../../support/wait.js'
 import { commandsFor } from './run.js'
 
-const kafka = await startBroker()
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after })
 const { ok, fails, json } = commandsFor(kafka)
 
 const shareLevel = async () => /share.version +(\d)/.exec(await ok('features'))![1]

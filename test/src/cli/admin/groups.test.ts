@@ -4,13 +4,12 @@ import { encodeMessage } from '#protocol/codec.js'
 import { ConsumerProtocolAssignment } from '#protocol/consumer-protocol.js'
 import { JoinGroup } from '#protocol/messages/join-group.js'
 import { SyncGroup } from '#protocol/messages/sync-group.js'
-import { startBroker } from '#src/index.js'
 import { groupOffsets } from '#src/kafka-client/admin/group-offsets.js'
 import { clientFor } from '../../../support/clients/kafka-client.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { commandsFor, numbered } from './run.js'
 
-const kafka = await startBroker()
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after })
 const { run, ok, fails, json } = commandsFor(kafka)
 
 await ok('topics create jobs -p 2')

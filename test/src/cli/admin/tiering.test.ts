@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { startBroker } from '#src/index.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import {
   breakStore,
   fillSegment,
@@ -13,8 +14,7 @@ import { eventually } from '../../../support/wait.js'
 import { commandsFor } from './run.js'
 
 const store = temporaryStore()
-const kafka = await startBroker({ options: storeOptions(store), topics: ['plain'] })
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after }, { options: storeOptions(store), topics: ['plain'] })
 const { run, ok, fails, json } = commandsFor(kafka)
 const METADATA = '__remote_log_metadata'
 

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict'
 import { PassThrough } from 'node:stream'
 import { after, test } from 'node:test'
-import { startBroker } from '#src/index.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { TransactionalProducer } from '../../../support/transactional-producer.js'
 import { commandsFor, numbered } from './run.js'
 
-const kafka = await startBroker()
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after })
 const { ok, fails, json } = commandsFor(kafka)
 
 test('create names what it made before a failure, and suggests options', async () => {

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict'
 import { PassThrough } from 'node:stream'
 import { after, test } from 'node:test'
-import { startBroker } from '#src/index.js'
 import { scramLogin, startSaslNodes } from '../../../support/network/sasl-nodes.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { commandsFor } from './run.js'
 
-const kafka = await startBroker()
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after })
 const { run, ok, fails, json } = commandsFor(kafka)
 
 function typing(...answers: string[]) {

@@ -14,7 +14,8 @@ import { expectBetween } from '../../../harness/generated-text.js'
 import { run } from '../../../harness/process.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { scratchFolder } from '../../../support/system/scratch-folder.js'
-import { broker, refusing } from './setups.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
+import { refusing } from './setups.js'
 
 const page = readFileSync('docs/operate/doctor.md', 'utf8')
 const blocks = (language: string) =>
@@ -27,7 +28,9 @@ function ottla(line: string) {
 
 test('the first example of the page prints what the page shows', async context => {
   const inside = await refusing(context)
-  const { port, clusterId } = await broker(context, { options: { 'advertised.listeners': `PLAINTEXT://${inside}` } })
+  const { port, clusterId } = await startBrokerFor(context, {
+    options: { 'advertised.listeners': `PLAINTEXT://${inside}` },
+  })
   const here = (text: string) =>
     text
       .replaceAll('localhost:29092', `localhost:${port}`)
@@ -40,7 +43,7 @@ test('the first example of the page prints what the page shows', async context =
 })
 
 test('the second example logs in with a file from Windows, and prints JSON', async context => {
-  const { port, ca } = await broker(context, { tls: true, users: { alice: 'secret' } })
+  const { port, ca } = await startBrokerFor(context, { tls: true, users: { alice: 'secret' } })
   writeFileSync(join(cwd, 'ca.pem'), ca)
   const properties = blocks('properties')[0]!
   const examine = (text: string) => {

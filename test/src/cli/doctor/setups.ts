@@ -10,7 +10,6 @@ import type { TestContext } from 'node:test'
 import { clientOf } from '#src/cli/doctor/doctor.js'
 import { reportText } from '#src/cli/doctor/report.js'
 import { renderProperties } from '#src/config/properties.js'
-import { startBroker, startCluster } from '#src/index.js'
 import { parseAddress } from '#src/kafka-client/address.js'
 import type { ExaminedClient } from '#src/tools/doctor/client.js'
 import { examine } from '#src/tools/doctor/examine.js'
@@ -49,18 +48,6 @@ export function expectFindings(report: DoctorReport, ...expected: readonly strin
 
 export function namesOf({ findings }: DoctorReport): string[] {
   return findings.map(({ severity, id }) => `${severity} ${id}`)
-}
-
-export async function broker(context: TestContext, options: Parameters<typeof startBroker>[0] = {}) {
-  const started = await startBroker(options)
-  context.after(() => started.close())
-  return started
-}
-
-export async function cluster(context: TestContext, options: Parameters<typeof startCluster>[0] = {}) {
-  const started = await startCluster(options)
-  context.after(() => started.close())
-  return started
 }
 
 /** Starts a server. Returns its host:port. */

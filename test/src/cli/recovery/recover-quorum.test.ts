@@ -4,7 +4,8 @@ import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { test } from 'node:test'
 import { type RecoverOptions, recoverQuorum } from '#src/cli/recovery/recover-quorum.js'
-import { type ClusterNode, startCluster } from '#src/index.js'
+import type { ClusterNode } from '#src/index.js'
+import { startClusterFor } from '../../../support/system/started-nodes.js'
 import { eventually } from '../../../support/wait.js'
 import { commandsFor, numbered } from '../admin/run.js'
 
@@ -27,8 +28,7 @@ async function recover(node: ClusterNode, options: Partial<RecoverOptions> = {})
 }
 
 test('a survivor becomes the only voter, with the metadata of a broker that knows more', async context => {
-  const kafka = await startCluster({ brokers: 3, hasStaticVoters: true })
-  context.after(() => kafka.close())
+  const kafka = await startClusterFor(context, { brokers: 3, hasStaticVoters: true })
   const broker = await kafka.addNode()
   const [survivor, second, third] = kafka.nodes as [ClusterNode, ClusterNode, ClusterNode]
   const { ok } = commandsFor(broker)

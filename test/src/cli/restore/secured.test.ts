@@ -8,6 +8,7 @@ import { startBroker } from '#src/index.js'
 import { openStore } from '#src/object-store/open-store.js'
 import type { BackupManifest } from '#src/tools/backup/format/manifest.js'
 import { freePort } from '../../../harness/ports.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { watchProcess } from '../../../support/system/watched-process.js'
 import { data, saveBackup } from '../../tools/backup/restore/saved.js'
 import { testFolder } from '../admin/folder.js'
@@ -83,8 +84,7 @@ for (const nodes of ['', '--nodes 2']) {
 }
 
 test('a cluster with neither ACLs nor SCRAM users stays closed too, also after a start without the flags', async t => {
-  const kafka = await startBroker({ users: { ann: 'a' }, topics: ['t'] })
-  t.after(() => kafka.close())
+  const kafka = await startBrokerFor(t, { users: { ann: 'a' }, topics: ['t'] })
   const source = newPath()
   await commandsFor(kafka).ok(`backup ${source} --without users --command-config ${loginFile('ann', 'a')}`)
   const { text } = await runRestore(`${source} --data ${newPath()}`)

@@ -5,7 +5,7 @@ import tls from 'node:tls'
 import { ErrorCode } from '#protocol/errors.js'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { ResourceType } from '#src/metadata/image.js'
-import { startCluster } from '#src/testing/start-cluster.js'
+import { startClusterFor } from '../../../support/system/started-nodes.js'
 import { authority, connectPeer, HOSTS, LIFETIME, settingsWith } from '../../security/tls/support.js'
 
 test('each broker checks its new key store, whether it is the active controller or not', async t => {
@@ -15,7 +15,7 @@ test('each broker checks its new key store, whether it is the active controller 
     'ssl.keystore.key': key,
     'ssl.keystore.certificate.chain': chain,
   })
-  const cluster = await startCluster({
+  const cluster = await startClusterFor(t, {
     brokers: 2,
     options: {
       'listener.security.protocol.map': 'PLAINTEXT:SSL,CONTROLLER:SSL',
@@ -29,7 +29,6 @@ test('each broker checks its new key store, whether it is the active controller 
       ...storeOf(first),
     },
   })
-  t.after(() => cluster.close())
   for (const { nodeId, bootstrapServers } of cluster.nodes) {
     const port = Number(bootstrapServers.split(':')[1])
     const alter = async (user: typeof first, next: typeof first) => {

@@ -5,14 +5,11 @@ import { startBroker } from '#src/index.js'
 import { groupLags } from '#src/kafka-client/admin/group-list.js'
 import { groupOffsets } from '#src/kafka-client/admin/group-offsets.js'
 import { Survey } from '#src/kafka-client/admin/survey.js'
-import { clientOf } from '../../../support/clients/kafka-client.js'
+import { clientFor } from '../../../support/clients/kafka-client.js'
 
 const kafka = await startBroker()
-const client = await clientOf(kafka.bootstrapServers)
-after(() => {
-  client.close()
-  return kafka.close()
-})
+const client = await clientFor({ after }, kafka.bootstrapServers)
+after(() => kafka.close())
 await kafka.createTopics({ jobs: 1 })
 await kafka.produce('jobs', [{ value: 'a' }, { value: 'b' }])
 const offsets = Array.from({ length: 450 }, (_, at) => at % 4)

@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { startCluster } from '#src/index.js'
+import { startClusterFor } from '../../../support/system/started-nodes.js'
 import { commandsFor } from '../../cli/admin/run.js'
 
 test('topics are described while the metadata still names dead leaders', async context => {
-  const kafka = await startCluster({ brokers: 3 })
-  context.after(() => kafka.close())
+  const kafka = await startClusterFor(context, { brokers: 3 })
   const [survivor, ...others] = kafka.nodes
   const { ok, run } = commandsFor(survivor!)
   await ok('topics create orders -p 3 -r 3')

@@ -4,15 +4,14 @@ import { ErrorCode } from '#protocol/errors.js'
 import { CopyAppender } from '#src/kafka-client/copies/copy-appender.js'
 import { EARLIEST_LOCAL } from '#src/kafka-client/leader-requests.js'
 import { startCluster } from '#src/testing/start-cluster.js'
-import { clientOf } from '../../../support/clients/kafka-client.js'
+import { clientFor } from '../../../support/clients/kafka-client.js'
 import { inTransaction, sourceBatch, sourceBatches } from '../../../support/copied-batches.js'
 import { TieredCluster } from '../../../support/tiered-cluster.js'
 import { newCopy } from './support.js'
 
 test('writes find their leaders, also after an election, and leave the bytes of the caller alone', async t => {
   await using kafka = await startCluster({ brokers: 3 })
-  const client = await clientOf(kafka.bootstrapServers)
-  t.after(() => client.close())
+  const client = await clientFor(t, kafka.bootstrapServers)
   const { appender, first, writer, locate, write } = await newCopy(client, 't', { partitions: 4 })
   const build = (offset: number) =>
     [3, 0, 2, 1].map(partition => ({
@@ -38,8 +37,7 @@ test('writes find their leaders, also after an election, and leave the bytes of 
 
 test('a copy with large gaps is tiered, and a new replica starts after the remote records', async t => {
   const cluster = await TieredCluster.start(t)
-  const client = await clientOf(cluster.kafka.bootstrapServers)
-  t.after(() => client.close())
+  const client = await clientFor(t, cluster.kafka.bootstrapServers)
   const options = { 'remote.storage.enable': 'true', 'segment.bytes': '1048576', 'local.retention.bytes': '500000' }
   const copy = await newCopy(client, 't', { replicationFactor: 1, options })
   const offsets = [2 ** 33, 2 ** 33 + 5, 2 ** 34, 2 ** 35]

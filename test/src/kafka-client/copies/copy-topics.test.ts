@@ -23,7 +23,7 @@ import {
 } from '#src/kafka-client/copies/copy-topics.js'
 import { Peer } from '#src/peers/peer.js'
 import { startCluster } from '#src/testing/start-cluster.js'
-import { clientOf } from '../../../support/clients/kafka-client.js'
+import { clientFor } from '../../../support/clients/kafka-client.js'
 import { inTransaction, listBatches, sourceBatches } from '../../../support/copied-batches.js'
 import { valuesOf } from '../../../support/plain-requests.js'
 import { TransactionalProducer } from '../../../support/transactional-producer.js'
@@ -31,11 +31,8 @@ import { until } from '../../../support/wait.js'
 import { newCopy } from './support.js'
 
 const kafka = await startCluster({ brokers: 3 })
-const client = await clientOf(kafka.bootstrapServers)
-after(() => {
-  client.close()
-  return kafka.close()
-})
+const client = await clientFor({ after }, kafka.bootstrapServers)
+after(() => kafka.close())
 
 const FENCED = { code: ErrorCode.PRODUCER_FENCED }
 
@@ -109,8 +106,7 @@ test('a transaction that wrote to a deleted topic ends without a marker in the c
 
 test('overlapping writes to a broker use up to four connections of their own', async t => {
   const { first, writer } = await newCopy(client, 'overlapping')
-  const fresh = await clientOf(kafka.bootstrapServers)
-  t.after(() => fresh.close())
+  const fresh = await clientFor(t, kafka.bootstrapServers)
   const appender = new CopyAppender(fresh, writer)
   await appender.append([first])
   const { mock } = t.mock.method(Peer.prototype, 'send')

@@ -8,8 +8,8 @@ import { buildBatch } from '#protocol/records/build.js'
 import { type CompressionType, loadCompression } from '#protocol/records/compression/compression.js'
 import { describeBatch } from '#protocol/records/reader.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
-import { startBroker } from '#src/testing/start-broker.js'
 import { askAddress } from '../../../support/cluster-client.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
 import { batchOf, produceRequest, produceTo, replicaSetting, settingWithTopic } from '../../handlers/replica-support.js'
 
@@ -148,8 +148,7 @@ test('a batch is checked again if the options of its topic change during its job
 })
 
 test('a started node hands the check of a large batch, and a search in it, to a worker thread', async t => {
-  const broker = await startBroker({ topics: { t: 1 } })
-  t.after(() => broker.close())
+  const broker = await startBrokerFor(t, { topics: { t: 1 } })
   const { batchThreads } = embeddedPorts(false)
   const attempt = t.mock.method(batchThreads!, 'attempt')
   const now = Date.now()

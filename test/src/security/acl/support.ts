@@ -11,10 +11,10 @@ import { type Api, type DecodedFields, type Fields, inRange } from '#protocol/sc
 import { Peer } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
-import { startCluster } from '#src/testing/start-cluster.js'
 import { type Creation, filterOf } from '../../../support/acls.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { securedOptions } from '../../../support/secured-options.js'
+import { startClusterFor } from '../../../support/system/started-nodes.js'
 
 /** Sends a request. Missing fields have their defaults, and those of other versions are left out. */
 export type Ask = <Q extends Fields, R extends Fields>(
@@ -25,8 +25,7 @@ export type Ask = <Q extends Fields, R extends Fields>(
 
 export async function startSecured(t: TestContext, options: Readonly<Record<string, string>> = {}) {
   const logger = keepingLogger()
-  const cluster = await startCluster({ brokers: 1, logger, options: { ...securedOptions(), ...options } })
-  t.after(() => cluster.close())
+  const cluster = await startClusterFor(t, { brokers: 1, logger, options: { ...securedOptions(), ...options } })
   const logIn = async (user: string, address = cluster.nodes[0]!.bootstrapServers): Promise<Ask> => {
     const [host = '', port] = address.split(':')
     const place = { host, port: Number(port), clientId: user, connectTimeoutMs: 30_000, requestTimeoutMs: 60_000 }

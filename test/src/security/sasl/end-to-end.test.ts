@@ -28,6 +28,7 @@ import { peerFor } from '../../../support/cluster-client.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { spawnBroker } from '../../../support/spawned-broker.js'
 import { scratchFolder } from '../../../support/system/scratch-folder.js'
+import { startClusterFor } from '../../../support/system/started-nodes.js'
 import { bearer, signingKey } from './oauth/support.js'
 import { PLAIN_MODULE, SCRAM_MODULE, SHA_256 } from './support.js'
 
@@ -65,8 +66,7 @@ async function expectNoTokenRequests(peer: Peer, hmac: Uint8Array): Promise<void
 }
 
 test('a new user creates a token, which logs in until it is removed but cannot manage tokens', async t => {
-  const cluster = await startCluster({ brokers: 2, users: { alice: 'hunter2' }, options: TOKENS })
-  t.after(() => cluster.close())
+  const cluster = await startClusterFor(t, { brokers: 2, users: { alice: 'hunter2' }, options: TOKENS })
   const address = followerOf(cluster)
   const salt = Buffer.from('salt')
   const saltedPassword = pbkdf2Sync('word', salt, 4096, 32, 'sha256')
@@ -82,8 +82,7 @@ test('a new user creates a token, which logs in until it is removed but cannot m
 })
 
 test('a client without a login cannot manage tokens at any listener', async t => {
-  const cluster = await startCluster({ brokers: 2, options: TOKENS })
-  t.after(() => cluster.close())
+  const cluster = await startClusterFor(t, { brokers: 2, options: TOKENS })
   for (const address of cluster.nodes.flatMap(node => [node.bootstrapServers, node.bootstrapControllers])) {
     await expectNoTokenRequests(await connect(t, address, null), Buffer.alloc(64))
   }

@@ -13,9 +13,9 @@ import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js
 import type { Logger } from '#src/runtime/ports.js'
 import { clientTlsSettings } from '#src/security/tls/client-settings.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
-import { startBroker } from '#src/testing/start-broker.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { scratchFolder } from '../../../support/system/scratch-folder.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { authority, connectPeer, FIXTURES, fixture, HOSTS, LIFETIME, settingsWith } from './support.js'
 
 test('a broker with the stores of keytool follows a swapped link, and keeps its connections', async t => {
@@ -27,7 +27,7 @@ test('a broker with the stores of keytool follows a swapped link, and keeps its 
   link('keytool.p12')
   const logged = new EventEmitter()
   const logger: Logger = { ...keepingLogger(), info: (_, message) => logged.emit(message), child: () => logger }
-  const broker = await startBroker({
+  const broker = await startBrokerFor(t, {
     logger,
     options: {
       listeners: 'SSL://127.0.0.1:0,CONTROLLER://127.0.0.1:0',
@@ -39,7 +39,6 @@ test('a broker with the stores of keytool follows a swapped link, and keeps its 
       'ssl.client.auth': 'required',
     },
   })
-  t.after(() => broker.close())
   const properties = {
     'ssl.keystore.location': 'keytool.jks',
     'ssl.keystore.password': 'store-secret',

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { startBroker } from '#src/index.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { scrape } from '../metrics/scrape.js'
 
 const options = { 'http.listener': 0 }
@@ -11,8 +12,7 @@ test('the server leaves the globals alone, answers during a reset, and ends with
   // The first access loads them.
   globals()
   const before = globals()
-  const broker = await startBroker({ options })
-  t.after(() => broker.close())
+  const broker = await startBrokerFor(t, { options })
   assert.deepEqual(globals(), before)
   const { httpUrl } = broker
   assert.match(httpUrl!, /^http:\/\/127\.0\.0\.1:\d+$/)
@@ -29,13 +29,11 @@ test('the server leaves the globals alone, answers during a reset, and ends with
 
 test('a secured node names topics only to those who have its token', async t => {
   const secured = { users: { alice: 'secret' }, records: { orders: ['a'] } }
-  const open = await startBroker({ ...secured, options })
-  t.after(() => open.close())
+  const open = await startBrokerFor(t, { ...secured, options })
   const series = await scrape(open)
   assert.doesNotMatch([...series.keys()].join(), /orders|alice|topic=|consumergroup/)
   assert.ok(series.get('kafka_server_brokertopicmetrics_messagesin_total')! >= 1)
-  const closed = await startBroker({ ...secured, options: { ...options, 'http.token': 'key' } })
-  t.after(() => closed.close())
+  const closed = await startBrokerFor(t, { ...secured, options: { ...options, 'http.token': 'key' } })
   const statusOf = async (path: string) => (await fetch(closed.httpUrl + path)).status
   assert.deepEqual(await Promise.all(['/livez', '/readyz', '/metrics'].map(statusOf)), [200, 200, 401])
   assert.equal((await scrape(closed, 'key')).get(END), 1)

@@ -3,10 +3,10 @@ import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
 import { Fetch } from '#protocol/messages/fetch.js'
-import { startBroker, startCluster } from '#src/index.js'
 import { METRICS } from '#src/services/metrics/catalog.js'
 import { SERIES_MAX } from '#src/services/metrics/collector.js'
 import { askAddress } from '../../../support/cluster-client.js'
+import { startBrokerFor, startClusterFor } from '../../../support/system/started-nodes.js'
 import { until } from '../../../support/wait.js'
 import { batchOf, commit, produce } from './requests.js'
 import { scrape } from './scrape.js'
@@ -15,8 +15,7 @@ const options = { 'http.listener': 0 }
 const TRAFFIC = 'kafka_server_brokertopicmetrics'
 
 test('a node without a store, backups and copies reports every other metric, counts traffic exactly, and keeps the totals of a deleted topic', async t => {
-  const broker = await startBroker({ options, topics: { orders: { config: { 'max.message.bytes': 1000 } } } })
-  t.after(() => broker.close())
+  const broker = await startBrokerFor(t, { options, topics: { orders: { config: { 'max.message.bytes': 1000 } } } })
   const address = broker.bootstrapServers
   const [small, large] = [batchOf(5), batchOf(1, 2000)]
   assert.equal(await produce(address, 'orders', small), ErrorCode.NONE)
@@ -55,13 +54,12 @@ test('a node without a store, backups and copies reports every other metric, cou
 })
 
 test('the lag includes partitions of other nodes, and leaves out those of a node that does not answer', async t => {
-  const cluster = await startCluster({
+  const cluster = await startClusterFor(t, {
     brokers: 3,
     options: { ...options, 'broker.session.timeout.ms': 60_000 },
     topics: { orders: { partitions: 3, replicationFactor: 1 } },
     records: { orders: Array.from({ length: 15 }, (_, i) => ({ value: 'x', partition: i % 3 })) },
   })
-  t.after(() => cluster.close())
   const id = await commit(cluster.brokers[0]!, 'jobs', 'orders', [1, 1, 1])
   const coordinator = cluster.nodes.find(({ nodeId }) => nodeId === id)!
   const other = cluster.nodes.find(({ nodeId }) => nodeId !== id && nodeId !== cluster.activeControllerId)!
@@ -85,8 +83,7 @@ test('the lag includes partitions of other nodes, and leaves out those of a node
 
 test('series beyond the limit are counted, and the sums stay complete', async t => {
   const partitions = 250
-  const broker = await startBroker({ options, topics: { orders: partitions } })
-  t.after(() => broker.close())
+  const broker = await startBrokerFor(t, { options, topics: { orders: partitions } })
   const groups = SERIES_MAX / partitions + 1
   for (let i = 0; i < groups; i++)
     await commit(broker.bootstrapServers, `g${i}`, 'orders', new Array(partitions).fill(0))
@@ -97,8 +94,7 @@ test('series beyond the limit are counted, and the sums stay complete', async t 
 })
 
 test('a blocked event loop shows in its delay', async t => {
-  const broker = await startBroker({ options })
-  t.after(() => broker.close())
+  const broker = await startBrokerFor(t, { options })
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 400)
   const series = await scrape(broker)
   assert.ok(series.get('ottla_event_loop_delay_seconds{quantile="1"}')! > 0.29)

@@ -5,6 +5,7 @@ import { text } from 'node:stream/consumers'
 import { test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { fieldsAt, startMockCollector } from './mock-collector.js'
 
 const pairOf = (attribute: Buffer): string => `${fieldsAt(attribute, 1)}=${fieldsAt(attribute, 2, 1)}`
@@ -17,8 +18,7 @@ test('a collector gets counters and gauges, also after it has refused some', asy
   process.env.OTEL_RESOURCE_ATTRIBUTES = 'stage=test'
   const logger = keepingLogger()
   const options = { 'metrics.otlp.endpoint': collector.url, 'metrics.otlp.interval.ms': 100 }
-  const broker = await startBroker({ options, logger, records: { orders: ['a', 'b', 'c'] } })
-  t.after(() => broker.close())
+  const broker = await startBrokerFor(t, { options, logger, records: { orders: ['a', 'b', 'c'] } })
   assert.equal(broker.httpUrl, null)
   await collector.next()
   await collector.next()

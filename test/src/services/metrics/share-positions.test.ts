@@ -3,15 +3,14 @@ import { test } from 'node:test'
 import { AlterShareGroupOffsets } from '#protocol/messages/alter-share-group-offsets.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { WriteShareGroupState } from '#protocol/messages/write-share-group-state.js'
-import { startBroker } from '#src/index.js'
 import { SharePositions } from '#src/services/metrics/share-positions.js'
 import { askAddress } from '../../../support/cluster-client.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { batch, change, TOPIC_ID } from '../../coordinator/share/support.js'
 import { scrape } from './scrape.js'
 
 test('the lag of a share group leaves out the finished records after its start offset', async t => {
-  const broker = await startBroker({ options: { 'http.listener': 0 }, records: { jobs: [...'abcdefghij'] } })
-  t.after(() => broker.close())
+  const broker = await startBrokerFor(t, { options: { 'http.listener': 0 }, records: { jobs: [...'abcdefghij'] } })
   const [address, groupId] = [broker.bootstrapServers, 'workers']
   await askAddress(address, FindCoordinator, { key: groupId }, 3)
   const topics = [{ topicName: 'jobs', partitions: [{ partitionIndex: 0, startOffset: 1 }] }]

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict'
 import { after, beforeEach, type TestContext, test } from 'node:test'
 import { buildBatch } from '#protocol/records/build.js'
-import { startBroker } from '#src/index.js'
 import { produceBatch } from '../../../support/clients/partition-requests.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { connect } from '../../testing/controls/faults/support.js'
 
-const kafka = await startBroker({ topics: { orders: 2, other: 2 } })
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after }, { topics: { orders: 2, other: 2 } })
 beforeEach(() => kafka.reset())
 
 /** Returns a function that writes one record for each letter of `keys`. A producer id makes it idempotent. */

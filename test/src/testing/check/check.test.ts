@@ -1,11 +1,11 @@
 /** Tests runs of `ottla check` that end before a client connects. The compat suite `check` covers real consumers. */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { type CheckOptions, startBroker } from '#src/index.js'
+import type { CheckOptions } from '#src/index.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { until } from '../../../support/wait.js'
 
-const kafka = await startBroker()
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after })
 
 const check = (script: string, options: Partial<CheckOptions> = {}) =>
   kafka.check({ command: [process.execPath, '-e', script], topic: 't', group: 'g', finished: () => [], ...options })

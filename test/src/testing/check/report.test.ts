@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { type CheckOptions, startBroker } from '#src/index.js'
+import type { CheckOptions } from '#src/index.js'
 import { planOf } from '#src/testing/check/check-plan.js'
 import type { CheckTarget } from '#src/testing/check/check-target.js'
 import { Judge } from '#src/testing/check/judge.js'
 import { reportOf } from '#src/testing/check/report.js'
 import { Trial } from '#src/testing/check/trial.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 
-const kafka = await startBroker()
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after })
 
 /** Reports on a check whose scenario was carried out. `observe` enters what the consumer did with the keys a, b, a. */
 function reportAfter(observe: (trial: Trial) => void, options: Partial<CheckOptions> = {}) {

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { poll } from '#src/base/retry.js'
-import { startCluster } from '#src/index.js'
 import { ResourceType } from '#src/metadata/image.js'
 import type { EmbeddedNode } from '#src/testing/embedded-node.js'
 import { askAddress } from '../../../support/cluster-client.js'
+import { startClusterFor } from '../../../support/system/started-nodes.js'
 
 test('dead letters and the test controls read remote records, and the virtual clock expires them', async t => {
   const config = { 'remote.storage.enable': true, 'local.retention.ms': 1, 'retention.ms': 86_400_000 }
-  const kafka = await startCluster({
+  const kafka = await startClusterFor(t, {
     brokers: 1,
     clock: 'virtual',
     tieredStorage: true,
@@ -18,7 +18,6 @@ test('dead letters and the test controls read remote records, and the virtual cl
     topics: { jobs: { config } },
     records: { jobs: ['first', 'second'] },
   })
-  t.after(() => kafka.close())
   const { replicas, shareState } = (kafka.nodes[0] as EmbeddedNode).running!.parts!.broker!
   const { log, topic } = replicas.partitionOf('jobs', 0)
   assert.ok(await poll(60_000, 10, () => log.localStartOffset === 2))

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { startClusterFor } from '../../../support/system/started-nodes.js'
 import { eventually } from '../../../support/wait.js'
-import { cluster, createTopic, diagnose } from '../../cli/doctor/setups.js'
+import { createTopic, diagnose } from '../../cli/doctor/setups.js'
 
 test('a fenced node that still answers is cut off, and once it is killed it is down', async context => {
   const options = {
@@ -9,7 +10,7 @@ test('a fenced node that still answers is cut off, and once it is killed it is d
     'broker.heartbeat.interval.ms': 100,
     'sick.broker.timeout.ms': 0,
   }
-  const kafka = await cluster(context, { brokers: 1, options })
+  const kafka = await startClusterFor(context, { brokers: 1, options })
   const second = await kafka.addNode()
   await createTopic(kafka.brokers[0]!, 'orders', [1, 2])
   const expectOnlyCause = (problem: RegExp) =>
@@ -29,7 +30,7 @@ test('a fenced node that still answers is cut off, and once it is killed it is d
 })
 
 test('a controller that has just lost its majority is no quorum, and gets no commands', async context => {
-  const kafka = await cluster(context, { options: { 'controller.quorum.fetch.timeout.ms': 60_000 } })
+  const kafka = await startClusterFor(context, { options: { 'controller.quorum.fetch.timeout.ms': 60_000 } })
   await createTopic(kafka.brokers[0]!, 'orders', [1, 2, 3], 2)
   const survivor = kafka.nodes.find(({ nodeId }) => nodeId === kafka.activeControllerId)!
   for (const node of kafka.nodes) if (node !== survivor) node.kill()

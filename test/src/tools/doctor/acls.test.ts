@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { AclResourceType, PermissionType } from '#src/metadata/acl/acl-codes.js'
-import { clientOf } from '../../../support/clients/kafka-client.js'
+import { clientFor } from '../../../support/clients/kafka-client.js'
 import { storeRawAcls } from '../../../support/clients/raw-acls.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { commandsFor } from '../../cli/admin/run.js'
-import { broker, diagnose, expectFindings } from '../../cli/doctor/setups.js'
+import { diagnose, expectFindings } from '../../cli/doctor/setups.js'
 
 test('a Deny that matches nothing is a finding, but an Allow or the odd name of a real group is not', async context => {
-  const kafka = await broker(context, { superUsers: ['ANONYMOUS'], topics: ['orders'] })
-  const client = await clientOf(kafka.bootstrapServers)
-  context.after(() => client.close())
+  const kafka = await startBrokerFor(context, { superUsers: ['ANONYMOUS'], topics: ['orders'] })
+  const client = await clientFor(context, kafka.bootstrapServers)
   await kafka.produce('orders', 'a')
   await commandsFor(kafka).ok('consume orders -g a,b')
   await storeRawAcls(

@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { markAt } from '../../../support/tiered-topic.js'
-import { broker, diagnose, expectFindings } from '../../cli/doctor/setups.js'
+import { diagnose, expectFindings } from '../../cli/doctor/setups.js'
 import { commit } from '../../services/metrics/requests.js'
 
 const HOUR_MS = 3_600_000
 
 test('a missing backup is a note, and an old one a warning', async context => {
-  const { bootstrapServers: address } = await broker(context, { topics: ['orders', 'dropped'] })
+  const { bootstrapServers: address } = await startBrokerFor(context, { topics: ['orders', 'dropped'] })
   const ago = (hours: number) => Date.now() - hours * HOUR_MS
   const expectHealthy = async (detail: RegExp) => {
     const report = await diagnose(address)

@@ -4,17 +4,8 @@ import net from 'node:net'
 import { test } from 'node:test'
 import tls from 'node:tls'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
-import {
-  broker,
-  cluster,
-  diagnose,
-  expectFindings,
-  forward,
-  login,
-  refusing,
-  serve,
-  trusting,
-} from '../../cli/doctor/setups.js'
+import { startBrokerFor, startClusterFor } from '../../../support/system/started-nodes.js'
+import { diagnose, expectFindings, forward, login, refusing, serve, trusting } from '../../cli/doctor/setups.js'
 
 const DAY_MS = 86_400_000
 const users = { alice: 'open-sesame' }
@@ -28,11 +19,14 @@ test('a name that does not resolve, and a resolver that does not respond', async
 test('a closed port is an error, but only a warning next to an address that works', async context => {
   const closed = await refusing(context)
   expectFindings(await diagnose(closed), 'error connection-refused')
-  expectFindings(await diagnose(`${closed},${(await broker(context)).bootstrapServers}`), 'warning connection-refused')
+  expectFindings(
+    await diagnose(`${closed},${(await startBrokerFor(context)).bootstrapServers}`),
+    'warning connection-refused',
+  )
 })
 
 test('addresses of two clusters', async context => {
-  const [one, other] = [await broker(context), await broker(context)]
+  const [one, other] = [await startBrokerFor(context), await startBrokerFor(context)]
   const report = await diagnose(`${one.bootstrapServers},${other.bootstrapServers}`)
   assert.deepEqual(expectFindings(report, 'error client-options').settings, { 'bootstrap.servers': one.brokers[0] })
 })
@@ -48,14 +42,14 @@ test('servers that are not brokers', async context => {
 })
 
 test('the port of a controller', async context => {
-  const { bootstrapControllers } = await cluster(context, { brokers: 1 })
+  const { bootstrapControllers } = await startClusterFor(context, { brokers: 1 })
   expectFindings(await diagnose(bootstrapControllers), 'error controller-listener')
 })
 
 const PROTOCOLS = { PLAINTEXT: {}, SSL: { tls: true }, SASL_PLAINTEXT: { users }, SASL_SSL: { tls: true, users } }
 for (const [needed, options] of Object.entries(PROTOCOLS)) {
   test(`each other protocol at a ${needed} listener`, async context => {
-    const { bootstrapServers, ca } = await broker(context, options)
+    const { bootstrapServers, ca } = await startBrokerFor(context, options)
     for (const used of Object.keys(PROTOCOLS)) {
       const properties = { ...(ca && trusting(ca)), ...login(users.alice), 'security.protocol': used }
       const report = await diagnose(bootstrapServers, properties)
@@ -66,7 +60,7 @@ for (const [needed, options] of Object.entries(PROTOCOLS)) {
 }
 
 test('the proposed login works, and a wrong password is not printed', async context => {
-  const { bootstrapServers } = await broker(context, { users })
+  const { bootstrapServers } = await startBrokerFor(context, { users })
   const { settings } = expectFindings(await diagnose(bootstrapServers), 'error wrong-protocol')
   const filled = JSON.stringify(settings).replace('<user>', 'alice').replace('<password>', users.alice)
   expectFindings(await diagnose(bootstrapServers, JSON.parse(filled)))
@@ -76,7 +70,7 @@ test('the proposed login works, and a wrong password is not printed', async cont
 })
 
 test('a password for TLS is not sent to a listener without TLS', async context => {
-  const { bootstrapServers } = await broker(context, { users })
+  const { bootstrapServers } = await startBrokerFor(context, { users })
   const sent: Buffer[] = []
   const address = await forward(
     context,
@@ -89,7 +83,7 @@ test('a password for TLS is not sent to a listener without TLS', async context =
 })
 
 test('a mechanism that the listener does not offer', async context => {
-  const { bootstrapServers } = await broker(context, { users })
+  const { bootstrapServers } = await startBrokerFor(context, { users })
   const module = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule'
   const report = await diagnose(bootstrapServers, {
     'security.protocol': 'SASL_PLAINTEXT',
@@ -100,7 +94,7 @@ test('a mechanism that the listener does not offer', async context => {
 })
 
 test('a certificate of an unknown authority, or for another name', async context => {
-  const { bootstrapServers, port, ca } = await broker(context, { tls: true })
+  const { bootstrapServers, port, ca } = await startBrokerFor(context, { tls: true })
   expectFindings(await diagnose(bootstrapServers, { 'security.protocol': 'SSL' }), 'error certificate-untrusted')
   const { problem } = expectFindings(await diagnose(`alias.invalid:${port}`, trusting(ca)), 'error certificate-name')
   assert.match(problem, /DNS:localhost.*not for alias\.invalid/)
@@ -123,14 +117,14 @@ test('a certificate that has expired, is not valid yet, or expires soon', async 
         .pipe(outer)
     })
     const address = await serve(context, proxy)
-    const { port } = await broker(context, { options: { 'advertised.listeners': `PLAINTEXT://${address}` } })
+    const { port } = await startBrokerFor(context, { options: { 'advertised.listeners': `PLAINTEXT://${address}` } })
     const report = await diagnose(address, trusting(authority.certificate))
     assert.match(expectFindings(report, `${severity} certificate-dates`).problem, text)
   }
 })
 
 test('a client without a certificate, or with one of another authority', async context => {
-  const node = await broker(context, { tls: true, options: { 'ssl.client.auth': 'required' } })
+  const node = await startBrokerFor(context, { tls: true, options: { 'ssl.client.auth': 'required' } })
   const withKey = ({ key, cert }: { key: string; cert: string }) => {
     const store = { 'ssl.keystore.type': 'PEM', 'ssl.keystore.key': key, 'ssl.keystore.certificate.chain': cert }
     return diagnose(node.bootstrapServers, { ...trusting(node.ca), ...store })
@@ -144,7 +138,10 @@ test('a client without a certificate, or with one of another authority', async c
 })
 
 test('no common version of TLS', async context => {
-  const { bootstrapServers, ca } = await broker(context, { tls: true, options: { 'ssl.enabled.protocols': 'TLSv1.3' } })
+  const { bootstrapServers, ca } = await startBrokerFor(context, {
+    tls: true,
+    options: { 'ssl.enabled.protocols': 'TLSv1.3' },
+  })
   const old = { ...trusting(ca), 'ssl.protocol': 'TLSv1.2', 'ssl.enabled.protocols': 'TLSv1.2' }
   const { settings } = expectFindings(await diagnose(bootstrapServers, old), 'error tls-failed')
   expectFindings(await diagnose(bootstrapServers, { ...old, ...settings }))

@@ -5,16 +5,17 @@ import type { MirrorMark } from '#src/kafka-client/admin/mirror-marks.js'
 import { CopyAppender } from '#src/kafka-client/copies/copy-appender.js'
 import { claimCopies, newCopyWriter, releaseCopies } from '#src/kafka-client/copies/copy-topics.js'
 import { stageStandby } from '../../../support/standby.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { until } from '../../../support/wait.js'
 import { commandsFor } from '../../cli/admin/run.js'
-import { broker, diagnose, expectFindings } from '../../cli/doctor/setups.js'
+import { diagnose, expectFindings } from '../../cli/doctor/setups.js'
 
 const HOUR_MS = 3_600_000
 /** A mark of this time stays current, however slowly the test runs. */
 const later = () => Date.now() + HOUR_MS
 
 test('each trouble of a mirror is a finding, and so are an unfinished promotion and restore', async context => {
-  const { bootstrapServers: address } = await broker(context)
+  const { bootstrapServers: address } = await startBrokerFor(context)
   using standby = await stageStandby(address)
   const expectAfter = async (mark: Partial<MirrorMark>, ...ids: string[]) => {
     await standby.report(later(), mark)
@@ -50,7 +51,7 @@ test('each trouble of a mirror is a finding, and so are an unfinished promotion 
 })
 
 test('a mirrored transaction does not hang, unless its topic is released without a promotion', async context => {
-  const kafka = await broker(context)
+  const kafka = await startBrokerFor(context)
   const { ok, fails } = commandsFor(kafka)
   using standby = await stageStandby(kafka.bootstrapServers)
   const { client, writer, topicId } = standby
@@ -79,7 +80,7 @@ for (const resource of ['--group ottla-mirror.east', '--topic __ottla_mirror.eas
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
       'allow.everyone.if.no.acl.found': true,
     }
-    const kafka = await broker(context, { options })
+    const kafka = await startBrokerFor(context, { options })
     using standby = await stageStandby(kafka.bootstrapServers)
     await standby.report(later())
     await commandsFor(kafka).ok(`acls create --principal alice --operation read ${resource}`)

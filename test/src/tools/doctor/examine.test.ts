@@ -8,24 +8,16 @@ import { diskFindings } from '#src/tools/doctor/disks.js'
 import type { Cause } from '#src/tools/doctor/finding.js'
 import { voterFindings } from '#src/tools/doctor/quorum.js'
 import { askAddress } from '../../../support/cluster-client.js'
+import { startBrokerFor, startClusterFor } from '../../../support/system/started-nodes.js'
 import { until } from '../../../support/wait.js'
 import { expectParses } from '../../cli/admin/dry-program.js'
 import { commandsFor } from '../../cli/admin/run.js'
-import {
-  broker,
-  cluster,
-  createTopic,
-  diagnose,
-  expectFindings,
-  forward,
-  login,
-  namesOf,
-} from '../../cli/doctor/setups.js'
+import { createTopic, diagnose, expectFindings, forward, login, namesOf } from '../../cli/doctor/setups.js'
 
 const HOUR_MS = 3_600_000
 
 test('a healthy cluster passes every check', async context => {
-  const kafka = await cluster(context, { nodeOptions: id => ({ 'broker.rack': `rack-${id}` }) })
+  const kafka = await startClusterFor(context, { nodeOptions: id => ({ 'broker.rack': `rack-${id}` }) })
   await createTopic(kafka.brokers[0]!, 'orders', [1, 2, 3], 2)
   const report = await diagnose(kafka.bootstrapServers)
   expectFindings(report)
@@ -44,7 +36,7 @@ test('the doctor sends only requests that read', async context => {
     () => direct,
     bytes => keys.add(bytes.readInt16BE(4)).size > 0,
   )
-  const { port } = await broker(context, { options: { 'advertised.listeners': `PLAINTEXT://${address}` } })
+  const { port } = await startBrokerFor(context, { options: { 'advertised.listeners': `PLAINTEXT://${address}` } })
   const direct = `127.0.0.1:${port}`
   expectFindings(await diagnose(address))
   // Metadata, ListGroups, ApiVersions, DescribeConfigs, DescribeLogDirs, ListPartitionReassignments, DescribeQuorum and
@@ -54,7 +46,7 @@ test('the doctor sends only requests that read', async context => {
 })
 
 test('a user without permissions gets skipped checks, and no findings', async context => {
-  const { bootstrapServers } = await broker(context, { users: { alice: 'one' }, acls: [] })
+  const { bootstrapServers } = await startBrokerFor(context, { users: { alice: 'one' }, acls: [] })
   const report = await diagnose(bootstrapServers, login('one'))
   expectFindings(report)
   const skipped = report.checks.filter(({ status }) => status === 'skipped').map(({ name }) => name)
@@ -66,7 +58,7 @@ test('a user without permissions gets skipped checks, and no findings', async co
 test('a request without a response fails only its own check', async context => {
   const isOther = (bytes: Buffer) => bytes.readInt16BE(4) !== DescribeLogDirs.key
   const address: string = await forward(context, () => `127.0.0.1:${port}`, isOther)
-  const { port } = await broker(context, { options: { 'advertised.listeners': `PLAINTEXT://${address}` } })
+  const { port } = await startBrokerFor(context, { options: { 'advertised.listeners': `PLAINTEXT://${address}` } })
   const report = await diagnose(address, {}, { timeoutMs: 12_000 })
   assert.match(expectFindings(report, 'error incomplete').problem, /disks .* DescribeLogDirs/)
   const notOk = report.checks.filter(({ status }) => status !== 'ok').map(({ name, status }) => `${name}: ${status}`)
@@ -74,7 +66,7 @@ test('a request without a response fails only its own check', async context => {
 })
 
 test('a stopped broker leaves partitions offline, blocked and under-replicated until it is back', async context => {
-  const kafka = await cluster(context, { brokers: 1 })
+  const kafka = await startClusterFor(context, { brokers: 1 })
   const second = await kafka.addNode()
   const address = kafka.brokers[0]!
   await createTopic(address, 'alone', [2])
@@ -122,7 +114,7 @@ test('a stopped broker leaves partitions offline, blocked and under-replicated u
 })
 
 test('a report says so if it lacks advice because planning has failed', async context => {
-  const kafka = await cluster(context)
+  const kafka = await startClusterFor(context)
   await kafka.nodes[2]!.stop()
   kafka.fault({ api: 'ListPartitionReassignments', error: 'UNKNOWN_SERVER_ERROR' })
   const { checks } = await diagnose(kafka.brokers[0]!)
@@ -130,7 +122,7 @@ test('a report says so if it lacks advice because planning has failed', async co
 })
 
 test('a cluster without its voters', async context => {
-  const kafka = await cluster(context, { brokers: 1 })
+  const kafka = await startClusterFor(context, { brokers: 1 })
   const second = await kafka.addNode()
   kafka.nodes[0]!.kill()
   const report = await diagnose(second.bootstrapServers, {}, { timeoutMs: 12_000 })
@@ -148,14 +140,14 @@ test('a cluster without its voters', async context => {
 test('a connection that a timeout has closed does not make the broker seem old', async context => {
   const isOther = (bytes: Buffer) => bytes.readInt16BE(4) !== DescribeCluster.key
   const address: string = await forward(context, () => `127.0.0.1:${port}`, isOther)
-  const { port } = await broker(context, { options: { 'advertised.listeners': `PLAINTEXT://${address}` } })
+  const { port } = await startBrokerFor(context, { options: { 'advertised.listeners': `PLAINTEXT://${address}` } })
   const { checks } = await diagnose(address, {}, { timeoutMs: 18_000 })
   assert.match(checks.find(({ name }) => name === 'integrity')!.detail, /^0 damaged replicas/)
 })
 
 test('replicas in one rack, and brokers with different options', async context => {
   const nodeOptions = (id: number) => (id < 3 ? { 'broker.rack': 'a' } : { 'broker.rack': 'b', 'num.partitions': 6 })
-  const address = (await cluster(context, { nodeOptions })).brokers[0]!
+  const address = (await startClusterFor(context, { nodeOptions })).brokers[0]!
   await createTopic(address, 'together', [1, 2])
   await createTopic(address, 'apart', [1, 3])
   const report = await diagnose(address)
@@ -171,14 +163,14 @@ for (const [name, value, expected] of [
 ] as const) {
   test(`a single node with ${name}=${value}, and the proposed settings`, async context => {
     const at = async (options: Record<string, string | number>) =>
-      diagnose((await broker(context, { options })).bootstrapServers)
+      diagnose((await startBrokerFor(context, { options })).bootstrapServers)
     const { settings } = expectFindings(await at({ [name]: value }), expected)
     expectFindings(await at({ [name]: value, ...settings }))
   })
 }
 
 test('conflicting options of a client, and the proposed settings', async context => {
-  const { bootstrapServers } = await broker(context)
+  const { bootstrapServers } = await startBrokerFor(context)
   expectFindings(await diagnose(bootstrapServers, { 'group.protocol': 'consumer' }))
   await commandsFor({ bootstrapServers }).ok('features downgrade group.version=0 --yes')
   for (const [severity, properties] of [
@@ -196,7 +188,7 @@ test('conflicting options of a client, and the proposed settings', async context
 })
 
 test('a clock difference is an error if it makes the broker reject records', async context => {
-  const { bootstrapServers } = await broker(context)
+  const { bootstrapServers } = await startBrokerFor(context)
   const ahead = (ms: number) => diagnose(bootstrapServers, {}, { wallTime: () => Date.now() + ms })
   expectFindings(await ahead(1000))
   assert.match(expectFindings(await ahead(2 * HOUR_MS), 'error clock').problem, /7\d{3} s ahead .*INVALID_TIMESTAMP/)

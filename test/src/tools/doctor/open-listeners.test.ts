@@ -5,7 +5,8 @@ import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { parseAddress } from '#src/kafka-client/address.js'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
 import { controllerOptions, hasAuthentication, openListenerFindings } from '#src/tools/doctor/open-listeners.js'
-import { broker, cluster, diagnose, expectFindings, login, type Properties } from '../../cli/doctor/setups.js'
+import { startBrokerFor, startClusterFor } from '../../../support/system/started-nodes.js'
+import { diagnose, expectFindings, login, type Properties } from '../../cli/doctor/setups.js'
 
 const NODE = {
   listeners: 'OUT://:9092,IN://localhost:9094,CONTROLLER://localhost:9093',
@@ -31,7 +32,7 @@ test('the doctor names a controller listener that bypasses the SASL of the clien
     'sasl.enabled.mechanisms': 'PLAIN',
     'listener.name.out.plain.sasl.jaas.config': jaas,
   }
-  const { port } = await broker(context, { options })
+  const { port } = await startBrokerFor(context, { options })
   const { problem } = expectFindings(await diagnose(`127.0.0.1:${port}`, login('secret')), 'warning open-listener')
   assert.match(problem, /^Listener CONTROLLER of node 1 .* because there is no authorizer\.$/)
 })
@@ -64,7 +65,7 @@ test('a registry on the network is open if it takes its users from a listener wi
 
 test('a dedicated controller is asked for its listeners, or else judged by its address', async context => {
   const visit = { ...(await clientOf(undefined)), stepMs: 10_000, signal: new AbortController().signal }
-  const kafka = await cluster(context, { brokers: 1 })
+  const kafka = await startClusterFor(context, { brokers: 1 })
   const { nodeId, bootstrapControllers } = await kafka.addNode({ roles: 'controller' })
   const told = await controllerOptions({ nodeId, ...parseAddress(bootstrapControllers)! }, optionsOf({}), visit)
   assert.deepEqual(

@@ -6,10 +6,11 @@ import { claimValue } from '#src/planner/throttles.js'
 import { voterFindings } from '#src/tools/doctor/quorum.js'
 import { run } from '../../../harness/process.js'
 import { hangTransaction, UNVERIFIED } from '../../../support/hanging-transaction.js'
+import { startBrokerFor, startClusterFor } from '../../../support/system/started-nodes.js'
 import { eventually } from '../../../support/wait.js'
 import { expectParses } from '../../cli/admin/dry-program.js'
 import { commandsFor } from '../../cli/admin/run.js'
-import { broker, cluster, createTopic, diagnose, expectFindings } from '../../cli/doctor/setups.js'
+import { createTopic, diagnose, expectFindings } from '../../cli/doctor/setups.js'
 
 async function expectRepaired(address: string, expected: string, problem: RegExp): Promise<void> {
   const finding = await eventually(async () => expectFindings(await diagnose(address), expected))
@@ -20,7 +21,7 @@ async function expectRepaired(address: string, expected: string, problem: RegExp
 }
 
 test('an empty node, unless it is cordoned, and a cordoned one that is not empty', async context => {
-  const kafka = await cluster(context, { brokers: 1 })
+  const kafka = await startClusterFor(context, { brokers: 1 })
   const address = kafka.brokers[0]!
   const { ok } = commandsFor({ bootstrapServers: address })
   await ok('topics create orders -p 8')
@@ -34,7 +35,7 @@ test('an empty node, unless it is cordoned, and a cordoned one that is not empty
 })
 
 test('a node that is gone, and a topic with too few replicas', async context => {
-  const kafka = await cluster(context, { brokers: 1 })
+  const kafka = await startClusterFor(context, { brokers: 1 })
   const address = kafka.brokers[0]!
   const [, , gone] = [await kafka.addNode(), await kafka.addNode(), await kafka.addNode()]
   await gone.stop()
@@ -44,7 +45,7 @@ test('a node that is gone, and a topic with too few replicas', async context => 
 })
 
 test('a node that is down leaves a way to write, and a way to elect a stale replica', async context => {
-  const kafka = await cluster(context, { brokers: 1 })
+  const kafka = await startClusterFor(context, { brokers: 1 })
   const address = kafka.brokers[0]!
   const [second, third] = [await kafka.addNode(), await kafka.addNode()]
   await createTopic(address, 'strict', [1, 3], 2)
@@ -68,7 +69,7 @@ test('a node that is down leaves a way to write, and a way to elect a stale repl
 })
 
 test("the throttles of a command and of Kafka's tool, but not one for all replicas", async context => {
-  const { bootstrapServers } = await broker(context, { topics: ['moved', 'limited'] })
+  const { bootstrapServers } = await startBrokerFor(context, { topics: ['moved', 'limited'] })
   const { ok } = commandsFor({ bootstrapServers })
   await ok(`configs set --cluster replica.alter.log.dirs.io.max.bytes.per.second=${claimValue(1)}`)
   await expectRepaired(bootstrapServers, 'warning leftover-throttle', /A command/)
@@ -79,7 +80,7 @@ test("the throttles of a command and of Kafka's tool, but not one for all replic
 })
 
 test('a hanging transaction, with a command that names the examined cluster', async context => {
-  const { bootstrapServers } = await broker(context, { options: UNVERIFIED, topics: ['orders'] })
+  const { bootstrapServers } = await startBrokerFor(context, { options: UNVERIFIED, topics: ['orders'] })
   await hangTransaction(bootstrapServers, 'late', 'orders')
   const { stdout } = await run(process.execPath, ['dist/bundle/main.cjs', 'doctor', bootstrapServers])
   const command = `ottla transactions abort --topic orders --partition 0 --start-offset 2 -b ${bootstrapServers}`

@@ -2,18 +2,17 @@
 
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { startBroker } from '#src/index.js'
 import { commitOffsets } from '#src/kafka-client/admin/group-offsets.js'
 import { examineGroups } from '#src/tools/doctor/stuck-groups.js'
 import { clientFor } from '../../../support/clients/kafka-client.js'
 import { joinIdle } from '../../../support/idle-member.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { TransactionalProducer } from '../../../support/transactional-producer.js'
 import { eventually } from '../../../support/wait.js'
 import { expectParses } from '../../cli/admin/dry-program.js'
 
 const MINUTE_MS = 60_000
-const kafka = await startBroker()
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after })
 const client = await clientFor({ after }, kafka.bootstrapServers)
 
 /** Creates a topic and a group of the same name. The group has committed offset 1 of three records. */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { startBrokerFor, startClusterFor } from '../../../support/system/started-nodes.js'
 import {
   breakStore,
   fillSegment,
@@ -11,7 +12,7 @@ import {
 } from '../../../support/tiered-topic.js'
 import { eventually } from '../../../support/wait.js'
 import { commandsFor } from '../../cli/admin/run.js'
-import { broker, cluster, createTopic, diagnose, expectFindings, namesOf } from '../../cli/doctor/setups.js'
+import { createTopic, diagnose, expectFindings, namesOf } from '../../cli/doctor/setups.js'
 
 const METADATA = '__remote_log_metadata'
 const tiered = Object.entries(TIERED).map(pair => pair.join('='))
@@ -29,7 +30,10 @@ async function repair(address: string, commands: readonly string[] = []): Promis
 test('a store that fails, a useless local retention and a metadata topic that forgets', async context => {
   const store = temporaryStore()
   const options = storeOptions(store)
-  const { bootstrapServers: address } = await broker(context, { options, topics: { events: { config: TIERED } } })
+  const { bootstrapServers: address } = await startBrokerFor(context, {
+    options,
+    topics: { events: { config: TIERED } },
+  })
   await fillUntilRemote(address, 'events')
   const report = await diagnose(address)
   expectFindings(report)
@@ -58,7 +62,7 @@ test('a store that fails, a useless local retention and a metadata topic that fo
 test('brokers that do not share their folder, and a metadata topic with one replica', async context => {
   const oneReplica = { 'rlmm.config.remote.log.metadata.topic.replication.factor': 1 }
   const stores = [temporaryStore(), temporaryStore()]
-  const kafka = await cluster(context, {
+  const kafka = await startClusterFor(context, {
     brokers: 2,
     nodeOptions: id => ({ ...storeOptions(stores[id - 1]!), ...oneReplica }),
   })
@@ -75,7 +79,7 @@ test('brokers that do not share their folder, and a metadata topic with one repl
 
 test('a broker without the store of the others', async context => {
   const options = storeOptions(temporaryStore())
-  const kafka = await cluster(context, { brokers: 2, nodeOptions: id => (id === 1 ? options : {}) })
+  const kafka = await startClusterFor(context, { brokers: 2, nodeOptions: id => (id === 1 ? options : {}) })
   await eventually(async () => {
     const { findings } = await diagnose(kafka.brokers[0]!)
     assert.match(findings.find(({ id }) => id === 'store-missing')!.problem, /remote records: 2\.$/)
@@ -84,7 +88,10 @@ test('a broker without the store of the others', async context => {
 
 test('remote reads that bring no records in time', async context => {
   const options = { ...storeOptions(temporaryStore()), 'remote.log.manager.fetch.max.bytes.per.second': 1 }
-  const { bootstrapServers: address } = await broker(context, { options, topics: { events: { config: TIERED } } })
+  const { bootstrapServers: address } = await startBrokerFor(context, {
+    options,
+    topics: { events: { config: TIERED } },
+  })
   await fillUntilRemote(address, 'events')
   // The first examination uses the quota up.
   await eventually(async () => {

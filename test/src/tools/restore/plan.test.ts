@@ -18,16 +18,13 @@ import { planTopicRestore } from '#src/tools/restore/plan.js'
 import { restoreTopics } from '#src/tools/restore/restore-topics.js'
 import { takeTopics } from '#src/tools/restore/take-topics.js'
 import { listVersionsIn, replayRecords } from '#src/tools/transfer/schema-merge.js'
-import { clientOf } from '../../../support/clients/kafka-client.js'
+import { clientFor } from '../../../support/clients/kafka-client.js'
 import { data, group, marker, THEN } from '../backup/restore/saved.js'
 import { hour, memoryBackups } from './jobs.js'
 
 const kafka = await startBroker({ options: { 'log.retention.ms': '-1' } })
-const client = await clientOf(kafka.bootstrapServers)
-after(() => {
-  client.close()
-  return kafka.stop()
-})
+const client = await clientFor({ after }, kafka.bootstrapServers)
+after(() => kafka.stop())
 
 const TOPIC = { partitions: [{ batches: [data(0, ['a']), data(1, ['b'], { timestamp: THEN + 2 })] }] }
 const EARLY = { timeMs: THEN + 1, text: 'early' }

@@ -2,16 +2,13 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import { readTargetOffsets, writeTargetOffsets } from '#src/tools/transfer/group-offsets.js'
-import { clientOf } from '../../../support/clients/kafka-client.js'
+import { clientFor } from '../../../support/clients/kafka-client.js'
 import { GROUP_TYPES, joinIdle } from '../../../support/idle-member.js'
 
 const options = { 'offset.metadata.max.bytes': '30000' }
 const kafka = await startBroker({ topics: { t: { partitions: 1 }, wide: { partitions: 40 } }, options })
-const client = await clientOf(kafka.brokers[0]!)
-after(() => {
-  client.close()
-  return kafka.stop()
-})
+const client = await clientFor({ after }, kafka.brokers[0]!)
+after(() => kafka.stop())
 
 for (const type of GROUP_TYPES) {
   test(`a ${type} group gets offsets without leader epochs, but not while it has a member`, async () => {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
-import { startCluster } from '#src/index.js'
 import { mostCompleteFirst } from '#src/kafka-client/admin/unclean-election.js'
 import { askAddress } from '../../../../support/cluster-client.js'
+import { startClusterFor } from '../../../../support/system/started-nodes.js'
 import { eventually } from '../../../../support/wait.js'
 import { createTopic } from '../../doctor/setups.js'
 import { commandsFor, numbered } from '../run.js'
@@ -12,8 +12,7 @@ import { checkUncleanElection } from './unclean-case.js'
 
 /** Node 1 is the only voter, and has the groups. */
 async function fourNodes(context: TestContext) {
-  const kafka = await startCluster({ brokers: 1 })
-  context.after(() => kafka.close())
+  const kafka = await startClusterFor(context, { brokers: 1 })
   const bootstrapServers = kafka.brokers[0]!
   const { ok } = commandsFor({ bootstrapServers })
   await ok('topics create first')

@@ -3,15 +3,14 @@ import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { UnregisterBroker } from '#protocol/messages/unregister-broker.js'
 import { UnregisterController } from '#protocol/messages/unregister-controller.js'
-import { startCluster } from '#src/index.js'
 import { askAddress } from '../../../../support/cluster-client.js'
+import { startClusterFor } from '../../../../support/system/started-nodes.js'
 import { commandsFor, numbered } from '../run.js'
 
 const idsIn = ({ brokers }: { brokers: { broker: number }[] }) => brokers.map(({ broker }) => broker)
 
 test('remove takes the active controller out of a static quorum, through that node', async context => {
-  const kafka = await startCluster({ brokers: 3, hasStaticVoters: true })
-  context.after(() => kafka.close())
+  const kafka = await startClusterFor(context, { brokers: 3, hasStaticVoters: true })
   const id = kafka.activeControllerId
   const node = kafka.nodes[id - 1]!
   const { ok, run, fails, json } = commandsFor(node)
@@ -41,8 +40,7 @@ test('remove takes the active controller out of a static quorum, through that no
 })
 
 test('remove replaces the replicas of a lost node, and finishes an interrupted run', async context => {
-  const kafka = await startCluster({ brokers: 1 })
-  context.after(() => kafka.close())
+  const kafka = await startClusterFor(context, { brokers: 1 })
   const { ok, json } = commandsFor(kafka.nodes[0]!)
   const lost = await kafka.addNode()
   await ok('topics create orders -p 2 -r 2')

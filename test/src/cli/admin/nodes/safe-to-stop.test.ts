@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
-import { startBroker, startCluster } from '#src/index.js'
+import { startBrokerFor, startClusterFor } from '../../../../support/system/started-nodes.js'
 import { commandsFor } from '../run.js'
 
 const reasonsOf = (stdout: string) => JSON.parse(stdout).reasons.map(({ reason }: { reason: string }) => reason)
 
 test('safe-to-stop follows a rolling restart', async context => {
-  const kafka = await startCluster({ brokers: 3 })
-  context.after(() => kafka.close())
+  const kafka = await startClusterFor(context, { brokers: 3 })
   const { ok, fails, json } = commandsFor(kafka)
   await ok('topics create orders -p 3 -r 3 -c min.insync.replicas=2')
   assert.deepEqual(await json('cluster safe-to-stop 1'), { nodes: [1], safe: true, reasons: [] })
@@ -40,8 +39,7 @@ test('safe-to-stop follows a rolling restart', async context => {
 })
 
 test('safe-to-stop does not wait for a spare that does not exist', async context => {
-  const kafka = await startBroker()
-  context.after(() => kafka.close())
+  const kafka = await startBrokerFor(context)
   const { ok, fails } = commandsFor(kafka)
   await ok('topics create orders')
   const { stdout } = await fails('cluster safe-to-stop 1 --wait --json', 1, /not safe/)
@@ -54,8 +52,7 @@ test('safe-to-stop does not wait for a spare that does not exist', async context
 
 test('safe-to-stop does not overlook topics that the user cannot see', async context => {
   const options = { 'authorizer.class.name': STANDARD_AUTHORIZER, 'allow.everyone.if.no.acl.found': true }
-  const kafka = await startBroker({ options })
-  context.after(() => kafka.close())
+  const kafka = await startBrokerFor(context, { options })
   const { ok, fails } = commandsFor(kafka)
   await ok('topics create secret opaque')
   await ok('acls create --principal bob --operation all --topic secret')

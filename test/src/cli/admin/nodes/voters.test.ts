@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
-import { type EmbeddedCluster, startCluster } from '#src/index.js'
+import type { EmbeddedCluster } from '#src/index.js'
 import { withDirectoryIds } from '#src/kafka-client/admin/voters.js'
 import { Failure, Status } from '#src/kafka-client/failure.js'
 import { clientFor } from '../../../../support/clients/kafka-client.js'
+import { startClusterFor } from '../../../../support/system/started-nodes.js'
 import { commandsFor } from '../run.js'
 
 async function votersIn(kafka: EmbeddedCluster): Promise<number[]> {
@@ -13,8 +14,7 @@ async function votersIn(kafka: EmbeddedCluster): Promise<number[]> {
 }
 
 test('voters are added, replaced and removed by their ids', async context => {
-  const kafka = await startCluster({ brokers: 3 })
-  context.after(() => kafka.close())
+  const kafka = await startClusterFor(context, { brokers: 3 })
   const { ok, fails, json } = commandsFor(kafka)
   const [, alone] = [await kafka.addNode({ roles: 'broker' }), await kafka.addNode({ roles: 'controller' })]
   await fails('cluster add-voter 4 --yes', 1, /node 4 is only a broker/)
@@ -44,8 +44,7 @@ test('voters are added, replaced and removed by their ids', async context => {
 })
 
 test('a static quorum becomes dynamic, also when its leader is gone for good', async context => {
-  const kafka = await startCluster({ brokers: 3, hasStaticVoters: true })
-  context.after(() => kafka.close())
+  const kafka = await startClusterFor(context, { brokers: 3, hasStaticVoters: true })
   const { ok, fails } = commandsFor(kafka)
   assert.match(await ok('cluster quorum --verbose'), /The quorum is static/)
   const lost = kafka.activeControllerId
@@ -65,8 +64,7 @@ test('a static quorum becomes dynamic, also when its leader is gone for good', a
 })
 
 test('an upgrade of kraft.version waits for the voters after an election, and names one that is down', async context => {
-  const kafka = await startCluster({ brokers: 3, hasStaticVoters: true })
-  context.after(() => kafka.close())
+  const kafka = await startClusterFor(context, { brokers: 3, hasStaticVoters: true })
   const refusals = [new Failure('not all voters have reported', Status.FAILED, ErrorCode.INVALID_UPDATE_VERSION)]
   const upgrade = async () => (refusals.length > 0 ? Promise.reject(refusals.pop()) : 'upgraded')
   assert.equal(await withDirectoryIds(await clientFor(context, kafka.bootstrapServers), upgrade), 'upgraded')
@@ -77,7 +75,6 @@ test('an upgrade of kraft.version waits for the voters after an election, and na
 })
 
 test('a voter that would join again by itself is not removed while it runs', async context => {
-  const kafka = await startCluster({ brokers: 2, options: { 'controller.quorum.auto.join.enable': true } })
-  context.after(() => kafka.close())
+  const kafka = await startClusterFor(context, { brokers: 2, options: { 'controller.quorum.auto.join.enable': true } })
   await commandsFor(kafka).fails('cluster remove-voter 2 --yes', 1, /would make itself a voter again/)
 })

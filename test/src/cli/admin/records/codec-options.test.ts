@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { startBroker } from '#src/index.js'
+import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { testFolder } from '../folder.js'
 import { commandsFor } from '../run.js'
 
-const kafka = await startBroker({ registry: true, topics: ['counts', 'filed', 'bare'] })
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after }, { registry: true, topics: ['counts', 'filed', 'bare'] })
 const { path, file } = testFolder()
 const { ok, fails } = commandsFor(kafka)
 const unnamed = commandsFor(null, { OTTLA_CONFIG_DIR: path })

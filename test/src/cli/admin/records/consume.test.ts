@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { startBroker } from '#src/index.js'
+import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { TransactionalProducer } from '../../../../support/transactional-producer.js'
 import { commandsFor, numbered } from '../run.js'
 
-const kafka = await startBroker()
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after })
 const { run, ok, fails } = commandsFor(kafka)
 
 test('positions and filters choose records within a batch', async () => {

@@ -1,12 +1,11 @@
 /** `consume` with a schema file as the reader's schema. */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { startBroker } from '#src/index.js'
+import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { testFolder } from '../folder.js'
 import { commandsFor } from '../run.js'
 
-const kafka = await startBroker({ registry: true })
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after }, { registry: true })
 const { file } = testFolder()
 const { ok, fails, json } = commandsFor(kafka)
 const REGISTRY = `--registry ${kafka.registryUrl}`

@@ -8,7 +8,8 @@ import { MissingRecords } from '#src/cli/admin/records/missing-records.js'
 import { startBroker } from '#src/index.js'
 import { Consumer } from '#src/kafka-client/consumer.js'
 import type { Transport } from '#src/kafka-client/transport.js'
-import { clientOf } from '../../../../support/clients/kafka-client.js'
+import { clientFor } from '../../../../support/clients/kafka-client.js'
+import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { testFolder } from '../folder.js'
 import { commandsFor } from '../run.js'
 
@@ -30,8 +31,7 @@ async function startDamaged(t: TestContext, damage: (directory: string) => void)
   await first.close()
   const directory = readdirSync(dataDirectory, { recursive: true }).find(name => String(name).endsWith('t-0'))
   damage(join(dataDirectory, String(directory)))
-  const kafka = await startBroker({ dataDirectory, options: { 'log.cleaner.enable': false } })
-  t.after(() => kafka.close())
+  const kafka = await startBrokerFor(t, { dataDirectory, options: { 'log.cleaner.enable': false } })
   const { run, ok } = commandsFor(kafka)
   const consume = async (flags = '') => {
     const { status, stdout, stderr } = await run(`consume t --json ${flags}`.trim())
@@ -73,8 +73,7 @@ test('a missing segment is named and read past, unless compaction or the user ex
 
 test('records that are deleted after earlier ones were read are missing', async t => {
   const { kafka, ok } = await startDamaged(t, () => {})
-  const client = await clientOf(kafka.bootstrapServers)
-  t.after(() => client.close())
+  const client = await clientFor(t, kafka.bootstrapServers)
   const read = async () => {
     const missing = new MissingRecords(client, () => {})
     const options = {

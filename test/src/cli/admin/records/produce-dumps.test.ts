@@ -1,16 +1,18 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { after, test } from 'node:test'
-import { startBroker } from '#src/index.js'
 import { PARTITIONER_NAMES } from '#src/kafka-client/partitioners.js'
+import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { commandsFor } from '../run.js'
 
 const DUMPS = 'test/src/cli/admin/records/dumps'
 const KEPT = { 'retention.ms': -1 }
-const kafka = await startBroker({
-  topics: { scratch: { partitions: 3, config: KEPT }, five: { partitions: 5, config: KEPT } },
-})
-after(() => kafka.close())
+const kafka = await startBrokerFor(
+  { after },
+  {
+    topics: { scratch: { partitions: 3, config: KEPT }, five: { partitions: 5, config: KEPT } },
+  },
+)
 const { run, ok, fails } = commandsFor(kafka)
 const parsed = (lines: string) =>
   lines

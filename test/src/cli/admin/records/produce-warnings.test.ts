@@ -1,29 +1,31 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { startBroker } from '#src/index.js'
+import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { testFolder } from '../folder.js'
 import { commandsFor, numbered } from '../run.js'
 
 const DAY_MS = 86_400_000
 const START = Date.now()
 const OLD = START - 10 * DAY_MS
-const kafka = await startBroker({
-  topics: {
-    week: 1,
-    untouched: 1,
-    streamed: 1,
-    renewed: 1,
-    wide: 3,
-    replayed: 3,
-    short: { config: { 'retention.ms': 1_800_000 } },
-    forever: { config: { 'retention.ms': -1, 'message.timestamp.after.max.ms': 9 * DAY_MS } },
-    table: { config: { 'cleanup.policy': 'compact', 'retention.bytes': 1 } },
-    both: { config: { 'cleanup.policy': 'compact,delete' } },
-    stamped: { config: { 'message.timestamp.type': 'LogAppendTime' } },
-    small: { partitions: 3, config: { 'retention.bytes': 1000, 'max.message.bytes': 2000 } },
+const kafka = await startBrokerFor(
+  { after },
+  {
+    topics: {
+      week: 1,
+      untouched: 1,
+      streamed: 1,
+      renewed: 1,
+      wide: 3,
+      replayed: 3,
+      short: { config: { 'retention.ms': 1_800_000 } },
+      forever: { config: { 'retention.ms': -1, 'message.timestamp.after.max.ms': 9 * DAY_MS } },
+      table: { config: { 'cleanup.policy': 'compact', 'retention.bytes': 1 } },
+      both: { config: { 'cleanup.policy': 'compact,delete' } },
+      stamped: { config: { 'message.timestamp.type': 'LogAppendTime' } },
+      small: { partitions: 3, config: { 'retention.bytes': 1000, 'max.message.bytes': 2000 } },
+    },
   },
-})
-after(() => kafka.close())
+)
 const { run, ok, fails } = commandsFor(kafka)
 const { file: testFile } = testFolder()
 const lines = (...records: object[]) => ({

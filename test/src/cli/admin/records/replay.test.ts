@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { startBroker } from '#src/index.js'
 import { groupOffsets } from '#src/kafka-client/admin/group-offsets.js'
 import { clientOf } from '../../../../support/clients/kafka-client.js'
+import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { commandsFor, numbered } from '../run.js'
 
-const kafka = await startBroker()
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after })
 const { run, ok, fails, json } = commandsFor(kafka)
 
 async function lettersIn(topic: string, input: string, flags = ''): Promise<void> {

@@ -4,12 +4,11 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { PassThrough } from 'node:stream'
 import { after, test } from 'node:test'
-import { startBroker } from '#src/index.js'
+import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { testFolder } from '../folder.js'
 import { commandsFor } from '../run.js'
 
-const kafka = await startBroker({ registry: true })
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after }, { registry: true })
 const url = kafka.registryUrl!
 const { ok, run, fails, json } = commandsFor(null, { OTTLA_REGISTRY: url })
 const { file } = testFolder()

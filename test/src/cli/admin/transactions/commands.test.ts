@@ -1,17 +1,16 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
-import { startBroker, startCluster } from '#src/index.js'
 import { judge, openTransactions } from '#src/kafka-client/admin/hanging-transactions.js'
 import { clientFor } from '../../../../support/clients/kafka-client.js'
 import { hangTransaction, UNVERIFIED } from '../../../../support/hanging-transaction.js'
+import { startBrokerFor, startClusterFor } from '../../../../support/system/started-nodes.js'
 import { readCommitted, TransactionalProducer } from '../../../../support/transactional-producer.js'
 import { eventually } from '../../../../support/wait.js'
 import { commandsFor } from '../run.js'
 import { CASES } from './cases.js'
 
-const kafka = await startBroker({ options: UNVERIFIED })
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after }, { options: UNVERIFIED })
 
 test('a cluster without transactions has none, and gets no topic for them', async () => {
   const { ok, fails, json } = commandsFor(kafka)
@@ -40,8 +39,7 @@ test('a transaction that ends between the looks at its partition and at its coor
 })
 
 test('a transaction whose id has expired is aborted', async context => {
-  const kafka = await startBroker({ options: UNVERIFIED, topics: ['old'], clock: 'virtual' })
-  context.after(() => kafka.close())
+  const kafka = await startBrokerFor(context, { options: UNVERIFIED, topics: ['old'], clock: 'virtual' })
   const { ok, json } = commandsFor(kafka)
   await hangTransaction(kafka.bootstrapServers, 'old', 'old')
   await kafka.clock.advance('8d')
@@ -53,8 +51,7 @@ test('a transaction whose id has expired is aborted', async context => {
 
 test('a transaction whose id the user may not describe does not seem to hang', async context => {
   const options = { 'authorizer.class.name': STANDARD_AUTHORIZER, 'allow.everyone.if.no.acl.found': 'true' }
-  const kafka = await startBroker({ options, topics: ['secret'] })
-  context.after(() => kafka.close())
+  const kafka = await startBrokerFor(context, { options, topics: ['secret'] })
   const { ok, fails, json } = commandsFor(kafka)
   const producer = new TransactionalProducer(() => kafka.brokers, 'team-a', 2)
   await producer.init()
@@ -67,8 +64,7 @@ test('a transaction whose id the user may not describe does not seem to hang', a
 
 test('a transaction whose coordinator is down does not seem to hang', async context => {
   const options = { 'transaction.state.log.replication.factor': '1', 'transaction.state.log.min.isr': '1' }
-  const kafka = await startCluster({ brokers: 3, options })
-  context.after(() => kafka.close())
+  const kafka = await startClusterFor(context, { brokers: 3, options })
   const { ok, fails, json } = commandsFor(kafka)
   await ok('topics create orders -p 1 -r 3')
   const producer = new TransactionalProducer(() => kafka.brokers, 'away', 2)

@@ -4,18 +4,16 @@ import { after, beforeEach, test } from 'node:test'
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { startBroker } from '#src/index.js'
 import { deleteAcls, findAcls, inWords } from '#src/kafka-client/admin/acls.js'
-import { clientOf } from '../../../../support/clients/kafka-client.js'
+import { clientFor } from '../../../../support/clients/kafka-client.js'
+import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { runScript } from './support.js'
 
 const kafka = await startBroker({
   options: { 'authorizer.class.name': STANDARD_AUTHORIZER, 'super.users': 'User:ANONYMOUS' },
 })
-const client = await clientOf(kafka.bootstrapServers)
+const client = await clientFor({ after }, kafka.bootstrapServers)
 beforeEach(() => deleteAcls(client, [{}]))
-after(() => {
-  client.close()
-  return kafka.close()
-})
+after(() => kafka.close())
 
 const acls = (line: string, typed?: string) =>
   runScript('acls', ['--bootstrap-server', kafka.bootstrapServers, ...line.split(' ')], typed)
@@ -118,8 +116,7 @@ test('--remove succeeds with a warning if nothing matches', async () => {
 
 test('a change that locks its author out gets a warning, and as a Deny it needs --force', async context => {
   const options = { 'authorizer.class.name': STANDARD_AUTHORIZER, 'allow.everyone.if.no.acl.found': 'true' }
-  const open = await startBroker({ options })
-  context.after(() => open.close())
+  const open = await startBrokerFor(context, { options })
   const run = (line: string) => runScript('acls', ['--bootstrap-server', open.bootstrapServers, ...line.split(' ')])
   const refused = await run('--add --deny-principal User:bo --cluster')
   assert.match(refused.stderr, /nothing was added: .*could no longer manage ACLs/)

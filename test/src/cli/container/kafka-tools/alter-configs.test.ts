@@ -7,10 +7,10 @@ import { renderProperties } from '#src/config/properties.js'
 import { startBroker } from '#src/index.js'
 import { clientLogin } from '../../../../support/network/sasl-nodes.js'
 import { scratchFolder } from '../../../../support/system/scratch-folder.js'
+import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { runScript } from './support.js'
 
-const kafka = await startBroker({ topics: { t: {} } })
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after }, { topics: { t: {} } })
 const folder = scratchFolder({ after })
 
 const configs = (line: string) =>

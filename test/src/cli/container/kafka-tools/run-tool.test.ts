@@ -11,17 +11,14 @@ import { quotaResource } from '#src/kafka-client/admin/quotas.js'
 import { setPassword } from '#src/kafka-client/admin/users.js'
 import { AclOperation, AclResourceType, PatternType, PermissionType } from '#src/metadata/acl/acl-codes.js'
 import { SCRAM_MECHANISMS } from '#src/metadata/scram-keys.js'
-import { clientOf } from '../../../../support/clients/kafka-client.js'
+import { clientFor } from '../../../../support/clients/kafka-client.js'
 
 const kafka = await startBroker({
   options: { 'authorizer.class.name': STANDARD_AUTHORIZER, 'super.users': 'User:ANONYMOUS' },
   topics: { orders: { partitions: 2, config: { 'retention.ms': '100000000' } } },
 })
-const client = await clientOf(kafka.bootstrapServers)
-after(() => {
-  client.close()
-  return kafka.close()
-})
+const client = await clientFor({ after }, kafka.bootstrapServers)
+after(() => kafka.close())
 
 /** Runs `kafka-LINE`, and returns what it prints. */
 async function outputOf(line: string, status = 0): Promise<string> {

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import { findLockOut } from '#src/kafka-client/admin/access/lock-out.js'
 import { findAcls } from '#src/kafka-client/admin/acls.js'
-import { clientOf } from '../../../../support/clients/kafka-client.js'
+import { clientFor } from '../../../../support/clients/kafka-client.js'
 
 test("if the broker does not name the caller, as in Kafka, any administrator's loss is a possible lock-out", async t => {
   const acls = [
@@ -11,8 +11,7 @@ test("if the broker does not name the caller, as in Kafka, any administrator's l
     { user: 'bob', allow: 'describe', cluster: true },
   ] as const
   await using kafka = await startBroker({ superUsers: ['ANONYMOUS'], acls })
-  const client = await clientOf(kafka.bootstrapServers)
-  t.after(() => client.close())
+  const client = await clientFor(t, kafka.bootstrapServers)
   const deleting = async (principal: string) => findLockOut(client, [], await findAcls(client, { principal }))
   assert.equal(await deleting('User:ann'), null)
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { startBroker } from '#src/index.js'
 import { avroRecord, type Json } from '../../../../support/registry/registry-api.js'
+import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { jsonOf } from '../../../../support/web-call.js'
 
 test('the ACLs of topics apply to their subjects', async context => {
-  const broker = await startBroker({
+  const broker = await startBrokerFor(context, {
     registry: true,
     users: Object.fromEntries(['root', 'producer', 'consumer', 'owner', 'nobody'].map(user => [user, 'password'])),
     superUsers: ['root'],
@@ -15,7 +15,6 @@ test('the ACLs of topics apply to their subjects', async context => {
       { user: 'owner', allow: 'all', topic: 'orders' },
     ],
   })
-  context.after(() => broker.close())
   async function send(status: number, user: string, line: string, body?: object): Promise<Json> {
     const [method = '', path] = line.split(' ')
     const response = await fetch(`${broker.registryUrl}${path}`, {

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { runInNewContext } from 'node:vm'
 import { Produce } from '#protocol/messages/produce.js'
-import { startBroker, startCluster } from '#src/index.js'
 import { PeerError } from '#src/peers/peer.js'
 import { createDataControls } from '#src/testing/controls/data/data-controls.js'
+import { startBrokerFor, startClusterFor } from '../../../../support/system/started-nodes.js'
 import { readCommitted } from '../../../../support/transactional-producer.js'
 import { numbered, ownNodes, PATIENT, valuesOf } from './own-nodes.js'
 
@@ -64,8 +64,7 @@ test('one invalid record writes nothing', async t => {
 })
 
 test('a large list and calls that overlap keep their order', async t => {
-  const kafka = await startBroker()
-  t.after(() => kafka.close())
+  const kafka = await startBrokerFor(t)
   const [many, single] = [numbered(150_000, 20), numbered(50)]
   await Promise.all([kafka.produce('t', many), ...single.map(value => kafka.produce('t', value))])
   assert.deepEqual(valuesOf(await kafka.records('t')), [...many, ...single])
@@ -103,8 +102,7 @@ test('writes and reads continue when the active controller is killed, and when t
     'broker.heartbeat.interval.ms': 200,
     'controller.quorum.fetch.timeout.ms': 600,
   }
-  const kafka = await startCluster({ topics: { t: 3 }, options })
-  t.after(() => kafka.close())
+  const kafka = await startClusterFor(t, { topics: { t: 3 }, options })
   const values = numbered(3000, 1000)
   const produce = (topic: string) =>
     kafka.produce(

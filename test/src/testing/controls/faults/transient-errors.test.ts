@@ -14,11 +14,11 @@ import { ZERO_UUID } from '#protocol/schema.js'
 import { type StartBrokerOptions, startBroker, startCluster } from '#src/index.js'
 import type { Peer } from '#src/peers/peer.js'
 import { RECENT_IDS_MAX } from '#src/testing/controls/faults/transient-errors.js'
+import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { connect, valuesOf } from './support.js'
 
 async function start(t: TestContext, options: StartBrokerOptions = {}) {
-  const kafka = await startBroker({ topics: ['a'], transientErrors: true, ...options })
-  t.after(() => kafka.close())
+  const kafka = await startBrokerFor(t, { topics: ['a'], transientErrors: true, ...options })
   return { kafka, peer: await connect(t, kafka) }
 }
 

@@ -10,6 +10,7 @@ import { applySeed, type SeedTimeouts } from '#src/testing/controls/seed/apply-s
 import { parseSeedFile } from '#src/testing/controls/seed/seed-file.js'
 import { askAddress } from '../../../../support/cluster-client.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
+import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { until } from '../../../../support/wait.js'
 import { numbered, type OwnNodes, ownNodes, PATIENT, valuesOf } from '../data/own-nodes.js'
 
@@ -154,8 +155,7 @@ test('a seed waits for the registry, but skips what needs it while the schemas t
 })
 
 test('the arguments topics and records fill a broker, and mistakes in them reject its start', async t => {
-  const kafka = await startBroker(CONTENT)
-  t.after(() => kafka.close())
+  const kafka = await startBrokerFor(t, CONTENT)
   assert.deepEqual(valuesOf(await kafka.records('t')), VALUES)
   await assert.rejects(
     startBroker({ records: CONTENT.records }),

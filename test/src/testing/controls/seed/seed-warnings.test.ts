@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import { applySeed } from '#src/testing/controls/seed/apply-seed.js'
 import { parseSeedFile } from '#src/testing/controls/seed/seed-file.js'
+import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { commandsFor } from '../../../cli/admin/run.js'
 import { ownNodes } from '../data/own-nodes.js'
 
@@ -44,11 +45,10 @@ test('an embedded broker refuses expiring records, unless the topic keeps them o
 
   const start = Date.now()
   const records = [{ value: 'a', partition: 7, timestamp: 5 }]
-  const kafka = await startBroker({
+  const kafka = await startBrokerFor(t, {
     topics: { old: { config: { 'retention.ms': -1 } } },
     records: { old, renewed: { newTimestamps: true, repartition: true, records } },
   })
-  t.after(() => kafka.close())
   const { partition, timestamp } = JSON.parse(await commandsFor(kafka).ok('consume renewed --json'))
   assert.deepEqual([partition, timestamp >= start], [0, true])
 })

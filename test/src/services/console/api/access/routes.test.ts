@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { startBroker } from '#src/index.js'
 import type { AclListing, ScramUser } from '#src/services/console/api/access/types.js'
 import { storeRawAcls } from '../../../../../support/clients/raw-acls.js'
+import { startBrokerFor } from '../../../../../support/system/started-nodes.js'
 import { callerOf, startGuarded } from '../callers.js'
 
 const { admin, guest, client } = await startGuarded([{ allow: 'read', topic: 'other' }])
@@ -153,8 +153,7 @@ test('each route needs a permission on the cluster', async () => {
 })
 
 test('a cluster without an authorizer says so', async context => {
-  const kafka = await startBroker({ console: true })
-  context.after(() => kafka.close())
+  const kafka = await startBrokerFor(context, { console: true })
   const anybody = callerOf(kafka.consoleUrl!)
   assert.deepEqual(await anybody.ok('access/acls'), { hasAuthorizer: false, acls: [] })
   await anybody.fails(400, /authorizer.class.name/, 'access/acls', { acls: [ACL] })

@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { startBroker } from '#src/index.js'
 import type { NextMessage } from '#src/services/console/api/groups/types.js'
+import { startBrokerFor } from '../../../../../support/system/started-nodes.js'
 import { TransactionalProducer } from '../../../../../support/transactional-producer.js'
 import { until } from '../../../../../support/wait.js'
 import { commandsFor } from '../../../../cli/admin/run.js'
 import { callerOf } from '../callers.js'
 
-const kafka = await startBroker({ console: true, clock: 'virtual' })
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after }, { console: true, clock: 'virtual' })
 const caller = callerOf(kafka.consoleUrl!)
 const next = async (topic: string, offset: number) => {
   const found = await caller.ok<NextMessage>(`groups/next-message?topic=${topic}&partition=0&offset=${offset}`)

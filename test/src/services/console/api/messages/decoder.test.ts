@@ -1,18 +1,20 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { startBroker } from '#src/index.js'
 import { SeededRandom, testSeed } from '../../../../../support/random.js'
+import { startBrokerFor } from '../../../../../support/system/started-nodes.js'
 import { callsTo } from './console-calls.js'
 
-const kafka = await startBroker({
-  console: true,
-  registry: true,
-  users: { root: 'root', bob: 'bob' },
-  superUsers: ['root'],
-  acls: [{ user: 'bob', allow: 'read', topic: 'copies' }],
-  topics: ['AVRO', 'JSON', 'PROTOBUF', 'secret', 'copies'],
-})
-after(() => kafka.close())
+const kafka = await startBrokerFor(
+  { after },
+  {
+    console: true,
+    registry: true,
+    users: { root: 'root', bob: 'bob' },
+    superUsers: ['root'],
+    acls: [{ user: 'bob', allow: 'read', topic: 'copies' }],
+    topics: ['AVRO', 'JSON', 'PROTOBUF', 'secret', 'copies'],
+  },
+)
 const { ok, fails, all, values } = await callsTo(kafka.consoleUrl!, 'root')
 
 const ORDER = '{"total":{"cents":9007199254740993}}'

@@ -4,13 +4,13 @@ import { startBroker } from '#src/index.js'
 import { MessageTasks } from '#src/services/console/api/messages/tasks.js'
 import type { ExportProgress, ExportRequest } from '#src/services/console/api/messages/types.js'
 import { clientFor } from '../../../../../support/clients/kafka-client.js'
+import { startBrokerFor } from '../../../../../support/system/started-nodes.js'
 import { TransactionalProducer } from '../../../../../support/transactional-producer.js'
 import { until } from '../../../../../support/wait.js'
 import { commandsFor } from '../../../../cli/admin/run.js'
 import { callsTo } from './console-calls.js'
 
-const kafka = await startBroker({ console: true, registry: true })
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after }, { console: true, registry: true })
 const calls = await callsTo(kafka.consoleUrl!)
 const { ok, fails } = calls
 

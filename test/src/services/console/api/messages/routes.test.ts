@@ -3,12 +3,12 @@ import { after, test } from 'node:test'
 import { compressionTypes } from '#protocol/records/compression/compression.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { SeededRandom, testSeed } from '../../../../../support/random.js'
+import { startBrokerFor } from '../../../../../support/system/started-nodes.js'
 import { TransactionalProducer } from '../../../../../support/transactional-producer.js'
 import { commandsFor } from '../../../../cli/admin/run.js'
 import { callsTo } from './console-calls.js'
 
-const kafka = await startBroker({ console: true })
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after }, { console: true })
 const { ok, fails, step, all, values } = await callsTo(kafka.consoleUrl!)
 const text = (content: string, format = 'text') => ({ format, text: content })
 const messageAt = (topic: string, offset: number) => `GET /message?topic=${topic}&partition=0&offset=${offset}`

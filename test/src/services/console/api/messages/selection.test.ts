@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { startBroker } from '#src/index.js'
 import type { ScanRequest } from '#src/services/console/api/messages/types.js'
+import { startBrokerFor } from '../../../../../support/system/started-nodes.js'
 import { callsTo } from './console-calls.js'
 
-const kafka = await startBroker({ console: true, registry: true, topics: { payments: 2, states: 3 } })
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after }, { console: true, registry: true, topics: { payments: 2, states: 3 } })
 const { ok, fails, step, all } = await callsTo(kafka.consoleUrl!)
 
 const fields = [

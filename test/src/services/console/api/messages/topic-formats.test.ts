@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import { registryClient } from '../../../../../compat/console/registry-client.js'
+import { startBrokerFor } from '../../../../../support/system/started-nodes.js'
 import { callsTo } from './console-calls.js'
 
-const kafka = await startBroker({ console: true, registry: true })
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after }, { console: true, registry: true })
 const { ok, fails } = await callsTo(kafka.consoleUrl!)
 const registry = registryClient(kafka.registryUrl!)
 const register = async (subject: string, schema: string, schemaType = 'AVRO'): Promise<number> =>

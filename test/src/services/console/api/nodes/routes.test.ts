@@ -1,17 +1,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { startCluster } from '#src/index.js'
 import type { ConfigListing } from '#src/services/console/api/configs/types.js'
 import type { GroupListing } from '#src/services/console/api/groups/types.js'
 import type { BrokerListing, MoveListing, MovePlan, Quorum } from '#src/services/console/api/nodes/types.js'
+import { startClusterFor } from '../../../../../support/system/started-nodes.js'
 import { eventually } from '../../../../../support/wait.js'
 import { callerOf, logIn, startGuarded } from '../callers.js'
 
 const guarded = await startGuarded([{ allow: 'describe', topic: 'jobs' }])
 
 test('the routes follow a cluster that loses a node, moves partitions, recovers, and loses its quorum', async context => {
-  const kafka = await startCluster({ brokers: 3, console: true })
-  context.after(() => kafka.close())
+  const kafka = await startClusterFor(context, { brokers: 3, console: true })
   await kafka.createTopics({
     jobs: { partitions: 3, replicationFactor: 3 },
     single: { partitions: 1, replicationFactor: 1 },
@@ -92,14 +91,13 @@ test('without a permission on the cluster, a user sees only the brokers', async 
 
 test('an election needs the permission Alter on the cluster', async context => {
   const password = 'secret'
-  const kafka = await startCluster({
+  const kafka = await startClusterFor(context, {
     brokers: 2,
     console: true,
     users: { admin: password, guest: password },
     superUsers: ['admin'],
     acls: [{ user: 'guest', allow: 'describe', topic: 'jobs' }],
   })
-  context.after(() => kafka.close())
   await kafka.createTopics({ jobs: { partitions: 1, replicationFactor: 2 } })
   const admin = await logIn(kafka.consoleUrl!, 'admin', password)
   const guest = await logIn(kafka.consoleUrl!, 'guest', password)

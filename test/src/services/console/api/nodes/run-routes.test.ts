@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { type TestContext, test } from 'node:test'
 import { loadClientSettings } from '#src/cli/connection/client-settings.js'
-import { startCluster } from '#src/index.js'
+import type { startCluster } from '#src/index.js'
 import { silentLogger } from '#src/runtime/logger.js'
 import type {
   BalanceRun,
@@ -14,6 +14,7 @@ import type {
   TaskPreview,
 } from '#src/services/console/api/nodes/types.js'
 import { CLIENT, startConsole } from '#src/services/console/server.js'
+import { startClusterFor } from '../../../../../support/system/started-nodes.js'
 import { eventually } from '../../../../../support/wait.js'
 import { commandsFor } from '../../../../cli/admin/run.js'
 import { callerOf, logIn } from '../callers.js'
@@ -75,8 +76,7 @@ async function consoleOf(context: TestContext, { bootstrapServers }: Cluster, is
 }
 
 test('a drain is previewed, cancelled, interrupted with its console and continued, and a balance takes it back', async context => {
-  const kafka = await startCluster({ brokers: 2 })
-  context.after(() => kafka.close())
+  const kafka = await startClusterFor(context, { brokers: 2 })
   await fill(kafka)
   const command = commandsFor(kafka)
   const throttles = async () => {
@@ -144,8 +144,7 @@ test('a drain is previewed, cancelled, interrupted with its console and continue
 })
 
 test('a run starts no move after its console has closed', async context => {
-  const kafka = await startCluster({ brokers: 2 })
-  context.after(() => kafka.close())
+  const kafka = await startClusterFor(context, { brokers: 2 })
   await fill(kafka)
   const { ok, json } = commandsFor(kafka)
   const closing = await consoleOf(context, kafka)
@@ -163,7 +162,7 @@ test('a run starts no move after its console has closed', async context => {
 
 test('a run needs permissions, and stops with the session that started it', async context => {
   const password = 'secret'
-  const kafka = await startCluster({
+  const kafka = await startClusterFor(context, {
     brokers: 2,
     console: true,
     users: { admin: password, guest: password, viewer: password, mover: password },
@@ -173,7 +172,6 @@ test('a run needs permissions, and stops with the session that started it', asyn
       { user: 'mover', allow: 'alter', cluster: true },
     ],
   })
-  context.after(() => kafka.close())
   await fill(kafka)
   const as = (user: string) => logIn(kafka.consoleUrl!, user, password)
   const [admin, guest, viewer, mover] = await Promise.all([as('admin'), as('guest'), as('viewer'), as('mover')])
@@ -197,8 +195,7 @@ test('a run needs permissions, and stops with the session that started it', asyn
 })
 
 test('the dialog for one topic spreads it over the chosen brokers, and keeps min.insync.replicas', async context => {
-  const kafka = await startCluster({ brokers: 3, console: true })
-  context.after(() => kafka.close())
+  const kafka = await startClusterFor(context, { brokers: 3, console: true })
   await kafka.createTopics({
     jobs: { partitions: 4, replicationFactor: 2, config: { 'min.insync.replicas': 2 } },
     single: { partitions: 6, replicationFactor: 1 },

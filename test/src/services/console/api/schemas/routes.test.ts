@@ -1,17 +1,19 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { startBroker } from '#src/index.js'
 import { check } from '#src/serde/registry/compatibility.js'
 import { listSubjects } from '#src/serde/registry/subjects.js'
+import { startBrokerFor } from '../../../../../support/system/started-nodes.js'
 import { callsTo } from '../messages/console-calls.js'
 
-const kafka = await startBroker({
-  console: true,
-  registry: true,
-  users: { root: 'root', bob: 'bob' },
-  superUsers: ['root'],
-})
-after(() => kafka.close())
+const kafka = await startBrokerFor(
+  { after },
+  {
+    console: true,
+    registry: true,
+    users: { root: 'root', bob: 'bob' },
+    superUsers: ['root'],
+  },
+)
 const { ok, fails } = await callsTo(kafka.consoleUrl!, 'root')
 
 const avro = (name: string, ...fields: object[]) => ({

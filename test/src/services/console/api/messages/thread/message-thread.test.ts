@@ -2,15 +2,12 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import { MessageThread } from '#src/services/console/api/messages/thread/message-thread.js'
-import { clientOf } from '../../../../../../support/clients/kafka-client.js'
+import { clientFor } from '../../../../../../support/clients/kafka-client.js'
 import { keepingLogger } from '../../../../../../support/quiet-logger.js'
 
 const kafka = await startBroker({ records: { words: ['one'] } })
-const client = await clientOf(kafka.brokers[0]!)
-after(() => {
-  client.close()
-  return kafka.close()
-})
+const client = await clientFor({ after }, kafka.brokers[0]!)
+after(() => kafka.close())
 const context = { client, registry: null, signal: new AbortController().signal, emit: async () => {} }
 const built = (path: string) => new URL(`../../../../../../../${path}`, import.meta.url)
 const scriptOf = (source: string) => new URL(`data:text/javascript,${encodeURIComponent(source)}`)
