@@ -1,7 +1,7 @@
 import { cpSync, mkdirSync, symlinkSync } from 'node:fs'
-import { connect } from 'node:net'
 import { join, resolve } from 'node:path'
 import { TestNode } from '../harness/node.js'
+import { isListening } from '../harness/ports.js'
 import { IO_MODES } from '../support/disks/io-modes.js'
 import { GUARDING_BUFFERS } from '../support/spawned-broker.js'
 import type { ProxyNetwork } from './proxy.js'
@@ -126,7 +126,7 @@ export class Node {
   async untilAnswers(): Promise<void> {
     const { host, port, proxy } = this.#options
     // The node needs the others before it is ready, so open the proxy first.
-    await this.process.program.until(() => listens(host, port + 1), START_MS_MAX)
+    await this.process.program.until(() => isListening(port + 1, host), START_MS_MAX)
     await proxy.open(this.id)
     await this.process.serving(START_MS_MAX)
     this.#isReady = true
@@ -154,16 +154,4 @@ export class Node {
     this.isFrozen = false
     this.process.thaw()
   }
-}
-
-function listens(host: string, port: number): Promise<boolean> {
-  return new Promise(resolve => {
-    const socket = connect({ host, port })
-    const end = (found: boolean) => {
-      socket.destroy()
-      resolve(found)
-    }
-    socket.once('connect', () => end(true))
-    socket.once('error', () => end(false))
-  })
 }

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto'
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
-import { createServer } from 'node:net'
+import { type AddressInfo, connect, createServer, type Server } from 'node:net'
 
 /**
  * The range from which tests take their ports. The system may assign higher ports at any time, to outgoing connections
@@ -37,6 +37,22 @@ export async function reservePort(port: number): Promise<Socket | null> {
     socket.close()
     return null
   }
+}
+
+/** Lets a server listen on a port of the loopback interface that the system chooses, and returns that port. */
+export async function listenLocally(server: Server): Promise<number> {
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  return (server.address() as AddressInfo).port
+}
+
+export function isListening(port: number, host = '127.0.0.1'): Promise<boolean> {
+  const socket = connect(port, host)
+  return once(socket, 'connect')
+    .then(
+      () => true,
+      () => false,
+    )
+    .finally(() => socket.destroy())
 }
 
 function canListen(port: number): Promise<boolean> {

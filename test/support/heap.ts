@@ -44,3 +44,9 @@ export function liveMemory(): NodeJS.MemoryUsage {
   globalThis.gc()
   return process.memoryUsage()
 }
+
+/** Returns the bytes that remain in the heap and in buffers. Works only in a `heapTest`. */
+export function heapBytes(): number {
+  const { heapUsed, external } = liveMemory()
+  return heapUsed + external
+}

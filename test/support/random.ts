@@ -49,6 +49,13 @@ export function testSeed(): number {
   return given === undefined ? Math.floor(Math.random() * 2 ** 31) : Number(given)
 }
 
+/** Returns a generator with the seed of `testSeed`, and prints the seed with the test's result. */
+export function randomFor(context: { diagnostic(text: string): void }): SeededRandom {
+  const seed = testSeed()
+  context.diagnostic(`SEED=${seed}`)
+  return new SeededRandom(seed)
+}
+
 /** Returns a damaged copy of `body`: truncated, with changed or added bytes, or replaced by random bytes. */
 export function damaged(random: SeededRandom, body: Buffer): Buffer {
   const choice = random.below(4)

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
-import { type AddressInfo, createServer } from 'node:net'
+import { createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
 import { encodeResponse } from '#protocol/frame.js'
@@ -8,6 +7,7 @@ import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { BrokerHeartbeat } from '#protocol/messages/broker-heartbeat.js'
 import { BrokerRegistration } from '#protocol/messages/broker-registration.js'
 import { DescribeLogDirs, type DescribeLogDirsResponse } from '#protocol/messages/describe-log-dirs.js'
+import { listenLocally } from '../../harness/ports.js'
 import { registration } from '../../src/controller/support.js'
 import { connectTo } from '../../support/cluster-client.js'
 
@@ -54,6 +54,5 @@ async function serve(hosted: Hosted): Promise<number> {
       socket.write(frame)
     })
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  return (server.address() as AddressInfo).port
+  return listenLocally(server)
 }

@@ -1,12 +1,12 @@
 /** Consumers whose dependency is an HTTP API. All are variants of services/http.mjs. */
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import { appendFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { createServer as createHttp2Server } from 'node:http2'
-import type { AddressInfo, Server } from 'node:net'
+import type { Server } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { listenLocally } from '../../harness/ports.js'
 import type { Project } from './project.js'
 
 interface StatusCase {
@@ -84,8 +84,7 @@ export const STATUS_CASES: readonly StatusCase[] = [
 
 export async function checkStatusCase(project: Project, one: StatusCase): Promise<string> {
   const api = createApi(join(project.folder, 'done.txt'), one)
-  await once(api.listen(0, '127.0.0.1'), 'listening')
-  const env = { API_URL: `http://127.0.0.1:${(api.address() as AddressInfo).port}` }
+  const env = { API_URL: `http://127.0.0.1:${await listenLocally(api)}` }
   const results = one.mayFilter ? ['--done-command', 'cat done.txt'] : ['--done', 'done.txt']
   const flags = [...results, '--dependency', 'API_URL', ...one.flags.split(' ')]
   const report = await project

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { join, resolve } from 'node:path'
+import { isListening } from '../../harness/ports.js'
 import type { Project } from '../../install/package.js'
 import { readComposeServices } from '../../support/system/compose-file.js'
 import { eventually } from '../../support/wait.js'
 import { followPage } from '../tutorials/follow.js'
-import { assertPortsAreFree, isListening, Terminal } from '../tutorials/terminal.js'
+import { assertPortsAreFree, Terminal } from '../tutorials/terminal.js'
 
 /**
  * Follows the Compose example with a plain process in place of its container. The process runs the command of the

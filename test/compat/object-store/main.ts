@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import { createServer, request } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { mapConcurrently } from '#src/base/concurrency.js'
 import { type BucketLocation, parseStoreUrl } from '#src/config/tiering/store-url.js'
 import type { ObjectStore } from '#src/object-store/object-store.js'
 import { openS3Store } from '#src/object-store/s3/s3-store.js'
 import { check, part, type SuiteContext } from '../../harness/checks.js'
 import { toggle, UsageError } from '../../harness/flags.js'
+import { listenLocally } from '../../harness/ports.js'
 import { defineSuite } from '../../harness/suite.js'
 import { startForwardProxy } from '../../support/network/forward-proxy.js'
 import { allOf, failsAs, keysIn, STORE_CONTRACT } from '../../support/stores/store-contract.js'
@@ -47,8 +46,7 @@ const CHECKS: Readonly<Record<string, (server: S3Server, store: ObjectStore) => 
         received.pipe(answer.writeHead(received.statusCode!, received.headers))
       }).end(body)
     })
-    await once(damaging.listen(0, '127.0.0.1'), 'listening')
-    const through = server.open(server.url('own', (damaging.address() as AddressInfo).port))
+    const through = server.open(server.url('own', await listenLocally(damaging)))
     try {
       await through.put('k', Buffer.from('whole'))
       assert.deepEqual([puts, String(await store.get('k', 9))], [2, 'whole'])

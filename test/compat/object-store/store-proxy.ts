@@ -1,7 +1,6 @@
-import { once } from 'node:events'
 import { Agent, createServer, request } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { pipeline } from 'node:stream'
+import { listenLocally } from '../../harness/ports.js'
 
 /** Stands on loopback between the clients of a store and its server. */
 export interface StoreProxy {
@@ -46,9 +45,8 @@ export async function startStoreProxy(serverPort: number, latencyMs = 0): Promis
     else if (proxy.latencyMs > 0) setTimeout(forward, proxy.latencyMs)
     else forward()
   })
-  await once(listener.listen(0, '127.0.0.1'), 'listening')
   const proxy: StoreProxy = {
-    port: (listener.address() as AddressInfo).port,
+    port: await listenLocally(listener),
     latencyMs,
     counts: {},
     onUpload() {},

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
-import { connect } from 'node:net'
 import { stripVTControlCharacters } from 'node:util'
+import { isListening } from '../../harness/ports.js'
 import { Program } from '../../harness/program.js'
 import { OFFLINE, type Project } from '../../install/package.js'
 
@@ -50,16 +49,6 @@ export class Terminal {
   async close(): Promise<void> {
     await this.#program.stop('SIGKILL')
   }
-}
-
-export async function isListening(port: number): Promise<boolean> {
-  const socket = connect(port, '127.0.0.1')
-  return once(socket, 'connect')
-    .then(
-      () => true,
-      () => false,
-    )
-    .finally(() => socket.destroy())
 }
 
 /** Fails if a port is in use, so that the commands of a page cannot reach somebody else's broker. */

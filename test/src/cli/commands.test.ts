@@ -2,18 +2,8 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import {
-  closeSync,
-  existsSync,
-  mkdtempSync,
-  openSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
+import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, realpathSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, type TestContext, test } from 'node:test'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
@@ -351,7 +341,7 @@ function isAlive(pid: number): boolean {
 test('a failed write to standard output is reported with exit status 1', {
   skip: !existsSync('/dev/full'),
 }, () => {
-  const directory = mkdtempSync(join(tmpdir(), 'ottla-test-'))
+  const directory = temporaryDirectory()
   const full = openSync('/dev/full', 'w')
   try {
     for (const args of [['random-uuid'], ['format', '--override', `log.dirs=${directory}`]]) {
@@ -364,7 +354,6 @@ test('a failed write to standard output is reported with exit status 1', {
     }
   } finally {
     closeSync(full)
-    rmSync(directory, { recursive: true, force: true })
   }
 })
 

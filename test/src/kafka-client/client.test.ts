@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
-import { type AddressInfo, createServer } from 'node:net'
+import { createServer } from 'node:net'
 import { after, test } from 'node:test'
+import { listenLocally } from '../../harness/ports.js'
 import { startBrokerFor } from '../../support/system/started-nodes.js'
 import { commandsFor } from '../cli/admin/run.js'
 
@@ -11,9 +11,8 @@ const { ok, fails, json } = commandsFor(kafka)
 test('a server that closes or is silent leads to status 3 and to the doctor, or to the next address', async context => {
   let isSilent = false
   const server = createServer(socket => (isSilent ? socket.on('error', () => {}).resume() : socket.destroy()))
-  await once(server.listen(0, '127.0.0.1'), 'listening')
   context.after(() => server.close())
-  const bootstrapServers = `127.0.0.1:${(server.address() as AddressInfo).port}`
+  const bootstrapServers = `127.0.0.1:${await listenLocally(server)}`
   const doctor = new RegExp(`run: ottla doctor ${bootstrapServers}\n$`)
   await commandsFor({ bootstrapServers }).fails('topics', 3, doctor)
   await commandsFor({ bootstrapServers: `${bootstrapServers},PLAINTEXT://${kafka.bootstrapServers}` }).ok('topics')

@@ -1,14 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setImmediate as settled } from 'node:timers/promises'
 import type { MetadataDelta } from '#src/metadata/delta.js'
 import type { CommittedBatch } from '#src/metadata/metadata-log.js'
 import { MetadataPublisher } from '#src/metadata/publisher.js'
 import type { MetadataRecord } from '#src/metadata/record.js'
 import { record } from './examples.js'
-
-async function settled(): Promise<void> {
-  await new Promise(resolve => setImmediate(resolve))
-}
 
 const fail = (error: Error): void => {
   throw error

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
+import { deferred } from '#storage/control-flow.js'
 import { PartitionLog } from '#storage/log/log.js'
 import { flip } from '../../storage/integrity/support.js'
 import { ALL, DamagedCluster } from './support.js'
@@ -169,8 +170,7 @@ test('a slow refetch that a purge overtakes does not start again, and keeps no d
   })
   // Let the refetch pause after offset 0, whose key is deleted next.
   const { prepare } = PartitionLog.prototype
-  let resume = () => {}
-  const paused = new Promise<void>(resolve => (resume = resolve))
+  const { promise: paused, resolve: resume } = deferred()
   const pausing = t.mock.method(PartitionLog.prototype, 'prepare', function (this: PartitionLog) {
     return this.topic === 't' && this.logEndOffset === 1 ? paused : prepare.call(this)
   })
@@ -195,8 +195,7 @@ test('a refetch that a purge has overtaken keeps no deleted key, although the no
     'replica.lag.time.max.ms': '3000',
   })
   const { prepare } = PartitionLog.prototype
-  let resume = () => {}
-  const paused = new Promise<void>(resolve => (resume = resolve))
+  const { promise: paused, resolve: resume } = deferred()
   const pausing = t.mock.method(PartitionLog.prototype, 'prepare', function (this: PartitionLog) {
     return this.topic === 't' && this.logEndOffset === 1 ? paused : prepare.call(this)
   })

@@ -5,6 +5,7 @@ import { DeleteTopics } from '#protocol/messages/delete-topics.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { MetadataScrubber } from '#src/raft/repair/metadata-scrubber.js'
 import { ReplicaRepair } from '#src/repair/replica-repair.js'
+import { deferred } from '#storage/control-flow.js'
 import { suspectOffset } from '#storage/integrity/checked-batches.js'
 import { DamageError } from '#storage/segment/damage.js'
 import { batchOf } from '../../storage/support.js'
@@ -113,8 +114,7 @@ test('records that no replica has are kept until an operator gives up exactly th
 
 test('a leader whose repair takes long is handed over, and rejoins the ISR afterwards', async t => {
   const c = await DamagedCluster.start(t)
-  let release = () => {}
-  const held = new Promise<void>(resolve => (release = resolve))
+  const { promise: held, resolve: release } = deferred()
   const repairs = c.repairer(2)
   const answer = repairs.answer.bind(repairs)
   repairs.answer = question => (question.action === 'read' ? held.then(() => answer(question)) : answer(question))

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setImmediate as settle } from 'node:timers/promises'
 import type { IoMode } from '#storage/directory-io.js'
 import { isDiskError } from '#storage/disk.js'
 import { LogError } from '#storage/log-error.js'
@@ -7,7 +8,7 @@ import { type Fault, SimDisk } from '../../support/disks/sim-disk.js'
 import { SeededRandom } from '../../support/random.js'
 import { checkLog } from '../check.js'
 import { faultStep, put, records, startMs } from '../support.js'
-import { type JournalRig, journalRig, settle } from './support.js'
+import { type JournalRig, journalRig } from './support.js'
 
 const PARTITIONS = [0, 1, 2]
 const CONFIG = { segmentBytes: 2500, retentionBytes: 3000 }

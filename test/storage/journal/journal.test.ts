@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setImmediate as settle } from 'node:timers/promises'
 import type { File } from '#storage/disk.js'
 import { BLOCK_BYTES } from '#storage/journal/frame.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { put, rig, startMs, values } from '../support.js'
-import { acknowledge, JOURNAL, journalRig, PART_BYTES, segmentPath, settle } from './support.js'
+import { acknowledge, JOURNAL, journalRig, PART_BYTES, segmentPath } from './support.js'
 
 function syncsSince(disk: SimDisk, start: number): string[] {
   return disk.trace.slice(start).filter(line => line.startsWith('sync'))

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setImmediate as settle } from 'node:timers/promises'
 import { stamp } from '#protocol/records/batch.js'
 import { formatPartitionMetadata } from '#storage/checkpoints/checkpoint.js'
 import { writeCleanShutdown } from '#storage/directory/clean-shutdown.js'
@@ -8,7 +9,7 @@ import { BLOCK_BYTES } from '#storage/journal/frame.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { open } from '../integrity/support.js'
 import { batchOf, startMs, values } from '../support.js'
-import { acknowledge, JOURNAL, type JournalRig, journalRig, segmentPath, settle } from './support.js'
+import { acknowledge, JOURNAL, type JournalRig, journalRig, segmentPath } from './support.js'
 
 const BATCH_BYTES = batchOf({ values: ['a'] }).length
 

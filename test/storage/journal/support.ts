@@ -46,8 +46,3 @@ export async function acknowledge(log: PartitionLog, ...values: string[]): Promi
 export function segmentPath(partition = 0, baseOffset = 0): string {
   return `/data/events-${partition}/${String(baseOffset).padStart(20, '0')}.log`
 }
-
-/** Lets all work end that needs only promises. */
-export function settle(): Promise<void> {
-  return new Promise(resolve => setImmediate(resolve))
-}

@@ -7,6 +7,7 @@ import { planRetention } from '#storage/log/retention.js'
 import { repairSnapshots } from '#storage/log/segment-copy.js'
 import { configOf, put, type Rig, restarted, rig, startMs, values } from '../support.js'
 import { tiered } from '../tiered-support.js'
+import { epochsOf } from './support.js'
 
 const epochsPath = '/data/events-0/leader-epoch-checkpoint'
 const hourMs = 3_600_000
@@ -32,11 +33,6 @@ async function halfRemote(): Promise<Rig> {
 }
 
 const bounds = (log: PartitionLog): number[] => [log.logStartOffset, log.localStartOffset, log.logEndOffset]
-const epochs = (log: PartitionLog): string =>
-  log
-    .epochEntries()
-    .map(entry => entry.join('@'))
-    .join(' ')
 
 test('local retention deletes only segments that are copied completely, and keeps the log start', async () => {
   const { log } = await filled(allLocal)
@@ -44,7 +40,7 @@ test('local retention deletes only segments that are copied completely, and keep
   log.noteUploaded(4)
   const deleted = log.deleteOldSegments(startMs, 8).map(({ baseOffset, reason }) => `${baseOffset} ${reason}`)
   assert.deepEqual(deleted, ['0 local.retention.bytes', '2 local.retention.bytes'])
-  assert.deepEqual([bounds(log), epochs(log)], [[0, 4, 8], '0@0 1@2 2@4 3@6'])
+  assert.deepEqual([bounds(log), epochsOf(log)], [[0, 4, 8], '0@0 1@2 2@4 3@6'])
   assert.deepEqual(values(log, 4), ['4', '5', '6', '7'])
   assert.throws(() => log.read(3, 100, 8, true), { code: 'OFFSET_OUT_OF_RANGE' })
 })
@@ -130,11 +126,11 @@ test('with copying disabled, local segments follow the total retention and move 
 test('loading does not raise the start, with or without a checkpoint', async () => {
   const now = await halfRemote()
   const killed = rig(allLocal, now.disk.killed())
-  assert.deepEqual([bounds(killed.log), epochs(killed.log)], [[0, 4, 8], '0@0 1@2 2@4 3@6'])
+  assert.deepEqual([bounds(killed.log), epochsOf(killed.log)], [[0, 4, 8], '0@0 1@2 2@4 3@6'])
   assert.equal(killed.log.highestRemoteOffset, -1)
   killed.log.advanceStart(3)
   const { log } = await restarted(killed, allLocal)
-  assert.deepEqual([bounds(log), epochs(log)], [[3, 4, 8], '1@3 2@4 3@6'])
+  assert.deepEqual([bounds(log), epochsOf(log)], [[3, 4, 8], '1@3 2@4 3@6'])
 })
 
 test('the start is in the checkpoint even if it is that of the first segment', async () => {
@@ -147,7 +143,7 @@ test('turning tiering off raises the start to the local one, which stays if it i
   const { log, directory, disk } = await halfRemote()
   await log.sync()
   log.updateConfig(configOf())
-  assert.deepEqual([bounds(log), epochs(log), log.highestRemoteOffset], [[4, 4, 8], '2@4 3@6', -1])
+  assert.deepEqual([bounds(log), epochsOf(log), log.highestRemoteOffset], [[4, 4, 8], '2@4 3@6', -1])
   await directory.checkpointLogStartOffsets()
   assert.deepEqual(bounds(rig(allLocal, disk.crashed(1)).log), [4, 4, 8])
 })
@@ -163,13 +159,13 @@ for (const content of ['garbage', '0\n0\n', null]) {
     if (content === null) old.disk.remove(epochsPath)
     else old.disk.replaceFile(epochsPath, Buffer.from(content))
     const { log, disk, restored } = rig(allLocal, old.disk)
-    assert.deepEqual([bounds(log), epochs(log), restored], [[0, 4, 8], '2@4 3@6', [epochsPath]])
+    assert.deepEqual([bounds(log), epochsOf(log), restored], [[0, 4, 8], '2@4 3@6', [epochsPath]])
     log.prependEpochs([
       [0, 0],
       [2, 3],
       [5, 4],
     ])
-    assert.equal(epochs(rig(allLocal, disk.crashed(1)).log), '0@0 2@3 3@6')
+    assert.equal(epochsOf(rig(allLocal, disk.crashed(1)).log), '0@0 2@3 3@6')
   })
 }
 
@@ -177,14 +173,14 @@ test('a truncation of the local part keeps the remote part, and lowers the highe
   const { log } = await halfRemote()
   log.noteUploaded(7)
   log.truncateTo(4)
-  assert.deepEqual([bounds(log), epochs(log), log.highestRemoteOffset], [[0, 4, 4], '0@0 1@2', 3])
+  assert.deepEqual([bounds(log), epochsOf(log), log.highestRemoteOffset], [[0, 4, 4], '0@0 1@2', 3])
 })
 
 test('a truncation into the remote part empties the log without raising its start', async () => {
   const { log } = await halfRemote()
   log.advanceStart(1)
   log.truncateTo(3)
-  assert.deepEqual([bounds(log), epochs(log), log.highestRemoteOffset], [[1, 1, 1], '', -1])
+  assert.deepEqual([bounds(log), epochsOf(log), log.highestRemoteOffset], [[1, 1, 1], '', -1])
 })
 
 test('epochs that were being synced do not replace those of a restart', async () => {
@@ -207,6 +203,6 @@ test('epochs that were written without a sync before the log was tiered are sync
     log.noteUploaded(3)
     log.deleteOldSegments(startMs, 6)
     disk.syncDirectory(log.directoryPath)
-    assert.equal(epochs(rig(allLocal, disk.crashed(seed)).log), '0@0 1@2 2@4')
+    assert.equal(epochsOf(rig(allLocal, disk.crashed(seed)).log), '0@0 1@2 2@4')
   }
 })

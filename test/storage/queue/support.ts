@@ -1,11 +1,7 @@
+import { setImmediate as settled } from 'node:timers/promises'
 import type { DirectoryIo } from '#storage/directory-io.js'
 import { QueuedIo } from '#storage/queue/queued-io.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
-
-/** Lets all promises settle that do not wait for a held operation. */
-function settled(): Promise<void> {
-  return new Promise(resolve => setImmediate(resolve))
-}
 
 /** Holds the operations of a disk's threads until a test lets them run. */
 export class HeldThreads {

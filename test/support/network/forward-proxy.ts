@@ -1,8 +1,9 @@
-import { EventEmitter, once } from 'node:events'
+import { EventEmitter } from 'node:events'
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http'
 import { createServer as createSecureServer } from 'node:https'
-import { type AddressInfo, connect } from 'node:net'
+import { connect } from 'node:net'
 import { type Duplex, pipeline } from 'node:stream'
+import { listenLocally } from '../../harness/ports.js'
 
 /** A proxy as HTTPS_PROXY names it. Whichever host a client asks for, it gets `serverPort` on loopback. */
 export async function startForwardProxy(serverPort: number, tls?: { readonly key: string; readonly cert: string }) {
@@ -31,9 +32,8 @@ export async function startForwardProxy(serverPort: number, tls?: { readonly key
     if (proxy.status !== null) socket.write(`HTTP/1.1 ${proxy.status} Answer\r\n\r\n`)
     if (proxy.status === 200) pipeline(socket, connect(server), socket, () => {})
   })
-  await once(listener.listen(0, '127.0.0.1'), 'listening')
   const proxy = {
-    address: `127.0.0.1:${(listener.address() as AddressInfo).port}`,
+    address: `127.0.0.1:${await listenLocally(listener)}`,
     /** The method, the target and the login of each request. */
     requests: [] as string[],
     /** Another status refuses all requests, and null leaves them without an answer. */

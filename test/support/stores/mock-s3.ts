@@ -1,9 +1,8 @@
 import { createHash } from 'node:crypto'
-import { once } from 'node:events'
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from 'node:http'
 import { createServer as createSecureServer } from 'node:https'
-import type { AddressInfo } from 'node:net'
 import { compareKeys } from '#src/object-store/keys.js'
+import { listenLocally } from '../../harness/ports.js'
 
 export interface MockRequest {
   readonly method: string
@@ -49,8 +48,7 @@ export class MockS3 {
     }
     const server = tls === undefined ? createServer(serve) : createSecureServer(tls, serve)
     server.on('connection', () => this.connections++)
-    await once(server.listen(0, '127.0.0.1'), 'listening')
-    this.endpoint = `${tls === undefined ? 'http' : 'https'}://127.0.0.1:${(server.address() as AddressInfo).port}`
+    this.endpoint = `${tls === undefined ? 'http' : 'https'}://127.0.0.1:${await listenLocally(server)}`
     this.close = () => server.close().closeAllConnections()
     return this
   }

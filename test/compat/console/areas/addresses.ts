@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import { createServer, request } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { listenLocally } from '../../../harness/ports.js'
 import type { ConsoleSuite } from '../suite.js'
 import type { Defer } from '../target.js'
 
@@ -39,7 +38,6 @@ async function startProxy(consoleUrl: string, defer: Defer): Promise<string> {
     })
     incoming.pipe(forwarded.on('error', () => outgoing.destroy()))
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
   defer(() => server.close().closeAllConnections())
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}${PREFIX}`
+  return `http://127.0.0.1:${await listenLocally(server)}${PREFIX}`
 }

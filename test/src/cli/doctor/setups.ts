@@ -14,6 +14,7 @@ import { parseAddress } from '#src/kafka-client/address.js'
 import type { ExaminedClient } from '#src/tools/doctor/client.js'
 import { examine } from '#src/tools/doctor/examine.js'
 import type { DoctorReport, Finding } from '#src/tools/doctor/finding.js'
+import { listenLocally } from '../../../harness/ports.js'
 import { placedTopic } from '../../../support/fixtures/new-topics.js'
 import { createTopicAt } from '../../../support/plain-requests.js'
 import { expectParses } from '../admin/dry-program.js'
@@ -57,8 +58,7 @@ export async function serve(context: TestContext, server: net.Server): Promise<s
     context.after(() => socket.destroy())
   })
   context.after(() => server.close())
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  return `127.0.0.1:${(server.address() as net.AddressInfo).port}`
+  return `127.0.0.1:${await listenLocally(server)}`
 }
 
 /** Forwards a port, like NAT. `allows` sees each piece that the client sends, and may discard it. */

@@ -4,13 +4,8 @@ import { GroupMachine } from '#src/coordinator/group/group-machine.js'
 import { decodeGroupRecord, groupRecord, offsetRecord } from '#src/coordinator/group/records.js'
 import { shareRecords } from '#src/coordinator/group/share/records.js'
 import { StateBudget } from '#src/coordinator/state-budget.js'
-import { heapTest, liveMemory } from '../../../support/heap.js'
+import { heapBytes, heapTest } from '../../../support/heap.js'
 import { emptyCluster } from './test-cluster.js'
-
-function heapBytes(): number {
-  const { heapUsed, external } = liveMemory()
-  return heapUsed + external
-}
 
 const TOPIC_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
 

@@ -5,12 +5,7 @@ import { partitionSet } from '#src/coordinator/transaction/partition-set.js'
 import { decodeTransactionRecord, transactionRecord } from '#src/coordinator/transaction/records.js'
 import { TransactionMachine } from '#src/coordinator/transaction/transaction-machine.js'
 import type { TransactionConfig } from '#src/coordinator/transaction/transaction-turn.js'
-import { heapTest, liveMemory } from '../../../support/heap.js'
-
-function heapBytes(): number {
-  const { heapUsed, external } = liveMemory()
-  return heapUsed + external
-}
+import { heapBytes, heapTest } from '../../../support/heap.js'
 
 /** Loads transactional ids whose transactions have partitions of several topics, as a coordinator does at start. */
 function load(ids: number, topics: number, partitions: number): readonly [TransactionMachine, number] {

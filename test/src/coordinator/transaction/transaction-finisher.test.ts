@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { SweepResponse, TransactionDecision } from '#src/coordinator/transaction/transaction-commands.js'
 import { TransactionFinisher } from '#src/coordinator/transaction/transaction-finisher.js'
+import { deferred } from '#storage/control-flow.js'
 import { heapTest, liveMemory } from '../../../support/heap.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { VirtualClock } from '../support.js'
@@ -13,13 +14,6 @@ const refuse = () => Promise.reject(new ApiError(ErrorCode.NOT_ENOUGH_REPLICAS))
 function decision(transactionalId: string, offset: number, topics = [{ name: 't', partitions: [0] }]) {
   const epochs = { producerEpoch: offset, coordinatorPartition: 0, coordinatorEpoch: 0, transactionVersion: 2 }
   return { offset, order: { transactionalId, producerId: 7, isCommit: true, topics, ...epochs } }
-}
-
-/** Returns a promise that the test settles. */
-function held<T>() {
-  let settle!: (value: T | Promise<T>) => void
-  const promise = new Promise<T>(resolve => (settle = resolve))
-  return { promise, settle }
 }
 
 /**
@@ -106,18 +100,18 @@ test('while markers are being written, only a later decision of the same id caus
 
 test('a slow sweep does not repeat the markers of a transaction that was completed meanwhile', async () => {
   const { finisher, shard, after, write } = await begin()
-  const sweep = held<SweepResponse>()
+  const sweep = deferred<SweepResponse>()
   shard.sweep = () => sweep.promise
   finisher.finish(decision('x', 5))
   assert.deepEqual(await after(10_000), ['markers 5', 'sweep at 10000'])
   await write(5)
-  sweep.settle(found(decision('x', 5), decision('y', 6)))
+  sweep.resolve(found(decision('x', 5), decision('y', 6)))
   assert.deepEqual(await after(), ['markers 6'])
 })
 
 test('waiting for a transaction ends when it is recorded as complete, or at the time limit', async () => {
   const { finisher, shard, after, write } = await begin()
-  const completion = held<null>()
+  const completion = deferred<null>()
   shard.complete = () => completion.promise
   finisher.finish(decision('x', 5))
   const waits = [finisher.waitFor('other', 1000), finisher.waitFor('x', 1000), finisher.waitFor('x', 2000)].map(watched)
@@ -127,7 +121,7 @@ test('waiting for a transaction ends when it is recorded as complete, or at the 
   assert.deepEqual(outcomes(), [true, 'pending', 'pending'])
   await after(1)
   assert.deepEqual(outcomes(), [true, false, 'pending'])
-  completion.settle(null)
+  completion.resolve(null)
   await after()
   assert.deepEqual(outcomes(), [true, false, true])
 })
@@ -216,14 +210,14 @@ test('an unexpected error while recording the end is thrown instead of retried',
 
 test('after close, nothing is sent, recorded or logged, and no timer is left', async () => {
   const { finisher, shard, logger, clock, after, write } = await begin()
-  const completion = held<null>()
+  const completion = deferred<null | Promise<null>>()
   shard.complete = () => completion.promise
   finisher.finish(decision('recording', 5, []))
   finisher.finish(decision('writing', 6))
   await after(1000)
   finisher.close()
   finisher.finish(decision('late', 7))
-  completion.settle(refuse())
+  completion.resolve(refuse())
   assert.deepEqual(await write(6), [])
   assert.deepEqual([logger.lines, clock.timerCount], [[], 0])
 })

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import { createServer as createHttpServer } from 'node:http'
-import { type AddressInfo, createServer, type Server } from 'node:net'
+import { createServer, type Server } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { after, test } from 'node:test'
@@ -9,6 +8,7 @@ import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { saslPorts } from '#src/kafka-client/dial-security.js'
 import { iamMechanism, signToken } from '#src/kafka-client/msk/login.js'
+import { listenLocally } from '../../../harness/ports.js'
 import { answerError } from '../../../support/stores/mock-s3.js'
 import { testFolder } from '../../cli/admin/folder.js'
 import { commandsFor, numbered } from '../../cli/admin/run.js'
@@ -21,9 +21,8 @@ const NOW_MS = 1_800_000_000_000
 const HOST = 'b-1.shop.abc123.c2.kafka.eu-west-1.amazonaws.com'
 
 async function listen(server: Server): Promise<string> {
-  await once(server.listen(0, '127.0.0.1'), 'listening')
   after(() => void server.close())
-  return `127.0.0.1:${(server.address() as AddressInfo).port}`
+  return `127.0.0.1:${await listenLocally(server)}`
 }
 
 let nowMs = NOW_MS

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { readCgroupCpuLimit, readCgroupMemoryLimit } from '#src/runtime/node/cgroup-limits.js'
+import { writeInto } from '../../../support/system/scratch-folder.js'
 
 const v1 = (top: string) => `40 36 0:36 ${top} /sys/fs/cgroup/memory rw,relatime - cgroup cgroup rw,memory`
 const v2 = (top: string, place = '') => `46 36 0:42 ${top} /sys/fs/cgroup${place} rw shared:9 - cgroup2 cgroup2 rw`
@@ -17,10 +18,7 @@ function readLimit(
   read = readCgroupMemoryLimit,
 ): number {
   const root = mkdtempSync(join(tmpdir(), 'ottla-cgroups-'))
-  const write = (path: string, content: string | number) => {
-    mkdirSync(dirname(join(root, path)), { recursive: true })
-    writeFileSync(join(root, path), `${content}\n`)
-  }
+  const write = (path: string, content: string | number) => writeInto(root, path, `${content}\n`)
   try {
     write('proc/self/cgroup', cgroup)
     write('proc/self/mountinfo', mountinfo)

@@ -5,6 +5,7 @@ import { networkInterfaces } from 'node:os'
 import { type TestContext, test } from 'node:test'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
 import { startHttpServer } from '#src/services/http/server.js'
+import { isListening } from '../../../harness/ports.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 
 const HOST = '127.0.0.1'
@@ -74,17 +75,7 @@ test('on Linux, the bind alone decides', async t => {
 
 const withIpv6 = { skip: !Object.values(networkInterfaces()).some(list => list?.some(one => one.address === '::1')) }
 
-function accepts(host: string, port: number): Promise<boolean> {
-  const socket = net.connect({ host, port })
-  return once(socket, 'connect')
-    .then(
-      () => true,
-      () => false,
-    )
-    .finally(() => socket.destroy())
-}
-
-const acceptsBoth = (port: number) => Promise.all([accepts(HOST, port), accepts('::1', port)])
+const acceptsBoth = (port: number) => Promise.all([isListening(port, HOST), isListening(port, '::1')])
 
 test('localhost is both loopback addresses with one port, until the listener is closed', withIpv6, async () => {
   const kafka = await createNodeNetwork().listen({ host: 'localhost', port: 0, backlog: 8 }, one => one.destroy())
@@ -117,7 +108,7 @@ test('a client of localhost counts as 127.0.0.1, but one of ::1 keeps its addres
 test('localhost does not share its port with a program on ::1', withIpv6, async t => {
   const { port } = await startOtherProgram(t, '::1')
   await assert.rejects(listen(port), /the address is in use/)
-  assert.equal(await accepts(HOST, port), false)
+  assert.equal(await isListening(port, HOST), false)
 })
 
 /** Makes the first binds to ::1 fail with these codes. */
@@ -142,5 +133,5 @@ test('localhost works on a machine without IPv6', async t => {
   failIpv6(t, 'EADDRNOTAVAIL')
   const listener = await createNodeNetwork().listen({ host: 'localhost', port: 0, backlog: 8 }, one => one.destroy())
   t.after(() => listener.close())
-  assert.equal(await accepts(HOST, listener.port), true)
+  assert.equal(await isListening(listener.port, HOST), true)
 })

@@ -4,6 +4,7 @@ import net from 'node:net'
 import { test } from 'node:test'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
 import type { Connection, Listener, Network } from '#src/runtime/ports.js'
+import { deferred } from '#storage/control-flow.js'
 import { loadLinuxCalls } from '#storage/system/node-linux-calls.js'
 import { Recorder } from './recorder.js'
 
@@ -15,10 +16,7 @@ interface Ends {
 }
 
 async function accepted(network: Network): Promise<Ends> {
-  let accept: (connection: Connection) => void = () => {}
-  const arrived = new Promise<Connection>(resolve => {
-    accept = resolve
-  })
+  const { promise: arrived, resolve: accept } = deferred<Connection>()
   const listener = await network.listen({ host: '127.0.0.1', port: 0, backlog: 10 }, connection => accept(connection))
   const client = net.connect({ port: listener.port, host: '127.0.0.1', noDelay: true })
   const server = await arrived

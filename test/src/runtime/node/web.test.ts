@@ -1,18 +1,16 @@
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
 import { createServer as createSecureServer } from 'node:https'
-import type { AddressInfo } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { createNodeWeb } from '#src/runtime/node/web.js'
 import type { WebRequest } from '#src/runtime/ports.js'
 import { CertificateAuthority } from '#src/security/tls/certificate-authority.js'
 import { clientTlsSettings } from '#src/security/tls/client-settings.js'
+import { listenLocally } from '../../../harness/ports.js'
 
 async function serve(t: TestContext, server: Server, scheme = 'http') {
-  await once(server.listen(0, '127.0.0.1'), 'listening')
   t.after(() => server.close().closeAllConnections())
-  const url = new URL(`${scheme}://127.0.0.1:${(server.address() as AddressInfo).port}`)
+  const url = new URL(`${scheme}://127.0.0.1:${await listenLocally(server)}`)
   const limits = { connectTimeoutMs: 30_000, readTimeoutMs: 30_000, bytesMax: 100 }
   const usual = { url, headers: {}, body: null, tls: null, signal: new AbortController().signal, ...limits }
   return (more: Partial<WebRequest> = {}) => createNodeWeb().request({ ...usual, ...more })

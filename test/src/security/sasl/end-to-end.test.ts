@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { pbkdf2Sync } from 'node:crypto'
-import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -23,7 +21,7 @@ import { OAuthClass } from '#src/security/sasl/classes.js'
 import type { ClientMechanism } from '#src/security/sasl/mechanism.js'
 import { plainClient } from '#src/security/sasl/plain.js'
 import { scramClient } from '#src/security/sasl/scram/client.js'
-import { freePort } from '../../../harness/ports.js'
+import { freePort, listenLocally } from '../../../harness/ports.js'
 import { peerFor } from '../../../support/cluster-client.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { spawnBroker } from '../../../support/spawned-broker.js'
@@ -161,9 +159,8 @@ test('nodes of the bundled package log in with signed tokens from a provider', a
     const isNode = headers.authorization === `Basic ${btoa('node:hunter2')}`
     response.end(JSON.stringify(isNode ? { access_token: tokenOf('node') } : { keys: [key.jwk] }))
   })
-  await once(provider.listen(0, '127.0.0.1'), 'listening')
   t.after(() => provider.close())
-  const url = `http://127.0.0.1:${(provider.address() as AddressInfo).port}`
+  const url = `http://127.0.0.1:${await listenLocally(provider)}`
   const bundle: { startCluster: typeof startCluster } = await import(
     pathToFileURL(resolve('dist/bundle/index.js')).href
   )

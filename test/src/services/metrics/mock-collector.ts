@@ -1,7 +1,7 @@
 import { EventEmitter, once } from 'node:events'
 import { createServer, type IncomingMessage } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { buffer } from 'node:stream/consumers'
+import { listenLocally } from '../../../harness/ports.js'
 
 /** An OpenTelemetry collector on loopback. With status 0, it does not respond. */
 export async function startMockCollector() {
@@ -11,9 +11,8 @@ export async function startMockCollector() {
     if (collector.status !== 0) response.writeHead(collector.status).end()
     if (body !== null) exports.emit('export', request, body)
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
   const collector = {
-    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    url: `http://127.0.0.1:${await listenLocally(server)}`,
     status: 200,
     next: () => once(exports, 'export', { signal: AbortSignal.timeout(30_000) }) as Promise<[IncomingMessage, Buffer]>,
     close: () => server.close().closeAllConnections(),

@@ -9,7 +9,7 @@ import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { REQUESTS_PER_SECOND, TIMELINE_ENTRIES_MAX } from '#src/services/trace/client-timeline.js'
 import { Timelines, WATCH_MS, WATCHED_CLIENTS_MAX } from '#src/services/trace/timelines.js'
-import { SeededRandom, testSeed } from '../../../support/random.js'
+import { randomFor } from '../../../support/random.js'
 import { startVirtualNode } from '../../../support/virtual-node.js'
 import { until } from '../../../support/wait.js'
 
@@ -120,9 +120,7 @@ test('a busy client is sampled, and only the latest entries and the first names 
 })
 
 test('damaged requests do not end the recording', async t => {
-  const seed = testSeed()
-  t.diagnostic(`SEED=${seed}`)
-  const random = new SeededRandom(seed)
+  const random = randomFor(t)
   const { ask, client, clock, connect, read } = await watched(t)
   await ask(client, ApiVersions, 0, {})
   for (let round = 0; round < 300; round++) {

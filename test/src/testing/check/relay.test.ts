@@ -2,12 +2,13 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { Agent, createServer as createHttpServer, type IncomingMessage, type RequestOptions, request } from 'node:http'
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { connect, createServer, type Socket } from 'node:net'
 import { buffer, text } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
 import { Place } from '#src/base/place.js'
 import { parseDependency } from '#src/testing/check/dependency-address.js'
 import { Relay } from '#src/testing/check/relay.js'
+import { listenLocally } from '../../../harness/ports.js'
 import { until } from '../../../support/wait.js'
 
 const FOREVER = { holdMs: 1e6 }
@@ -21,8 +22,7 @@ async function start(t: TestContext) {
       .on('error', () => {})
       .pipe(socket)
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  const ECHO = `127.0.0.1:${(server.address() as AddressInfo).port}`
+  const ECHO = `127.0.0.1:${await listenLocally(server)}`
   const relay = new Relay(parseDependency('ECHO', { ECHO }, new Place([])), () => {})
   await relay.listen()
   t.after(() => {
@@ -93,8 +93,7 @@ async function startHttp(t: TestContext, url = (port: number) => `http://127.0.0
     received.push(await text(incoming))
     response.writeHead(Number(incoming.url!.slice(1))).end()
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  const API = url((server.address() as AddressInfo).port)
+  const API = url(await listenLocally(server))
   const relay = new Relay(parseDependency('API', { API }, new Place([])), (status, start) => {
     errors.push({ status, body: start.split('\r\n\r\n')[1] })
   })

@@ -113,12 +113,3 @@ export function intercept(client: Client, around: (api: string, send: () => Prom
   }
   return client
 }
-
-/** An event that a test waits for. */
-export function gate() {
-  let open = () => {}
-  const opened = new Promise<void>(resolve => {
-    open = resolve
-  })
-  return { open, opened }
-}

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { startBroker } from '#src/index.js'
+import { scratchFolder } from '../../../../support/system/scratch-folder.js'
 import { commandsFor } from '../run.js'
 
 const V1 = { type: 'record', name: 'P', fields: [{ name: 'a', type: 'string' }] }
@@ -29,8 +29,7 @@ test('without the name of its cluster, an id is refused if the subject lacks it'
 })
 
 test("a record that a reader's schema has decoded can be imported in another cluster", async t => {
-  const folder = mkdtempSync(join(tmpdir(), 'ottla-reader-'))
-  t.after(() => rmSync(folder, { recursive: true }))
+  const folder = scratchFolder(t)
   const file = join(folder, 'v2.avsc')
   writeFileSync(file, JSON.stringify(V2))
   const input = await source.ok(`consume pay -n 1 --json --value-schema ${file} --registry ${one.registryUrl}`)

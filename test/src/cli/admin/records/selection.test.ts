@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { after, test } from 'node:test'
@@ -10,6 +9,7 @@ import { startBroker } from '#src/index.js'
 import { loadFormat } from '#src/serde/formats/format.js'
 import { framed } from '#src/serde/framing.js'
 import { numberBytes } from '#src/serde/numbers.js'
+import { listenLocally } from '../../../../harness/ports.js'
 import { scratchFolder } from '../../../../support/system/scratch-folder.js'
 import { commandsFor } from '../run.js'
 
@@ -25,8 +25,7 @@ const proxy = createServer(async (request, response) => {
     status === 200 ? await fetch(kafka.registryUrl + request.url!) : Response.json({ message: 'not now' }, { status })
   response.writeHead(answer.status).end(await answer.text())
 })
-await new Promise<void>(resolve => proxy.listen(0, '127.0.0.1', resolve))
-const REGISTRY = `--registry http://127.0.0.1:${(proxy.address() as AddressInfo).port}`
+const REGISTRY = `--registry http://127.0.0.1:${await listenLocally(proxy)}`
 after(() => {
   proxy.close()
   proxy.closeAllConnections()

@@ -4,7 +4,7 @@ import { consumerRecords } from '#src/coordinator/group/consumer/records.js'
 import { storeResolution } from '#src/coordinator/group/consumer/regex.js'
 import { listPartitions } from '#src/coordinator/group/heartbeats.js'
 import type { GroupRecord } from '#src/coordinator/group/records.js'
-import { SeededRandom, testSeed } from '../../../../support/random.js'
+import { randomFor, type SeededRandom } from '../../../../support/random.js'
 import { ALL, protocolsOf, TestShard } from './support.js'
 
 /** The replicated state of a consumer group with its indexes. Checks that no partition has two owners. */
@@ -88,9 +88,7 @@ function assertSettles(shard: TestShard): void {
 }
 
 test('after every batch, the log and its compacted forms load as the same group, which settles', t => {
-  const seed = testSeed()
-  t.diagnostic(`seed ${seed}`)
-  const random = new SeededRandom(seed)
+  const random = randomFor(t)
   for (let round = 0; round < 12; round++) {
     const options = { 'group.consumer.assignment.interval.ms': random.pick([0, 1000]) }
     const [live, loaded] = [new TestShard(options), new TestShard(options)]

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
-import { SeededRandom, testSeed } from '../../../../support/random.js'
+import { deferred } from '#storage/control-flow.js'
+import { randomFor } from '../../../../support/random.js'
 import { compacted, ShareWorld, type StoredStates } from './support.js'
 
 const failPartition1: ShareWorld['intercept'] = ({ partition }) =>
@@ -10,10 +11,7 @@ const succeed = () => ErrorCode.NONE
 
 /** Holds changes of share state back until the returned function is called. */
 function hold(world: ShareWorld): () => Promise<void> {
-  let release = (_: ErrorCode) => {}
-  const held = new Promise<ErrorCode>(resolve => {
-    release = resolve
-  })
+  const { promise: held, resolve: release } = deferred<ErrorCode>()
   world.intercept = () => held
   return () => {
     release(ErrorCode.NONE)
@@ -274,9 +272,7 @@ test('after a crash at any write, with or without compaction, the group works an
 })
 
 test('in a random history, assigned partitions have state, and the compacted log gives the same group', async t => {
-  const seed = testSeed()
-  t.diagnostic(`seed ${seed}`)
-  const random = new SeededRandom(seed)
+  const random = randomFor(t)
   const world = new ShareWorld()
   world.intercept = () => (random.below(8) === 0 ? ErrorCode.COORDINATOR_NOT_AVAILABLE : ErrorCode.NONE)
   const member = () => random.pick(['a', 'b', 'c'])

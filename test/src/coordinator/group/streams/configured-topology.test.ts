@@ -4,7 +4,7 @@ import { type ApiError, ErrorCode } from '#protocol/errors.js'
 import { configureTopology } from '#src/coordinator/group/streams/configured-topology.js'
 import { SUBTOPOLOGIES_MAX } from '#src/coordinator/group/streams/request.js'
 import { indexTopology, inputsOf, type Subtopology } from '#src/coordinator/group/streams/topology.js'
-import { SeededRandom, testSeed } from '../../../../support/random.js'
+import { randomFor } from '../../../../support/random.js'
 import { internal, joined, joining, randomSubtopologies, subtopology } from '../../../../support/streams-topologies.js'
 import { StreamsShard } from './streams-shard.js'
 
@@ -43,9 +43,7 @@ test('the longest chain of subtopologies works; more subtopologies or too many t
 })
 
 test('a random topology is refused, or has a task and a changelog partition for each input partition', t => {
-  const seed = testSeed()
-  t.diagnostic(`SEED=${seed}`)
-  const random = new SeededRandom(seed)
+  const random = randomFor(t)
   let checked = 0
   for (let round = 0; round < 1000; round++) {
     let result: ReturnType<typeof configure>

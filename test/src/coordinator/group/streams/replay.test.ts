@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { ApiError } from '#protocol/errors.js'
 import type { GroupRecord } from '#src/coordinator/group/records.js'
 import { forEachTask } from '#src/coordinator/group/streams/tasks.js'
-import { SeededRandom, testSeed } from '../../../../support/random.js'
+import { randomFor, type SeededRandom } from '../../../../support/random.js'
 import { StreamsShard, streamsCluster } from './streams-shard.js'
 
 function act(shard: StreamsShard, random: SeededRandom): void {
@@ -69,9 +69,7 @@ function assertGoesOn(shard: StreamsShard): void {
 }
 
 test('after each batch, the whole and the compacted log give the same group, which settles and expires', t => {
-  const seed = testSeed()
-  t.diagnostic(`SEED=${seed}`)
-  const random = new SeededRandom(seed)
+  const random = randomFor(t)
   for (let round = 0; round < 4; round++) {
     const shard = new StreamsShard(streamsCluster({ 'num.standby.replicas': 1 }))
     for (let step = 0; step < 80; step++) {

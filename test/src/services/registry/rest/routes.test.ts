@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { StoreError } from '#src/services/registry/store/log.js'
-import { SeededRandom, testSeed } from '../../../../support/random.js'
+import { randomFor, type SeededRandom } from '../../../../support/random.js'
 import { avroRecord, RegistryApi, schemaRecord } from '../../../../support/registry/registry-api.js'
 
 test('a context in the path applies to subjects, ids, lists and settings', async () => {
@@ -47,9 +47,7 @@ function damaged(random: SeededRandom, value: unknown): unknown {
 }
 
 test('random requests cause no internal error, and an id never stands for two schemas', async context => {
-  const seed = testSeed()
-  context.diagnostic(`seed ${seed}`)
-  const random = new SeededRandom(seed)
+  const random = randomFor(context)
   const api = new RegistryApi()
   const subject = () => random.pick(['a', 'a', 'b', 'b', ':.x:a', ':.:a', ':.x:', ':*:a', ':.::.x:a', '__proto__'])
   const tags = [{ schemaEntity: { entityPath: 'R.a', entityType: 'sr_field' }, tags: ['PII'] }]

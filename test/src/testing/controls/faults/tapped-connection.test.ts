@@ -8,7 +8,7 @@ import { Metadata } from '#protocol/messages/metadata.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { startBroker } from '#src/index.js'
 import { kafkaTimingProfile } from '../../../../support/kafka-timing.js'
-import { SeededRandom, testSeed } from '../../../../support/random.js'
+import { randomFor } from '../../../../support/random.js'
 import { until } from '../../../../support/wait.js'
 import { connect, fetchFrom, fetchRequest, produce, produceRequest, SECURED, valuesOf } from './support.js'
 
@@ -110,9 +110,7 @@ test('reset removes faults, and a delayed request does not reach the next test',
 })
 
 test('damaged requests harm neither faults nor the trace', async t => {
-  const seed = testSeed()
-  t.diagnostic(`seed ${seed}`)
-  const random = new SeededRandom(seed)
+  const random = randomFor(t)
   await using kafka = await startBroker({ topics: { a: 2 } })
   const fault = kafka.fault({ partition: 1, error: 'NOT_LEADER_OR_FOLLOWER' })
   const header = { version: 12, correlationId: 0, clientId: 'x' }
