@@ -210,14 +210,14 @@ test('an unexpected error while recording the end is thrown instead of retried',
 
 test('after close, nothing is sent, recorded or logged, and no timer is left', async () => {
   const { finisher, shard, logger, clock, after, write } = await begin()
-  const completion = deferred<null | Promise<null>>()
+  const completion = deferred<null>()
   shard.complete = () => completion.promise
   finisher.finish(decision('recording', 5, []))
   finisher.finish(decision('writing', 6))
   await after(1000)
   finisher.close()
   finisher.finish(decision('late', 7))
-  completion.resolve(refuse())
+  refuse().catch(completion.reject)
   assert.deepEqual(await write(6), [])
   assert.deepEqual([logger.lines, clock.timerCount], [[], 0])
 })
