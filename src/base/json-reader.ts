@@ -24,6 +24,14 @@ const EXPONENT = /[eE][+-]?\d+/y
 const STRING_PART = /(?:[ !#-[\]-\uffff]+|\\["\\/bfnrt]|\\u[\da-fA-F]{4}){1,1000}/y
 /** Up to this many plain characters, a loop is faster than a regular expression. */
 const SHORT_STRING_LENGTH_MAX = 64
+/** What people and other languages write, as it begins at the place of a mistake. */
+const HABITS = [
+  [/\/[/*]|#/y, 'comments'],
+  [/[\]}](?<=,\s*.)/y, 'comma after the last item'],
+  [/NaN|-?Infinity/y, 'NaN or Infinity outside quotes'],
+  [/'/y, 'single quotes'],
+  [/```/y, 'Markdown fence'],
+] as const
 
 /** A value whose numbers have the type `N`. A repeated name keeps its first position and its last value. */
 export type JsonTree<N> = null | boolean | string | N | JsonTree<N>[] | Map<string, JsonTree<N>>
@@ -220,8 +228,10 @@ export class JsonReader<N> {
   }
 
   #expected(what: string): undefined {
-    const isInComment = this.#rules.comments && this.#text[this.at] === '/'
-    return this.#fail('syntax', `expected ${isInComment ? 'a closed comment' : what}`)
+    const text = this.#text
+    if (this.#rules.comments && text[this.at] === '/') return this.#fail('syntax', 'expected a closed comment')
+    const habit = HABITS.find(([pattern]) => skip(pattern, text, this.at) > this.at)
+    return this.#fail('syntax', habit ? `expected ${what} (JSON allows no ${habit[1]})` : `expected ${what}`)
   }
 
   #fail(kind: typeof this.kind, problem: string): undefined {

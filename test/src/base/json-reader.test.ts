@@ -22,3 +22,18 @@ test('comments are skipped only on request, however many there are', () => {
   assert.deepEqual(new JsonReader(text, { ...RULES, comments: true }).read(), [1, 3])
   assert.equal(new JsonReader(text, RULES).read(), undefined)
 })
+
+test('a problem names what other languages allow', () => {
+  for (const [text, problem] of [
+    ['// note\n1', 'expected a value (JSON allows no comments)'],
+    ['{"a":1,\n}', 'expected a name in double quotes (JSON allows no comma after the last item)'],
+    ['[-Infinity]', 'expected a value (JSON allows no NaN or Infinity outside quotes)'],
+    ["{'a':1}", 'expected a name in double quotes (JSON allows no single quotes)'],
+    ['```json', 'expected a value (JSON allows no Markdown fence)'],
+    ['[007]', 'expected a number without leading zeros'],
+    ['{"a":}', 'expected a value'],
+  ] as const) {
+    const reader = new JsonReader(text, RULES)
+    assert.deepEqual([reader.read(), reader.problem], [undefined, problem])
+  }
+})

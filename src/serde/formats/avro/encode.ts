@@ -208,9 +208,10 @@ class AvroEncoder {
     }
     if (count !== undefined && fits(count, kind === 'int' ? 32 : 64)) return wire.long(count)
     const limit = kind === 'int' ? 2n ** 31n : 2n ** 63n
+    const form = value instanceof JsonNumber && !value.isInteger ? ', without a point or an exponent' : ''
     const problem =
       time === undefined
-        ? `expected ${kind === 'int' ? 'an int' : 'a long'}, a whole number from ${-limit} to ${limit - 1n}`
+        ? `expected ${kind === 'int' ? 'an int' : 'a long'}, a whole number from ${-limit} to ${limit - 1n}${form}`
         : count === undefined
           ? expectedTime(time)
           : 'the time is outside of the range of its type'

@@ -150,6 +150,7 @@ test('numbers and booleans may be text, unless digits may have been lost or may 
   for (const text of ['1.23457E+18', '1.000', '1,000', '0x10', '', '9223372036854775808']) {
     refused(() => shown('long', `"${text}"`), /expected a long, a whole number from -9223372036854775808 to/)
   }
+  refused(() => shown('int', '12.0'), /without a point/)
   refused(() => shown('int', '"2147483648"'), /expected an int/)
   refused(() => shown('double', '"1,5"'), /expected a number/)
   refused(() => shown('float', '"16777217"'), /would round/)
