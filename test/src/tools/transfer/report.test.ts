@@ -12,7 +12,7 @@ test('a report has each sentence once, and at most 100 of them', () => {
       report.problem('task-failing', `${at % count}.`, { remedy: 'Wait.' })
       report.note(`${at % count}.`)
     }
-    return [report.problems.length, report.problems.at(-1)!.text, report.problems.at(-1)!.kind, report.notes.at(-1)]
+    return [report.problems.length, textsOf(report.problems).at(-1), report.problems.at(-1)!.kind, report.notes.at(-1)]
   }
   assert.deepEqual(fill(100), [100, '99. Wait.', 'task-failing', '99.'])
   assert.deepEqual(fill(101), [101, 'There are 1 more.', 'other', 'There are 1 more.'])
