@@ -1,4 +1,4 @@
-/** Converts between a manifest as any version has stored it, and the current form. No other file knows old manifests. */
+/** Converts between a manifest as any version has stored it, and the current form. */
 
 import { type Problem, textOf } from '../../transfer/report.js'
 import type { BackupManifest } from './manifest.js'

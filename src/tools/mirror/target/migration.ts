@@ -1,4 +1,4 @@
-/** Converts between a state change as any version has stored it, and the current form. No other file knows old state. */
+/** Converts between a state change as any version has stored it, and the current form. */
 
 import { type Problem, textOf } from '../../transfer/report.js'
 import type { Promotion } from '../types.js'
