@@ -19,7 +19,7 @@ import type { DamagedReplicas, HandOver } from './hand-over.js'
 import { type HealthEffect, PeerHealth, type PeerSample, type Standing, type Traffic } from './peer-health.js'
 
 export interface DismissalRound {
-  /** Whether other brokers have certainly taken over. Otherwise this may still be the place that keeps acks=0 records. */
+  /** Whether other brokers have certainly taken over. Otherwise producers with acks=0 stay, to keep their records. */
   readonly isDeposed: boolean
   /** The internal topics in which this broker leads a partition that can move, and its coordinator with it. */
   readonly coordinatorTopics: readonly string[]

@@ -107,7 +107,7 @@ export function canSpareReplica(otherMembers: number, minInsyncReplicas: number)
   return otherMembers >= Math.max(2, minInsyncReplicas)
 }
 
-/** Kafka's timeouts for a broker that does not respond. Whoever changes one has said how long such a broker may take. */
+/** Kafka's timeouts for a broker that does not respond. Whoever changes one has said how long it may take. */
 export const KAFKA_TIMEOUTS = ['broker.session.timeout.ms', 'replica.lag.time.max.ms'] as const
 
 /** Returns how long a broker may hold up others before it counts as sick, or Infinity if none ever does. */
