@@ -429,7 +429,8 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
   {
     name: 'a promotion keeps quiet about lost records of a repartition topic',
     breaks: 'pipelines continue',
-    seed: 1064,
+    episode: 'purge',
+    seed: 1,
     edits: [{ file: 'src/tools/mirror/source/source-log.js', find: 'Math.min(offset, cutOffset)', put: '0' }],
   },
   {

@@ -9,6 +9,7 @@ import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { WriteTxnMarkers } from '#protocol/messages/write-txn-markers.js'
 import { mirrorTopicOf } from '#src/kafka-client/admin/mirror-marks.js'
 import { Failure } from '#src/kafka-client/failure.js'
+import { nameOf } from '#src/kafka-client/partitions.js'
 import type { SeededRandom } from '../../support/random.js'
 import { Violation } from '../checkers/history.js'
 import { SimMover } from '../client/mover.js'
@@ -65,7 +66,7 @@ export class MirrorOperator {
       await drills.run()
     }
     if (world.mirrorPlan.trial !== null) await runTrial(world)
-    await this.#prepareEnding()
+    await (world.mirrorPlan.losesPurgedRecords ? this.#losePurgedRecords() : this.#prepareEnding())
     await this.#promote()
     this.#faults.heal()
     await this.#temptOldCommands()
@@ -235,6 +236,40 @@ export class MirrorOperator {
     await source.rush()
     await this.#world.waitAtMost(2000, () => !source.isBusy)
     events.written = written
+  }
+
+  /**
+   * A checkpoint includes records of the repartition topic that the pipeline has not read yet. The target loses them in
+   * a power failure, and the source purges them. The next mirror skips them, and the source dies before that mirror can
+   * take a checkpoint. So the pipeline will need records that neither cluster has.
+   */
+  async #losePurgedRecords(): Promise<void> {
+    const world = this.#world
+    const source = this.#source
+    const mirrors = this.#mirrors
+    const { cluster, activity } = source
+    const log = cluster.topic('app-repartition')!.logs[0]!
+    await this.#recover()
+    source.stopClients()
+    for (let count = 0; count < 4; count++) activity.workload.produce(log)
+    await this.#recover()
+
+    mirrors.isSupervised = false
+    for (const mirror of mirrors.active) mirror.kill()
+    const node = world.target.nodes[0]!
+    node.powerOff()
+    node.powerOn()
+    node.start()
+    await this.#faults.repair()
+    const { end } = log
+    while (log.start.value < end) activity.workload.step()
+
+    // An offline partition holds up the checkpoints.
+    cluster.faults.takeOffline(cluster.topic('table')!.logs[0]!, LIVENESS_MS)
+    mirrors.start()
+    const hasSkipped = () => mirrors.status!.partitions.some(one => nameOf(one) === log.name && one.endOffset > end)
+    await world.waitAtMost(3000, hasSkipped)
+    source.die()
   }
 
   /** Repeats the command until it succeeds. The first attempts may be killed or frozen. */

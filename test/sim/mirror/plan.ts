@@ -67,6 +67,7 @@ export const EPISODES = {
   checkpoint: { ...CALM, ending: 'source dies at a checkpoint', mishaps: ['killed'] },
   power: { nodes: 1, isFlushed: false, faults: ['power'], ending: 'planned', mishaps: ['frozen'] },
   blackout: { nodes: 1, isFlushed: false, faults: ['power'], ending: 'source dies', mishaps: ['frozen'] },
+  purge: { nodes: 1, isFlushed: false, faults: ['power'], ending: 'source dies', mishaps: ['frozen'] },
   elections: { nodes: 3, faults: [], mishaps: ['leader cut off'] },
 } satisfies Record<string, Choices>
 
@@ -82,6 +83,8 @@ export interface MirrorPlan {
   readonly trial: { readonly groupOffsets: 'source' | 'target' | undefined } | null
   readonly target: Plan
   readonly ending: (typeof ENDINGS)[number]
+  /** Whether the run ends when both clusters have lost records of the repartition topic. */
+  readonly losesPurgedRecords: boolean
   /** Whether the target compacts within seconds. */
   readonly compacts: boolean
   /** Whether the operator deletes stopped copies, so that the mirror copies them anew. */
@@ -105,6 +108,7 @@ export function drawMirrorPlan(seed: number, episode?: Episode): MirrorPlan {
     trial: drawTrial(seed, episode),
     mishaps: choices.mishaps ?? MISHAPS,
     ending: choices.ending ?? random.pick(ENDINGS),
+    losesPurgedRecords: episode === 'purge',
     copiesAnew: random.below(3) === 0,
     pastSteps: random.pick([1, 40, 150]),
     excluded: random.pick([[], ['archive'], ['archive', 'jobs'], ['archive', 'jobs', 'scratch']]),
