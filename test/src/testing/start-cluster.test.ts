@@ -167,12 +167,14 @@ test('if all nodes stop at once, all complete their controlled shutdown', async 
 
 test('after controlled shutdown a node serves no clients, but still votes', async () => {
   await using cluster = await startCluster()
-  const [leaving, other] = cluster.nodes
-  await create(other!, 't')
+  await create(cluster.nodes[0]!, 't')
+  // Only the active controller describes the quorum, and on a busy machine that may be any node.
+  const leaving = nodeOf(cluster, cluster.activeControllerId)
+  const [other] = othersThan(cluster, leaving.nodeId)
   // The first part of closing a cluster.
   await (leaving as unknown as { leave(): Promise<void> }).leave()
-  await assert.rejects(describe(leaving!, 't'), /ECONNREFUSED/)
-  assert.deepEqual((await quorumOf(leaving!.bootstrapControllers)).voters, [1, 2, 3])
+  await assert.rejects(describe(leaving, 't'), /ECONNREFUSED/)
+  assert.deepEqual((await quorumOf(leaving.bootstrapControllers)).voters, [1, 2, 3])
   await until(
     () => describe(other!, 't'),
     found => found.brokers.length === 2,
