@@ -33,7 +33,7 @@ export function readSchemaId(bytes: Uint8Array): SchemaId | null {
  * common kinds of binary data that begin with a zero byte: numbers, lengths and times.
  */
 export function guessSchemaId(record: RecordBytes & { readonly timestamp: number }, part: Part): SchemaId | null {
-  const header = record.headers.findLast(({ key }) => key === ID_HEADERS[part])?.value
+  const header = headerOf(record, part)
   if (header) return readSchemaId(header)
   const bytes = record[part]
   const id = bytes?.[0] === 0 && !mayBeLong(bytes) ? readSchemaId(bytes) : null
@@ -43,6 +43,12 @@ export function guessSchemaId(record: RecordBytes & { readonly timestamp: number
   return isLength || isTime ? null : id
 }
 
+export function headerOf({ headers }: RecordBytes, part: Part): Uint8Array | undefined {
+  if (headers.length === 0) return undefined
+  return headers.findLast(({ key }) => key === ID_HEADERS[part])?.value ?? undefined
+}
+
+/** Whether the bytes have the size of a long or double, which is easily mistaken for a payload with a schema id. */
 export function mayBeLong(bytes: Uint8Array): boolean {
   return bytes.length === 8
 }

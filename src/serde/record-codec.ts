@@ -1,7 +1,8 @@
 import { HttpError } from '../base/http.js'
+import { entryOf } from '../base/lists.js'
 import { FormatError, isSchemaType, type ParsedSchema, unlessInvalid } from './formats/format.js'
 import type { Value } from './formats/values.js'
-import { framed, ID_HEADERS, prefixBytesOf, readSchemaId, type SchemaId } from './framing.js'
+import { framed, headerOf, mayBeLong, prefixBytesOf, readSchemaId, type SchemaId } from './framing.js'
 import { bufferOf, cut, plainBytes, plainContent, plainText, plainValue, Undecodable } from './plain.js'
 import { OwnSchemaIds } from './registry/own-schema-ids.js'
 import { NO_REGISTRY } from './registry/registry-calls.js'
@@ -12,8 +13,6 @@ import type { Content, ContentInput, Decoding, Part, RecordBytes } from './types
 /** The largest key or value that is decoded with a schema. This bounds the time and memory for one record. */
 export const PARSED_BYTES_MAX = 4 * 1024 * 1024
 const REASON_LENGTH_MAX = 400
-/** The size of a serialized long or double. Such values are easily mistaken for a payload with a schema id. */
-const NUMBER_BYTES = 8
 /**
  * After this many unknown schema ids, only ids from the topic's own subjects are looked up. Otherwise arbitrary binary
  * data could cause one lookup per record.
@@ -240,16 +239,11 @@ export class RecordCodec {
   /** Looks up the schema for writing. The result is cached, so all records of an import use the same version. */
   #writer({ subject: given, schemaId }: ContentInput, part: Part) {
     const subject = given ?? this.subjectOf(part)
-    const name = `${schemaId}/${subject}`
-    let writer = this.#writers.get(name)
-    if (writer === undefined) {
-      writer =
-        schemaId === undefined
-          ? this.#lookup.latest(subject)
-          : this.#lookup.byId(schemaId, subject).then(schema => ({ id: schemaId, schema }))
-      this.#writers.set(name, writer)
-    }
-    return writer
+    return entryOf(this.#writers, `${schemaId}/${subject}`, () =>
+      schemaId === undefined
+        ? this.#lookup.latest(subject)
+        : this.#lookup.byId(schemaId, subject).then(schema => ({ id: schemaId, schema })),
+    )
   }
 
   #load(record: RecordBytes, part: Part): Promise<void> | undefined {
@@ -273,7 +267,7 @@ export class RecordCodec {
   /** Whether the bytes could be a plain long or double that only happens to start like a schema id prefix. */
   #mayBeNumber(record: RecordBytes, part: Part): boolean {
     if (this.#choices[part].schema !== undefined) return false
-    return record[part]!.length === NUMBER_BYTES && this.decodingOf(part) === 'auto' && !headerOf(record, part)
+    return mayBeLong(record[part]!) && this.decodingOf(part) === 'auto' && !headerOf(record, part)
   }
 
   #idOf(record: RecordBytes, part: Part): SchemaId | null {
@@ -305,7 +299,7 @@ export class RecordCodec {
     if (this.#mayBeNumber(record, part) && !own.ids.has(id as number))
       return own.failure && `Schema ${id}: ${own.failure}`
     const header = headerOf(record, part)
-    const found = this.#schemas[part].get(id) ?? this.#lookup.failure?.message ?? this.#whyNotLookedUp(part)
+    const found = this.#loaded(id, part)
     if (typeof found === 'string') return `Schema ${id}: ${found}`
     if (bytes.length > PARSED_BYTES_MAX) return `Schema ${id}: more than ${PARSED_BYTES_MAX} bytes are not decoded.`
     try {
@@ -316,8 +310,11 @@ export class RecordCodec {
     }
   }
 
-  #whyNotLookedUp(part: Part): string {
-    return this.#unknownIds[part] < UNKNOWN_IDS_MAX ? 'it was not looked up' : "the topic's subjects do not have it"
+  /** Returns the schema that `load` has found for an id, or the reason why there is none. */
+  #loaded(id: SchemaId, part: Part): ParsedSchema | string {
+    const reason =
+      this.#unknownIds[part] < UNKNOWN_IDS_MAX ? 'it was not looked up' : "the topic's subjects do not have it"
+    return this.#schemas[part].get(id) ?? this.#lookup.failure?.message ?? reason
   }
 
   #withFile<T>(schema: ParsedSchema, record: RecordBytes, part: Part, use: (reading: Payload) => T): T | string {
@@ -350,7 +347,7 @@ export class RecordCodec {
 
   /** Converts a payload of the schema with this id to one of the reader's schema. Throws FormatError. */
   #resolve(reader: ParsedSchema, id: SchemaId, payload: Uint8Array, part: Part): Uint8Array {
-    const writer = this.#schemas[part].get(id) ?? this.#lookup.failure?.message ?? this.#whyNotLookedUp(part)
+    const writer = this.#loaded(id, part)
     if (typeof writer !== 'string') {
       if (writer.type !== reader.type) throw new FormatError(`it is ${writer.type}, but the file is ${reader.type}`)
       return reader.resolve?.(writer, payload, this.#choices[part].message) ?? payload
@@ -369,11 +366,6 @@ export class RecordCodec {
 /** Converts decoded content to the input for `encode`. */
 export function toInput({ format, text, schemaId, message }: Content): ContentInput {
   return isSchemaType(format) ? { format: 'schema', text, schemaId, message } : { format, text }
-}
-
-function headerOf({ headers }: RecordBytes, part: Part): Uint8Array | undefined {
-  if (headers.length === 0) return undefined
-  return headers.findLast(({ key }) => key === ID_HEADERS[part])?.value ?? undefined
 }
 
 function reasonOf(error: unknown): string {

@@ -10,7 +10,7 @@ import { avroFieldType } from './field-type.js'
 import { AvroLayout } from './layout.js'
 import { type AvroSchema, parseAvro } from './parse.js'
 import { printAvro } from './print.js'
-import { AvroResolver } from './resolve.js'
+import { resolveAvro } from './resolve.js'
 import { avroTemplate } from './template.js'
 import type { AvroType, RecordType } from './types.js'
 
@@ -30,7 +30,6 @@ function parse(source: string, options: ParseOptions = {}): ParsedAvro {
     if (!selections.has(fields)) selections.set(fields, selectFields(layout, fields))
     return selections.get(fields)
   }
-  let resolver: AvroResolver | undefined
   return {
     type: 'AVRO',
     root,
@@ -49,10 +48,7 @@ function parse(source: string, options: ParseOptions = {}): ParsedAvro {
       writer.type === 'AVRO' ? avroIncompatibilities(root, (writer as ParsedAvro).root, roles) : [DIFFERENT_TYPE],
     decode: payload => ({ json: decodeAvro(layout, payload, JSON_OUTPUT) }),
     read: (payload, fields) => decodeAvro(layout, payload, VALUE_OUTPUT, fields && select(fields)),
-    resolve(writer, payload) {
-      resolver ??= new AvroResolver(layout)
-      return resolver.resolve((writer as ParsedAvro).layout, payload)
-    },
+    resolve: (writer, payload) => resolveAvro(layout, (writer as ParsedAvro).layout, payload),
     encode: json => encodeAvro(layout, json),
     allowedTexts: path => avroAllowedTexts(layout, path),
     fieldType: path => avroFieldType(layout, path),

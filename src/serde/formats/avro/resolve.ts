@@ -15,45 +15,34 @@ import { WireReader, WireWriter } from './wire.js'
 
 /** Moving this many bytes costs one step of the budget. */
 const BYTES_PER_STEP = 1024
+/** The output buffer. All payloads can share it, because a conversion is synchronous. */
+const output = new WireWriter()
 
-/** Converts payloads to one reader's schema. */
-export class AvroResolver {
-  readonly #reader: AvroLayout
-  readonly #output = new WireWriter()
-
-  constructor(reader: AvroLayout) {
-    this.#reader = reader
-  }
-
-  resolve(writer: AvroLayout, payload: Uint8Array): Uint8Array {
-    const output = this.#output
-    try {
-      // Confluent's serializers write a value of the schema "bytes" without its length.
-      if (writer.kind === 'bytes') output.bytes(payload)
-      const input = new WireReader(writer.kind === 'bytes' ? output.take(0) : payload)
-      new Conversion(input, output).value(this.#reader, writer, '')
-      if (input.at < input.bytes.length) input.fail('more bytes follow the value')
-      const result = new WireReader(output.take(0))
-      if (this.#reader.kind === 'bytes') result.int()
-      return result.bytes.subarray(result.at)
-    } finally {
-      output.clear()
-    }
+export function resolveAvro(reader: AvroLayout, writer: AvroLayout, payload: Uint8Array): Uint8Array {
+  try {
+    // Confluent's serializers write a value of the schema "bytes" without its length.
+    if (writer.kind === 'bytes') output.bytes(payload)
+    const input = new WireReader(writer.kind === 'bytes' ? output.take(0) : payload)
+    new Conversion(input).value(reader, writer, '')
+    if (input.at < input.bytes.length) input.fail('more bytes follow the value')
+    const result = new WireReader(output.take(0))
+    if (reader.kind === 'bytes') result.int()
+    return result.bytes.subarray(result.at)
+  } finally {
+    output.clear()
   }
 }
 
 class Conversion {
   readonly #input: WireReader
-  readonly #output: WireWriter
   readonly #budget = new Budget('The payload')
 
-  constructor(input: WireReader, output: WireWriter) {
+  constructor(input: WireReader) {
     this.#input = input
-    this.#output = output
   }
 
   value(reader: AvroLayout, writer: AvroLayout, path: string): undefined {
-    const [input, output] = [this.#input, this.#output]
+    const input = this.#input
     this.#budget.spend()
     if (writer.kind === 'union') {
       const branch = writer.members[input.int()] ?? input.fail('the union has no such branch')
@@ -95,7 +84,7 @@ class Conversion {
     let index = members.findIndex(member => member.name === name)
     if (index < 0) index = members.findIndex(({ layout }) => matches(layout, writer))
     if (index < 0) throw mismatch(path, `the union has no branch for ${nameOf(writer)}`)
-    this.#output.int(index)
+    output.int(index)
     return this.value(members[index]!.layout, writer, path)
   }
 
@@ -103,12 +92,11 @@ class Conversion {
     const symbol = writer.symbols[this.#input.int()] ?? this.#input.fail(`${writer.fullName} has no such symbol`)
     const index = reader.indexes.get(symbol) ?? reader.indexes.get(reader.default ?? symbol)
     if (index === undefined) throw mismatch(path, `${reader.fullName} has neither the symbol ${symbol} nor a default`)
-    return this.#output.int(index)
+    return output.int(index)
   }
 
   /** Converts the fields in the writer's order, and then writes them in the reader's. */
   #record(reader: AvroLayout, writer: AvroLayout, path: string): undefined {
-    const output = this.#output
     const { fields } = reader.type as RecordType
     const written = (writer.type as RecordType).fields
     const targets = new Map<string, AvroMember>()
@@ -141,11 +129,11 @@ class Conversion {
     if (value === undefined) throw mismatch(path, 'the record lacks this field, which has no default')
     const bytes = encodeDefault(layout, value, this.#budget)
     if (bytes === undefined) throw mismatch(path, 'the default does not fit the type of the field')
-    return layout.kind === 'bytes' ? this.#output.bytes(bytes) : this.#output.fixed(bytes)
+    return layout.kind === 'bytes' ? output.bytes(bytes) : output.fixed(bytes)
   }
 
   #collection(reader: AvroLayout, writer: AvroLayout, path: string): undefined {
-    const [input, output] = [this.#input, this.#output]
+    const input = this.#input
     for (let count = input.int(); count !== 0; count = input.int()) {
       // A negative count is followed by the block's size in bytes, which the conversion may change.
       if (count < 0) input.int()

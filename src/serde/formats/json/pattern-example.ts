@@ -1,4 +1,5 @@
 /** Generates text that matches a `pattern`, such as "AAA" for `^[A-Z]{3}$`. For `a|b`, it picks `a`. */
+import { valueOr } from '#storage/control-flow.js'
 import type { Budget } from '../budget.js'
 
 const TOKEN =
@@ -45,10 +46,6 @@ export function patternExample(pattern: string, lengthMin: number, budget: Budge
 function characterFor(token: string): string {
   if (/^([$^]|\\[bBAzZ])$/.test(token)) return ''
   if (!/^[.[\\]/.test(token)) return token
-  try {
-    const matcher = new RegExp(`^${token}$`, token.includes('\\p{') ? 'u' : '')
-    return CANDIDATES.find(character => matcher.test(character)) ?? ''
-  } catch {
-    return ''
-  }
+  const matcher = valueOr(() => new RegExp(`^${token}$`, token.includes('\\p{') ? 'u' : ''), null)
+  return CANDIDATES.find(character => matcher?.test(character)) ?? ''
 }

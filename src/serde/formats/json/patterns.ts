@@ -1,6 +1,7 @@
 /** Regular expressions in schemas. By default they run in re2js, which does not backtrack. */
 
 import { RE2JS } from 're2js'
+import { valueOr } from '#storage/control-flow.js'
 import { estimateProgramSize } from '../../../base/regex-size.js'
 import type { Budget } from '../budget.js'
 import { FormatError } from '../format.js'
@@ -21,12 +22,7 @@ export function checkPattern(pattern: string, path: string): void {
 }
 
 function isRegExp(pattern: string, flags = ''): boolean {
-  try {
-    new RegExp(pattern, flags)
-    return true
-  } catch {
-    return false
-  }
+  return valueOr(() => new RegExp(pattern, flags), null) !== null
 }
 
 /** Compiles and caches the regular expressions for one operation, such as a compatibility check. */
@@ -48,7 +44,8 @@ export class Patterns {
       // Spend first: brief work must leave the event loop before it compiles a large pattern.
       const size = estimateProgramSize(pattern)
       if (size <= PROGRAM_SIZE_MAX) this.#budget.spend(size)
-      const compiled = size <= PROGRAM_SIZE_MAX ? compile(pattern) : undefined
+      const compiled =
+        size <= PROGRAM_SIZE_MAX ? valueOr(() => RE2JS.compile(RE2JS.translateRegExp(pattern)), undefined) : undefined
       this.largestProgram = Math.max(this.largestProgram, compiled?.programSize() ?? 0)
       this.#compiled.set(pattern, compiled)
     }
@@ -72,13 +69,5 @@ export class Patterns {
     if (!this.canRun(pattern))
       throw new FormatError(`The pattern ${pattern} is outside the RE2 syntax and cannot be evaluated`)
     return this.#compiled.get(pattern)!.test(text)
-  }
-}
-
-function compile(pattern: string): RE2JS | undefined {
-  try {
-    return RE2JS.compile(RE2JS.translateRegExp(pattern))
-  } catch {
-    return undefined
   }
 }
