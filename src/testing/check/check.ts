@@ -5,7 +5,7 @@ import { type CheckPlan, planOf } from './check-plan.js'
 import { type CheckTarget, Inapplicable, Missed, NotShown } from './check-target.js'
 import type { CheckOptions, CheckReport, CheckScenario } from './check-types.js'
 import { runWithoutFaults } from './first-run.js'
-import { Judge } from './judge.js'
+import { noteUntried, onStall, reportSkippedAtStart, settle } from './judge.js'
 import { type Outcome, reportOf } from './report.js'
 import { SCENARIOS, workAwhile } from './scenarios.js'
 import { Interrupted, Trial } from './trial.js'
@@ -22,9 +22,9 @@ export async function check(target: CheckTarget, options: CheckOptions): Promise
   try {
     await createTopics(plan, target)
     const trial = new Trial(plan, target)
-    const check = new Check(trial, new Judge(trial, await trial.examiner.finished.next()))
+    trial.examiner.oldLines = new Set(await trial.examiner.finished.next())
     const unwatch = target.inside.watch(trial.onRequest)
-    return await check.run().finally(unwatch)
+    return await new Check(trial).run().finally(unwatch)
   } finally {
     checking.delete(target.inside)
   }
@@ -40,11 +40,9 @@ async function createTopics(plan: CheckPlan, { kafka, inside }: CheckTarget): Pr
 class Check {
   readonly trial: Trial
   readonly #outcomes = new Map<CheckScenario, Outcome>()
-  readonly #judge: Judge
   #isWarm = false
 
-  constructor(trial: Trial, judge: Judge) {
-    this.#judge = judge
+  constructor(trial: Trial) {
     this.trial = trial
   }
 
@@ -61,14 +59,14 @@ class Check {
         await this.#runScenario(name, index === plan.scenarios.length - 1)
         if (ledger.counts.lost + ledger.counts.stalled > 0) break
       }
-      this.#judge.reportSkippedAtStart()
+      reportSkippedAtStart(trial)
     } catch (error) {
       if (!(error instanceof NotShown)) throw error
       this.#outcomes.set(ledger.scenario, { hasHappened: false, note: error.message })
     } finally {
       await trial.close()
     }
-    this.#judge.noteUntried()
+    noteUntried(trial)
     return reportOf(trial, this.#outcomes, now() - startedAt)
   }
 
@@ -89,7 +87,7 @@ class Check {
         const earlier = this.#outcomes.get(name)
         const note = error.isStall && earlier?.hasHappened ? `${earlier.note}; then ${error.message}` : error.message
         this.#outcomes.set(name, { hasHappened: true, note })
-        if (error.isStall) return await this.#judge.onStall(error.message)
+        if (error.isStall) return await onStall(trial, error.message)
         next = () => this.#afterEarlyCommit()
       }
     }
@@ -118,7 +116,7 @@ class Check {
     await trial.recover()
     const { seen, passed, filters } = trial.ledger
     const mayHaveLost = !filters && !trial.savesRecords && passed.some(entry => entry.passed!.commit !== undefined)
-    if (isLast || seen.hasSkipped || mayHaveLost) await this.#judge.settle()
+    if (isLast || seen.hasSkipped || mayHaveLost) await settle(trial)
     return true
   }
 
@@ -128,7 +126,7 @@ class Check {
     await trial.restart('a crash during a commit')
     const { passed } = trial.ledger
     await trial.recover()
-    await this.#judge.settle()
+    await settle(trial)
     trial.savesRecords ||= trial.ledger.counts.lost === 0 && passed.some(({ results }) => results !== undefined)
     return false
   }

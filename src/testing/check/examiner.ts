@@ -25,6 +25,8 @@ interface Unexamined extends Commit, Pick<SeenRequest, 'ranges' | 'starts'> {
 /** Enters the consumer's results and commits into the ledger, so that no commit seems earlier than it was. */
 export class Examiner {
   readonly finished: FinishedKeys
+  /** The lines that the consumer had already reported as finished before the check began. */
+  oldLines: ReadonlySet<string> = new Set()
   commitCount = 0
   /** The number of times that we paused the consumer at a commit, and found all that it had committed finished. */
   timelyCommits = 0

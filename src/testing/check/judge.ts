@@ -1,3 +1,4 @@
+/** Decides what has become of the unfinished records. */
 import { unique } from '../../base/lists.js'
 import { listed } from '../../base/place.js'
 import { counted } from '../../runtime/text.js'
@@ -18,153 +19,132 @@ interface OtherTopic {
   has(entry: Entry): boolean
 }
 
-/** Decides what has become of the unfinished records. */
-export class Judge {
-  readonly #trial: Trial
-  /** The lines that the consumer had already reported as finished before the check began. */
-  readonly #oldLines: ReadonlySet<string>
-
-  constructor(trial: Trial, oldLines: readonly string[]) {
-    this.#trial = trial
-    this.#oldLines = new Set(oldLines)
+/** Stops writing records, lets the consumer finish what it can, and reports the records that it has lost. */
+export async function settle(trial: Trial): Promise<void> {
+  const { ledger } = trial
+  trial.isTrapSet = false
+  await trial.untilQuiet(() => ledger.open.size === 0)
+  const { backlog } = ledger
+  if (backlog.length > 0) {
+    // These records are stalled only if more records do not move them. They may wait for a batch, or be filtered.
+    trial.isFeeding = true
+    await trial.recover(backlog, entry => ledger.isInBacklog(entry))
+    await trial.untilQuiet(() => ledger.passed.length === 0)
+    if (trial.needsBatches) trial.warnings.add(UNFLUSHED)
   }
+  await reportLost(trial, await undeliverable(trial))
+}
 
-  /** Stops writing records, lets the consumer finish what it can, and reports the records that it has lost. */
-  async settle(): Promise<void> {
-    const trial = this.#trial
-    const { ledger } = trial
-    trial.isTrapSet = false
-    await trial.untilQuiet(() => ledger.open.size === 0)
-    const { backlog } = ledger
-    if (backlog.length > 0) {
-      // These records are stalled only if more records do not move them. They may wait for a batch, or be filtered.
-      trial.isFeeding = true
-      await trial.recover(backlog, entry => ledger.isInBacklog(entry))
-      await trial.untilQuiet(() => ledger.passed.length === 0)
-      if (trial.needsBatches) trial.warnings.add(UNFLUSHED)
-    }
-    await this.#reportLost(await this.#undeliverable())
+/** Reports each unfinished record of a consumer that makes no progress: as lost, or as stalled. */
+export async function onStall(trial: Trial, stall: string): Promise<void> {
+  const { ledger } = trial
+  const suspects = new Set(await undeliverable(trial))
+  const stalled = [...ledger.open].filter(entry => !suspects.has(entry))
+  if (ledger.open.size > 0) expectSoundSetup(trial, [...ledger.open], await otherTopics(trial))
+  for (const entry of stalled) ledger.report('stalled', entry, `it was neither finished nor committed: ${stall}`)
+  if (stalled.length === 0 || !ledger.filters) await reportLost(trial, [...suspects])
+  if (ledger.counts.lost + ledger.counts.stalled === 0) throw new NotShown(`no record gave a result: ${stall}`)
+}
+
+export function reportSkippedAtStart({ ledger, plan }: Trial): void {
+  if (plan.allow.includes('start-at-end')) return
+  for (const entry of ledger.skippedAtStart) ledger.report('lost', entry, entry.passed!.cause, entry.passed!.scenario)
+}
+
+/**
+ * Lists the unfinished records that the group will not receive again. We read the committed offsets from the broker,
+ * because the broker may have rejected a commit that we saw. We read the results afterwards, so that they include
+ * all work before those commits.
+ */
+async function undeliverable(trial: Trial): Promise<Entry[]> {
+  const { ledger, plan, target } = trial
+  const offsets = await target.kafka.offsets(plan.group, { timeout: '30s' })
+  const own = offsets.filter(({ topic }) => topic === plan.topic)
+  const committed = new Map(own.map(({ partition, offset }) => [partition, offset ?? 0]))
+  const candidates = [...ledger.open].filter(
+    entry => entry.passed?.kind === 'skipped' || entry.offset < (committed.get(entry.partition) ?? 0),
+  )
+  await trial.refresh()
+  return candidates.filter(entry => ledger.open.has(entry))
+}
+
+async function reportLost(trial: Trial, suspects: readonly Entry[]): Promise<void> {
+  const { ledger, plan } = trial
+  if (suspects.length === 0) return
+  const topics = await otherTopics(trial)
+  for (const entry of suspects) expectNoDeadLetter(trial, entry, topics)
+  expectSoundSetup(trial, suspects, topics)
+
+  let lost = suspects
+  try {
+    if (plan.mayFilter) lost = await withoutFiltered(trial, suspects)
+  } catch (error) {
+    if (!(error instanceof Interrupted)) throw error
+    throw new NotShown(`${trial.examiner.finished.name} shows no more results, even after a restart: ${error.message}`)
   }
-
-  /** Reports each unfinished record of a consumer that makes no progress: as lost, or as stalled. */
-  async onStall(stall: string): Promise<void> {
-    const { ledger } = this.#trial
-    const suspects = new Set(await this.#undeliverable())
-    const stalled = [...ledger.open].filter(entry => !suspects.has(entry))
-    if (ledger.open.size > 0) this.#expectSoundSetup([...ledger.open], await this.#otherTopics())
-    for (const entry of stalled) ledger.report('stalled', entry, `it was neither finished nor committed: ${stall}`)
-    if (stalled.length === 0 || !ledger.filters) await this.#reportLost([...suspects])
-    if (ledger.counts.lost + ledger.counts.stalled === 0) throw new NotShown(`no record gave a result: ${stall}`)
+  for (const entry of lost) {
+    const cause = entry.passed?.cause ?? 'the group moved past it, although no commit covered it'
+    ledger.report('lost', entry, cause, entry.passed?.scenario)
   }
+}
 
-  reportSkippedAtStart(): void {
-    const { ledger, plan } = this.#trial
-    if (plan.allow.includes('start-at-end')) return
-    for (const entry of ledger.skippedAtStart) ledger.report('lost', entry, entry.passed!.cause, entry.passed!.scenario)
+/**
+ * Throws NotShown if we made a record's work fail, and the consumer moved it to another topic. That topic may be a
+ * dead letter queue or a mere error log, so we ask the user. A topic that also has the finished records is neither.
+ */
+function expectNoDeadLetter(trial: Trial, entry: Entry, topics: readonly OtherTopic[]): void {
+  if (entry.passed?.scenario !== 'work-error' && entry.fault !== 'error' && entry.errorStatus === undefined) return
+  const topic = topics.find(each => each.has(entry) && !hasAllRecords(trial, each))
+  if (topic !== undefined) throw unnamedTopicError('failed records', topic.name)
+}
+
+function hasAllRecords(trial: Trial, { size }: OtherTopic): boolean {
+  const { seen, passed } = trial.ledger
+  return seen.finishedCount > 0 && size - passed.length > seen.finishedCount / 2
+}
+
+/** Lists the topics that the consumer has written to, but whose records the check has not followed. */
+export function noteUntried(trial: Trial): void {
+  const { plan, untried } = trial
+  const { deadLetters = [] } = plan
+  const others = writtenTopics(trial).filter(name => !deadLetters.includes(name) && !name.startsWith(`${plan.group}-`))
+  if (others.length > 0) untried.add(`the writes to ${listed(others)}. Check them separately with --output.`)
+  if (deadLetters.length > 0) untried.add(`what becomes of the records in ${listed(deadLetters)}.`)
+}
+
+function writtenTopics({ target, plan }: Trial): string[] {
+  const traced = target.kafka.trace({ api: 'Produce' }).requests.flatMap(request => request.topics)
+  return unique(traced).filter(name => name !== plan.topic && name !== plan.output)
+}
+
+async function otherTopics(trial: Trial): Promise<OtherTopic[]> {
+  const { target, ledger } = trial
+  const topics: OtherTopic[] = []
+  for (const name of writtenTopics(trial)) {
+    const keys = new Set(await fromTopics([name], target, ledger.isKey).next())
+    topics.push({ name, size: keys.size, has: ({ key, offset }) => keys.has(key) || keys.has(`${key} ${offset}`) })
   }
+  return topics
+}
 
-  /**
-   * Lists the unfinished records that the group will not receive again. We read the committed offsets from the broker,
-   * because the broker may have rejected a commit that we saw. We read the results afterwards, so that they include
-   * all work before those commits.
-   */
-  async #undeliverable(): Promise<Entry[]> {
-    const { ledger, plan, target } = this.#trial
-    const offsets = await target.kafka.offsets(plan.group, { timeout: '30s' })
-    const own = offsets.filter(({ topic }) => topic === plan.topic)
-    const committed = new Map(own.map(({ partition, offset }) => [partition, offset ?? 0]))
-    const candidates = [...ledger.open].filter(
-      entry => entry.passed?.kind === 'skipped' || entry.offset < (committed.get(entry.partition) ?? 0),
-    )
-    await this.#trial.refresh()
-    return candidates.filter(entry => ledger.open.has(entry))
+/** Throws NotShown if a mistake in the setup of the check may be the reason why these records seem unfinished. */
+function expectSoundSetup(trial: Trial, open: readonly Entry[], topics: readonly OtherTopic[]): void {
+  const { ledger, examiner, watch } = trial
+  const { finished } = examiner
+  const records = counted(open.length, 'unfinished record')
+  const mayFinishThem = (topic: OtherTopic) => !hasAllRecords(trial, topic) || watch.topics.has(topic.name)
+  const { name } = topics.find(topic => open.every(topic.has) && mayFinishThem(topic)) ?? {}
+  if (name !== undefined) throw unnamedTopicError(`the ${records}`, name)
+  if (ledger.seen.hasStrangeDeadLetter)
+    throw new NotShown("a dead letter has no record's key in its own key, value or headers")
+  if (ledger.seen.finishedCount === 0) throw examiner.noKeysError()
+  if (finished.hasShrunk) throw new NotShown(`${finished.name} has lost lines. The consumer must open it for appending`)
+  if (open.every(({ key }) => examiner.oldLines.has(key))) {
+    throw new NotShown(`${finished.name} had the keys of the ${records} before the check began. Empty it`)
   }
-
-  async #reportLost(suspects: readonly Entry[]): Promise<void> {
-    const trial = this.#trial
-    const { ledger, plan } = trial
-    if (suspects.length === 0) return
-    const topics = await this.#otherTopics()
-    for (const entry of suspects) this.#expectNoDeadLetter(entry, topics)
-    this.#expectSoundSetup(suspects, topics)
-
-    let lost = suspects
-    try {
-      if (plan.mayFilter) lost = await withoutFiltered(trial, suspects)
-    } catch (error) {
-      if (!(error instanceof Interrupted)) throw error
-      throw new NotShown(
-        `${trial.examiner.finished.name} shows no more results, even after a restart: ${error.message}`,
-      )
-    }
-    for (const entry of lost) {
-      const cause = entry.passed?.cause ?? 'the group moved past it, although no commit covered it'
-      ledger.report('lost', entry, cause, entry.passed?.scenario)
-    }
-  }
-
-  /**
-   * Throws NotShown if we made a record's work fail, and the consumer moved it to another topic. That topic may be a
-   * dead letter queue or a mere error log, so we ask the user. A topic that also has the finished records is neither.
-   */
-  #expectNoDeadLetter(entry: Entry, topics: readonly OtherTopic[]): void {
-    if (entry.passed?.scenario !== 'work-error' && entry.fault !== 'error' && entry.errorStatus === undefined) return
-    const topic = topics.find(each => each.has(entry) && !this.#hasAllRecords(each))
-    if (topic !== undefined) throw unnamedTopicError('failed records', topic.name)
-  }
-
-  #hasAllRecords({ size }: OtherTopic): boolean {
-    const { seen, passed } = this.#trial.ledger
-    return seen.finishedCount > 0 && size - passed.length > seen.finishedCount / 2
-  }
-
-  /** Lists the topics that the consumer has written to, but whose records the check has not followed. */
-  noteUntried(): void {
-    const { plan, untried } = this.#trial
-    const { deadLetters = [] } = plan
-    const others = this.#writtenTopics().filter(
-      name => !deadLetters.includes(name) && !name.startsWith(`${plan.group}-`),
-    )
-    if (others.length > 0) untried.add(`the writes to ${listed(others)}. Check them separately with --output.`)
-    if (deadLetters.length > 0) untried.add(`what becomes of the records in ${listed(deadLetters)}.`)
-  }
-
-  #writtenTopics(): string[] {
-    const { target, plan } = this.#trial
-    const traced = target.kafka.trace({ api: 'Produce' }).requests.flatMap(request => request.topics)
-    return unique(traced).filter(name => name !== plan.topic && name !== plan.output)
-  }
-
-  async #otherTopics(): Promise<OtherTopic[]> {
-    const { target, ledger } = this.#trial
-    const topics: OtherTopic[] = []
-    for (const name of this.#writtenTopics()) {
-      const keys = new Set(await fromTopics([name], target, ledger.isKey).next())
-      topics.push({ name, size: keys.size, has: ({ key, offset }) => keys.has(key) || keys.has(`${key} ${offset}`) })
-    }
-    return topics
-  }
-
-  /** Throws NotShown if a mistake in the setup of the check may be the reason why these records seem unfinished. */
-  #expectSoundSetup(open: readonly Entry[], topics: readonly OtherTopic[]): void {
-    const { ledger, examiner, watch } = this.#trial
-    const { finished } = examiner
-    const records = counted(open.length, 'unfinished record')
-    const mayFinishThem = (topic: OtherTopic) => !this.#hasAllRecords(topic) || watch.topics.has(topic.name)
-    const { name } = topics.find(topic => open.every(topic.has) && mayFinishThem(topic)) ?? {}
-    if (name !== undefined) throw unnamedTopicError(`the ${records}`, name)
-    if (ledger.seen.hasStrangeDeadLetter)
-      throw new NotShown("a dead letter has no record's key in its own key, value or headers")
-    if (ledger.seen.finishedCount === 0) throw examiner.noKeysError()
-    if (finished.hasShrunk)
-      throw new NotShown(`${finished.name} has lost lines. The consumer must open it for appending`)
-    if (open.every(({ key }) => this.#oldLines.has(key))) {
-      throw new NotShown(`${finished.name} had the keys of the ${records} before the check began. Empty it`)
-    }
-    if (open.every(({ isCopy }) => isCopy) && !ledger.seen.hasFinishedCopy) {
-      const advice = "Report each record's Kafka key. If the consumer deduplicates by another field, pass 5,000 records"
-      throw new NotShown(`the input was reused with new keys, but none was finished. ${advice}`)
-    }
+  if (open.every(({ isCopy }) => isCopy) && !ledger.seen.hasFinishedCopy) {
+    const advice = "Report each record's Kafka key. If the consumer deduplicates by another field, pass 5,000 records"
+    throw new NotShown(`the input was reused with new keys, but none was finished. ${advice}`)
   }
 }
 

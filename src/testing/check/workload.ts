@@ -1,8 +1,10 @@
 /** Generates the records that a check writes. The supply is endless, because a fast consumer needs many records. */
+
 import { randomBytes } from 'node:crypto'
 import { murmur2 } from '../../base/hashes.js'
 import { entryOf } from '../../base/lists.js'
 import { kindOf, Place } from '../../base/place.js'
+import { UUID } from '../../serde/formats/values.js'
 import type { RecordToProduce } from '../controls/data/data-types.js'
 import type { CheckPlan } from './check-plan.js'
 import { mapFields, textOf } from './record-fields.js'
@@ -24,7 +26,6 @@ const NUMBERED = /^(.*?)(\d+)$/
 const GENERATED = /^[\da-f]{6}-\d+$/
 /** No check reuses its input this often. The number fits into 32 bits, and all numbers up to 16 divide it. */
 const UNUSED_ROUND = 720_720_000
-const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i
 
 /**
  * Returns a function that generates the record with a given index. The consumer reports each key as one line of text,

@@ -3,7 +3,7 @@ import { after, test } from 'node:test'
 import type { CheckOptions } from '#src/index.js'
 import { planOf } from '#src/testing/check/check-plan.js'
 import type { CheckTarget } from '#src/testing/check/check-target.js'
-import { Judge } from '#src/testing/check/judge.js'
+import { reportSkippedAtStart } from '#src/testing/check/judge.js'
 import { reportOf } from '#src/testing/check/report.js'
 import { Trial } from '#src/testing/check/trial.js'
 import { startBrokerFor } from '../../../support/system/started-nodes.js'
@@ -18,7 +18,7 @@ function reportAfter(observe: (trial: Trial) => void, options: Partial<CheckOpti
   for (const [offset, key] of [...'aba'].entries())
     trial.ledger.add({ key, record: { key, value: '' }, partition: 0, offset, isCopy: false, writtenAt: 0 })
   observe(trial)
-  new Judge(trial, []).reportSkippedAtStart()
+  reportSkippedAtStart(trial)
   return reportOf(trial, new Map([['commit-crash', { hasHappened: true, note: '' }]]), 0)
 }
 
