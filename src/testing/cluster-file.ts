@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import type { Disk } from '#storage/disk.js'
+import { isObject } from '../base/objects.js'
 import { PORT_MAX } from '../kafka-client/address.js'
 import type { Roles } from './option-texts.js'
 
@@ -43,8 +44,8 @@ export function writeClusterFile(disk: Disk, directory: string, file: ClusterFil
 }
 
 function isClusterFile(content: unknown): content is ClusterFile {
-  if (typeof content !== 'object' || content === null) return false
-  const { clusterId, hasStaticVoters, replicasMax, nodes } = content as Record<string, unknown>
+  if (!isObject(content)) return false
+  const { clusterId, hasStaticVoters, replicasMax, nodes } = content
   if (typeof clusterId !== 'string' || typeof hasStaticVoters !== 'boolean') return false
   if (!isWithin(replicasMax, 1, REPLICAS_MAX)) return false
   if (!Array.isArray(nodes) || nodes.length === 0 || !nodes.every(isKeptNode)) return false
@@ -52,8 +53,8 @@ function isClusterFile(content: unknown): content is ClusterFile {
 }
 
 function isKeptNode(node: unknown): node is KeptNode {
-  if (typeof node !== 'object' || node === null) return false
-  const { nodeId, roles, controllerPort } = node as Record<string, unknown>
+  if (!isObject(node)) return false
+  const { nodeId, roles, controllerPort } = node
   return isWithin(nodeId, 1, 0x7fffffff) && ROLES.has(roles) && isWithin(controllerPort, 0, PORT_MAX)
 }
 

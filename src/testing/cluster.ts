@@ -6,11 +6,9 @@ import { ConfigError, OperationError, toStartError } from '../base/errors.js'
 import type { BrokerPorts } from '../broker/ports.js'
 import { type BrokerConfig, directoriesOf } from '../config/broker-config.js'
 import { clusterProfile } from '../config/profiles.js'
-import { brokerConfigFrom } from '../config/start.js'
 import { format, type InitialQuorum } from '../metadata/format/bootstrap.js'
 import { buildFormatOptions } from '../metadata/format/node-format.js'
 import { whileAlive } from '../runtime/node/real-next-tick.js'
-import { nodeProviderSources } from '../runtime/node/system-properties.js'
 import { makeTemporaryDirectory, type TemporaryDirectory } from '../runtime/node/temporary-directory.js'
 import type { RegistryAccess } from '../serde/registry/registry-calls.js'
 import { withCheck } from './check/check-target.js'
@@ -25,6 +23,7 @@ import { EmbeddedNode, HOST } from './embedded-node.js'
 import { EmbeddedSecurity } from './embedded-security.js'
 import { EmbeddedStore } from './embedded-store.js'
 import { HeldListeners } from './held-listeners.js'
+import { loadConfig } from './load-config.js'
 import { toLogger } from './logger.js'
 import { embeddedPorts } from './node-ports.js'
 import type { BrokerOptions } from './option-texts.js'
@@ -136,7 +135,7 @@ export class Cluster {
   }
 
   get bootstrapControllers(): string {
-    return addresses(this.nodes.map(node => node.bootstrapControllers))
+    return this.nodes.flatMap(node => node.bootstrapControllers || []).join(',')
   }
 
   get ca(): string {
@@ -324,10 +323,16 @@ export class Cluster {
 
   /** Formats those directories of a node that are not formatted yet. */
   #format(node: EmbeddedNode, config: BrokerConfig, quorum: InitialQuorum, directoryId: string): void {
-    const [{ disk }, directory] = [this.#ports, this.#directoryOf(node)]
+    const { disk, clock, random } = this.#portsOf(node, config)
+    const directory = this.#directoryOf(node)
     // Create the folder here, so that it inherits the access that the user has given to the cluster's directory.
     if (config.node.logDirs.includes(directory) && disk.exists(this.#directory)) disk.makeDirectory(directory)
-    formatNode(config, this.clusterId, directoryId, quorum, this.#portsOf(node, config))
+
+    const options = buildFormatOptions(config, { clusterId: this.clusterId, quorum, ignoreFormatted: true })
+    let left = options.directories.filter(path => !disk.exists(join(path, metaPropertiesName))).length
+    // Give `directoryId` to the last directory that is formatted, which is the metadata directory.
+    const uuid = (): string => (--left === 0 ? directoryId : random.uuid())
+    format(options, { disk, wallTime: () => clock.wallTime(), uuid })
   }
 
   #portsOf(node: EmbeddedNode, config: BrokerConfig): BrokerPorts {
@@ -339,12 +344,9 @@ export class Cluster {
   #prepare(node: EmbeddedNode, options: BrokerOptions): BrokerConfig {
     const directory = this.#directoryOf(node)
     const controllers = this.nodes.filter(other => other.bootstrapControllers !== '')
-    const quorumOption = this.#hasStaticVoters
-      ? ([
-          'controller.quorum.voters',
-          controllers.map(one => `${one.nodeId}@${one.bootstrapControllers}`).join(),
-        ] as const)
-      : (['controller.quorum.bootstrap.servers', addresses(controllers.map(one => one.bootstrapControllers))] as const)
+    const quorum = this.#hasStaticVoters
+      ? { 'controller.quorum.voters': controllers.map(one => `${one.nodeId}@${one.bootstrapControllers}`).join() }
+      : { 'controller.quorum.bootstrap.servers': this.bootstrapControllers }
     const own = { ...options, ...this.#options.nodeOptions?.(node.nodeId) }
     const configOf = (brokerPort: number): BrokerConfig => {
       this.#expectMember(node)
@@ -353,23 +355,17 @@ export class Cluster {
         ...clusterProfile(this.#replicasMax),
         ...this.#store.profile,
         ...placeOf(node, this.#security.brokerListeners(HOST, brokerPort)),
-        [quorumOption[0]]: quorumOption[1],
+        ...quorum,
         'log.dirs': directory,
       }
-      const loaded = brokerConfigFrom({
-        properties: this.#security.optionsWith(own, node.roles !== 'controller'),
-        profile,
-        sources: nodeProviderSources(),
-      })
-      if (!loaded.ok) throw new ConfigError(loaded.lines.join('\n'))
-      for (const warning of loaded.warnings) warn(`options: ${warning}`)
-      const { nodeId } = loaded.config.node
+      const config = loadConfig({ properties: this.#security.optionsWith(own, node.roles !== 'controller'), profile })
+      const { nodeId } = config.node
       if (nodeId !== node.nodeId) {
         throw new ConfigError(
           `options: node.id=${nodeId}: allowed is ${node.nodeId}, the id of this node in the cluster`,
         )
       }
-      return loaded.config
+      return config
     }
     const config = configOf(0)
     if (node.nodeId === 1) expectRegistry(this.#seed, config)
@@ -393,31 +389,9 @@ function killAndWait(node: EmbeddedNode): Promise<void> {
   return node.stop()
 }
 
-function addresses(all: readonly string[]): string {
-  return all.filter(address => address !== '').join(',')
-}
-
 function placeOf({ nodeId, roles, controllerPort }: EmbeddedNode, brokerListeners: string): Record<string, string> {
   const listeners: string[] = []
   if (roles !== 'controller') listeners.push(brokerListeners)
   if (roles !== 'broker') listeners.push(`CONTROLLER://${HOST}:${controllerPort}`)
   return { 'process.roles': roles, 'node.id': String(nodeId), listeners: listeners.join(',') }
-}
-
-function formatNode(
-  config: BrokerConfig,
-  clusterId: string,
-  directoryId: string,
-  quorum: InitialQuorum,
-  { disk, clock, random }: BrokerPorts,
-): void {
-  const options = buildFormatOptions(config, { clusterId, quorum, ignoreFormatted: true })
-  let left = options.directories.filter(path => !disk.exists(join(path, 'meta.properties'))).length
-  // Give `directoryId` to the last directory that is formatted, which is the metadata directory.
-  const uuid = (): string => (--left === 0 ? directoryId : random.uuid())
-  format(options, {
-    disk,
-    wallTime: () => clock.wallTime(),
-    uuid,
-  })
 }

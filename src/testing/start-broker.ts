@@ -1,13 +1,11 @@
-import { ConfigError, toStartError } from '../base/errors.js'
+import { toStartError } from '../base/errors.js'
 import { readyLine } from '../broker/create-broker.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { embeddedProfile } from '../config/profiles.js'
 import { singleNodeOptions } from '../config/single-node.js'
-import { brokerConfigFrom } from '../config/start.js'
 import type { Logger } from '../runtime/logger.js'
 import { whileAlive } from '../runtime/node/real-next-tick.js'
 import { now } from '../runtime/node/real-time.js'
-import { nodeProviderSources } from '../runtime/node/system-properties.js'
 import { makeTemporaryDirectory } from '../runtime/node/temporary-directory.js'
 import { NodeServers } from '../services/node-servers.js'
 import { withCheck } from './check/check-target.js'
@@ -22,6 +20,7 @@ import type { Seed } from './controls/seed/seed.js'
 import { SingleNode } from './controls/single-node.js'
 import { EmbeddedSecurity } from './embedded-security.js'
 import { EmbeddedStore } from './embedded-store.js'
+import { loadConfig } from './load-config.js'
 import { type ConsoleLogger, toLogger } from './logger.js'
 import { embeddedPorts } from './node-ports.js'
 import type { BrokerOptions } from './option-texts.js'
@@ -152,13 +151,7 @@ function configOf(
     listeners: `${security.brokerListeners('127.0.0.1', port)},CONTROLLER://127.0.0.1:0`,
     'log.dirs': directory,
   }
-  const loaded = brokerConfigFrom({
-    ...singleNodeOptions(security.optionsWith(options), profile),
-    sources: nodeProviderSources(),
-  })
-  if (!loaded.ok) throw new ConfigError(loaded.lines.join('\n'))
-  for (const warning of loaded.warnings) warn(`options: ${warning}`)
-  return loaded.config
+  return loadConfig(singleNodeOptions(security.optionsWith(options), profile))
 }
 
 function embedded(

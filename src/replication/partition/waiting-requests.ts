@@ -28,6 +28,10 @@ export class WaitingRequests {
   /** The head of the linked list of fetches, which are added and removed in constant time. */
   #first: WaitingFetch | null = null
 
+  get firstFetch(): WaitingFetch | null {
+    return this.#first
+  }
+
   get hasFetches(): boolean {
     return this.#first !== null
   }

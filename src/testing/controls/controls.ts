@@ -1,3 +1,4 @@
+import { deferred } from '#storage/control-flow.js'
 import { RefusedError } from '../../base/errors.js'
 import { type Broker, type BrokerHooks, createBroker } from '../../broker/create-broker.js'
 import type { BrokerPorts } from '../../broker/ports.js'
@@ -56,16 +57,14 @@ export class Controls {
     this.#producer = new OwnProducer(options.warn)
     const traffic = new Traffic(ports.clock, transientErrors)
     this.#traffic = traffic
-    const onRestore = (): void => this.#interrupt('the broker was reset or restored during this call')
-    // Clear the trace again after a restore, because removing the snapshot's group members adds rebalances to it.
-    const onRestored = (): void => traffic.reset()
     this.lifecycle = new Lifecycle({
       ...ports,
       nodes,
       isVirtual: kind === 'virtual',
       temporaryStore,
-      onRestore,
-      onRestored,
+      onRestore: () => this.#interrupt('the broker was reset or restored during this call'),
+      // Clear the trace again after a restore, because removing the snapshot's group members adds rebalances to it.
+      onRestored: () => traffic.reset(),
     })
     const { clock, reset, snapshot, restore } = this.lifecycle
     this.forTests = {
@@ -88,8 +87,8 @@ export class Controls {
     }
     this.forClusters = {
       ...this.forTests,
-      partition: (...sides) => traffic.partition(...sides),
-      heal: () => traffic.heal(),
+      partition: (...sides) => traffic.cuts.cut(sides),
+      heal: () => traffic.cuts.heal(),
     }
   }
 
@@ -154,13 +153,11 @@ export class Controls {
     while (this.lifecycle.busy !== null) await this.lifecycle.busy
     if (this.#isClosed) throw new RefusedError(`${name}: the broker is closed`)
     let failure: Error | null = null
-    let interrupt: (reason: string) => void = () => {}
-    const interrupted = new Promise<never>((_resolve, reject) => {
-      interrupt = reason => {
-        failure = new RefusedError(`${name}: ${reason}`)
-        reject(failure)
-      }
-    })
+    const interrupted = deferred<never>()
+    const interrupt = (reason: string): void => {
+      failure = new RefusedError(`${name}: ${reason}`)
+      interrupted.reject(failure)
+    }
     const brokers = (): readonly Broker[] => {
       if (failure !== null) throw failure
       return this.#nodes.running()
@@ -168,7 +165,7 @@ export class Controls {
     this.#interrupts.add(interrupt)
     try {
       const data = createDataControls(brokers, this.#producer, this.#options.schemas)
-      return await whileAlive(() => Promise.race([interrupted, call(data)]))
+      return await whileAlive(() => Promise.race([interrupted.promise, call(data)]))
     } finally {
       this.#interrupts.delete(interrupt)
     }

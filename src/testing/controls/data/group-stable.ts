@@ -4,7 +4,6 @@ import type { GroupView } from '../../../kafka-client/admin/described-group.js'
 import type { FetchOperation } from '../../../replication/fetch/fetch-operation.js'
 import type { FetchPartition } from '../../../replication/fetch/fetch-partition.js'
 import type { Partition } from '../../../replication/partition/partition.js'
-import type { WaitingFetch } from '../../../replication/partition/waiting-requests.js'
 import { now } from '../../../runtime/node/real-time.js'
 import { counted } from '../../../runtime/text.js'
 import type { StableGroup, StableGroupMember } from './data-types.js'
@@ -25,17 +24,16 @@ export async function groupStable(operation: Operation, groupId: string, members
     return await watchGroup(operation, groupId, async group => {
       const count = group?.members.length ?? 0
       if (members === 0 && count === 0) return { members: [] }
-      if (group?.state !== 'Stable' || count !== (members ?? count)) {
+      const unstable = (reason: string): NotYet => {
         stable = null
         fetches = null
-        throw new NotYet(`${stateText(group)}${members === null ? '' : `; expected ${counted(members, 'member')}`}`)
+        return new NotYet(stateText(group) + reason)
+      }
+      if (group?.state !== 'Stable' || count !== (members ?? count)) {
+        throw unstable(members === null ? '' : `; expected ${counted(members, 'member')}`)
       }
       const unassigned = unassignedTopic(operation, group)
-      if (unassigned !== undefined) {
-        stable = null
-        fetches = null
-        throw new NotYet(`${stateText(group)}, but partitions of ${unassigned} are not assigned`)
-      }
+      if (unassigned !== undefined) throw unstable(`, but partitions of ${unassigned} are not assigned`)
       stable = { members: group.members.map(stableMember) }
       fetches ??=
         group.type === 'share'
@@ -128,18 +126,12 @@ function assignedHere({ nodes }: Operation, group: GroupView | null): Partition[
   )
 }
 
-/**
- * Lists the consumer fetches that are waiting on a partition. The head of that linked list is private, so this inserts
- * a dummy entry at the front, walks the list from there, and removes the dummy again.
- */
+/** Lists the consumer fetches that are waiting on a partition. */
 function waitingFetches(partition: Partition): FetchOperation[] {
-  const first: WaitingFetch = { nextWaiting: null, previousWaiting: null, onMoved: () => {} }
   const fetches: FetchOperation[] = []
-  partition.waiting.addFetch(first)
-  for (let each = first.nextWaiting; each !== null; each = each.nextWaiting) {
+  for (let each = partition.waiting.firstFetch; each !== null; each = each.nextWaiting) {
     const { operation } = each as Partial<FetchPartition>
     if (operation && operation.parameters.replicaId < 0) fetches.push(operation)
   }
-  partition.waiting.removeFetch(first)
   return fetches
 }

@@ -5,10 +5,11 @@ import { OperationError, TimeoutError } from '../../../base/errors.js'
 import { Deadline, poll, Retry } from '../../../base/retry.js'
 import type { Broker } from '../../../broker/create-broker.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
+import { type TopicConfig, topicConfigOf } from '../../../config/topic-config.js'
 import { type ApiOutcome, Failure, isTemporary } from '../../../kafka-client/failure.js'
 import { ledIn, NodeTransport } from '../../../kafka-client/node-transport.js'
 import type { PartitionWithLeader } from '../../../kafka-client/transport.js'
-import type { MetadataImage, TopicImage } from '../../../metadata/image.js'
+import { type MetadataImage, ResourceType, type TopicImage } from '../../../metadata/image.js'
 import { createNodeClock } from '../../../runtime/node/clock.js'
 import { keepProcessAlive } from '../../../runtime/node/real-time.js'
 import type { Millis } from '../../../runtime/ports.js'
@@ -95,6 +96,10 @@ export class Operation {
 
   get config(): BrokerConfig {
     return this.node.parts!.config()
+  }
+
+  topicConfig(name: string): TopicConfig {
+    return topicConfigOf(this.config, this.image.configs.of(ResourceType.TOPIC, name))
   }
 
   /** The time of the brokers, which may be virtual. */

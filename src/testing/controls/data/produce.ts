@@ -3,7 +3,6 @@ import { mapConcurrently, yieldToOthers } from '../../../base/concurrency.js'
 import { Place, suggestion } from '../../../base/place.js'
 import { topicConfigOf } from '../../../config/topic-config.js'
 import type { ProducerIdentity } from '../../../coordinator/transaction/transaction-coordinator.js'
-import { ResourceType } from '../../../metadata/image.js'
 import { batchFrom, byPartition, checkRecords, ownProducerId } from './batches.js'
 import { applyTopics, existingTopic } from './create-topics.js'
 import type { RecordPosition } from './data-types.js'
@@ -70,10 +69,11 @@ async function write(
   if (isMissing()) await operation.catchUp()
   if (isMissing()) await autoCreate(operation, input)
   const topic = await operation.retry(() => existingTopic(operation, input.topic))
-  const config = topicConfigOf(operation.config, operation.image.configs.of(ResourceType.TOPIC, topic.name))
+  const config = operation.topicConfig(topic.name)
   checkRecords(input, topic.partitions.length, config, operation.wallTime)
   if (input.records.some(({ timestamp }) => timestamp !== null)) {
-    const expiry = (await findWarnings(operation, input, REMEDIES)).find(({ kind }) => kind === 'expiry')
+    const target = { partitionCount: topic.partitions.length, rules: config, remedies: REMEDIES }
+    const expiry = findWarnings(operation, input, target).find(({ kind }) => kind === 'expiry')
     if (expiry !== undefined) warn(`produce('${topic.name}'): ${expiry.message}`, `expiry in ${topic.name}`)
   }
   const positions = new Array<RecordPosition>(input.records.length)

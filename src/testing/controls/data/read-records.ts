@@ -1,5 +1,6 @@
 import { copyBytes, type StoredRecord } from '#protocol/records/reader.js'
 import { mapConcurrently } from '../../../base/concurrency.js'
+import { entryOf } from '../../../base/lists.js'
 import { listed, shown } from '../../../base/place.js'
 import { INTERNAL_TOPICS } from '../../../controller/internal-topics.js'
 import { counted } from '../../../runtime/text.js'
@@ -150,10 +151,7 @@ export class RecordCollector {
 
 function headersOf({ headers }: StoredRecord, decode: (bytes: Uint8Array | null) => unknown): Record<string, unknown> {
   const lists = new Map<string, unknown[]>()
-  for (const { key, value } of headers) {
-    if (!lists.has(key)) lists.set(key, [])
-    lists.get(key)!.push(decode(value))
-  }
+  for (const { key, value } of headers) entryOf(lists, key, () => []).push(decode(value))
   return Object.fromEntries([...lists].map(([key, values]) => [key, values.length === 1 ? values[0] : values]))
 }
 

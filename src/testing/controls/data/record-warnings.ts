@@ -1,28 +1,14 @@
-import { type TopicConfig, topicConfigOf } from '../../../config/topic-config.js'
+import type { TopicConfig } from '../../../config/topic-config.js'
 import { ImportCheck, type ImportTarget, type ImportWarning } from '../../../kafka-client/imports/import-check.js'
-import { ResourceType } from '../../../metadata/image.js'
 import { choosePartition } from './batches.js'
-import { existingTopic } from './create-topics.js'
 import type { Operation } from './operation.js'
 import type { TopicRecords } from './record-input.js'
 
 /**
  * Returns warnings about what the topic's configs and partition count will do to these records. Each message begins
- * with the location of the records in the seed file or the arguments.
+ * with the location of the records in the seed file or the arguments. The topic need not exist yet.
  */
-export async function findWarnings(
-  operation: Operation,
-  input: TopicRecords,
-  remedies: ImportTarget['remedies'],
-): Promise<ImportWarning[]> {
-  const { topic } = input
-  const partitionCount = (await operation.retry(() => existingTopic(operation, topic))).partitions.length
-  const rules = topicConfigOf(operation.config, operation.image.configs.of(ResourceType.TOPIC, topic))
-  return findWarningsFor(operation, input, { partitionCount, rules, remedies })
-}
-
-/** Like `findWarnings`, for a topic that need not exist yet. */
-export function findWarningsFor(
+export function findWarnings(
   operation: Operation,
   { topic, records, place }: TopicRecords,
   target: Pick<ImportTarget, 'partitionCount' | 'remedies'> & { readonly rules: TopicConfig },

@@ -10,7 +10,7 @@ import { TraceLog } from '../../../services/trace/trace-log.js'
 import type { Trace, TraceControls, TraceOptions } from '../../../services/trace/trace-types.js'
 import { FaultList } from './fault-list.js'
 import { parseFaultRule } from './fault-rule.js'
-import type { Fault, FaultControls, FaultOptions, PartitionControls } from './fault-types.js'
+import type { Fault, FaultControls, FaultOptions } from './fault-types.js'
 import { NetworkCuts } from './network-cuts.js'
 import { NodeAddresses } from './node-addresses.js'
 import { checkOptions, FILTER_OPTIONS, parseRequestFilter } from './request-filter.js'
@@ -18,13 +18,13 @@ import { type RequestWatcher, type TapParts, TappedConnection } from './tapped-c
 import { TransientErrors } from './transient-errors.js'
 
 /** A cluster's faults, network cuts and trace. They hook into each node's `BrokerPorts`, and survive restarts. */
-export class Traffic implements FaultControls, PartitionControls, TraceControls {
+export class Traffic implements FaultControls, TraceControls {
   readonly #clock: Clock
   readonly #nodeIds = new Set<number>()
   readonly #faults = new FaultList()
   readonly #transientErrors: TransientErrors | null
   readonly #addresses = new NodeAddresses()
-  readonly #cuts = new NetworkCuts(this.#addresses)
+  readonly cuts = new NetworkCuts(this.#addresses)
   readonly #trace: TraceLog
   readonly #watchers = new Set<RequestWatcher>()
 
@@ -48,8 +48,7 @@ export class Traffic implements FaultControls, PartitionControls, TraceControls 
     }
     const onRebalance: RebalanceListener = ({ groupId, epoch, reason }) =>
       trace.addRebalance({ timestamp: wallTime(), nodeId, group: groupId, generation: epoch, reason })
-    const own = { tap, onRebalance, network: this.#cuts.networkOf(nodeId, ports.network, ports.clock) }
-    return { ...ports, ...own }
+    return { ...ports, tap, onRebalance, network: this.cuts.networkOf(nodeId, ports.network, ports.clock) }
   }
 
   fault(options: FaultOptions): Fault {
@@ -62,14 +61,6 @@ export class Traffic implements FaultControls, PartitionControls, TraceControls 
     return () => this.#watchers.delete(watcher)
   }
 
-  partition(...sides: readonly (readonly number[])[]): void {
-    this.#cuts.cut(sides)
-  }
-
-  heal(): void {
-    this.#cuts.heal()
-  }
-
   trace(options: TraceOptions = {}): Trace {
     return this.#trace.read(parseRequestFilter('trace', checkOptions('trace', options, FILTER_OPTIONS), this.#nodeIds))
   }
@@ -78,7 +69,7 @@ export class Traffic implements FaultControls, PartitionControls, TraceControls 
   reset(): void {
     this.#faults.clear()
     this.#transientErrors?.reset()
-    this.#cuts.heal()
+    this.cuts.heal()
     this.#trace.clear()
   }
 }

@@ -1,4 +1,5 @@
 import type { Disk, DiskThreads } from '#storage/disk.js'
+import { withMethods } from '../../../base/objects.js'
 
 /**
  * Wraps the disk for one run of a node, to imitate `kill -9`. A node killed in-process would continue its asynchronous
@@ -10,11 +11,13 @@ export class KillableDisk {
   #isKilled = false
 
   constructor(disk: Disk) {
-    this.disk = new Proxy(disk, {
-      get: (target, name) => {
-        const own = this.#watched(target, name)
-        return own ?? Reflect.get(target, name)?.bind(target)
-      },
+    this.disk = withMethods(disk, {
+      replaceFileAsync: (path, content, isStale) =>
+        this.#run(() => disk.replaceFileAsync(path, content, () => this.#isKilled || isStale?.() === true)),
+      removeAsync: path => this.#run(() => disk.removeAsync(path)),
+      removeDirectoryAsync: path => this.#run(() => disk.removeDirectoryAsync(path)),
+      syncDirectoryAsync: path => this.#run(() => disk.syncDirectoryAsync(path)),
+      threads: () => this.#watchedThreads(disk.threads?.() ?? null),
     })
   }
 
@@ -22,24 +25,6 @@ export class KillableDisk {
   async kill(): Promise<void> {
     this.#isKilled = true
     await Promise.allSettled(this.#underWay)
-  }
-
-  #watched(disk: Disk, name: string | symbol): unknown {
-    switch (name) {
-      case 'replaceFileAsync':
-        return (path: string, content: Uint8Array, isStale?: () => boolean) =>
-          this.#run(() => disk.replaceFileAsync(path, content, () => this.#isKilled || isStale?.() === true))
-      case 'removeAsync':
-        return (path: string) => this.#run(() => disk.removeAsync(path))
-      case 'removeDirectoryAsync':
-        return (path: string) => this.#run(() => disk.removeDirectoryAsync(path))
-      case 'syncDirectoryAsync':
-        return (path: string) => this.#run(() => disk.syncDirectoryAsync(path))
-      case 'threads':
-        return () => this.#watchedThreads(disk.threads?.() ?? null)
-      default:
-        return null
-    }
   }
 
   /**
@@ -67,9 +52,7 @@ export class KillableDisk {
 
   #track<T>(step: Promise<T>): Promise<T> {
     this.#underWay.add(step)
-    const over = (): void => {
-      this.#underWay.delete(step)
-    }
+    const over = () => this.#underWay.delete(step)
     step.then(over, over)
     return step
   }

@@ -34,7 +34,7 @@ export function unsyncedDisk(disk: Disk): Disk {
       file.close()
     }
   }
-  const own: Partial<Disk> = {
+  return withMethods(disk, {
     open: (path, options) => unsyncedFile(disk.open(path, options)),
     threads: () => unsyncedThreads(disk.threads?.() ?? null),
     writeFile: overwrite,
@@ -44,8 +44,7 @@ export function unsyncedDisk(disk: Disk): Disk {
     },
     syncDirectory: skip,
     syncDirectoryAsync: skipAsync,
-  }
-  return new Proxy(disk, { get: (target, name) => Reflect.get(own, name) ?? Reflect.get(target, name)?.bind(target) })
+  })
 }
 
 /** Returns ports that never sync if all data of the node is in the folder `temporary`, and otherwise `ports`. */

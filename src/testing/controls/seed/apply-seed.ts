@@ -8,12 +8,12 @@ import { NO_LEADER, ResourceType } from '../../../metadata/image.js'
 import type { Millis } from '../../../runtime/ports.js'
 import { counted, printable } from '../../../runtime/text.js'
 import { checkRecords } from '../data/batches.js'
-import { applyTopics, checkTopics, conflictOf, type Mode, setConfig } from '../data/create-topics.js'
+import { applyTopics, checkTopics, conflictOf, existingTopic, type Mode, setConfig } from '../data/create-topics.js'
 import type { SchemaSupport } from '../data/encoding-input.js'
 import { configureGroups } from '../data/group-config.js'
 import { NotYet, Operation } from '../data/operation.js'
 import type { TopicRecords } from '../data/record-input.js'
-import { findWarnings, findWarningsFor } from '../data/record-warnings.js'
+import { findWarnings } from '../data/record-warnings.js'
 import type { Seed } from './seed.js'
 import { applyAccess, checkAccess } from './seed-access.js'
 import { needsRecords, writeRecords } from './seed-records.js'
@@ -69,8 +69,10 @@ export async function applySeed(
     for (const input of missing) {
       const isNew = created.has(input.topic)
       if (!isNew && !stillMissing.has(input)) continue
-      const warnings = await findWarnings(operation, input, remediesFor(input))
-      for (const warning of warnings) if (!isLoss(warning)) warn(operation, warning.message)
+      const partitionCount = (await operation.retry(() => existingTopic(operation, input.topic))).partitions.length
+      const target = { partitionCount, rules: operation.topicConfig(input.topic), remedies: remediesFor(input) }
+      for (const warning of findWarnings(operation, input, target))
+        if (!isLoss(warning)) warn(operation, warning.message)
       await writeRecords(operation, input, isNew)
     }
   })
@@ -157,7 +159,7 @@ async function check(operation: Operation, seed: Seed, missing: readonly TopicRe
     checkRecords(input, partitions, rules, operation.wallTime)
     if (seed.mayExpire.has(topic.name)) continue
     const target = { partitionCount: partitions, rules, remedies: remediesFor(input) }
-    const expiry = findWarningsFor(operation, input, target).find(isLoss)
+    const expiry = findWarnings(operation, input, target).find(isLoss)
     if (expiry !== undefined) throw new TypeError(`${expiry.message}. To let them expire, set allowExpiry: true there`)
   }
   if (seed.file !== null) await waitForBrokers(operation, seed, config)

@@ -4,8 +4,6 @@ import { DescribeProducers } from '#protocol/messages/describe-producers.js'
 import { batchPositions } from '#protocol/records/batch.js'
 import { describeBatch } from '#protocol/records/reader.js'
 import { mapConcurrently, yieldToOthers } from '../../../base/concurrency.js'
-import { topicConfigOf } from '../../../config/topic-config.js'
-import { ResourceType } from '../../../metadata/image.js'
 import { batchFrom, byPartition, ownProducerId } from '../data/batches.js'
 import { existingTopic } from '../data/create-topics.js'
 import { NotYet, type Operation } from '../data/operation.js'
@@ -41,7 +39,7 @@ export async function needsRecords(operation: Operation, input: TopicRecords): P
  */
 export async function writeRecords(operation: Operation, input: TopicRecords, isNew: boolean): Promise<void> {
   const { partitions, lists, producerId } = await planWrites(operation, input)
-  const config = topicConfigOf(operation.config, operation.image.configs.of(ResourceType.TOPIC, input.topic))
+  const config = operation.topicConfig(input.topic)
   await mapConcurrently([...lists], async ([index, records]) => {
     const partition = partitions[index]
     if (partition === undefined) throw input.place.at(records[0]!.index).error(`there is no partition ${index}`)
