@@ -52,7 +52,7 @@ export class History {
   #last: { readonly at: Millis; readonly totals: ReadonlyMap<string, number> } | null = null
   /** The groups that have committed offsets, by name. */
   #groups = new Map<string, KnownGroup>()
-  #traffic = new TrafficHistory(null)
+  #traffic = new TrafficHistory()
 
   constructor(options: HistoryOptions) {
     this.#options = options
@@ -148,7 +148,7 @@ export class History {
     this.#node = node
     this.#snapshots = []
     this.#groups = new Map()
-    this.#traffic = new TrafficHistory(node?.nodeId ?? null)
+    this.#traffic = new TrafficHistory()
     this.#last = null
     this.#rounds = 0
     this.#durationsMs = [0, 0]

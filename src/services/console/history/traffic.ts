@@ -1,14 +1,7 @@
 import { entryOf, sum } from '../../../base/lists.js'
 import type { Pace } from '../../../base/pace.js'
 import type { Millis } from '../../../runtime/ports.js'
-import type {
-  BrokerRates,
-  ClientRates,
-  MissingBroker,
-  TopicTrafficPoint,
-  TrafficInterval,
-  TrafficRates,
-} from '../api/traffic/types.js'
+import type { BrokerRates, ClientRates, MissingBroker, TrafficInterval, TrafficRates } from '../api/traffic/types.js'
 import { HISTORY_MS, roundedRate } from './snapshot.js'
 import type { Reading, TimedCounters } from './traffic-readings.js'
 
@@ -21,8 +14,6 @@ const NO_CLIENTS: ClientRates = { bytesIn: 0, bytesOut: 0, failedProduces: 0, fa
 const IDLE: TrafficRates = { ...NO_CLIENTS, replicationBytesIn: 0 }
 
 interface TopicEntry extends Record<keyof ClientRates, number> {
-  /** The share of the broker that serves the console. */
-  local?: TrafficRates
   /** The brokers whose share is unknown, because their previous reading may have hidden this topic. */
   pending?: readonly number[]
 }
@@ -45,13 +36,11 @@ interface TrafficSnapshot {
  * of a broker. Without them, the broker is missing from that interval.
  */
 export class TrafficHistory {
-  readonly #localBroker: number | null
   readonly #entriesMax: number
   #last: ReadonlyMap<number, Reading> = new Map()
   #snapshots: readonly TrafficSnapshot[] = []
 
-  constructor(localBroker: number | null, entriesMax = ENTRIES_MAX) {
-    this.#localBroker = localBroker
+  constructor(entriesMax = ENTRIES_MAX) {
     this.#entriesMax = entriesMax
   }
 
@@ -79,15 +68,6 @@ export class TrafficHistory {
       for (const name of CLIENT_RATES) rates[name] = roundedRate(entry?.[name] ?? 0)
       const isUnknown = missing.length === expected.length && CLIENT_RATES.every(name => rates[name] === 0)
       return { time, rates: isUnknown ? null : rates, missing }
-    })
-  }
-
-  /** A topic's traffic on the broker that serves the console. */
-  ofLocalReplicas(topicId: string): TopicTrafficPoint[] {
-    return this.#snapshots.flatMap(({ time, brokers, topics }) => {
-      const isCovered = this.#localBroker !== null && brokers.get(this.#localBroker)?.reason === null
-      const rates = topics.get(topicId)?.local ?? (isCovered ? IDLE : null)
-      return rates === null ? [] : { time, ...rates }
     })
   }
 
@@ -134,7 +114,6 @@ export class TrafficHistory {
         continue
       }
       for (const name of CLIENT_RATES) entry[name] += rates[name]
-      if (broker === this.#localBroker) entry.local = rates
     }
   }
 }

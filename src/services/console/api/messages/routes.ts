@@ -131,14 +131,13 @@ export function messageRoutes(closed: AbortSignal, logger: Logger): (ConsoleRout
 
 /** The routes that give the Produce dialog a topic's key and value formats, and example JSON for a schema. */
 function formatRoutes(read: typeof run): ConsoleRoute[] {
-  const template = (request: HttpRequest, context: ConsoleContext) =>
-    read('template', parseQuery(request, TEMPLATE), request, context)
   return [
     route('GET', '/api/messages/formats', (request, context) =>
       read('topicFormats', topicOf(request).topic, request, context),
     ),
-    route('GET', '/api/messages/template', template),
-    route('GET', '/api/messages/types', async (request, context) => (await template(request, context)).messages),
+    route('GET', '/api/messages/template', (request, context) =>
+      read('template', parseQuery(request, TEMPLATE), request, context),
+    ),
   ]
 }
 

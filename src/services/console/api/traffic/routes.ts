@@ -1,5 +1,5 @@
 /** Serves the traffic history. A node's history covers everything, so each route checks the user's permissions. */
-import { unique } from '../../../../base/lists.js'
+import { ascending, unique } from '../../../../base/lists.js'
 import { Pace } from '../../../../base/pace.js'
 import { now, soon, wallTime } from '../../../../runtime/node/real-time.js'
 import type { Millis } from '../../../../runtime/ports.js'
@@ -25,10 +25,7 @@ export function trafficRoutes(): ConsoleRoute[] {
 async function readBrokerTraffic(request: HttpRequest, context: ConsoleContext): Promise<BrokerTraffic> {
   const { broker } = parseQuery(request, { broker: literal(index) })
   await expectOnCluster(context.client, "Seeing a broker's traffic", 'Describe')
-  const measuredBroker = context.node?.nodeId ?? null
-  const intervals = (await historyOf(context))?.ofBroker(broker) ?? []
-  const local = broker === measuredBroker ? intervals : []
-  return { intervals, measuredBroker, points: local.flatMap(({ time, rates }) => (rates ? { time, ...rates } : [])) }
+  return { intervals: (await historyOf(context))?.ofBroker(broker) ?? [] }
 }
 
 async function readTopicTraffic(request: HttpRequest, context: ConsoleContext): Promise<TopicTraffic> {
@@ -36,17 +33,8 @@ async function readTopicTraffic(request: HttpRequest, context: ConsoleContext): 
   const [topic] = await topicsNamed(context, parseQuery(request, { topic: nonEmpty }).topic)
   const { id, partitions } = topic!
   const history = await historyOf(context)
-  const brokers = unique(partitions.flatMap(({ replicas }) => replicas)).sort((left, right) => left - right)
-  const measuredBroker = context.node?.nodeId ?? null
-  const hosted = partitions.filter(({ replicas }) => replicas.some(replica => replica === measuredBroker))
-  return {
-    intervals: history?.ofTopic(id, brokers) ?? [],
-    measuredBroker,
-    partitions: partitions.length,
-    hosted: hosted.length,
-    led: hosted.filter(({ leader }) => leader === measuredBroker).length,
-    points: history?.ofLocalReplicas(id) ?? [],
-  }
+  const brokers = ascending(unique(partitions.flatMap(({ replicas }) => replicas)))
+  return { intervals: history?.ofTopic(id, brokers) ?? [] }
 }
 
 /** A node measures in the background. `ottla console` measures through its user's client, when a page asks. */
@@ -54,7 +42,7 @@ async function historyOf(context: ConsoleContext) {
   if (context.history !== undefined) return context.history.traffic
   if (!standaloneHistories.has(context)) {
     const { client, signal } = context
-    const history = new TrafficHistory(null)
+    const history = new TrafficHistory()
     const measure = async () => {
       const brokers = (await client.metadata([])).brokers.map(({ nodeId }) => nodeId)
       const time = wallTime()

@@ -11,11 +11,6 @@ export interface TrafficRates {
   readonly failedFetches: number
 }
 
-export interface TopicTrafficPoint extends TrafficRates {
-  /** The end of the interval, in Unix milliseconds. */
-  readonly time: number
-}
-
 export interface BrokerRates extends TrafficRates {
   /** Bytes that followers have fetched from this broker. */
   readonly replicationBytesOut: number
@@ -49,18 +44,9 @@ export interface TrafficInterval<Rates> {
 
 export interface BrokerTraffic {
   readonly intervals: readonly TrafficInterval<BrokerRates>[]
-  /** The broker that serves the console, which is the only one that `points` covers. Null for `ottla console`. */
-  readonly measuredBroker: number | null
-  /** Empty unless the request names the measured broker. */
-  readonly points: readonly (BrokerRates & TopicTrafficPoint)[]
 }
 
-export interface TopicTraffic extends Pick<BrokerTraffic, 'measuredBroker'> {
+export interface TopicTraffic {
   /** The sums over all brokers. */
   readonly intervals: readonly TrafficInterval<ClientRates>[]
-  readonly partitions: number
-  /** How many of the partitions have a replica on the measured broker, and how many it leads. */
-  readonly hosted: number
-  readonly led: number
-  readonly points: readonly TopicTrafficPoint[]
 }

@@ -33,11 +33,11 @@ class FakeBroker {
   }
 }
 
-/** The history of broker 1 in a cluster of two, after its first reading. */
+/** The history of a cluster of two brokers, after its first reading. */
 async function start(entriesMax?: number) {
   const [first, second] = [new FakeBroker(), new FakeBroker()]
   const brokers = [first, second]
-  const history = new TrafficHistory(1, entriesMax)
+  const history = new TrafficHistory(entriesMax)
   let at = 0
   const measure = (afterMs = 10_000) => {
     at += afterMs
@@ -53,7 +53,7 @@ async function start(entriesMax?: number) {
 }
 
 test("a topic's rates are the sums of all brokers, without replication", async () => {
-  const { first, second, history, measure, latestOrders } = await start()
+  const { first, second, measure, latestOrders } = await start()
   Object.assign(first.orders, { bytesIn: 1000, bytesOut: 3000, replicationBytesOut: 1000, failedProduces: 1 })
   Object.assign(second.orders, { bytesIn: 500, bytesOut: 500, replicationBytesIn: 1000 })
   await measure()
@@ -61,7 +61,6 @@ test("a topic's rates are the sums of all brokers, without replication", async (
     rates: { ...IDLE, bytesIn: 150, bytesOut: 350, failedProduces: 0.1 },
     missing: [],
   })
-  assert.equal(history.ofLocalReplicas('orders').at(-1)?.bytesOut, 300)
   await measure()
   assert.deepEqual(latestOrders(), { rates: IDLE, missing: [] })
 })

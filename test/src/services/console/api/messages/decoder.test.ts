@@ -48,7 +48,8 @@ for (const { type, name, money, order, message, payload } of FORMATS) {
     await ok(`POST /subject/version?subject=${name}`, { type, schema: money })
     const references = [{ name, subject: name, version: 1 }]
     const { id } = await ok(`POST /subject/version?subject=${type}-value`, { type, schema: order, references })
-    assert.deepEqual(await ok(`GET /messages/types?subject=${type}-value`), message ? ['Other', 'Order'] : [])
+    const { messages } = await ok(`GET /messages/template?subject=${type}-value`)
+    assert.deepEqual(messages, message ? ['Other', 'Order'] : [])
     const produce = `POST /messages?topic=${type}`
     await fails(400, /^value: /, produce, { value: { format: 'schema', text: '{"total":{"cents":true}}', message } })
     await ok(produce, { value: { format: 'schema', text: ORDER, message } })

@@ -45,7 +45,7 @@ test('a template is given for a subject or an id, and for each Protobuf message'
   assert.deepEqual(await ok('GET /messages/template?subject=forms'), { ...expected, template: '{}' })
   const byId = `GET /messages/template?subject=none&schemaId=${schemaId}&message=B`
   assert.deepEqual(await ok(byId), { ...expected, template: '{"n":0}' })
-  assert.deepEqual(await ok('GET /messages/types?subject=forms'), ['A', 'B'])
+  assert.deepEqual((await ok('GET /messages/template?subject=forms')).messages, ['A', 'B'])
   await fails(404, /not found/, 'GET /messages/template?subject=none')
 })
 

@@ -10,17 +10,15 @@ test('traffic needs Describe on the topic or on the cluster', async () => {
   await kafka.createTopics({ open: 2, secret: 1 })
   await eventually(async () => {
     await kafka.produce('open', ['x'])
-    const { points, intervals, ...scope } = await guest.ok<TopicTraffic>('traffic/topic?topic=open')
-    assert.deepEqual(scope, { measuredBroker: 1, partitions: 2, hosted: 2, led: 2 })
-    assert.ok(points.some(({ bytesIn }) => bytesIn > 0))
+    const { intervals } = await guest.ok<TopicTraffic>('traffic/topic?topic=open')
     assert.ok(intervals.some(({ rates }) => rates !== null && rates.bytesIn > 0))
   }, 120_000)
   await guest.fails(403, /./, 'traffic/topic?topic=secret')
   await guest.fails(403, /Describe on the cluster/, 'traffic/broker?broker=1')
-  assert.ok((await admin.ok<BrokerTraffic>('traffic/broker?broker=1')).points.length > 0)
+  assert.ok((await admin.ok<BrokerTraffic>('traffic/broker?broker=1')).intervals.some(({ rates }) => rates !== null))
   await guest.fails(403, /Describe on the cluster/, 'traffic/broker?broker=2')
-  const { measuredBroker, points } = await admin.ok<BrokerTraffic>('traffic/broker?broker=2')
-  assert.deepEqual({ measuredBroker, points }, { measuredBroker: 1, points: [] })
+  const { intervals } = await admin.ok<BrokerTraffic>('traffic/broker?broker=2')
+  assert.ok(intervals.every(({ rates }) => rates === null))
   await admin.fails(400, /broker/, 'traffic/broker?broker=one')
 })
 
@@ -36,8 +34,7 @@ test('`ottla console` takes its first reading when a page asks', async t => {
   await using kafka = await startBroker({ topics: ['open'] })
   const { ok } = await startStandalone(t, kafka)
   for (const path of ['traffic/broker?broker=1', 'traffic/topic?topic=open']) {
-    const { measuredBroker, points, intervals } = await ok<BrokerTraffic>(path)
-    assert.deepEqual([measuredBroker, points], [null, []])
+    const { intervals } = await ok<BrokerTraffic>(path)
     assert.deepEqual(intervals[0]?.missing, [{ broker: 1, reason: 'pending' }])
   }
 })
