@@ -1,3 +1,4 @@
+import type { Method } from '#src/base/http.js'
 import type { ClusterInfo } from '#src/services/console/api/cluster/types.js'
 import { addressOf } from './path-prefix.js'
 import { credentials, type SessionInfo, setKey } from './session.js'
@@ -17,8 +18,6 @@ export class RequestError extends Error {
     this.status = status
   }
 }
-
-type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
 
 /** Sends and receives JSON. Rejects with RequestError, or with the reason of the signal. Status 401 opens the sign-in form. */
 export async function api<T = unknown>(method: Method, path: string, body?: unknown, signal?: AbortSignal): Promise<T> {

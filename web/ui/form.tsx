@@ -1,6 +1,7 @@
 import type { ButtonHTMLAttributes, ComponentChildren } from 'preact'
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { Icon, type IconName } from './icon.js'
+import { watchSize } from './layout.js'
 import { ErrorNotice, notify } from './notice.js'
 import { useSession } from './session.js'
 
@@ -93,12 +94,7 @@ function useOverflow(text: string) {
   const [overflows, setOverflows] = useState(false)
   useLayoutEffect(() => {
     const element = input.current!
-    const measure = () => setOverflows(element.scrollWidth > element.clientWidth)
-    // Measure in the next frame: browsers report an error if the callback itself resizes the observed element.
-    const observer = new ResizeObserver(() => requestAnimationFrame(measure))
-    observer.observe(element)
-    measure()
-    return () => observer.disconnect()
+    return watchSize(element, () => setOverflows(element.scrollWidth > element.clientWidth))
   }, [text])
   return [input, overflows] as const
 }

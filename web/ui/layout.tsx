@@ -142,3 +142,12 @@ export function restoreFocus(element: Element | null): void {
   if (element instanceof HTMLElement && element.isConnected && element !== document.body) element.focus()
   else focusHeading()
 }
+
+/** Calls `measure` now, and whenever the size of the element changes. Returns the function that stops watching. */
+export function watchSize(element: Element, measure: () => void): () => void {
+  // Measure in the next frame: browsers report an error if the callback itself resizes the observed element.
+  const observer = new ResizeObserver(() => requestAnimationFrame(measure))
+  observer.observe(element)
+  measure()
+  return () => observer.disconnect()
+}

@@ -3,7 +3,7 @@ import { useRef } from 'preact/hooks'
 import { Button, TextField } from './form.js'
 import { formatNumber, NONE } from './format.js'
 import { Icon } from './icon.js'
-import { Empty } from './layout.js'
+import { Card, Empty } from './layout.js'
 import { setParams, useParams } from './router.js'
 
 type Value = string | number | bigint | null | undefined
@@ -12,6 +12,10 @@ export interface Column<Row> {
   readonly title: string
   /** Returns the value by which the column sorts. The table's filter also searches it if it is a string. */
   value?(row: Row): Value
+  /** Returns the address to which the cell links. */
+  link?(row: Row): string
+  /** Formats the result of `value`, such as a size or a duration. */
+  format?(value: Value): string
   /** Renders the cell. By default, the cell shows the result of `value`. */
   cell?(row: Row): ComponentChildren
   /** Right-aligns the column and adds thousands separators. The first click on its title sorts descending. */
@@ -80,7 +84,10 @@ function classOf<Row>({ isNumeric, hasNames, isOptional, isActions }: Column<Row
 
 function cellOf<Row>(column: Column<Row>, row: Row): ComponentChildren {
   if (column.cell) return column.cell(row)
-  return column.isNumeric ? formatNumber(column.value?.(row)) : (column.value?.(row) ?? NONE)
+  const value = column.value?.(row)
+  if (column.link) return <a href={column.link(row)}>{value}</a>
+  if (column.format) return column.format(value)
+  return column.isNumeric ? formatNumber(value) : (value ?? NONE)
 }
 
 /** Filters and sorts all rows, and renders one page of them. */
@@ -133,6 +140,15 @@ export function Table<Row>(props: TableProps<Row>) {
       )}
       {matches.length > pageSize && <Pager page={page} size={pageSize} count={matches.length} onTurn={turnTo} />}
     </div>
+  )
+}
+
+/** A table in a Card that has the table's label as its title. */
+export function TableCard<Row>(props: TableProps<Row>) {
+  return (
+    <Card title={props.label}>
+      <Table {...props} />
+    </Card>
   )
 }
 

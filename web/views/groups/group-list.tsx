@@ -33,12 +33,7 @@ const COLUMNS: readonly Column<GroupRow>[] = [
   },
   { title: 'State', value: row => row.state, cell: row => <GroupState state={row.state} /> },
   { title: 'Type', value: row => row.type, isOptional: true },
-  {
-    title: 'Topics',
-    hasNames: true,
-    value: topicsOf,
-    isOptional: true,
-  },
+  { title: 'Topics', hasNames: true, value: topicsOf, isOptional: true },
   { title: 'Members', value: row => row.members, isNumeric: true, isOptional: true },
   GROUP_LAG,
 ]

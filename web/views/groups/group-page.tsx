@@ -123,12 +123,7 @@ function Partitions({ group, timeLag }: { group: GroupDetail; timeLag: TimeLag |
   const clients = useMemo(() => clientsByPartition(group.members), [group])
   const lagMax = group.partitions.reduce((max, { lag }) => Math.max(max, lag ?? 0), 1)
   const columns: Column<GroupPartition>[] = [
-    {
-      title: 'Topic',
-      hasNames: true,
-      value: row => row.topic,
-      cell: row => <a href={links.topic(row.topic)}>{row.topic}</a>,
-    },
+    { title: 'Topic', hasNames: true, value: row => row.topic, link: row => links.topic(row.topic) },
     { title: 'Partition', value: row => row.partition, isNumeric: true },
     {
       title: 'Client',
@@ -149,7 +144,7 @@ function Partitions({ group, timeLag }: { group: GroupDetail; timeLag: TimeLag |
       cell: row => <PartitionLag {...row} />,
       isNumeric: true,
     },
-    { title: 'Lag in time', value: ageOf, cell: row => formatAge(ageOf(row)), isNumeric: true, isOptional: true },
+    { title: 'Lag in time', value: ageOf, format: formatAge, isNumeric: true, isOptional: true },
     {
       title: 'Relative lag',
       cell: row => row.lag !== null && <Progress label={`Lag of ${partitionName(row)}`} value={row.lag} max={lagMax} />,

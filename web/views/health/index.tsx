@@ -1,7 +1,6 @@
 import type { Overview, Report } from '#src/services/console/api/health/types.js'
 import type { TopicRow } from '#src/services/console/api/topics/types.js'
 import {
-  Card,
   Empty,
   formatBytes,
   formatNumber,
@@ -11,7 +10,7 @@ import {
   Page,
   Stat,
   Stats,
-  Table,
+  TableCard,
   useData,
 } from '../../ui/index.js'
 import { ActivityCharts, GROUP_COLUMNS, RATE, SIZE, TOPIC } from '../topics/activity.js'
@@ -63,40 +62,36 @@ function Activity(overview: Overview) {
       <Mirrors {...overview} />
       {overview.history.length > 0 && <ActivityCharts history={overview.history} />}
       <div class="columns">
-        <Card title="Busiest topics">
-          <Table
-            label="Busiest topics"
-            prefix="topics"
-            rows={overview.busiestTopics}
-            columns={[TOPIC, SIZE, RATE]}
-            rowKey={(row: TopicRow) => row.name}
-            empty={
-              <NoneFound what="topic with messages" of={overview}>
-                {overview.topics > 0 ? (
-                  <Empty title="No topic with messages found" />
-                ) : (
-                  <Empty title="No topics">
-                    Create one under <a href="/topics">Topics</a>.
-                  </Empty>
-                )}
-              </NoneFound>
-            }
-          />
-        </Card>
-        <Card title="Groups with the most lag">
-          <Table
-            label="Groups with the most lag"
-            prefix="groups"
-            rows={overview.slowestGroups}
-            columns={GROUP_COLUMNS}
-            rowKey={row => row.group}
-            empty={
-              <NoneFound what="lag" of={overview}>
-                <Empty title="No lag found">This covers partitions that have a committed offset or a consumer.</Empty>
-              </NoneFound>
-            }
-          />
-        </Card>
+        <TableCard
+          label="Busiest topics"
+          prefix="topics"
+          rows={overview.busiestTopics}
+          columns={[TOPIC, SIZE, RATE]}
+          rowKey={(row: TopicRow) => row.name}
+          empty={
+            <NoneFound what="topic with messages" of={overview}>
+              {overview.topics > 0 ? (
+                <Empty title="No topic with messages found" />
+              ) : (
+                <Empty title="No topics">
+                  Create one under <a href="/topics">Topics</a>.
+                </Empty>
+              )}
+            </NoneFound>
+          }
+        />
+        <TableCard
+          label="Groups with the most lag"
+          prefix="groups"
+          rows={overview.slowestGroups}
+          columns={GROUP_COLUMNS}
+          rowKey={row => row.group}
+          empty={
+            <NoneFound what="lag" of={overview}>
+              <Empty title="No lag found">This covers partitions that have a committed offset or a consumer.</Empty>
+            </NoneFound>
+          }
+        />
       </div>
       <div class="columns">
         <TieredStorage {...overview} />

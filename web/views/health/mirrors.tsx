@@ -1,5 +1,5 @@
 import type { Overview, RecordedMirror } from '#src/services/console/api/health/types.js'
-import { Badge, Card, type Column, formatCount, formatDuration, NONE, Table, type Tone } from '../../ui/index.js'
+import { Badge, type Column, formatCount, formatDuration, NONE, TableCard, type Tone } from '../../ui/index.js'
 
 const STATES: Record<RecordedMirror['state'], { readonly label: string; readonly tone: Tone }> = {
   following: { label: 'Following', tone: 'good' },
@@ -51,8 +51,6 @@ const COLUMNS: readonly Column<RecordedMirror>[] = [
 
 export function Mirrors({ mirrors }: Overview) {
   return mirrors.length === 0 ? null : (
-    <Card title="Mirrors">
-      <Table label="Mirrors" prefix="mirrors" rows={mirrors} columns={COLUMNS} rowKey={row => row.name} />
-    </Card>
+    <TableCard label="Mirrors" prefix="mirrors" rows={mirrors} columns={COLUMNS} rowKey={row => row.name} />
   )
 }

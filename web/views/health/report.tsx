@@ -7,7 +7,7 @@ import {
   Dialog,
   formatCount,
   Notice,
-  Table,
+  TableCard,
   type Tone,
   urlWith,
   useParam,
@@ -182,9 +182,5 @@ function RunbookDialog({ title, steps, details, onClose }: Runbook & { onClose()
 }
 
 export function Checks({ checks }: { checks: readonly Check[] }) {
-  return (
-    <Card title="Checks">
-      <Table label="Checks" prefix="checks" rows={checks} columns={COLUMNS} rowKey={row => row.name} />
-    </Card>
-  )
+  return <TableCard label="Checks" prefix="checks" rows={checks} columns={COLUMNS} rowKey={row => row.name} />
 }

@@ -9,7 +9,7 @@ import {
   formatNumber,
   Stat,
   Stats,
-  Table,
+  TableCard,
 } from '../../ui/index.js'
 import { TierFailure, TierStats, useMayTier } from '../topics/tiers.js'
 import { NoneFound } from './none-found.js'
@@ -57,21 +57,19 @@ export function TieredStorage(overview: Overview) {
 
 export function Backups(overview: Overview) {
   return (
-    <Card title="Backups">
-      <Table
-        label="Backups"
-        prefix="backups"
-        rows={overview.backups}
-        columns={COLUMNS}
-        rowKey={row => row.name}
-        empty={
-          <NoneFound what="backup" of={overview}>
-            <Empty title="No recent backup is recorded">
-              <code>ottla backup DESTINATION</code> makes one.
-            </Empty>
-          </NoneFound>
-        }
-      />
-    </Card>
+    <TableCard
+      label="Backups"
+      prefix="backups"
+      rows={overview.backups}
+      columns={COLUMNS}
+      rowKey={row => row.name}
+      empty={
+        <NoneFound what="backup" of={overview}>
+          <Empty title="No recent backup is recorded">
+            <code>ottla backup DESTINATION</code> makes one.
+          </Empty>
+        </NoneFound>
+      }
+    />
   )
 }

@@ -29,7 +29,7 @@ function TopicList() {
             rows={rows}
             rowKey={name => name}
             empty={<Empty title="No topics" />}
-            columns={[{ title: 'Topic', value: name => name, cell: name => <a href={links.messages(name)}>{name}</a> }]}
+            columns={[{ title: 'Topic', value: name => name, link: name => links.messages(name) }]}
           />
         )}
       </Loaded>

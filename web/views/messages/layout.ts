@@ -1,5 +1,7 @@
 /** Chooses the layout of the message list. CSS alone cannot, because the choice depends on the columns' content. */
+
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { watchSize } from '../../ui/layout.js'
 
 /** A message takes one line, two lines (the value in the second), or a card of labelled cells. */
 export type RowLayout = 'line' | 'two-lines' | 'cards'
@@ -27,12 +29,7 @@ export function useParentWidth<T extends HTMLElement>() {
   const [width, setWidth] = useState(WIDE_PX)
   useLayoutEffect(() => {
     const parent = element.current!.parentElement!
-    const measure = () => setWidth(old => parent.offsetWidth || old)
-    // Measure in the next frame: browsers report an error if the callback itself resizes the observed element.
-    const observer = new ResizeObserver(() => requestAnimationFrame(measure))
-    observer.observe(parent)
-    measure()
-    return () => observer.disconnect()
+    return watchSize(parent, () => setWidth(old => parent.offsetWidth || old))
   }, [])
   return [element, width] as const
 }

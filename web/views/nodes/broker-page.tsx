@@ -1,7 +1,6 @@
 import type { BrokerRow, LogDirRow } from '#src/services/console/api/nodes/types.js'
 import {
   Badge,
-  Card,
   type Column,
   Empty,
   formatBytes,
@@ -15,7 +14,7 @@ import {
   Progress,
   Stat,
   Stats,
-  Table,
+  TableCard,
 } from '../../ui/index.js'
 import { BrokerCharts } from '../shared/traffic.js'
 import { BrokerState, sizeOf, useBrokers } from './brokers.js'
@@ -32,7 +31,7 @@ const COLUMNS: readonly Column<LogDirRow>[] = [
   { title: 'Directory', hasNames: true, value: row => row.directory, cell: row => <code>{row.directory}</code> },
   { title: 'State', cell: stateOf },
   { title: 'Replicas', value: row => row.replicas, isNumeric: true, isOptional: true },
-  { title: 'Size', value: row => row.bytes, cell: row => formatBytes(row.bytes), isNumeric: true, isOptional: true },
+  { title: 'Size', value: row => row.bytes, format: formatBytes, isNumeric: true, isOptional: true },
   { title: 'Disk', cell: usageOf },
 ]
 
@@ -112,14 +111,12 @@ function Details({ row, gaps }: { row: BrokerRow; gaps: readonly string[] }) {
       </Stats>
       <BrokerCharts broker={row.broker} />
       {row.disks && (
-        <Card title="Log directories">
-          <Table
-            label="Log directories"
-            rows={row.disks}
-            rowKey={disk => disk.directory}
-            columns={row.disks.length > 1 ? [...COLUMNS, actions] : COLUMNS}
-          />
-        </Card>
+        <TableCard
+          label="Log directories"
+          rows={row.disks}
+          rowKey={disk => disk.directory}
+          columns={row.disks.length > 1 ? [...COLUMNS, actions] : COLUMNS}
+        />
       )}
     </>
   )

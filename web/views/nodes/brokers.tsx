@@ -59,8 +59,8 @@ const COLUMNS: readonly Column<BrokerRow>[] = [
     isNumeric: true,
     isOptional: true,
   },
-  { title: 'Size', value: sizeOf, cell: row => formatBytes(sizeOf(row)), isNumeric: true, isOptional: true },
-  { title: 'Free', value: freeOf, cell: row => formatBytes(freeOf(row)), isNumeric: true, isOptional: true },
+  { title: 'Size', value: sizeOf, format: formatBytes, isNumeric: true, isOptional: true },
+  { title: 'Free', value: freeOf, format: formatBytes, isNumeric: true, isOptional: true },
 ]
 
 export function Brokers() {

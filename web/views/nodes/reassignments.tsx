@@ -23,12 +23,7 @@ import { ReassignDialog } from './reassign-dialog.js'
 const without = (ids: readonly number[], others: readonly number[]) => ids.filter(id => !others.includes(id)).join(', ')
 
 const COLUMNS: readonly Column<MoveRow>[] = [
-  {
-    title: 'Partition',
-    hasNames: true,
-    value: partitionName,
-    cell: row => <a href={links.topic(row.topic)}>{partitionName(row)}</a>,
-  },
+  { title: 'Partition', hasNames: true, value: partitionName, link: row => links.topic(row.topic) },
   { title: 'From', value: row => without(row.replicas, row.adding), isOptional: true },
   { title: 'To', value: row => without(row.replicas, row.removing) },
   { title: 'Waits for', value: row => row.waitingFor.join(', ') || null, isOptional: true },

@@ -1,6 +1,5 @@
-/** The charts of bytes, latency and errors. They name each broker whose traffic they lack. */
-import type { ComponentChildren } from 'preact'
 import type {
+  BrokerRates,
   BrokerTraffic,
   ClientRates,
   MissingBroker,
@@ -29,16 +28,17 @@ const UNITS = {
   ms: { format: (value: number) => (value < 1 ? `${twoDigits(value)} ms` : formatDuration(value)), axisTop: 1 },
 }
 
-interface TrafficChartProps<Rates> {
+type Intervals<Rates> = readonly TrafficInterval<Rates>[]
+
+interface ChartKind<Rates> {
   label: string
-  intervals: readonly TrafficInterval<Rates>[]
   unit: keyof typeof UNITS
   /** The label of each line, and how to read its value. */
   lines: Readonly<Record<string, (rates: Rates) => number | null>>
   note?: string
 }
 
-function TrafficChart<Rates>({ intervals, unit, lines, ...chart }: TrafficChartProps<Rates>) {
+function TrafficChart<Rates>({ intervals, unit, lines, ...chart }: ChartKind<Rates> & { intervals: Intervals<Rates> }) {
   const series = Object.entries(lines).map(([label, read]) => ({
     label,
     values: intervals.map(({ rates, missing }) => {
@@ -61,7 +61,7 @@ function nameBrokers(missing: readonly MissingBroker[]): string {
 }
 
 /** Shows charts and explains which brokers they lack. If there is nothing to draw, one line replaces them. */
-function Charts({ of, children }: { of: readonly TrafficInterval<object>[]; children: ComponentChildren }) {
+function Charts<Rates>({ of, kinds }: { of: Intervals<Rates>; kinds: readonly ChartKind<Rates>[] }) {
   const sentences = Object.entries(REASONS).flatMap(([reason, text]) => {
     const alike = of.at(-1)?.missing.filter(one => one.reason === reason) ?? []
     return alike.length === 0 ? [] : `${text} ${nameBrokers(alike)}.`
@@ -72,99 +72,74 @@ function Charts({ of, children }: { of: readonly TrafficInterval<object>[]; chil
   return (
     <>
       {sentences.length > 0 && <Notice title="Some traffic is missing">{sentences.join(' ')}</Notice>}
-      <div class="charts">{children}</div>
+      <div class="charts">
+        {kinds.map(kind => (
+          <TrafficChart key={kind.label} intervals={of} {...kind} />
+        ))}
+      </div>
     </>
   )
 }
 
-const BYTES = {
-  'Bytes in': (rates: ClientRates) => rates.bytesIn,
-  'Bytes out': (rates: ClientRates) => rates.bytesOut,
+const CLIENT_TRAFFIC: ChartKind<ClientRates> = {
+  label: 'Client traffic over time',
+  unit: 'bytes',
+  lines: { 'Bytes in': rates => rates.bytesIn, 'Bytes out': rates => rates.bytesOut },
 }
 
-const ERRORS = {
-  'Failed produces': (rates: ClientRates) => rates.failedProduces,
-  'Failed fetches': (rates: ClientRates) => rates.failedFetches,
+const ERRORS: ChartKind<ClientRates> = {
+  label: 'Errors over time',
+  unit: 'count',
+  lines: { 'Failed produces': rates => rates.failedProduces, 'Failed fetches': rates => rates.failedFetches },
 }
+
+const BROKER_CHARTS: readonly ChartKind<BrokerRates>[] = [
+  { ...CLIENT_TRAFFIC, note: 'From producers and to consumers.' },
+  {
+    label: 'Replication traffic over time',
+    unit: 'bytes',
+    lines: {
+      'Replication in': rates => rates.replicationBytesIn,
+      'Replication out': rates => rates.replicationBytesOut,
+    },
+    note: 'From leaders and to followers on other brokers.',
+  },
+  {
+    label: 'Produce latency over time',
+    unit: 'ms',
+    lines: { 'Mean produce latency': rates => rates.produceMs },
+    note: 'With acks=all, this includes the wait for the followers.',
+  },
+  {
+    label: 'Fetch latency over time',
+    unit: 'ms',
+    lines: { 'Mean fetch latency': rates => rates.fetchMs },
+    note: 'This includes the time that consumers and followers wait for new messages.',
+  },
+  {
+    label: 'Requests over time',
+    unit: 'count',
+    lines: { 'Produce requests': rates => rates.produceRequests, 'Fetch requests': rates => rates.fetchRequests },
+  },
+  {
+    ...ERRORS,
+    lines: { ...ERRORS.lines, 'Failed requests': rates => rates.failedRequests },
+    note: 'Produces and fetches count once per failed partition. A failed request is one of any type that failed as a whole.',
+  },
+]
 
 export function BrokerCharts({ broker }: { broker: number }) {
-  return (
-    <Loaded of={useData<BrokerTraffic>(url('/api/traffic/broker', { broker }), { pollMs: POLL_MS })}>
-      {({ intervals }) => (
-        <Charts of={intervals}>
-          <TrafficChart
-            label="Client traffic over time"
-            intervals={intervals}
-            unit="bytes"
-            lines={BYTES}
-            note="From producers and to consumers."
-          />
-          <TrafficChart
-            label="Replication traffic over time"
-            intervals={intervals}
-            unit="bytes"
-            lines={{
-              'Replication in': rates => rates.replicationBytesIn,
-              'Replication out': rates => rates.replicationBytesOut,
-            }}
-            note="From leaders and to followers on other brokers."
-          />
-          <TrafficChart
-            label="Produce latency over time"
-            intervals={intervals}
-            unit="ms"
-            lines={{ 'Mean produce latency': rates => rates.produceMs }}
-            note="With acks=all, this includes the wait for the followers."
-          />
-          <TrafficChart
-            label="Fetch latency over time"
-            intervals={intervals}
-            unit="ms"
-            lines={{ 'Mean fetch latency': rates => rates.fetchMs }}
-            note="This includes the time that consumers and followers wait for new messages."
-          />
-          <TrafficChart
-            label="Requests over time"
-            intervals={intervals}
-            unit="count"
-            lines={{
-              'Produce requests': rates => rates.produceRequests,
-              'Fetch requests': rates => rates.fetchRequests,
-            }}
-          />
-          <TrafficChart
-            label="Errors over time"
-            intervals={intervals}
-            unit="count"
-            lines={{ ...ERRORS, 'Failed requests': rates => rates.failedRequests }}
-            note="Produces and fetches count once per failed partition. A failed request is one of any type that failed as a whole."
-          />
-        </Charts>
-      )}
-    </Loaded>
-  )
+  const traffic = useData<BrokerTraffic>(url('/api/traffic/broker', { broker }), { pollMs: POLL_MS })
+  return <Loaded of={traffic}>{({ intervals }) => <Charts of={intervals} kinds={BROKER_CHARTS} />}</Loaded>
 }
 
 export function TopicCharts({ topic }: { topic: string }) {
-  return (
-    <Loaded of={useData<TopicTraffic>(url('/api/traffic/topic', { topic }), { pollMs: POLL_MS })}>
-      {({ intervals }) => {
-        const lacking = intervals.flatMap(({ rates, missing }) => (rates === null ? [] : missing))
-        const note =
-          lacking.length === 0 ? 'The sum of all brokers.' : `Parts of this chart lack ${nameBrokers(lacking)}.`
-        return (
-          <Charts of={intervals}>
-            <TrafficChart
-              label="Client traffic over time"
-              intervals={intervals}
-              unit="bytes"
-              lines={BYTES}
-              note={note}
-            />
-            <TrafficChart label="Errors over time" intervals={intervals} unit="count" lines={ERRORS} note={note} />
-          </Charts>
-        )
-      }}
-    </Loaded>
-  )
+  const traffic = useData<TopicTraffic>(url('/api/traffic/topic', { topic }), { pollMs: POLL_MS })
+  return <Loaded of={traffic}>{({ intervals }) => <Charts of={intervals} kinds={topicCharts(intervals)} />}</Loaded>
+}
+
+function topicCharts(intervals: Intervals<ClientRates>): ChartKind<ClientRates>[] {
+  const lacking = intervals.flatMap(({ rates, missing }) => (rates === null ? [] : missing))
+  const note = lacking.length === 0 ? 'The sum of all brokers.' : `Parts of this chart lack ${nameBrokers(lacking)}.`
+  return [CLIENT_TRAFFIC, ERRORS].map(kind => ({ ...kind, note }))
 }

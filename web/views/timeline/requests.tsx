@@ -60,7 +60,7 @@ const COLUMNS: readonly Column<TimelineEntry>[] = [
   },
   { title: 'Result', hasNames: true, value: row => row.errors.join(' ') || STATES[row.state], cell: result },
   { title: 'Records', value: row => row.records, isNumeric: true, isOptional: true },
-  { title: 'Size', value: row => row.bytes, cell: row => formatBytes(row.bytes), isNumeric: true, isOptional: true },
+  { title: 'Size', value: row => row.bytes, format: formatBytes, isNumeric: true, isOptional: true },
   {
     title: 'Duration',
     value: row => row.durationMs,

@@ -38,15 +38,10 @@ export const SIZE: Column<{ bytes: number | null }> = {
   title: 'Size',
   isNumeric: true,
   value: row => row.bytes,
-  cell: row => formatBytes(row.bytes),
+  format: formatBytes,
 }
 
-export const RATE: Column<TopicRow> = {
-  title: 'Rate',
-  isNumeric: true,
-  value: row => row.rate,
-  cell: row => formatRate(row.rate),
-}
+export const RATE: Column<TopicRow> = { title: 'Rate', isNumeric: true, value: row => row.rate, format: formatRate }
 
 export const LAG: Column<{ lag: number | null }> = { title: 'Lag', isNumeric: true, value: row => row.lag }
 

@@ -1,3 +1,4 @@
+import type { ComponentProps } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { EmptyingPreview, TopicChange, TopicDetail, TopicRow } from '#src/services/console/api/topics/types.js'
 import {
@@ -87,8 +88,18 @@ export function PartitionsDialog({ detail: { id, topic }, onClose }: ChangeProps
   )
 }
 
-export function EmptyDialog({ detail: { id, topic, groups }, onClose }: ChangeProps) {
+/** A dialog that destroys messages. The user must first type the name of the topic. */
+function ConfirmedDialog({ topic, children, ...dialog }: ComponentProps<typeof Dialog> & { topic: TopicRow }) {
   const [typed, setTyped] = useState('')
+  return (
+    <Dialog {...dialog} isDestructive canSubmit={typed.trim() === topic.name}>
+      {children}
+      <TextField label="Type the topic name to confirm" value={typed} onChange={setTyped} />
+    </Dialog>
+  )
+}
+
+export function EmptyDialog({ detail: { id, topic, groups }, onClose }: ChangeProps) {
   // The preview is loaded only once, so that the user deletes exactly the messages to which they have agreed.
   const [{ preview, error }, setLoaded] = useState<{ preview?: EmptyingPreview; error?: unknown }>({})
   useEffect(() => {
@@ -111,14 +122,7 @@ export function EmptyDialog({ detail: { id, topic, groups }, onClose }: ChangePr
     report(await api<TopicChange>('POST', '/api/topic/empty', preview.plan), `Deleted ${messages} of ${topic.name}.`)
   }
   return (
-    <Dialog
-      title="Empty topic"
-      submitLabel="Empty"
-      isDestructive
-      canSubmit={typed.trim() === topic.name}
-      onSubmit={empty}
-      onClose={onClose}
-    >
+    <ConfirmedDialog topic={topic} title="Empty topic" submitLabel="Empty" onSubmit={empty} onClose={onClose}>
       <p>
         This deletes {messages} of <strong>{topic.name}</strong>. It cannot be undone. The topic, its configs and
         messages that arrive from now on stay.
@@ -128,8 +132,7 @@ export function EmptyDialog({ detail: { id, topic, groups }, onClose }: ChangePr
       {groups.some(({ mayHaveUnread }) => mayHaveUnread) && (
         <Notice tone="warning">Some groups have not read all of these messages, and will never get them.</Notice>
       )}
-      <TextField label="Type the topic name to confirm" value={typed} onChange={setTyped} />
-    </Dialog>
+    </ConfirmedDialog>
   )
 }
 
@@ -154,7 +157,6 @@ function KeptNotice({ kept }: EmptyingPreview) {
 }
 
 export function DeleteDialog({ detail: { id, topic, groups }, onClose }: ChangeProps) {
-  const [typed, setTyped] = useState('')
   const remove = async () => {
     report(await api<TopicChange>('DELETE', url('/api/topic', { topic: topic.name, id })), `Deleted ${topic.name}.`)
     navigate('/topics', { replace: true })
@@ -162,20 +164,12 @@ export function DeleteDialog({ detail: { id, topic, groups }, onClose }: ChangeP
   const committed = groups.filter(({ hasOffsets }) => hasOffsets).length
   const messages = topic.messages === null ? 'all its messages' : formatCount(topic.messages, 'message')
   return (
-    <Dialog
-      title="Delete topic"
-      submitLabel="Delete"
-      isDestructive
-      canSubmit={typed.trim() === topic.name}
-      onSubmit={remove}
-      onClose={onClose}
-    >
+    <ConfirmedDialog topic={topic} title="Delete topic" submitLabel="Delete" onSubmit={remove} onClose={onClose}>
       <p>
         This deletes <strong>{topic.name}</strong> with {messages}
         {committed > 0 && ` and the committed offsets of ${formatCount(committed, 'group')}`}. It cannot be undone.
       </p>
       <LastCopyNotice topic={topic} />
-      <TextField label="Type the topic name to confirm" value={typed} onChange={setTyped} />
-    </Dialog>
+    </ConfirmedDialog>
   )
 }

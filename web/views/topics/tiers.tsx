@@ -19,8 +19,8 @@ export const REMOTE: Column<{ tiers?: TierTotals }> = {
   title: 'Remote',
   isNumeric: true,
   isOptional: true,
-  value: row => row.tiers?.remoteBytes ?? null,
-  cell: row => formatBytes(row.tiers?.remoteBytes),
+  value: row => row.tiers?.remoteBytes,
+  format: formatBytes,
 }
 
 export const TIER_OFFSETS: readonly Column<PartitionRow>[] = [

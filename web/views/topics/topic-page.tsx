@@ -3,7 +3,6 @@ import { useState } from 'preact/hooks'
 import type { PartitionRow, TopicDetail } from '#src/services/console/api/topics/types.js'
 import {
   Button,
-  Card,
   type Column,
   Empty,
   formatBytes,
@@ -15,7 +14,7 @@ import {
   Page,
   Stat,
   Stats,
-  Table,
+  TableCard,
   TopicTabs,
   url,
   useData,
@@ -88,26 +87,22 @@ function Overview({ id, topic, partitions, groups, history, gaps }: TopicDetail)
         </Stats>
       )}
       <Settings topic={topic.name} />
-      <Card title="Partitions">
-        <Table
-          label="Partitions"
-          pageSize={25}
-          rows={partitions}
-          columns={columnsOf(topic.name, topic.tiers !== undefined)}
-          rowKey={row => row.partition}
-        />
-      </Card>
-      <Card title="Groups">
-        <Table
-          label="Groups"
-          prefix="groups"
-          sort="-lag"
-          rows={groups}
-          columns={GROUP_COLUMNS}
-          rowKey={row => row.group}
-          empty={<Empty title="No group that you may see reads this topic" />}
-        />
-      </Card>
+      <TableCard
+        label="Partitions"
+        pageSize={25}
+        rows={partitions}
+        columns={columnsOf(topic.name, topic.tiers !== undefined)}
+        rowKey={row => row.partition}
+      />
+      <TableCard
+        label="Groups"
+        prefix="groups"
+        sort="-lag"
+        rows={groups}
+        columns={GROUP_COLUMNS}
+        rowKey={row => row.group}
+        empty={<Empty title="No group that you may see reads this topic" />}
+      />
       <ActivityCharts history={history} />
       <TopicCharts topic={topic.name} />
       <p class="hint">

@@ -29,14 +29,8 @@ const OPEN_COLUMNS: readonly Column<OpenTransaction>[] = [
     value: row => row.state,
     cell: ({ state }) => <Badge tone={state === 'Ongoing' ? 'info' : 'warning'}>{state}</Badge>,
   },
-  { title: 'Open for', isNumeric: true, value: row => row.openMs, cell: row => formatDuration(row.openMs) },
-  {
-    title: 'Timeout',
-    isNumeric: true,
-    isOptional: true,
-    value: row => row.timeoutMs,
-    cell: row => formatDuration(row.timeoutMs),
-  },
+  { title: 'Open for', isNumeric: true, value: row => row.openMs, format: formatDuration },
+  { title: 'Timeout', isNumeric: true, isOptional: true, value: row => row.timeoutMs, format: formatDuration },
   {
     title: 'Partitions',
     hasNames: true,
@@ -53,22 +47,12 @@ const OPEN_COLUMNS: readonly Column<OpenTransaction>[] = [
 ]
 
 const HANGING_COLUMNS: readonly Column<HangingTransaction>[] = [
-  {
-    title: 'Partition',
-    hasNames: true,
-    value: partitionName,
-    cell: row => <a href={links.topic(row.topic)}>{partitionName(row)}</a>,
-  },
+  { title: 'Partition', hasNames: true, value: partitionName, link: row => links.topic(row.topic) },
   { title: 'Start offset', isNumeric: true, value: row => row.startOffset },
   { title: 'Transactional id', hasNames: true, value: row => row.transactionalId },
   { title: 'Producer id', isOptional: true, value: row => row.producerId },
   { title: 'Epoch', isOptional: true, value: row => row.producerEpoch },
-  {
-    title: 'Last message',
-    isOptional: true,
-    value: row => row.lastTimestamp,
-    cell: row => formatTime(row.lastTimestamp),
-  },
+  { title: 'Last message', isOptional: true, value: row => row.lastTimestamp, format: formatTime },
 ]
 
 export function View() {
