@@ -181,7 +181,7 @@ test('a node without options for them loads no admin commands, test controls, me
     'loseResponse',
     'function applySeed(',
     '# TYPE ',
-    'function openRegistry(',
+    'function registryRoutes(',
     'function startConsole(',
   ]) {
     assert.deepEqual([all.includes(text), loaded.includes(text)], [true, false], text)

@@ -51,14 +51,12 @@ export class EquivalentSchemas {
 
 async function computeFingerprint(call: RegistryCall, source: UnparsedSchema): Promise<string> {
   if (call.pace.isDue) await call.pace.pause()
-  const text = await comparableText(call, source).catch((error: unknown) => {
+  let text = source.schema
+  try {
+    text = await (await call.schemas.parse(call.state, source)).identity()
+  } catch (error) {
     // Use the raw text of an unparsable schema, so that it does not break every lookup in its subject.
-    if (error instanceof FormatError) return source.schema
-    throw error
-  })
+    if (!(error instanceof FormatError)) throw error
+  }
   return createHash('sha256').update(`${source.schemaType} ${text}`).digest('binary')
-}
-
-async function comparableText({ state, schemas }: RegistryCall, source: UnparsedSchema): Promise<string> {
-  return (await schemas.parse(state, source)).identity()
 }

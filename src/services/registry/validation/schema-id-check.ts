@@ -2,6 +2,7 @@
  * Validates schema ids on produce, like Confluent Server. A non-null key or value must begin with the byte 0 and a
  * schema id. The id must be in the subject given by the topic's subject name strategy. The payload is not checked.
  */
+
 import { readInt32, recordsCount } from '#protocol/records/batch.js'
 import { INFLATED_AT_ONCE_BYTES_MAX } from '#protocol/records/compression/compression.js'
 import { InvalidRecordError, type RecordError } from '#protocol/records/error.js'
@@ -17,14 +18,13 @@ import { FormatError } from '../../../serde/formats/format.js'
 import type { RegistryState } from '../../../serde/registry/state/registry-state.js'
 import type { SchemaVersion } from '../../../serde/registry/state/subject.js'
 import { qualify } from '../../../serde/registry/state/subject-name.js'
+import type { Part } from '../../../serde/types.js'
 import type { CheckedSchema } from '../operations/parsed-schemas.js'
 import type { TopicLog } from '../store/topic-log.js'
 
 const PREFIX_BYTES = 5
 /** The check of a batch ends after this many invalid records. */
 const RECORD_ERRORS_MAX = 1000
-
-type Part = 'key' | 'value'
 
 export interface SchemaIdCheckParts {
   readonly log: Pick<TopicLog<RegistryState>, 'content' | 'confirm'>
