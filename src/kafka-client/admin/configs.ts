@@ -12,7 +12,9 @@ import type { Transport } from '../transport.js'
 
 export interface ConfigEntry {
   readonly name: string
+  /** Null if the config is unset or secret. */
   readonly value: string | null
+  /** Where the value is set: a ConfigTargetType, 'file' or 'default'. */
   readonly source: string
   readonly sensitive: boolean
 }

@@ -1,4 +1,5 @@
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
+import { ascending } from '../../base/lists.js'
 import { RESOURCE_TYPES } from '../../kafka-client/admin/configs.js'
 import { Survey } from '../../kafka-client/admin/survey.js'
 import type { Client } from '../../kafka-client/client.js'
@@ -28,7 +29,6 @@ export async function readClusterName(client: Client, brokers: readonly number[]
     const configs = (await survey.ask(broker, DescribeConfigs, { resources }))?.results[0]?.configs
     return parseClusterName(configs?.find(({ name }) => name === NAME_CONFIG)?.value, NAME_CONFIG)
   }
-  const ascending = [...brokers].sort((left, right) => left - right)
-  const names = await Promise.all(ascending.map(broker => read(broker).catch(() => null)))
+  const names = await Promise.all(ascending(brokers).map(broker => read(broker).catch(() => null)))
   return names.find(name => name !== null) ?? null
 }

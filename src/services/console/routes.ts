@@ -21,18 +21,18 @@ export function consoleRoutes(
   clusterName: string | null = null,
 ): (ConsoleRoute | TicketRoute)[] {
   return [
-    ...accessRoutes(),
+    ...accessRoutes,
     ...clusterRoutes(clusterName),
-    ...configRoutes(),
-    ...groupRoutes(),
-    ...healthRoutes(),
+    ...configRoutes,
+    ...groupRoutes,
+    ...healthRoutes,
     ...messageRoutes(closed, logger),
-    ...nodeRoutes(),
+    ...nodeRoutes,
     ...runRoutes(closed),
-    ...schemaRoutes(),
+    ...schemaRoutes,
     ...timelineRoutes(),
-    ...topicRoutes(),
-    ...trafficRoutes(),
-    ...transactionRoutes(),
+    ...topicRoutes,
+    ...trafficRoutes,
+    ...transactionRoutes,
   ]
 }

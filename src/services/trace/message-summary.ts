@@ -1,4 +1,5 @@
 import { errorName } from '#protocol/errors.js'
+import { BATCH_HEADER_BYTES, recordsCount, sizeInBytes } from '#protocol/records/batch.js'
 import { type FieldSpec, type Fields, inRange } from '#protocol/schema.js'
 import { brokerOptionOf, findOption } from '../../config/options.js'
 import { type ApiBody, type ClientRequest, readRequestBody, readResponseBody } from './client-request.js'
@@ -19,12 +20,6 @@ export const NO_MESSAGE: MessageSummary = { message: null, topics: [], groups: [
 
 /** The frames of these APIs may contain credentials, and are never kept. */
 export const WITH_CREDENTIALS = /^SaslAuthenticate|AlterConfigs|AlterUserScram|DelegationToken/
-
-/** Positions in the header of a record batch. */
-const LENGTH_AT = 8
-const LENGTH_END = 12
-const COUNT_AT = 57
-const HEADER_BYTES = 61
 
 export function summarize(
   request: ClientRequest,
@@ -91,12 +86,11 @@ function mayBeSecret(name: string): boolean {
 
 /** The number of records in all whole batches. */
 function recordCount(batches: Uint8Array): number {
-  const view = new DataView(batches.buffer, batches.byteOffset, batches.length)
   let count = 0
-  for (let at = 0; at + HEADER_BYTES <= batches.length; ) {
-    const bytes = LENGTH_END + view.getInt32(at + LENGTH_AT)
-    if (bytes < HEADER_BYTES || at + bytes > batches.length) break
-    count += view.getInt32(at + COUNT_AT)
+  for (let at = 0; at + BATCH_HEADER_BYTES <= batches.length; ) {
+    const bytes = sizeInBytes(batches, at)
+    if (bytes < BATCH_HEADER_BYTES || at + bytes > batches.length) break
+    count += recordsCount(batches, at)
     at += bytes
   }
   return count

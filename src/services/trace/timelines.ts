@@ -1,4 +1,5 @@
 import { FRAME_SIZE_BYTES } from '#protocol/frame.js'
+import { addressText } from '../../runtime/host-addresses.js'
 import type { Logger, Timer } from '../../runtime/ports.js'
 import type { FrameHandler, ServerConnection } from '../../server/connection.js'
 import { shortClientId } from '../../server/current-request.js'
@@ -87,8 +88,8 @@ export class Timelines {
     if (connection.listenerKind !== 'broker' || connection.login?.expectsBareMessage) return
     const request = readClientRequest(this.#parts.nodeId, frame)
     if (request === null || (connection.gate !== null && !OPENING_APIS.has(request.api.name))) return
-    const { clientAddress: host, clientPort } = connection
-    const complete = timeline.add(request, frame, `${host.includes(':') ? `[${host}]` : host}:${clientPort}`)
+    const { clientAddress: host, clientPort: port } = connection
+    const complete = timeline.add(request, frame, addressText({ host, port }))
     if (complete === null) return
     const { requests } = this.#waiting.get(connection) ?? this.#observe(connection)
     if (requests.length < WAITING_MAX) requests.push({ correlationId: request.correlationId, complete })

@@ -1,4 +1,4 @@
-import { printable } from '../../runtime/text.js'
+import { counted, printable } from '../../runtime/text.js'
 import type { TracedMessage, TracedRebalance, TracedRequest } from './trace-types.js'
 
 /** A line shows at most this many names of one kind, and this many characters of each name. */
@@ -70,8 +70,7 @@ export function shortened(name: string): string {
 }
 
 function recordsText(topics: readonly TracedMessage[]): string {
-  const count = recordCount(topics)
-  return count === 1 ? '1 record' : `${count} records`
+  return counted(recordCount(topics), 'record')
 }
 
 export function recordCount(topics: readonly TracedMessage[]): number {

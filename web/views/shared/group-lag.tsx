@@ -1,10 +1,8 @@
-import type { GroupRow } from '#src/services/console/api/groups/types.js'
+import type { GroupLags } from '#src/services/console/api/groups/types.js'
 import { type Column, formatCount, formatNumber } from '../../ui/index.js'
 
-type Lags = Pick<GroupRow, 'lag' | 'lagAtLeast' | 'uncommitted'>
-
 /** The column with the lag of a group. It also shows, and sorts by, the messages that the lag does not count. */
-export const GROUP_LAG: Column<Lags> = {
+export const GROUP_LAG: Column<GroupLags> = {
   title: 'Lag',
   isNumeric: true,
   value: ({ lag, lagAtLeast, uncommitted }) => {
@@ -14,7 +12,7 @@ export const GROUP_LAG: Column<Lags> = {
   cell: row => <Lag {...row} />,
 }
 
-function Lag({ lag, lagAtLeast, uncommitted }: Lags) {
+function Lag({ lag, lagAtLeast, uncommitted }: GroupLags) {
   const known = lagAtLeast === undefined ? formatNumber(lag) : `at least ${formatNumber(lagAtLeast)}`
   if (uncommitted === undefined || uncommitted.messages === 0) return <>{known}</>
   const { messages, partitions } = uncommitted

@@ -1,3 +1,4 @@
+import { entryOf } from '../../../base/lists.js'
 import { now } from '../../../runtime/node/real-time.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { ConsoleContext, ConsoleRoute } from '../route.js'
@@ -46,8 +47,5 @@ export class SharedReading<T> {
 /** Turns an expensive read into a route handler. All open pages of one user share its result. */
 export function sharedByPages(read: (context: ConsoleContext) => Promise<unknown>): ConsoleRoute['handle'] {
   const readings = new WeakMap<ConsoleContext, SharedReading<unknown>>()
-  return (_request, context) => {
-    if (!readings.has(context)) readings.set(context, new SharedReading(() => read(context), now))
-    return readings.get(context)!.get()
-  }
+  return (_request, context) => entryOf(readings, context, () => new SharedReading(() => read(context), now)).get()
 }

@@ -1,18 +1,12 @@
+import type { inWords } from '../../../../kafka-client/admin/acls.js'
+
 export interface ScramUser {
   readonly user: string
   readonly credentials: readonly { readonly mechanism: string; readonly iterations: number }[]
 }
 
 /** An ACL with words instead of numeric codes, as in `ottla acls list`: 'prefixed', 'allow', 'describe-configs'. */
-export interface AclRow {
-  readonly principal: string
-  readonly resourceType: string
-  readonly name: string
-  readonly pattern: string
-  readonly permission: string
-  readonly operation: string
-  readonly host: string
-}
+export type AclRow = ReturnType<typeof inWords>[number]
 
 export interface AclListing {
   readonly hasAuthorizer: boolean

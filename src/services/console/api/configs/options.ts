@@ -5,7 +5,7 @@ import { readConfigWarnings } from '../../../../kafka-client/admin/config-warnin
 import { configResource } from '../../../../kafka-client/admin/configs.js'
 import { Survey } from '../../../../kafka-client/admin/survey.js'
 import type { Client } from '../../../../kafka-client/client.js'
-import { findTopics } from '../../../../kafka-client/partitions.js'
+import { existingTopic } from '../messages/browsed-topic.js'
 import { awaitBriefly } from '../waiting.js'
 import type { ConfigListing, ConfigOption, ConfigType } from './types.js'
 
@@ -34,9 +34,7 @@ async function expectResource(client: Client, type: ConfigType, name: string): P
   if ((type === 'cluster') !== (name === '')) {
     throw new HttpError(400, type === 'cluster' ? 'name: the cluster has none' : `name: expected that of a ${type}`)
   }
-  if (type === 'topic' && (await findTopics(client, [name])).length === 0) {
-    throw new HttpError(404, `topic '${name}' does not exist`)
-  }
+  if (type === 'topic') await existingTopic(client, name)
   if (type === 'broker' && !(await client.metadata([])).brokers.some(({ nodeId }) => String(nodeId) === name)) {
     throw new HttpError(404, `broker ${name} is not running`)
   }

@@ -23,16 +23,14 @@ const RESOURCE = { type: oneOf(['topic', 'broker', 'cluster', 'group']), name: o
 /** A null value resets the option. */
 const CHANGE = { ...RESOURCE, option: nonEmpty, value: nullable(text), mayDeleteRecords: flag }
 
-export function configRoutes(): ConsoleRoute[] {
-  return [
-    route('GET', '/api/configs', async (request, { client }) => {
-      const { type, name = '' } = parseQuery(request, RESOURCE)
-      return readOptions(client, type, name)
-    }),
-    route('GET', '/api/configs/names', resourceNames),
-    route('POST', '/api/configs', change),
-  ]
-}
+export const configRoutes: readonly ConsoleRoute[] = [
+  route('GET', '/api/configs', async (request, { client }) => {
+    const { type, name = '' } = parseQuery(request, RESOURCE)
+    return readOptions(client, type, name)
+  }),
+  route('GET', '/api/configs/names', resourceNames),
+  route('POST', '/api/configs', change),
+]
 
 async function resourceNames(request: HttpRequest, { client }: ConsoleContext): Promise<string[]> {
   const { type } = parseQuery(request, { type: oneOf(['topic', 'broker', 'group']) })

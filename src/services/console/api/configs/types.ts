@@ -1,20 +1,11 @@
-export type ConfigType = 'topic' | 'broker' | 'cluster' | 'group'
+import type { ConfigTargetType as ConfigType, DocumentedEntry } from '../../../../kafka-client/admin/configs.js'
 
-export interface Setting {
-  readonly name: string
-  /** Null if the config is unset or secret. */
-  readonly value: string | null
-  /** Where the value is set: a ConfigType, 'file' or 'default'. */
-  readonly source: string
-}
+export type { ConfigType }
 
-export interface ConfigOption extends Setting {
-  readonly sensitive: boolean
-  readonly isReadOnly: boolean
-  /** The documentation of the config, without HTML. */
-  readonly description: string | null
-  /** The settings that this value overrides, highest precedence first. */
-  readonly overridden: readonly Setting[]
+export type Setting = DocumentedEntry['overridden'][number]
+
+/** A config as the page shows it. Its `description` has no HTML. */
+export interface ConfigOption extends DocumentedEntry {
   /** Present if the config has no effect, or if a per-broker value overrides this cluster-wide default. */
   readonly warning?: { readonly kind: 'no effect' | 'overridden'; readonly text: string }
 }

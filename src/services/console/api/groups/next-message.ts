@@ -17,7 +17,7 @@ export async function nextMessage(
 ): Promise<NextMessage> {
   const log = new BrowsedTopic(client, await existingTopic(client, topic, [partition]))
   const [bounds] = await log.bounds([partition])
-  if (bounds === undefined) throw unavailable(log, partition)
+  if (bounds === undefined) throw log.errorOf(partition)
   return searchPartition(log, bounds, from, { fetchBytes: FETCH_BYTES, deadline: new Deadline(SEARCH_MS_MAX) })
 }
 
@@ -33,8 +33,8 @@ export async function searchPartition(
   while (offset < bounds.end) {
     if (deadline.leftMs <= 0) return { outcome: 'unfinished', offset, skipped: [...skipped] }
     const batches = await log.fetch(bounds, offset, fetchBytes)
-    // Retention may have deleted the offset just now. Status 503 makes the page retry.
-    if (batches === null || batches === 'deleted') throw unavailable(log, bounds.partition)
+    // Retention may have deleted the offset just now.
+    if (batches === null || batches === 'deleted') throw log.errorOf(bounds.partition)
     for (const batch of batches) {
       const { baseOffset, lastOffset, isControl } = batch.header
       const isAborted = batch.transaction === 'aborted'
@@ -49,10 +49,6 @@ export async function searchPartition(
     }
   }
   return { outcome: 'end', offset: bounds.end, skipped: [...skipped] }
-}
-
-function unavailable(log: BrowsedTopic, partition: number): HttpError {
-  return new HttpError(503, `partition ${partition} is unavailable. ${log.unavailable.get(partition) ?? 'Try again.'}`)
 }
 
 function firstRecordOf(batch: Batch, from: number): BatchRecord | undefined {

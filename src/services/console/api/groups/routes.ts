@@ -34,30 +34,26 @@ const PLAN = {
 }
 
 /** The routes for groups. Names go in the query or body, because browsers would remove a name '..' from a path. */
-export function groupRoutes(): ConsoleRoute[] {
-  return [
-    route('GET', '/api/groups', async (request, { client }) =>
-      groupListing(client, parseQuery(request, { topic: optional(nonEmpty) }).topic),
-    ),
-    route('GET', '/api/groups/detail', async (request, context) =>
-      groupDetail(context, parseQuery(request, { group: text }).group),
-    ),
-    route('GET', '/api/groups/time-lag', async (request, { client }) =>
-      readTimeLag(client, parseQuery(request, { group: text }).group),
-    ),
-    route('GET', '/api/groups/next-message', async (request, { client }) =>
-      nextMessage(client, parseQuery(request, POSITION)),
-    ),
-    readingRoute('POST', '/api/groups/preview-reset', async (request, { client }) =>
-      previewReset(client, await parseBody(request, QUESTION)),
-    ),
-    route('POST', '/api/groups/reset', async (request, { client }) =>
-      applyReset(client, await parseBody(request, PLAN)),
-    ),
-    route('POST', '/api/groups/delete', async (request, { client }) => {
-      const { group } = await parseBody(request, { group: text })
-      expectNoMembers(await getGroup(client, group))
-      await deleteGroup(client, group)
-    }),
-  ]
-}
+export const groupRoutes: readonly ConsoleRoute[] = [
+  route('GET', '/api/groups', async (request, { client }) =>
+    groupListing(client, parseQuery(request, { topic: optional(nonEmpty) }).topic),
+  ),
+  route('GET', '/api/groups/detail', async (request, context) =>
+    groupDetail(context, parseQuery(request, { group: text }).group),
+  ),
+  route('GET', '/api/groups/time-lag', async (request, { client }) =>
+    readTimeLag(client, parseQuery(request, { group: text }).group),
+  ),
+  route('GET', '/api/groups/next-message', async (request, { client }) =>
+    nextMessage(client, parseQuery(request, POSITION)),
+  ),
+  readingRoute('POST', '/api/groups/preview-reset', async (request, { client }) =>
+    previewReset(client, await parseBody(request, QUESTION)),
+  ),
+  route('POST', '/api/groups/reset', async (request, { client }) => applyReset(client, await parseBody(request, PLAN))),
+  route('POST', '/api/groups/delete', async (request, { client }) => {
+    const { group } = await parseBody(request, { group: text })
+    expectNoMembers(await getGroup(client, group))
+    await deleteGroup(client, group)
+  }),
+]

@@ -1,21 +1,29 @@
 /** The JSON of the group routes. A number that could not be read is null, and `gaps` lists the reasons. */
 
-export interface GroupRow {
+import type { FoundGroup } from '../../../../kafka-client/admin/groups.js'
+import type { TopicPartition } from '../../../../kafka-client/partitions.js'
+
+export type GroupMember = FoundGroup['members'][number]
+
+export interface GroupLags {
+  readonly lag: number | null
+  /** If the lag of some partitions is unknown, the lag of the others. Absent if that is 0. */
+  readonly lagAtLeast?: number | undefined
+  /** Absent if every assigned partition has a committed offset. */
+  readonly uncommitted?: Uncommitted | undefined
+}
+
+/** A group with its total lag. If the list is filtered by a topic, it has only the lag in that topic. */
+export interface GroupRow extends GroupLags {
   readonly group: string
   readonly type: string
   readonly state: string
   readonly members: number | null
-  /** The total lag of the group. If the list is filtered by a topic, only the lag in that topic. */
-  readonly lag: number | null
-  /** If the lag of some partitions is unknown, the lag of the others. Absent if that is 0. */
-  readonly lagAtLeast?: number | undefined
   /** The first few topics in which the group has offsets. `topicCount` is their total number. */
   readonly topics: readonly string[]
   readonly topicCount: number
   /** The first few topics that are assigned to the group but have no offsets, and their total number. */
   readonly assignedOnly?: { readonly topics: readonly string[]; readonly topicCount: number } | undefined
-  /** Absent if every assigned partition has a committed offset. */
-  readonly uncommitted?: Uncommitted | undefined
 }
 
 /** Partitions in which a group has no committed offset. The group's lag does not include them. */
@@ -30,16 +38,7 @@ export interface GroupListing {
   readonly gaps: readonly string[]
 }
 
-export interface GroupMember {
-  readonly id: string
-  readonly clientId: string
-  readonly host: string
-  readonly partitions: readonly { readonly topic: string; readonly partition: number }[]
-}
-
-export interface GroupPartition {
-  readonly topic: string
-  readonly partition: number
+export interface GroupPartition extends TopicPartition {
   readonly offset: number | null
   readonly end: number | null
   readonly lag: number | null
@@ -57,17 +56,8 @@ export interface LagPoint {
   readonly lag: number | null
 }
 
-export interface GroupDetail {
-  readonly group: string
-  readonly type: string
-  readonly state: string
-  readonly lag: number | null
-  /** If the lag of some partitions is unknown, the lag of the others. Absent if that is 0. */
-  readonly lagAtLeast?: number | undefined
-  readonly members: readonly GroupMember[]
+export interface GroupDetail extends FoundGroup, GroupLags {
   readonly partitions: readonly GroupPartition[]
-  /** Absent if every assigned partition has a committed offset. */
-  readonly uncommitted?: Uncommitted | undefined
   /**
    * The partitions of the group's topics that have neither a committed offset nor a member. Absent if there are none.
    */
@@ -90,9 +80,7 @@ export interface TimeLag {
 
 export type ResetKind = 'earliest' | 'latest' | 'time' | 'offset' | 'shift'
 
-export interface ResetRow {
-  readonly topic: string
-  readonly partition: number
+export interface ResetRow extends TopicPartition {
   readonly previous: number | null
   readonly offset: number
   readonly lag: number

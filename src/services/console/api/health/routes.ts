@@ -18,12 +18,10 @@ import type { Overview, Report } from './types.js'
 const EXAMINATION_MS: Millis = 30_000
 const RANKED_MAX = 5
 
-export function healthRoutes(): ConsoleRoute[] {
-  return [
-    route('GET', '/api/health', sharedByPages(runDoctor)),
-    route('GET', '/api/overview', (_request, context) => readOverview(context)),
-  ]
-}
+export const healthRoutes: readonly ConsoleRoute[] = [
+  route('GET', '/api/health', sharedByPages(runDoctor)),
+  route('GET', '/api/overview', (_request, context) => readOverview(context)),
+]
 
 /** Runs the checks of `ottla doctor` with the connection and the permissions of the user. */
 async function runDoctor({ settings, signal }: ConsoleContext): Promise<Report> {
@@ -47,16 +45,8 @@ async function readOverview(context: ConsoleContext): Promise<Overview> {
     () => false,
     () => true,
   )
-  const {
-    topics,
-    rows,
-    groups,
-    backups,
-    mirrors,
-    history,
-    gaps,
-    hasSilentBroker = false,
-  } = await watchesOf(context).read(null)
+  const activity = await watchesOf(context).read(null)
+  const { topics, rows, groups, backups, mirrors, history, gaps, hasSilentBroker = false } = activity
   const own = rows.filter(({ isInternal }) => !isInternal)
   const partitions = topics.flatMap(topic => (topic.isInternal ? [] : topic.partitions))
   const used = own.filter(({ messages, bytes, rate }) => (messages ?? bytes ?? 0) > 0 || (rate ?? 0) > 0)

@@ -74,6 +74,12 @@ export class BrowsedTopic {
     this.#topic = topic
   }
 
+  /** The error for a request that cannot do without a partition. Status 503 makes the page retry. */
+  errorOf(partition: number): HttpError {
+    const reason = this.unavailable.get(partition) ?? 'Try again.'
+    return new HttpError(503, `partition ${partition} is unavailable. ${reason}`)
+  }
+
   /** Lists the start, stable and end offsets of the partitions. Unavailable partitions are omitted. */
   async bounds(partitions: readonly number[], timeMs?: number): Promise<Bounds[]> {
     const found: Bounds[] = []

@@ -1,7 +1,7 @@
 /** Writes the results of a search as a file: one partition after the other, each in the order of its offsets. */
 
 import { HttpError } from '../../../../base/http.js'
-import { sortedBy, sum, unique } from '../../../../base/lists.js'
+import { sum } from '../../../../base/lists.js'
 import { Pace } from '../../../../base/pace.js'
 import { readClusterName } from '../../../../kafka-client/cluster-identity.js'
 import type { Transport } from '../../../../kafka-client/transport.js'
@@ -11,10 +11,10 @@ import { recordToJson } from '../../../../serde/files/json-writer.js'
 import type { RecordCodec } from '../../../../serde/record-codec.js'
 import type { SchemaLookup } from '../../../../serde/registry/schema-lookup.js'
 import { type Batch, type BatchRecord, batchRecords, endOf, unreadable } from './batch-records.js'
-import { type Bounds, BrowsedTopic, existingTopic, sameTopic } from './browsed-topic.js'
+import { type Bounds, BrowsedTopic, sameTopic } from './browsed-topic.js'
 import { Decoder } from './decoder.js'
-import { rangeOf } from './scan.js'
-import { MessageSelection } from './selection.js'
+import { openRequested, rangeOf } from './scan.js'
+import { compileSelection, type MessageSelection } from './selection.js'
 import type { TaskContext } from './tasks.js'
 import type { ExportCounts, ExportRequest } from './types.js'
 
@@ -36,11 +36,8 @@ export async function planExport(
   request: ExportPlan['request'],
   lookup: SchemaLookup,
 ): Promise<ExportPlan> {
-  await MessageSelection.of(request, new Decoder(request, lookup).codec)
-  const topic = await existingTopic(client, request.topic, request.partitions)
-  const log = new BrowsedTopic(client, topic)
-  const partitions = unique(request.partitions ?? topic.partitions.map(({ partition }) => partition))
-  const all = sortedBy(await log.bounds(partitions, request.timeMs), ({ partition }) => partition)
+  await compileSelection(request, new Decoder(request, lookup).codec)
+  const { topic, log, bounds: all, heldBack } = await openRequested(client, request)
   expectAvailable(log)
   const ranges = all.map(bounds => {
     const { low, origin, high } = rangeOf(bounds, request)
@@ -49,7 +46,6 @@ export async function planExport(
   const first = ranges.find(({ from, to }) => from < to)
   // Fetch once to check the Read permission. Listing the offsets needed only Describe.
   if (first !== undefined) await log.fetch(first.bounds, first.from, 1)
-  const heldBack = request.uncommitted ? 0 : sum(all.map(({ stable, end }) => end - stable))
   return { request, topicId: topic.id, ranges, total: sum(ranges.map(({ from, to }) => to - from)), heldBack }
 }
 
@@ -62,7 +58,7 @@ export async function writeExport(plan: ExportPlan, tools: TaskContext & { looku
   const { codec } = new Decoder(request, tools.lookup)
   await codec.loadSubjects()
   const log = new BrowsedTopic(tools.client, topic)
-  const file = new ExportFile(request, codec, await MessageSelection.of(request, codec), tools)
+  const file = new ExportFile(request, codec, await compileSelection(request, codec), tools)
   file.cluster = await readClusterName(tools.client)
   for (const { bounds, from, to } of plan.ranges) {
     for (let offset = from; offset < to; ) {
@@ -91,10 +87,8 @@ async function startAfter(log: BrowsedTopic, { partition }: Bounds, offset: numb
   return bounds!.start
 }
 
-function expectAvailable({ unavailable }: BrowsedTopic): void {
-  for (const [partition, reason] of unavailable) {
-    throw new HttpError(503, `partition ${partition} is unavailable. ${reason}`)
-  }
+function expectAvailable(log: BrowsedTopic): void {
+  for (const partition of log.unavailable.keys()) throw log.errorOf(partition)
 }
 
 /** Filters records, formats them as CSV or JSON Lines, and sends the text to the download in chunks. */
@@ -131,7 +125,7 @@ class ExportFile {
       for (const record of batchRecords(batch, from, to)) {
         const loading = this.#codec.load(record)
         if (loading !== undefined) await loading
-        const tested = this.#selection?.test(record) ?? true
+        const tested = this.#selection?.(record) ?? true
         const verdict = typeof tested === 'object' ? await tested : tested
         this.counts.scanned++
         if (verdict === true) this.#write(record)

@@ -16,8 +16,7 @@ export async function recordAt(
   const [bounds] = await log.bounds([partition])
   if (bounds !== undefined && offset >= bounds.end) throw absent(`the next message gets offset ${bounds.end}`)
   const batches = bounds === undefined ? null : await log.fetch(bounds, offset, 1)
-  if (batches === null)
-    throw new HttpError(503, `partition ${partition} is unavailable. ${log.unavailable.get(partition)}`)
+  if (batches === null) throw log.errorOf(partition)
   if (batches === 'deleted') throw absent('it was deleted')
   const batch = batches[0]!
   if (batch.header.isControl && batch.header.baseOffset === offset) throw absent('it is the marker of a transaction')

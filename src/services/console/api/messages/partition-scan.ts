@@ -189,7 +189,7 @@ export class PartitionScan {
     for (const record of records) {
       if (isFirst || !isBackward) this.#frontierTimeMs = record.timestamp
       isFirst = false
-      const tested = selection?.test(record) ?? true
+      const tested = selection?.(record) ?? true
       const verdict = typeof tested === 'object' ? await tested : tested
       if (verdict === true) matches.push(record)
       else if (verdict !== false) this.#undecided.set(record.offset, verdict)

@@ -110,7 +110,7 @@ export function messageRoutes(closed: AbortSignal, logger: Logger): (ConsoleRout
   const limitedWrite = limiter(REQUESTS_AT_ONCE)
   const read: typeof run = (name, input, request, context) =>
     limited(() => run(name, input, request, forViews(context)))
-  const routes: ConsoleRoute[] = [
+  return [
     readingRoute('POST', '/api/messages/scan', async (request, context) =>
       read('scan', { ...topicOf(request), ...(await parseBody(request, SCAN)) }, request, context),
     ),
@@ -125,38 +125,28 @@ export function messageRoutes(closed: AbortSignal, logger: Logger): (ConsoleRout
       const input = { ...topicOf(request), ...(await parseBody(request, PRODUCE)) }
       return limitedWrite(() => run('produce', input, request, context))
     }),
-  ]
-  return [...routes, ...formatRoutes(read), ...exportRoutes(new Exports(thread, closed), read)]
-}
-
-/** The routes that give the Produce dialog a topic's key and value formats, and example JSON for a schema. */
-function formatRoutes(read: typeof run): ConsoleRoute[] {
-  return [
+    // These two give the Produce dialog a topic's key and value formats, and example JSON for a schema.
     route('GET', '/api/messages/formats', (request, context) =>
       read('topicFormats', topicOf(request).topic, request, context),
     ),
     route('GET', '/api/messages/template', (request, context) =>
       read('template', parseQuery(request, TEMPLATE), request, context),
     ),
+    ...exportRoutes(new Exports(thread, closed), read),
   ]
 }
 
 function exportRoutes(exports: Exports, read: typeof run): (ConsoleRoute | TicketRoute)[] {
   const path = '/api/messages/exports'
   const start: ConsoleRoute['handle'] = async (request, context) => {
-    const plan = await read(
-      'planExport',
-      { ...topicOf(request), ...(await parseBody(request, EXPORT)) },
-      request,
-      context,
-    )
-    return { ticket: exports.open(plan, context) }
+    const input = { ...topicOf(request), ...(await parseBody(request, EXPORT)) }
+    return { ticket: exports.open(await read('planExport', input, request, context), context) }
   }
-  const routes: ConsoleRoute[] = [
+  const handle: TicketRoute['handle'] = request => exports.download(ticketOf(request), request.signal)
+  return [
     readingRoute('POST', path, start),
     route('GET', path, async (request, context) => exports.progress(ticketOf(request), context)),
     readingRoute('DELETE', path, async (request, context) => exports.cancel(ticketOf(request), context)),
+    { method: 'GET', path: '/api/messages/download', takesTicket: true, handle },
   ]
-  const handle: TicketRoute['handle'] = request => exports.download(ticketOf(request), request.signal)
-  return [...routes, { method: 'GET', path: '/api/messages/download', takesTicket: true, handle }]
 }

@@ -6,7 +6,7 @@ import type { Transport } from '../../../../kafka-client/transport.js'
 import { type Bounds, BrowsedTopic, existingTopic } from './browsed-topic.js'
 import type { Decoder } from './decoder.js'
 import { PartitionScan, type ScanTools } from './partition-scan.js'
-import { MessageSelection } from './selection.js'
+import { compileSelection } from './selection.js'
 import type { StepTime } from './step-time.js'
 import type { MessageRow, ScanRequest, ScanStep } from './types.js'
 
@@ -20,11 +20,8 @@ export async function scan(
   step: StepTime,
 ): Promise<ScanStep> {
   const { limit = LIMIT_DEFAULT, uncommitted = false } = request
-  const selection = await MessageSelection.of(request, decoder.codec)
-  const topic = await existingTopic(client, request.topic, request.partitions)
-  const all = topic.partitions.map(({ partition }) => partition)
-  const log = new BrowsedTopic(client, topic)
-  const bounds = sortedBy(await log.bounds(unique(request.partitions ?? all), request.timeMs), one => one.partition)
+  const selection = await compileSelection(request, decoder.codec)
+  const { topic, log, bounds, heldBack } = await openRequested(client, request)
   const isBackward = request.direction !== 'newer'
   const tools = { log, decoder, selection, step, isBackward, uncommitted, limit }
   const share = Math.min(Math.ceil((2 * limit) / bounds.length), limit) + 1
@@ -35,7 +32,7 @@ export async function scan(
     return new PartitionScan(tools, one, origin, isBackward ? low : high, share)
   })
   const messages = await merge(scans, tools)
-  const from = all.map(partition => request.cursor?.[partition] ?? null)
+  const from = topic.partitions.map(({ partition }) => request.cursor?.[partition] ?? null)
   const to = [...from]
   for (const { partition, origin, position } of scans) {
     from[partition] = origin
@@ -50,7 +47,7 @@ export async function scan(
     behind,
     scanned: sum(scans.map(({ origin, position }) => Math.abs(position - origin))),
     ahead: sum(scans.map(({ ahead }) => ahead)),
-    heldBack: uncommitted ? 0 : sum(bounds.map(({ stable, end }) => end - stable)),
+    heldBack,
     unavailable: sortedBy(log.unavailable, ([partition]) => partition).map(([partition, reason]) => ({
       partition,
       reason,
@@ -59,6 +56,16 @@ export async function scan(
     ...(selection !== null && problem !== undefined && { searchProblem: problem }),
     ...(undecided.length > 0 && { undecided: { count: undecided.length, reason: undecided[0]! } }),
   }
+}
+
+/** Lists the bounds of the partitions that a request reads, and counts the offsets that open transactions hide. */
+export async function openRequested(client: Transport, request: ScanRequest & { readonly topic: string }) {
+  const topic = await existingTopic(client, request.topic, request.partitions)
+  const log = new BrowsedTopic(client, topic)
+  const partitions = unique(request.partitions ?? topic.partitions.map(({ partition }) => partition))
+  const bounds = sortedBy(await log.bounds(partitions, request.timeMs), ({ partition }) => partition)
+  const heldBack = request.uncommitted ? 0 : sum(bounds.map(({ stable, end }) => end - stable))
+  return { topic, log, bounds, heldBack }
 }
 
 /** Returns the range of offsets that a request may read in a partition, and the offset at which it starts. */

@@ -9,39 +9,19 @@ import type { ScanRequest } from './types.js'
 /** Whether a record matches, or an error message if the filter could not be evaluated. */
 export type MatchResult = boolean | string
 
-/** The text search and the filter of a request. */
-export class MessageSelection {
-  readonly #codec: RecordCodec
-  readonly #search: Search | null
-  readonly #filter: RecordFilter | null
+/** Tests whether a record matches. For speed, it returns a promise only if a schema must be loaded first. */
+export type MessageSelection = (record: BatchRecord) => MatchResult | Promise<MatchResult>
 
-  /** Compiles the search and the filter of a request. Returns null if the request has neither. */
-  static async of(
-    { search, scope = 'all', filter }: ScanRequest,
-    codec: RecordCodec,
-  ): Promise<MessageSelection | null> {
-    const compiled = filter?.trim() ? await compile(filter) : null
-    return search || compiled
-      ? new MessageSelection(codec, search ? new Search(search, scope, codec) : null, compiled)
-      : null
+/** Compiles the text search and the filter of a request. Returns null if the request has neither. */
+export async function compileSelection(request: ScanRequest, codec: RecordCodec): Promise<MessageSelection | null> {
+  const filter = request.filter?.trim() ? await compile(request.filter) : null
+  const search = request.search ? new Search(request.search, request.scope ?? 'all', codec) : null
+  if (search === null && filter === null) return null
+  const verdict: MessageSelection = record => {
+    if (search !== null && !search.matches(record)) return false
+    return filter?.test(record, codec) ?? true
   }
-
-  private constructor(codec: RecordCodec, search: Search | null, filter: RecordFilter | null) {
-    this.#codec = codec
-    this.#search = search
-    this.#filter = filter
-  }
-
-  /** Tests whether a record matches. For speed, it returns a promise only if a schema must be loaded first. */
-  test(record: BatchRecord): MatchResult | Promise<MatchResult> {
-    const loading = this.#codec.load(record)
-    return loading === undefined ? this.#verdict(record) : loading.then(() => this.#verdict(record))
-  }
-
-  #verdict(record: BatchRecord): MatchResult | Promise<MatchResult> {
-    if (this.#search !== null && !this.#search.matches(record)) return false
-    return this.#filter?.test(record, this.#codec) ?? true
-  }
+  return record => codec.load(record)?.then(() => verdict(record)) ?? verdict(record)
 }
 
 async function compile(source: string): Promise<RecordFilter> {

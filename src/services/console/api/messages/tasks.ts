@@ -4,7 +4,7 @@ import { bufferOf } from '../../../../serde/plain.js'
 import type { RegistryAccess } from '../../../../serde/registry/registry-calls.js'
 import { SchemaCache, SchemaLookup } from '../../../../serde/registry/schema-lookup.js'
 import { Decoder } from './decoder.js'
-import { type ExportPlan, planExport, writeExport } from './export.js'
+import { planExport, writeExport } from './export.js'
 import { recordAt } from './one-record.js'
 import { produce } from './produce.js'
 import { scan } from './scan.js'
@@ -61,7 +61,7 @@ const TASKS = {
 
   planExport: (request: InTopic<ExportRequest>, { client, lookup }: Tools) => planExport(client, request, lookup),
 
-  writeExport: (plan: ExportPlan, tools: Tools) => writeExport(plan, tools),
+  writeExport,
 }
 
 export type TaskName = keyof typeof TASKS

@@ -8,7 +8,6 @@ import { index, integer, nonEmpty, optional, parseBody, partitionsWith, setOf } 
 import { awaitBriefly, untilVisible } from '../waiting.js'
 import { brokerListing, readPartitions } from './brokers.js'
 import { expectStartable, MOVES_MAX, moveListing, NO_CONTROLLER, previewMoves } from './reassignments.js'
-import type { Quorum } from './types.js'
 
 const BROKERS_MAX = 1000
 const brokerIds = setOf(index, BROKERS_MAX)
@@ -20,23 +19,17 @@ const QUESTION = {
 }
 const PLAN = { partitions: partitionsWith({ previous: brokerIds, replicas: brokerIds }, MOVES_MAX) }
 
-export function nodeRoutes(): ConsoleRoute[] {
-  return [
-    route('GET', '/api/nodes/brokers', (_request, { client }) => brokerListing(client)),
-    route(
-      'GET',
-      '/api/nodes/quorum',
-      (_request, { client }): Promise<Quorum> => awaitBriefly(client, describeQuorum(client), NO_CONTROLLER),
-    ),
-    route('POST', '/api/nodes/elect-leaders', electLeaders),
-    route('GET', '/api/nodes/reassignments', (_request, { client }) => moveListing(client)),
-    readingRoute('POST', '/api/nodes/reassignments/preview', async (request, { client, signal }) =>
-      previewMoves(client, await parseBody(request, QUESTION), signal),
-    ),
-    route('POST', '/api/nodes/reassignments', startMoves),
-    route('POST', '/api/nodes/reassignments/cancel', cancelMoves),
-  ]
-}
+export const nodeRoutes: readonly ConsoleRoute[] = [
+  route('GET', '/api/nodes/brokers', (_request, { client }) => brokerListing(client)),
+  route('GET', '/api/nodes/quorum', (_, { client }) => awaitBriefly(client, describeQuorum(client), NO_CONTROLLER)),
+  route('POST', '/api/nodes/elect-leaders', electLeaders),
+  route('GET', '/api/nodes/reassignments', (_request, { client }) => moveListing(client)),
+  readingRoute('POST', '/api/nodes/reassignments/preview', async (request, { client, signal }) =>
+    previewMoves(client, await parseBody(request, QUESTION), signal),
+  ),
+  route('POST', '/api/nodes/reassignments', startMoves),
+  route('POST', '/api/nodes/reassignments/cancel', cancelMoves),
+]
 
 async function electLeaders(_request: HttpRequest, { client }: ConsoleContext): Promise<{ elected: number }> {
   const partitions = (await readPartitions(client, null)).filter(isElectable)

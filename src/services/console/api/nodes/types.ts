@@ -1,5 +1,7 @@
 /** The JSON of the node routes. A value that could not be read is null, and `gaps` lists the reasons. */
 
+import type { describeQuorum } from '../../../../kafka-client/admin/quorum.js'
+import type { TopicPartition } from '../../../../kafka-client/partitions.js'
 import type { MoveProgress } from '../../../../tools/balance/progress.js'
 
 export interface LogDirRow {
@@ -38,25 +40,10 @@ export interface BrokerListing {
   readonly gaps: readonly string[]
 }
 
-export interface QuorumNode {
-  readonly node: number
-  /** leader, follower or observer */
-  readonly role: string
-  readonly lag: number | null
-  readonly end: number | null
-  readonly sinceFetchMs: number | null
-}
+export type Quorum = Awaited<ReturnType<typeof describeQuorum>>
+export type QuorumNode = Quorum['nodes'][number]
 
-export interface Quorum {
-  readonly leader: number
-  readonly epoch: number
-  readonly highWatermark: number
-  readonly nodes: readonly QuorumNode[]
-}
-
-export interface MoveRow {
-  readonly topic: string
-  readonly partition: number
+export interface MoveRow extends TopicPartition {
   /** Both the old and the new replicas. */
   readonly replicas: readonly number[]
   readonly adding: readonly number[]
@@ -73,9 +60,7 @@ export interface MoveListing {
   readonly gaps: readonly string[]
 }
 
-export interface PlannedMove {
-  readonly topic: string
-  readonly partition: number
+export interface PlannedMove extends TopicPartition {
   readonly previous: readonly number[]
   readonly replicas: readonly number[]
 }

@@ -60,55 +60,53 @@ const NEW_VERSION = {
   normalize: flag,
 }
 
-export function schemaRoutes(): ConsoleRoute[] {
-  return [
-    route('GET', '/api/schemas', (request, registry) => {
-      const { search = '', deleted, offset = 0, limit = LIMIT_MAX } = parseQuery(request, LIST)
-      return listSubjects(registry, { search, deleted, offset, limit })
-    }),
-    route('GET', '/api/schemas/names', async (request, registry) => {
-      const { search } = parseQuery(request, { search: text })
-      return (await subjectNames(registry, search, false)).slice(0, LIMIT_MAX)
-    }),
-    route('GET', '/api/schemas/id', async (request, registry) => {
-      const { id, near = '' } = parseQuery(request, { id: literal(index), near: optional(text) })
-      return (await versionsWithId(registry, id, near).catch(nullFor(403, 404))) ?? versionsWithId(registry, id, '')
-    }),
-    route('GET', '/api/schemas/level', (_, registry) => readLevel(registry, null)),
-    route('PUT', '/api/schemas/level', (request, registry) => setLevel(request, registry, null)),
-    route('GET', '/api/subject', (request, registry) => readSubject(registry, subjectOf(request))),
-    route('DELETE', '/api/subject', (request, registry) => {
-      const { subject, permanent } = parseQuery(request, { subject: nonEmpty, permanent: literal(flag) })
-      return callRegistry(registry, 'DELETE', `/subjects/${segment(subject)}?permanent=${permanent}`)
-    }),
-    route('PUT', '/api/subject/level', (request, registry) => setLevel(request, registry, subjectOf(request))),
-    route('DELETE', '/api/subject/level', (request, registry) =>
-      callRegistry(registry, 'DELETE', configPath(subjectOf(request))),
+export const schemaRoutes: readonly ConsoleRoute[] = [
+  route('GET', '/api/schemas', (request, registry) => {
+    const { search = '', deleted, offset = 0, limit = LIMIT_MAX } = parseQuery(request, LIST)
+    return listSubjects(registry, { search, deleted, offset, limit })
+  }),
+  route('GET', '/api/schemas/names', async (request, registry) => {
+    const { search } = parseQuery(request, { search: text })
+    return (await subjectNames(registry, search, false)).slice(0, LIMIT_MAX)
+  }),
+  route('GET', '/api/schemas/id', async (request, registry) => {
+    const { id, near = '' } = parseQuery(request, { id: literal(index), near: optional(text) })
+    return (await versionsWithId(registry, id, near).catch(nullFor(403, 404))) ?? versionsWithId(registry, id, '')
+  }),
+  route('GET', '/api/schemas/level', (_, registry) => readLevel(registry, null)),
+  route('PUT', '/api/schemas/level', (request, registry) => setLevel(request, registry, null)),
+  route('GET', '/api/subject', (request, registry) => readSubject(registry, subjectOf(request))),
+  route('DELETE', '/api/subject', (request, registry) => {
+    const { subject, permanent } = parseQuery(request, { subject: nonEmpty, permanent: literal(flag) })
+    return callRegistry(registry, 'DELETE', `/subjects/${segment(subject)}?permanent=${permanent}`)
+  }),
+  route('PUT', '/api/subject/level', (request, registry) => setLevel(request, registry, subjectOf(request))),
+  route('DELETE', '/api/subject/level', (request, registry) =>
+    callRegistry(registry, 'DELETE', configPath(subjectOf(request))),
+  ),
+  route('GET', '/api/subject/version', (request, registry) => {
+    const { subject, version } = parseQuery(request, VERSION)
+    return readVersion(registry, subject, version)
+  }),
+  route('GET', '/api/subject/usage', (request, registry) => {
+    const { subject, version } = parseQuery(request, VERSION)
+    return readUsage(registry, subject, version)
+  }),
+  {
+    ...route('POST', '/api/subject/check', async (request, registry) =>
+      check(registry, subjectOf(request), await parseBody(request, NEW_VERSION)),
     ),
-    route('GET', '/api/subject/version', (request, registry) => {
-      const { subject, version } = parseQuery(request, VERSION)
-      return readVersion(registry, subject, version)
-    }),
-    route('GET', '/api/subject/usage', (request, registry) => {
-      const { subject, version } = parseQuery(request, VERSION)
-      return readUsage(registry, subject, version)
-    }),
-    {
-      ...route('POST', '/api/subject/check', async (request, registry) =>
-        check(registry, subjectOf(request), await parseBody(request, NEW_VERSION)),
-      ),
-      isReading: true,
-    },
-    route('POST', '/api/subject/version', async (request, registry) =>
-      register(registry, subjectOf(request), await parseBody(request, NEW_VERSION)),
-    ),
-    route('DELETE', '/api/subject/version', (request, registry) => {
-      const { subject, version, permanent } = parseQuery(request, { ...VERSION, permanent: literal(flag) })
-      const path = `/subjects/${segment(subject)}/versions/${version}?permanent=${permanent}`
-      return callRegistry(registry, 'DELETE', path)
-    }),
-  ]
-}
+    isReading: true,
+  },
+  route('POST', '/api/subject/version', async (request, registry) =>
+    register(registry, subjectOf(request), await parseBody(request, NEW_VERSION)),
+  ),
+  route('DELETE', '/api/subject/version', (request, registry) => {
+    const { subject, version, permanent } = parseQuery(request, { ...VERSION, permanent: literal(flag) })
+    const path = `/subjects/${segment(subject)}/versions/${version}?permanent=${permanent}`
+    return callRegistry(registry, 'DELETE', path)
+  }),
+]
 
 type Handler = (request: HttpRequest, registry: RegistryAccess) => Promise<unknown>
 

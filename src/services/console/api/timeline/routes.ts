@@ -1,12 +1,12 @@
 /** The routes that show this node's clients and their requests. No Kafka API does that, so they read node state. */
+
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { HttpError } from '../../../../base/http.js'
 import { entryOf } from '../../../../base/lists.js'
 import type { NodeParts } from '../../../../broker/node-parts.js'
-import { now, startTimer, wallTime } from '../../../../runtime/node/real-time.js'
+import { createNodeClock } from '../../../../runtime/node/clock.js'
 import type { ServerConnection } from '../../../../server/connection.js'
 import { isFromNode } from '../../../trace/client-apis.js'
-import type { TimelineClock } from '../../../trace/client-timeline.js'
 import { Timelines, WATCHED_CLIENTS_MAX } from '../../../trace/timelines.js'
 import { shortened } from '../../../trace/trace-text.js'
 import { type ConsoleContext, type ConsoleRoute, route } from '../../route.js'
@@ -14,18 +14,12 @@ import { expectOnCluster } from '../permissions.js'
 import type { ClientList, ConnectedClient, Timeline } from './types.js'
 
 const DISTINCT_MAX = 5
-const REAL_TIME: TimelineClock = {
-  now,
-  wallTime,
-  at: (deadline, wake) => ({ cancel: startTimer(deadline - now(), wake) }),
-}
 
 export function timelineRoutes(): ConsoleRoute[] {
   const byServer = new WeakMap<object, Timelines>()
   const timelinesOf = ({ server, image, ports: { logger } }: NodeParts, nodeId: number): Timelines => {
     const nameOf = (topicId: string) => image().topics.byId(topicId)?.name
-    if (!byServer.has(server)) byServer.set(server, new Timelines({ nodeId, server, nameOf, clock: REAL_TIME, logger }))
-    return byServer.get(server)!
+    return entryOf(byServer, server, () => new Timelines({ nodeId, server, nameOf, clock: createNodeClock(), logger }))
   }
   return [
     route('GET', '/api/clients', async (_request, context): Promise<ClientList> => {

@@ -24,27 +24,33 @@ import { topicsNamed, watchesOf } from './watches.js'
 const PARTITIONS_MAX = 100_000
 const topicOf = (request: HttpRequest) => parseQuery(request, { topic: nonEmpty }).topic
 const partitionCount = integer(1, 2 ** 31 - 1)
-
-export function topicRoutes(): ConsoleRoute[] {
-  return [
-    route('GET', '/api/topic-names', (_request, { client }) => topicNames(client)),
-    route('GET', '/api/topics', list),
-    route('POST', '/api/topics', create),
-    route(
-      'GET',
-      '/api/topics/retention',
-      sharedByPages(({ client }) => listRetentions(client)),
-    ),
-    route('GET', '/api/topic', describe),
-    route('PATCH', '/api/topic', addPartitions),
-    route('DELETE', '/api/topic', remove),
-    route('POST', '/api/topic/tiering', tier),
-    route('GET', '/api/topic/empty', previewEmptying),
-    route('POST', '/api/topic/empty', empty),
-    route('GET', '/api/topic/retention', (request, { client }) => readRetention(client, topicOf(request))),
-    route('GET', '/api/topic/schemas', (request, { registry }) => readTopicSchemas(registry, topicOf(request))),
-  ]
+const NEW_TOPIC = {
+  topic: nonEmpty,
+  partitions: optional(partitionCount),
+  replicationFactor: optional(integer(1, 2 ** 15 - 1)),
+  configs: optional(text),
 }
+/** A topic as the user has seen it. The id tells whether it was recreated since. */
+const SEEN_TOPIC = { topic: nonEmpty, id: nonEmpty }
+
+export const topicRoutes: readonly ConsoleRoute[] = [
+  route('GET', '/api/topic-names', (_request, { client }) => topicNames(client)),
+  route('GET', '/api/topics', list),
+  route('POST', '/api/topics', create),
+  route(
+    'GET',
+    '/api/topics/retention',
+    sharedByPages(({ client }) => listRetentions(client)),
+  ),
+  route('GET', '/api/topic', describe),
+  route('PATCH', '/api/topic', addPartitions),
+  route('DELETE', '/api/topic', remove),
+  route('POST', '/api/topic/tiering', tier),
+  route('GET', '/api/topic/empty', previewEmptying),
+  route('POST', '/api/topic/empty', empty),
+  route('GET', '/api/topic/retention', (request, { client }) => readRetention(client, topicOf(request))),
+  route('GET', '/api/topic/schemas', (request, { registry }) => readTopicSchemas(registry, topicOf(request))),
+]
 
 async function list(_request: HttpRequest, context: ConsoleContext): Promise<TopicList> {
   const { rows, gaps } = await watchesOf(context).read(null)
@@ -59,16 +65,7 @@ async function describe(request: HttpRequest, context: ConsoleContext): Promise<
 
 /** Creates a topic. The field `configs` has the syntax of a properties file. */
 async function create(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
-  const {
-    topic,
-    configs = '',
-    ...counts
-  } = await parseBody(request, {
-    topic: nonEmpty,
-    partitions: optional(partitionCount),
-    replicationFactor: optional(integer(1, 2 ** 15 - 1)),
-    configs: optional(text),
-  })
+  const { topic, configs = '', ...counts } = await parseBody(request, NEW_TOPIC)
   const parsed = parseProperties(configs.trim(), 'configs')
   if (!parsed.ok) throw new HttpError(400, 'configs: expected one name=value on each line')
   const options = [...parsed.properties].map(([name, text]) => [name, toPlainValue(name, text)] as const)
@@ -79,11 +76,7 @@ async function create(request: HttpRequest, context: ConsoleContext): Promise<To
 }
 
 async function addPartitions(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
-  const { topic, id, partitions } = await parseBody(request, {
-    topic: nonEmpty,
-    id: nonEmpty,
-    partitions: partitionCount,
-  })
+  const { topic, id, partitions } = await parseBody(request, { ...SEEN_TOPIC, partitions: partitionCount })
   await expectChangeable(context, topic, id)
   await createPartitions(context.client, topic, partitions)
   return untilUsable(context, topic, partitions)
@@ -92,11 +85,7 @@ async function addPartitions(request: HttpRequest, context: ConsoleContext): Pro
 /** Turns on tiered storage for a topic. `localRetention` is a time such as 1h, or a size such as 10GiB. */
 async function tier(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
   const { client } = context
-  const { topic, id, localRetention } = await parseBody(request, {
-    topic: nonEmpty,
-    id: nonEmpty,
-    localRetention: nonEmpty,
-  })
+  const { topic, id, localRetention } = await parseBody(request, { ...SEEN_TOPIC, localRetention: nonEmpty })
   const found = await expectChangeable(context, topic, id)
   const isTiered = async () => (await tieredTopics(client, [found])).has(topic)
   const changes = turnOn([localRetention], await isTiered())
@@ -111,7 +100,7 @@ async function tier(request: HttpRequest, context: ConsoleContext): Promise<Topi
 }
 
 async function remove(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
-  const { topic, id } = parseQuery(request, { topic: nonEmpty, id: nonEmpty })
+  const { topic, id } = parseQuery(request, SEEN_TOPIC)
   await expectChangeable(context, topic, id)
   await deleteTopic(context.client, topic, id)
   await untilVisible(async () => (await findTopics(context.client, [topic]))[0]?.id !== id)
@@ -120,7 +109,7 @@ async function remove(request: HttpRequest, context: ConsoleContext): Promise<To
 }
 
 async function previewEmptying(request: HttpRequest, context: ConsoleContext): Promise<EmptyingPreview> {
-  const { topic, id } = parseQuery(request, { topic: nonEmpty, id: nonEmpty })
+  const { topic, id } = parseQuery(request, SEEN_TOPIC)
   const truncations = await planEmptying(context.client, await expectChangeable(context, topic, id))
   const starts = truncations.map(({ partition, start }) => ({ partition, start }))
   return { plan: { topic, id, starts }, deleted: deletedBy(truncations), kept: keptBy(truncations) }
@@ -128,8 +117,7 @@ async function previewEmptying(request: HttpRequest, context: ConsoleContext): P
 
 async function empty(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
   const { topic, id, starts } = await parseBody(request, {
-    topic: nonEmpty,
-    id: nonEmpty,
+    ...SEEN_TOPIC,
     starts: setOf(object({ partition: index, start: integer(0) }), PARTITIONS_MAX, one => one.partition),
   })
   const found = await expectChangeable(context, topic, id)

@@ -4,7 +4,7 @@ import type { CopyState } from '../../../../kafka-client/admin/copy-states.js'
 import type { RetentionLimits } from '../../../../kafka-client/admin/tier-options.js'
 import type { Tiers, TierTotals } from '../../../../kafka-client/admin/tiers.js'
 import type { ReplicationHealth } from '../../../../kafka-client/admin/topics.js'
-import type { Uncommitted } from '../groups/types.js'
+import type { GroupLags } from '../groups/types.js'
 
 export type { CopyState, RetentionLimits as Retention, TierTotals }
 
@@ -41,14 +41,9 @@ export interface PartitionRow {
   readonly tiers?: Tiers
 }
 
-export interface TopicGroup {
+export interface TopicGroup extends GroupLags {
   readonly group: string
   readonly state: string
-  readonly lag: number | null
-  /** If the lag of some partitions is unknown, the lag of the others. Absent if that is 0. */
-  readonly lagAtLeast?: number | undefined
-  /** Absent if every assigned partition has a committed offset. */
-  readonly uncommitted?: Uncommitted | undefined
 }
 
 /** A group that has committed offsets or assigned partitions in one topic. */

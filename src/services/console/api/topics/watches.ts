@@ -1,4 +1,5 @@
 import { HttpError } from '../../../../base/http.js'
+import { entryOf } from '../../../../base/lists.js'
 import { Pace } from '../../../../base/pace.js'
 import { mirrorOfTopic } from '../../../../kafka-client/admin/mirror-marks.js'
 import { SCHEMAS_TOPIC } from '../../../../kafka-client/admin/topics.js'
@@ -21,8 +22,7 @@ interface Watch {
 const byUser = new WeakMap<ConsoleContext, Watches>()
 
 export function watchesOf(context: ConsoleContext): Watches {
-  if (!byUser.has(context)) byUser.set(context, new Watches(context))
-  return byUser.get(context)!
+  return entryOf(byUser, context, () => new Watches(context))
 }
 
 /** Finds one topic, or all if `name` is null. Protects the state of the registry and of mirrors as internal. */

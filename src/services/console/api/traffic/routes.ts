@@ -18,9 +18,10 @@ const INTERVAL_MS_MIN: Millis = 4000
 
 const standaloneHistories = new WeakMap<ConsoleContext, SharedReading<TrafficHistory>>()
 
-export function trafficRoutes(): ConsoleRoute[] {
-  return [route('GET', '/api/traffic/broker', readBrokerTraffic), route('GET', '/api/traffic/topic', readTopicTraffic)]
-}
+export const trafficRoutes: readonly ConsoleRoute[] = [
+  route('GET', '/api/traffic/broker', readBrokerTraffic),
+  route('GET', '/api/traffic/topic', readTopicTraffic),
+]
 
 async function readBrokerTraffic(request: HttpRequest, context: ConsoleContext): Promise<BrokerTraffic> {
   const { broker } = parseQuery(request, { broker: literal(index) })

@@ -22,12 +22,10 @@ const NEEDED_PERMISSIONS =
   'The check needs Read on every topic that you can see, and Describe on the cluster, on __transaction_state and on all ' +
   'transactional ids.'
 
-export function transactionRoutes(): ConsoleRoute[] {
-  return [
-    route('GET', '/api/transactions', sharedByPages(listOpen)),
-    route('GET', '/api/transactions/hanging', sharedByPages(listHanging)),
-  ]
-}
+export const transactionRoutes: readonly ConsoleRoute[] = [
+  route('GET', '/api/transactions', sharedByPages(listOpen)),
+  route('GET', '/api/transactions/hanging', sharedByPages(listHanging)),
+]
 
 async function listOpen({ client }: ConsoleContext): Promise<OpenTransactions> {
   const survey = new Survey(client)

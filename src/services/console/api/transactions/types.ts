@@ -1,13 +1,10 @@
-export interface OpenTransaction {
-  readonly transactionalId: string
-  readonly state: string
+import type { PartitionTransaction } from '../../../../kafka-client/admin/hanging-transactions.js'
+import type { FoundTransaction } from '../../../../kafka-client/admin/transactions.js'
+
+export interface OpenTransaction extends Omit<FoundTransaction, 'startedAt' | 'producerEpoch'> {
   /** The transaction's age. It is only accurate if the console's clock matches the coordinator's. */
   readonly openMs: number
-  readonly timeoutMs: number
-  readonly producerId: number
-  readonly coordinator: number
-  /** The first few partitions of the transaction. `partitionCount` is their total number. */
-  readonly partitions: readonly { readonly topic: string; readonly partition: number }[]
+  /** The total number of partitions of the transaction. `partitions` has only the first few. */
   readonly partitionCount: number
 }
 
@@ -17,13 +14,7 @@ export interface OpenTransactions {
 }
 
 /** A transaction that is open in a partition, although no coordinator is going to end it. */
-export interface HangingTransaction {
-  readonly topic: string
-  readonly partition: number
-  readonly startOffset: number
-  readonly producerId: number
-  readonly producerEpoch: number
-  readonly lastTimestamp: number
+export interface HangingTransaction extends Omit<PartitionTransaction, 'leader' | 'coordinatorEpoch'> {
   /** Null if no coordinator knows the producer. */
   readonly transactionalId: string | null
   readonly abortCommand: string
