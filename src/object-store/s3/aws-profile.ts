@@ -2,7 +2,6 @@
 import { readFile } from 'node:fs/promises'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { decodeText } from '../../config/text-file.js'
 import { S3Error } from './s3-error.js'
 
 export type Variables = Readonly<Record<string, string | undefined>>
@@ -14,7 +13,7 @@ export type Profile = ReadonlyMap<string, string>
 
 interface IniSection {
   readonly settings: Map<string, string>
-  /** The number of the first line that is neither a setting nor a comment. */
+  /** The number of the first line that is neither a valid setting nor a comment. */
   invalidLine?: number
 }
 
@@ -45,21 +44,24 @@ export async function readProfile(given: string | undefined, variables: Variable
 /** Reads a file, and returns a function that finds a section. Only mistakes in the sections in use are refused. */
 async function readSections(given: string | undefined, file: string, variables: Variables) {
   let path = given || join('~', '.aws', file)
-  let sections = new Map<string, IniSection>()
+  let text = ''
   try {
     path = path.replace(/^~(?=[\\/])/, () => variables.HOME || homedir())
-    sections = parseIni(decodeText(await readFile(path)))
+    text = new TextDecoder().decode(await readFile(path))
   } catch (error) {
     // Ignore errors at the default path, because a service often has no readable home folder.
     if (given && (error as NodeJS.ErrnoException).code !== 'ENOENT') {
       throw new S3Error('refused', `cannot read AWS's ${file} file: ${(error as Error).message}`)
     }
   }
+  // Invalid bytes may be in comments and in other sections. But in UTF-16, no section would be found.
+  if (text.includes('\0')) throw new S3Error('refused', `${path} is not UTF-8 text; save it as UTF-8`)
+  const sections = parseIni(text)
   return (name: string): Profile | undefined => {
     const { settings, invalidLine } = sections.get(name) ?? {}
     if (invalidLine === undefined) return settings
     // Do not quote the line, because it may have a secret.
-    throw new S3Error('refused', `${path}:${invalidLine}: expected [SECTION] or NAME = VALUE`)
+    throw new S3Error('refused', `${path}:${invalidLine}: expected [SECTION] or NAME = VALUE, in UTF-8`)
   }
 }
 
@@ -70,7 +72,8 @@ export function parseIni(text: string): Map<string, IniSection> {
   /** The last setting that was not nested. */
   let outer: { key: string; value: string; indent: number } | undefined
   for (const [index, whole] of text.split(/\r\n?|\n/).entries()) {
-    const line = whole.replace(/(^|\s)[#;].*/s, '').trim()
+    // A command may have # or ; in its arguments.
+    const line = (/^\s*credential_process\b/i.test(whole) ? whole : whole.replace(/(^|\s)[#;].*/s, '')).trim()
     if (line === '') continue
     const [, title, end] = /^\[([^\]]*)(\]?)/.exec(line) ?? []
     if (title !== undefined) {
@@ -82,6 +85,7 @@ export function parseIni(text: string): Map<string, IniSection> {
       outer = undefined
       continue
     }
+    if (line.includes('\ufffd')) section.invalidLine ??= index + 1
     const indent = whole.search(/\S/)
     const parent = outer !== undefined && indent > outer.indent ? outer : undefined
     if (parent?.key === 'credential_process') {

@@ -111,8 +111,9 @@ function fromProcess({ variables, client }: CredentialContext, command: string):
   const source = 'the credential_process of the AWS profile'
   const options = { env: variables, timeout: client.idleMs, killSignal: 'SIGKILL', windowsHide: true } as const
   return new Promise<string>((resolve, reject) => {
-    // The program replaces the shell, or the timeout would end only the shell.
-    exec(process.platform === 'win32' ? command : `exec ${command}`, options, (error, output) => {
+    // The program replaces the shell, or the timeout would end only the shell. An agent that it leaves running would
+    // keep a pipe for the error output open.
+    exec(process.platform === 'win32' ? command : `exec 2>/dev/null ${command}`, options, (error, output) => {
       if (error === null) resolve(output)
       else if (error.killed) reject(new S3Error('unavailable', `${source} did not end within ${client.idleMs} ms`))
       else reject(new S3Error('refused', `${source} failed (${error.signal ?? error.code}); run it to see why`))
@@ -274,11 +275,12 @@ function retriedRefusal(message: string): S3Error {
 }
 
 function fromJson(source: string, text: string, token = 'Token'): AwsCredentials {
-  let fields: Record<string, unknown> = {}
+  let fields: Record<string, unknown>
   try {
-    fields = Object(JSON.parse(text))
+    fields = Object(JSON.parse(text.trim()))
   } catch {
     // Drop the parser's error, because it would quote text that may have secrets.
+    throw retriedRefusal(`the answer of ${source} is not JSON`)
   }
   if (!fields.AccessKeyId) throw retriedRefusal(`the answer of ${source} has no key`)
   const key = { accessKeyId: fields.AccessKeyId, secretAccessKey: fields.SecretAccessKey, sessionToken: fields[token] }

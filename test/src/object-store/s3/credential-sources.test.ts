@@ -1,11 +1,14 @@
 import assert from 'node:assert/strict'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
-import { parseIni } from '#src/object-store/s3/aws-profile.js'
+import { parseIni, readProfile } from '#src/object-store/s3/aws-profile.js'
 import { CredentialCache } from '#src/object-store/s3/credential-cache.js'
 import { findCredentials } from '#src/object-store/s3/credential-sources.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { answerError } from '../../../support/stores/mock-s3.js'
 import { failsAs } from '../../../support/stores/store-contract.js'
+import { scratchFolder } from '../../../support/system/scratch-folder.js'
 import { KEY, mockBucket, signerOf } from './support.js'
 
 const jsonKey = (id: string): string =>
@@ -85,10 +88,28 @@ test('a credential_process gives the key, also for a role, and its failures quot
   await get(`console.log(JSON.stringify(${key}))`)
   await get(`console.log(JSON.stringify(${key}))`, 'role')
   await failsAs(get('console.error("hunter2"); process.exit(3)'), 'refused', /^(?!.*hunter2).*failed \(3\); run it/s)
-  await failsAs(get('console.log("{hunter2")'), 'refused', /^(?!.*hunter2).*has no key$/s)
+  await failsAs(get('console.log("{hunter2")'), 'refused', /^(?!.*hunter2).*is not JSON$/s)
   await failsAs(get('setInterval(() => {}, 9)', 'default', { idleMs: 50 }), 'unavailable', /not end within 50 ms$/)
   assert.deepEqual(mock.requests.map(signerOf), ['key us-east-1', 'key us-east-1', 'role us-east-1'])
   assert.equal(mock.requests[0]!.headers['x-amz-security-token'], 't')
+})
+
+test('a # in the arguments of a credential_process is no comment', () => {
+  const { settings } = parseIni('[default]\ncredential_process = helper "a #b"').get('default')!
+  assert.equal(settings.get('credential_process'), 'helper "a #b"')
+})
+
+test('a profile that is not UTF-8 is read or refused, but never skipped', async context => {
+  const HOME = scratchFolder(context)
+  mkdirSync(join(HOME, '.aws'))
+  const read = (text: string, encoding: BufferEncoding) => {
+    writeFileSync(join(HOME, '.aws', 'config'), text, encoding)
+    return readProfile(undefined, { HOME })
+  }
+  const profile = await read('# Jürgen\n[default]\nregion=r\n[profile other]\nx=ü', 'latin1')
+  assert.deepEqual([...profile], [['region', 'r']])
+  await assert.rejects(read('[default]\nrole_arn=ü', 'latin1'), /config:2: .* in UTF-8$/)
+  await assert.rejects(read('\ufeff[default]\nregion=r', 'utf16le'), /config is not UTF-8 text; save it as UTF-8$/)
 })
 
 test('a web identity is exchanged once, and again with the new file when its key has expired', async context => {
