@@ -1,4 +1,4 @@
-import { isText } from './text-file.js'
+import { decodeText, isText } from './text-file.js'
 
 /** The contents of a file in the format of `java.util.Properties`. */
 export type PropertiesFile =
@@ -112,8 +112,12 @@ export function decodeProperties(bytes: Uint8Array, refusal = (problem: string) 
   const text = new TextDecoder().decode(bytes)
   const unclear = isText(bytes) ? undefined : logicalLines(text).find(line => /[\0\x80-\uffff]/.test(line.text))
   if (unclear === undefined) return text
-  const fix = 'save it as UTF-8, or write escapes such as \\u00e9'
-  throw refusal(`it is not UTF-8 text, so line ${unclear.line} could be misread; ${fix}`)
+  const fix = /[\0\ufffd]/.test(unclear.text)
+    ? `line ${unclear.line} could be misread, so save it as UTF-8, or write escapes such as \\u00e9`
+    : `but line ${unclear.line} is, and Kafka would read an é in it as Ã©. ` +
+      'Check which folder or password is really in use, and then save the file as UTF-8'
+  // This throws, with the place of the first invalid byte.
+  return decodeText(bytes, refusal, fix)
 }
 
 /** Parses a properties file. `fileName` is for messages. A repeated name is an error if `undoesProtection` says so. */

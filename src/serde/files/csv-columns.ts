@@ -269,6 +269,10 @@ function withType(column: Column, names: readonly string[], options: ColumnOptio
     if (name === undefined || other !== undefined) return { ...column, refusal: similarName(step, [...fields!.keys()]) }
     steps.push(name)
   }
+  const [declared] = fittingNames(column.name, options.schemaOf(root).schema?.fieldNames ?? [])
+  if (declared !== undefined && declared !== steps[0] && typeAt(options, root, steps) === undefined) {
+    options.note(`the column ${shown(column.name)} is not the schema's field ${shown(declared)}, whose case differs`)
+  }
   const isTaken = steps.some((step, at) => step !== column.steps[at]) && names.includes(steps.join('.'))
   return isTaken ? { ...column, refusal: '' } : { ...column, steps, type: typeAt(options, root, steps) }
 }

@@ -1,5 +1,6 @@
 /** Reads CSV cells with dates and timestamps. The order of day and month, and the time zone, are never guessed. */
 import { shown } from '../../base/place.js'
+import { dateOf } from '../../runtime/node/real-time.js'
 import { shellWord } from '../../runtime/text.js'
 import { type FieldType, FormatError, unlessInvalid } from '../formats/format.js'
 import { timeCount } from '../formats/readable/times.js'
@@ -105,22 +106,29 @@ function zoneNamed(timeZone: string): Intl.DateTimeFormat {
     // Abbreviations are ambiguous: BST would be the time of Bangladesh.
     if (/^UTC$|\//i.test(timeZone)) return new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' })
   } catch {}
-  throw new FormatError(`there is no time zone ${shown(timeZone)}; use ${ADD_ZONE}`)
+  throw new FormatError(`the time zone ${shown(timeZone)} is unknown or ambiguous; use ${ADD_ZONE}`)
 }
 
-/** Appends the zone's offset to a local time. Throws FormatError for a time that the clocks skip or repeat. */
+/** Converts a local time to RFC 3339. Throws FormatError for a time that the clocks skip or repeat. */
 function withOffset(text: string, zone: Intl.DateTimeFormat): string {
-  const local = text.length === 10 ? `${text}T00:00` : text
-  const seconds = local.replace(/[.,]\d+$/, '')
-  const msOf = (offset: string) => Number(timeCount({ name: 'timestamp', digits: 3 }, seconds + offset))
+  const [seconds, fraction] = (text.length === 10 ? `${text}T00:00` : text).split(/[.,](?=\d+$)/)
+  const localMs = Number(timeCount({ name: 'timestamp', digits: 3 }, `${seconds}Z`))
+  if (Number.isNaN(localMs)) return `${seconds}Z`
+
   const offsetAt = (ms: number) => zone.format(ms).split('GMT')[1] || '+00:00'
-  const ms = msOf('Z')
-  if (Number.isNaN(ms)) return `${local}Z`
-  const nearby = [...new Set([offsetAt(ms - DAY_MS), offsetAt(ms + DAY_MS)])]
-  const offsets = nearby.length === 1 ? nearby : nearby.filter(offset => offsetAt(msOf(offset) || 0) === offset)
-  if (offsets.length === 1) return local + offsets[0]
+  const instantOf = (offset: string) => {
+    const [hours = 0, minutes = 0, rest = 0] = offset.slice(1).split(':').map(Number)
+    return localMs - (offset[0] === '-' ? -1000 : 1000) * (3600 * hours + 60 * minutes + rest)
+  }
+  const clockAt = (ms: number) => dateOf(ms).toISOString().slice(0, -5) + (fraction ? `.${fraction}` : '')
+  // Before a place had a standard time, its offset had seconds, which RFC 3339 cannot express.
+  const textOf = (offset: string) => (offset.length > 6 ? `${clockAt(instantOf(offset))}Z` : clockAt(localMs) + offset)
+
+  const nearby = [...new Set([offsetAt(localMs - DAY_MS), offsetAt(localMs + DAY_MS)])]
+  const offsets = nearby.length === 1 ? nearby : nearby.filter(offset => offsetAt(instantOf(offset)) === offset)
+  if (offsets.length === 1) return textOf(offsets[0]!)
   const reason = offsets.length === 0 ? 'does not exist' : 'occurs twice'
   throw new FormatError(
-    `${text} ${reason}, because the clocks change; write it with its offset, as in ${local}${nearby[0]}`,
+    `${text} ${reason}, because the clocks change; write it with its offset, as in ${textOf(nearby[0]!)}`,
   )
 }

@@ -31,6 +31,8 @@ const NOT_A_NAME = /^[+-]?\d[\d.,:/ TZ+-]*$/
 const TOTAL = /^((grand |sub)?totals?|sum|summe|gesamt):?$/i
 const JSON_START = /^\s*(\[\s*)?\{\s*"/
 const FENCE = '```'
+/** Matches the line below the header in a table that Markdown or psql has drawn. */
+const RULE = /^(?=.*---)(?=.*[|+])[|+: -]+$/
 
 /** Reads CSV input as entries. Throws FormatError if the header is invalid. */
 export async function* csvEntries(input: Chunks, options: CsvOptions): Entries {
@@ -63,7 +65,10 @@ export async function* csvEntries(input: Chunks, options: CsvOptions): Entries {
 
 function layoutOf(sample: Buffer, isWhole: boolean, options: CsvOptions): CsvLayout {
   if (!options.isChosen && JSON_START.test(sample.toString('latin1', 0, 256))) {
-    throw new FormatError('the input seems to be JSON, but is read as CSV; add --format json or --format csv')
+    throw new FormatError(
+      'the input seems to be JSON, but is read as CSV; add --format json or --format csv. ' +
+        'Of the flags for columns, JSON has only --key-column and --timestamp-column',
+    )
   }
   return detectLayout(sample, isWhole, options)
 }
@@ -95,6 +100,9 @@ class CsvReader {
     if (header === undefined || header.line !== (options.headerLine ?? header.line)) {
       const place = options.headerLine === undefined ? '' : ` on line ${options.headerLine}`
       throw new FormatError(`the first 256 KiB of the input have no header${place}`)
+    }
+    if (delimiter === '|' && RULE.test(String(rows[0]?.bytes.subarray(0, 200)))) {
+      throw new FormatError(`line ${rows[0]!.line} is the rule of a drawn table, as in Markdown; save the table as CSV`)
     }
     this.splitter = new CsvSplitter(delimiter)
     this.#delimiter = delimiter

@@ -28,7 +28,9 @@ export function compilePattern(pattern: string): DatePattern {
   const names: string[] = []
   // Without separators, as in yyyyMMdd, 2024111 could be in January or in November.
   const isCompact = /([yMdHhms])(?!\1)[yMdHhms]/.test(pattern)
-  const source = pattern.replace(/'([^']+)'|([a-zA-Z])\2*|./gs, (token, quoted?: string, letter?: string) => {
+  // Java's patterns often quote the Z. It still means UTC, whatever --time-zone says.
+  const zoned = pattern.replace(/'( ?)(?:Z|UTC)'$/, '$1X')
+  const source = zoned.replace(/'([^']+)'|([a-zA-Z])\2*|./gs, (token, quoted?: string, letter?: string) => {
     if (letter === undefined) return (quoted ?? token).replace(/[^\w ]/g, '\\$&').replaceAll(' ', '\\s')
     const [, name, text] = PARTS.find(([letters]) => letters.test(token)) ?? []
     if (token === 'yy') throw refuse('a two-digit year has no century; save the file with four-digit years')

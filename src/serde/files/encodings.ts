@@ -41,6 +41,10 @@ async function* withHead(input: Chunks, check: (head: Buffer) => Buffer): AsyncG
 
 function withoutMark(head: Buffer, encoding: string): Buffer {
   const [mark = '', marked = encoding] = MARKS.find(([mark]) => head.toString('hex', 0, 3).startsWith(mark)) ?? []
+  // Almost all bytes are valid UTF-16. In the right byte order, there is a delimiter or a line break among them.
+  if (mark === '' && encoding.startsWith('utf-16') && /^[^\t-~]+$/.test(new TextDecoder(encoding).decode(head))) {
+    throw new FormatError(`the input does not seem to be ${encoding}; check --encoding`)
+  }
   if (marked === encoding) return head.subarray(mark.length / 2)
   throw new FormatError(
     `the input begins with the byte-order mark of ${marked.toUpperCase()}; use --encoding ${marked}`,
@@ -52,7 +56,7 @@ function expectText(head: Buffer): Buffer {
   if (at < 0) return head
   throw new FormatError(
     `the input is not text, because byte ${at + 1} is null. Unpack an archive, save a workbook as CSV, ` +
-      'or name the encoding, as in --encoding utf-16le',
+      'or name the encoding, as in --encoding utf-16le or utf-16be',
   )
 }
 
@@ -63,10 +67,12 @@ async function* decode(input: Chunks, encoding: string): AsyncGenerator<Buffer> 
     try {
       // Outside of stream mode, Node.js decodes Windows-1252 as Latin-1, and so loses the euro sign.
       const text = decoder.decode(chunk, { stream: chunk !== undefined })
+      // Node.js lacks the syllables that Windows adds to EUC-KR, and decodes some of them to control characters.
+      if (encoding === 'euc-kr' && /[\x80-\x9f]/.test(text)) throw new RangeError()
       line += text.split('\n').length - 1
       return Buffer.from(text)
     } catch {
-      const [valid = ''] = new TextDecoder(encoding).decode(chunk).split('\ufffd', 1)
+      const [valid = ''] = new TextDecoder(encoding).decode(chunk).split(/[\ufffd\x80-\x9f]/, 1)
       const place = line + valid.split('\n').length - 1
       throw new FormatError(`the input is not valid ${encoding} in or after line ${place}; check --encoding`)
     }

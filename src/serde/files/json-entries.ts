@@ -52,8 +52,10 @@ export async function* jsonEntries(input: Chunks, options: JsonOptions): Entries
     return { line: piece.line, lastLine: piece.lastLine, read }
   }
   // A list is a valid line. But if it is all that a .jsonl file has, the user may have meant its items. So a first
-  // value that is a list is held back until another value follows.
-  let held: JsonPiece[] | null = options.format === 'jsonl' && !options.isChosen ? [] : null
+  // value that is a list is held back until another value follows, unless the schema asks for lists.
+  const { schema, message } = options.schemaOf('value')
+  const expectsLists = schema?.fieldNames.length === 0 && schema.fieldType([], message)?.kind === 'structure'
+  let held: JsonPiece[] | null = options.format === 'jsonl' && !options.isChosen && !expectsLists ? [] : null
   const release = (pieces: JsonPiece[]) => {
     if (held === null) return pieces.map(entryOf)
     const all = held.concat(pieces)

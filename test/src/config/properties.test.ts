@@ -51,13 +51,14 @@ test('a file is UTF-8, or has other bytes only in its comments', () => {
 test('a value that depends on the encoding of the file is refused with its line', () => {
   const files = {
     'Latin-1': Buffer.from('a=1\nb=é', 'latin1'),
-    'UTF-8 after a comment in Latin-1': Buffer.concat([Buffer.from('# für\n', 'latin1'), Buffer.from('b=é')]),
     'a continued line that looks like a comment': Buffer.from('a=1\nb=\\\n#é', 'latin1'),
     'UTF-16 without a byte-order mark': Buffer.from('#\nb=1', 'utf16le'),
   }
   for (const [name, bytes] of Object.entries(files)) {
-    assert.throws(() => decodeProperties(bytes), /line 2 could be misread; save it as UTF-8, or .* \\u00e9$/, name)
+    assert.throws(() => decodeProperties(bytes), /line 2 could be misread, so save it as UTF-8, or .* \\u00e9$/, name)
   }
+  const mixed = Buffer.concat([Buffer.from('# für\n', 'latin1'), Buffer.from('b=é')])
+  assert.throws(() => decodeProperties(mixed), /not UTF-8 text at line 1, .* but line 2 is, .* Check which folder/)
 })
 
 test('all kinds of line ends are accepted', () => {

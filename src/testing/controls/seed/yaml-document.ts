@@ -93,6 +93,10 @@ class YamlValues {
       this.#targets.set(node, target)
       return target
     }
+    // For YAML, a no-break space is text. So one in the indentation, or after - or :, changes the structure silently.
+    if (isScalar(node) && node.type === 'PLAIN' && /^(-|[\w.-]+:)?\u00a0/.test(node.source)) {
+      throw new DocumentError(node.range[0], `replace the no-break space by a space, or ${QUOTE}`)
+    }
     if (node.anchor !== undefined && !this.#anchored.has(node)) {
       this.#anchored.add(node)
       this.#anchors.set(node.anchor, node)

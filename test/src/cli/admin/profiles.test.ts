@@ -63,7 +63,7 @@ test('a broken profile stops the commands that use it, and can be removed', asyn
     assert.ok(!(await fails(line, 2, /not a properties file/)).stderr.includes(SECRET))
   }
   writeFileSync(saved, `password=${SECRET}é`, 'latin1')
-  await fails('profiles show', 2, /broken.properties: it is not UTF-8 text, so line 1/)
+  await fails('profiles show', 2, /broken.properties: it is not UTF-8 text at line 1/)
   await ok('profiles list')
   await ok('profiles remove broken')
 })

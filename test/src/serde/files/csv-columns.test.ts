@@ -126,3 +126,17 @@ test('--columns drops unnamed columns, and is refused where it cannot apply', as
   await assert.rejects(csv('key,value.a\n1,2', { columns: ['key'] }), /no column for the value/)
   await assert.rejects(csv('key,value,encoding\n1,2,', { columns: ['value'] }), /an export of whole records/)
 })
+
+test('a column that an open JSON schema has only in another case gets a note', async () => {
+  const open = (await loadFormat('JSON')).parse('{"type":"object","properties":{"id":{"type":"integer"}}}', [])
+  assert.deepEqual(await csv('ID,b\n1,2', { schema: open }), {
+    values: '{"ID":1,"b":2}',
+    notes: "the column ID is not the schema's field id, whose case differs",
+  })
+})
+
+test('a table that Markdown or psql has drawn is refused', async () => {
+  for (const text of ['| id | a |\n|---|:---|\n| 1 | x |\n', ' id | a\n----+---\n  1 | x\n']) {
+    await assert.rejects(csv(text), /line 2 is the rule of a drawn table/)
+  }
+})

@@ -75,11 +75,28 @@ test('the format applies to Protobuf, JSON Schema and the timestamp of the recor
   }
 })
 
+test('a time zone gives RFC 3339, also before the place had a standard time', async () => {
+  const schema = (await loadFormat('JSON')).parse('{"properties":{"a":{"type":"string","format":"date-time"}}}')
+  const text = 'a\n2024-01-31 13:05\n2024-07-31\n1900-01-01 00:00:00.250'
+  assert.deepEqual((await read(text, { format: 'csv', schema, timeZone: 'Europe/Paris' })).values, [
+    '{"a":"2024-01-31T13:05:00+01:00"}',
+    '{"a":"2024-07-31T00:00:00+02:00"}',
+    '{"a":"1899-12-31T23:50:39.250Z"}',
+  ])
+  assert.equal(await stored(TIMESTAMP, ['0001-01-01'], { timeZone: 'America/New_York' }), '0001-01-01T04:56:02Z')
+})
+
+test('a quoted Z in a format means UTC', async () => {
+  const options = { dateFormat: ["yyyy-MM-dd'T'HH:mm:ss'Z'"], timeZone: 'Europe/Berlin' }
+  assert.equal(await stored(TIMESTAMP, ['2024-01-31T13:05:00Z'], options), '2024-01-31T13:05:00Z')
+})
+
 test('flags for dates are refused if they are invalid or have no effect', async () => {
   for (const format of ['dd.MM.yy', 'DD.MM.YYYY', 'dd.mm.yyyy', 'd.M.yyyy HH:MM', 'd.M.yyyy hh:mm', 'yyyy-dd-MM']) {
     await assert.rejects(stored(DATE, ['1'], { dateFormat: [format] }), /^FormatError: --date-format /, format)
   }
-  for (const timeZone of ['BST', 'Europe/Bonn']) await assert.rejects(stored(TIMESTAMP, ['1'], { timeZone }), /no time/)
+  for (const timeZone of ['BST', 'Europe/Bonn'])
+    await assert.rejects(stored(TIMESTAMP, ['1'], { timeZone }), /is unknown/)
   await assert.rejects(stored(DATE, ['1'], { timeZone: 'UTC' }), /--time-zone needs/)
   await assert.rejects(read('a\n1.1.2024', { format: 'csv', dateFormat: ['d.M.yyyy'] }), /--date-format needs/)
 })

@@ -38,3 +38,14 @@ test('bytes that the named encoding lacks are refused with their line', async ()
   const input = [Buffer.from('a\n'), Buffer.from('b\n\x81\n', 'latin1')]
   await assert.rejects(read(input, { format: 'lines', encoding: 'shift_jis' }), /shift_jis in or after line 3/)
 })
+
+test('UTF-8, or the other byte order, is not read as UTF-16', async () => {
+  for (const bytes of [Buffer.from('id;name\n1;ab\n\n'), Buffer.from('id;name\n1;ab\n', 'utf16le').swap16()]) {
+    await assert.rejects(read([bytes], { format: 'csv', encoding: 'utf-16le' }), /does not seem to be utf-16le/)
+  }
+})
+
+test('a Korean syllable that Node.js lacks is refused', async () => {
+  const input = [Buffer.from('a\n\x8c\x63\nb\n', 'latin1')]
+  await assert.rejects(read(input, { format: 'lines', encoding: 'euc-kr' }), /euc-kr in or after line 2/)
+})

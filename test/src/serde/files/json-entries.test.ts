@@ -61,11 +61,14 @@ test('one list in a .jsonl file gives its items if no record can be a list, or e
     for (const options of [{ schema }, { keyColumn: 'id' }]) {
       assert.deepEqual((await read(text, { format: 'jsonl', ...options })).values, items)
     }
-    for (const options of [{}, { schema: avro({ type: 'array', items: record('R', { id: 'int' }) }) }]) {
-      const { values } = await read(text, { format: 'jsonl', ...options })
-      assert.match(values.join(), /^line \d: the file is one JSON list.*--format json\..*--format jsonl$/)
+    const { values } = await read(text, { format: 'jsonl' })
+    assert.match(values.join(), /^line \d: the file is one JSON list.*--format json\..*--format jsonl$/)
+    for (const options of [
+      { isChosen: true },
+      { schema: avro({ type: 'array', items: record('R', { id: 'int' }) }) },
+    ]) {
+      assert.deepEqual((await read(text, { format: 'jsonl', ...options })).values, [`[${items}]`])
     }
-    assert.deepEqual((await read(text, { format: 'jsonl', isChosen: true })).values, [`[${items}]`])
   }
 })
 

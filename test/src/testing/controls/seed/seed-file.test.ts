@@ -41,6 +41,8 @@ test('errors name the file, the line, the column and the property', async () => 
     ['topic:\n  a: 1', 's.yaml:1:1: topic: unknown name; did you mean topics?'],
     ['topics:\n  a: 1\n  a: 2', 's.yaml:3:3: this name appears twice'],
     ['topics:\n  a:\u00a01\n  b: 2', 's.yaml:2:1: invalid YAML: replace the no-break space'],
+    ['records:\n  a:\n    - value:\n        b:\n        \u00a0c: x', 's.yaml:5:9: replace the no-break space'],
+    ['records:\n  a:\n    - value: {a:\u00a01}', 's.yaml:3:15: replace the no-break space'],
     ['```yaml\ntopics: [a]\n```', 's.yaml:1:1: invalid YAML: remove the Markdown fence'],
     ['topics:\n\ta: 1', 's.yaml:2:1: invalid YAML: indent with spaces'],
     ['records:\n  a:\n    - x\n    - key: k', 's.yaml:4:7: records.a[1]: a record needs a value'],
