@@ -30,8 +30,9 @@ export function similarName(name: string, names: readonly string[]): string {
   return name.length > 2 ? suggestion(name, names) : ''
 }
 
-/** Whether the schema has a top-level field with this name, in any case. */
-export function hasField(schema: ParsedSchema, name: string, message: string | undefined): boolean {
+/** Whether the schema has a top-level field with this name, or in another case that is not among the input's `names`. */
+export function hasField(schema: ParsedSchema, name: string, message: string | undefined, names: readonly string[]) {
   const isField = (name: string) => schema.fieldType([name], message) !== undefined
-  return isField(name) || schema.fieldNames.some(other => fittingNames(name, [other]).length > 0 && isField(other))
+  const isFree = (other: string) => !names.includes(other) && fittingNames(name, [other]).length > 0
+  return isField(name) || schema.fieldNames.some(other => isFree(other) && isField(other))
 }

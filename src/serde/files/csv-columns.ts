@@ -231,7 +231,7 @@ function valuePaths(names: readonly string[], options: ColumnOptions): Column[] 
     const isChosen = name === options.keyColumn || name === options.timestampColumn
     // The key and timestamp columns are also copied into the value, unless the value's schema lacks that field.
     const isLeftOut =
-      isChosen && schema !== null && !typeAt(options, 'value', steps) && !hasField(schema, name, message)
+      isChosen && schema !== null && !typeAt(options, 'value', steps) && !hasField(schema, name, message, names)
     const isWanted = options.columns?.includes(name) ?? (name !== '' && !isLeftOut)
     return isWanted ? [{ index, name, root: 'value', steps }] : []
   })

@@ -203,6 +203,7 @@ function readNames(cells: readonly Cell[], { headerLine }: CsvOptions): string[]
           'or write each line as it is with --format lines',
       )
     }
+    if (/^(```|~~~)/.test(name)) throw new FormatError('remove the Markdown fence')
     if (seen.has(name)) throw new FormatError(`the header has the column ${shown(name)} twice`)
     seen.add(name)
   }

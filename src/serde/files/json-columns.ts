@@ -20,7 +20,10 @@ export function recordWithColumns(text: string, options: ColumnOptions): RecordI
   // The fields that supply the record's key and timestamp normally stay in the value too. We remove them only if the
   // value's schema lacks these fields, and the value cannot be encoded with them.
   const { schema, message } = options.schemaOf('value')
-  const lacking = chosen.map(name => name && schema && !hasField(schema, name, message) && memberName(members, name))
+  const lacking = chosen.map(name => {
+    const member = name && schema && memberName(members, name)
+    return member && !hasField(schema, member, message, [...members.keys()]) && member
+  })
   const isRefused = schema !== null && lacking.some(Boolean) && !unlessInvalid(() => schema.encode(text, message))
   const value = isRefused ? joinObject([...members].filter(([name]) => !lacking.includes(name))) : text
   return { key: key ?? null, value: { kind: 'json', text: value }, headers: [], timestamp }

@@ -135,6 +135,16 @@ test('a column that an open JSON schema has only in another case gets a note', a
   })
 })
 
+test('a key column that the schema lacks is left out, if another column fills its namesake', async () => {
+  const options = { keyColumn: 'ID', schema: avro(record('R', { id: 'int' })) }
+  assert.equal((await csv('ID,id\n1,2', options)).values, '{"id":2}')
+  assert.deepEqual((await read('{"ID":1,"id":2}', { format: 'jsonl', ...options })).values, ['{"id":2}'])
+})
+
+test('a fence is not taken for the header of a single column', async () => {
+  await assert.rejects(csv('```\nname\na\n```\n'), /line 1: remove the Markdown fence/)
+})
+
 test('a table that Markdown or psql has drawn is refused', async () => {
   for (const text of ['| id | a |\n|---|:---|\n| 1 | x |\n', ' id | a\n----+---\n  1 | x\n']) {
     await assert.rejects(csv(text), /line 2 is the rule of a drawn table/)
