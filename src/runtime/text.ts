@@ -15,6 +15,11 @@ export function nodesText(ids: readonly number[]): string {
   return ids.length === 1 ? `node ${ids[0]}` : `nodes ${ids.slice(0, -1).join(', ')} and ${ids.at(-1)}`
 }
 
+/** Returns a message with a full stop at its end. */
+export function sentence(text: string): string {
+  return text.replace(/\.?$/, '.')
+}
+
 export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
 }

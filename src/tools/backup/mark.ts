@@ -42,9 +42,8 @@ export type MarkState = 'found' | 'missing' | 'unknown'
 
 /** Looks for the group offsets ("mark") that a backup committed. Finding them rules out a cluster rollback. */
 export async function findMark(client: Client, name: string, { completedMs }: BackupManifest): Promise<MarkState> {
-  const group = await fetchMarks(client, name)
-  if (group === null) return 'unknown'
-  const texts = unique(group.topics.flatMap(({ partitions }) => partitions.map(({ metadata }) => metadata)))
+  const texts = await fetchMarks(client, name)
+  if (texts === null) return 'unknown'
   return texts.some(text => decodeBackupMark(text)?.completedMs === completedMs) ? 'found' : 'missing'
 }
 
@@ -55,8 +54,7 @@ export async function findMark(client: Client, name: string, { completedMs }: Ba
 export async function expectEarlierBackups(client: Client, name: string, store: ObjectStore, signal: AbortSignal) {
   if (!isAbsolute(store.url)) return
   for await (const page of store.list('', signal)) if (page.length > 0) return
-  const topics = (await fetchMarks(client, name))?.topics ?? []
-  const mark = latestBackupMark(topics.flatMap(({ partitions }) => partitions.map(({ metadata }) => metadata)))
+  const mark = latestBackupMark((await fetchMarks(client, name)) ?? [])
   if (mark?.destination !== store.url) return
   throw new Failure(
     `${store.url} is missing or empty, but this cluster was backed up there. Mount its file system. To begin again ` +
@@ -64,7 +62,8 @@ export async function expectEarlierBackups(client: Client, name: string, store: 
   )
 }
 
-/** Reads the offsets of a backup's group. Resolves with null if they cannot be read. */
-export function fetchMarks(client: Client, name: string) {
-  return fetchOffsets(client, backupGroupOf(name)).catch(nullIfFailure)
+/** Reads the metadata of the offsets of a backup's group. Resolves with null if they cannot be read. */
+export async function fetchMarks(client: Client, name: string) {
+  const group = await fetchOffsets(client, backupGroupOf(name)).catch(nullIfFailure)
+  return group && unique(group.topics.flatMap(({ partitions }) => partitions.map(({ metadata }) => metadata)))
 }

@@ -1,6 +1,6 @@
 /** Turns a user's own replica assignment into a plan, and checks it by the planner's safety rules. */
 
-import { unique } from '../../base/lists.js'
+import { addCount, unique } from '../../base/lists.js'
 import { listed, type Path, shown, suggestion } from '../../base/place.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
 import type { Move, MoveBlocker, Plan } from '../../planner/goal.js'
@@ -169,7 +169,7 @@ class FreeSpace {
     for (const [at, id] of replicas.entries()) {
       const stays = move.directories[move.to.indexOf(id)] === null
       const directory = findDirectory(this.#nodes.get(id), directories[at] ?? '')
-      if (!stays && directory !== undefined) this.#add(directory, move.bytes)
+      if (!stays && directory !== undefined) addCount(this.#gained, directory, move.bytes)
     }
   }
 
@@ -186,17 +186,13 @@ class FreeSpace {
         const message = `${place} has no room for ${nameOf(move)}: it needs ${move.bytes} bytes, and ${this.#free(best)} would be free`
         return { path: [path === null ? 'replicas' : 'log_dirs', at], reason: 'space', message }
       }
-      this.#add(best, -move.bytes)
+      addCount(this.#gained, best, -move.bytes)
     }
     return null
   }
 
   #free(directory: DirectoryLayout): number {
     return (directory.space?.freeBytes ?? Infinity) + (this.#gained.get(directory) ?? 0)
-  }
-
-  #add(directory: DirectoryLayout, bytes: number): void {
-    this.#gained.set(directory, (this.#gained.get(directory) ?? 0) + bytes)
   }
 }
 

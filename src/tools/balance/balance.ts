@@ -1,5 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
-import { ascending, entryOf, unique } from '../../base/lists.js'
+import { addCount, ascending, unique } from '../../base/lists.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, Status } from '../../kafka-client/failure.js'
 import type { PartitionInfo } from '../../kafka-client/partitions.js'
@@ -55,11 +55,11 @@ export function balancing({ topics, fullPercent, leaders }: BalanceGoal, signal?
 function countingFreedSpace(): (layout: ClusterLayout) => Layout {
   const leastOther = new Map<string, number>()
   return ({ nodes, partitions }) => {
-    const logs = new Map<string, { bytes: number }>()
+    const logs = new Map<string, number>()
     for (const { stored, replicas, removing } of partitions) {
       for (const { node, directory, bytes } of stored) {
         const isAssigned = replicas.includes(node) || removing.includes(node)
-        if (isAssigned) entryOf(logs, `${node} ${directory}`, () => ({ bytes: 0 })).bytes += bytes
+        if (isAssigned) addCount(logs, `${node} ${directory}`, bytes)
       }
     }
     const corrected = nodes.map(node => ({
@@ -68,7 +68,7 @@ function countingFreedSpace(): (layout: ClusterLayout) => Layout {
         const { space, path } = directory
         if (space === null) return directory
         const key = `${node.id} ${path}`
-        const other = space.totalBytes - space.freeBytes - (logs.get(key)?.bytes ?? 0)
+        const other = space.totalBytes - space.freeBytes - (logs.get(key) ?? 0)
         const least = Math.min(other, leastOther.get(key) ?? other)
         leastOther.set(key, least)
         return { ...directory, space: { ...space, freeBytes: space.freeBytes + other - least } }

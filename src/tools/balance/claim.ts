@@ -100,8 +100,8 @@ export class Claim {
 
   async release(): Promise<void> {
     await this.#ifAllowed(async () => {
-      const missed = await removeThrottles(this.#client)
-      const kept = [...this.#limited].filter(id => missed(id) && this.#bytesPerSecond !== null)
+      const reached = await removeThrottles(this.#client)
+      const kept = [...this.#limited].filter(id => !reached.includes(id) && this.#bytesPerSecond !== null)
       if (kept.length === 0) return
       this.#note(`The throttle stays on ${nodesText(kept)}, which cannot be reached. Later, run: ottla cluster cancel`)
     })
@@ -134,12 +134,12 @@ export function settleClaim(client: Client, claim: string | null): Promise<void>
   return settleOptions(client, 'cluster', [''], RATE_OPTIONS, own => claimChanges(own, claim))
 }
 
-/** Removes the throttles set by commands, then the claim. Returns a predicate for the unreachable nodes. */
-export async function removeThrottles(client: Client): Promise<(node: number) => boolean> {
+/** Removes the throttles set by commands, then the claim. Returns the nodes that responded. */
+export async function removeThrottles(client: Client): Promise<number[]> {
   await settleLists(client, [...(await throttledByTopic(client)).keys()], new Map())
   const settled = await removeRates(client)
   await settleClaim(client, null)
-  return id => !settled.includes(id)
+  return settled
 }
 
 /** Removes the throttle rates set by commands from all running nodes. Returns the nodes that responded. */

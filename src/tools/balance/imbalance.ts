@@ -1,6 +1,6 @@
 /** Explains why a cluster stays uneven after its plan: full disks, or the rack rule. */
 
-import { unique } from '../../base/lists.js'
+import { addCount, ascending, unique } from '../../base/lists.js'
 import type { Steps } from '../../base/slices.js'
 import { FULL_PERCENT, type Goal, HEADROOM_PERCENT, type Plan } from '../../planner/goal.js'
 import type { DirectoryLayout, Layout, NodeLayout } from '../../planner/layout.js'
@@ -59,10 +59,9 @@ function withRoom(node: NodeLayout): NodeLayout {
 /** The nodes that receive more bytes from a plan than they give away. */
 function findGainingNodes({ moves }: Plan): number[] {
   const gains = new Map<number, number>()
-  const add = (node: number, amount: number) => gains.set(node, (gains.get(node) ?? 0) + amount)
   for (const move of moves) {
-    for (const { node } of copiesOf(move)) add(node, move.bytes + 1)
-    for (const node of move.from.filter(id => !move.to.includes(id))) add(node, -move.bytes - 1)
+    for (const { node } of copiesOf(move)) addCount(gains, node, move.bytes + 1)
+    for (const node of move.from.filter(id => !move.to.includes(id))) addCount(gains, node, -move.bytes - 1)
   }
-  return [...gains].flatMap(([node, gain]) => (gain > 0 ? [node] : [])).sort((a, b) => a - b)
+  return ascending(gains.keys()).filter(node => gains.get(node)! > 0)
 }

@@ -1,10 +1,12 @@
 /** Reads the layout of any Kafka cluster, with one request per broker and one per 500 topics. */
+
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import type { ResponseOutputOf } from '#protocol/schema.js'
 import { allFinished } from '../../base/concurrency.js'
 import { entryOf, sortedBy, unique } from '../../base/lists.js'
+import { MIN_ISR } from '../../config/replica-defaults.js'
 import { DEMOTION_REQUEST, describedDemotion } from '../../kafka-client/admin/brokers.js'
 import { moving } from '../../kafka-client/admin/reassignments.js'
 import { registeredBrokers } from '../../kafka-client/admin/registrations.js'
@@ -48,7 +50,6 @@ type LogDirs = ResponseOutputOf<typeof DescribeLogDirs>['results']
 type Reassignment = Awaited<ReturnType<typeof moving>>[number]
 type Described = ClusterMetadata['topics'][number]
 
-const MIN_ISR = 'min.insync.replicas'
 /** Used if min.insync.replicas cannot be read. It is so high that no move may shrink the ISR. */
 export const UNKNOWN_MIN_ISR = 32_767
 const NODE_WAIT_MS = 10_000
@@ -71,7 +72,8 @@ export async function readLayout(client: Client, only?: readonly TopicPartition[
     readOptions(client, 'topic', names, [MIN_ISR]),
     client.toAny(DescribeConfigs, DEMOTION_REQUEST).then(describedDemotion),
   ])
-  const racks = new Map([...registered.map(one => ({ ...one, nodeId: one.brokerId })), ...brokers].map(rackOf))
+  const racks = new Map(registered.map(({ brokerId, rack }) => [brokerId, rack]))
+  for (const { nodeId, rack } of brokers) racks.set(nodeId, rack)
   const nodes = sortedBy(racks, ([id]) => id).map(([id, rack]): ClusterNode => {
     const node = { id, rack, isUp: logDirs.has(id), directories: logDirs.get(id)?.map(directoryOf) ?? [] }
     return id === demotion?.brokerId ? { ...node, isDemoted: true } : node
@@ -101,10 +103,6 @@ export async function readLayout(client: Client, only?: readonly TopicPartition[
 export function withDemotedDown(layout: Layout): Layout {
   const nodes = layout.nodes.map((node: ClusterNode) => (node.isDemoted ? { ...node, isUp: false } : node))
   return { ...layout, nodes }
-}
-
-function rackOf({ nodeId, rack }: { readonly nodeId: number; readonly rack: string | null }) {
-  return [nodeId, rack] as const
 }
 
 function readMetadata(client: Client, names: readonly string[] | null) {

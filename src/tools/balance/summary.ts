@@ -1,4 +1,4 @@
-import { entryOf, sum } from '../../base/lists.js'
+import { addCount, sum } from '../../base/lists.js'
 import { nameOf } from '../../kafka-client/partitions.js'
 import type { Plan } from '../../planner/goal.js'
 import type { Layout } from '../../planner/layout.js'
@@ -23,12 +23,12 @@ export type Summary = ReturnType<typeof summarizePlan>
 /** The most bytes that any node sends, receives or copies locally. Each of these flows is throttled separately. */
 export function busiestBytes({ partitions }: Layout, moves: Plan['moves']): number {
   const leaders = new Map(partitions.map(one => [nameOf(one), one.leader]))
-  const flows = new Map<string, { bytes: number }>()
+  const flows = new Map<string, number>()
   for (const move of moves) {
     for (const { node } of copiesOf(move)) {
       const used = move.from.includes(node) ? [`within ${node}`] : [`to ${node}`, `from ${leaders.get(nameOf(move))}`]
-      for (const flow of used) entryOf(flows, flow, () => ({ bytes: 0 })).bytes += move.bytes
+      for (const flow of used) addCount(flows, flow, move.bytes)
     }
   }
-  return Math.max(0, ...[...flows.values()].map(({ bytes }) => bytes))
+  return Math.max(0, ...flows.values())
 }

@@ -1,15 +1,14 @@
 /** Checks for uneven load, and for cordons and throttles that were left behind. */
 
 import { unique } from '../../base/lists.js'
-import { inSlices } from '../../base/slices.js'
 import { type ConfigMap, EMPTY_CONFIG } from '../../config/layers.js'
 import type { Client } from '../../kafka-client/client.js'
 import type { Layout } from '../../planner/layout.js'
 import { applied, computeLoads, type NodeLoad } from '../../planner/outcome.js'
 import { planning } from '../../planner/plan.js'
 import { isUsersRate, LIST_OPTIONS, ownerOfRate, RATE_OPTIONS, throttledPartitions } from '../../planner/throttles.js'
-import { createNodeClock } from '../../runtime/node/clock.js'
 import { abridged, counted } from '../../runtime/text.js'
+import { sliced } from '../balance/carry-out.js'
 import { readOptions } from '../balance/options.js'
 import { readLayout } from '../balance/read-layout.js'
 import { CheckSkipped, type Finding, firstFew, newWarning, sentenceStart } from './finding.js'
@@ -18,17 +17,13 @@ import { CheckSkipped, type Finding, firstFew, newWarning, sentenceStart } from 
 const SHARE_MIN = 0.25
 const REPLICAS_MIN = 3
 const BYTES_MIN = 1024 * 1024 * 1024
-/** The length of a planning time slice. It is short, because the console runs this check inside a live node. */
-const SLICE_MS = 10
 
 export async function balanceFindings(client: Client, signal: AbortSignal): Promise<Finding[]> {
   const layout = await readLayout(client)
   if (layout.partitions.some(({ isMoving }) => isMoving)) throw new CheckSkipped('partitions are moving')
-  const slicing = { clock: createNodeClock(), sliceMs: SLICE_MS, isOver: () => signal.aborted }
-  const plan = await inSlices(planning(layout, { evens: 'all' }), slicing)
-  signal.throwIfAborted()
+  const { moves } = await sliced(planning(layout, { evens: 'all' }), signal)
   const throttles = await leftoverThrottles(client, layout)
-  return [...lopsided(layout, applied(layout, plan!.moves)), ...unfinishedDrains(layout), ...throttles]
+  return [...lopsided(layout, applied(layout, moves)), ...unfinishedDrains(layout), ...throttles]
 }
 
 /** Reports the nodes whose current load differs greatly from their load in the `balanced` layout. */

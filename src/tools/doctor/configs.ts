@@ -7,19 +7,16 @@ import type { NamedValue } from '../../config/alter.js'
 import { CONFIG_SOURCES } from '../../config/describe.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { LISTENER_PREFIX } from '../../config/listener-options.js'
-import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
-import type { BrokerLink } from './connect.js'
+import { ResourceType } from '../../metadata/image.js'
+import { type BrokerLink, nullIfUnsupported } from './connect.js'
 
-const TOPIC = 2
-const BROKER = 4
 /** The first version of DescribeConfigs that has tagged fields. */
 const FLEXIBLE_VERSION = 4
 const TOPICS_PER_REQUEST = 1000
 
 /** Reads a broker's options. Returns 'other broker' if the connection leads to a different node. */
 export async function brokerOptions(link: BrokerLink, nodeId: number): Promise<ConfigMap | 'other broker' | 'hidden'> {
-  const resources = [{ resourceType: BROKER, resourceName: String(nodeId), configurationKeys: null }]
-  const [result] = await describe(link, resources)
+  const [result] = await describe(link, resourcesOfNode(nodeId))
   if (result?.errorCode === ErrorCode.NONE) return valuesOf(result)
   return result?.errorMessage?.includes('Unexpected broker id') ? 'other broker' : 'hidden'
 }
@@ -29,8 +26,7 @@ export async function configLayers(
   link: BrokerLink,
   nodeId: number,
 ): Promise<ConfigLayers & { readonly ofListeners: readonly ListenerOption[] }> {
-  const resources = [{ resourceType: BROKER, resourceName: String(nodeId), configurationKeys: null }]
-  const [result] = await describe(link, resources, true)
+  const [result] = await describe(link, resourcesOfNode(nodeId), true)
   const synonyms = result?.configs.flatMap(config => config.synonyms) ?? []
   const layer = (wanted: number) => valuesOf({ configs: synonyms.filter(({ source }) => source === wanted) })
   const minIsr = await minIsrOfTopics(link, [...MIN_ISR_OF_TOPICS.keys()])
@@ -60,15 +56,11 @@ async function listenerOptions(
 ): Promise<ListenerOption[]> {
   const configurationKeys = names.filter(name => name.startsWith(LISTENER_PREFIX))
   if (configurationKeys.length === 0) return []
-  const resources = [{ resourceType: BROKER, resourceName: String(nodeId), configurationKeys }]
-  try {
-    const response = await peer.send(DescribeConfigs, FLEXIBLE_VERSION, { resources, ...NO_EFFECT_TAG.request })
-    const reasons = new Map(NO_EFFECT_TAG.read(response)?.options.map(({ name, reason }) => [name, reason]))
-    return configurationKeys.map(name => ({ nodeId, name, reason: reasons.get(name) ?? null }))
-  } catch (error) {
-    if (error instanceof UnsupportedVersionError) return []
-    throw error
-  }
+  const request = { resources: resourcesOfNode(nodeId, configurationKeys), ...NO_EFFECT_TAG.request }
+  const response = await peer.send(DescribeConfigs, FLEXIBLE_VERSION, request).catch(nullIfUnsupported)
+  if (response === null) return []
+  const reasons = new Map(NO_EFFECT_TAG.read(response)?.options.map(({ name, reason }) => [name, reason]))
+  return configurationKeys.map(name => ({ nodeId, name, reason: reasons.get(name) ?? null }))
 }
 
 /** Reads each topic's min.insync.replicas. Omits topics whose options the user may not read. */
@@ -76,7 +68,7 @@ export async function minIsrOfTopics(link: BrokerLink, topics: readonly string[]
   const found = new Map<string, number>()
   const configurationKeys = ['min.insync.replicas']
   for (const names of batches(topics, TOPICS_PER_REQUEST)) {
-    const resources = names.map(resourceName => ({ resourceType: TOPIC, resourceName, configurationKeys }))
+    const resources = names.map(resourceName => ({ resourceType: ResourceType.TOPIC, resourceName, configurationKeys }))
     for (const result of await describe(link, resources)) {
       const value = valuesOf(result).get('min.insync.replicas')
       if (value !== undefined) found.set(result.resourceName, Number(value))
@@ -87,12 +79,12 @@ export async function minIsrOfTopics(link: BrokerLink, topics: readonly string[]
 
 /** Sends DescribeConfigs. Returns no results if a proxy or hosted service lacks that API. */
 async function describe({ peer }: BrokerLink, resources: DescribeConfigsRequest['resources'], includeSynonyms = false) {
-  try {
-    return (await peer.send(DescribeConfigs, 1, { resources, includeSynonyms })).results
-  } catch (error) {
-    if (error instanceof UnsupportedVersionError) return []
-    throw error
-  }
+  const response = await peer.send(DescribeConfigs, 1, { resources, includeSynonyms }).catch(nullIfUnsupported)
+  return response?.results ?? []
+}
+
+export function resourcesOfNode(nodeId: number, configurationKeys: string[] | null = null) {
+  return [{ resourceType: ResourceType.BROKER, resourceName: String(nodeId), configurationKeys }]
 }
 
 export function valuesOf({ configs }: { readonly configs: readonly NamedValue[] }): ConfigMap {

@@ -49,6 +49,12 @@ export async function connect(address: Address, visit: Visit): Promise<BrokerLin
   )
 }
 
+/** A handler for `catch` that turns the lack of an API, or of its version, into null. */
+export function nullIfUnsupported(error: unknown): null {
+  if (error instanceof UnsupportedVersionError) return null
+  throw error
+}
+
 function closedAtEnd(connection: Connection, { signal }: Visit): Connection {
   if (signal.aborted) connection.destroy()
   else signal.addEventListener('abort', () => connection.destroy())

@@ -79,13 +79,8 @@ function reportedProblems({ name, mark }: RecordedMirror): Finding[] {
   const commands = [buildMirrorCommand('status', name)]
   if (mark.stoppedPartitions === 0) {
     const problem = `The mirror ${name} reports ${counted(mark.problems, 'problem')}.${first}`
-    return [
-      newWarning('mirror-problems', {
-        problem,
-        fix: 'This cluster may lack a part of the source. List the problems:',
-        commands,
-      }),
-    ]
+    const fix = 'This cluster may lack a part of the source. List the problems:'
+    return [newWarning('mirror-problems', { problem, fix, commands })]
   }
   return [
     newWarning('mirror-partitions-stopped', {

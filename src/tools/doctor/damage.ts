@@ -5,7 +5,7 @@ import { groupBy, sortedBy, sum, unique } from '../../base/lists.js'
 import { shellWord } from '../../kafka-client/failure.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
 import { addRange } from '../../repair/offset-ranges.js'
-import { abridged, counted, durationText, nodesText } from '../../runtime/text.js'
+import { abridged, counted, durationText, nodesText, sentence } from '../../runtime/text.js'
 import { CheckSkipped, type Examined, type Finding, firstFew, newError, newWarning } from './finding.js'
 
 export type Damage = ScrubStatus['damaged'][number] & { readonly node: number }
@@ -135,11 +135,6 @@ export function obstacleText({ obstacle }: Pick<Damage, 'obstacle'>): string {
 
 export function giveUpCommand({ topic, partition }: TopicPartition): string {
   return `ottla cluster give-up-damaged --topic ${shellWord(topic)} --partition ${partition}`
-}
-
-/** Returns a message from a broker with a full stop at its end. */
-export function sentence(text: string): string {
-  return text.replace(/\.?$/, '.')
 }
 
 /** Names the first and the last offset of each range: 'offsets 5-9, 20, 30 and later'. */

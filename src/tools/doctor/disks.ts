@@ -10,8 +10,7 @@ import {
 } from '#protocol/ottla/log-dir-tags.js'
 import { sortedBy, sum } from '../../base/lists.js'
 import { shellWord } from '../../kafka-client/failure.js'
-import { abridged, counted, sizeText } from '../../runtime/text.js'
-import { sentence } from './damage.js'
+import { abridged, counted, sentence, sizeText } from '../../runtime/text.js'
 import { CheckSkipped, type Finding, newError, newWarning } from './finding.js'
 import { openDirectoryFindings } from './open-directories.js'
 import { runbookOf } from './runbooks.js'
@@ -114,7 +113,7 @@ function uncleanableFinding(nodeId: number, { partitionCount, partitions, reason
   return newWarning('uncleanable', {
     problem:
       `Node ${nodeId} cannot compact ${listPartitions(partitions, partitionCount)} and keeps superseded records. ` +
-      `It says of ${partitions[0]}: ${reason.replace(/\.$/, '')}.`,
+      `It says of ${partitions[0]}: ${sentence(reason)}`,
     fix:
       'If a record is too large, raise max.decompressed.message.bytes of its topic. If a batch is damaged, check the ' +
       'disk; the node repairs the batch if another replica has it. ' +

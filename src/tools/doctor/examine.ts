@@ -8,7 +8,7 @@ import { NODE_LOGINS_TAG, type NodeLoginsReport } from '#protocol/ottla/node-log
 import { OPEN_QUESTION_TAG } from '#protocol/ottla/open-directories-tag.js'
 import { joinTags } from '#protocol/ottla/private-tag.js'
 import { SCRUB_REQUEST_TAG, SCRUB_STATUS_TAG } from '#protocol/ottla/scrub-tag.js'
-import { batches, unique } from '../../base/lists.js'
+import { ascending, batches, sortedBy, unique } from '../../base/lists.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { majorityOf } from '../../kafka-client/admin/quorum.js'
 import { BROKER_LOGINS_REQUEST, CONTROLLER_LOGINS_REQUEST } from '../../kafka-client/admin/registrations.js'
@@ -171,6 +171,10 @@ function incomplete(name: string, reason: string): Finding {
   })
 }
 
+function isUnreached({ link, findings }: VisitedBroker): boolean {
+  return link === null || findings.some(isError)
+}
+
 /** Runs the checks, one per method. Each adds findings, stores data for later checks, and returns a summary. */
 class Examination {
   readonly findings: Finding[] = []
@@ -222,11 +226,10 @@ class Examination {
     const absent = this.#absent.map(({ id }) => id)
     const working = this.#quorum === null ? [] : classifyVoters(this.#quorum, this.#silent).working
     const brokers = this.#overview.brokers.map(({ nodeId }) => nodeId).filter(id => !absent.includes(id))
-    const isUnreached = ({ link, findings }: VisitedBroker) => link === null || findings.some(isError)
     const voters = this.#quorum?.voters.map(({ replicaId: node }) => ({ node, isCaughtUp: working.includes(node) }))
     return {
       partitions: this.#partitions,
-      running: unique([...brokers, ...working]).sort((left, right) => left - right),
+      running: ascending(unique([...brokers, ...working])),
       unreached: this.#brokers.filter(isUnreached).map(({ nodeId }) => nodeId),
       hasAbsentNode: absent.length > 0 || voters?.some(({ isCaughtUp }) => !isCaughtUp) === true,
       demoted: this.#sick,
@@ -277,7 +280,7 @@ class Examination {
 
   async brokers(): Promise<string> {
     const bootstrap = await this.#link()
-    const brokers = [...bootstrap.metadata.brokers].sort((left, right) => left.nodeId - right.nodeId)
+    const brokers = sortedBy(bootstrap.metadata.brokers, ({ nodeId }) => nodeId)
     if (brokers.length === 0) {
       this.findings.push(
         newError('no-brokers', {
@@ -402,13 +405,8 @@ class Examination {
       this.#quorum = null
     }
     const quorum = this.hasController ? this.#quorum : 'lost'
-    const evidence = {
-      overview,
-      brokers: this.#brokers,
-      quorum,
-      following: quorum === 'lost' ? [] : following,
-    } as const
-    return await findAbsentNodes(evidence, this.#visit)
+    if (quorum === 'lost') following = []
+    return await findAbsentNodes({ overview, brokers: this.#brokers, quorum, following }, this.#visit)
   }
 
   async integrity(): Promise<string> {
@@ -538,8 +536,7 @@ class Examination {
 
   #expectAllBrokers(): void {
     if (this.#sick !== undefined) throw new CheckSkipped(`node ${this.#sick} is sick`)
-    const isUnreachable = ({ link, findings }: VisitedBroker) => link === null || findings.some(isError)
-    if (this.#brokers.some(isUnreachable)) throw new CheckSkipped('needs all brokers')
+    if (this.#brokers.some(isUnreached)) throw new CheckSkipped('needs all brokers')
   }
 
   #overviewFor(command: string): ReplicaOverview {

@@ -14,10 +14,9 @@ import { type Address, addressText, isLoopback } from '../../runtime/host-addres
 import type { Millis } from '../../runtime/ports.js'
 import { nodesText } from '../../runtime/text.js'
 import { CLIENT_ID, type Visit } from './client.js'
-import { valuesOf } from './configs.js'
+import { resourcesOfNode, valuesOf } from './configs.js'
 import { type Finding, newWarning } from './finding.js'
 
-const BROKER = 4
 /** A firewall often drops a client's packets to a controller, so the doctor does not wait long for one. */
 const CONTROLLER_WAIT_MS: Millis = 1000
 /** The ACLs of these principals apply to a client that has not authenticated. */
@@ -72,8 +71,7 @@ export async function controllerOptions(
     { bootstrap: [address], security, clientId, timeoutMs, ...(network && { network }) },
     () => {},
   )
-  const resources = [{ resourceType: BROKER, resourceName: String(nodeId), configurationKeys: null }]
-  const asked = client.toAddress(address, DescribeConfigs, { resources })
+  const asked = client.toAddress(address, DescribeConfigs, { resources: resourcesOfNode(nodeId) })
   const [result] = (await asked.catch(nullIfFailure).finally(() => client.close()))?.results ?? []
   if (result?.configs.length) return valuesOf(result)
   if (protocol !== 'PLAINTEXT') return null

@@ -9,11 +9,10 @@ import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import type { Client } from '../../kafka-client/client.js'
 import { choosePartitions, nameOf } from '../../kafka-client/partitions.js'
 import { AclOperation } from '../../metadata/acl/acl-codes.js'
-import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
 import type { Address } from '../../runtime/host-addresses.js'
 import { abridged, counted, nodesText } from '../../runtime/text.js'
 import { minIsrOfTopics } from './configs.js'
-import { type BrokerLink, METADATA_VERSION_MIN } from './connect.js'
+import { type BrokerLink, METADATA_VERSION_MIN, nullIfUnsupported } from './connect.js'
 import { type Finding, firstFew, newError, newWarning, type Subject, sentenceStart } from './finding.js'
 import { runbookOf } from './runbooks.js'
 
@@ -84,25 +83,16 @@ export function withoutDead(partitions: readonly PartitionState[], dead: readonl
 
 /** Whether the user may alter the cluster, and so its ACLs. We assume that nothing is hidden from such a user. */
 export async function isAdministrator({ peer }: BrokerLink): Promise<boolean> {
-  try {
-    const response = await peer.send(DescribeCluster, 0, { includeClusterAuthorizedOperations: true })
-    return (response.clusterAuthorizedOperations & (1 << AclOperation.ALTER)) !== 0
-  } catch (error) {
-    if (error instanceof UnsupportedVersionError) return false
-    throw error
-  }
+  const request = { includeClusterAuthorizedOperations: true }
+  const response = await peer.send(DescribeCluster, 0, request).catch(nullIfUnsupported)
+  return response !== null && (response.clusterAuthorizedOperations & (1 << AclOperation.ALTER)) !== 0
 }
 
 /** Lists all registered brokers, including fenced ones. The list is empty before Kafka 4.0. */
 async function registeredBrokers({ peer }: BrokerLink): Promise<Map<number, Address>> {
-  try {
-    const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: true }
-    const { brokers } = await peer.send(DescribeCluster, 2, request)
-    return new Map(brokers.map(({ brokerId, host, port }) => [brokerId, { host, port }]))
-  } catch (error) {
-    if (error instanceof UnsupportedVersionError) return new Map()
-    throw error
-  }
+  const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: true }
+  const response = await peer.send(DescribeCluster, 2, request).catch(nullIfUnsupported)
+  return new Map(response?.brokers.map(({ brokerId, host, port }) => [brokerId, { host, port }]))
 }
 
 /** Reads the replicas that reassignments are adding. Ignores errors: another check reports a dead controller. */

@@ -105,12 +105,11 @@ export function noController(reason: string): Finding {
 /** Adds the addresses of the controllers to the finding about a lost quorum, if a broker's configs have them. */
 export function withVoters(finding: Finding, broker: ConfigMap): Finding {
   const voters = broker.get('controller.quorum.voters') || broker.get('controller.quorum.bootstrap.servers')
-  return voters
-    ? {
-        ...finding,
-        fix: `Start the controllers that are down: check ${abridged(voters.split(','), 9)}. ${finding.fix}`,
-      }
-    : finding
+  if (!voters) return finding
+  return {
+    ...finding,
+    fix: `Start the controllers that are down: check ${abridged(voters.split(','), 9)}. ${finding.fix}`,
+  }
 }
 
 /** Guesses from a broker's configs whether a node is a voter, for the case that no controller can tell. */

@@ -5,7 +5,7 @@ import type { LeaderLog } from '../../kafka-client/admin/leader-logs.js'
 import { savesSpace, type TopicTiering } from '../../kafka-client/admin/tier-options.js'
 import { nameOf, type PartitionInfo } from '../../kafka-client/partitions.js'
 import type { Millis } from '../../runtime/ports.js'
-import { abridged, counted } from '../../runtime/text.js'
+import { abridged, counted, sentence } from '../../runtime/text.js'
 import { type Finding, firstFew, newWarning } from './finding.js'
 
 export interface TieredPartition extends PartitionInfo {
@@ -30,7 +30,7 @@ export function* uploadFindings(partitions: readonly TieredPartition[]): Generat
     yield newWarning('store-failing', {
       problem:
         `Uploads or deletions fail in ${abridged(failing.map(nameOf))}, so local disks fill. ` +
-        `Node ${leader} says: ${log!.tier!.failure!.replace(/\.$/, '')}.`,
+        `Node ${leader} says: ${sentence(log!.tier!.failure!)}`,
       fix:
         "Check that the store is reachable and has room, and that the broker's credentials may write and delete. " +
         'The broker keeps the segments and tries again by itself.',

@@ -89,12 +89,8 @@ async function reachSource(job: PromotionJob, state: MirrorState, isCutOff: bool
 }
 
 async function explainTimeout({ name, target, clock }: PromotionJob, { state }: StateReader, hasTakenOver: boolean) {
-  const { lagRecords, problems, waitsFor } = describeStatus(
-    name,
-    state,
-    await getWriter(target, name),
-    clock.wallTime(),
-  )
+  const writer = await getWriter(target, name)
+  const { lagRecords, problems, waitsFor } = describeStatus(name, state, writer, clock.wallTime())
   const isReceiving = waitsFor.some(({ kind }) => kind === 'partition-receiving')
   const sentences = [
     `nothing was promoted, because ${isReceiving ? 'the source still gets records' : 'the mirror has not caught up'} (lag: ${lagRecords}).`,

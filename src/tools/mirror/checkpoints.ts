@@ -224,7 +224,7 @@ export class Checkpointer {
       problems: listProblems(session),
     })
     await session.storeHistories(logs)
-    await session.endOnFailure(target.update(change))
+    await session.update(change)
   }
 
   /**
@@ -269,10 +269,8 @@ function topicRows(state: MirrorState, covered: readonly SourceLog[], leftOut: r
   }
   for (const { topic } of leftOut) {
     const old = state.topics.get(topic)!
-    rows.set(topic, {
-      ...(rows.get(topic) ?? old),
-      leftOutSinceMs: old.leftOutSinceMs ?? state.values.checkpoint!.timeMs,
-    })
+    const leftOutSinceMs = old.leftOutSinceMs ?? state.values.checkpoint!.timeMs
+    rows.set(topic, { ...(rows.get(topic) ?? old), leftOutSinceMs })
   }
   return [...rows]
 }

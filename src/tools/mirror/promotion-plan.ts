@@ -39,12 +39,10 @@ export function describePlan(
   const topics = [...state.topics].filter(([, { id }]) => id !== null)
   const partial = topics.filter(([, row]) => row.isUnfinished || row.leftOutSinceMs !== null)
   for (const [topic, { isUnfinished, leftOutSinceMs }] of partial) {
-    if (isUnfinished)
-      report.problem('topic-unfinished', `The first copy of topic '${topic}' is unfinished. ${SPLIT}`, { topic })
-    else
-      report.problem('topic-left-out', `Topic '${topic}' may lack records since ${time(leftOutSinceMs!)}. ${SPLIT}`, {
-        topic,
-      })
+    const fact = isUnfinished
+      ? `The first copy of topic '${topic}' is unfinished.`
+      : `Topic '${topic}' may lack records since ${time(leftOutSinceMs!)}.`
+    report.problem(isUnfinished ? 'topic-unfinished' : 'topic-left-out', `${fact} ${SPLIT}`, { topic })
   }
   const absent = checkpoint?.absentTopics ?? []
   for (const topic of absent)

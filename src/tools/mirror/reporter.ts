@@ -48,12 +48,8 @@ export async function reportStatus(session: MirrorSession, told: Set<string>, is
 /** Commits a summary of the last status for metrics, the doctor and the console. */
 export async function commitMark({ job, target }: MirrorSession): Promise<void> {
   const reportedMs = target.state.values.heartbeat!.timeMs
-  const { source, lagRecords, lagMs, partitions, problems, checkpointMs, state } = describeStatus(
-    job.name,
-    target.state,
-    target.writer,
-    reportedMs,
-  )
+  const status = describeStatus(job.name, target.state, target.writer, reportedMs)
+  const { source, lagRecords, lagMs, partitions, problems, checkpointMs, state } = status
   const committedMetadata = encodeMirrorMark({
     reportedMs,
     source,

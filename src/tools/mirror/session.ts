@@ -8,7 +8,7 @@ import { joinIds } from '../transfer/schema-ids.js'
 import { Silences } from './source/silences.js'
 import type { SourceLog } from './source/source-log.js'
 import type { MirrorTarget } from './target/mirror-target.js'
-import type { HistoryRow } from './target/state.js'
+import type { HistoryRow, StateChange } from './target/state.js'
 import type { MirrorJob } from './types.js'
 
 /** An error that lasts for less than this is not a problem: elections take that long. */
@@ -82,6 +82,11 @@ export class MirrorSession {
     )
   }
 
+  /** Stores a change of the mirror's state. A failure ends the session. */
+  update(compute: () => StateChange): Promise<void> {
+    return this.endOnFailure(this.target.update(compute))
+  }
+
   /** Writes the `history` of each log (leader epochs, gaps and so on) to the state topic, if it has changed. */
   async storeHistories(logs: readonly SourceLog[]): Promise<void> {
     const changed = logs.filter(log => !this.#storedHistories.has(log.history))
@@ -90,7 +95,7 @@ export class MirrorSession {
       histories = changed.map(log => [log.name, log.history])
       return { histories }
     }
-    if (changed.length > 0) await this.endOnFailure(this.target.update(change))
+    if (changed.length > 0) await this.update(change)
     for (const [, history] of histories) this.#storedHistories.add(history)
   }
 

@@ -63,7 +63,7 @@ export async function followAcls(session: MirrorSession): Promise<void> {
   if (!job.settings.copiesAcls) return
   // A wiped source has no ACLs, and following it would delete those of the target.
   await expectSource(session)
-  const remember = (acls: string[]) => session.endOnFailure(target.update(() => ({ acls })))
+  const remember = (acls: string[]) => session.update(() => ({ acls }))
   const own = target.state.values.acls ?? []
   const problems = await syncAcls(job.source.client, target.client, job.settings.selection, own, remember)
   session.report('ACLs', 'security-not-copied', problems)

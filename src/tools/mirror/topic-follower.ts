@@ -145,7 +145,7 @@ export class TopicFollower {
       const row = () => state.topics.get(name)!
       const wasCompacted = row().options['cleanup.policy']?.includes('compact')
       const remember = (applied: AppliedOptions) =>
-        session.endOnFailure(session.target.update(() => ({ topics: [[name, { ...row(), options: applied }]] })))
+        session.update(() => ({ topics: [[name, { ...row(), options: applied }]] }))
       const problem = await changeOptions(configResource(client, 'topic', name), row().options, options, remember)
       if (problem === null) await remember(options)
       else problems.push(problem)
@@ -232,11 +232,10 @@ export class TopicFollower {
 
   /** The source gets new traits with its first consumer group, or with an upgrade. */
   async #learnTraits(seen: ClusterIdentity): Promise<void> {
-    const { target } = this.#session
-    const origin = target.state.values.origin!
+    const origin = this.#session.target.state.values.origin!
     const traits = { ...origin.traits, ...seen.traits }
     if (isDeepStrictEqual(traits, origin.traits)) return
-    await this.#session.endOnFailure(target.update(() => ({ origin: { ...origin, traits } })))
+    await this.#session.update(() => ({ origin: { ...origin, traits } }))
   }
 
   /** A topic's id is unknown if the state was lost, or if the source had no topic ids before an upgrade. */
@@ -245,9 +244,7 @@ export class TopicFollower {
     for (const [name, logs] of topics) {
       const sourceId = this.listed.get(name)?.topicId ?? ZERO_UUID
       if (sourceId === ZERO_UUID || logs[0]!.topicId !== ZERO_UUID) continue
-      await this.#session.endOnFailure(
-        target.update(() => ({ topics: [[name, { ...target.state.topics.get(name)!, sourceId }]] })),
-      )
+      await this.#session.update(() => ({ topics: [[name, { ...target.state.topics.get(name)!, sourceId }]] }))
       for (const log of logs) log.topicId = sourceId
     }
   }
@@ -379,10 +376,10 @@ export class TopicFollower {
       options: Object.fromEntries(options),
     }
     // Store the row first, so that a successor knows every topic that it must claim.
-    await session.endOnFailure(target.update(() => ({ topics: [[name, row]] })))
+    await session.update(() => ({ topics: [[name, row]] }))
     const wanted = { name, partitions: partitions.length, replicationFactor, options }
     const id = await createCopy(target.client, wanted, target.writer)
-    await session.endOnFailure(target.update(() => ({ topics: [[name, { ...row, id }]] })))
+    await session.update(() => ({ topics: [[name, { ...row, id }]] }))
     this.#addLogs(await session.endOnFailure(target.adopt(copyIds(name, id, 0, partitions.length))))
     for (const note of notes) job.say('note', note)
   }

@@ -31,12 +31,8 @@ export async function planNamedSchemas(
   })
   const plan = (wanted: readonly SchemaId[]) => {
     const ids = new Set(wanted.filter(id => typeof id === 'number'))
-    return planSchemas(
-      job.client,
-      saved,
-      { ids, guids: new Set(wanted.filter(id => typeof id === 'string')), topics },
-      job.clock,
-    )
+    const guids = new Set(wanted.filter(id => typeof id === 'string'))
+    return planSchemas(job.client, saved, { ids, guids, topics }, job.clock)
   }
   const known = listSchemaIds(replayRecords(saved))
   await expectNoForeignIds(job, source, known)

@@ -77,17 +77,7 @@ export function adaptTopic(
   changes: Changes,
 ): TopicSettings {
   const note = (change: string) => changes.add('topic', topic.name, change)
-  const wanted = Math.max(
-    topic.replicationFactor,
-    configuredFactor(broker, 'default.replication.factor') ?? REPLICAS_DEFAULT,
-  )
-  const replicationFactor = choices.replicationFactor ?? Math.min(wanted, brokerCount)
-  if (replicationFactor > brokerCount) {
-    throw usage(`--replication-factor ${replicationFactor}: the cluster has ${counted(brokerCount, 'broker')}`)
-  }
-  if (choices.replicationFactor === null && replicationFactor !== topic.replicationFactor) {
-    note(`the replication factor is ${replicationFactor} instead of ${topic.replicationFactor}`)
-  }
+  const replicationFactor = chooseFactor(topic, { brokerCount, defaults: broker }, choices.replicationFactor, changes)
   const own = { ...topic.options }
   if (own[TIERED] === 'true' && !hasTiering) {
     delete own[TIERED]
@@ -95,4 +85,26 @@ export function adaptTopic(
   }
   const options = adaptTopicOptions({ ...topic, options: own }, { ...choices, broker, replicationFactor }, changes)
   return { replicationFactor, options }
+}
+
+/** Chooses a topic's replication factor, unless the user has `chosen` one. Throws if that one is too high. */
+export function chooseFactor(
+  topic: Pick<SavedTopic, 'name' | 'replicationFactor'>,
+  { brokerCount, defaults }: Pick<TargetCluster, 'brokerCount' | 'defaults'>,
+  chosen: number | null,
+  changes: Changes,
+): number {
+  expectEnoughBrokers(chosen, brokerCount)
+  if (chosen !== null) return chosen
+  const byDefault = configuredFactor(defaults, 'default.replication.factor') ?? REPLICAS_DEFAULT
+  const factor = Math.min(Math.max(topic.replicationFactor, byDefault), brokerCount)
+  if (factor !== topic.replicationFactor) {
+    changes.add('topic', topic.name, `the replication factor is ${factor} instead of ${topic.replicationFactor}`)
+  }
+  return factor
+}
+
+export function expectEnoughBrokers(factor: number | null, brokerCount: number): void {
+  if (factor === null || factor <= brokerCount) return
+  throw usage(`--replication-factor ${factor}: the cluster has ${counted(brokerCount, 'broker')}`)
 }

@@ -5,15 +5,8 @@ import { registeredBrokers } from '../../../kafka-client/admin/registrations.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { Failure, shellWord } from '../../../kafka-client/failure.js'
 import { choosePartitions, nameOf } from '../../../kafka-client/partitions.js'
-import { nodesText } from '../../../runtime/text.js'
-import {
-  type Damage,
-  giveUpCommand,
-  obstacleText,
-  offsetsText,
-  type Repair,
-  sentence,
-} from '../../../tools/doctor/damage.js'
+import { nodesText, sentence } from '../../../runtime/text.js'
+import { type Damage, giveUpCommand, obstacleText, offsetsText, type Repair } from '../../../tools/doctor/damage.js'
 import type { AdminSession } from '../session.js'
 import { counted, sizeText } from '../table.js'
 import { type BrokerWatch, pollBrokers, watchBrokers } from './broker-watch.js'

@@ -1,10 +1,10 @@
 /** Compares ACLs, quotas, and the names of SCRAM users. */
 import { ErrorCode } from '#protocol/errors.js'
-import { findAcls, inWords } from '../../../kafka-client/admin/acls.js'
+import { type Acl, findAcls, inWords } from '../../../kafka-client/admin/acls.js'
 import { allQuotas, DEFAULT_NAME } from '../../../kafka-client/admin/quotas.js'
 import { credentials } from '../../../kafka-client/admin/users.js'
 import { hasCode } from '../../../kafka-client/failure.js'
-import type { BackupManifest, SavedAcl, SavedQuota } from '../format/manifest.js'
+import type { BackupManifest, SavedQuota } from '../format/manifest.js'
 import type { Context } from './context.js'
 
 export async function compareSecurity({ client, manifest, findings }: Context, without: readonly string[]) {
@@ -29,7 +29,7 @@ export async function compareSecurity({ client, manifest, findings }: Context, w
     await compare('SCRAM user', manifest.scramUsers, () => credentials(client), describeUsers)
 }
 
-function describeAcls(acls: readonly SavedAcl[]): string[] {
+function describeAcls(acls: readonly Acl[]): string[] {
   return inWords(acls).map(
     ({ permission, principal, host, operation, pattern, resourceType, name }) =>
       `${permission} ${operation} on ${pattern} ${resourceType} '${name}' for ${principal} from ${host}`,

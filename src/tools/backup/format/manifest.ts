@@ -3,6 +3,7 @@
  * refers to, and is never changed. docs/internals/copies.md#backups describes the format.
  */
 
+import type { Acl } from '../../../kafka-client/admin/acls.js'
 import type { ClusterTraits } from '../../../kafka-client/cluster-identity.js'
 import type { OffsetRange } from '../../../kafka-client/gaps.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
@@ -16,6 +17,7 @@ import type {
   SavedTopic,
   UnfinishedLog,
 } from '../../transfer/saved.js'
+import type { TopicSelection } from '../../transfer/source/selection.js'
 import { DOCUMENT_BYTES_MAX, damaged, decodeDocument, encodeDocument } from './document.js'
 import { INDEX_REFERENCE, type IndexReference } from './index-pages.js'
 import { type BackupName, MANIFESTS, parseManifestKey, sequenceOf } from './keys.js'
@@ -61,7 +63,7 @@ export interface BackupManifest {
   /** Whether transactional offset commits match the saved records exactly. If not, groups may repeat work. */
   readonly hasExactOffsets: boolean
   /** The ACLs, with the numeric codes of Kafka's protocol. */
-  readonly acls: readonly SavedAcl[]
+  readonly acls: readonly Acl[]
   readonly quotas: readonly SavedQuota[]
   /** The SCRAM users, without their secrets, which the protocol cannot read. */
   readonly scramUsers: readonly { readonly user: string; readonly mechanism: string }[]
@@ -86,22 +88,9 @@ export interface SavedBrokerOptions {
   readonly node: Readonly<Record<string, string>>
 }
 
-export interface SavedSelection {
-  /** The topics to save, with `*` as a wildcard. An empty list selects all. */
-  readonly topics: readonly string[]
-  readonly exclude: readonly string[]
+export interface SavedSelection extends TopicSelection {
   /** The kinds of data to leave out: 'groups', 'acls', 'quotas' or 'users'. */
   readonly without: readonly string[]
-}
-
-export interface SavedAcl {
-  readonly resourceType: number
-  readonly resourceName: string
-  readonly patternType: number
-  readonly principal: string
-  readonly host: string
-  readonly operation: number
-  readonly permissionType: number
 }
 
 export interface SavedQuota {
@@ -173,7 +162,7 @@ const GROUP = recordOf<SavedGroup>({
   offsets: listOf(OFFSET),
 })
 
-const ACL = recordOf<SavedAcl>({
+const ACL = recordOf<Acl>({
   resourceType: integer,
   resourceName: text,
   patternType: integer,

@@ -2,14 +2,14 @@
  * Restores the dynamic defaults of the cluster. A restore never edits the nodes' configuration files, so it only
  * reports where they differ from those of the old brokers.
  */
+
 import type { BrokerConfig } from '../../../config/broker-config.js'
 import { type ConfigMap, EMPTY_CONFIG } from '../../../config/layers.js'
 import { type BrokerOptionName, brokerSynonyms, findOption } from '../../../config/options.js'
+import { MIN_ISR } from '../../../config/replica-defaults.js'
 import { parseValue } from '../../../config/values.js'
 import { brokerDefaultNames } from '../../transfer/broker-defaults.js'
 import type { BackupManifest } from '../format/manifest.js'
-
-const MIN_ISR = 'min.insync.replicas'
 
 /** Applies the backup's cluster-wide dynamic defaults to a node's config. Also returns notes for the user. */
 export function restoreDefaults(manifest: BackupManifest, node: BrokerConfig): [BrokerConfig, notes: string[]] {

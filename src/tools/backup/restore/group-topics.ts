@@ -94,7 +94,7 @@ function buildTopic(
     partitionWith(byPartition.get(partition)?.map(([, record]) => record) ?? [], timeMs),
   )
   const options = new Map(configs.map(({ name, value }) => [name, value!]))
-  return { name, id: random.uuid(), options, replicationFactor, partitions }
+  return { name, id: random.uuid(), options, replicationFactor: Math.min(replicationFactor, brokerCount), partitions }
 }
 
 function partitionWith(records: readonly ShardRecord[], timestamp: number): RestoredPartition {

@@ -15,6 +15,7 @@ import { createAcls } from '../../../controller/access/create-acls.js'
 import type { Command } from '../../../controller/command.js'
 import { alterClientQuotas } from '../../../controller/configs/alter-client-quotas.js'
 import { Controller } from '../../../controller/controller.js'
+import type { Acl } from '../../../kafka-client/admin/acls.js'
 import type { ApiOutcome } from '../../../kafka-client/failure.js'
 import { PermissionType } from '../../../metadata/acl/acl-codes.js'
 import { DirectoryId } from '../../../metadata/directory-id.js'
@@ -28,7 +29,7 @@ import { MetadataState } from '../../../metadata/state/metadata-state.js'
 import { LeaderRecovery } from '../../../metadata/state/partition-state.js'
 import type { Random } from '../../../runtime/ports.js'
 import type { Changes } from '../../transfer/changes.js'
-import type { BackupManifest, SavedAcl } from '../format/manifest.js'
+import type { BackupManifest } from '../format/manifest.js'
 import type { RestoredBroker, RestoredTopic } from './plan-types.js'
 
 /** The broker epoch of a restored broker. Its first registration gives it a higher one. */
@@ -129,7 +130,7 @@ export function accessRecords(
   return [...ofAcls, ...ofQuotas]
 }
 
-function aclName({ principal, resourceName, permissionType }: SavedAcl): string {
+function aclName({ principal, resourceName, permissionType }: Acl): string {
   return `that ${permissionType === PermissionType.DENY ? 'denies' : 'allows'} ${principal} '${resourceName}'`
 }
 

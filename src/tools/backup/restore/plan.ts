@@ -2,19 +2,17 @@ import { createHash } from 'node:crypto'
 import { uuidOfHash } from '../../../base/hashes.js'
 import { sortedBy, unique } from '../../../base/lists.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
-import { configuredFactor, REPLICAS_DEFAULT } from '../../../config/replica-defaults.js'
 import { ReplicaPlacer } from '../../../controller/topics/replica-placement.js'
-import { usage } from '../../../kafka-client/failure.js'
 import { addScramFlag, scramRecord } from '../../../metadata/format/add-scram.js'
 import { ResourceType } from '../../../metadata/image.js'
 import type { MetadataRecord } from '../../../metadata/record.js'
 import { MetadataState } from '../../../metadata/state/metadata-state.js'
 import { plan } from '../../../planner/plan.js'
 import type { Random } from '../../../runtime/ports.js'
-import { counted } from '../../../runtime/text.js'
 import { adaptGroupOptions, adaptSubscriptionOptions, adaptTopicOptions } from '../../transfer/adapt-options.js'
 import { Changes } from '../../transfer/changes.js'
 import { mayRedeliver, type SavedTopic } from '../../transfer/saved.js'
+import { chooseFactor, expectEnoughBrokers } from '../../transfer/topic-options.js'
 import type { BackupManifest } from '../format/manifest.js'
 import { restoreDefaults } from './cluster-defaults.js'
 import { buildGroupTopics } from './group-topics.js'
@@ -53,11 +51,7 @@ export interface PlanChoices {
 export function planRestore(source: Source, node: BrokerConfig, choices: PlanChoices): [RestorePlan, notes: string[]] {
   const { manifest, timeMs } = source
   const brokers = sortedBy(choices.brokers, ({ id }) => id)
-  if ((choices.replicationFactor ?? 1) > brokers.length) {
-    throw usage(
-      `--replication-factor ${choices.replicationFactor}: the cluster has ${counted(brokers.length, 'broker')}`,
-    )
-  }
+  expectEnoughBrokers(choices.replicationFactor ?? null, brokers.length)
   const [broker, notes] = restoreDefaults(manifest, node)
   // The new ids are derived from a hash of the plan, but the plan itself contains ids. So first build a draft with
   // fixed placeholder ids, and hash that.
@@ -90,22 +84,14 @@ function planContents(source: Source, broker: BrokerConfig, choices: PlanChoices
   const { manifest, timeMs } = source
   const brokers = sortedBy(choices.brokers, ({ id }) => id)
   const changes = new Changes()
+  const cluster = { brokerCount: brokers.length, defaults: broker }
   const saved = manifest.topics.map((topic): UnplacedTopic => {
-    const replicationFactor = chooseFactor(topic, broker, choices, changes)
+    const replicationFactor = chooseFactor(topic, cluster, choices.replicationFactor ?? null, changes)
     const options = adaptTopicOptions(topic, { ...choices, broker, replicationFactor }, changes)
     return { name: topic.name, id: random.uuid(), options, replicationFactor, partitions: partitionsOf(topic, source) }
   })
   const topicIds = new Map(saved.map(({ name, id }) => [name, id]))
-  const internal = buildGroupTopics(manifest.groups, {
-    broker,
-    brokerCount: brokers.length,
-    topicIds,
-    timeMs,
-    random,
-  }).map(topic => ({
-    ...topic,
-    replicationFactor: Math.min(topic.replicationFactor, brokers.length),
-  }))
+  const internal = buildGroupTopics(manifest.groups, { broker, brokerCount: brokers.length, topicIds, timeMs, random })
   for (const { id } of manifest.groups.filter(mayRedeliver)) {
     changes.add('share group', id, 'records that were acknowledged after the saved start offsets are delivered again')
   }
@@ -126,21 +112,6 @@ function planContents(source: Source, broker: BrokerConfig, choices: PlanChoices
     records,
     notes: [...changes.lines, ...accessNotes(manifest, secrets)],
   }
-}
-
-function chooseFactor(
-  { name, replicationFactor }: SavedTopic,
-  broker: BrokerConfig,
-  choices: PlanChoices,
-  changes: Changes,
-): number {
-  if (choices.replicationFactor !== undefined) return choices.replicationFactor
-  const byDefault = configuredFactor(broker, 'default.replication.factor') ?? REPLICAS_DEFAULT
-  const factor = Math.min(Math.max(replicationFactor, byDefault), choices.brokers.length)
-  if (factor !== replicationFactor) {
-    changes.add('topic', name, `the replication factor is ${factor} instead of ${replicationFactor}`)
-  }
-  return factor
 }
 
 function partitionsOf({ partitions }: SavedTopic, { bytes }: Source): RestoredPartition[] {
@@ -164,7 +135,6 @@ function accessNotes({ scramUsers }: BackupManifest, secrets: readonly MetadataR
   ]
 }
 
-/** Formats the flag that adds a user. It shows the name only if that is safe to paste into a shell. */
 /** Assigns replicas as the controller does for new topics, and then evens out their bytes with the planner. */
 function placeReplicas(
   topics: readonly UnplacedTopic[],

@@ -6,7 +6,7 @@ import type { Disk } from '#storage/disk.js'
 import { folderName } from '#storage/file-names.js'
 import { defaultLogConfig } from '#storage/log/log-config.js'
 import { allFinished, mapConcurrently } from '../../../base/concurrency.js'
-import { sortedBy } from '../../../base/lists.js'
+import { addCount, sortedBy } from '../../../base/lists.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
 import { EMPTY_CONFIG } from '../../../config/layers.js'
 import { topicConfigOf } from '../../../config/topic-config.js'
@@ -127,7 +127,7 @@ function createWriters(plan: RestorePlan, broker: BrokerConfig, ofNodes: Readonl
     )
     if (directories.length === 0) continue
     // Count one extra byte, so that empty partitions are spread over the directories too.
-    for (const directory of directories) used.set(directory, (used.get(directory) ?? 0) + planned.bytes + 1)
+    for (const directory of directories) addCount(used, directory, planned.bytes + 1)
     const options = { topic: topic.name, partition, topicId: topic.id, config, nowMs: plan.timeMs }
     const create = (startOffset: number) => directories.map(directory => directory.create({ ...options, startOffset }))
     const writer = new RestoredLogWriter(create, planned, plan)

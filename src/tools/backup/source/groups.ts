@@ -1,5 +1,4 @@
 import { ErrorCode } from '#protocol/errors.js'
-import type { Client } from '../../../kafka-client/client.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import type { Report } from '../../transfer/report.js'
 import type { SavedGroup } from '../../transfer/saved.js'
@@ -15,19 +14,16 @@ export interface FoundGroups {
 }
 
 export async function readGroups(partitions: Partitions, report: Report): Promise<FoundGroups> {
-  const { groups, isComplete } = await askCoordinators(partitions.client, report)
-  return { groups: await addShareProgress(partitions, groups, report), isComplete }
-}
-
-async function askCoordinators(client: Client, report: Report): Promise<FoundGroups> {
+  const { client } = partitions
   const groups = new Map<string, SavedGroup>()
+  let isComplete = true
   try {
     await client.retrying(() => askCoordinatorsOnce(client, groups, report))
-    return { groups: [...groups.values()], isComplete: true }
   } catch (error) {
     if (!(error instanceof Failure) || error.code === ErrorCode.NONE) throw error
     const text = `Some groups cannot be read, and have the offsets of the previous backup: ${error.message}`
     report.problem('groups-not-copied', text)
-    return { groups: [...groups.values()], isComplete: false }
+    isComplete = false
   }
+  return { groups: await addShareProgress(partitions, [...groups.values()], report), isComplete }
 }

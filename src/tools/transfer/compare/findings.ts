@@ -5,7 +5,7 @@ import { type Client, topicOf } from '../../../kafka-client/client.js'
 import { Failure, isTemporary, refusal, Status } from '../../../kafka-client/failure.js'
 import { EARLIEST, LATEST, type LogRange } from '../../../kafka-client/offsets.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
-import { counted } from '../../../runtime/text.js'
+import { counted, sentence } from '../../../runtime/text.js'
 import type { ByteThrottle } from '../throttle.js'
 
 /** The result of comparing a cluster with its backup, or with the target of its mirror. */
@@ -30,15 +30,15 @@ export class Findings {
   isComplete = true
   readonly sentences = { wrong: new Set<string>(), changed: new Set<string>(), unchecked: new Set<string>() }
 
-  add(kind: DifferenceKind, sentence: string): void {
+  add(kind: DifferenceKind, text: string): void {
     if (kind === 'incomplete') this.isComplete = false
-    this.sentences[kind === 'incomplete' ? 'unchecked' : kind].add(sentence)
+    this.sentences[kind === 'incomplete' ? 'unchecked' : kind].add(text)
   }
 
   /** Records that `subject` could not be read. Rethrows any error that is not a Failure. */
   unreadable(subject: string, error: unknown, isNeeded = true): void {
     if (!(error instanceof Failure)) throw error
-    this.add(isNeeded ? 'incomplete' : 'unchecked', `${subject} cannot be read: ${error.message.replace(/\.?$/, '.')}`)
+    this.add(isNeeded ? 'incomplete' : 'unchecked', `${subject} cannot be read: ${sentence(error.message)}`)
   }
 
   get comparison(): Comparison {

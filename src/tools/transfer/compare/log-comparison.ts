@@ -2,6 +2,7 @@ import * as batch from '#protocol/records/batch.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { lastOffsetAt } from '#storage/segment/any-batch.js'
 import { Failure } from '../../../kafka-client/failure.js'
+import { sentence } from '../../../runtime/text.js'
 import { type DifferenceKind, OffsetTally, offsetsText } from './findings.js'
 import { FETCH_BYTES_MAX, LiveLog } from './live-log.js'
 import { isSameBatch, isSameEntry, type LogEntry, readEntries, readProducer } from './log-entries.js'
@@ -76,8 +77,7 @@ export class LogComparison {
     await step().catch(error => {
       if (!(error instanceof Failure || error instanceof InvalidRecordError)) throw error
       this.#stop()
-      const reason = error.message.replace(/\.?$/, '.')
-      this.verdicts.push(['incomplete', `${this.parts.original.name} cannot be read: ${reason}`])
+      this.verdicts.push(['incomplete', `${this.parts.original.name} cannot be read: ${sentence(error.message)}`])
     })
   }
 
