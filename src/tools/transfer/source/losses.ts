@@ -22,7 +22,8 @@ export function isHole({ cause }: Gap, mayBeCompacted: boolean): boolean {
 
 /** Returns the smallest range that contains both ranges. */
 export function widen(range: OffsetRange | null | undefined, { startOffset, endOffset }: OffsetRange): OffsetRange {
-  return { startOffset: range?.startOffset ?? startOffset, endOffset }
+  if (!range) return { startOffset, endOffset }
+  return { startOffset: Math.min(range.startOffset, startOffset), endOffset: Math.max(range.endOffset, endOffset) }
 }
 
 /** The part of a range that remains when the log starts at `offset`. */

@@ -303,6 +303,11 @@ function withEmptyTailTo(endOffset: number, start: Start = {}): SourceLog {
   return log
 }
 
+test('a loss includes the earlier records that the target has lost since', () => {
+  const shortened = logAt(10, { history: { deleted: { startOffset: 30, endOffset: 40 } } })
+  assert.deepEqual(lossAfterSkipTo(50, shortened), { startOffset: 10, endOffset: 50 })
+})
+
 test('deleted records are a loss, unless a first copy begins after them', () => {
   assert.deepEqual(lossAfterSkipTo(50, logAt(1)), { startOffset: 1, endOffset: 50 })
   assert.equal(lossAfterSkipTo(50, logAt(0)), undefined)
