@@ -180,13 +180,13 @@ export function parseOperation(text: string): number {
 function shown(acls: readonly Acl[]) {
   const rows = inWords(acls)
   const lines = table(rows, {
-    PRINCIPAL: row => row.principal,
-    RESOURCE: row => row.resourceType,
-    NAME: row => row.name,
-    PATTERN: row => row.pattern,
-    PERMISSION: row => row.permission,
-    OPERATION: row => row.operation,
-    HOST: row => row.host,
+    PRINCIPAL: 'principal',
+    RESOURCE: 'resourceType',
+    NAME: 'name',
+    PATTERN: 'pattern',
+    PERMISSION: 'permission',
+    OPERATION: 'operation',
+    HOST: 'host',
   })
   return { rows, lines }
 }

@@ -32,12 +32,12 @@ export async function describe(session: AdminSession): Promise<void> {
     `Cluster ${metadata.clusterId}`,
     `${counted(topics.length, 'topic')}, ${counted(all.length, 'partition')}: ${problems.join(', ') || 'all healthy'}`,
     ...table(brokers, {
-      BROKER: row => row.broker,
-      STATE: row => row.state,
-      LEADERS: row => row.leaders,
-      REPLICAS: row => row.replicas,
-      RACK: row => row.rack,
-      ADDRESS: row => row.address,
+      BROKER: 'broker',
+      STATE: 'state',
+      LEADERS: 'leaders',
+      REPLICAS: 'replicas',
+      RACK: 'rack',
+      ADDRESS: 'address',
     }),
   ])
 }
@@ -47,16 +47,11 @@ export async function quorum(session: AdminSession, options: { readonly verbose?
   const rows = nodes.map(({ node, role, lag, end, directoryId, endpoints }) => {
     return { node, role, lag, end, directoryId, endpoints: endpoints.map(endpointText), static: isStatic }
   })
-  const columns: Columns<(typeof rows)[number]> = {
-    NODE: row => row.node,
-    ROLE: row => row.role,
-    LAG: row => row.lag,
-    END: row => row.end,
-  }
+  const columns: Columns<(typeof rows)[number]> = { NODE: 'node', ROLE: 'role', LAG: 'lag', END: 'end' }
   if (!options.verbose) return session.showTable(rows, columns)
   await session.show(rows, [
     `The quorum is ${isStatic ? 'static (kraft.version 0)' : 'dynamic'}.`,
-    ...table(rows, { ...columns, DIRECTORY: row => row.directoryId, ENDPOINTS: row => row.endpoints }),
+    ...table(rows, { ...columns, DIRECTORY: 'directoryId', ENDPOINTS: 'endpoints' }),
   ])
 }
 
@@ -75,12 +70,12 @@ export async function logDirs(session: AdminSession, _options: unknown, names: r
       rows.push({ broker: nodeId, ...summarizeLogDir(result), cordoned: result.isCordoned })
   }
   await session.showTable(rows, {
-    BROKER: row => row.broker,
+    BROKER: 'broker',
     STATE: row => (row.cordoned ? `${row.state}, cordoned` : row.state),
-    REPLICAS: row => row.replicas,
+    REPLICAS: 'replicas',
     SIZE: row => sizeText(row.bytes),
     FREE: row => (row.freeBytes === null ? null : sizeText(row.freeBytes)),
-    DIRECTORY: row => row.directory,
+    DIRECTORY: 'directory',
   })
 }
 
@@ -97,11 +92,11 @@ export async function reassignments(session: AdminSession, options: { readonly w
     return false
   })
   const lines = table(rows, {
-    TOPIC: row => row.topic,
-    PARTITION: row => row.partition,
-    REPLICAS: row => row.replicas,
-    ADDING: row => row.adding,
-    REMOVING: row => row.removing,
+    TOPIC: 'topic',
+    PARTITION: 'partition',
+    REPLICAS: 'replicas',
+    ADDING: 'adding',
+    REMOVING: 'removing',
     COPIED: row => (row.totalBytes === null ? null : `${sizeText(row.copiedBytes)} of ${sizeText(row.totalBytes)}`),
   })
   await session.show(rows, rows.length > 0 ? lines : ['No partition is moving.'])

@@ -47,8 +47,8 @@ export async function list(session: AdminSession, options: ResourceOptions, name
     if (source !== 'default' && warnings.has(name)) session.terminal.note(`Warning: ${warnings.get(name)!.text}`)
   }
   await session.showTable(withWarnings(rows, warnings), {
-    NAME: row => row.name,
-    SOURCE: row => row.source,
+    NAME: 'name',
+    SOURCE: 'source',
     VALUE: row => (row.sensitive ? HIDDEN : row.value),
     ...noteColumn(warnings),
   })
@@ -112,12 +112,7 @@ async function change(
   })
   const warnings = await warnOfChanges(session, resource, changes)
   const rows = withWarnings(changed, warnings)
-  const lines = table(rows, {
-    NAME: row => row.name,
-    PREVIOUS: row => row.previous,
-    VALUE: row => row.value,
-    ...noteColumn(warnings),
-  })
+  const lines = table(rows, { NAME: 'name', PREVIOUS: 'previous', VALUE: 'value', ...noteColumn(warnings) })
   const what = `${counted(rows.length, 'config')} of ${resource.subject}`
   const mayDelete = rows.some(
     row => (row.value !== null || entries.get(row.name)?.source === resource.source) && mayDeleteRecords(row),

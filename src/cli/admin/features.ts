@@ -27,10 +27,10 @@ interface Change {
 
 export async function list(session: AdminSession): Promise<void> {
   await session.showTable(await readFeatures(session.client), {
-    FEATURE: row => row.feature,
-    LEVEL: row => row.level,
-    MIN: row => row.min,
-    MAX: row => row.max,
+    FEATURE: 'feature',
+    LEVEL: 'level',
+    MIN: 'min',
+    MAX: 'max',
   })
 }
 
@@ -105,7 +105,7 @@ async function change(
     )
   }
   await send(true).catch(withRemovalHint)
-  const lines = table(rows, { FEATURE: row => row.feature, PREVIOUS: row => row.previous, LEVEL: row => row.level })
+  const lines = table(rows, { FEATURE: 'feature', PREVIOUS: 'previous', LEVEL: 'level' })
   const what = counted(rows.length, 'feature')
   if (!(await session.confirm(`${verb} ${what}`, rows, lines))) return
   await send(false)

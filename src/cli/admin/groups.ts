@@ -44,12 +44,12 @@ export async function list(session: AdminSession, options: { readonly topic?: st
     }
   }
   await session.showTable(rows, {
-    GROUP: row => row.group,
-    TYPE: row => row.type,
-    STATE: row => row.state,
-    MEMBERS: row => row.members,
-    LAG: row => row.lag,
-    TOPICS: row => row.topics,
+    GROUP: 'group',
+    TYPE: 'type',
+    STATE: 'state',
+    MEMBERS: 'members',
+    LAG: 'lag',
+    TOPICS: 'topics',
   })
 }
 
@@ -58,20 +58,20 @@ export async function describe(session: AdminSession, _options: unknown, names: 
   const lines = groups.flatMap(({ group, state, members, lag, partitions }) => {
     const clientIds = new Map<string | null, string>(members.map(({ id, clientId }) => [id, clientId]))
     const memberLines = table(members, {
-      MEMBER: row => row.id,
-      CLIENT: row => row.clientId,
-      HOST: row => row.host,
+      MEMBER: 'id',
+      CLIENT: 'clientId',
+      HOST: 'host',
       PARTITIONS: row => row.partitions.map(nameOf),
     })
     return [
       '',
       `Group ${group}: ${state}, ${counted(members.length, 'member')}, lag ${lag ?? 'unknown'}`,
       ...table(partitions, {
-        TOPIC: row => row.topic,
-        PARTITION: row => row.partition,
-        OFFSET: row => row.offset,
-        END: row => row.end,
-        LAG: row => row.lag,
+        TOPIC: 'topic',
+        PARTITION: 'partition',
+        OFFSET: 'offset',
+        END: 'end',
+        LAG: 'lag',
         CLIENT: row => clientIds.get(row.member) ?? null,
       }),
       ...(members.length > 0 ? ['', ...memberLines] : []),
@@ -139,11 +139,11 @@ export async function resetOffsets(session: AdminSession, options: ResetOptions,
   const rows = await planReset(client, committed, partitions, target, warn)
   if (rows.length === 0) throw new Failure(`group '${group}' has no offsets to shift in these partitions; use --to`)
   const lines = table(rows, {
-    TOPIC: row => row.topic,
-    PARTITION: row => row.partition,
-    PREVIOUS: row => row.previous,
-    OFFSET: row => row.offset,
-    LAG: row => row.lag,
+    TOPIC: 'topic',
+    PARTITION: 'partition',
+    PREVIOUS: 'previous',
+    OFFSET: 'offset',
+    LAG: 'lag',
   })
   const what = `${counted(rows.length, 'offset')} of group ${group}`
   if (!(await session.confirm(`reset ${what}`, rows, lines))) return
@@ -162,7 +162,7 @@ export async function deleteOffsets(
   const rows = (await stored.read()).filter(({ topic }) => options.topic.includes(topic))
   const absent = options.topic.find(name => !rows.some(({ topic }) => topic === name))
   if (absent !== undefined) throw new Failure(`group '${group}' has no offsets of topic '${absent}'`)
-  const lines = table(rows, { TOPIC: row => row.topic, PARTITION: row => row.partition, OFFSET: row => row.offset })
+  const lines = table(rows, { TOPIC: 'topic', PARTITION: 'partition', OFFSET: 'offset' })
   const what = `${counted(rows.length, 'offset')} of group ${group}`
   if (!(await session.confirm(`delete ${what}`, rows, lines))) return
   await stored.remove(rows)
@@ -175,7 +175,7 @@ export async function remove(session: AdminSession, _options: unknown, names: re
   groups.forEach(expectNoMembers)
   const rows = groups.map(({ group }) => ({ group }))
   const action = `delete ${counted(rows.length, 'group')} with all offsets`
-  if (!(await session.confirm(action, rows, table(rows, { GROUP: row => row.group })))) return
+  if (!(await session.confirm(action, rows, table(rows, { GROUP: 'group' })))) return
   const deleteOne = async ({ group }: { readonly group: string }) => {
     await deleteGroup(client, group)
     return { group }

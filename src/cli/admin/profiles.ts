@@ -41,10 +41,10 @@ export function list(profiles: Profiles): Output {
     return { name, inUse: name === chosen, bootstrapServer, registry }
   })
   const lines = table(rows, {
-    PROFILE: row => row.name,
+    PROFILE: 'name',
     'IN USE': row => (row.inUse ? 'yes' : 'no'),
-    BROKERS: row => row.bootstrapServer,
-    REGISTRY: row => row.registry,
+    BROKERS: 'bootstrapServer',
+    REGISTRY: 'registry',
   })
   return { data: rows, lines }
 }

@@ -11,11 +11,5 @@ export async function list(session: AdminSession): Promise<void> {
     return Object.entries(values).map(([name, value]) => ({ user, client, ip, name, value }))
   })
   const rows = sortedBy(all, ({ user, client, ip, name }) => [ip, user, client, name].join('\0'))
-  await session.showTable(rows, {
-    USER: row => row.user,
-    CLIENT: row => row.client,
-    IP: row => row.ip,
-    QUOTA: row => row.name,
-    VALUE: row => row.value,
-  })
+  await session.showTable(rows, { USER: 'user', CLIENT: 'client', IP: 'ip', QUOTA: 'name', VALUE: 'value' })
 }

@@ -61,10 +61,10 @@ export async function list(session: AdminSession, options: { readonly internal?:
     }
   })
   await session.showTable(rows, {
-    TOPIC: row => row.topic,
-    PARTITIONS: row => row.partitions,
-    REPLICAS: row => row.replicationFactor,
-    HEALTH: row => row.health,
+    TOPIC: 'topic',
+    PARTITIONS: 'partitions',
+    REPLICAS: 'replicationFactor',
+    HEALTH: 'health',
     ...(rows.some(row => row.copy) && { STATE: row => row.copy?.state ?? 'writable' }),
     ...(tiers.size > 0 && { TIERED: row => (row.tiers ? 'yes' : 'no'), ...SIZE_COLUMNS }),
   })
@@ -103,17 +103,17 @@ export async function describe(
     ...(copy ? [`Topic ${topic} (${copy.state})`, `  ${explainCopy(copy)}`] : [`Topic ${topic}`]),
     ...Object.entries(config).map(([name, value]) => `  ${name}=${value}`),
     ...table(partitions, {
-      PARTITION: row => row.partition,
-      LEADER: row => row.leader,
-      REPLICAS: row => row.replicas,
-      ISR: row => row.isr,
-      START: row => row.start,
+      PARTITION: 'partition',
+      LEADER: 'leader',
+      REPLICAS: 'replicas',
+      ISR: 'isr',
+      START: 'start',
       ...(partitions[0]!.tiers && {
         'LOCAL-START': row => row.tiers!.localStart,
         UPLOADED: row => row.tiers!.uploadedEnd,
       }),
-      END: row => row.end,
-      HEALTH: row => row.health,
+      END: 'end',
+      HEALTH: 'health',
       ...(partitions[0]!.tiers && SIZE_COLUMNS),
     }),
     ...uploadProblems(totalOfTiers(partitions.flatMap(row => row.tiers ?? []))),
@@ -269,12 +269,7 @@ async function deleteAfterConsent(
   rows: readonly Truncation[],
   notes: readonly string[],
 ) {
-  const lines = table(rows, {
-    PARTITION: row => row.partition,
-    PREVIOUS: row => row.previous,
-    START: row => row.start,
-    END: row => row.end,
-  })
+  const lines = table(rows, { PARTITION: 'partition', PREVIOUS: 'previous', START: 'start', END: 'end' })
   const what = `${counted(deletedBy(rows), 'record')} of ${topic.name}`
   if (!(await session.confirm(`delete ${what}`, rows, [...lines, ...notes]))) return
   await deleteRecords(session.client, topic, rows)
@@ -299,7 +294,7 @@ export async function remove(
     const records = known.length < partitions.length ? null : sum(known)
     return { topic: name, id, partitions: partitions.length, records }
   })
-  const lines = table(rows, { TOPIC: row => row.topic, PARTITIONS: row => row.partitions, RECORDS: row => row.records })
+  const lines = table(rows, { TOPIC: 'topic', PARTITIONS: 'partitions', RECORDS: 'records' })
   if (!(await session.confirm(`delete ${counted(rows.length, 'topic')}`, rows, lines))) return
   const deleteOne = async (row: (typeof rows)[number]) => {
     await deleteTopic(client, row.topic, row.id)

@@ -81,5 +81,5 @@ async function readPassword(terminal: Terminal): Promise<string> {
 }
 
 function linesOf(rows: readonly Credential[]): string[] {
-  return table(rows, { USER: row => row.user, MECHANISM: row => row.mechanism, ITERATIONS: row => row.iterations })
+  return table(rows, { USER: 'user', MECHANISM: 'mechanism', ITERATIONS: 'iterations' })
 }

@@ -38,15 +38,15 @@ export function list(session: AdminSession, options: { readonly all?: boolean },
       })
     for await (const row of ahead(names, read)) if (row !== null) rows.push(row)
     const lines = table(rows, {
-      BACKUP: ({ id }) => id,
-      TIME: ({ time }) => time,
-      CLUSTER: ({ clusterId }) => clusterId,
-      TOPICS: ({ topics }) => topics,
-      OFFSETS: ({ offsets }) => offsets,
-      GROUPS: ({ groups }) => groups,
+      BACKUP: 'id',
+      TIME: 'time',
+      CLUSTER: 'clusterId',
+      TOPICS: 'topics',
+      OFFSETS: 'offsets',
+      GROUPS: 'groups',
       ADDED: ({ addedBytes }) => sizeText(addedBytes),
       PROBLEMS: ({ problemDetails }) => problemDetails.length,
-      ...(rows.some(({ selection }) => selection !== '') && { ONLY: ({ selection }) => selection }),
+      ...(rows.some(({ selection }) => selection !== '') && { ONLY: 'selection' }),
     })
     await session.show(rows, names.length > 0 ? lines : [`There is no backup in ${store.url}.`])
     if (hasMore) session.terminal.note('There are older backups. To see them, add --all.')

@@ -38,11 +38,5 @@ export async function electPreferredLeaders(session: AdminSession, options: Elec
 }
 
 function linesOf(rows: readonly Row[]): string[] {
-  return table(rows, {
-    TOPIC: row => row.topic,
-    PARTITION: row => row.partition,
-    PREVIOUS: row => row.previous,
-    LEADER: row => row.leader,
-    ERROR: row => row.error,
-  })
+  return table(rows, { TOPIC: 'topic', PARTITION: 'partition', PREVIOUS: 'previous', LEADER: 'leader', ERROR: 'error' })
 }

@@ -63,7 +63,7 @@ function describeStatus(status: MirrorStatus, isVerbose: boolean): string[] {
 function topicTable(partitions: readonly PartitionStatus[]): string[] {
   return table([...groupBy(partitions, ({ topic }) => topic).values()], {
     TOPIC: some => some[0]!.topic,
-    PARTITIONS: some => some.length,
+    PARTITIONS: 'length',
     STOPPED: some => some.filter(({ stopped }) => stopped !== null).length,
     LAG: some => sum(some.map(({ lagRecords }) => lagRecords)),
     BEHIND: some => durationText(some.reduce((most, { lagMs }) => Math.max(most, lagMs), 0)),
@@ -72,12 +72,12 @@ function topicTable(partitions: readonly PartitionStatus[]): string[] {
 
 function partitionTable(partitions: readonly PartitionStatus[]): string[] {
   return table(partitions, {
-    TOPIC: one => one.topic,
-    PARTITION: one => one.partition,
-    END: one => one.endOffset,
-    'SOURCE-END': one => one.sourceEndOffset,
-    LAG: one => one.lagRecords,
+    TOPIC: 'topic',
+    PARTITION: 'partition',
+    END: 'endOffset',
+    'SOURCE-END': 'sourceEndOffset',
+    LAG: 'lagRecords',
     BEHIND: one => durationText(one.lagMs),
-    STOPPED: one => one.stopped,
+    STOPPED: 'stopped',
   })
 }

@@ -36,7 +36,7 @@ function moveLines(moves: readonly Move[]): string[] {
   const shown = rest > 0 ? moves.toSorted((a, b) => copiedBytes(b) - copiedBytes(a)).slice(0, SHOWN_MOVES_MAX) : moves
   const lines = table(shown, {
     PARTITION: nameOf,
-    FROM: move => move.from,
+    FROM: 'from',
     TO: ({ to, directories }) => to.map((id, at) => (directories[at] ? `${id}:${directories[at]}` : id)),
     COPIES: move => (copiesOf(move).length > 0 ? sizeText(copiedBytes(move)) : null),
   })
@@ -55,9 +55,9 @@ function loadLines({ before, after }: Summary): string[] {
     ]
   })
   return table(rows, {
-    NODE: row => row.name,
+    NODE: 'name',
     REPLICAS: ({ from, to }) => change(from.replicas, to.replicas),
-    LEADERS: row => row.leaders,
+    LEADERS: 'leaders',
     SIZE: ({ from, to }) => change(sizeText(from.bytes), sizeText(to.bytes)),
   })
 }

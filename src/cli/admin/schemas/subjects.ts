@@ -30,12 +30,7 @@ interface Row {
   readonly type: string | null
 }
 
-const COLUMNS: Columns<Row> = {
-  SUBJECT: row => row.subject,
-  VERSION: row => row.version,
-  ID: row => row.id,
-  TYPE: row => row.type,
-}
+const COLUMNS: Columns<Row> = { SUBJECT: 'subject', VERSION: 'version', ID: 'id', TYPE: 'type' }
 const VERSION_COLUMNS: Columns<Row & { readonly deleted: boolean }> = {
   ...COLUMNS,
   STATE: row => (row.deleted ? 'soft-deleted' : 'active'),

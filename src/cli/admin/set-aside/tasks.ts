@@ -100,13 +100,13 @@ async function remove(terminal: Terminal, options: Options, paths: readonly stri
 function entryLines(entries: readonly SetAsideEntry[]): string[] {
   if (entries.length === 0) return ['Found no records that are set aside.']
   return table(entries, {
-    ID: ({ id }) => id,
-    KIND: ({ kind }) => kind,
+    ID: 'id',
+    KIND: 'kind',
     OFFSETS: ({ startOffset, endOffset }) =>
       startOffset === endOffset ? null : `${startOffset}-${endOffset === null ? '?' : endOffset - 1}`,
     SIZE: ({ bytes }) => sizeText(bytes),
     TIME: ({ timeMs }) => instantText(timeMs),
-    REASON: ({ reason }) => reason,
+    REASON: 'reason',
   })
 }
 

@@ -27,12 +27,12 @@ export async function list(session: AdminSession, { state, longerThan }: ListOpt
     .map(withAge)
     .filter(({ openMs }) => longerThan === undefined || (openMs !== null && openMs >= longerThan))
   await session.showTable(rows, {
-    ID: row => row.transactionalId,
-    STATE: row => row.state,
+    ID: 'transactionalId',
+    STATE: 'state',
     OPEN: row => (row.openMs === null ? null : durationText(row.openMs)),
     PARTITIONS: row => row.partitions.length,
-    PRODUCER: row => row.producerId,
-    COORDINATOR: row => row.coordinator,
+    PRODUCER: 'producerId',
+    COORDINATOR: 'coordinator',
   })
   if (survey.gaps.length > 0) throw new Failure(`the list is incomplete. ${survey.gaps.join(' ')}`)
 }

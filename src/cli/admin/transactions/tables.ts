@@ -27,12 +27,12 @@ export function hangingRow(hanging: JudgedTransaction) {
 
 export function hangingLines(rows: readonly ReturnType<typeof hangingRow>[]): string[] {
   return table(rows, {
-    TOPIC: row => row.topic,
-    PARTITION: row => row.partition,
-    START: row => row.startOffset,
-    PRODUCER: row => row.producerId,
-    EPOCH: row => row.producerEpoch,
+    TOPIC: 'topic',
+    PARTITION: 'partition',
+    START: 'startOffset',
+    PRODUCER: 'producerId',
+    EPOCH: 'producerEpoch',
     'LAST RECORD': row => instantText(row.lastTimestamp),
-    ID: row => row.transactionalId,
+    ID: 'transactionalId',
   })
 }
