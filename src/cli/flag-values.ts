@@ -26,6 +26,14 @@ export function nonEmpty(text: string): string {
   return text
 }
 
+/** Like commander's `choices`, but also works inside `listed`. `hint` follows the list in the error message. */
+export function oneOf(choices: readonly string[], hint = ''): (text: string) => string {
+  return text => {
+    if (choices.includes(text)) return text
+    throw new InvalidArgumentError(`Allowed are ${choices.join(', ')}. ${hint}`.trim())
+  }
+}
+
 /** Refuses a second use of an option that may seem repeatable. Commander would silently keep only the last value. */
 export function once<T>(parse: (text: string) => T): (text: string, previous?: T) => T {
   return (text, previous) => {

@@ -23,6 +23,7 @@ import {
   POSITIONS,
   type RunTask,
   registryOption,
+  replicaCount,
   withConfirmationFlags,
   withTieringFlags,
   withUnneededYes,
@@ -55,7 +56,6 @@ export interface Host extends Stdio {
 }
 
 const TIMEOUT_MS = 30_000
-const INT16_MAX = 32_767
 const names = repeated(nonEmpty)
 
 /** Adds the admin commands to `program`, and the admin subcommands to the existing command `ottla cluster`. */
@@ -181,11 +181,7 @@ function addTopics(parent: Command, run: RunTask): void {
   withTieringFlags(withUnneededYes(parent.command('create <names...>')))
     .description('create topics, and wait until they have leaders')
     .option('-p, --partitions <count>', "default: the broker's num.partitions", integer(1))
-    .option(
-      '-r, --replication-factor <count>',
-      'default: up to 3, or default.replication.factor if set',
-      integer(1, INT16_MAX),
-    )
+    .option('-r, --replication-factor <count>', 'default: up to 3, or default.replication.factor if set', replicaCount)
     .option('-c, --config <name=value>', 'a topic config, such as retention.ms=7d (repeatable)', repeated(pair))
     .option('--if-not-exists', 'leave existing topics as they are')
     .action(run(topics.create))

@@ -11,6 +11,7 @@ export type AddCommand = (syntax: string, about: string, json?: string) => Comma
 
 export const POSITIONS = 'earliest, latest, an offset, -10 (before the end), 2h (ago) or a time'
 export const numbers = listed(integer(0))
+export const replicaCount = integer(1, 32_767)
 
 /** Wraps a task whose code is imported only when it runs, so that other commands do not load that code. */
 export function lazy(load: () => Promise<CommandTask>): CommandTask {

@@ -16,7 +16,7 @@ import { throttle } from '../admin/moves/flags.js'
 import { type AdminSession, runSession } from '../admin/session.js'
 import { counted, sizeText } from '../admin/table.js'
 import type { Stdio } from '../admin/terminal.js'
-import { listed, timeout } from '../flag-values.js'
+import { listed, oneOf, timeout } from '../flag-values.js'
 import { describeLacks, findLacks, INCOMPLETE_STATUS } from './incomplete.js'
 import { parseChoices, parseFlag, type RestoreFlags } from './restore-flags.js'
 import { formatCommand, RestoreReport } from './restore-report.js'
@@ -52,7 +52,7 @@ function parseClusterChoices(flags: RestoreFlags) {
   if (as === null && topics.includes(SCHEMAS_TOPIC)) {
     throw usage(`schemas return with the topics that use them. For all records of ${SCHEMAS_TOPIC}, add --as NAME`)
   }
-  const without = parseFlag('--without', flags.without?.join(), listed(parsePart)) ?? []
+  const without = parseFlag('--without', flags.without?.join(), listed(oneOf(PARTS))) ?? []
   const rate = parseFlag('--throttle', flags.throttle, throttle)
   return {
     selection: { topics, exclude },
@@ -73,11 +73,6 @@ function parseNewName(name: string): string {
   const problem = isReserved ? 'The cluster needs this name for itself.' : topicNameProblem(name)
   if (problem !== null) throw new Error(problem)
   return name
-}
-
-function parsePart(text: string): string {
-  if (PARTS.includes(text)) return text
-  throw new Error(`Allowed are ${PARTS.join(', ')}.`)
 }
 
 async function run(session: AdminSession, source: string, choices: Choices, flags: RestoreFlags): Promise<void> {

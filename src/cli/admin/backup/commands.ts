@@ -1,6 +1,6 @@
 /** The definitions of `ottla backup` and its subcommands. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { duration, listed, nonEmpty, once, parseKeep } from '../../flag-values.js'
+import { duration, listed, nonEmpty, once, oneOf, parseKeep } from '../../flag-values.js'
 import { lazy, type RunTask, refuseParentFlags, registryOption, withConfirmationFlags } from '../definition.js'
 
 const PARTS = ['groups', 'acls', 'quotas', 'users', 'schemas', 'hidden']
@@ -18,7 +18,7 @@ export function addBackup(backup: Command, run: RunTask, runAlone: RunTask): voi
     .option(
       '--without <parts>',
       'leave out groups, acls, quotas, users or schemas; hidden accepts that ACLs may hide topics or groups',
-      listed(parsePart),
+      listed(oneOf(PARTS)),
     )
     .option('--allow-gaps <topics>', 'accept missing offsets in these topics', listed(nonEmpty))
     .option(
@@ -62,11 +62,6 @@ export function addBackup(backup: Command, run: RunTask, runAlone: RunTask): voi
   withConfirmationFlags(subcommand('prune', 'delete old backups, and the objects that no remaining backup needs'))
     .option('--keep <duration>', KEEP)
     .option('--drop-last-copies', 'also delete old backups that hold data that newer ones lack')
-}
-
-function parsePart(text: string): string {
-  if (PARTS.includes(text)) return text
-  throw new InvalidArgumentError(`Allowed are ${PARTS.join(', ')}.`)
 }
 
 function parseInterval(text: string): number {

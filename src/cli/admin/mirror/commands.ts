@@ -1,12 +1,11 @@
 /** The definitions of `ottla mirror` and its subcommands. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { withoutUnit } from '../../../config/units.js'
-import { duration, integer, listed, nonEmpty, once } from '../../flag-values.js'
-import { lazy, type RunTask, refuseParentFlags, withConfirmationFlags } from '../definition.js'
+import { duration, integer, listed, nonEmpty, once, oneOf } from '../../flag-values.js'
+import { lazy, type RunTask, refuseParentFlags, replicaCount, withConfirmationFlags } from '../definition.js'
 import { throttle } from '../moves/flags.js'
 
 const PARTS = ['groups', 'schemas', 'hidden']
-const REPLICAS_MAX = 32_767
 const STAGED_BYTES_MIN = 2 ** 20
 const WAIT_MS_MIN = 1000
 
@@ -22,7 +21,7 @@ export function addMirror(mirror: Command, run: RunTask): void {
     .option(
       '--without <parts>',
       'leave out groups or schemas; hidden accepts that ACLs may hide topics or groups',
-      listed(parsePart),
+      listed(oneOf(PARTS, 'ACLs are copied only with --acls.')),
     )
     .option(
       '--allow-gaps <topics>',
@@ -38,7 +37,7 @@ export function addMirror(mirror: Command, run: RunTask): void {
     .option(
       '-r, --replication-factor <count>',
       "for new topics (default: the source's, adapted to the target)",
-      integer(1, REPLICAS_MAX),
+      replicaCount,
     )
     .option('--throttle <rate>', 'limit the bytes fetched per second, such as 50MiB (default: none)', throttle)
     .option(
@@ -110,11 +109,6 @@ function withSourceFlags(command: Command): Command {
     )
     .option('--source-profile <profile>', 'use a cluster saved with `ottla profiles` as the source', once(nonEmpty))
     .option('--source-registry <url>', "the source's schema registry, if _schemas cannot be read", once(nonEmpty))
-}
-
-function parsePart(text: string): string {
-  if (PARTS.includes(text)) return text
-  throw new InvalidArgumentError(`Allowed are ${PARTS.join(', ')}. ACLs are copied only with --acls.`)
 }
 
 function parseSize(text: string): number {

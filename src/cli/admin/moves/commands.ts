@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander'
 import { FULL_PERCENT, HEADROOM_PERCENT } from '../../../planner/goal.js'
 import { integer, nonEmpty, once, repeated } from '../../flag-values.js'
-import { lazy, numbers, type RunTask, withConfirmationFlags, withTieringFlags } from '../definition.js'
+import { lazy, numbers, type RunTask, replicaCount, withConfirmationFlags, withTieringFlags } from '../definition.js'
 import { alterTiering } from '../tiering.js'
 import * as topics from '../topics.js'
 import { withMoveFlags } from './flags.js'
@@ -34,8 +34,6 @@ export function addBalancing(add: (syntax: string) => Command, run: RunTask): vo
     .action(task('cancel'))
 }
 
-const FACTOR_MAX = 32_767
-
 const assignTask = (name: keyof typeof import('./assign.js')) => lazy(async () => (await import('./assign.js'))[name])
 
 export function addAssigning(add: (syntax: string) => Command, run: RunTask): void {
@@ -64,7 +62,7 @@ export function addAlter(command: Command, run: RunTask): Command {
   command
     .description('add partitions, change the replication factor, or turn tiered storage on or off')
     .addOption(partitions)
-    .option('-r, --replication-factor <count>', 'add or remove replicas to reach this factor', integer(1, FACTOR_MAX))
+    .option('-r, --replication-factor <count>', 'add or remove replicas to reach this factor', replicaCount)
   withTieringFlags(command).option(
     '--no-tiered',
     'turn tiered storage off, and delete the records that are only in the object store',

@@ -47,49 +47,39 @@ const CSV_FLAGS = [
 const FIELD_FLAGS = ['keyColumn', 'timestampColumn'] as const
 
 export function addImportOptions(command: Command): Command {
-  const add = (option: Option, group: string) => command.addOption(option.conflicts('raw').helpGroup(group))
-  const input = (option: Option) => add(option, 'Input:')
-  const csv = (option: Option) => add(option.conflicts('keySeparator'), 'CSV with a header:')
-  const field = (option: Option) => add(option.conflicts('keySeparator'), 'CSV and JSON:')
-  input(
-    new Option('--format <format>', "input format (default: by the file's extension, otherwise lines)").choices(
-      INPUT_FORMATS,
-    ),
+  const adder = (group: string, conflicts: string[]) => (flags: string, about: string) => {
+    const option = new Option(flags, about).conflicts(conflicts).helpGroup(group)
+    command.addOption(option)
+    return option
+  }
+  const input = adder('Input:', ['raw'])
+  input('--format <format>', "input format (default: by the file's extension, otherwise lines)").choices(INPUT_FORMATS)
+  input('--encoding <name>', 'character encoding, such as windows-1252 or utf-16 (default: utf-8)').argParser(
+    once(encoding),
   )
-  input(
-    new Option('--encoding <name>', 'character encoding, such as windows-1252 or utf-16 (default: utf-8)').argParser(
-      once(encoding),
-    ),
+  input('--start-line <line>', 'skip the records before this line').argParser(once(place))
+
+  const field = adder('CSV and JSON:', ['keySeparator', 'raw'])
+  field('--key-column <name>', 'the column or field of the key').argParser(once(nonEmpty)).conflicts('key')
+  field('--timestamp-column <name>', 'the column or field of the timestamp').argParser(once(nonEmpty))
+
+  const csv = adder('CSV with a header:', ['keySeparator', 'raw'])
+  csv('--columns <names>', 'import only these columns').argParser(listed(nonEmpty))
+  csv('--date-format <pattern>', 'such as dd.MM.yyyy (repeatable)').argParser(repeated(nonEmpty))
+  csv('--time-zone <name>', 'of times without one, such as Europe/Berlin').argParser(once(nonEmpty))
+  csv('--text-columns <names>', 'read these columns as text, even if they look like numbers').argParser(
+    listed(nonEmpty),
   )
-  input(new Option('--start-line <line>', 'skip the records before this line').argParser(once(place)))
-  field(new Option('--key-column <name>', 'the column or field of the key').argParser(once(nonEmpty)).conflicts('key'))
-  field(new Option('--timestamp-column <name>', 'the column or field of the timestamp').argParser(once(nonEmpty)))
-  csv(new Option('--columns <names>', 'import only these columns').argParser(listed(nonEmpty)))
-  csv(new Option('--date-format <pattern>', 'such as dd.MM.yyyy (repeatable)').argParser(repeated(nonEmpty)))
-  csv(new Option('--time-zone <name>', 'of times without one, such as Europe/Berlin').argParser(once(nonEmpty)))
-  csv(
-    new Option('--text-columns <names>', 'read these columns as text, even if they look like numbers').argParser(
-      listed(nonEmpty),
-    ),
+  csv('--delimiter <character>', 'column delimiter (default: detect comma, semicolon, tab or |)').argParser(
+    once(delimiter),
   )
-  csv(
-    new Option('--delimiter <character>', 'column delimiter (default: detect comma, semicolon, tab or |)').argParser(
-      once(delimiter),
-    ),
+  csv('--decimal-mark <mark>', 'point or comma (default: detect it from the numbers)').argParser(once(mark))
+  csv('--column-dots <meaning>', 'whether a column named a.b becomes a nested field').choices(['nested', 'literal'])
+  csv('--null-cells <cells>', 'which empty cells are null').choices(['unquoted', 'empty'])
+  csv('--header-line <line>', 'line with the column names (default: the first after any title)').argParser(
+    once(integer(1)),
   )
-  csv(new Option('--decimal-mark <mark>', 'point or comma (default: detect it from the numbers)').argParser(once(mark)))
-  csv(
-    new Option('--column-dots <meaning>', 'whether a column named a.b becomes a nested field').choices([
-      'nested',
-      'literal',
-    ]),
-  )
-  csv(new Option('--null-cells <cells>', 'which empty cells are null').choices(['unquoted', 'empty']))
-  return csv(
-    new Option('--header-line <line>', 'line with the column names (default: the first after any title)').argParser(
-      once(integer(1)),
-    ),
-  )
+  return command
 }
 
 /** Chooses the input format. Flags such as --json and --key-separator take precedence over the file extension. */

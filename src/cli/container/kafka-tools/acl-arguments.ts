@@ -31,6 +31,7 @@ const PERMISSIONS = { allow: PermissionType.ALLOW, deny: PermissionType.DENY } a
 const CLUSTER = { resourceType: AclResourceType.CLUSTER, resourceName: CLUSTER_NAME, patternType: PatternType.LITERAL }
 
 export const PATTERN_TYPES: Readonly<Record<string, number>> = { ...PatternType, ANY, MATCH }
+export const NAMED_RESOURCES = Object.keys(RESOURCE_OPTIONS).filter(name => name !== 'cluster')
 export const ENTRY_OPTIONS = ['allow-principal', 'deny-principal', 'allow-host', 'deny-host', 'operation']
 export const ROLE_OPTIONS = ['producer', 'consumer', 'idempotent']
 

@@ -17,6 +17,7 @@ import { findAclMistake } from '../../../security/acl/mistakes.js'
 import type { Terminal } from '../../admin/terminal.js'
 import {
   ENTRY_OPTIONS,
+  NAMED_RESOURCES,
   PATTERN_TYPES,
   patternsOf,
   principalsOf,
@@ -28,22 +29,10 @@ import type { Tool, ToolArguments, ToolTask } from './tool.js'
 
 export const kafkaAcls: Tool = {
   options: {
-    'bootstrap-controller': 'value',
-    list: 'flag',
-    add: 'flag',
-    remove: 'flag',
-    force: 'flag',
-    principal: 'value',
-    topic: 'value',
-    group: 'value',
+    flags: ['list', 'add', 'remove', 'force', ...ROLE_OPTIONS],
+    values: ['bootstrap-controller', 'principal', 'resource-pattern-type', ...NAMED_RESOURCES, ...ENTRY_OPTIONS],
     // Many scripts write `--cluster kafka-cluster`. There is only one cluster, so Kafka's tool ignores the name.
-    cluster: 'optional',
-    'transactional-id': 'value',
-    'delegation-token': 'value',
-    'user-principal': 'value',
-    'resource-pattern-type': 'value',
-    ...Object.fromEntries(ENTRY_OPTIONS.map(name => [name, 'value'])),
-    ...Object.fromEntries(ROLE_OPTIONS.map(name => [name, 'flag'])),
+    optional: ['cluster'],
   },
   supported: '--list, --add and --remove',
   instead: 'ottla acls',

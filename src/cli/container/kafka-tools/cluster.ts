@@ -71,7 +71,7 @@ export async function describeCluster(client: Client, args: ToolArguments) {
 }
 
 export const kafkaCluster: Tool = {
-  options: { 'bootstrap-controller': 'value', 'include-fenced-brokers': 'flag' },
+  options: { flags: ['include-fenced-brokers'], values: ['bootstrap-controller'] },
   shortNames: { b: 'bootstrap-server', C: 'bootstrap-controller', c: 'command-config', config: 'command-config' },
   supported: 'cluster-id and list-endpoints',
   instead: 'ottla cluster',
@@ -98,7 +98,7 @@ export const kafkaCluster: Tool = {
 }
 
 export const kafkaFeatures: Tool = {
-  options: { 'bootstrap-controller': 'value' },
+  options: { values: ['bootstrap-controller'] },
   supported: 'describe',
   instead: 'ottla features',
   taskOf: args => {
@@ -122,7 +122,7 @@ export const kafkaFeatures: Tool = {
 }
 
 export const kafkaReassignPartitions: Tool = {
-  options: { 'bootstrap-controller': 'value', list: 'flag' },
+  options: { flags: ['list'], values: ['bootstrap-controller'] },
   supported: '--list',
   instead: 'ottla cluster',
   taskOf: args => {

@@ -35,22 +35,13 @@ const QUOTA_OWNERS = {
   ip: { key: 'ip', label: 'ip' },
 } as const
 const TYPES: readonly EntityType[] = [...RESOURCES, 'user', 'client', 'ip']
+const DEFAULTS_FLAGS = ['broker-defaults', 'user-defaults', 'client-defaults', 'ip-defaults']
 
 export const kafkaConfigs: Tool = {
   options: {
-    'bootstrap-controller': 'value',
-    describe: 'flag',
-    all: 'flag',
-    alter: 'flag',
-    force: 'flag',
-    'add-config': 'secret',
-    'add-config-file': 'value',
-    'delete-config': 'secret',
-    'entity-type': 'value',
-    'entity-name': 'value',
-    'entity-default': 'flag',
-    ...Object.fromEntries(TYPES.map(type => [type, 'value'])),
-    ...Object.fromEntries(['broker', 'user', 'client', 'ip'].map(type => [`${type}-defaults`, 'flag'])),
+    flags: ['describe', 'all', 'alter', 'force', 'entity-default', ...DEFAULTS_FLAGS],
+    values: ['bootstrap-controller', 'add-config-file', 'entity-type', 'entity-name', ...TYPES],
+    secrets: ['add-config', 'delete-config'],
   },
   supported: '--describe and --alter',
   instead: 'ottla configs',

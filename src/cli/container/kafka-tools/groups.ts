@@ -24,15 +24,9 @@ const VIEWS = { offsets: offsetLines, members: memberLines, state: stateLines }
 
 export const kafkaConsumerGroups: Tool = {
   options: {
-    list: 'flag',
-    describe: 'flag',
-    group: 'value',
-    'all-groups': 'flag',
-    offsets: 'flag',
-    members: 'flag',
-    state: 'optional',
-    type: 'optional',
-    timeout: 'value',
+    flags: ['list', 'describe', 'all-groups', 'offsets', 'members'],
+    values: ['group', 'timeout'],
+    optional: ['state', 'type'],
   },
   supported: '--list and --describe',
   instead: 'ottla groups',
@@ -56,13 +50,10 @@ async function consumerGroups(client: Client) {
 
 function list(args: ToolArguments): ToolTask {
   const columns = (['type', 'state'] as const).filter(name => args.has(name))
-  const matches = (name: string, value: string): boolean =>
-    !args.one(name) ||
-    args
-      .one(name)!
-      .toLowerCase()
-      .split(/\s*,\s*/)
-      .includes(value.toLowerCase())
+  const matches = (name: string, value: string): boolean => {
+    const wanted = args.one(name)?.toLowerCase()
+    return !wanted || wanted.split(/\s*,\s*/).includes(value.toLowerCase())
+  }
   const run = async (client: Client): Promise<string[]> => {
     const groups = (await consumerGroups(client))
       .map(({ groupId, groupType, groupState }) => {

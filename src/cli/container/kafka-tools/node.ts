@@ -5,15 +5,9 @@ import { type LocalTask, printing, type Tool, type ToolArguments } from './tool.
 
 export const kafkaStorage: Tool = {
   options: {
-    config: 'value',
-    'cluster-id': 'value',
-    'add-scram': 'secret',
-    'ignore-formatted': 'flag',
-    'release-version': 'value',
-    feature: 'value',
-    standalone: 'flag',
-    'initial-controllers': 'value',
-    'no-initial-controllers': 'flag',
+    flags: ['ignore-formatted', 'standalone', 'no-initial-controllers'],
+    values: ['config', 'cluster-id', 'release-version', 'feature', 'initial-controllers'],
+    secrets: ['add-scram'],
   },
   shortNames: {
     c: 'config',
@@ -58,7 +52,7 @@ function format(args: ToolArguments): LocalTask {
 }
 
 export const kafkaServerStart: Tool = {
-  options: { override: 'secret' },
+  options: { secrets: ['override'] },
   supported: 'FILE and --override, in the foreground',
   instead: 'ottla start',
   taskOf: args => {

@@ -12,13 +12,7 @@ import { patternOf, selectionOf } from './topics.js'
 const TIMES = ['latest', 'earliest', 'max-timestamp', 'earliest-local', 'latest-tiered', 'earliest-pending-upload']
 
 export const kafkaGetOffsets: Tool = {
-  options: {
-    topic: 'value',
-    partitions: 'value',
-    'topic-partitions': 'value',
-    time: 'value',
-    'exclude-internal-topics': 'flag',
-  },
+  options: { flags: ['exclude-internal-topics'], values: ['topic', 'partitions', 'topic-partitions', 'time'] },
   supported: '--topic, --partitions, --topic-partitions, --time and --exclude-internal-topics',
   instead: 'ottla topics describe',
   taskOf: args => {

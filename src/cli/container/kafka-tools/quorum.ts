@@ -14,7 +14,7 @@ type Quorum = ReturnType<typeof parseQuorum>
 const LABEL_WIDTH = 24
 
 export const kafkaMetadataQuorum: Tool = {
-  options: { 'bootstrap-controller': 'value', status: 'flag', replication: 'flag', 'human-readable': 'flag' },
+  options: { flags: ['status', 'replication', 'human-readable'], values: ['bootstrap-controller'] },
   supported: 'describe --status and describe --replication',
   instead: 'ottla cluster quorum',
   taskOf: args => {

@@ -82,8 +82,9 @@ interface ClusterRequest {
 }
 
 function requestOf(tool: Tool, words: readonly string[]): ClusterRequest | LocalTask {
-  const kinds = { 'bootstrap-server': 'value', 'command-config': 'value', version: 'flag', ...tool.options } as const
-  const args = new ToolArguments(words, kinds, tool.shortNames ?? {})
+  const flags = ['version', ...(tool.options.flags ?? [])]
+  const values = ['bootstrap-server', 'command-config', ...(tool.options.values ?? [])]
+  const args = new ToolArguments(words, { ...tool.options, flags, values }, tool.shortNames ?? {})
   // Print the version of Kafka whose tools these are.
   if (args.has('version')) return printing(metadataVersionName(METADATA_VERSION_MAX)!.replace(/-.*/, '.0'))
   const task = tool.taskOf(args)

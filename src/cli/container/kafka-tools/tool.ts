@@ -3,8 +3,16 @@ import { Status, usage } from '../../../kafka-client/failure.js'
 import { printable } from '../../../runtime/text.js'
 import type { Terminal } from '../../admin/terminal.js'
 
-/** Maps the name of each option, without dashes, to whether it takes a value. A 'secret' value may hold a password. */
-export type OptionKinds = Readonly<Record<string, 'flag' | 'value' | 'optional' | 'secret'>>
+/** The names of a tool's options, without dashes. */
+export interface ToolOptions {
+  readonly flags?: readonly string[]
+  /** The options that need a value. */
+  readonly values?: readonly string[]
+  /** The options that need a value which may hold a password. */
+  readonly secrets?: readonly string[]
+  /** The options that may have a value. */
+  readonly optional?: readonly string[]
+}
 
 /**
  * A parsed command line in the syntax of Kafka's tools. An option may have one or two dashes, `=` before its value, and
@@ -16,15 +24,16 @@ export class ToolArguments {
   readonly #options: { readonly name: string; readonly value: string }[] = []
 
   /** Parses the words, and throws Failure if they are invalid. `shortNames` maps aliases to option names. */
-  constructor(words: readonly string[], kinds: OptionKinds, shortNames: Readonly<Record<string, string>>) {
+  constructor(words: readonly string[], options: ToolOptions, shortNames: Readonly<Record<string, string>>) {
+    const { flags = [], values = [], secrets = [], optional = [] } = options
+    const names = [...flags, ...values, ...secrets, ...optional]
     const rest = [...words]
     for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
       const [, dashes, given, attached] = /^(--?)([^=]+)(?:=(.*))?$/s.exec(word) ?? []
-      const name =
-        given && (Object.hasOwn(shortNames, given) ? shortNames[given] : completed(given, Object.keys(kinds)))
+      const name = given && (Object.hasOwn(shortNames, given) ? shortNames[given] : completed(given, names))
       // The shell splits an unquoted password at its spaces, so the message must not show the words after the first.
       const previous = this.#options.at(-1)?.name ?? ''
-      if (name === undefined && kinds[previous] === 'secret' && !/^--[a-z-]+$/.test(word)) {
+      if (name === undefined && secrets.includes(previous) && !/^--[a-z-]+$/.test(word)) {
         throw usage(`the argument after the value of --${previous} is not supported. Quote a value that has spaces`)
       }
       if (given === undefined) {
@@ -32,8 +41,8 @@ export class ToolArguments {
         continue
       }
       if (name === undefined) throw usage(`${dashes}${given} is not supported`)
-      if (kinds[name] === 'flag' && attached !== undefined) throw usage(`--${name} takes no value`)
-      const isBare = kinds[name] === 'flag' || (kinds[name] === 'optional' && (rest[0] ?? '-').startsWith('-'))
+      if (flags.includes(name) && attached !== undefined) throw usage(`--${name} takes no value`)
+      const isBare = flags.includes(name) || (optional.includes(name) && (rest[0] ?? '-').startsWith('-'))
       const value = attached ?? (isBare ? '' : rest.shift())
       if (value === undefined) throw usage(`--${name} needs a value`)
       this.#options.push({ name, value })
@@ -121,7 +130,7 @@ export type LocalTask = (terminal: Terminal) => Promise<number>
 /** An emulation of a Kafka script. It covers only what health checks, init containers and entry points need. */
 export interface Tool {
   /** The options besides --bootstrap-server and --command-config. */
-  readonly options: OptionKinds
+  readonly options: ToolOptions
   /** Maps aliases to option names. */
   readonly shortNames?: Readonly<Record<string, string>>
   /** Describes the supported arguments, for error messages. */

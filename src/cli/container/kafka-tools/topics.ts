@@ -18,28 +18,19 @@ const FILTERS: Readonly<Record<string, (partition: PartitionInfo, minIsr: number
   'under-min-isr-partitions': ({ leader, isr }, minIsr) => leader === null || isr.length < minIsr,
   'at-min-isr-partitions': ({ isr }, minIsr) => isr.length === minIsr,
 }
+const DESCRIBE_FLAGS = ['if-exists', 'topics-with-overrides', ...Object.keys(FILTERS)]
 
 /** The actions of kafka-topics. `own` lists the options that are allowed only with that action. */
 const ACTIONS: Readonly<Record<string, { taskOf(args: ToolArguments): ToolTask; own: readonly string[] }>> = {
   list: { taskOf: list, own: [] },
-  describe: { taskOf: describe, own: ['if-exists', 'topics-with-overrides', ...Object.keys(FILTERS)] },
+  describe: { taskOf: describe, own: DESCRIBE_FLAGS },
   create: { taskOf: create, own: ['if-not-exists', 'partitions', 'replication-factor', 'config'] },
 }
 
 export const kafkaTopics: Tool = {
   options: {
-    list: 'flag',
-    describe: 'flag',
-    create: 'flag',
-    topic: 'value',
-    partitions: 'value',
-    'replication-factor': 'value',
-    config: 'value',
-    'if-exists': 'flag',
-    'if-not-exists': 'flag',
-    'exclude-internal': 'flag',
-    'topics-with-overrides': 'flag',
-    ...Object.fromEntries(Object.keys(FILTERS).map(name => [name, 'flag'])),
+    flags: [...Object.keys(ACTIONS), ...DESCRIBE_FLAGS, 'if-not-exists', 'exclude-internal'],
+    values: ['topic', 'partitions', 'replication-factor', 'config'],
   },
   supported: '--list, --describe and --create',
   instead: 'ottla topics',

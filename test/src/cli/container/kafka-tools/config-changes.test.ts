@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { changesOf, parseCredential } from '#src/cli/container/kafka-tools/config-changes.js'
 import { ToolArguments } from '#src/cli/container/kafka-tools/tool.js'
 
-const added = (text: string) => changesOf(new ToolArguments(['--add-config', text], { 'add-config': 'secret' }, {}))
+const added = (text: string) => changesOf(new ToolArguments(['--add-config', text], { secrets: ['add-config'] }, {}))
 
 test('a password keeps its commas, equals signs, quotes, spaces and brackets', () => {
   for (const password of ['a,b', 'YQ==', '"a"', 'a b', 'a[b]c', 'a]', 'pä$$']) {
