@@ -5,6 +5,7 @@ import { Client } from '../kafka-client/client.js'
 import { getTopics } from '../kafka-client/partitions.js'
 import { Producer } from '../kafka-client/producer.js'
 import { type CompiledScript, CompiledScripts } from './compiled-scripts.js'
+import { messageOf } from './output.js'
 
 // A step of the build: runs a broker from the bundled scripts until it is ready, and saves the bytecode that V8
 // compiled. The cache only shortens starts. If no broker can run, as in a sandbox without network, the build continues
@@ -119,8 +120,4 @@ function keep(scripts: readonly CompiledScript[]): void {
 function giveUp(reason: string): void {
   process.stderr.write(`Cannot create the code cache, so starts take longer: ${reason}\n`)
   process.exitCode = 0
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

@@ -24,6 +24,10 @@ export function isOutputFile(): boolean {
   }
 }
 
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
+}
+
 /** The exit status of all commands for an invalid command line. */
 export const USAGE_STATUS = 2
 

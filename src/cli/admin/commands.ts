@@ -109,7 +109,7 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
   const setAside = program
     .command('set-aside')
     .description('list, export and delete records that a broker removed from a log but kept on disk')
-  addSetAside(withOutputFlags(setAside, host), host)
+  addSetAside(withOutputFlags(setAside, host), runLocally)
   addCluster(syntax => withConnectionFlags(cluster.command(syntax), host), run, runLocally)
   cluster.hook('preSubcommand', refuseNodeOptions)
   addCheck(program)

@@ -8,16 +8,10 @@ const SHOWN_CHANGES_MAX = 20
 const LOG_INTERVAL_MS = 60_000
 
 /** Returns a function that shows progress. If the output is not a terminal, it prints a line once a minute. */
-export function showProgress(terminal: Terminal, now: () => number): (records: number, share?: number) => void {
-  let loggedAt = now()
-  return (records, share) => {
-    const text = `Compared ${counted(records, 'record')}${share === undefined ? '' : `, ${Math.floor(100 * share)} %`}`
-    if (terminal.stdio.stderr.isTTY) terminal.progress(text)
-    else if (now() - loggedAt >= LOG_INTERVAL_MS) {
-      loggedAt = now()
-      terminal.note(text)
-    }
-  }
+export function showProgress(terminal: Terminal): (records: number, share?: number) => void {
+  const show = terminal.loggedProgress(LOG_INTERVAL_MS)
+  return (records, share) =>
+    show(`Compared ${counted(records, 'record')}${share === undefined ? '' : `, ${Math.floor(100 * share)} %`}`)
 }
 
 /** Lists the findings, with the most important ones last. `changeLabel` marks the differences that are allowed. */

@@ -176,9 +176,6 @@ export async function remove(session: AdminSession, _options: unknown, names: re
   const rows = groups.map(({ group }) => ({ group }))
   const action = `delete ${counted(rows.length, 'group')} with all offsets`
   if (!(await session.confirm(action, rows, table(rows, { GROUP: 'group' })))) return
-  const deleteOne = async ({ group }: { readonly group: string }) => {
-    await deleteGroup(client, group)
-    return { group }
-  }
+  const deleteOne = (row: { readonly group: string }) => deleteGroup(client, row.group).then(() => row)
   await session.changeEach(rows, deleteOne, ({ group }) => `Deleted group ${group}.`)
 }

@@ -3,7 +3,7 @@ import { ErrorCode, errorName, isRetriable } from '#protocol/errors.js'
 import { HttpError } from '../../base/http.js'
 import type { Environment } from '../../config/sources.js'
 import { Client } from '../../kafka-client/client.js'
-import { Failure, Status } from '../../kafka-client/failure.js'
+import { Failure, Status, shellWord } from '../../kafka-client/failure.js'
 import { addressText } from '../../runtime/host-addresses.js'
 import type { RegistryAccess } from '../../serde/registry/registry-calls.js'
 import { remoteRegistry } from '../../serde/registry/remote-registry.js'
@@ -61,6 +61,11 @@ export class AdminSession {
       '--msk-iam': this.#options.mskIam,
     }
     return Object.entries(flags).flatMap(([flag, value]) => (value ? [flag, value] : []))
+  }
+
+  /** Formats a command for the same cluster, which the user can paste. */
+  formatCommand(...words: readonly string[]): string {
+    return ['ottla', ...words, ...this.connectionFlags].map(shellWord).join(' ')
   }
 
   close(): void {

@@ -3,6 +3,7 @@ import { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { type Readable, Writable } from 'node:stream'
 import { Failure, Status, usage } from '../../kafka-client/failure.js'
+import { now } from '../../runtime/node/real-time.js'
 import { printable } from '../../runtime/text.js'
 import { syncOpenFile, writeWhole } from '../durable-file.js'
 import { seemsClosed } from '../standard-files.js'
@@ -112,6 +113,17 @@ export class Terminal {
       this.#showsProgress = true
       stderr.write(ERASE_LINE + printable(this.#progressText).slice(0, (stderr.columns || 80) - 1))
     }, PROGRESS_INTERVAL_MS).unref()
+  }
+
+  /** Returns a function like `progress`. Without a terminal, it prints a line once per interval, for a script's log. */
+  loggedProgress(intervalMs: number): (text: string) => void {
+    let loggedAt = now()
+    return text => {
+      if (this.stdio.stderr.isTTY) return this.progress(text)
+      if (now() - loggedAt < intervalMs) return
+      loggedAt = now()
+      this.note(text)
+    }
   }
 
   endProgress(): void {

@@ -296,9 +296,6 @@ export async function remove(
   })
   const lines = table(rows, { TOPIC: 'topic', PARTITIONS: 'partitions', RECORDS: 'records' })
   if (!(await session.confirm(`delete ${counted(rows.length, 'topic')}`, rows, lines))) return
-  const deleteOne = async (row: (typeof rows)[number]) => {
-    await deleteTopic(client, row.topic, row.id)
-    return row
-  }
+  const deleteOne = (row: (typeof rows)[number]) => deleteTopic(client, row.topic, row.id).then(() => row)
   await session.changeEach(rows, deleteOne, ({ topic }) => `Deleted topic ${topic}.`)
 }

@@ -58,10 +58,7 @@ export async function remove(
   const lockout = options.force ? null : await findOwnLockout(session.client, rows, existing)
   if (lockout !== null) throw usage(`nothing was deleted: ${lockout}. Log in as another administrator, or add --force`)
   if (!(await session.confirm(`delete ${counted(rows.length, 'password')}`, rows, linesOf(rows)))) return
-  const deleteOne = async (row: Credential) => {
-    await deleteCredential(session.client, row, options.force)
-    return row
-  }
+  const deleteOne = (row: Credential) => deleteCredential(session.client, row, options.force).then(() => row)
   const sorted = await sortForChange(session.client, rows, options.force)
   await session.changeEach(sorted, deleteOne, ({ user, mechanism }) => `Deleted the ${mechanism} password of ${user}.`)
   for (const line of describeUnchanged(session.client, rows, existing)) session.terminal.note(line)

@@ -141,17 +141,12 @@ export function controllersOf({ replicas, controllers }: ClusterShape): number {
   return controllers ?? (replicas === VOTERS ? VOTERS : 1)
 }
 
-/** Returns the controller port of the first node. */
-function controllerPortOf({ port }: Pick<NodesLayout, 'port'>): number {
-  return port + BLOCK
-}
-
 /**
  * Returns the addresses of the initial voters by node id. On a single machine, they are on localhost. If the voters
  * change later, nodes use this list only to find the quorum.
  */
 function votersOf(shape: ClusterShape, port: number): Map<number, string> {
-  const first = controllerPortOf({ port })
+  const first = port + BLOCK
   if (shape.machine > 0) return new Map(shape.voterHosts.map((host, at) => [(at + 1) * BLOCK + 1, `${host}:${first}`]))
   return new Map(Array.from({ length: controllersOf(shape) }, (_, index) => [index + 1, `localhost:${first + index}`]))
 }

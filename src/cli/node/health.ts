@@ -74,11 +74,8 @@ export async function health(address: string | undefined, flags: HealthFlags): P
  */
 async function chooseTargets(address: string | undefined, flags: HealthFlags): Promise<readonly Target[]> {
   const { bootstrapServer, profile, mskIam } = flags
-  if ((address ?? bootstrapServer ?? profile ?? flags.commandConfig ?? mskIam) === undefined) {
-    const own = await targetOfImage()
-    if (typeof own === 'string') throw new Error(own)
-    return [own]
-  }
+  if ((address ?? bootstrapServer ?? profile ?? flags.commandConfig ?? mskIam) === undefined)
+    return [await targetOfImage()]
   const { resolveServers } = await import('../connection/target.js')
   const { servers, commandConfig } = await resolveServers(address, flags, process.env)
   const targets = servers.split(',').map(parseTarget)
@@ -95,40 +92,32 @@ function parseTarget(address: string): Target {
   return { host: match[1]!, port, brokerId: null }
 }
 
-async function targetOfImage(): Promise<Target | string> {
+/** Returns the address at which this container's node is checked. Rejects if the node has none, or is not ready. */
+async function targetOfImage(): Promise<Target> {
   const read = loadRunningConfig(process.env)
-  if (!read.ok) return read.lines.join('; ')
+  if (!read.ok) throw new Error(read.lines.join('; '))
   const { config } = read.config.loaded
   const { readinessProblems } = await import('./health-readiness.js')
   const problems = await readinessProblems(config)
-  if (problems.length > 0) return problems.join('; ')
-  const target = targetOfNode(config.node)
-  if (typeof target === 'string') return target
-  const endpoint = endpointOf(config.node)!
+  if (problems.length > 0) throw new Error(problems.join('; '))
+
+  const { node } = config
+  const endpoint = endpointOf(node)
+  if (endpoint === undefined || endpoint.port === 0) throw new Error('no listener has a fixed port')
+  const host = endpoint.host === null ? '127.0.0.1' : (LOOPBACK[endpoint.host] ?? endpoint.host)
   const security = await accessOfNode(config, endpoint)
-  return { ...target, security, lacksLogin: usesSasl(endpoint.securityProtocol) && security.mechanism === null }
+  const lacksLogin = usesSasl(endpoint.securityProtocol) && security.mechanism === null
+  return { host, port: endpoint.port, brokerId: node.roles.broker ? node.nodeId : null, security, lacksLogin }
 }
 
 /** Chooses the listener to probe: a plaintext one if possible, else one for which the node has its own login. */
-function endpointOf({
-  brokerListeners,
-  controllerListeners,
-  interBrokerListenerName,
-}: NodeConfig): Endpoint | undefined {
+function endpointOf(node: NodeConfig): Endpoint | undefined {
+  const { brokerListeners, controllerListeners, interBrokerListenerName } = node
   return (
     brokerListeners.find(({ securityProtocol }) => securityProtocol === 'PLAINTEXT') ??
     brokerListeners.find(({ name }) => name === interBrokerListenerName) ??
     controllerListeners[0]
   )
-}
-
-/** The address at which a node is checked from its own machine. */
-function targetOfNode(node: NodeConfig): Target | string {
-  const endpoint = endpointOf(node)
-  if (endpoint === undefined || endpoint.port === 0) return 'no listener has a fixed port'
-  const { host, port } = endpoint
-  const reachable = host === null ? '127.0.0.1' : (LOOPBACK[host] ?? host)
-  return { host: reachable, port, brokerId: node.roles.broker ? node.nodeId : null }
 }
 
 /** Probes the node, and returns its problem or null if it is healthy. Rejects with PeerError if it does not respond. */

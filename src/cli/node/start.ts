@@ -25,7 +25,7 @@ import { NodeValidationPool } from '../../runtime/node/validation-pool.js'
 import { createNodeWeb } from '../../runtime/node/web.js'
 import { printable } from '../../runtime/text.js'
 import { portsForData } from '../../testing/controls/lifecycle/unsynced-disk.js'
-import { complain } from '../output.js'
+import { complain, messageOf } from '../output.js'
 import { connectAdvice } from '../own-command.js'
 import { onSignals } from '../signals.js'
 import { type Access, accessOf, bypassWarnings, describeAccess, exposureWarnings } from './exposure.js'
@@ -344,8 +344,4 @@ function connectNotes({ address, isSecured }: ReadyMessage): string[] {
 function tellParent(message: ReadyMessage): void {
   // Ignore send errors. They mean that the parent has exited, which stops this process anyway.
   if (process.connected) process.send?.(message, undefined, {}, () => {})
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

@@ -19,7 +19,7 @@ import type { Stdio } from '../admin/terminal.js'
 import { listed, oneOf, timeout } from '../flag-values.js'
 import { describeLacks, findLacks, INCOMPLETE_STATUS } from './incomplete.js'
 import { parseChoices, parseFlag, type RestoreFlags } from './restore-flags.js'
-import { formatCommand, RestoreReport } from './restore-report.js'
+import { RestoreReport } from './restore-report.js'
 
 const PARTS = ['groups', 'schemas']
 const DAMAGE_REMEDY =
@@ -117,9 +117,7 @@ async function withJob<T>(
   const { client, terminal } = session
   const onProgress = (progress: RestoreProgress) => terminal.progress(describeProgress(progress))
   const onObstacle = (topic: string) =>
-    terminal.note(
-      `Waiting for the name. In another terminal, run: ${formatCommand(session, ['topics', 'delete', topic])}`,
-    )
+    terminal.note(`Waiting for the name. In another terminal, run: ${session.formatCommand('topics', 'delete', topic)}`)
   let result: T | undefined
   await withDestination(source, async (store, signal) => {
     // Closing the client ends the requests in progress.

@@ -1,6 +1,5 @@
 /** Words the plan and the result of a restore into a running cluster. */
 import { groupBy, sum } from '../../base/lists.js'
-import { shellWord } from '../../kafka-client/failure.js'
 import { abridged } from '../../runtime/text.js'
 import { findExpiringTopics } from '../../tools/backup/restore/expiry.js'
 import { textOfTime } from '../../tools/backup/restore/source.js'
@@ -84,7 +83,7 @@ export class RestoreReport {
         ...[...groupBy(offsets, ({ topic, offset }) => `${topic} ${offset}`).values()].map(alike => {
           const { topic, offset } = alike[0]!
           const place = ['--topic', topic, '--partition', alike.map(({ partition }) => partition).join()]
-          return `  ${formatCommand(this.#session, ['groups', 'reset-offsets', id, ...place, '--to', String(offset), '--yes'])}`
+          return `  ${this.#session.formatCommand('groups', 'reset-offsets', id, ...place, '--to', String(offset), '--yes')}`
         }),
       ]),
     ]
@@ -114,11 +113,6 @@ export class RestoreReport {
       warnings: [...this.#warned],
     }
   }
-}
-
-/** Formats a command for the same cluster, which the user can paste. */
-export function formatCommand({ connectionFlags }: AdminSession, words: readonly string[]): string {
-  return ['ottla', ...words, ...connectionFlags].map(shellWord).join(' ')
 }
 
 function describeTopic({ name, saved, replicationFactor, bytes }: PlannedTopic): string {

@@ -2,7 +2,6 @@
 
 import { Failure } from '../../../kafka-client/failure.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
-import { now } from '../../../runtime/node/real-time.js'
 import { compareBackup } from '../../../tools/backup/compare/compare.js'
 import type { BackupManifest } from '../../../tools/backup/format/manifest.js'
 import { DIFFERENT_STATUS, describeComparison, showProgress } from '../comparison.js'
@@ -31,12 +30,8 @@ export async function verifyAgainst(
   const { client, terminal } = session
   // Closing the client ends the requests in progress.
   signal.addEventListener('abort', () => client.close())
-  const onProgress = showProgress(terminal, now)
-  const { lacksOnlySchemas, ...comparison } = await compareBackup(client, store, manifest, {
-    signal,
-    onProgress,
-    allowGaps,
-  }).catch(error => {
+  const options = { signal, onProgress: showProgress(terminal), allowGaps }
+  const { lacksOnlySchemas, ...comparison } = await compareBackup(client, store, manifest, options).catch(error => {
     throw signal.aborted ? signal.reason : error
   })
   const { wrong, changed, isComplete, records, clusterId, isSource } = comparison

@@ -2,7 +2,7 @@
 
 import type { ScrubRequest } from '#protocol/ottla/scrub-tag.js'
 import { ascending, unique } from '../../../base/lists.js'
-import { Failure, shellWord } from '../../../kafka-client/failure.js'
+import { Failure } from '../../../kafka-client/failure.js'
 import { getPartitions, nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { covers } from '../../../repair/offset-ranges.js'
 import { nodesText, sentence } from '../../../runtime/text.js'
@@ -86,11 +86,11 @@ function hasEnded({ failure, damaged: [damage] }: BrokerWatch, givenUp: Pick<Scr
   return isOtherSilent || !damage.missing.every(range => covers(givenUp.ranges, range))
 }
 
-function adviceLines({ connectionFlags }: AdminSession, topic: string): string[] {
+function adviceLines(session: AdminSession, topic: string): string[] {
   return [
     'The damaged files are set aside on these nodes: see `ottla set-aside list`.',
     'Consume, backup and mirror report these offsets as a gap, unless you add --allow-gaps to those commands.',
     'A transaction that was open there is aborted if its outcome is unknown. To check that none hangs, run:',
-    `  ottla transactions hanging ${[topic, ...connectionFlags].map(shellWord).join(' ')}`,
+    `  ${session.formatCommand('transactions', 'hanging', topic)}`,
   ]
 }

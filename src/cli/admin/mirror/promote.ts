@@ -1,6 +1,7 @@
 /** `ottla mirror promote`: ends a mirror, and makes its topics writable. */
 import { once } from 'node:events'
 import { Failure, Status, usage } from '../../../kafka-client/failure.js'
+import { abridged } from '../../../runtime/text.js'
 import { INCOMPLETE_STATUS, promoteMirror } from '../../../tools/mirror/promote.js'
 import { listMirrors } from '../../../tools/mirror/status.js'
 import type { Promotion, PromotionPlan } from '../../../tools/mirror/types.js'
@@ -72,7 +73,8 @@ export async function promote(session: AdminSession, options: Options): Promise<
 export async function findOnlyMirror(session: AdminSession): Promise<string> {
   const names = await listMirrors(session.client)
   if (names.length === 0) throw noMirror(session)
-  if (names.length > 1) throw usage(`the cluster has several mirrors; choose one with --name: ${listSome(names)}`)
+  if (names.length > 1)
+    throw usage(`the cluster has several mirrors; choose one with --name: ${abridged(names, LISTED_MAX)}`)
   return names[0]!
 }
 
@@ -89,14 +91,14 @@ function describePlan(plan: PromotionPlan): string[] {
   const warnings = plan.missing.map(textOf)
   if (unprovenProducers.length > 0) {
     warnings.push(
-      `The last transaction of these producer ids is not proven to be whole: ${listSome(unprovenProducers)}.`,
+      `The last transaction of these producer ids is not proven to be whole: ${abridged(unprovenProducers, LISTED_MAX)}.`,
     )
   }
   if (!hasExactOffsets && checkpointMs !== null) {
     warnings.push('The consumer group offsets may not match the records exactly, so a pipeline may repeat some input.')
   }
   return [
-    `Topics: ${listSome(topics) || 'none'}`,
+    `Topics: ${abridged(topics, LISTED_MAX) || 'none'}`,
     ...(isCaughtUp && plan.missing.length === 0 ? ['The source has answered, and the lag was 0.'] : []),
     ...warnings.map(warning => `Warning: ${warning}`),
   ]
@@ -110,9 +112,4 @@ function describeResult(result: Promotion): string[] {
     ...(aborted > 0 ? [`Aborted transactions, counted once for each of their partitions: ${aborted}`] : []),
     `Mirror '${name}' ${verb}. Producers can write to its ${counted(topics.length, 'topic')}.`,
   ]
-}
-
-function listSome(items: readonly (string | number)[]): string {
-  const more = items.length > LISTED_MAX ? ` and ${items.length - LISTED_MAX} more` : ''
-  return items.slice(0, LISTED_MAX).join(', ') + more
 }

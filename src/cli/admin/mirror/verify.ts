@@ -1,7 +1,7 @@
 /** `ottla mirror verify`: compares the target of a mirror with its source. */
 import { Failure } from '../../../kafka-client/failure.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
-import { now, REAL_TIME, wallTime } from '../../../runtime/node/real-time.js'
+import { REAL_TIME, wallTime } from '../../../runtime/node/real-time.js'
 import { expectTwoClusters } from '../../../tools/mirror/source-identity.js'
 import { describeStatus, getWriter } from '../../../tools/mirror/status.js'
 import { StateReader } from '../../../tools/mirror/target/state-log.js'
@@ -71,7 +71,7 @@ export async function verify(session: AdminSession, options: Options, addresses:
     terminal.progress('Waiting until the target has what the source has now')
     const comparison = await verifyMirror({
       ...scope,
-      ...{ source, target, signal, keysMax, clock: REAL_TIME, onProgress: showProgress(terminal, now) },
+      ...{ source, target, signal, keysMax, clock: REAL_TIME, onProgress: showProgress(terminal) },
       mirroredTopics: [...state.topics.keys()],
       promotedEnds: promotion ? new Map(promotion.result.ends.map(one => [nameOf(one), one.endOffset])) : null,
       waitMs: promotion || status.state === 'not running' ? 0 : wait,

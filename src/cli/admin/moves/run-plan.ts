@@ -2,7 +2,6 @@
 
 import { Failure } from '../../../kafka-client/failure.js'
 import type { Plan } from '../../../planner/goal.js'
-import { now } from '../../../runtime/node/real-time.js'
 import { assignmentText } from '../../../tools/balance/assignment-file.js'
 import {
   type CarryOptions,
@@ -19,7 +18,6 @@ import { summarizePlan } from '../../../tools/balance/summary.js'
 import { writeDurableFile } from '../../durable-file.js'
 import { type AdminSession, interruptible } from '../session.js'
 import { counted, sizeText } from '../table.js'
-import type { Terminal } from '../terminal.js'
 import type { MoveFlags } from './flags.js'
 import { planLines, progressText } from './plan-text.js'
 
@@ -72,8 +70,10 @@ export async function runPlan(session: AdminSession, flags: MoveFlags, job: Job)
   let result: MoveTotals = { moves: 0, copiedBytes: 0, elections: 0, leftMoves: 0 }
   await interruptible(async signal => {
     if (!hasWork && !isTaken) return void (await removeRates(client).catch(unlessDenied))
-    const reports = { onProgress: progressReporter(terminal), onNote: (sentence: string) => terminal.note(sentence) }
-    result = await carry({ throttle, parallel: flags.parallel, signal, agreed, ...reports })
+    const show = terminal.loggedProgress(LINE_INTERVAL_MS)
+    const onProgress = (progress: MoveProgress) => show(progressText(progress))
+    const onNote = (sentence: string) => terminal.note(sentence)
+    result = await carry({ throttle, parallel: flags.parallel, signal, agreed, onProgress, onNote })
   })
   const cleaned = isTaken ? 'Removed the throttles of an earlier command.' : idle
   const lines = hasWork ? [resultText(result, done)] : [...warnings, `${done} ${cleaned}`]
@@ -95,14 +95,4 @@ function resultText({ moves, copiedBytes, elections, leftMoves }: MoveTotals, do
     leftMoves > 0 ? `The cluster has changed meanwhile; another run would make ${counted(leftMoves, 'move')}.` : done,
   ]
   return parts.filter(Boolean).join(' ')
-}
-
-function progressReporter(terminal: Terminal): (progress: MoveProgress) => void {
-  if (terminal.stdio.stderr.isTTY) return progress => terminal.progress(progressText(progress))
-  let writtenAt = now()
-  return progress => {
-    if (now() - writtenAt < LINE_INTERVAL_MS) return
-    writtenAt = now()
-    terminal.note(progressText(progress))
-  }
 }

@@ -5,7 +5,7 @@ import { expectNoMembers, findGroup } from '../../../kafka-client/admin/groups.j
 import type { Client } from '../../../kafka-client/client.js'
 import { readClusterName } from '../../../kafka-client/cluster-identity.js'
 import { Consumer, type PartitionCursor } from '../../../kafka-client/consumer.js'
-import { Failure, shellWord, usage } from '../../../kafka-client/failure.js'
+import { Failure, usage } from '../../../kafka-client/failure.js'
 import { type LogPosition, listRanges, offsetsAt } from '../../../kafka-client/offsets.js'
 import { getPartitions, nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { type AdminSession, interruptible } from '../session.js'
@@ -192,7 +192,7 @@ function findAdded<T extends TopicPartition>(partitions: readonly T[], committed
 /** Returns the command line that moves a group's offset in one partition. */
 export function resetCommand(session: AdminSession, group: string, id: TopicPartition, to: string): string {
   const place = ['--topic', id.topic, '--partition', `${id.partition}`, '--to', to]
-  return ['ottla', 'groups', 'reset-offsets', group, ...place, ...session.connectionFlags].map(shellWord).join(' ')
+  return session.formatCommand('groups', 'reset-offsets', group, ...place)
 }
 
 /** Returns a function that commits the cursors that have moved since its last call, as far as the output confirms. */

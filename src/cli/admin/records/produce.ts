@@ -2,7 +2,7 @@ import { createReadStream, statSync } from 'node:fs'
 import type { Readable } from 'node:stream'
 import type { CompressionType } from '#protocol/records/compression/compression.js'
 import { readClusterName } from '../../../kafka-client/cluster-identity.js'
-import { Failure, missing, shellWord, usage } from '../../../kafka-client/failure.js'
+import { Failure, missing, usage } from '../../../kafka-client/failure.js'
 import { ImportCheck } from '../../../kafka-client/imports/import-check.js'
 import { readTopicRules } from '../../../kafka-client/imports/read-rules.js'
 import { findExcess, type TopicRules } from '../../../kafka-client/imports/topic-rules.js'
@@ -154,8 +154,7 @@ export async function findTarget(session: AdminSession, name: string): Promise<T
   const [topic] = await findTopics(session.client, [name])
   if (topic !== undefined) return topic
   const problem = missing('topic', name, await topicNames(session.client)).message.replace(/[^?]$/, '$&.')
-  const command = ['ottla', 'topics', 'create', name, ...session.connectionFlags].map(shellWord).join(' ')
-  throw new Failure(`${problem} To create it, run: ${command}`)
+  throw new Failure(`${problem} To create it, run: ${session.formatCommand('topics', 'create', name)}`)
 }
 
 /** Reads a file once without writing, so that it is refused as a whole. A stream can only stop at such a record. */

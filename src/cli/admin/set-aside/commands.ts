@@ -1,15 +1,10 @@
 import { type Command, Option } from 'commander'
 import { setAsideKinds } from '#storage/set-aside/entry.js'
-import { Status } from '../../../kafka-client/failure.js'
 import { nonEmpty, once, repeated } from '../../flag-values.js'
-import { wantsJsonError } from '../../json-errors.js'
-import type { Host } from '../commands.js'
-import { numbers, withConfirmationFlags } from '../definition.js'
-import { reportFailure } from '../session.js'
-import { Terminal } from '../terminal.js'
+import { lazy, numbers, type RunTask, withConfirmationFlags } from '../definition.js'
 
 /** The subcommands of `ottla set-aside`. They read the disks of this machine, and connect to no cluster. */
-export function addSetAside(parent: Command, host: Host): void {
+export function addSetAside(parent: Command, runLocally: RunTask): void {
   const add = (name: string, task: 'list' | 'exportRecords' | 'remove', about: string) =>
     parent
       .command(name)
@@ -19,16 +14,7 @@ export function addSetAside(parent: Command, host: Host): void {
       .option('-p, --partition <numbers>', 'only these partitions', numbers)
       .option('--id <id>', 'only this entry of `set-aside list` (repeatable)', repeated(nonEmpty))
       .addOption(new Option('--kind <kind>', 'only entries of this kind').choices(setAsideKinds))
-      .action(async function (this: Command, paths: string[]) {
-        const terminal = new Terminal(host)
-        try {
-          const { tasks } = await import('./tasks.js')
-          await tasks[task](terminal, this.optsWithGlobals(), paths)
-          host.exitCode = Status.OK
-        } catch (error) {
-          host.exitCode = reportFailure(terminal, error, wantsJsonError(this))
-        }
-      })
+      .action(runLocally(lazy(async () => (await import('./tasks.js'))[task])))
   parent.configureHelp({ showGlobalOptions: true })
   add('list', 'list', 'list the records that were set aside, and stray logs')
   add('export', 'exportRecords', 'print the records of one topic as `ottla consume --json` does')

@@ -15,8 +15,8 @@ import { sum, unique } from '../../../base/lists.js'
 import { Failure, usage } from '../../../kafka-client/failure.js'
 import { loadConfig } from '../../node/load-config.js'
 import { RecordPrinter } from '../records/printer.js'
+import type { AdminSession } from '../session.js'
 import { counted, instantText, sizeText, table } from '../table.js'
-import type { Terminal } from '../terminal.js'
 import { EntryReader, type Isolation } from './entry-reader.js'
 
 interface Options extends Isolation {
@@ -24,19 +24,16 @@ interface Options extends Isolation {
   readonly partition?: readonly number[]
   readonly id?: readonly string[]
   readonly kind?: SetAsideKind
-  readonly json?: boolean
   readonly dryRun?: boolean
   readonly yes?: boolean
 }
 
-export const tasks = { list, exportRecords, remove }
-
-function list(terminal: Terminal, options: Options, paths: readonly string[]): Promise<void> {
+export function list(session: AdminSession, options: Options, paths: readonly string[]): Promise<void> {
   const entries = selectEntries(nodeDisk(), options, paths)
-  return terminal.print(options.json ? [JSON.stringify(entries)] : entryLines(entries))
+  return session.show(entries, entryLines(entries))
 }
 
-async function exportRecords(terminal: Terminal, options: Options, paths: readonly string[]): Promise<void> {
+export async function exportRecords({ terminal }: AdminSession, options: Options, paths: readonly string[]) {
   const disk = nodeDisk()
   const entries = selectEntries(disk, options, paths)
   if (entries.length === 0) throw new Failure('no records are set aside there that match. See `ottla set-aside list`')
@@ -81,20 +78,19 @@ function* exportNotes(entries: readonly SetAsideEntry[], { leftOut }: EntryReade
   if (entries[0]!.topic === metadataTopic) yield 'The snapshots of the metadata log are not exported.'
 }
 
-async function remove(terminal: Terminal, options: Options, paths: readonly string[]): Promise<void> {
+export async function remove(session: AdminSession, options: Options, paths: readonly string[]): Promise<void> {
   const disk = nodeDisk()
   const entries = selectEntries(disk, options, paths)
-  const show = (lines: readonly string[]) => terminal.print(options.json ? [JSON.stringify(entries)] : lines)
   const lines = entryLines(entries)
-  if (entries.length === 0) return show(lines)
+  if (entries.length === 0) return session.show(entries, lines)
   const what = `${counted(entries.length, 'folder')} with ${sizeText(sum(entries.map(({ bytes }) => bytes)))}`
-  if (options.dryRun) return show([...lines, `Dry run: would delete ${what}.`])
+  if (options.dryRun) return session.show(entries, [...lines, `Dry run: would delete ${what}.`])
   if (!options.yes) {
-    for (const line of [...lines, 'This may be the last copy of these records.']) terminal.note(line)
-    await terminal.expectConsent(`delete ${what}`)
+    for (const line of [...lines, 'This may be the last copy of these records.']) session.terminal.note(line)
+    await session.terminal.expectConsent(`delete ${what}`)
   }
   for (const entry of entries) runJobNow(disk, calls => removeEntry(calls, entry))
-  await show([`Deleted ${what}.`])
+  await session.show(entries, [`Deleted ${what}.`])
 }
 
 function entryLines(entries: readonly SetAsideEntry[]): string[] {
