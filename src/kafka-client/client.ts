@@ -14,8 +14,10 @@ import { brokerTimeoutOf, type PartitionWithLeader, REQUEST_RETRIES, type Transp
 
 export type ClusterMetadata = ResponseOutputOf<typeof Metadata>
 
-/** The value of `endpointType` with which DescribeCluster lists the controllers. */
-const CONTROLLER_ENDPOINTS = 2
+/** The DescribeCluster request that lists the controllers. */
+export const CONTROLLERS_REQUEST = { includeClusterAuthorizedOperations: false, endpointType: 2 }
+/** The ApiVersions request, whose response also has the feature levels. */
+export const VERSIONS_REQUEST = { clientSoftwareName: 'ottla', clientSoftwareVersion: '1' }
 
 interface Derived {
   readonly from: Client
@@ -208,8 +210,7 @@ export class Client implements Transport {
       const { controllerId } = await this.metadata([])
       return this.#routes.brokers.get(controllerId)
     }
-    const request = { includeClusterAuthorizedOperations: false, endpointType: CONTROLLER_ENDPOINTS }
-    const { controllerId, brokers } = checked(await this.toAny(DescribeCluster, request), 'the controllers')
+    const { controllerId, brokers } = checked(await this.toAny(DescribeCluster, CONTROLLERS_REQUEST), 'the controllers')
     return brokers.find(({ brokerId }) => brokerId === controllerId)
   }
 

@@ -5,6 +5,7 @@ import { UpdateFeatures } from '#protocol/messages/update-features.js'
 import { sortedBy } from '../../base/lists.js'
 import { withDirectoryIds } from '../../kafka-client/admin/voters.js'
 import type { Client } from '../../kafka-client/client.js'
+import { VERSIONS_REQUEST } from '../../kafka-client/client.js'
 import { checked, Failure, hasCode, missing, usage } from '../../kafka-client/failure.js'
 import { KRAFT_VERSION } from '../../metadata/supported-features.js'
 import type { AdminSession } from './session.js'
@@ -49,8 +50,8 @@ export async function downgrade(session: AdminSession, _options: unknown, levels
 }
 
 async function readFeatures(client: Client): Promise<Feature[]> {
-  const request = { clientSoftwareName: 'ottla', clientSoftwareVersion: '1' }
-  const response = await client.retrying(async () => checked(await client.toAny(ApiVersions, request), 'features'))
+  const read = async () => checked(await client.toAny(ApiVersions, VERSIONS_REQUEST), 'features')
+  const response = await client.retrying(read)
   const levels = new Map(response.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]))
   return sortedBy(response.supportedFeatures, ({ name }) => name).map(({ name, minVersion, maxVersion }) => ({
     feature: name,
@@ -61,18 +62,14 @@ async function readFeatures(client: Client): Promise<Feature[]> {
 }
 
 function parseChanges(levels: readonly string[], features: readonly Feature[]): Change[] {
+  const byName = new Map(features.map(one => [one.feature, one]))
   const changes = new Map<string, Change>()
   for (const text of levels) {
     const [, feature, digits] = /^([^=]+)=(\d+)$/.exec(text) ?? []
     if (feature === undefined) throw usage(`expected NAME=LEVEL, such as share.version=1, not '${text}'`)
     if (changes.has(feature)) throw usage(`${feature} is given twice`)
-    const found = features.find(one => one.feature === feature)
-    if (found === undefined)
-      throw missing(
-        'feature',
-        feature,
-        features.map(one => one.feature),
-      )
+    const found = byName.get(feature)
+    if (found === undefined) throw missing('feature', feature, byName.keys())
     const level = Number(digits)
     if (level < found.min || level > found.max)
       throw new Failure(`${feature} has the levels ${found.min} to ${found.max}`)

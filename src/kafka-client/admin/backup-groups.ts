@@ -3,6 +3,8 @@
  * The group's lag therefore shows how many records are not backed up. Each offset's metadata holds a "mark" with the
  * backup's time. Topics that are no longer saved keep an old mark, so readers use the newest mark.
  */
+
+import { sortedBy } from '../../base/lists.js'
 import { BACKUP_GROUP_PREFIX } from '../../config/copy-writer.js'
 
 /** The longest destination URL in a mark. The mark must fit into the 4096 bytes of offset metadata. */
@@ -57,9 +59,7 @@ export function isCount(value: unknown): value is number {
 /** The newest mark in the metadata of a group's offsets. */
 export function latestBackupMark(metadata: Iterable<string | null>): BackupMark | null {
   const marks = [...new Set(metadata)].flatMap(text => decodeBackupMark(text) ?? [])
-  return marks.length === 0
-    ? null
-    : marks.reduce((newest, one) => (one.completedMs > newest.completedMs ? one : newest))
+  return sortedBy(marks, ({ completedMs }) => -completedMs)[0] ?? null
 }
 
 /** The time at which the next backup is overdue. A backup without `--follow` is assumed to run daily. */

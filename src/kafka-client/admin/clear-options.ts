@@ -4,14 +4,13 @@ import { AlterConfigs } from '#protocol/messages/alter-configs.js'
 import type { Address } from '../../runtime/host-addresses.js'
 import type { Client } from '../client.js'
 import { checked, hasCode } from '../failure.js'
+import { RESOURCE_TYPES } from './configs.js'
 import { toActiveController } from './controllers.js'
 import { currentQuorum } from './quorum.js'
 
-const BROKER = 4
-
 /** Builds a request that deletes all options of a node: AlterConfigs deletes every option that it omits. */
 function clearing(node: number, validateOnly: boolean) {
-  return { resources: [{ resourceType: BROKER, resourceName: String(node), configs: [] }], validateOnly }
+  return { resources: [{ resourceType: RESOURCE_TYPES.broker, resourceName: String(node), configs: [] }], validateOnly }
 }
 
 /**

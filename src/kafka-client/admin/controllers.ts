@@ -10,11 +10,11 @@ import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import type { RaftEndpoint } from '../../metadata/voters.js'
 import { addressText } from '../../runtime/host-addresses.js'
 import type { Client } from '../client.js'
+import { CONTROLLERS_REQUEST } from '../client.js'
 import { nullIfFailure } from '../failure.js'
+import { RESOURCE_TYPES } from './configs.js'
 import { votersOf, type WatchedQuorum } from './quorum.js'
 
-const BROKER = 4
-const CONTROLLER_ENDPOINTS = 2
 const ALL_INTERFACES = ['', '0.0.0.0', '::']
 
 export interface VoterOptions {
@@ -33,7 +33,7 @@ export async function readVoterOptions(
 ): Promise<VoterOptions | null> {
   const broker = (await client.metadata([])).brokers.find(({ nodeId }) => nodeId === node)
   const address = broker ?? votersOf(quorum).find(one => one.node === node && one.isRunning)?.endpoints[0]
-  const resources = [{ resourceType: BROKER, resourceName: String(node), configurationKeys: null }]
+  const resources = [{ resourceType: RESOURCE_TYPES.broker, resourceName: String(node), configurationKeys: null }]
   const response = address && (await client.toAddress(address, DescribeConfigs, { resources }).catch(nullIfFailure))
   if (response?.results[0]?.errorCode !== ErrorCode.NONE) return null
   const entries = response.results[0].configs
@@ -63,11 +63,7 @@ export async function toActiveController<Q extends Fields, R extends Fields>(
 
 /** Reads the endpoints of all registered controllers, by node id. Returns null if the request fails. */
 export async function registeredControllers(client: Client, quorum: WatchedQuorum) {
-  const request = { includeClusterAuthorizedOperations: false, endpointType: CONTROLLER_ENDPOINTS }
-  const response = await toActiveController(client, quorum, DescribeCluster, {
-    ...request,
-    includeFencedBrokers: false,
-  })
+  const response = await toActiveController(client, quorum, DescribeCluster, CONTROLLERS_REQUEST)
   if (response === null || response.errorCode !== ErrorCode.NONE) return null
   const { name } = leaderEndpointOf(quorum)!
   return new Map(response.brokers.map(({ brokerId, host, port }) => [brokerId, { name, host, port }]))

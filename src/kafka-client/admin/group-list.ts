@@ -72,10 +72,18 @@ export async function groupLags(survey: Survey, knownEnds?: Offsets): Promise<Gr
 }
 
 /** Reads the committed offsets of each group. Groups whose coordinator fails to answer are left out. */
-export function offsetsOfGroups(survey: Survey, groups: readonly ListedGroup[]): Promise<Map<string, Committed[]>> {
-  return inBatches(groups, ({ type, coordinator }, names) =>
-    (type === 'share' ? startOffsets : committedOffsets)(survey, coordinator, names),
-  )
+export async function offsetsOfGroups(survey: Survey, groups: readonly ListedGroup[]) {
+  const offsets = new Map<string, Committed[]>()
+  const readAlike = async (alike: readonly ListedGroup[]) => {
+    const { type, coordinator } = alike[0]!
+    const read = type === 'share' ? startOffsets : committedOffsets
+    const names = alike.map(({ group }) => group)
+    for (const batch of batches(names, GROUPS_PER_REQUEST)) {
+      for (const [group, committed] of await read(survey, coordinator, batch)) offsets.set(group, committed)
+    }
+  }
+  await allFinished([...groupBy(groups, ({ coordinator, type }) => `${coordinator} ${type}`).values()].map(readAlike))
+  return offsets
 }
 
 /** Reads the metadata of a group's committed offsets, in which backups and mirrors store their marks. */
@@ -84,23 +92,6 @@ export async function readOffsetMetadata(survey: Survey, { group, coordinator }:
   const found = response?.groups[0] ?? response
   if (found === null || !isComplete(survey, [found])) return []
   return found.topics.flatMap(({ partitions }) => partitions.map(({ metadata }) => metadata))
-}
-
-/** Calls `read` for batches of groups that have the same type and coordinator, and merges the results. */
-async function inBatches<T>(
-  groups: readonly ListedGroup[],
-  read: (first: ListedGroup, names: readonly string[]) => Promise<readonly (readonly [string, T])[]>,
-): Promise<Map<string, T>> {
-  const results = new Map<string, T>()
-  await allFinished(
-    [...groupBy(groups, ({ coordinator, type }) => `${coordinator} ${type}`).values()].map(async alike => {
-      const names = alike.map(({ group }) => group)
-      for (const batch of batches(names, GROUPS_PER_REQUEST)) {
-        for (const [group, result] of await read(alike[0]!, batch)) results.set(group, result)
-      }
-    }),
-  )
-  return results
 }
 
 type OffsetsByGroup = (readonly [string, Committed[]])[]

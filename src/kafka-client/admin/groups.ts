@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { DeleteGroups } from '#protocol/messages/delete-groups.js'
 import { ListGroups } from '#protocol/messages/list-groups.js'
 import { allFinished } from '../../base/concurrency.js'
-import { unique } from '../../base/lists.js'
+import { sortedBy } from '../../base/lists.js'
 import { counted } from '../../runtime/text.js'
 import type { Client } from '../client.js'
 import { checked, Failure, fallback } from '../failure.js'
@@ -23,12 +23,19 @@ export interface FoundGroup {
   readonly members: readonly AssignedMember[]
 }
 
-export function groupNames(client: Client): Promise<string[]> {
-  return client.retrying(async () => {
+/** Lists the groups of all brokers, sorted by name. Unlike `listGroups`, it rejects if a broker does not respond. */
+export async function listAllGroups(client: Client) {
+  const listed = await client.retrying(async () => {
     const { brokers } = await client.metadata([])
     const responses = await allFinished(brokers.map(({ nodeId }) => client.toBroker(nodeId, ListGroups, {})))
-    return unique(responses.flatMap(response => checked(response, 'groups').groups.map(one => one.groupId))).sort()
+    return responses.flatMap(response => checked(response, 'groups').groups)
   })
+  // While a coordinator moves, two brokers may list the same group.
+  return sortedBy(new Map(listed.map(group => [group.groupId, group])).values(), ({ groupId }) => groupId)
+}
+
+export async function groupNames(client: Client): Promise<string[]> {
+  return (await listAllGroups(client)).map(({ groupId }) => groupId)
 }
 
 /** Describes a group with its members. Returns null if it does not exist. */

@@ -6,7 +6,7 @@ import { UnregisterBroker } from '#protocol/messages/unregister-broker.js'
 import { UnregisterController } from '#protocol/messages/unregister-controller.js'
 import { NODE_LOGINS_TAG } from '#protocol/ottla/node-logins-tag.js'
 import type { Client } from '../client.js'
-import { checked, fallback, hasCode } from '../failure.js'
+import { checked, fallback } from '../failure.js'
 import { QUORUM_REQUEST } from './quorum.js'
 
 /** A DescribeCluster request for a broker's report on the logins between nodes. Kafka answers without a report. */
@@ -29,14 +29,9 @@ export async function unregisterBroker(client: Client, brokerId: number): Promis
 
 /** Unregisters a controller. The result is 'unsupported' if the cluster or its metadata.version predates 4.4. */
 export async function unregisterController(client: Client, controllerId: number) {
-  try {
-    await client.retrying(async () =>
-      checked(await client.toAny(UnregisterController, { controllerId }), `node ${controllerId}`),
-    )
-    return 'done'
-  } catch (error) {
-    if (hasCode(error, ErrorCode.CONTROLLER_ID_NOT_REGISTERED)) return 'absent'
-    if (hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) return 'unsupported'
-    throw error
-  }
+  const send = async () => checked(await client.toAny(UnregisterController, { controllerId }), `node ${controllerId}`)
+  return client
+    .retrying(send)
+    .then(() => 'done' as const, fallback('absent', ErrorCode.CONTROLLER_ID_NOT_REGISTERED))
+    .catch(fallback('unsupported', ErrorCode.UNSUPPORTED_VERSION))
 }

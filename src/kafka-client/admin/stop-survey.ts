@@ -74,18 +74,18 @@ export async function risksOfStopping(client: Client, question: StopQuestion): P
   const visible = new Set(metadata.topics.map(({ name }) => name!))
   const own = question.stopping.filter(id => answering.includes(id))
   const hidden = [...minIsrs.denied, ...(await hiddenTopics(survey, own, visible))]
-  const controllers = (quorum === null ? [] : votersOf(quorum))
+  const voters = quorum === null ? [] : votersOf(quorum)
+  const controllers = voters
     .filter(({ node, isRunning }) => isRunning && question.stopping.includes(node) && !answering.includes(node))
     .map(({ node }) => node)
   // A voter that is no super user can rejoin a running quorum, so the rolling restart that corrects it stays possible.
-  const voters = quorum === null ? [] : votersOf(quorum)
   const staying = voters.filter(({ node }) => !question.stopping.includes(node)).length
   const endsQuorum = staying < voters.length && staying < majorityOf(voters.length)
   const ofLeader = endsQuorum ? await survey.ask(source, DescribeQuorum, CONTROLLER_LOGINS_REQUEST) : null
   return [
     ...(await findLockouts(survey, source, own, controllers)),
     ...unlistedVoterRisks(NODE_LOGINS_TAG.read(ofLeader ?? {})),
-    ...(quorum === null ? [] : quorumRisks(votersOf(quorum), question)),
+    ...quorumRisks(voters, question),
     ...(quorum?.electionRisks ?? []),
     ...partitionRisks(partitions, serving, question),
     ...(hidden.length === 0 ? [] : [hiddenRisk(hidden)]),

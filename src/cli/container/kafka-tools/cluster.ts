@@ -6,6 +6,7 @@ import { sortedBy } from '../../../base/lists.js'
 import { poll } from '../../../base/retry.js'
 import { moving } from '../../../kafka-client/admin/reassignments.js'
 import type { Client, ClusterMetadata } from '../../../kafka-client/client.js'
+import { VERSIONS_REQUEST } from '../../../kafka-client/client.js'
 import { checked, Failure, usage } from '../../../kafka-client/failure.js'
 import { METADATA_VERSION, metadataVersionName } from '../../../metadata/metadata-version.js'
 import { addressText } from '../../../runtime/host-addresses.js'
@@ -16,7 +17,6 @@ import { aligned, positiveNumber, type Tool, type ToolArguments } from './tool.j
 const ENDPOINT_TYPES = { broker: 1, controller: 2 } as const
 const POLL_MS = 250
 const WAIT_SECONDS_MAX = 86_400
-const SOFTWARE = { clientSoftwareName: 'ottla', clientSoftwareVersion: '1' }
 
 export const kafkaBrokerApiVersions: Tool = {
   options: {},
@@ -37,7 +37,7 @@ export const kafkaBrokerApiVersions: Tool = {
 async function versionsOf(client: Client, broker: ClusterMetadata['brokers'][number]): Promise<string> {
   const title = printable(`${addressText(broker)} (id: ${broker.nodeId} rack: ${broker.rack} isFenced: false)`)
   try {
-    const { apiKeys } = checked(await client.toBroker(broker.nodeId, ApiVersions, SOFTWARE), title)
+    const { apiKeys } = checked(await client.toBroker(broker.nodeId, ApiVersions, VERSIONS_REQUEST), title)
     const lines = apiKeys.map(({ apiKey, minVersion, maxVersion }) => {
       const api = apiOf(apiKey)
       const range = minVersion === maxVersion ? minVersion : `${minVersion} to ${maxVersion}`
@@ -104,7 +104,7 @@ export const kafkaFeatures: Tool = {
   taskOf: args => {
     args.expectOperands('describe')
     const run = async (client: Client): Promise<string[]> => {
-      const response = checked(await client.toAny(ApiVersions, SOFTWARE), 'features')
+      const response = checked(await client.toAny(ApiVersions, VERSIONS_REQUEST), 'features')
       const levels = new Map(response.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]))
       const epoch = response.finalizedFeaturesEpoch < 0 ? '-' : response.finalizedFeaturesEpoch
       return sortedBy(response.supportedFeatures, ({ name }) => name).map(({ name, minVersion, maxVersion }) => {

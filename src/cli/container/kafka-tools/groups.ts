@@ -1,11 +1,10 @@
 /** kafka-consumer-groups with --list and --describe. */
 import { ErrorCode } from '#protocol/errors.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
-import { ListGroups } from '#protocol/messages/list-groups.js'
-import { allFinished } from '../../../base/concurrency.js'
-import { sortedBy, sum, unique } from '../../../base/lists.js'
+import { sum, unique } from '../../../base/lists.js'
 import { describeAnyGroup, type GroupView } from '../../../kafka-client/admin/described-group.js'
 import { groupOffsets } from '../../../kafka-client/admin/group-offsets.js'
+import { listAllGroups } from '../../../kafka-client/admin/groups.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { checked, fallback, usage } from '../../../kafka-client/failure.js'
 import { LATEST, listOffsets } from '../../../kafka-client/offsets.js'
@@ -37,15 +36,7 @@ export const kafkaConsumerGroups: Tool = {
 }
 
 async function consumerGroups(client: Client) {
-  const responses = await client.retrying(async () => {
-    const { brokers } = await client.metadata([])
-    const ask = async (nodeId: number) => checked(await client.toBroker(nodeId, ListGroups, {}), 'groups')
-    return allFinished(brokers.map(({ nodeId }) => ask(nodeId)))
-  })
-  // While a coordinator moves, two brokers may list the same group.
-  const groups = new Map(responses.flatMap(response => response.groups).map(group => [group.groupId, group]))
-  const consuming = [...groups.values()].filter(({ protocolType }) => ['', 'consumer'].includes(protocolType))
-  return sortedBy(consuming, ({ groupId }) => groupId)
+  return (await listAllGroups(client)).filter(({ protocolType }) => ['', 'consumer'].includes(protocolType))
 }
 
 function list(args: ToolArguments): ToolTask {

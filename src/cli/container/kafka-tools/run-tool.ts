@@ -6,6 +6,7 @@ import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { steadily } from '../../../base/back-off.js'
 import { Deadline, Retry } from '../../../base/retry.js'
 import type { Client } from '../../../kafka-client/client.js'
+import { VERSIONS_REQUEST } from '../../../kafka-client/client.js'
 import { Failure, Status, usage } from '../../../kafka-client/failure.js'
 import { METADATA_VERSION_MAX, metadataVersionName } from '../../../metadata/metadata-version.js'
 import { now } from '../../../runtime/node/real-time.js'
@@ -101,5 +102,5 @@ function requestOf(tool: Tool, words: readonly string[]): ClusterRequest | Local
 async function untilReachable(client: Client, deadline: number): Promise<void> {
   const isTemporary = (error: unknown) => error instanceof Failure && error.status === Status.UNREACHABLE
   const retry = new Retry(new Deadline(deadline - now()), { backOff: steadily(RETRY_MS), isTemporary })
-  await retry.run(() => client.toAny(ApiVersions, { clientSoftwareName: 'ottla', clientSoftwareVersion: '1' }))
+  await retry.run(() => client.toAny(ApiVersions, VERSIONS_REQUEST))
 }

@@ -5,6 +5,7 @@ import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { superUsersOf } from '../../../config/authorizer.js'
 import { METADATA_VERSION, metadataAllows } from '../../../metadata/metadata-version.js'
 import type { Client } from '../../client.js'
+import { VERSIONS_REQUEST } from '../../client.js'
 import { hasCode, nullIfFailure } from '../../failure.js'
 import type { Acl } from '../acls.js'
 import { configResource, type DocumentedEntry } from '../configs.js'
@@ -54,8 +55,7 @@ export async function isKnownSuperUser(client: Client, principal: string): Promi
 /** Whether the cluster understands address ranges as hosts. It is asked only if one of these ACLs has a range. */
 export async function supportsRanges(client: Client, acls: readonly Acl[]): Promise<boolean> {
   if (!acls.some(({ host }) => host.includes('/'))) return true
-  const software = { clientSoftwareName: 'ottla', clientSoftwareVersion: '1' }
-  const { finalizedFeatures } = await client.toAny(ApiVersions, software)
+  const { finalizedFeatures } = await client.toAny(ApiVersions, VERSIONS_REQUEST)
   const level = finalizedFeatures.find(({ name }) => name === METADATA_VERSION)?.maxVersionLevel ?? 0
   return metadataAllows(level, 'aclAddressRanges')
 }
