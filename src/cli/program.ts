@@ -42,7 +42,6 @@ const HUNG_FOLDER_MS = 3000
 const HOST = 'address for clients; default: localhost. 0.0.0.0 lets in containers and other machines'
 const TIERED_STORAGE = 'remote storage for tiered topics: a directory or s3:// URL (docs/operate/tiered-storage.md)'
 
-const override = pairs('--override', 'num.partitions=3')
 const featurePairs = pairs('--feature', 'metadata.version=30')
 
 function feature(text: string, previous: Pairs): Pairs {
@@ -80,6 +79,9 @@ function fail(message: string): never {
 
 const logLevel = () =>
   new Option('--log-level <level>', 'lowest log level that is printed').choices(LOG_LEVELS).default('info')
+
+const override = (description: string) =>
+  new Option('--override <key=value>', description).argParser(pairs('--override', 'num.partitions=3')).default({})
 
 const unset = () =>
   new Option('--unset <key>', 'remove a config that an earlier --override has set (repeatable)').argParser(
@@ -156,12 +158,7 @@ function addStart(program: Command, around: ProgramContext): void {
     .command('start')
     .description('start a node: a broker, a KRaft controller, or both')
     .argument('[properties]', 'a Kafka server.properties file with log.dirs; default: a single node on localhost:9092')
-    .option(
-      '--override <key=value>',
-      'set a broker config, also for later starts on this data (repeatable)',
-      override,
-      {},
-    )
+    .addOption(override('set a broker config, also for later starts on this data (repeatable)'))
     .addOption(unset())
     .addOption(unsetAll())
     .option('--host <address>', HOST, hostName)
@@ -208,12 +205,7 @@ function addCluster(program: Command, around: ProgramContext): Command {
     .summary('start several nodes on this machine, or operate a running cluster')
     .description('start several nodes on this machine and print their logs side by side; Ctrl-C stops them')
     .argument('[properties...]', 'one properties file for each node; default: config/broker-{1,2,3}.properties')
-    .option(
-      '--override <key=value>',
-      'set a broker config on all nodes, also for later starts (repeatable)',
-      override,
-      {},
-    )
+    .addOption(override('set a broker config on all nodes, also for later starts (repeatable)'))
     .addOption(unset())
     .addOption(unsetAll())
     .option('--tiered-storage <url>', TIERED_STORAGE)
@@ -307,7 +299,7 @@ function addTools(program: Command): void {
     .command('format')
     .description('format log directories, like kafka-storage format (`start` formats new directories itself)')
     .argument('[properties]', 'a server.properties file')
-    .option('--override <key=value>', 'override a broker config of the file (repeatable)', override, {})
+    .addOption(override('override a broker config of the file (repeatable)'))
     .option('-t, --cluster-id <id>', 'cluster id (22 characters of base64); default: a random id')
     .option('-g, --ignore-formatted', 'skip directories that are already formatted')
     .option('-r, --release-version <version>', 'initial metadata.version, for example 4.3 or 4.3-IV0')
@@ -348,7 +340,7 @@ function addRecovery(program: Command): void {
     .command('recover-quorum')
     .description('make a stopped node the only KRaft voter, after losing a majority (docs/operate/quorum.md)')
     .argument('<properties>', 'the server.properties file of the node')
-    .option('--override <key=value>', 'override a broker config of the file (repeatable)', override, {})
+    .addOption(override('override a broker config of the file (repeatable)'))
     .option('--lost <ids>', 'ids of the permanently lost nodes, separated by commas; omit it to only inspect')
     .option('--from <directory>', "a copy of another node's metadata directory; used if its log is ahead")
     .option('--ignore-reachable', "continue even if a proxy or another program answers at a node's address")
@@ -395,7 +387,7 @@ function addRestore(program: Command): void {
     .optionsGroup('To restore into the data directories of new nodes:')
     .option('--data <directory>', 'an empty directory, for `ottla start --data` or `ottla cluster --data`')
     .option('--nodes <number>', 'for `ottla cluster --nodes`: the number of nodes')
-    .option('--override <key=value>', 'a broker config that the nodes will start with (repeatable)', override, {})
+    .addOption(override('a broker config that the nodes will start with (repeatable)'))
     .option('--add-scram <credential>', 'add a user: SCRAM-SHA-512=[name=alice,password=secret] (repeatable)', all)
     .option('--allow-anonymous', 'let clients read without a login or ACLs, even if the old cluster was secured')
     .optionsGroup('To restore a cluster on several machines (run the command on each):')

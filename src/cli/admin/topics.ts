@@ -175,20 +175,23 @@ interface Forceable {
  * Refuses to change internal topics. `_schemas` is checked by name, because the cluster does not protect it if it
  * belongs to an external schema registry. --force allows `_schemas` and `__remote_log_metadata`.
  */
-function expectChangeable(topics: readonly Topic[], { force }: Forceable): void {
+async function expectChangeable(client: Client, topics: readonly Topic[], { force }: Forceable): Promise<void> {
   const isRemoteMetadata = ({ name }: Topic) => name === REMOTE_METADATA_TOPIC
   expectNotInternal(topics.filter(topic => !isRemoteMetadata(topic)))
-  if (!force && topics.some(isRemoteMetadata)) {
+  if (force) return
+  if (topics.some(isRemoteMetadata)) {
     throw new Failure(`${REMOTE_METADATA_WARNING} Add --force if no broker has tiered storage any more.`)
   }
-  if (force || !topics.some(({ name }) => name === SCHEMAS_TOPIC)) return
-  throw new Failure(`topic '${SCHEMAS_TOPIC}' is internal to a schema registry; add --force if none uses it any more`)
+  if (topics.some(({ name }) => name === SCHEMAS_TOPIC)) {
+    throw new Failure(`topic '${SCHEMAS_TOPIC}' is internal to a schema registry; add --force if none uses it any more`)
+  }
+  await expectNoNeededState(client, topics)
 }
 
 /** Refuses to change the state topic of a mirror while other topics need it for their promotion. */
-async function expectNoNeededState(client: Client, topics: readonly Topic[], { force }: Forceable): Promise<void> {
+async function expectNoNeededState(client: Client, topics: readonly Topic[]): Promise<void> {
   const names = new Set(topics.map(({ name }) => name))
-  if (force || topics.every(({ name }) => mirrorOfTopic(name) === null)) return
+  if (topics.every(({ name }) => mirrorOfTopic(name) === null)) return
   for (const [topic, { mirror }] of await readCopyStates(client, await findTopics(client, null))) {
     if (mirror === null || names.has(topic) || !names.has(mirrorTopicOf(mirror))) continue
     throw new Failure(
@@ -200,8 +203,7 @@ async function expectNoNeededState(client: Client, topics: readonly Topic[], { f
 
 async function changeableTopic(client: Client, name: string, options: Forceable): Promise<Topic> {
   const topics = await getTopics(client, [name])
-  expectChangeable(topics, options)
-  await expectNoNeededState(client, topics, options)
+  await expectChangeable(client, topics, options)
   return topics[0]!
 }
 
@@ -284,8 +286,7 @@ export async function remove(
   const { client } = session
   const topics = await (options.ifExists ? findTopics : getTopics)(client, names)
   if (topics.length === 0) return session.show([], ['There is nothing to delete.'])
-  expectChangeable(topics, options)
-  await expectNoNeededState(client, topics, options)
+  await expectChangeable(client, topics, options)
   const rangeOf = await readRanges(session, topics)
   const rows = topics.map(({ name, id, partitions }) => {
     const known = partitions

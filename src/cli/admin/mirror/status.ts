@@ -63,7 +63,7 @@ function describeStatus(status: MirrorStatus, isVerbose: boolean): string[] {
 function topicTable(partitions: readonly PartitionStatus[]): string[] {
   return table([...groupBy(partitions, ({ topic }) => topic).values()], {
     TOPIC: some => some[0]!.topic,
-    PARTITIONS: 'length',
+    PARTITIONS: some => some.length,
     STOPPED: some => some.filter(({ stopped }) => stopped !== null).length,
     LAG: some => sum(some.map(({ lagRecords }) => lagRecords)),
     BEHIND: some => durationText(some.reduce((most, { lagMs }) => Math.max(most, lagMs), 0)),
