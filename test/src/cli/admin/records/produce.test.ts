@@ -95,13 +95,14 @@ test('a second file or filter is refused instead of replacing the first', async 
 
 test('the extension of a file chooses its format, unless an option does', async () => {
   const table = fileWith('a.csv', 'id,n\r7,1\r')
+  const list = fileWith('a.jsonl', '[1, 2]\n')
   for (const [index, [flags, expected]] of [
     [`--file ${table}`, 'null={"id":7,"n":1}\n'],
     [`--file ${table} --key-column id`, '7={"id":7,"n":1}\n'],
     [`--file ${table} --format lines`, 'null=id,n\nnull=7,1\n'],
     [`--file ${table} --key-separator ,`, 'id=n\n7=1\n'],
     [`--file ${fileWith('a.json', '[\n {"a": 1},\n 2\n]')}`, 'null={"a":1}\nnull=2\n'],
-    [`--file ${fileWith('a.jsonl', '[1, 2]\n')}`, 'null=[1, 2]\n'],
+    [`--file ${list} --format jsonl`, 'null=[1, 2]\n'],
     [`--file ${fileWith('c.jsonl', '{"id":7,"n":"a"}\n')} --key-column id`, '7={"id":7,"n":"a"}\n'],
     [`--file ${fileWith('c.json', '[{"id":"a"}]')} --key-column id`, 'a={"id":"a"}\n'],
     [`--file ${fileWith('c.txt', '{"id":"a"}')} --key-column id --format jsonl`, 'a={"id":"a"}\n'],
@@ -112,6 +113,7 @@ test('the extension of a file chooses its format, unless an option does', async 
     await ok(`produce extension-${index} ${flags}`)
     assert.equal(await ok(`consume extension-${index} --key-separator =`), expected, flags)
   }
+  await fails(`produce extension-0 --file ${list}`, 1, /the file is one JSON list, not JSON Lines/)
   await fails('produce t --format records --key-column id', 2, /--key-column cannot be used with --format records/)
   await fails('produce t --format json --key-column id --text-columns a', 2, /--text-columns cannot be used with/)
   await fails('produce t --format jsonl --columns a', 2, /--columns cannot be used with --format jsonl/)
