@@ -128,7 +128,7 @@ test('--columns drops unnamed columns, and is refused where it cannot apply', as
 })
 
 test('a column that an open JSON schema has only in another case gets a note', async () => {
-  const open = (await loadFormat('JSON')).parse('{"type":"object","properties":{"id":{"type":"integer"}}}', [])
+  const open = (await loadFormat('JSON')).parse('{"type":"object","properties":{"id":{"type":"integer"}}}', {})
   assert.deepEqual(await csv('ID,b\n1,2', { schema: open }), {
     values: '{"ID":1,"b":2}',
     notes: "the column ID is not the schema's field id, whose case differs",
