@@ -273,3 +273,10 @@ export async function committedOffset(
     return [group.errorCode || (found?.errorCode ?? ErrorCode.NONE), found?.committedOffset ?? -1]
   })
 }
+
+/** Returns a transactional producer that has its producer id, and is ready to send. */
+export async function startProducer(addresses: Addresses, transactionalId: string, version: 0 | 2) {
+  const producer = new TransactionalProducer(addresses, transactionalId, version)
+  await producer.init()
+  return producer
+}

@@ -3,15 +3,14 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { openStore } from '#src/object-store/open-store.js'
-import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { MemoryBucket, MemoryStore } from '../../support/stores/memory-store.js'
 import { STORE_CONTRACT, type StoreUnderTest } from '../../support/stores/store-contract.js'
+import { scratchFolder } from '../../support/system/scratch-folder.js'
 import { mockBucket } from './s3/support.js'
 
 const STORES: Record<string, (context: TestContext) => Promise<StoreUnderTest>> = {
   async 'a folder'(context) {
-    const { path, remove } = makeTemporaryDirectory()
-    context.after(remove)
+    const path = scratchFolder(context)
     return {
       store: (await openStore(join(path, 'new'))).withPrefix('own/'),
       async interruptUpload(key) {

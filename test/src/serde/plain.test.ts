@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { plainBytes, plainContent, plainText } from '#src/serde/plain.js'
 import type { PlainFormat } from '#src/serde/types.js'
 import { PLAIN_FORMATS } from '#src/serde/types.js'
-import { SeededRandom, testSeed } from '../../support/random.js'
+import { randomFor } from '../../support/random.js'
 
 const hex = (digits: string) => Buffer.from(digits, 'hex')
 
@@ -80,8 +80,7 @@ test('JSON shows letters in place of their escapes, and keeps those of quotes an
 })
 
 test('what is shown without a problem gives the same bytes again', t => {
-  const random = new SeededRandom(testSeed())
-  t.diagnostic(`SEED=${random.seed}`)
+  const random = randomFor(t)
   const uuid = '123e4567-e89b-12d3-a456-426614174000'
   for (let round = 0; round < 5000; round++) {
     const bytes = random.bytes(random.pick([0, 2, 4, 4, 8, 8, 11]))

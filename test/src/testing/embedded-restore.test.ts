@@ -8,7 +8,7 @@ import { openStore } from '#src/object-store/open-store.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { heartbeatMember } from '../../support/heartbeat-member.js'
 import { keepingLogger } from '../../support/quiet-logger.js'
-import { committedOffset, TransactionalProducer } from '../../support/transactional-producer.js'
+import { committedOffset, startProducer } from '../../support/transactional-producer.js'
 import { eventually, until } from '../../support/wait.js'
 import { testFolder } from '../cli/admin/folder.js'
 import { data, group, saveBackup, THEN } from '../tools/backup/restore/saved.js'
@@ -34,8 +34,7 @@ test('a broker starts with a backup, keeps its old records and offsets, and retu
   assert.equal(await committedOffset(addresses, 'consumer', 't', 0), 102)
   await kafka.clock.advance('30d')
   assert.equal(await committedOffset(addresses, 'consumer', 't', 0), 102)
-  const producer = new TransactionalProducer(addresses, 'new', 2)
-  await producer.init()
+  const producer = await startProducer(addresses, 'new', 2)
   assert.notEqual(producer.identity.producerId, 0)
   await producer.send('t', 0, ['d'])
   await producer.end(true)

@@ -14,7 +14,8 @@ import {
   type Addresses,
   committedOffset,
   readCommitted,
-  TransactionalProducer,
+  startProducer,
+  type TransactionalProducer,
 } from '../../support/transactional-producer.js'
 import { until } from '../../support/wait.js'
 
@@ -46,8 +47,7 @@ for (const version of [0, 2] as const) {
     await using broker = await startBroker()
     const addresses = () => broker.brokers
     await createTopic(broker.bootstrapServers, 't')
-    const producer = new TransactionalProducer(addresses, 'tx', version)
-    await producer.init()
+    const producer = await startProducer(addresses, 'tx', version)
     await write(producer, 't', 'first', 1)
     assert.deepEqual(await readCommitted(addresses, 't', 0), [], 'an open transaction is invisible')
     await producer.end(true)
@@ -63,11 +63,9 @@ for (const version of [0, 2] as const) {
     await using broker = await startBroker()
     const addresses = () => broker.brokers
     await createTopic(broker.bootstrapServers, 't')
-    const first = new TransactionalProducer(addresses, 'tx', version)
-    await first.init()
+    const first = await startProducer(addresses, 'tx', version)
     await write(first, 't', 'lost', 1)
-    const second = new TransactionalProducer(addresses, 'tx', version)
-    await second.init()
+    const second = await startProducer(addresses, 'tx', version)
     assert.equal(second.identity.producerId, first.identity.producerId)
     assert(second.identity.producerEpoch > first.identity.producerEpoch)
     await assert.rejects(first.end(true), { code: ErrorCode.PRODUCER_FENCED })
@@ -81,8 +79,7 @@ for (const version of [0, 2] as const) {
     await using cluster = await startCluster()
     const addresses = () => cluster.nodes.filter(node => node.isRunning).map(node => node.bootstrapServers)
     await createTopic(addresses()[0]!, 't')
-    const producer = new TransactionalProducer(addresses, 'tx', version)
-    await producer.init()
+    const producer = await startProducer(addresses, 'tx', version)
     await write(producer, 't', 'before', 1)
     await producer.end(true)
     await write(producer, 't', 'during', 2)
@@ -110,8 +107,7 @@ test('an open transaction is listed and described until it ends', async () => {
   await using broker = await startBroker()
   const { bootstrapServers } = broker
   await createTopic(bootstrapServers, 't')
-  const producer = new TransactionalProducer(() => broker.brokers, 'tx', 2)
-  await producer.init()
+  const producer = await startProducer(() => broker.brokers, 'tx', 2)
   await producer.send('t', 1, ['a'])
   const listed = await askAddress(bootstrapServers, ListTransactions, { stateFilters: [], producerIdFilters: [] })
   const { producerId, producerEpoch } = producer.identity
@@ -140,8 +136,7 @@ test('transaction.version can be lowered and raised, and transactions continue',
   const { bootstrapServers } = broker
   await createTopic(bootstrapServers, 't')
   assert.equal(await transactionVersionOf(bootstrapServers), 2)
-  const producer = new TransactionalProducer(() => broker.brokers, 'tx', 0)
-  await producer.init()
+  const producer = await startProducer(() => broker.brokers, 'tx', 0)
   const values: string[] = []
   for (const level of [0, 1, 2]) {
     await setTransactionVersion(bootstrapServers, level)

@@ -13,7 +13,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { startBroker } from '#src/index.js'
 import { askAddress } from '../../support/cluster-client.js'
-import { readCommitted, TransactionalProducer } from '../../support/transactional-producer.js'
+import { readCommitted, startProducer } from '../../support/transactional-producer.js'
 import { until } from '../../support/wait.js'
 
 const [LATEST, EARLIEST, EARLIEST_LOCAL, LATEST_TIERED] = [-1, -2, -4, -5]
@@ -67,8 +67,7 @@ test("Ottla continues Kafka's tiered topic with the options of Aiven's plugin", 
   assert.equal(recorded.length, 3000)
 
   // Each of these transactions is larger than half a segment.
-  const producer = new TransactionalProducer(addresses, 'more', 2)
-  await producer.init()
+  const producer = await startProducer(addresses, 'more', 2)
   const added: string[] = []
   for (const [index, isCommitted] of [true, false, true, true].entries()) {
     const value = String(index).padEnd(600_000)

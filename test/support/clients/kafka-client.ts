@@ -1,3 +1,4 @@
+import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { Client } from '#src/kafka-client/client.js'
 
@@ -11,4 +12,17 @@ export async function clientFor(context: { after(close: () => void): void }, add
   const client = await clientOf(address)
   context.after(() => client.close())
   return client
+}
+
+/** Returns the text of a client's properties file for SASL/PLAIN without TLS. */
+export function plainLogin(username: string, password: string): string {
+  const module = 'org.apache.kafka.common.security.plain.PlainLoginModule'
+  const jaas = `${module} required username="${username}" password="${password}";`
+  return `security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=${jaas}\n`
+}
+
+/** Deletes the records of partition 0 below `offset`. */
+export function deleteBefore(client: Client, name: string, offset: number) {
+  const topics = [{ name, partitions: [{ partitionIndex: 0, offset }] }]
+  return client.toAny(DeleteRecords, { topics, timeoutMs: 60_000 })
 }

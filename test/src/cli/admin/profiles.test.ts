@@ -6,13 +6,15 @@ import { join, relative } from 'node:path'
 import { after, test } from 'node:test'
 import { promisify } from 'node:util'
 import { configFolderOf } from '#src/cli/connection/profile-store.js'
-import { startBroker } from '#src/index.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { testFolder } from './folder.js'
 import { commandsFor } from './run.js'
 
 const SECRET = 'hush-hush'
-const kafka = await startBroker({ registry: true, users: { alice: SECRET }, topics: ['orders', 'scratch'] })
-after(() => kafka.close())
+const kafka = await startBrokerFor(
+  { after },
+  { registry: true, users: { alice: SECRET }, topics: ['orders', 'scratch'] },
+)
 const { path, file } = testFolder()
 const env = { OTTLA_CONFIG_DIR: join(path, 'config') }
 const { ok, run, fails, json } = commandsFor(null, env)

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { PassThrough } from 'node:stream'
 import { after, test } from 'node:test'
 import { startBrokerFor } from '../../../support/system/started-nodes.js'
-import { TransactionalProducer } from '../../../support/transactional-producer.js'
+import { startProducer } from '../../../support/transactional-producer.js'
 import { commandsFor, numbered } from './run.js'
 
 const kafka = await startBrokerFor({ after })
@@ -72,8 +72,7 @@ test('a topic that was replaced during the question loses no records', async () 
 test('empty deletes all records but those of open transactions, and explains compacted topics', async () => {
   await kafka.createTopics({ full: 2, table: { config: { 'cleanup.policy': 'compact' } } })
   await kafka.produce('full', ['a', 'b', { value: 'c', partition: 1 }])
-  const producer = new TransactionalProducer(() => [kafka.bootstrapServers], 'open', 2)
-  await producer.init()
+  const producer = await startProducer(() => [kafka.bootstrapServers], 'open', 2)
   await producer.send('full', 1, ['open'])
   assert.match(await ok('topics empty full --yes'), /Open transactions keep 1 record.*\nDeleted 3 records of full\.\n$/)
   await producer.end(true)

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import net from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -17,6 +17,7 @@ import type { DoctorReport, Finding } from '#src/tools/doctor/finding.js'
 import { listenLocally } from '../../../harness/ports.js'
 import { placedTopic } from '../../../support/fixtures/new-topics.js'
 import { createTopicAt } from '../../../support/plain-requests.js'
+import { writeInto } from '../../../support/system/scratch-folder.js'
 import { expectParses } from '../admin/dry-program.js'
 
 export type Properties = Readonly<Record<string, string>>
@@ -32,8 +33,7 @@ export async function diagnose(
   { timeoutMs = 120_000, ...changes }: Partial<ExaminedClient> & { timeoutMs?: number } = {},
 ): Promise<DoctorReport> {
   const folder = mkdtempSync(join(tmpdir(), 'ottla-doctor-'))
-  const file = join(folder, 'client.properties')
-  writeFileSync(file, renderProperties(Object.entries(properties), []))
+  const file = writeInto(folder, 'client.properties', renderProperties(Object.entries(properties), []))
   const client = await clientOf(file).finally(() => rmSync(folder, { recursive: true }))
   const addresses = servers.split(',').map(text => parseAddress(text)!)
   return examine(addresses, { ...client, resolve, ...changes }, timeoutMs)

@@ -1,11 +1,9 @@
 import assert from 'node:assert/strict'
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { loadImageConfig } from '#src/cli/container/image-config.js'
 import { loadConfig } from '#src/cli/node/load-config.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
-import { scratchFolder } from '../../../support/system/scratch-folder.js'
+import { scratchFolder, writeInto } from '../../../support/system/scratch-folder.js'
 
 const VOLUME = '/var/lib/kafka/data'
 const NODE = {
@@ -35,8 +33,7 @@ function inImage(disk: SimDisk, environment: Record<string, string> = NODE): str
 
 /** The log directory of a properties file with this text, or its refusal. */
 function ofFile(t: TestContext, text: string, disk = diskWith({}), override: Record<string, string> = {}): string {
-  const file = join(scratchFolder(t), 'server.properties')
-  writeFileSync(file, text)
+  const file = writeInto(scratchFolder(t), 'server.properties', text)
   const loaded = loadConfig(file, { override }, disk)
   return loaded.ok ? loaded.config.node.logDirs.join() : loaded.lines.join('\n')
 }

@@ -1,14 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { accessOf, bypassWarnings, describeAccess, exposureWarnings } from '#src/cli/node/exposure.js'
-import { type ConfigChoices, loadConfig } from '#src/cli/node/load-config.js'
+import type { ConfigChoices } from '#src/cli/node/load-config.js'
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
-
-function configOf(choices: Partial<ConfigChoices> = {}) {
-  const loaded = loadConfig(undefined, { override: {}, ...choices })
-  assert.ok(loaded.ok)
-  return loaded.config
-}
+import { configOf } from './configs.js'
 
 const lineOf = (choices?: Partial<ConfigChoices>, withHint = false) =>
   describeAccess([accessOf(configOf(choices))], withHint)

@@ -3,7 +3,6 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { format } from '#src/cli/node/format.js'
-import { loadConfig } from '#src/cli/node/load-config.js'
 import { createLogger } from '#src/cli/node/logger.js'
 import { runBroker } from '#src/cli/node/start.js'
 import { renderProperties } from '#src/config/properties.js'
@@ -13,6 +12,7 @@ import { clientLogin } from '../../../support/network/sasl-nodes.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { scratchFolder, writeInto } from '../../../support/system/scratch-folder.js'
 import { commandsFor } from '../admin/run.js'
+import { configOf } from './configs.js'
 
 function propertiesAfter(heading: string, page: string): string[] {
   const text = readFileSync(`docs/operate/${page}`, 'utf8').split(heading)[1]!
@@ -38,8 +38,7 @@ async function guideNode(t: TestContext) {
 
   /** Starts the node, runs `work` once it is ready, and stops it. */
   const run = async (text: string, work: () => Promise<unknown> = async () => {}, seed?: string) => {
-    const loaded = loadConfig(writeInto(folder, 'server.properties', text), { override: {} })
-    assert.ok(loaded.ok, JSON.stringify(loaded.ok || loaded.lines))
+    const config = configOf({}, writeInto(folder, 'server.properties', text))
     const logger = keepingLogger()
     const stop = deferred<string>()
     const stopRequests = { first: stop.promise, second: deferred().promise, ask: stop.resolve }
@@ -49,7 +48,7 @@ async function guideNode(t: TestContext) {
       working.catch(() => {})
     }
     const logging = { ...(await createLogger('silent', 'text', () => {})), logger }
-    const status = await runBroker(loaded.config, {}, logging, stopRequests, { onReady, seed })
+    const status = await runBroker(config, {}, logging, stopRequests, { onReady, seed })
     await working
     return { status, log: logger.lines.map(({ level, message }) => `${level} ${message}`).join('\n') }
   }

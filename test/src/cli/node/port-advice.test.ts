@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { loadConfig } from '#src/cli/node/load-config.js'
 import { portAdvice } from '#src/cli/node/port-advice.js'
+import { configOf } from './configs.js'
 
 function adviceOn(code: string, override: Record<string, string> = {}) {
-  const loaded = loadConfig(undefined, { override })
-  assert.ok(loaded.ok)
   const error = new Error('cannot listen', { cause: Object.assign(new Error(code), { code, port: 9093 }) })
-  return portAdvice(error, loaded.config, undefined, { override })
+  return portAdvice(error, configOf({ override }), undefined, { override })
 }
 
 test("the controller's default port is explained, unless the user has named it or the error is another", () => {

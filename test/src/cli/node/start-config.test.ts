@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
-import { readdirSync, writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { readdirSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { loadConfig } from '#src/cli/node/load-config.js'
 import { expectNoLostLogin, loadStartConfig } from '#src/cli/node/start-config.js'
-import { scratchFolder } from '../../../support/system/scratch-folder.js'
+import { scratchFolder, writeInto } from '../../../support/system/scratch-folder.js'
 
 type Flags = Partial<Parameters<typeof loadStartConfig>[1]>
 
@@ -31,10 +31,7 @@ function directory(context: TestContext) {
     loaded.keep!()
     return loaded.config
   }
-  const fileWith = (...lines: string[]) => {
-    writeFileSync(join(data, 'server.properties'), [...NODE, ...lines].join('\n'))
-    return join(data, 'server.properties')
-  }
+  const fileWith = (...lines: string[]) => writeInto(data, 'server.properties', [...NODE, ...lines].join('\n'))
   return { data, start, fileWith }
 }
 

@@ -1,17 +1,15 @@
 import assert from 'node:assert/strict'
-import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { collectLicenses } from '#src/cli/packaging/licenses.js'
 import { findBundledPackages } from '#src/cli/packaging/packages.js'
-import { scratchFolder } from '../../../support/system/scratch-folder.js'
+import { scratchFolder, writeInto } from '../../../support/system/scratch-folder.js'
 
 /** Returns the licenses of a bundle that has the index.js of one package. */
 function licensesOf(t: TestContext, name: string, files: Record<string, string>): string {
   const folder = join(scratchFolder(t), 'node_modules', name)
-  mkdirSync(folder, { recursive: true })
   const all = { 'package.json': JSON.stringify({ name, version: '1.0.0', license: 'ISC' }), 'index.js': '', ...files }
-  for (const [file, text] of Object.entries(all)) writeFileSync(join(folder, file), text)
+  for (const [file, text] of Object.entries(all)) writeInto(folder, file, text)
   return collectLicenses(findBundledPackages([join(folder, 'index.js')]))
 }
 

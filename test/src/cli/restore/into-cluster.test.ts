@@ -13,7 +13,7 @@ import { findBackup, readManifest } from '#src/tools/backup/format/manifest.js'
 import { readTargetOffsets } from '#src/tools/transfer/group-offsets.js'
 import { joinIdle } from '../../../support/idle-member.js'
 import { numberedSchema, registryJson } from '../../../support/registry/registry-request.js'
-import { readCommitted, TransactionalProducer } from '../../../support/transactional-producer.js'
+import { readCommitted, startProducer } from '../../../support/transactional-producer.js'
 import { data, group, marker, THEN } from '../../tools/backup/restore/saved.js'
 import { commandsFor } from '../admin/run.js'
 import { runRestore, startTarget } from './running.js'
@@ -215,8 +215,7 @@ test('the schemas that prefixes and headers name return with their ids, but neve
 test('a restored topic matches its backup, and is saved and restored again like any other', async () => {
   const { folder, store, expect, interrupt } = await newBackups()
   await ok('topics create round')
-  const producer = new TransactionalProducer(() => kafka.brokers, 'round', 2)
-  await producer.init()
+  const producer = await startProducer(() => kafka.brokers, 'round', 2)
   for (const [value, isCommitted] of [
     ['a', true],
     ['b', false],

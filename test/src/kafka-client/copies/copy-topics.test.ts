@@ -26,7 +26,7 @@ import { startCluster } from '#src/testing/start-cluster.js'
 import { clientFor } from '../../../support/clients/kafka-client.js'
 import { inTransaction, listBatches, sourceBatches } from '../../../support/copied-batches.js'
 import { valuesOf } from '../../../support/plain-requests.js'
-import { TransactionalProducer } from '../../../support/transactional-producer.js'
+import { startProducer } from '../../../support/transactional-producer.js'
 import { until } from '../../../support/wait.js'
 import { newCopy } from './support.js'
 
@@ -77,8 +77,7 @@ test('a copy is created although the response is lost', async () => {
 
 test('a transaction that wrote to a deleted topic ends without a marker in the copy of the same name', async () => {
   await kafka.createTopics({ deleted: 1 })
-  const producer = new TransactionalProducer(() => kafka.brokers, 'old', 2)
-  await producer.init()
+  const producer = await startProducer(() => kafka.brokers, 'old', 2)
   await producer.send('deleted', 0, ['lost'])
   await client.toAny(DeleteTopics, { topics: [{ name: 'deleted', topicId: ZERO_UUID }], timeoutMs: 60_000 })
   const copy = await newCopy(client, 'deleted')

@@ -14,11 +14,11 @@ import type { HostedTopic } from '#src/replication/partition/topic-index.js'
 import { ALL_PERMISSIONS } from '#src/security/acl/authorizer.js'
 import { accessCode } from '#src/share-delivery/acknowledgements.js'
 import { startBroker } from '#src/testing/start-broker.js'
+import { plainLogin } from '../../../support/clients/kafka-client.js'
 import { newCopy } from './support.js'
 
 async function logIn(t: TestContext, kafka: { bootstrapServers: string }, user: string) {
-  const login = `org.apache.kafka.common.security.plain.PlainLoginModule required username="${user}" password="secret";`
-  const properties = `security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=${login}`
+  const properties = plainLogin(user, 'secret')
   const settings = await loadClientSettings({ bootstrapServer: kafka.bootstrapServers, timeout: 60_000 })
   const client = new Client({ ...settings, security: await accessOfFile(user, Buffer.from(properties)) }, () => {})
   t.after(() => client.close())

@@ -9,6 +9,7 @@ import { keepProcessAlive } from '#src/runtime/node/real-time.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { offLoop } from '#storage/system/node-calls.js'
 import { failsAs, keysIn } from '../../../support/stores/store-contract.js'
+import { writeInto } from '../../../support/system/scratch-folder.js'
 import { eventually } from '../../../support/wait.js'
 
 const ONE = Buffer.from('1')
@@ -132,8 +133,7 @@ test('a listing has all keys in order, on several pages, and does not follow lin
   const { store, path } = newStore(context)
   const keys = ['t-1/a', 't.x', 't/a', ...Array.from({ length: 1001 }, (_, at) => `u/${1000 + at}`)]
   for (const key of keys) {
-    mkdirSync(dirname(join(path, key)), { recursive: true })
-    writeFileSync(join(path, key), '')
+    writeInto(path, key, '')
   }
   symlinkSync(dirname(path), join(path, 'link'), 'junction')
   assert.deepEqual(await keysIn(store), keys)

@@ -13,7 +13,6 @@ import type { Variables } from '#src/object-store/s3/aws-profile.js'
 import { AwsSettings, readAwsSettings } from '#src/object-store/s3/aws-settings.js'
 import { buildUrl } from '#src/object-store/s3/bucket-client.js'
 import { S3Error } from '#src/object-store/s3/s3-error.js'
-import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import {
   AWS_ANSWERS_FILE,
   AWS_CASES,
@@ -22,6 +21,7 @@ import {
   prepareHome,
   withDefaults,
 } from '../../../support/stores/aws-cases.js'
+import { scratchFolder } from '../../../support/system/scratch-folder.js'
 
 const BUCKET: BucketLocation = { kind: 'bucket', bucket: 'records', prefix: '' }
 
@@ -42,15 +42,14 @@ async function resolve(service: 's3' | 'sts', bucket: string, variables: Variabl
 }
 
 test("hosts and signing regions are those of AWS's SDKs, or the settings are refused", async context => {
-  const home = makeTemporaryDirectory()
-  context.after(home.remove)
+  const home = scratchFolder(context)
   const lines = String(gunzipSync(readFileSync(AWS_ANSWERS_FILE))).split('\n')
   const differences: string[] = []
   for (const [at, one] of AWS_CASES.entries()) {
     const recorded: { input: AwsInput; botocore: AwsAnswer; javaScript: AwsAnswer } = JSON.parse(lines[at]!)
     const input = withDefaults(one)
     assert.deepEqual(recorded.input, input, 'run `npm run compat -- object-store sdks --write`')
-    const variables = prepareHome(home.path, input)
+    const variables = prepareHome(home, input)
     for (const [index, service] of (['s3', 'sts'] as const).entries()) {
       const ours = await resolve(service, input.bucket, variables)
       const theirs = recorded[one.followsJavaScript ? 'javaScript' : 'botocore'][index]

@@ -1,6 +1,4 @@
 import { promises as dns } from 'node:dns'
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import type { BucketLocation } from '#src/config/tiering/store-url.js'
 import type { Variables } from '#src/object-store/s3/aws-profile.js'
@@ -8,6 +6,7 @@ import type { S3Limits } from '#src/object-store/s3/bucket-client.js'
 import { openS3Store } from '#src/object-store/s3/s3-store.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { type MockRequest, MockS3 } from '../../../support/stores/mock-s3.js'
+import { writeInto } from '../../../support/system/scratch-folder.js'
 
 export const KEY = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'hunter2' }
 
@@ -34,10 +33,7 @@ export async function mockBucket(context: TestContext, tls?: Parameters<MockS3['
     context.after(() => store.close())
     return store
   }
-  const file = (name: string, text: string): string => {
-    writeFileSync(join(home.path, name), text)
-    return join(home.path, name)
-  }
+  const file = (name: string, text: string) => writeInto(home.path, name, text)
   return { mock, open, file }
 }
 

@@ -7,11 +7,11 @@ import { callRegistry } from '#src/serde/registry/registry-calls.js'
 import { remoteRegistry } from '#src/serde/registry/remote-registry.js'
 import { SchemaCache, SchemaLookup } from '#src/serde/registry/schema-lookup.js'
 import { editedRecord } from '#src/services/console/api/messages/edited-record.js'
+import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { testFolder } from '../../cli/admin/folder.js'
 import { commandsFor } from '../../cli/admin/run.js'
 
-const kafka = await startBroker({ schemas: {}, topics: ['payload', 'field', 'exported', 'forced'] })
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after }, { schemas: {}, topics: ['payload', 'field', 'exported', 'forced'] })
 const registry = remoteRegistry(
   { urls: [kafka.registryUrl!], credentials: null, tls: null },
   new AbortController().signal,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { loadConfig } from '#src/cli/node/load-config.js'
 import { chooseLoginListener } from '#src/services/http/login-listener.js'
+import { configOf } from '../../cli/node/configs.js'
 
 function chosen(clients: string, brokers: string, more = {}): string {
   const override = {
@@ -10,9 +10,7 @@ function chosen(clients: string, brokers: string, more = {}): string {
     'inter.broker.listener.name': 'BROKERS',
     ...more,
   }
-  const loaded = loadConfig(undefined, { override })
-  assert.ok(loaded.ok, JSON.stringify(loaded.ok || loaded.lines))
-  return chooseLoginListener(loaded.config, () => null).name
+  return chooseLoginListener(configOf({ override }), () => null).name
 }
 
 test('the most protected listener decides how HTTP clients log in', () => {

@@ -4,7 +4,7 @@ import * as batch from '#protocol/records/batch.js'
 import { StoreFailure } from '#src/object-store/object-store.js'
 import { keysOf } from '#src/tiered/segment-objects.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
-import { SeededRandom, testSeed } from '../../../support/random.js'
+import { randomFor, SeededRandom } from '../../../support/random.js'
 import {
   changeManifest,
   changeObject,
@@ -331,9 +331,7 @@ function fillRandomly({ append, broker }: TieredSetting, random: SeededRandom): 
 }
 
 test('random logs give the same batches, transactions and lookups after they have moved to the store', async t => {
-  const seed = testSeed()
-  t.diagnostic(`seed ${seed}`)
-  const random = new SeededRandom(seed)
+  const random = randomFor(t)
   for (const chunkBytes of [0, 0, 1000, 100_000]) {
     const setting = await tieredSetting(t, { segmentBytes: 200_000, memoryBytesMax: random.pick([1 << 20, 1 << 29]) })
     const { fetch, lookUp, partition, offload, catalog, bucket, clock } = setting
@@ -343,10 +341,10 @@ test('random logs give the same batches, transactions and lookups after they hav
     const times = [-3, ...Array.from({ length: 20 }, () => TIME + random.below(220))]
     const observe = async () => {
       const batches: string[] = []
-      const limits = new SeededRandom(seed)
+      const limits = new SeededRandom(random.seed)
       for (let offset = log.logStartOffset; offset < log.logEndOffset; ) {
         const [part] = (await fetch([[0, offset, limits.pick([1, 3000, 70_000, 1 << 20])]], COMMITTED)).parts
-        assert.ok(part!.offsets.length > 0, `seed ${seed}: offset ${offset} gave ${part!.errorCode}`)
+        assert.ok(part!.offsets.length > 0, `seed ${random.seed}: offset ${offset} gave ${part!.errorCode}`)
         offset = describeBatches(part!.records, part!.abortedTransactions!, batches)
       }
       const found: string[] = []
@@ -357,7 +355,7 @@ test('random logs give the same batches, transactions and lookups after they hav
     await offload()
     if (chunkBytes > 0) for (const segment of catalog.segments) await compressSegment(bucket, segment, chunkBytes)
     assert.ok(log.localStartOffset > log.logStartOffset)
-    assert.deepEqual(await observe(), local, `seed ${seed}`)
+    assert.deepEqual(await observe(), local, `seed ${random.seed}`)
     await clock.settle()
   }
 })
@@ -382,9 +380,7 @@ function describeBatches(
 }
 
 test('random damage to manifests, indexes and records gives records or a clear error', async t => {
-  const seed = testSeed()
-  t.diagnostic(`seed ${seed}`)
-  const random = new SeededRandom(seed)
+  const random = randomFor(t)
   const setting = await tieredSetting(t, { options: { 'remote.log.index.file.cache.ttl.ms': '0' } })
   const { append, fill, offload, catalog, bucket, fetch, lookUp, clock, warnings, reader } = setting
   append(transactionalBatch(1, 0))
@@ -406,11 +402,15 @@ test('random damage to manifests, indexes and records gives records or a clear e
       return bytes.fill(random.below(256), random.below(Math.min(bytes.length, 400)), Math.min(bytes.length, 400))
     })
     const { text, parts } = await fetch([[0, segment.startOffset + random.below(2)]], COMMITTED)
-    assert.ok(text === 'KAFKA_STORAGE_ERROR' || parts[0]!.offsets.length > 0, `seed ${seed}: ${text}`)
-    assert.match(await lookUp(TIME), /^(\d+ at .*|KAFKA_STORAGE_ERROR|CORRUPT_MESSAGE|INVALID_RECORD)$/, `seed ${seed}`)
+    assert.ok(text === 'KAFKA_STORAGE_ERROR' || parts[0]!.offsets.length > 0, `seed ${random.seed}: ${text}`)
+    assert.match(
+      await lookUp(TIME),
+      /^(\d+ at .*|KAFKA_STORAGE_ERROR|CORRUPT_MESSAGE|INVALID_RECORD)$/,
+      `seed ${random.seed}`,
+    )
     assert.ok(reader.cacheBytes < 200_000)
     bucket.objects.set(key, intact.get(key)!)
     await clock.advance(61_000)
   }
-  for (const warning of warnings()) assert.match(warning, / is damaged: |Ottla reads/, `seed ${seed}`)
+  for (const warning of warnings()) assert.match(warning, / is damaged: |Ottla reads/, `seed ${random.seed}`)
 })

@@ -5,27 +5,24 @@ import { ErrorCode } from '#protocol/errors.js'
 import { Chain, OtherClusterError } from '#src/tools/backup/chain.js'
 import { manifestKey } from '#src/tools/backup/format/keys.js'
 import { encodeManifest } from '#src/tools/backup/format/manifest.js'
-import { allBackups, type PruneOptions, planPrune, prune } from '#src/tools/backup/prune.js'
+import { allBackups, type PruneOptions, prune } from '#src/tools/backup/prune.js'
 import type { BackupChoices } from '#src/tools/backup/restore/choice.js'
 import { readSource } from '#src/tools/backup/restore/source.js'
 import { MemoryStore, type StoreCall } from '../../../support/stores/memory-store.js'
-import { DEFAULTS, HOUR_MS, ModelCluster } from './model-cluster.js'
+import { modelBackups } from './model-backups.js'
+import { DEFAULTS, HOUR_MS } from './model-cluster.js'
 import { saveBackup, THEN } from './restore/saved.js'
 import { savedRecords } from './saved-records.js'
 
 const { signal } = DEFAULTS
 
 function setUp() {
-  const cluster = new ModelCluster()
+  const { cluster, store, bucket, plan } = modelBackups()
   const logs = ['a', 'b'].map(name => cluster.create(name)[0]!)
-  const store = new MemoryStore()
-  const { bucket } = store
-  bucket.wallTime = () => cluster.nowMs
   const write = () => {
     cluster.nowMs += 1000
     for (const log of logs) log.write([String(log.end)])
   }
-  const plan = (options?: PruneOptions) => planPrune(store, 0, ++cluster.nowMs, signal, options)
   write()
   return {
     cluster,

@@ -4,27 +4,23 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { StoreFailure } from '#src/object-store/object-store.js'
 import type { BackupOptions } from '#src/tools/backup/back-up.js'
-import { planPrune, prune } from '#src/tools/backup/prune.js'
-import { MemoryStore, type StoreCall } from '../../../support/stores/memory-store.js'
+import type { StoreCall } from '../../../support/stores/memory-store.js'
 import { textsOf } from '../problems.js'
-import { DEFAULTS, HOUR_MS, ModelCluster } from './model-cluster.js'
+import { modelBackups } from './model-backups.js'
+import { HOUR_MS } from './model-cluster.js'
 import { savedBytes } from './saved-records.js'
 
-const { signal } = DEFAULTS
 const KILL = new StoreFailure('unavailable', 'killed')
 const isUpload = ({ name, key }: StoreCall) => name === 'put' && key.startsWith('data/')
 
 /** Each batch fills one object. */
 function setUp(batchesPerLog: number) {
-  const cluster = new ModelCluster()
+  const { cluster, store, bucket, count, pruneAll } = modelBackups()
   const logs = [...cluster.create('t', 2), ...cluster.create('u', 1, { 'cleanup.policy': 'compact' })]
-  const store = new MemoryStore()
-  const { bucket } = store
-  bucket.wallTime = () => cluster.nowMs
   cluster.responseBytes = 1
   const write = () => {
     for (const log of logs)
-      for (let count = 0; count < batchesPerLog; count++) log.write([`${log.end}=${'x'.repeat(3000)}`])
+      for (let batch = 0; batch < batchesPerLog; batch++) log.write([`${log.end}=${'x'.repeat(3000)}`])
   }
   write()
   return {
@@ -34,8 +30,8 @@ function setUp(batchesPerLog: number) {
     bucket,
     write,
     uploads: () => bucket.calls.filter(isUpload).length,
-    count: (folder: string) => bucket.keys().filter(key => key.startsWith(folder)).length,
-    pruneAll: async () => prune(store, await planPrune(store, 0, ++cluster.nowMs, signal), signal),
+    count,
+    pruneAll,
     /** No call has an effect after `limit` of the counted ones. Resolves with whether the backup got that far. */
     async kill(limit: number, options: Partial<BackupOptions> = {}, isCounted = isUpload) {
       let calls = 0

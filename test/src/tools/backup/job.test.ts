@@ -3,18 +3,14 @@ import { test } from 'node:test'
 import { parseKeep } from '#src/cli/flag-values.js'
 import { StoreFailure } from '#src/object-store/object-store.js'
 import { BackupJob, PruneError } from '#src/tools/backup/job.js'
-import { MemoryStore } from '../../../support/stores/memory-store.js'
-import { DEFAULTS, HOUR_MS, ModelCluster } from './model-cluster.js'
+import { modelBackups } from './model-backups.js'
+import { DEFAULTS, HOUR_MS } from './model-cluster.js'
 import { savedRecords } from './saved-records.js'
 
 function setUp(objectsMax = Infinity) {
-  const cluster = new ModelCluster()
+  const { cluster, store, bucket, count } = modelBackups()
   const log = cluster.create('t')[0]!
-  const store = new MemoryStore()
-  const { bucket } = store
   const wallTime = () => cluster.nowMs
-  const count = (folder: string) => bucket.keys().filter(key => key.startsWith(folder)).length
-  bucket.wallTime = wallTime
   bucket.after = ({ name, key }) => {
     if (name !== 'put' || !key.startsWith('data/') || count('data/') <= objectsMax) return
     bucket.objects.delete(key)

@@ -3,18 +3,16 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import type { BackupOptions } from '#src/tools/backup/back-up.js'
-import { allBackups, planPrune, prune } from '#src/tools/backup/prune.js'
-import { MemoryStore } from '../../../support/stores/memory-store.js'
-import { DEFAULTS, HOUR_MS, ModelCluster } from './model-cluster.js'
+import { allBackups } from '#src/tools/backup/prune.js'
+import { modelBackups } from './model-backups.js'
+import { DEFAULTS, HOUR_MS, type ModelCluster } from './model-cluster.js'
 
 const { signal } = DEFAULTS
 
 /** Sets up a cluster whose topic `t` has the offsets 0 to 2. */
 function setUp() {
-  const cluster = new ModelCluster()
+  const { cluster, store, pruneAll } = modelBackups()
   const log = cluster.create('t')[0]!
-  const store = new MemoryStore()
-  store.bucket.wallTime = () => cluster.nowMs
   const write = (values: string) => {
     for (const value of values) log.write([value])
   }
@@ -24,7 +22,7 @@ function setUp() {
   const backUp = async (options: Partial<BackupOptions> = {}) => {
     cluster.nowMs += HOUR_MS
     const manifest = await cluster.backUp(store, options)
-    await prune(store, await planPrune(store, 0, ++cluster.nowMs, signal), signal)
+    await pruneAll()
     return manifest
   }
   const listIds = async () => (await allBackups(store, signal)).map(({ id }) => id).reverse()

@@ -9,6 +9,7 @@ import { LEASE_MS } from '#src/tools/backup/lease.js'
 import { allBackups, isEmptyPlan, planPrune, prune } from '#src/tools/backup/prune.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { MemoryStore } from '../../../support/stores/memory-store.js'
+import { modelBackups } from './model-backups.js'
 import { DEFAULTS, HOUR_MS, ModelCluster } from './model-cluster.js'
 import { data, saveBackup, THEN } from './restore/saved.js'
 import { savedRecords } from './saved-records.js'
@@ -17,17 +18,15 @@ const { signal } = DEFAULTS
 const OUTAGE = new StoreFailure('unavailable', 'outage')
 
 function setUp() {
-  const cluster = new ModelCluster()
+  const { cluster, store, bucket, pruneAll } = modelBackups()
   const log = cluster.create('t')[0]!
-  const store = new MemoryStore()
-  store.bucket.wallTime = () => cluster.nowMs
   return {
     cluster,
     log,
     store,
-    bucket: store.bucket,
+    bucket,
     write: () => log.write([String(log.end)]),
-    pruneAll: async (keepMs = 0) => prune(store, await planPrune(store, keepMs, ++cluster.nowMs, signal), signal),
+    pruneAll,
     kinds: () => store.bucket.keys().map(key => key.split('/')[0]),
   }
 }

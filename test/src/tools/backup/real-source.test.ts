@@ -3,15 +3,14 @@ import assert from 'node:assert/strict'
 import { readdirSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import type { Api } from '#protocol/schema.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { backUp } from '#src/tools/backup/back-up.js'
 import { commitMark } from '#src/tools/backup/mark.js'
-import { clientFor } from '../../../support/clients/kafka-client.js'
+import { clientFor, deleteBefore } from '../../../support/clients/kafka-client.js'
 import { MemoryStore } from '../../../support/stores/memory-store.js'
 import { scratchFolder } from '../../../support/system/scratch-folder.js'
-import { TransactionalProducer } from '../../../support/transactional-producer.js'
+import { startProducer } from '../../../support/transactional-producer.js'
 import { DEFAULTS } from './model-cluster.js'
 import { savedRecords } from './saved-records.js'
 
@@ -19,15 +18,13 @@ test('a pipeline that commits and purges its input during a backup loses no even
   const name = 'app-x-repartition'
   await using kafka = await startBroker({ topics: { out: 1 }, records: { [name]: ['a', 'b', 'c'] } })
   const client = await clientFor(context, kafka.bootstrapServers)
-  const producer = new TransactionalProducer(() => kafka.brokers, 'app', 2)
-  await producer.init()
+  const producer = await startProducer(() => kafka.brokers, 'app', 2)
   let offset = 0
   const step = async () => {
     await producer.send('out', 0, ['x'])
     await producer.sendOffset('app', name, 0, ++offset)
     await producer.end(true)
-    const topics = [{ name, partitions: [{ partitionIndex: 0, offset }] }]
-    await client.toAny(DeleteRecords, { topics, timeoutMs: 60_000 })
+    await deleteBefore(client, name, offset)
   }
   await step()
   const toBroker = client.toBroker.bind(client)

@@ -6,7 +6,7 @@ import { backUp } from '#src/tools/backup/back-up.js'
 import { clientFor } from '../../../support/clients/kafka-client.js'
 import { MemoryStore } from '../../../support/stores/memory-store.js'
 import { setTransactionVersion } from '../../../support/transaction-version.js'
-import { TransactionalProducer } from '../../../support/transactional-producer.js'
+import { startProducer } from '../../../support/transactional-producer.js'
 import { DEFAULTS } from './model-cluster.js'
 import { savedRecords } from './saved-records.js'
 
@@ -22,8 +22,7 @@ for (const version of [0, 2] as const) {
     const committed = [0, 0, 0]
     let isRunning = true
     const producers = committed.map(async (_, id) => {
-      const producer = new TransactionalProducer(() => cluster.brokers, `p${id}`, version)
-      await producer.init()
+      const producer = await startProducer(() => cluster.brokers, `p${id}`, version)
       while (isRunning) {
         await Promise.all(PARTITIONS.map(partition => producer.send('out', partition, [`p${id}`])))
         await producer.sendOffset(`p${id}`, 'in', 0, committed[id]! + 1)

@@ -7,7 +7,7 @@ import { examineGroups } from '#src/tools/doctor/stuck-groups.js'
 import { clientFor } from '../../../support/clients/kafka-client.js'
 import { joinIdle } from '../../../support/idle-member.js'
 import { startBrokerFor } from '../../../support/system/started-nodes.js'
-import { TransactionalProducer } from '../../../support/transactional-producer.js'
+import { startProducer } from '../../../support/transactional-producer.js'
 import { eventually } from '../../../support/wait.js'
 import { expectParses } from '../../cli/admin/dry-program.js'
 
@@ -50,8 +50,7 @@ test('a group that has moved on to another topic is not stuck in the old one', a
 
 test('a group that has only a marker and an aborted transaction left is not stuck', async () => {
   await kafka.createTopics(['exact'])
-  const producer = new TransactionalProducer(() => kafka.brokers, 'exact', 0)
-  await producer.init()
+  const producer = await startProducer(() => kafka.brokers, 'exact', 0)
   for (const isCommitted of [true, false]) {
     await producer.send('exact', 0, ['x'])
     await producer.end(isCommitted)
@@ -66,8 +65,7 @@ test('a group that has only a marker and an aborted transaction left is not stuc
 
 test('a group that an old open transaction holds up is told about that transaction', async () => {
   await kafka.createTopics(['held'])
-  const producer = new TransactionalProducer(() => kafka.brokers, 'held', 0)
-  await producer.init()
+  const producer = await startProducer(() => kafka.brokers, 'held', 0)
   await producer.send('held', 0, ['open'])
   await commitOffsets(client, 'held', [{ topic: 'held', partition: 0, offset: 0 }])
   await joinIdle(client, 'classic', 'held', 'held')

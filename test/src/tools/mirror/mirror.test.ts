@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { readdirSync, rmSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
-import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import type { EmbeddedBroker } from '#src/index.js'
 import { configResource } from '#src/kafka-client/admin/configs.js'
 import type { Client } from '#src/kafka-client/client.js'
 import { listRanges } from '#src/kafka-client/offsets.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { readTargetOffsets, writeTargetOffsets } from '#src/tools/transfer/group-offsets.js'
+import { deleteBefore } from '../../../support/clients/kafka-client.js'
 import { until } from '../../../support/wait.js'
 import { commandsFor } from '../../cli/admin/run.js'
 import { textsOf } from '../problems.js'
@@ -22,13 +22,6 @@ const TABLE = {
     'min.cleanable.dirty.ratio': '0',
     'delete.retention.ms': '0',
   },
-}
-
-function deleteBefore(client: Client, name: string, offset: number) {
-  return client.toAny(DeleteRecords, {
-    topics: [{ name, partitions: [{ partitionIndex: 0, offset }] }],
-    timeoutMs: 60_000,
-  })
 }
 
 /** Compacts the topic `t` until its tombstones and needless markers are gone. */

@@ -8,7 +8,7 @@ import { runMirror } from '#src/tools/mirror/mirror.js'
 import { promoteMirror } from '#src/tools/mirror/promote.js'
 import type { MirrorSettings, MirrorStatus, PromotionJob } from '#src/tools/mirror/types.js'
 import { clientOf } from '../../../support/clients/kafka-client.js'
-import { TransactionalProducer } from '../../../support/transactional-producer.js'
+import { startProducer, type TransactionalProducer } from '../../../support/transactional-producer.js'
 import { until } from '../../../support/wait.js'
 import { Relay } from './relay.js'
 
@@ -112,10 +112,8 @@ export async function startPair(context: TestContext, ofSource: StartBrokerOptio
   }
 
   /** Returns an initialized transactional producer of the source. */
-  async function transact(): Promise<TransactionalProducer> {
-    const producer = new TransactionalProducer(() => source.brokers, 'p', 2)
-    await producer.init()
-    return producer
+  function transact(): Promise<TransactionalProducer> {
+    return startProducer(() => source.brokers, 'p', 2)
   }
 
   async function promote(changes: Partial<PromotionJob> = {}) {

@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { describe, type TestContext, test } from 'node:test'
 import { ConsumerGroupHeartbeat } from '#protocol/messages/consumer-group-heartbeat.js'
-import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import type { StartBrokerOptions } from '#src/index.js'
 import { findAcls } from '#src/kafka-client/admin/acls.js'
 import type { Client } from '#src/kafka-client/client.js'
@@ -13,6 +12,7 @@ import { listRanges } from '#src/kafka-client/offsets.js'
 import type { MirrorStatus } from '#src/tools/mirror/types.js'
 import { readTargetOffsets, writeTargetOffsets } from '#src/tools/transfer/group-offsets.js'
 import type { Problem } from '#src/tools/transfer/report.js'
+import { deleteBefore } from '../../../support/clients/kafka-client.js'
 import { until } from '../../../support/wait.js'
 import { commandsFor } from '../../cli/admin/run.js'
 import { textsOf } from '../problems.js'
@@ -185,10 +185,7 @@ describe('a mirror', { concurrency: 4 }, () => {
     const { start, copyOnce, promote, write, from } = await startWith(context, 'a')
     await copyOnce()
     await write('bcd')
-    await from.toAny(DeleteRecords, {
-      topics: [{ name: 't', partitions: [{ partitionIndex: 0, offset: 3 }] }],
-      timeoutMs: 60_000,
-    })
+    await deleteBefore(from, 't', 3)
     const second = await start()
     assert.deepEqual(brief((await second.settled()).problems), ['records-deleted t 0 1 3'])
     await second.stop()

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import { openStore } from '#src/object-store/open-store.js'
 import { encodeManifest, findBackup, readManifest } from '#src/tools/backup/format/manifest.js'
-import { TransactionalProducer } from '../../../../support/transactional-producer.js'
+import { startProducer } from '../../../../support/transactional-producer.js'
 import { testFolder } from '../folder.js'
 import { commandsFor } from '../run.js'
 
@@ -28,8 +28,7 @@ test('a backup matches its source after compaction and retention, and the cluste
       [...keys].map(key => ({ key, value: 'v' })),
     )
   await put('abac')
-  const producer = new TransactionalProducer(() => kafka.brokers, 'open', 2)
-  await producer.init()
+  const producer = await startProducer(() => kafka.brokers, 'open', 2)
   await producer.send('events', 0, ['x'])
   await ok('consume table -g reader -n 1')
   await ok(`backup ${folder}`)

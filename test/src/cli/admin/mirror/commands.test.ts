@@ -6,13 +6,12 @@ import { resolveSource } from '#src/cli/admin/mirror/source.js'
 import { AdminSession } from '#src/cli/admin/session.js'
 import { Terminal } from '#src/cli/admin/terminal.js'
 import { resolveTarget } from '#src/cli/connection/target.js'
-import { startBroker } from '#src/index.js'
 import * as time from '#src/runtime/node/real-time.js'
+import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { testFolder } from '../folder.js'
 import { commandsFor } from '../run.js'
 
-const kafka = await startBroker({ users: { ann: 'secret' } })
-after(() => kafka.close())
+const kafka = await startBrokerFor({ after }, { users: { ann: 'secret' } })
 const address = kafka.bootstrapServers
 const folder = testFolder()
 const jaas = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="ann" password="secret";'

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { after, test } from 'node:test'
-import { type AclRule, startBroker } from '#src/index.js'
+import type { AclRule } from '#src/index.js'
+import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { watchProcess } from '../../../../support/system/watched-process.js'
 import { testFolder } from '../folder.js'
 import { commandsFor, numbered } from '../run.js'
@@ -11,14 +12,16 @@ import { commandsFor, numbered } from '../run.js'
 const folder = testFolder()
 
 async function startSide(user: string, acls: AclRule[], schemas = {}) {
-  const kafka = await startBroker({
-    tls: true,
-    users: { admin: 'admin', [user]: user },
-    superUsers: ['admin'],
-    acls,
-    schemas,
-  })
-  after(() => kafka.close())
+  const kafka = await startBrokerFor(
+    { after },
+    {
+      tls: true,
+      users: { admin: 'admin', [user]: user },
+      superUsers: ['admin'],
+      acls,
+      schemas,
+    },
+  )
   const [admin, login] = ['admin', user].map(name => {
     const lines = [
       'security.protocol=SASL_SSL',

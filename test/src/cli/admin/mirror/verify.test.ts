@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { batchWithTimes, HARD_TIMES, LONG_MAX, NANOS } from '../../../../support/long-values.js'
-import { TransactionalProducer } from '../../../../support/transactional-producer.js'
+import { startProducer } from '../../../../support/transactional-producer.js'
 import { until } from '../../../../support/wait.js'
 import { produce } from '../../../services/metrics/requests.js'
 import { startPair } from '../../../tools/mirror/mirroring.js'
@@ -18,8 +18,7 @@ test('a right copy has no difference under load, with compaction and transaction
   const topics = { table: { config, partitions: 2 }, events: {} }
   const { source, target, start } = await startPair(context, { options, topics }, { options })
   const { json } = commandsFor(target)
-  const producer = new TransactionalProducer(() => source.brokers, 'load', 2)
-  await producer.init()
+  const producer = await startProducer(() => source.brokers, 'load', 2)
   let [isLoaded, round] = [true, 0]
   const load = async () => {
     for (; isLoaded; round++) {

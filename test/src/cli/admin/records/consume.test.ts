@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { startBrokerFor } from '../../../../support/system/started-nodes.js'
-import { TransactionalProducer } from '../../../../support/transactional-producer.js'
+import { startProducer } from '../../../../support/transactional-producer.js'
 import { commandsFor, numbered } from '../run.js'
 
 const kafka = await startBrokerFor({ after })
@@ -34,8 +34,7 @@ test('positions and filters choose records within a batch', async () => {
 
 test('aborted and open transactions are left out', async () => {
   await ok('topics create money')
-  const producer = new TransactionalProducer(() => kafka.brokers, 'bank', 0)
-  await producer.init()
+  const producer = await startProducer(() => kafka.brokers, 'bank', 0)
   for (const value of 'aBcD') {
     await producer.send('money', 0, [value])
     await producer.end(value === value.toUpperCase())
@@ -48,8 +47,7 @@ test('aborted and open transactions are left out', async () => {
 test('the command says when an open transaction hides records that it was asked for', async () => {
   await ok('topics create stuck')
   await ok('produce stuck', { input: 'a\nb' })
-  const producer = new TransactionalProducer(() => kafka.brokers, 'stuck', 0)
-  await producer.init()
+  const producer = await startProducer(() => kafka.brokers, 'stuck', 0)
   await producer.send('stuck', 0, ['c'])
   await ok('produce stuck', { input: 'd\ne' })
   const warning = (hidden: string, offset = 2) =>

@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict'
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { startBroker } from '#src/index.js'
-import { scratchFolder } from '../../../../support/system/scratch-folder.js'
+import { scratchFolder, writeInto } from '../../../../support/system/scratch-folder.js'
 import { commandsFor } from '../run.js'
 
 const V1 = { type: 'record', name: 'P', fields: [{ name: 'a', type: 'string' }] }
@@ -30,8 +28,7 @@ test('without the name of its cluster, an id is refused if the subject lacks it'
 
 test("a record that a reader's schema has decoded can be imported in another cluster", async t => {
   const folder = scratchFolder(t)
-  const file = join(folder, 'v2.avsc')
-  writeFileSync(file, JSON.stringify(V2))
+  const file = writeInto(folder, 'v2.avsc', JSON.stringify(V2))
   const input = await source.ok(`consume pay -n 1 --json --value-schema ${file} --registry ${one.registryUrl}`)
   await target.ok(`produce pay --json --registry ${other.registryUrl}`, { input })
   assert.deepEqual((await target.json(`consume pay --registry ${other.registryUrl}`)).value, { a: 'A', b: 'none' })

@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict'
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { PassThrough, Readable } from 'node:stream'
 import { after, test } from 'node:test'
 import { compressionTypes } from '#protocol/records/compression/compression.js'
@@ -15,11 +13,6 @@ const { kafka } = await registryWith(SCHEMAS)
 const { run, ok, fails } = commandsFor(kafka)
 const registry = `--registry ${kafka.registryUrl}`
 const folder = scratchFolder({ after })
-
-function fileWith(name: string, content: string): string {
-  writeFileSync(join(folder, name), content)
-  return join(folder, name)
-}
 
 for (const type of compressionTypes) {
   test(`binary values keep their bytes with compression ${type}`, async () => {
@@ -94,20 +87,23 @@ test('a second file or filter is refused instead of replacing the first', async 
 })
 
 test('the extension of a file chooses its format, unless an option does', async () => {
-  const table = fileWith('a.csv', 'id,n\r7,1\r')
-  const list = fileWith('a.jsonl', '[1, 2]\n')
+  const table = writeInto(folder, 'a.csv', 'id,n\r7,1\r')
+  const list = writeInto(folder, 'a.jsonl', '[1, 2]\n')
   for (const [index, [flags, expected]] of [
     [`--file ${table}`, 'null={"id":7,"n":1}\n'],
     [`--file ${table} --key-column id`, '7={"id":7,"n":1}\n'],
     [`--file ${table} --format lines`, 'null=id,n\nnull=7,1\n'],
     [`--file ${table} --key-separator ,`, 'id=n\n7=1\n'],
-    [`--file ${fileWith('a.json', '[\n {"a": 1},\n 2\n]')}`, 'null={"a":1}\nnull=2\n'],
+    [`--file ${writeInto(folder, 'a.json', '[\n {"a": 1},\n 2\n]')}`, 'null={"a":1}\nnull=2\n'],
     [`--file ${list} --format jsonl`, 'null=[1, 2]\n'],
-    [`--file ${fileWith('c.jsonl', '{"id":7,"n":"a"}\n')} --key-column id`, '7={"id":7,"n":"a"}\n'],
-    [`--file ${fileWith('c.json', '[{"id":"a"}]')} --key-column id`, 'a={"id":"a"}\n'],
-    [`--file ${fileWith('c.txt', '{"id":"a"}')} --key-column id --format jsonl`, 'a={"id":"a"}\n'],
-    [`--file ${fileWith('d.json', 'a.b;c\n1;')} --column-dots literal --null-cells empty`, 'null={"a.b":1,"c":null}\n'],
-    [`--file ${fileWith('b.csv', '{"key":"k","value":"v"}')} --json`, 'k=v\n'],
+    [`--file ${writeInto(folder, 'c.jsonl', '{"id":7,"n":"a"}\n')} --key-column id`, '7={"id":7,"n":"a"}\n'],
+    [`--file ${writeInto(folder, 'c.json', '[{"id":"a"}]')} --key-column id`, 'a={"id":"a"}\n'],
+    [`--file ${writeInto(folder, 'c.txt', '{"id":"a"}')} --key-column id --format jsonl`, 'a={"id":"a"}\n'],
+    [
+      `--file ${writeInto(folder, 'd.json', 'a.b;c\n1;')} --column-dots literal --null-cells empty`,
+      'null={"a.b":1,"c":null}\n',
+    ],
+    [`--file ${writeInto(folder, 'b.csv', '{"key":"k","value":"v"}')} --json`, 'k=v\n'],
   ].entries()) {
     await ok(`topics create extension-${index}`)
     await ok(`produce extension-${index} ${flags}`)
@@ -194,7 +190,7 @@ test('an export in CSV is recognized on standard input, and after pandas has num
   await ok('produce source --key k -H a=b', { input: 'one\n' })
   const csv = await ok('consume source --csv')
   await ok('produce piped', { input: csv })
-  await ok(`produce numbered --file ${fileWith('numbered.csv', `,${csv.replace('\n', '\n0,')}`)}`)
+  await ok(`produce numbered --file ${writeInto(folder, 'numbered.csv', `,${csv.replace('\n', '\n0,')}`)}`)
   for (const topic of ['piped', 'numbered']) {
     assert.equal((await ok(`consume ${topic} --csv`)).replace(topic, 'source'), csv)
   }
@@ -203,9 +199,9 @@ test('an export in CSV is recognized on standard input, and after pandas has num
 
 test('files that have no lines are refused with the cause, and a file needs its option', async () => {
   await ok('topics create packed')
-  const workbook = fileWith('orders.xlsx', 'PK\n\n')
+  const workbook = writeInto(folder, 'orders.xlsx', 'PK\n\n')
   await fails(`produce packed --file ${workbook}`, 2, /a workbook; save the sheet as CSV/)
-  await fails(`produce packed --file ${fileWith('orders.csv.gz', '')}`, 2, /compressed; unpack it/)
+  await fails(`produce packed --file ${writeInto(folder, 'orders.csv.gz', '')}`, 2, /compressed; unpack it/)
   await fails(`produce packed ${workbook}`, 2, /Name a file with `--file FILE`/)
   assert.equal(await ok('consume packed'), '')
   for (const flag of ['--raw', '--format lines']) await ok(`produce packed --file ${workbook} ${flag}`)

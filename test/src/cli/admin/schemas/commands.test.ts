@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { once } from 'node:events'
-import { type AddressInfo, createServer } from 'node:net'
+import { createServer } from 'node:net'
 import { PassThrough } from 'node:stream'
 import { after, test } from 'node:test'
+import { listenLocally } from '../../../../harness/ports.js'
 import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { testFolder } from '../folder.js'
 import { commandsFor } from '../run.js'
@@ -183,10 +183,9 @@ test('a terminal gets the control characters of a schema escaped, and a file get
 
 test('a missing or silent registry is explained', async t => {
   await fails('schemas list', 2, /there is no schema registry: use --registry/, { env: { OTTLA_REGISTRY: '' } })
-  const silent = createServer(socket => socket.resume().on('error', () => {})).listen(0, '127.0.0.1')
+  const silent = createServer(socket => socket.resume().on('error', () => {}))
   t.after(() => silent.close())
-  await once(silent, 'listening')
-  const line = `schemas list --registry 127.0.0.1:${(silent.address() as AddressInfo).port} --timeout 50ms`
+  const line = `schemas list --registry 127.0.0.1:${await listenLocally(silent)} --timeout 50ms`
   assert.doesNotMatch((await fails(line, 3, /Cannot use the schema registry at .*50 ms/)).stderr, /doctor/)
 })
 

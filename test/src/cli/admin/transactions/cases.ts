@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { Readable } from 'node:stream'
 import { hangTransaction } from '../../../../support/hanging-transaction.js'
-import { readCommitted, TransactionalProducer } from '../../../../support/transactional-producer.js'
+import { readCommitted, startProducer } from '../../../../support/transactional-producer.js'
 import { eventually } from '../../../../support/wait.js'
 import { commandsFor } from '../run.js'
 
@@ -19,8 +19,7 @@ export function agreeingAfter(meanwhile: () => Promise<unknown>) {
 function toolsFor(address: string) {
   const commands = commandsFor({ bootstrapServers: address })
   const begin = async (id: string, topic: string, version: 0 | 2 = 2) => {
-    const producer = new TransactionalProducer(() => [address], id, version)
-    await producer.init()
+    const producer = await startProducer(() => [address], id, version)
     await producer.send(topic, 0, ['open'])
     return producer
   }
@@ -33,7 +32,7 @@ export const CASES: Readonly<Record<string, (address: string) => Promise<void>>>
   async 'a slow transaction is listed, does not hang, and is aborted only through its coordinator'(address) {
     const { ok, fails, json, begin, reads } = toolsFor(address)
     await ok('topics create slow')
-    await new TransactionalProducer(() => [address], 'idle', 2).init()
+    await startProducer(() => [address], 'idle', 2)
     const producer = await begin('slow', 'slow')
     await ok('produce slow', { input: 'behind\n' })
     const ids = async (flags: string) =>

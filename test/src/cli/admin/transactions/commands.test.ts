@@ -5,7 +5,7 @@ import { judge, openTransactions } from '#src/kafka-client/admin/hanging-transac
 import { clientFor } from '../../../../support/clients/kafka-client.js'
 import { hangTransaction, UNVERIFIED } from '../../../../support/hanging-transaction.js'
 import { startBrokerFor, startClusterFor } from '../../../../support/system/started-nodes.js'
-import { readCommitted, TransactionalProducer } from '../../../../support/transactional-producer.js'
+import { readCommitted, startProducer } from '../../../../support/transactional-producer.js'
 import { eventually } from '../../../../support/wait.js'
 import { commandsFor } from '../run.js'
 import { CASES } from './cases.js'
@@ -29,8 +29,7 @@ for (const [name, run] of Object.entries(CASES)) test(name, () => run(kafka.boot
 test('a transaction that ends between the looks at its partition and at its coordinator does not hang', async context => {
   const client = await clientFor(context, kafka.bootstrapServers)
   await commandsFor(kafka).ok('topics create ending')
-  const producer = new TransactionalProducer(() => kafka.brokers, 'ending', 0)
-  await producer.init()
+  const producer = await startProducer(() => kafka.brokers, 'ending', 0)
   await producer.send('ending', 0, ['a'])
   const open = await openTransactions(client, [{ topic: 'ending', partition: 0 }])
   await producer.end(true)
@@ -53,8 +52,7 @@ test('a transaction whose id the user may not describe does not seem to hang', a
   const options = { 'authorizer.class.name': STANDARD_AUTHORIZER, 'allow.everyone.if.no.acl.found': 'true' }
   const kafka = await startBrokerFor(context, { options, topics: ['secret'] })
   const { ok, fails, json } = commandsFor(kafka)
-  const producer = new TransactionalProducer(() => kafka.brokers, 'team-a', 2)
-  await producer.init()
+  const producer = await startProducer(() => kafka.brokers, 'team-a', 2)
   await producer.send('secret', 0, ['open'])
   await ok('acls create --principal alice --operation all --transactional-id team- --prefixed')
   await eventually(async () => assert.deepEqual(await json('transactions'), []))
@@ -67,8 +65,7 @@ test('a transaction whose coordinator is down does not seem to hang', async cont
   const kafka = await startClusterFor(context, { brokers: 3, options })
   const { ok, fails, json } = commandsFor(kafka)
   await ok('topics create orders -p 1 -r 3')
-  const producer = new TransactionalProducer(() => kafka.brokers, 'away', 2)
-  await producer.init()
+  const producer = await startProducer(() => kafka.brokers, 'away', 2)
   await producer.send('orders', 0, ['open'])
   const node = kafka.nodes[(await json('transactions'))[0].coordinator - 1]!
   await node.stop()

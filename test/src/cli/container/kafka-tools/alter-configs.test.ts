@@ -6,7 +6,7 @@ import { after, test } from 'node:test'
 import { renderProperties } from '#src/config/properties.js'
 import { startBroker } from '#src/index.js'
 import { clientLogin } from '../../../../support/network/sasl-nodes.js'
-import { scratchFolder } from '../../../../support/system/scratch-folder.js'
+import { scratchFolder, writeInto } from '../../../../support/system/scratch-folder.js'
 import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { runScript } from './support.js'
 
@@ -39,8 +39,7 @@ test('the credential of the caller is deleted only with --force, and a change na
     users: { admin: 'admin-secret' },
     options: { 'sasl.enabled.mechanisms': 'SCRAM-SHA-512' },
   })
-  const file = join(folder, 'admin.properties')
-  writeFileSync(file, renderProperties(Object.entries(clientLogin('admin')), []))
+  const file = writeInto(folder, 'admin.properties', renderProperties(Object.entries(clientLogin('admin')), []))
   const alter = (...words: string[]) =>
     runScript('configs', [
       '--bootstrap-server',

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { type TestContext, test } from 'node:test'
 import { inspectVolumes, tryToFormat } from '#src/cli/container/pod/founding.js'
 import { readMetaProperties } from '#storage/meta-properties.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { configOfPod, temporaryPod } from '../../../../support/pod-files.js'
+import { writeInto } from '../../../../support/system/scratch-folder.js'
 
 const RUNNING = 'eS0PFeKVQqyUm5wZqnI2Ug'
 
@@ -29,8 +30,7 @@ function newNode(context: TestContext, nodeId: number, replicas = 3) {
 }
 
 function addLog(directory: string): void {
-  mkdirSync(`${directory}/orders-0`, { recursive: true })
-  writeFileSync(`${directory}/orders-0/00000000000000000000.log`, '')
+  writeInto(directory, 'orders-0/00000000000000000000.log', '')
 }
 
 test('node 0 founds a cluster only when every other pod says that it is empty', async context => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SeededRandom, testSeed } from '../../../../support/random.js'
+import { randomFor, type SeededRandom } from '../../../../support/random.js'
 import { json, refused, times } from '../examples.js'
 
 test('a template follows the types, limits, formats and examples of the schema', () => {
@@ -60,8 +60,7 @@ function randomSchema(random: SeededRandom, depth: number): object {
 }
 
 test('the template of a random schema is accepted, and what is shown for it gives the same bytes', t => {
-  const random = new SeededRandom(testSeed())
-  t.diagnostic(`SEED=${random.seed}`)
+  const random = randomFor(t)
   for (let round = 0; round < 60; round++) {
     const schema = json(randomSchema(random, 0))
     const payload = schema.encode(schema.template())

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf'
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
 import { builtInFiles } from '#src/serde/formats/protobuf/built-ins.js'
-import { SeededRandom, testSeed } from '../../../../support/random.js'
+import { randomFor } from '../../../../support/random.js'
 import { damaged, parse, proto3, refusal, times, unlessRefused, vector } from './vectors.js'
 
 const FILES = JSON.parse(vector('files.json'))
@@ -149,9 +149,7 @@ test('mistakes and schemas above the limits are refused with the reason', () => 
 })
 
 test('a damaged schema is refused, or has a stored text that stays the same when it is read again', t => {
-  const seed = testSeed()
-  t.diagnostic(`SEED=${seed}`)
-  const random = new SeededRandom(seed)
+  const random = randomFor(t)
   for (let round = 0; round < 1500; round++) {
     const name = random.pick(Object.keys(FILES))
     const [original, encoding] = random.pick<[string, BufferEncoding]>([

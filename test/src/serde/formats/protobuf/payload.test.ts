@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BinaryWriter } from '@bufbuild/protobuf/wire'
 import type { ParsedSchema } from '#src/serde/formats/format.js'
-import { SeededRandom, testSeed } from '../../../../support/random.js'
+import { randomFor } from '../../../../support/random.js'
 import { damaged, parse, proto3, refusal, times, unlessRefused, vector, vectorLines } from './vectors.js'
 
 const PAYLOADS = vectorLines('payloads.jsonl')
@@ -126,9 +126,7 @@ test('a long chain of types does not overflow the stack', () => {
 })
 
 test('a damaged payload is refused or gives JSON, and damaged JSON is refused or gives a payload', t => {
-  const seed = testSeed()
-  t.diagnostic(`SEED=${seed}`)
-  const random = new SeededRandom(seed)
+  const random = randomFor(t)
   const { hex, json } = PAYLOADS[1]
   for (let round = 0; round < 1500; round++) {
     const decoded = unlessRefused(() => order.decode(damaged(bytes(hex), random)))

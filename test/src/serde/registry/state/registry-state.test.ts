@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RegistryState } from '#src/serde/registry/state/registry-state.js'
 import { contextOf } from '#src/serde/registry/state/subject-name.js'
-import { SeededRandom, testSeed } from '../../../../support/random.js'
+import { randomFor } from '../../../../support/random.js'
 import { schemaRecord } from '../../../../support/registry/registry-api.js'
 
 interface Row {
@@ -15,9 +15,7 @@ interface Row {
 const texts = (rows: Iterable<Row>) => [...rows].map(row => `${row.subject} ${row.version} ${row.id} ${row.deleted}`)
 
 test('after random records, the indexes agree with a plain list', context => {
-  const seed = testSeed()
-  context.diagnostic(`seed ${seed}`)
-  const random = new SeededRandom(seed)
+  const random = randomFor(context)
   const state = new RegistryState()
   const idMax = new Map<string, number>()
   let rows: Row[] = []

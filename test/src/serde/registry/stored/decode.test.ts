@@ -5,7 +5,7 @@ import { RegistryState } from '#src/serde/registry/state/registry-state.js'
 import { decodeRecord } from '#src/serde/registry/stored/decode.js'
 import { encodeKey, encodeRecord } from '#src/serde/registry/stored/encode.js'
 import type { RegistryRecord } from '#src/serde/registry/stored/records.js'
-import { SeededRandom, testSeed } from '../../../../support/random.js'
+import { randomFor } from '../../../../support/random.js'
 import { schemaRecord } from '../../../../support/registry/schemas-topic.js'
 
 /** What Confluent's registry 8.0.0 and Karapace 4.1.4 wrote for a few requests. */
@@ -67,8 +67,7 @@ test('rules and unusual names survive a round trip', () => {
 })
 
 test('randomly damaged records are unreadable, or can be replayed and written', t => {
-  const random = new SeededRandom(testSeed())
-  t.diagnostic(`SEED=${random.seed}`)
+  const random = randomFor(t)
   const samples = recorded('confluent')
   const state = new RegistryState()
   const junk = ['null', '[]', '{}', '-1', '1e99', '""', 'true', '[null]', '{"toString":1}', '"', '']

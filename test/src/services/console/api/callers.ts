@@ -3,10 +3,12 @@ import { after, type TestContext } from 'node:test'
 import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import { startBroker } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
+import type { ClientSettings } from '#src/kafka-client/connections.js'
 import { accessOfFile } from '#src/kafka-client/dial-security.js'
 import { silentLogger } from '#src/runtime/logger.js'
 import { startConsole } from '#src/services/console/server.js'
 import type { AclRule } from '#src/testing/controls/control-types.js'
+import { plainLogin } from '../../../../support/clients/kafka-client.js'
 import { jsonOf } from '../../../../support/web-call.js'
 
 /** Calls the routes below /api/: with POST if there is a body. */
@@ -34,15 +36,24 @@ export async function logIn(consoleUrl: string, username: string, password: stri
   return callerOf(consoleUrl, key)
 }
 
+interface StandaloneChoices {
+  readonly isReadOnly?: boolean
+  readonly client?: Partial<ClientSettings>
+}
+
 /** Starts the server of `ottla console`, which reaches the cluster only as a client. */
-export async function startStandalone(t: TestContext, { bootstrapServers }: { readonly bootstrapServers: string }) {
-  const settings = await loadClientSettings({ bootstrapServer: bootstrapServers, timeout: 30_000 })
+export async function startStandalone(
+  t: TestContext,
+  { bootstrapServers }: { readonly bootstrapServers: string },
+  { isReadOnly = false, client = {} }: StandaloneChoices = {},
+) {
+  const settings = { ...(await loadClientSettings({ bootstrapServer: bootstrapServers, timeout: 30_000 })), ...client }
   const connect = async () => ({ settings, registry: null })
   const login = { identity: { name: null, isValid: async () => true, node: () => null, connect }, token: null }
-  const options = { tls: null, hasRegistry: false, nodeId: null, isReadOnly: false, logger: silentLogger }
+  const options = { tls: null, hasRegistry: false, nodeId: null, isReadOnly, logger: silentLogger }
   const server = await startConsole({ host: '127.0.0.1', port: 0, login, ...options })
   t.after(server.close)
-  return callerOf(server.url)
+  return { ...callerOf(server.url), close: server.close }
 }
 
 /** A broker for the tests of one file. `admin` and `client` may do everything, `guest` only what the rules allow. */
@@ -55,9 +66,7 @@ export async function startGuarded(rules: readonly Omit<AclRule, 'user'>[]) {
     superUsers: ['admin'],
     acls,
   })
-  const properties = `security.protocol=SASL_PLAINTEXT
-sasl.mechanism=PLAIN
-sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="${password}";`
+  const properties = plainLogin('admin', password)
   const settings = await loadClientSettings({ bootstrapServer: kafka.bootstrapServers, timeout: 30_000 })
   const client = new Client({ ...settings, security: await accessOfFile('admin', Buffer.from(properties)) }, () => {})
   after(() => {

@@ -13,7 +13,7 @@ import { TopicLog } from '#src/services/registry/store/topic-log.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
 import { SimDisk } from '../../../../support/disks/sim-disk.js'
 import { keepingLogger } from '../../../../support/quiet-logger.js'
-import { SeededRandom, testSeed } from '../../../../support/random.js'
+import { randomFor, testSeed } from '../../../../support/random.js'
 import {
   add,
   appendForeign,
@@ -91,8 +91,7 @@ test('a slow writer gets its turn among busy ones', async t => {
 })
 
 test('each write is applied once while requests are lost, late and repeated, and the leader is killed', async t => {
-  const random = new SeededRandom(testSeed())
-  t.diagnostic(`SEED=${random.seed}`)
+  const random = randomFor(t)
   const { nodes, broker } = await startNodes(t, { brokers: 3 })
   const held: (() => Promise<unknown>)[] = []
   const faulty = async (api: string, send: () => Promise<unknown>) => {

@@ -10,7 +10,7 @@ import { withoutRegistry } from '#src/replication/produce/schema-check.js'
 import { ParsedSchemas } from '#src/services/registry/operations/parsed-schemas.js'
 import { SchemaIdCheck } from '#src/services/registry/validation/schema-id-check.js'
 import { askAddress } from '../../../../support/cluster-client.js'
-import { SeededRandom, testSeed } from '../../../../support/random.js'
+import { randomFor } from '../../../../support/random.js'
 import { add, alterTopic, openLog, startNodes } from '../../../../support/registry/schemas-topic.js'
 
 const VALUES = { 'confluent.value.schema.validation': 'true' }
@@ -109,8 +109,7 @@ test('an unavailable registry causes a retriable error, and a missing one a fina
 })
 
 test('no randomly damaged batch stores an invalid value', async t => {
-  const random = new SeededRandom(testSeed())
-  t.diagnostic(`SEED=${random.seed}`)
+  const random = randomFor(t)
   const { cluster, log, codes } = await start(t, VALUES)
   await log.write(add('t-value'))
   const damaged = () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { TransactionalProducer } from '../../../../support/transactional-producer.js'
+import { startProducer } from '../../../../support/transactional-producer.js'
 import { joinAlone } from './group-member.js'
 import { ownNodes, PATIENT } from './own-nodes.js'
 
@@ -24,8 +24,7 @@ test('consumed waits for the commits, and its errors show the lag', async t => {
 test('an open transaction is lag, but markers and aborted records are not', async t => {
   const kafka = await ownNodes(t, 3)
   await kafka.createTopics(['t'])
-  const producer = new TransactionalProducer(kafka.addresses, 'id', 2)
-  await producer.init()
+  const producer = await startProducer(kafka.addresses, 'id', 2)
   await producer.send('t', 0, ['a'])
   await producer.sendOffset('jobs', 't', 0, 1)
   await producer.end(true)

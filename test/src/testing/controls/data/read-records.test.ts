@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
-import { TransactionalProducer } from '../../../../support/transactional-producer.js'
+import { startProducer } from '../../../../support/transactional-producer.js'
 import { numbered, ownNodes, PATIENT, valuesOf } from './own-nodes.js'
 
 test('count waits for the topic and its records, and hides no surplus record', async t => {
@@ -60,8 +60,7 @@ test('partition, fromOffset and deleted records limit the result', async t => {
 test('records of aborted and open transactions come only on request', async t => {
   const kafka = await ownNodes(t, 1)
   await kafka.createTopics(['t'])
-  const producer = new TransactionalProducer(kafka.addresses, 'id', 2)
-  await producer.init()
+  const producer = await startProducer(kafka.addresses, 'id', 2)
   for (const value of ['aborted', 'committed', 'open']) {
     await producer.send('t', 0, [value])
     if (value !== 'open') await producer.end(value === 'committed')

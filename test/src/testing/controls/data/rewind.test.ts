@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type RewindOptions, startBroker, startCluster } from '#src/index.js'
 import { HEARTBEAT_TYPES, heartbeatMember } from '../../../../support/heartbeat-member.js'
-import { TransactionalProducer } from '../../../../support/transactional-producer.js'
+import { startProducer } from '../../../../support/transactional-producer.js'
 import { until } from '../../../../support/wait.js'
 import { joinAlone } from './group-member.js'
 
@@ -56,8 +56,7 @@ test('rewind works for consumer, share and streams groups, and a share member ge
 
 test('the controls for groups find their coordinators in a cluster', async () => {
   await using kafka = await startCluster({ brokers: 2, records: { t: ['a', 'b'] } })
-  const producer = new TransactionalProducer(() => kafka.brokers, 'id', 2)
-  await producer.init()
+  const producer = await startProducer(() => kafka.brokers, 'id', 2)
   const groups = ['a', 'b', 'c', 'd']
   for (const group of groups) await producer.sendOffset(group, 't', 0, 2)
   await producer.end(true)

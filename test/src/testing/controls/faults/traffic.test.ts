@@ -4,7 +4,7 @@ import { Metadata } from '#protocol/messages/metadata.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { startCluster } from '#src/index.js'
 import { CLIENT_APIS } from '#src/services/trace/client-apis.js'
-import { TransactionalProducer } from '../../../../support/transactional-producer.js'
+import { startProducer } from '../../../../support/transactional-producer.js'
 import { until } from '../../../../support/wait.js'
 import { connect, produceRequest, SECURED, valuesOf } from './support.js'
 
@@ -18,8 +18,7 @@ test('faults and the trace leave out nodes and test controls, and outlast a rest
   )
   assert.deepEqual([all.hits, kafka.trace().text], [0, ''])
   all.remove()
-  const producer = new TransactionalProducer(() => kafka.brokers, 'id', 2)
-  await producer.init()
+  const producer = await startProducer(() => kafka.brokers, 'id', 2)
   for (const partition of [0, 1, 2]) await producer.send('a', partition, ['y'])
   await producer.end(true)
   await kafka.records('a', { count: 6, timeout: '1m' })

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { startBroker, startCluster } from '#src/index.js'
 import { kafkaTimingProfile } from '../../../../support/kafka-timing.js'
 import { joinAndCommit, metadataOf, valuesOf } from '../../../../support/plain-requests.js'
-import { committedOffset, TransactionalProducer } from '../../../../support/transactional-producer.js'
+import { committedOffset, startProducer } from '../../../../support/transactional-producer.js'
 import { PATIENT } from '../data/own-nodes.js'
 
 const clock = 'virtual'
@@ -45,8 +45,7 @@ test('sessions end, and 400 days later the offsets expire, also within one advan
 for (const start of [startBroker, startCluster]) {
   test(`${start.name}: a transaction times out, and leaders stay`, async () => {
     await using kafka = await start({ clock, topics: { orders: 3 } })
-    const producer = new TransactionalProducer(() => kafka.brokers, 'payments', 2)
-    await producer.init()
+    const producer = await startProducer(() => kafka.brokers, 'payments', 2)
     const layout = async () => (await metadataOf(kafka.brokers[0]!)).topics.find(({ name }) => name === 'orders')
     const before = await layout()
     await kafka.clock.advance('1d')

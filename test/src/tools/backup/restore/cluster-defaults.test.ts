@@ -1,18 +1,12 @@
 /** Tests the configs of a restored cluster: its defaults, and the retention that will apply to its topics. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { loadConfig } from '#src/cli/node/load-config.js'
 import type { BackupManifest } from '#src/tools/backup/format/manifest.js'
 import { restoreDefaults } from '#src/tools/backup/restore/cluster-defaults.js'
 import { findExpiringTopics } from '#src/tools/backup/restore/expiry.js'
+import { configOf } from '../../../cli/node/configs.js'
 
 const ISR = 'min.insync.replicas'
-
-function configWith(override: Readonly<Record<string, string>> = {}) {
-  const loaded = loadConfig(undefined, { override })
-  assert.ok(loaded.ok)
-  return loaded.config
-}
 
 test('a default of the old cluster is restored unless a new node has another value, and the rest is named', () => {
   const [gzip, kept, lost] = [{ 'compression.type': 'gzip' }, 'win over the files of the nodes', 'of the old brokers']
@@ -34,7 +28,7 @@ test('a default of the old cluster is restored unless a new node has another val
     [{ [ISR]: '2' }, {}, { [ISR]: '3' }, [`${kept}: ${ISR}=3`, `${lost}: ${ISR}=2`]],
   ] as const) {
     const manifest = { topics: [], brokerOptions: { cluster, node } } as unknown as BackupManifest
-    const [, notes] = restoreDefaults(manifest, configWith(given))
+    const [, notes] = restoreDefaults(manifest, configOf({ override: given }))
     assert.deepEqual(
       notes.map(note => /(win over|of the old).*?(?=\. To|$)/.exec(note)![0]),
       expected,
@@ -44,7 +38,7 @@ test('a default of the old cluster is restored unless a new node has another val
 
 test('without the options of the old brokers, min.insync.replicas comes from a topic', () => {
   const restore = (inherited: object) =>
-    restoreDefaults({ topics: [{ inherited }] } as unknown as BackupManifest, configWith())
+    restoreDefaults({ topics: [{ inherited }] } as unknown as BackupManifest, configOf())
   assert.match(String(restore({})[1]), /^the backup lacks the configs of the old brokers, such as min.insync/)
   const [config, notes] = restore({ [ISR]: '2' })
   assert.equal(config.get(ISR), 2)
@@ -52,7 +46,7 @@ test('without the options of the old brokers, min.insync.replicas comes from a t
 })
 
 test('a topic is announced if retention will trim it within an hour, by its age or its size', () => {
-  const broker = configWith()
+  const broker = configOf()
   const [day, limits] = [86_400_000, { 'retention.ms': '86400000', 'retention.bytes': '10' }]
   for (const [options, ageMs, bytes, limit] of [
     [limits, day, 10, /^$/],

@@ -1,17 +1,14 @@
-import assert from 'node:assert/strict'
 import { PassThrough } from 'node:stream'
-import { loadConfig } from '#src/cli/node/load-config.js'
 import { restore } from '#src/cli/restore/restore.js'
 import type { RestoreFlags } from '#src/cli/restore/restore-flags.js'
 import type { ObjectStore } from '#src/object-store/object-store.js'
 import { Restore, type RestoreOptions } from '#src/tools/backup/restore/restore.js'
 import type { LocalNode } from '#src/tools/backup/restore/write-nodes.js'
 import { SimDisk } from '../../../../support/disks/sim-disk.js'
+import { configOf } from '../../../cli/node/configs.js'
 
 export function nodeWith(override: Readonly<Record<string, string>> = {}): LocalNode {
-  const loaded = loadConfig(undefined, { override: { 'log.dirs': '/data', ...override } })
-  assert.ok(loaded.ok, JSON.stringify(loaded))
-  return { config: loaded.config, quorum: { kind: 'static' } }
+  return { config: configOf({ override: { 'log.dirs': '/data', ...override } }), quorum: { kind: 'static' } }
 }
 
 /** By default for a single node in /data of a simulated disk. */

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { groupOffsets } from '#src/kafka-client/admin/group-offsets.js'
 import { readTimeLag } from '#src/services/console/api/groups/time-lag.js'
 import type { GroupDetail, GroupListing, TimeLag } from '#src/services/console/api/groups/types.js'
 import type { Overview } from '#src/services/console/api/health/types.js'
 import type { TopicDetail } from '#src/services/console/api/topics/types.js'
+import { deleteBefore } from '../../../../../support/clients/kafka-client.js'
 import { GROUP_TYPES, joinIdle } from '../../../../../support/idle-member.js'
 import { eventually } from '../../../../../support/wait.js'
 import { startGuarded } from '../callers.js'
@@ -96,8 +96,7 @@ async function createFilled(topic: string): Promise<void> {
 
 test('offsets beyond the end and before the start are flagged, but not those at the bounds', async () => {
   await createFilled('cut')
-  const topics = [{ name: 'cut', partitions: [{ partitionIndex: 0, offset: 90 }] }]
-  await client.toAny(DeleteRecords, { topics, timeoutMs: 30_000 })
+  await deleteBefore(client, 'cut', 90)
   const flagsAt = async (...offsets: number[]) => {
     await commit('astray', 'cut', offsets)
     return (await detailOf('astray')).partitions.map(({ deleted, isBeyondEnd }) => deleted ?? isBeyondEnd)

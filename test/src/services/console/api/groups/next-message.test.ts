@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import type { NextMessage } from '#src/services/console/api/groups/types.js'
 import { startBrokerFor } from '../../../../../support/system/started-nodes.js'
-import { TransactionalProducer } from '../../../../../support/transactional-producer.js'
+import { startProducer } from '../../../../../support/transactional-producer.js'
 import { until } from '../../../../../support/wait.js'
 import { commandsFor } from '../../../../cli/admin/run.js'
 import { callerOf } from '../callers.js'
@@ -16,8 +16,7 @@ const next = async (topic: string, offset: number) => {
 
 test('markers and aborted messages are skipped, and an open transaction holds the group', async () => {
   await kafka.createTopics(['ledger'])
-  const producer = new TransactionalProducer(() => [kafka.bootstrapServers], 'ledger', 2)
-  await producer.init()
+  const producer = await startProducer(() => [kafka.bootstrapServers], 'ledger', 2)
   for (const isCommitted of [true, false]) {
     await producer.send('ledger', 0, ['a', 'b'])
     await producer.end(isCommitted)

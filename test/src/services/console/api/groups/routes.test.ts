@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { groupOffsets } from '#src/kafka-client/admin/group-offsets.js'
 import { findGroup } from '#src/kafka-client/admin/groups.js'
 import type { GroupDetail, GroupListing, ResetPlan } from '#src/services/console/api/groups/types.js'
+import { deleteBefore } from '../../../../../support/clients/kafka-client.js'
 import { GROUP_TYPES, joinIdle } from '../../../../../support/idle-member.js'
 import { startGuarded } from '../callers.js'
 
@@ -101,8 +101,7 @@ test('a reset writes the offsets of its preview, or none if the preview is out o
   await admin.ok('groups/reset', latest)
   await admin.fails(409, /offset of growing-0 has changed/, 'groups/reset', overtaken)
   const earliest = await preview({ group, to: 'earliest' })
-  const topics = [{ name: 'growing', partitions: [{ partitionIndex: 0, offset: 2 }] }]
-  await client.toAny(DeleteRecords, { topics, timeoutMs: 30_000 })
+  await deleteBefore(client, 'growing', 2)
   await admin.fails(409, /no longer has offset 0/, 'groups/reset', earliest)
   assert.deepEqual(await stored(group), [10])
 })

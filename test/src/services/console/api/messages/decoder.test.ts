@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { SeededRandom, testSeed } from '../../../../../support/random.js'
+import { randomFor } from '../../../../../support/random.js'
 import { startBrokerFor } from '../../../../../support/system/started-nodes.js'
 import { callsTo } from './console-calls.js'
 
@@ -59,8 +59,7 @@ for (const { type, name, money, order, message, payload } of FORMATS) {
     const prefix = id.toString(16).padStart(10, '0')
     assert.equal(await values(type, { valueAs: 'bytes' }), `${prefix}${payload} ${prefix}${payload}`)
 
-    const random = new SeededRandom(testSeed())
-    t.diagnostic(`SEED=${random.seed}`)
+    const random = randomFor(t)
     const damaged = () => Buffer.from(prefix + payload, 'hex').map(byte => (random.below(8) ? byte : random.below(256)))
     await kafka.produce(
       type,

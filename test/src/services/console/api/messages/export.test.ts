@@ -5,7 +5,7 @@ import { MessageTasks } from '#src/services/console/api/messages/tasks.js'
 import type { ExportProgress, ExportRequest } from '#src/services/console/api/messages/types.js'
 import { clientFor } from '../../../../../support/clients/kafka-client.js'
 import { startBrokerFor } from '../../../../../support/system/started-nodes.js'
-import { TransactionalProducer } from '../../../../../support/transactional-producer.js'
+import { startProducer } from '../../../../../support/transactional-producer.js'
 import { until } from '../../../../../support/wait.js'
 import { commandsFor } from '../../../../cli/admin/run.js'
 import { callsTo } from './console-calls.js'
@@ -69,8 +69,7 @@ test('CSV has a byte-order mark and the chosen columns, and no cell is a formula
 
 test('aborted and open transactions are left out unless they are asked for', async () => {
   await kafka.createTopics(['money'])
-  const producer = new TransactionalProducer(() => kafka.brokers, 'bank', 0)
-  await producer.init()
+  const producer = await startProducer(() => kafka.brokers, 'bank', 0)
   for (const value of 'aB') {
     await producer.send('money', 0, [value])
     await producer.end(value === 'B')

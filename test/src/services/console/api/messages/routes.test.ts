@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { compressionTypes } from '#protocol/records/compression/compression.js'
 import { startBroker, startCluster } from '#src/index.js'
-import { SeededRandom, testSeed } from '../../../../../support/random.js'
+import { randomFor } from '../../../../../support/random.js'
 import { startBrokerFor } from '../../../../../support/system/started-nodes.js'
-import { TransactionalProducer } from '../../../../../support/transactional-producer.js'
+import { startProducer } from '../../../../../support/transactional-producer.js'
 import { commandsFor } from '../../../../cli/admin/run.js'
 import { callsTo } from './console-calls.js'
 
@@ -38,8 +38,7 @@ test('a scan starts at either end, a time, an offset or the end of an earlier sc
 
 test('aborted and open transactions are shown only on request, and marked', async () => {
   await kafka.createTopics(['money'])
-  const producer = new TransactionalProducer(() => kafka.brokers, 'bank', 0)
-  await producer.init()
+  const producer = await startProducer(() => kafka.brokers, 'bank', 0)
   for (const value of 'aBc') {
     for (const digit of '12') await producer.send('money', 0, [value + digit])
     await producer.end(value === 'B')
@@ -134,8 +133,7 @@ test('a very large record is cut for display, but searched, downloaded and resen
 })
 
 test("any bytes are produced with Kafka's partitioner, and resent unchanged", async t => {
-  const random = new SeededRandom(testSeed())
-  t.diagnostic(`SEED=${random.seed}`)
+  const random = randomFor(t)
   await kafka.createTopics({ expected: 7, produced: 7, resent: 7 })
   for (let round = 0; round < 20; round++) {
     const [key, value] = [random.bytes(random.below(9)), round === 0 ? null : random.bytes(random.below(30))]

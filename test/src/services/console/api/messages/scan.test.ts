@@ -11,7 +11,7 @@ import { scan } from '#src/services/console/api/messages/scan.js'
 import { StepTime } from '#src/services/console/api/messages/step-time.js'
 import type { MessageRow, ScanRequest } from '#src/services/console/api/messages/types.js'
 import { limiter } from '#src/services/console/api/waiting.js'
-import { SeededRandom, testSeed } from '../../../../../support/random.js'
+import { randomFor, type SeededRandom } from '../../../../../support/random.js'
 
 interface Log {
   start: number
@@ -85,8 +85,7 @@ function randomLog(random: SeededRandom, partition: number, isOrdered: boolean) 
 }
 
 test('pages have each message once and in order, with gaps, empty batches, segments and any timestamps', async t => {
-  const random = new SeededRandom(testSeed())
-  t.diagnostic(`SEED=${random.seed}`)
+  const random = randomFor(t)
   for (let round = 0; round < 60; round++) {
     const isOrdered = round % 2 === 0
     const made = Array.from({ length: 1 + random.below(5) }, (_, partition) => randomLog(random, partition, isOrdered))

@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { type TestContext, test } from 'node:test'
-import { loadClientSettings } from '#src/cli/connection/client-settings.js'
 import type { startCluster } from '#src/index.js'
-import { silentLogger } from '#src/runtime/logger.js'
 import type {
   BalanceRun,
   BalanceTask,
@@ -13,11 +11,11 @@ import type {
   RunStatus,
   TaskPreview,
 } from '#src/services/console/api/nodes/types.js'
-import { CLIENT, startConsole } from '#src/services/console/server.js'
+import { CLIENT } from '#src/services/console/server.js'
 import { startClusterFor } from '../../../../../support/system/started-nodes.js'
 import { eventually } from '../../../../../support/wait.js'
 import { commandsFor } from '../../../../cli/admin/run.js'
-import { callerOf, logIn } from '../callers.js'
+import { callerOf, logIn, startStandalone } from '../callers.js'
 
 type Caller = ReturnType<typeof callerOf>
 type Cluster = Awaited<ReturnType<typeof startCluster>>
@@ -53,26 +51,8 @@ async function fill(kafka: Cluster): Promise<void> {
 }
 
 /** A console outside the nodes, as `ottla console` starts it. */
-async function consoleOf(context: TestContext, { bootstrapServers }: Cluster, isReadOnly = false) {
-  const settings = { ...(await loadClientSettings({ bootstrapServer: bootstrapServers, timeout: WAIT_MS })), ...CLIENT }
-  const identity = {
-    name: null,
-    isValid: async () => true,
-    node: () => null,
-    connect: async () => ({ settings, registry: null }),
-  }
-  const options = {
-    host: '127.0.0.1',
-    port: 0,
-    tls: null,
-    hasRegistry: false,
-    nodeId: null,
-    isReadOnly,
-    logger: silentLogger,
-  }
-  const server = await startConsole({ ...options, login: { identity, token: null } })
-  context.after(() => server.close())
-  return { ...callerOf(server.url), close: () => server.close() }
+function consoleOf(context: TestContext, kafka: Cluster, isReadOnly = false) {
+  return startStandalone(context, kafka, { isReadOnly, client: CLIENT })
 }
 
 test('a drain is previewed, cancelled, interrupted with its console and continued, and a balance takes it back', async context => {

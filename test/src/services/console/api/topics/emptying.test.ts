@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { startBroker, startCluster } from '#src/index.js'
 import { deleteRecords } from '#src/kafka-client/admin/delete-records.js'
 import type { EmptyingPreview, TopicDetail } from '#src/services/console/api/topics/types.js'
-import { TransactionalProducer } from '../../../../../support/transactional-producer.js'
+import { startProducer } from '../../../../../support/transactional-producer.js'
 import { until } from '../../../../../support/wait.js'
 import { callerOf, startGuarded } from '../callers.js'
 
@@ -46,8 +46,7 @@ test('a compacted topic is refused with a remedy, or by the broker if the user m
 test('an open transaction keeps all its messages, and internal topics are refused', async () => {
   await using plain = await startBroker({ console: true, records: { orders: ['old'], _schemas: ['x'] } })
   const caller = callerOf(plain.consoleUrl!)
-  const producer = new TransactionalProducer(() => [plain.bootstrapServers], 'open', 2)
-  await producer.init()
+  const producer = await startProducer(() => [plain.bootstrapServers], 'open', 2)
   await producer.send('orders', 0, ['first', 'second'])
   const { plan, deleted, kept } = await preview(caller, 'orders')
   assert.deepEqual([deleted, kept], [1, 2])

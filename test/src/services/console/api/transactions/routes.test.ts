@@ -3,14 +3,13 @@ import { test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import type { HangingTransactions, OpenTransactions } from '#src/services/console/api/transactions/types.js'
 import { hangTransaction, UNVERIFIED } from '../../../../../support/hanging-transaction.js'
-import { TransactionalProducer } from '../../../../../support/transactional-producer.js'
+import { startProducer } from '../../../../../support/transactional-producer.js'
 import { callerOf, startGuarded } from '../callers.js'
 
 test('open and hanging transactions are told apart', async () => {
   await using kafka = await startBroker({ console: true, topics: ['busy', 'stuck'], options: UNVERIFIED })
   await hangTransaction(kafka.bootstrapServers, 'late', 'stuck')
-  const producer = new TransactionalProducer(() => kafka.brokers, 'working', 0)
-  await producer.init()
+  const producer = await startProducer(() => kafka.brokers, 'working', 0)
   await producer.send('busy', 0, ['x'])
 
   const { ok } = callerOf(kafka.consoleUrl!)
