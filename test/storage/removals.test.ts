@@ -5,15 +5,14 @@ import { type RemovalHost, Removals } from '#storage/removals.js'
 import { SimDisk } from '../support/disks/sim-disk.js'
 import { HeldThreads, queueOn } from './queue/support.js'
 
+function removalsOn(disk: object): Removals {
+  return new Removals({ disk, io: { mode: 'inline' }, failure: null, bytesRemoved: 0 } as unknown as RemovalHost)
+}
+
 test('files that wait for their removal follow each rename of their folder', async () => {
   const removed: string[] = []
   const disk = { removeAsync: async (path: string) => removed.push(path) }
-  const removals = new Removals({
-    disk,
-    io: { mode: 'inline' },
-    failure: null,
-    bytesRemoved: 0,
-  } as unknown as RemovalHost)
+  const removals = removalsOn(disk)
   removals.add('/data/a-1/first', 1, false)
   removals.add('/data/a-1/second', 2, false)
   removals.add('/data/a-10/other', 2, false)
@@ -28,12 +27,7 @@ test('removals wait for those of an earlier call, and follow a rename meanwhile'
   const begun: string[] = []
   const { promise: slow, resolve: finish } = deferred()
   const disk = { removeAsync: (path: string) => (begun.push(path) === 1 ? slow : Promise.resolve()) }
-  const removals = new Removals({
-    disk,
-    io: { mode: 'inline' },
-    failure: null,
-    bytesRemoved: 0,
-  } as unknown as RemovalHost)
+  const removals = removalsOn(disk)
   removals.add('/data/a-1/first', 1, false)
   removals.add('/data/b-1/second', 2, false)
   const calls = [removals.removeDue(1), removals.removeDue(2)]
@@ -53,12 +47,7 @@ test('four files are removed at once, and a folder only after them', async () =>
     running.delete(path)
   }
   const disk = { removeAsync: remove, removeDirectoryAsync: remove }
-  const removals = new Removals({
-    disk,
-    io: { mode: 'inline' },
-    failure: null,
-    bytesRemoved: 0,
-  } as unknown as RemovalHost)
+  const removals = removalsOn(disk)
   removals.add('/data/a-1', 1, true)
   for (let index = 0; index < 6; index++) removals.add(`/data/a-1/${index}`, 1, false)
   await removals.removeDue(1)

@@ -10,6 +10,7 @@ import { registerBroker } from '#src/controller/nodes/register-broker.js'
 import { createTopics } from '#src/controller/topics/create-topics.js'
 import { MetadataPublisher } from '#src/metadata/publisher.js'
 import { silentLogger } from '#src/runtime/logger.js'
+import { newTopic, placedTopic } from '../../support/fixtures/new-topics.js'
 import { SeededRandom } from '../../support/random.js'
 import { identity, MemoryMetadataLog, nodeConfig, registration, settled, TestClock } from './support.js'
 
@@ -60,24 +61,18 @@ async function active(): Promise<World> {
   const registered = world.ask(registerBroker(registration(1), true), { untilPublished: true })
   await settled()
   const { brokerEpoch } = registered.answer as { brokerEpoch: number }
-  world.ask(
-    processHeartbeat({
-      brokerId: 1,
-      brokerEpoch,
-      currentMetadataOffset: 1000,
-      wantFence: false,
-      wantShutDown: false,
-      offlineLogDirs: [],
-      cordonedLogDirs: null,
-    }),
-  )
+  world.ask(heartbeat(1, brokerEpoch))
   await settled()
   return world
 }
 
 function create(name: string): Command<unknown> {
-  const topics = [{ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }]
-  return createTopics({ topics, timeoutMs: 1, validateOnly: false })
+  return createTopics({ topics: [newTopic(name)], timeoutMs: 1, validateOnly: false })
+}
+
+function heartbeat(brokerId: number, brokerEpoch: number): Command<unknown> {
+  const state = { wantFence: false, wantShutDown: false, offlineLogDirs: [], cordonedLogDirs: null }
+  return processHeartbeat({ brokerId, brokerEpoch, currentMetadataOffset: 1000, ...state })
 }
 
 const read: Command<number> = ({ image }) => ({ records: [], response: image.topics.topicCount })
@@ -174,29 +169,8 @@ test('subscribers have run before the response comes', async () => {
   driver.run(registerBroker(registration(1), true))
   await settled()
   let isAnswered = false
-  const request = {
-    topics: [
-      {
-        name: 't',
-        numPartitions: -1,
-        replicationFactor: -1,
-        assignments: [{ partitionIndex: 0, brokerIds: [1] }],
-        configs: [],
-      },
-    ],
-    timeoutMs: 1,
-    validateOnly: false,
-  }
-  const unfence = processHeartbeat({
-    brokerId: 1,
-    brokerEpoch: publisher.image.cluster.broker(1)!.epoch,
-    currentMetadataOffset: 1000,
-    wantFence: false,
-    wantShutDown: false,
-    offlineLogDirs: [],
-    cordonedLogDirs: null,
-  })
-  await driver.run(unfence)
+  const request = { topics: [placedTopic('t', [[1]])], timeoutMs: 1, validateOnly: false }
+  await driver.run(heartbeat(1, publisher.image.cluster.broker(1)!.epoch))
   driver.run(createTopics(request), { untilPublished: true }).then(() => (isAnswered = true))
   await settled()
   assert.equal(isAnswered, false)
@@ -332,11 +306,7 @@ test('closing rejects all requests and cancels the timer', async () => {
   assert.equal(await driverError(ask(read)), 41)
 })
 
-const heartbeat = (brokerId: number, brokerEpoch: number): Command<unknown> =>
-  processHeartbeat({
-    ...{ brokerId, brokerEpoch, currentMetadataOffset: 1000, wantFence: false, wantShutDown: false },
-    ...{ offlineLogDirs: [], cordonedLogDirs: null },
-  })
+const isFenced = ({ publisher }: World, brokerId: number) => publisher.image.cluster.broker(brokerId)!.fenced
 
 /** Registers broker 2 in another process; returns its epoch. */
 async function joined({ ask, publisher }: World): Promise<number> {
@@ -352,36 +322,33 @@ async function joined({ ask, publisher }: World): Promise<number> {
 test('a broker without heartbeats is fenced when its session expires, not earlier', async () => {
   const world = await active()
   await joined(world)
-  const isFenced = () => world.publisher.image.cluster.broker(2)!.fenced
   await world.clock.advance(8999)
-  assert.equal(isFenced(), false)
+  assert.equal(isFenced(world, 2), false)
   await world.clock.advance(1)
-  assert.equal(isFenced(), true)
+  assert.equal(isFenced(world, 2), true)
 })
 
 test('a new controller gives every broker a full session', async () => {
   const world = await active()
   await joined(world)
-  const isFenced = () => world.publisher.image.cluster.broker(2)!.fenced
   await world.clock.advance(8000)
   world.log.lead(2)
   world.log.lead(1)
   await world.clock.advance(8999)
-  assert.equal(isFenced(), false)
+  assert.equal(isFenced(world, 2), false)
   await world.clock.advance(1)
-  assert.equal(isFenced(), true)
+  assert.equal(isFenced(world, 2), true)
 })
 
 test('a broker that seems dead is fenced at once, unless it has registered again', async () => {
   const world = await active()
   const epoch = await joined(world)
-  const isFenced = () => world.publisher.image.cluster.broker(2)!.fenced
   world.ask(brokerLooksDead(2, epoch - 1))
   await settled()
-  assert.equal(isFenced(), false)
+  assert.equal(isFenced(world, 2), false)
   const fenced = world.ask(brokerLooksDead(2, epoch))
   await settled()
-  assert.deepEqual([fenced.answer, isFenced()], [true, true])
+  assert.deepEqual([fenced.answer, isFenced(world, 2)], [true, true])
 })
 
 test('requests of brokers that wait for a commit fail when leadership is lost', async () => {
@@ -420,22 +387,20 @@ test('uncommitted records of a lost epoch have no effect, and producer ids are n
 test('after a stall of this process, broker sessions are extended', async () => {
   const world = await active()
   const epoch = await joined(world)
-  const isFenced = () => world.publisher.image.cluster.broker(2)!.fenced
   await world.clock.advance(2000)
   world.clock.jump(20_000)
   await world.clock.advance(0)
-  assert.equal(isFenced(), false)
+  assert.equal(isFenced(world, 2), false)
   world.ask(heartbeat(2, epoch))
   await world.clock.advance(8999)
-  assert.equal(isFenced(), false)
+  assert.equal(isFenced(world, 2), false)
   await world.clock.advance(1)
-  assert.equal(isFenced(), true)
+  assert.equal(isFenced(world, 2), true)
 })
 
 test('the time for which a heartbeat waits for a commit does not count against the session', async () => {
   const world = await active()
   const epoch = await joined(world)
-  const isFenced = () => world.publisher.image.cluster.broker(2)!.fenced
   world.log.commitsByItself = false
   world.ask(create('waits'))
   const held = world.ask(heartbeat(2, epoch))
@@ -444,18 +409,17 @@ test('the time for which a heartbeat waits for a commit does not count against t
   world.log.commitsByItself = true
   world.log.commit()
   await world.clock.advance(7000)
-  assert.equal(isFenced(), false)
+  assert.equal(isFenced(world, 2), false)
   await world.clock.advance(2000)
-  assert.equal(isFenced(), true)
+  assert.equal(isFenced(world, 2), true)
 })
 
 test('after the extension, a broker without heartbeats is fenced', async () => {
   const world = await active()
   await joined(world)
-  const isFenced = () => world.publisher.image.cluster.broker(2)!.fenced
   world.clock.jump(20_000)
   await world.clock.advance(1124)
-  assert.equal(isFenced(), false)
+  assert.equal(isFenced(world, 2), false)
   await world.clock.advance(1)
-  assert.equal(isFenced(), true)
+  assert.equal(isFenced(world, 2), true)
 })

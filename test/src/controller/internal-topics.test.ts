@@ -8,8 +8,7 @@ import { directoryOf, nodeConfig, TestController } from './support.js'
 const client = { session: anonymousSession('127.0.0.1'), clientId: 'test', correlationId: 1 }
 
 function begin(options: Readonly<Record<string, string>> = {}, controllerOptions = options, brokers = [1]) {
-  const controller = new TestController({ options: controllerOptions })
-  controller.addBrokers(...brokers)
+  const controller = new TestController({ options: controllerOptions }).addBrokers(...brokers)
   const config = nodeConfig(options)
   const world = { controller, asked: 0, release: null as (() => void) | null, waits: false }
   const maker = new TopicMaker({

@@ -192,8 +192,11 @@ for (const [what, elr, metadataVersion] of [
 
 function runFrom(seed: number, elr: number, metadataVersion: number): void {
   const random = new SeededRandom(seed)
-  const controller = new TestController({ elr, metadataVersion, random: new SeededRandom(seed + 1) })
-  controller.addBrokers(1, 2, 3)
+  const controller = new TestController({ elr, metadataVersion, random: new SeededRandom(seed + 1) }).addBrokers(
+    1,
+    2,
+    3,
+  )
   try {
     for (let step = 0; step < 600; step++) {
       const before = new Map([...controller.image.topics.all()].map(({ id, partitions }) => [id, partitions]))

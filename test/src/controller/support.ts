@@ -176,12 +176,13 @@ export class TestController {
     return this
   }
 
-  /** The registered and unfenced brokers. */
-  addBrokers(...ids: readonly number[]): void {
+  /** Registers and unfences brokers. */
+  addBrokers(...ids: readonly number[]): this {
     for (const id of ids) {
       this.register(id)
       this.heartbeat(id)
     }
+    return this
   }
 }
 

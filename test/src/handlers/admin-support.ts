@@ -61,8 +61,7 @@ export class TestCluster implements ControllerRequests, PublishedMetadata {
   readonly #static: BrokerConfig
 
   constructor(options: TestControllerOptions = {}, brokers: readonly number[] = [1]) {
-    this.controller = new TestController(options)
-    this.controller.addBrokers(...brokers)
+    this.controller = new TestController(options).addBrokers(...brokers)
     this.#static = nodeConfig(options.options)
   }
 

@@ -14,6 +14,7 @@ import {
   type BrokerSettingOptions,
   batchOf,
   breakDirectory,
+  fetchRequest,
   logDirsOf,
   produceRequest,
   produceTo,
@@ -76,13 +77,7 @@ test('a replica moves to another directory during writes, and loses nothing', as
   assert.equal(partition.directory.path, to)
   assert.equal(partition.log.logEndOffset, 105)
   assert.equal(produceTo(client, batchOf(['after'])).baseOffset, 105)
-  const request = {
-    replicaId: -1,
-    maxWaitMs: 0,
-    minBytes: 1,
-    topics: [{ topic: 't', partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 20_000_000 }] }],
-    forgottenTopicsData: [],
-  }
+  const request = fetchRequest([{ maxBytes: 20_000_000 }])
   const { records } = client.ask(Fetch, 12, request).responses[0]!.partitions[0]!
   const text = Buffer.from(records!).toString('latin1')
   for (let i = 0; i < 50; i++) assert.ok(text.includes(`value ${i}`), `value ${i}`)

@@ -7,48 +7,16 @@ import { batchPositions, lastOffset } from '#protocol/records/batch.js'
 import type { Partition } from '#src/replication/partition/partition.js'
 import type { Connection } from '#src/runtime/ports.js'
 import type { WireClient } from '../../support/wire-client.js'
-import { batchOf, produceRequest, produceTo, replicaSetting, settingWithTopic } from './replica-support.js'
-
-interface Wanted {
-  readonly topic?: string
-  readonly partition?: number
-  readonly offset?: number
-  readonly maxBytes?: number
-  readonly epoch?: number
-  readonly lastFetchedEpoch?: number
-}
-
-interface FetchOptions {
-  readonly version?: number
-  readonly maxWaitMs?: number
-  readonly minBytes?: number
-  readonly maxBytes?: number
-  readonly isolationLevel?: number
-  readonly replicaId?: number
-  readonly sessionId?: number
-  readonly sessionEpoch?: number
-}
-
-function fetchRequest(wanted: readonly Wanted[], options: FetchOptions = {}) {
-  const { version: _, replicaId = -1, ...rest } = options
-  return {
-    replicaId,
-    replicaState: { replicaId },
-    maxWaitMs: 0,
-    minBytes: 1,
-    ...rest,
-    topics: wanted.map(
-      ({ topic = 't', partition = 0, offset = 0, maxBytes = 100_000, epoch = -1, lastFetchedEpoch = -1 }) => ({
-        topic,
-        topicId: 'AAAAAAAAAAAAAAAAAAAAAA',
-        partitions: [
-          { partition, fetchOffset: offset, partitionMaxBytes: maxBytes, currentLeaderEpoch: epoch, lastFetchedEpoch },
-        ],
-      }),
-    ),
-    forgottenTopicsData: [],
-  }
-}
+import {
+  batchOf,
+  type FetchOptions,
+  fetchRequest,
+  produceRequest,
+  produceTo,
+  replicaSetting,
+  settingWithTopic,
+  type Wanted,
+} from './replica-support.js'
 
 function answersOf<T>(response: { responses: readonly { partitions: readonly T[] }[] }) {
   return response.responses.flatMap(({ partitions }) => partitions) as (T & { records: Uint8Array })[]

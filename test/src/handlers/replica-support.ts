@@ -123,6 +123,48 @@ export function produceTo(client: WireClient, records: Uint8Array | null, option
   return response.responses[0]!.partitionResponses[0]!
 }
 
+export interface Wanted {
+  readonly topic?: string
+  readonly partition?: number
+  readonly offset?: number
+  readonly maxBytes?: number
+  readonly epoch?: number
+  readonly lastFetchedEpoch?: number
+}
+
+export interface FetchOptions {
+  readonly version?: number
+  readonly maxWaitMs?: number
+  readonly minBytes?: number
+  readonly maxBytes?: number
+  readonly isolationLevel?: number
+  readonly replicaId?: number
+  readonly sessionId?: number
+  readonly sessionEpoch?: number
+}
+
+/** The body of a Fetch request. By default, a consumer reads t-0 from its start and does not wait. */
+export function fetchRequest(wanted: readonly Wanted[], options: FetchOptions = {}) {
+  const { version: _, replicaId = -1, ...rest } = options
+  return {
+    replicaId,
+    replicaState: { replicaId },
+    maxWaitMs: 0,
+    minBytes: 1,
+    ...rest,
+    topics: wanted.map(
+      ({ topic = 't', partition = 0, offset = 0, maxBytes = 100_000, epoch = -1, lastFetchedEpoch = -1 }) => ({
+        topic,
+        topicId: ZERO,
+        partitions: [
+          { partition, fetchOffset: offset, partitionMaxBytes: maxBytes, currentLeaderEpoch: epoch, lastFetchedEpoch },
+        ],
+      }),
+    ),
+    forgottenTopicsData: [],
+  }
+}
+
 /** The log directories with the partitions of a topic. */
 export function logDirsOf(client: WireClient) {
   return client.ask(DescribeLogDirs, 4, { topics: null }).results

@@ -116,20 +116,19 @@ function clusterRecords(): MetadataRecord[] {
   ]
 }
 
+/** Returns the value of a PartitionChangeRecord that changes only the given fields. */
+export function partitionChange(
+  topicId: string,
+  partitionId: number,
+  changes: Partial<MetadataRecordValues['PartitionChangeRecord']>,
+): MetadataRecordValues['PartitionChangeRecord'] {
+  const replicas = { isr: null, replicas: null, removingReplicas: null, addingReplicas: null, directories: null }
+  const leadership = { leader: -2, leaderRecoveryState: -1, eligibleLeaderReplicas: null, lastKnownElr: null }
+  return { partitionId, topicId, ...replicas, ...leadership, ...changes }
+}
+
 function topicRecords(): MetadataRecord[] {
-  const change = {
-    partitionId: 1,
-    topicId: exampleTopicId,
-    isr: [2, 1],
-    leader: 2,
-    replicas: null,
-    removingReplicas: null,
-    addingReplicas: null,
-    leaderRecoveryState: -1,
-    directories: null,
-    eligibleLeaderReplicas: [],
-    lastKnownElr: null,
-  }
+  const change = partitionChange(exampleTopicId, 1, { isr: [2, 1], leader: 2, eligibleLeaderReplicas: [] })
   const config = (resourceType: number, resourceName: string, name: string, value: string | null) => {
     return record('ConfigRecord', { resourceType, resourceName, name, value })
   }

@@ -5,7 +5,7 @@ import { imageDifference } from '#src/metadata/image-difference.js'
 import { imageToRecords } from '#src/metadata/image-to-records.js'
 import type { MetadataRecord } from '#src/metadata/record.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
-import { exampleRecords, exampleTopicId, record } from './examples.js'
+import { exampleRecords, exampleTopicId, partitionChange, record } from './examples.js'
 
 function replayed(...parts: readonly Iterable<MetadataRecord>[]): MetadataState {
   const state = new MetadataState()
@@ -57,19 +57,7 @@ test('an empty image has lost everything', () => {
 })
 
 test('only changed partitions are listed', () => {
-  const change = {
-    partitionId: 2,
-    topicId: exampleTopicId,
-    isr: [1, 2],
-    leader: -2,
-    replicas: null,
-    removingReplicas: null,
-    addingReplicas: null,
-    leaderRecoveryState: -1,
-    directories: null,
-    eligibleLeaderReplicas: null,
-    lastKnownElr: null,
-  }
+  const change = partitionChange(exampleTopicId, 2, { isr: [1, 2] })
   const before = replayed(exampleRecords())
   const after = replayed(exampleRecords(), [record('PartitionChangeRecord', change, 2)])
   const delta = imageDifference(before, after)

@@ -162,7 +162,8 @@ test('tombstones that make up most of a log are not held for a replica that is a
   assert.equal(Math.floor(c.log(1).size / 30_000), 2)
 })
 
-test('a slow refetch that a purge overtakes does not start again, and keeps no deleted key', async t => {
+/** Returns a cluster in which a purge has overtaken the refetch of node 2. The refetch waits for `resume`. */
+async function withOvertakenRefetch(t: TestContext) {
   const c = await DamagedCluster.start(t, COMPACTED, {
     ...NO_HOLD,
     'replica.fetch.max.bytes': '1',
@@ -170,7 +171,7 @@ test('a slow refetch that a purge overtakes does not start again, and keeps no d
   })
   // Let the refetch pause after offset 0, whose key is deleted next.
   const { prepare } = PartitionLog.prototype
-  const { promise: paused, resolve: resume } = deferred()
+  const { promise: paused, resolve } = deferred()
   const pausing = t.mock.method(PartitionLog.prototype, 'prepare', function (this: PartitionLog) {
     return this.topic === 't' && this.logEndOffset === 1 ? paused : prepare.call(this)
   })
@@ -178,8 +179,15 @@ test('a slow refetch that a purge overtakes does not start again, and keeps no d
   await c.cluster.until(() => c.log(2).logEndOffset === 1)
   await c.produce(null, 'a')
   await deleteKey(c, [1, 3])
+  const resume = () => {
+    pausing.mock.restore()
+    resolve()
+  }
+  return { c, resume }
+}
 
-  pausing.mock.restore()
+test('a slow refetch that a purge overtakes does not start again, and keeps no deleted key', async t => {
+  const { c, resume } = await withOvertakenRefetch(t)
   resume()
   await whenInSync(c)
   await c.cluster.clock.advance(2000)
@@ -189,24 +197,10 @@ test('a slow refetch that a purge overtakes does not start again, and keeps no d
 })
 
 test('a refetch that a purge has overtaken keeps no deleted key, although the node restarts', async t => {
-  const c = await DamagedCluster.start(t, COMPACTED, {
-    ...NO_HOLD,
-    'replica.fetch.max.bytes': '1',
-    'replica.lag.time.max.ms': '3000',
-  })
-  const { prepare } = PartitionLog.prototype
-  const { promise: paused, resolve: resume } = deferred()
-  const pausing = t.mock.method(PartitionLog.prototype, 'prepare', function (this: PartitionLog) {
-    return this.topic === 't' && this.logEndOffset === 1 ? paused : prepare.call(this)
-  })
-  await c.restart(2, () => deleteKey(c, [1, 3]))
-  await c.cluster.until(() => c.log(2).logEndOffset === 1)
-  await c.produce(null, 'a')
-  await deleteKey(c, [1, 3])
+  const { c, resume } = await withOvertakenRefetch(t)
 
   // The follower passes the purged tombstone, but its repair does not get to remove the key.
   c.repairer(2).close()
-  pausing.mock.restore()
   resume()
   await c.cluster.until(() => c.log(2).logEndOffset === c.log(1).logEndOffset)
   await c.restart(2, () => {})

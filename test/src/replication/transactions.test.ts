@@ -13,6 +13,7 @@ import type { WireClient } from '../../support/wire-client.js'
 import {
   type BrokerSettingOptions,
   batchOf,
+  fetchRequest,
   produceRequest,
   produceTo,
   settingWithTopic,
@@ -41,16 +42,8 @@ function end(partition: Partition, type: 'COMMIT' | 'ABORT', producerId = 7): vo
   partition.appender.appendFromCoordinator(buildEndTransactionMarker(marker), T)
 }
 
-function fetchRequest(fetchOffset: number, isolationLevel: number, maxWaitMs = 0) {
-  const partitions = [{ partition: 0, fetchOffset, partitionMaxBytes: 100_000 }]
-  return {
-    replicaId: -1,
-    maxWaitMs,
-    minBytes: 1,
-    isolationLevel,
-    topics: [{ topic: 't', topicId: 'AAAAAAAAAAAAAAAAAAAAAA', partitions }],
-    forgottenTopicsData: [],
-  }
+function requestAt(offset: number, isolationLevel: number, maxWaitMs = 0) {
+  return fetchRequest([{ offset }], { isolationLevel, maxWaitMs })
 }
 
 /** The next offset of the consumer, the last stable offset and the aborted transactions. */
@@ -64,7 +57,7 @@ function fetched(client: WireClient): [number, number, [number, number][] | null
 }
 
 function read(client: WireClient, fetchOffset: number, isolationLevel: number) {
-  client.send(Fetch, 12, fetchRequest(fetchOffset, isolationLevel))
+  client.send(Fetch, 12, requestAt(fetchOffset, isolationLevel))
   return fetched(client)
 }
 
@@ -96,7 +89,7 @@ test('a waiting read_committed consumer wakes when the marker is committed', asy
     partition.advanceHighWatermark()
   }
   const consumer = dial()
-  consumer.send(Fetch, 12, fetchRequest(0, READ_COMMITTED, 10_000))
+  consumer.send(Fetch, 12, requestAt(0, READ_COMMITTED, 10_000))
   write(client)
   replicate(1)
   await clock.settle()

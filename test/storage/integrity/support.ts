@@ -1,4 +1,5 @@
 import type { Lineage } from '#storage/checkpoints/lineage.js'
+import { runToEnd } from '#storage/control-flow.js'
 import { openLogDirectory } from '#storage/directory/log-directory.js'
 import type { DirectoryIo } from '#storage/directory-io.js'
 import { examineSegment } from '#storage/integrity/examine.js'
@@ -30,10 +31,9 @@ export function open(disk = new SimDisk(), { config: changes, mode = 'inline', .
   })
   const config = configOf({ indexIntervalBytes: 1, ...changes })
   const steps = directory.load(() => config, startMs, { id: 'a', isNew: false, leaderEpochOf: () => 9, ...lineage })
-  let step = steps.next()
-  while (step.done !== true) step = steps.next()
+  const report = runToEnd(steps)
   const log = directory.create({ topic: 'events', partition: 0, topicId, config, nowMs: startMs })
-  return { disk, directory, log, report: step.value, failures, restored }
+  return { disk, directory, log, report, failures, restored }
 }
 
 export function valueAt(offset: number): string {

@@ -12,9 +12,7 @@ const DELETE = 1
 const APPEND = 2
 
 function ready(options: TestControllerOptions = {}): TestController {
-  const controller = new TestController(options)
-  controller.addBrokers(1)
-  return controller.createTopics(newTopic('t'))
+  return new TestController(options).addBrokers(1).createTopics(newTopic('t'))
 }
 
 type Change = readonly [type: number, name: string, ...configs: readonly (readonly [string, number, string | null])[]]

@@ -17,9 +17,7 @@ function run(controller: TestController, updates: readonly Update[], validateOnl
 }
 
 function ready(options: TestControllerOptions = {}): TestController {
-  const controller = new TestController(options)
-  controller.addBrokers(1)
-  return controller
+  return new TestController(options).addBrokers(1)
 }
 
 const prefix = 'The update failed for all features since the following feature had an error: '

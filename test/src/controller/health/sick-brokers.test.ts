@@ -154,8 +154,7 @@ testTranscripts(sourceFolder(import.meta.url, 'transcripts'), () => {
 })
 
 test('a heartbeat with a malformed health report is refused', () => {
-  const controller = new TestController()
-  controller.addBrokers(1)
+  const controller = new TestController().addBrokers(1)
   assert.throws(() => controller.heartbeat(1, BROKER_HEALTH_TAG.request), /Malformed BrokerHealth/)
 })
 

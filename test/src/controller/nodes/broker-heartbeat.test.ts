@@ -43,8 +43,7 @@ test('a heartbeat with another epoch is refused', () => {
 })
 
 test('controlled shutdown moves all leaderships before the broker may stop', () => {
-  const controller = new TestController()
-  controller.addBrokers(1, 2)
+  const controller = new TestController().addBrokers(1, 2)
   withTopics(controller, [1, 2], [2, 1])
   const first = controller.heartbeat(1, { wantShutDown: true })
   assert.deepEqual(told(first), { isCaughtUp: true, isFenced: false, shouldShutDown: false })
@@ -60,8 +59,7 @@ test('controlled shutdown moves all leaderships before the broker may stop', () 
 })
 
 test('the last broker may stop although its partitions lose their leader', () => {
-  const controller = new TestController()
-  controller.addBrokers(1)
+  const controller = new TestController().addBrokers(1)
   withTopics(controller, [1])
   assert.equal(controller.heartbeat(1, { wantShutDown: true }).response.shouldShutDown, false)
   assert.deepEqual(leaders(controller), [-1])
@@ -69,8 +67,7 @@ test('the last broker may stop although its partitions lose their leader', () =>
 })
 
 test('a broker without leaderships, or a fenced one, may stop at once', () => {
-  const controller = new TestController()
-  controller.addBrokers(1, 2)
+  const controller = new TestController().addBrokers(1, 2)
   withTopics(controller, [2, 1])
   assert.equal(controller.heartbeat(1, { wantShutDown: true }).response.shouldShutDown, true)
   const before = controller.log.length
@@ -79,8 +76,7 @@ test('a broker without leaderships, or a fenced one, may stop at once', () => {
 })
 
 test('a broker without heartbeats is fenced, and its next heartbeat unfences it', () => {
-  const controller = new TestController()
-  controller.addBrokers(1, 2)
+  const controller = new TestController().addBrokers(1, 2)
   withTopics(controller, [1, 2])
   controller.now = 5000
   controller.heartbeat(2)
@@ -106,8 +102,7 @@ test('the session of a broker in this process never expires', () => {
 })
 
 test('a broker whose session is ended is fenced at once', () => {
-  const controller = new TestController()
-  controller.addBrokers(1)
+  const controller = new TestController().addBrokers(1)
   controller.controller.sessions.expire(1)
   assert.equal(controller.tick().length, 1)
   assert.equal(controller.image.cluster.broker(1)!.fenced, true)
@@ -140,8 +135,7 @@ test('replicas in a failed directory leave the ISR, others stay', () => {
 })
 
 test('changes of cordoned directories are stored', () => {
-  const controller = new TestController()
-  controller.addBrokers(1)
+  const controller = new TestController().addBrokers(1)
   assert.equal(controller.heartbeat(1, { cordonedLogDirs: [directoryOf(1)] }).records.length, 1)
   assert.deepEqual(controller.image.cluster.broker(1)!.cordonedDirectories, [directoryOf(1)])
   assert.deepEqual(controller.heartbeat(1, { cordonedLogDirs: [directoryOf(1)] }).records, [])
@@ -192,8 +186,7 @@ test('a broker that loses a directory during controlled shutdown leaves each par
 })
 
 test('brokers whose sessions expire together are fenced one after the other', () => {
-  const controller = new TestController()
-  controller.addBrokers(1, 2, 3)
+  const controller = new TestController().addBrokers(1, 2, 3)
   withTopics(controller, [1, 2, 3])
   controller.now = 9000
   const task = controller.controller.nextTask(controller.now)!

@@ -8,8 +8,7 @@ import { registration, TestController } from '../support.js'
 const typesOf = ({ records }: { records: readonly { type: string }[] }) => records.map(record => record.type)
 
 test('a broker that seems dead is fenced at once, and its next process can register', () => {
-  const controller = new TestController()
-  controller.addBrokers(1, 2)
+  const controller = new TestController().addBrokers(1, 2)
   const { epoch } = controller.image.cluster.broker(1)!
   controller.now = 100
   const outcome = controller.run(brokerLooksDead(1, epoch))
@@ -20,8 +19,7 @@ test('a broker that seems dead is fenced at once, and its next process can regis
 })
 
 test('a live broker that was fenced by mistake is unfenced by its next heartbeat', () => {
-  const controller = new TestController()
-  controller.addBrokers(1)
+  const controller = new TestController().addBrokers(1)
   controller.run(brokerLooksDead(1, controller.image.cluster.broker(1)!.epoch))
   assert.equal(controller.heartbeat(1).response.isFenced, false)
   assert.deepEqual(controller.tick(), [])
@@ -38,8 +36,7 @@ test('a fenced broker only loses its session', () => {
 })
 
 test('outdated information changes nothing', () => {
-  const controller = new TestController()
-  controller.addBrokers(1)
+  const controller = new TestController().addBrokers(1)
   const { epoch } = controller.image.cluster.broker(1)!
   controller.now = 50
   controller.heartbeat(1)
@@ -59,8 +56,7 @@ test('a broker in this process is never considered dead', () => {
 
 /** A controller that starts at 1000, with brokers 1 and 2. */
 function begin() {
-  const controller = new TestController()
-  controller.addBrokers(1, 2)
+  const controller = new TestController().addBrokers(1, 2)
   const sessions = new BrokerSessions(controller.image, 1000)
   const context = { sessions, config: controller.controller.config, now: 1000 } as ControllerContext
   const run = (brokerId: number, since: number) => brokerSilentSince(brokerId, since)(context)

@@ -46,8 +46,7 @@ test('the same process can register again, and keeps its epoch and state', () =>
 })
 
 test('another process is refused while the session of the first one is valid', () => {
-  const controller = new TestController()
-  controller.addBrokers(1)
+  const controller = new TestController().addBrokers(1)
   const duplicate = { code: 101, message: /^Another broker is registered with that broker id\./ }
   assert.throws(() => controller.register(1), duplicate)
   controller.now = 8999
@@ -57,8 +56,7 @@ test('another process is refused while the session of the first one is valid', (
 })
 
 test('a broker in this process can register although an old session is valid', () => {
-  const controller = new TestController()
-  controller.addBrokers(1)
+  const controller = new TestController().addBrokers(1)
   assert.ok(controller.register(1, {}, true) > 0)
 })
 
@@ -84,16 +82,14 @@ test('a process that registers again keeps its session', () => {
 })
 
 test('after controlled shutdown, the next process of a broker can register at once', () => {
-  const controller = new TestController()
-  controller.addBrokers(1, 2)
+  const controller = new TestController().addBrokers(1, 2)
   const { epoch } = controller.image.cluster.broker(1)!
   assert.equal(controller.heartbeat(1, { wantShutDown: true }).response.shouldShutDown, true)
   assert.ok(controller.register(1, { previousBrokerEpoch: epoch }) > epoch)
 })
 
 test('an unregistered broker that returns counts as one after an unclean shutdown', () => {
-  const controller = new TestController()
-  controller.addBrokers(1, 2)
+  const controller = new TestController().addBrokers(1, 2)
   controller.createTopics(placedTopic('t', [[1]]))
   controller.run(unregisterBroker(1))
   assert.deepEqual(partition(controller), { isr: [], elr: [1], lastKnownElr: [1], leader: -1 })
@@ -137,8 +133,7 @@ const refusals: readonly (readonly [string, Parameters<TestController['register'
 
 for (const [what, changes, code, message] of refusals) {
   test(`a registration with ${what} is refused`, () => {
-    const controller = new TestController()
-    controller.addBrokers(2)
+    const controller = new TestController().addBrokers(2)
     assert.throws(() => controller.register(1, changes), { code, message })
   })
 }
@@ -179,8 +174,7 @@ test('without the ELR feature the last replica stays in the ISR', () => {
 })
 
 test('an unregistered broker leaves all partitions', () => {
-  const controller = new TestController()
-  controller.addBrokers(1, 2)
+  const controller = new TestController().addBrokers(1, 2)
   controller.createTopics(placedTopic('t', [[1, 2]]))
   controller.run(unregisterBroker(1))
   assert.deepEqual(partition(controller), { isr: [2], elr: [], lastKnownElr: [], leader: 2 })

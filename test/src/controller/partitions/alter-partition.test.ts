@@ -7,9 +7,7 @@ import { TestController } from '../support.js'
 
 /** Topic t on brokers 1 (leader), 2 and 3. */
 function ready(): TestController {
-  const controller = new TestController()
-  controller.addBrokers(1, 2, 3)
-  return controller.createTopics(placedTopic('t', [[1, 2, 3]]))
+  return new TestController().addBrokers(1, 2, 3).createTopics(placedTopic('t', [[1, 2, 3]]))
 }
 
 interface Proposal {

@@ -6,8 +6,7 @@ import { TestController, type TestControllerOptions } from '../support.js'
 
 /** Topic t on brokers 1 (preferred) and 2. */
 function ready(options: TestControllerOptions = {}, topicConfigs: readonly (readonly [string, string])[] = []) {
-  const controller = new TestController(options)
-  controller.addBrokers(1, 2)
+  const controller = new TestController(options).addBrokers(1, 2)
   return controller.createTopics(placedTopic('t', Array(2).fill([1, 2]), Object.fromEntries(topicConfigs)))
 }
 

@@ -5,9 +5,7 @@ import { placedTopic } from '../../../support/fixtures/new-topics.js'
 import { TestController } from '../support.js'
 
 function ready(...replicas: readonly number[]): TestController {
-  const controller = new TestController()
-  controller.addBrokers(1, 2, 3)
-  return controller.createTopics(placedTopic('t', [replicas, replicas]))
+  return new TestController().addBrokers(1, 2, 3).createTopics(placedTopic('t', [replicas, replicas]))
 }
 
 type Ask = readonly [topic: string, partition: number, replicas: readonly number[] | null]

@@ -5,9 +5,7 @@ import { newTopic } from '../../../support/fixtures/new-topics.js'
 import { TestController } from '../support.js'
 
 function ready(names = ['p1', 'p2']): TestController {
-  const controller = new TestController()
-  controller.addBrokers(1)
-  return controller.createTopics(...names.map(name => newTopic(name, 2)))
+  return new TestController().addBrokers(1).createTopics(...names.map(name => newTopic(name, 2)))
 }
 
 type Ask = readonly [name: string, count: number, assignments?: readonly (readonly number[])[]]

@@ -16,9 +16,7 @@ function one(controller: TestController, request: Topic, validateOnly = false) {
 }
 
 function ready(options: Readonly<Record<string, string>> = {}): TestController {
-  const controller = new TestController({ options })
-  controller.addBrokers(1)
-  return controller
+  return new TestController({ options }).addBrokers(1)
 }
 
 const configs = (...entries: readonly (readonly [string, string | null])[]) =>
@@ -306,8 +304,7 @@ test('the first replica is always on an active broker', () => {
 })
 
 test('all partitions of a topic need the same number of replicas', () => {
-  const controller = new TestController()
-  controller.addBrokers(1, 2)
+  const controller = new TestController().addBrokers(1, 2)
   assert.equal(
     one(controller, topic('t', assigned([0, [1, 2]], [1, [1]]))).errorMessage,
     'The manual partition assignment includes a partition with 1 replica(s), but this is not consistent with previous partitions, which have 2 replica(s).',
@@ -315,8 +312,7 @@ test('all partitions of a topic need the same number of replicas', () => {
 })
 
 test('fenced replicas are assigned but not in the ISR', () => {
-  const controller = new TestController()
-  controller.addBrokers(2)
+  const controller = new TestController().addBrokers(2)
   controller.register(1)
   one(controller, topic('t', assigned([0, [1, 2]])))
   const { replicas, isr, leader } = controller.image.topics.partition('t', 0)!

@@ -6,8 +6,7 @@ import { newTopic } from '../../../support/fixtures/new-topics.js'
 import { TestController } from '../support.js'
 
 function withTopics(...names: readonly string[]): TestController {
-  const controller = new TestController()
-  controller.addBrokers(1)
+  const controller = new TestController().addBrokers(1)
   return controller.createTopics(...names.map(name => newTopic(name, 2, 1, { 'retention.ms': 5 })))
 }
 

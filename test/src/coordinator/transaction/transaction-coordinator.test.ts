@@ -14,14 +14,8 @@ import {
   type TransactionCoordinatorOptions,
 } from '#src/coordinator/transaction/transaction-coordinator.js'
 import { type LogLine, MemoryLog, memoryLogger, VirtualClock } from '../support.js'
+import { TRANSACTION_CONFIG } from './transaction-script.js'
 
-const CONFIG = {
-  timeoutMsMax: 900_000,
-  timeoutCheckIntervalMs: 10_000,
-  idExpirationMs: 604_800_000,
-  idExpirationCheckIntervalMs: 3_600_000,
-  isTwoPhaseCommitEnabled: false,
-}
 const TOPICS = [{ name: 't', partitions: [0, 1] }]
 
 /** Markers are written when the test says so. */
@@ -53,7 +47,7 @@ function setUp(overrides: Partial<TransactionCoordinatorOptions> = {}) {
   const markers = new HeldMarkers()
   let producerId = 1000
   const options: TransactionCoordinatorOptions = {
-    config: CONFIG,
+    config: TRANSACTION_CONFIG,
     partitionCount: () => 1,
     transactionVersion: () => 2,
     nextProducerId: () => Promise.resolve(producerId++),
@@ -442,7 +436,10 @@ test('InitProducerId checks the request', async () => {
   for (const ms of [1, 900_000]) assert.equal(await errorOf({ transactionalId: 'y', transactionTimeoutMs: ms }), 'NONE')
   assert.equal(await errorOf({ enable2Pc: true }), 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED')
   assert.equal(await errorOf({ keepPreparedTransaction: true }), 'UNSUPPORTED_VERSION')
-  const twoPhase = createTransactionCoordinator({ ...options, config: { ...CONFIG, isTwoPhaseCommitEnabled: true } })
+  const twoPhase = createTransactionCoordinator({
+    ...options,
+    config: { ...TRANSACTION_CONFIG, isTwoPhaseCommitEnabled: true },
+  })
   twoPhase.lead(0, new MemoryLog())
   assert.equal(await errorOf({ enable2Pc: true, transactionTimeoutMs: -1 }, twoPhase), 'NONE')
   assert.equal((await run(twoPhase.describe(['x'])))[0]!.transactionTimeoutMs, 2147483647)

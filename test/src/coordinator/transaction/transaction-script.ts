@@ -40,6 +40,14 @@ const FIRST_NEW_ID = 1000
 type Writable<T> = { -readonly [K in keyof T]: T[K] }
 type Words = ReadonlyMap<string, string>
 
+export const TRANSACTION_CONFIG: TransactionConfig = {
+  timeoutMsMax: 900_000,
+  timeoutCheckIntervalMs: 10_000,
+  idExpirationMs: 604_800_000,
+  idExpirationCheckIntervalMs: 3_600_000,
+  isTwoPhaseCommitEnabled: false,
+}
+
 /** Begins a script: each call runs one line. */
 export function transactionScript(): Run {
   const script = new TransactionScript()
@@ -47,13 +55,7 @@ export function transactionScript(): Run {
 }
 
 class TransactionScript {
-  readonly #config: Writable<TransactionConfig> = {
-    timeoutMsMax: 900_000,
-    timeoutCheckIntervalMs: 10_000,
-    idExpirationMs: 604_800_000,
-    idExpirationCheckIntervalMs: 3_600_000,
-    isTwoPhaseCommitEnabled: false,
-  }
+  readonly #config: Writable<TransactionConfig> = { ...TRANSACTION_CONFIG }
   readonly #log = { batchBytesMax: 1_048_588, endOffset: 0, leaderEpoch: 5, expiryLagMs: 0 }
   #budget = new StateBudget(100_000_000)
   #machine!: TransactionMachine

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { METADATA_RECORDS } from '#protocol/internal/metadata-records.js'
 import { imageToRecords } from '#src/metadata/image-to-records.js'
-import type { MetadataRecord, MetadataRecordType, MetadataRecordValues } from '#src/metadata/record.js'
+import type { MetadataRecord, MetadataRecordType } from '#src/metadata/record.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
-import { exampleRecords, record } from '../examples.js'
+import { exampleRecords, partitionChange, record } from '../examples.js'
 
 const topicId = 'AAAAAAAAAAAAAAAAAAAABA'
 
@@ -123,18 +123,7 @@ test('a step returns its changes, and earlier entries stay unchanged', () => {
   ])
   const before = state.topics.byName('t')!
   const text = JSON.stringify(before)
-  const change: Omit<MetadataRecordValues['PartitionChangeRecord'], 'partitionId' | 'topicId'> = {
-    isr: null,
-    leader: 1,
-    replicas: null,
-    removingReplicas: null,
-    addingReplicas: null,
-    leaderRecoveryState: -1,
-    directories: null,
-    eligibleLeaderReplicas: null,
-    lastKnownElr: null,
-  }
-  state.replay(record('PartitionChangeRecord', { partitionId: 1, topicId: before.id, ...change }, 2))
+  state.replay(record('PartitionChangeRecord', partitionChange(before.id, 1, { leader: 1 }), 2))
   state.replay(record('ConfigRecord', { resourceType: 2, resourceName: 't', name: 'retention.ms', value: null }))
   const second = state.takeDelta()
   const after = state.topics.byName('t')!

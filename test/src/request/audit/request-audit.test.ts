@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { AlterConfigs } from '#protocol/messages/alter-configs.js'
@@ -30,6 +28,7 @@ import { connectTo } from '../../../support/cluster-client.js'
 import { sourceBatches } from '../../../support/copied-batches.js'
 import { guardedRequests, servedAs } from '../../../support/guarded-requests.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
+import { folderWith } from '../../../support/system/scratch-folder.js'
 import { startVirtualNode } from '../../../support/virtual-node.js'
 import { until } from '../../../support/wait.js'
 import { bearer, webCall } from '../../../support/web-call.js'
@@ -241,9 +240,7 @@ test('a dry run that lacks the permission is logged once, so a refused command i
   }
   assert.equal(actions.size, 6, [...actions].join())
 
-  const folder = await mkdtemp(join(tmpdir(), 'ottla-audit-'))
-  context.after(() => rm(folder, { recursive: true }))
-  await writeFile(join(folder, 'guest'), propertiesOf('guest'))
+  const folder = folderWith(context, { guest: propertiesOf('guest') })
   for (const change of ['--user guest producer_byte_rate=5', '--cluster num.partitions=2']) {
     await commandsFor(kafka).run(`configs set ${change} --command-config ${join(folder, 'guest')}`)
   }

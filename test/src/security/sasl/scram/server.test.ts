@@ -46,8 +46,7 @@ test('a user logs in with the password of the mechanism', async () => {
 })
 
 test('an unknown user gets a plausible salt, the same on every node, and fails like a wrong password', async () => {
-  const cluster = new TestController()
-  cluster.addBrokers(1, 2)
+  const cluster = new TestController().addBrokers(1, 2)
   const records = [...cluster.log, userRecord('alice', 'other', SHA_256, 8192)]
   const saltingOf = async (user: string) => {
     const first = parseServerFirst(await challengeOf((await open(...records)).begin(), Buffer.from(`n,,n=${user},r=x`)))
