@@ -1,10 +1,7 @@
 import { ANY_LIST, int, list } from './option.js'
 
 export const clientMetricsOptions = {
-  metrics: list('', 'Prefixes of the client metrics to collect; * means all.', {
-    rule: ANY_LIST,
-    importance: 'MEDIUM',
-  }),
-  'interval.ms': int(300_000, 'Pause between two pushes of a client.', { importance: 'MEDIUM' }),
-  match: list('', 'Clients that push, as name=pattern; empty means all.', { rule: ANY_LIST, importance: 'MEDIUM' }),
+  metrics: list('', 'Prefixes of the client metrics to collect; * means all.', { rule: ANY_LIST }),
+  'interval.ms': int(300_000, 'Pause between two pushes of a client.'),
+  match: list('', 'Clients that push, as name=pattern; empty means all.', { rule: ANY_LIST }),
 }

@@ -3,8 +3,6 @@ import { formatDouble } from './java-text.js'
 /** The types of option values, with Kafka's names. */
 export type OptionType = 'BOOLEAN' | 'STRING' | 'INT' | 'SHORT' | 'LONG' | 'DOUBLE' | 'LIST' | 'CLASS' | 'PASSWORD'
 
-export type Importance = 'HIGH' | 'MEDIUM' | 'LOW'
-
 /** The kind of resource to which an option belongs. */
 export type OptionScope = 'broker' | 'topic' | 'group' | 'client-metrics'
 
@@ -36,7 +34,6 @@ export interface Option<T extends TypedValue> {
   /** The option has no default and must be set. */
   readonly required: boolean
   readonly rule: OptionRule | null
-  readonly importance: Importance
   readonly mode: DynamicMode
   /** Whether the option is meant only for tests and experts. DescribeConfigs hides it unless it is set. */
   readonly internal: boolean
@@ -77,7 +74,6 @@ export function longText(value: number): string {
 }
 
 interface Details {
-  readonly importance: Importance
   /** Whether Ottla acts on the option; true by default. A test checks that the code reads each such option. */
   readonly effective?: boolean | 'partly'
   readonly note?: string
@@ -104,7 +100,6 @@ function option<T extends TypedValue>(
     varyingDefault: details.varyingDefault ?? null,
     required: byDefault === REQUIRED,
     rule: details.rule ?? null,
-    importance: details.importance,
     mode: details.mode ?? 'read-only',
     internal: details.internal ?? false,
     dynamicOnly: details.dynamicOnly ?? false,
@@ -122,7 +117,7 @@ function defaultText(type: OptionType, value: string | number | boolean): string
 
 /** Creates a helper such as `int` or `list`, which declares options. `Given` is the type of their defaults. */
 function declarer<Given extends string | number | boolean, Parsed extends TypedValue = Given>(type: OptionType) {
-  return <D extends Default<Given>>(byDefault: D, doc: string, details: Details): Option<Value<D, Parsed>> =>
+  return <D extends Default<Given>>(byDefault: D, doc: string, details: Details = {}): Option<Value<D, Parsed>> =>
     option(type, byDefault, doc, details)
 }
 
@@ -137,7 +132,7 @@ export const double = declarer<number>('DOUBLE')
 export const list = declarer<string, readonly string[]>('LIST')
 export const className = declarer<string>('CLASS')
 
-export function password(doc: string, details: Details): Option<string | null> {
+export function password(doc: string, details: Details = {}): Option<string | null> {
   return option('PASSWORD', null, doc, details)
 }
 

@@ -1,7 +1,7 @@
 import { atLeast, between, boolean, int, long, string } from '../option.js'
 
 /** Shared by the options below. Kafka accepts unknown dynamic options, so a mixed cluster can store them too. */
-const OWN = { importance: 'MEDIUM', mode: 'cluster-wide', internal: true } as const
+const OWN = { mode: 'cluster-wide', internal: true } as const
 
 /** Options for automatic balancing. Only the active controller's values are used. */
 export const autoBalanceOptions = {
@@ -39,6 +39,6 @@ export const autoBalanceOptions = {
   'auto.balance.state': string(
     null,
     'What automatic balancing leaves to the next controller. The active controller sets it. Not in Kafka.',
-    { ...OWN, importance: 'LOW', dynamicOnly: true },
+    { ...OWN, dynamicOnly: true },
   ),
 }

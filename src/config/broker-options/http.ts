@@ -1,6 +1,6 @@
 import { atLeast, boolean, int, list, password, string } from '../option.js'
 
-const OWN = { importance: 'LOW', internal: true } as const
+const OWN = { internal: true } as const
 
 /** The HTTP server and the export of metrics. */
 export const httpOptions = {

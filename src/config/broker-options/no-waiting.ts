@@ -1,6 +1,6 @@
 import { atLeast, boolean, int } from '../option.js'
 
-const OWN = { importance: 'LOW', internal: true } as const
+const OWN = { internal: true } as const
 
 /** Shortcuts for tests and development. The defaults are Kafka's behaviour. */
 export const noWaitingOptions = {

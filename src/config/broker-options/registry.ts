@@ -1,6 +1,6 @@
 import { atLeast, int, long, oneOfIgnoringCase, short, string } from '../option.js'
 
-const OWN = { importance: 'LOW', internal: true } as const
+const OWN = { internal: true } as const
 
 export const COMPATIBILITY_LEVELS = [
   'NONE',
