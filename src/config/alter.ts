@@ -4,6 +4,7 @@ import { isInt } from './java-text.js'
 import { type ConfigMap, usableLayer } from './layers.js'
 import type { OptionScope } from './option.js'
 import { findOption } from './options.js'
+import { MIN_ISR } from './replica-defaults.js'
 import {
   untieringProblem,
   validateClientMetricsConfigs,
@@ -148,12 +149,12 @@ export function entriesProblem(
   return invalidRequest(`Null value not supported for : ${missing.map(({ name }) => name).join(', ')}`)
 }
 
-function nameProblem({ scope, resourceName, topicNameProblem }: AlterTarget): AlterError | null {
+function nameProblem({ scope, resourceName, topicNameProblem = null }: AlterTarget): AlterError | null {
   if (scope === 'topic' && resourceName === '') return invalidRequest('Default topic resources are not allowed.')
   if (scope === 'group' && resourceName === '') return invalidRequest('Default group resources are not allowed.')
   if (scope === 'client-metrics' && resourceName === '') return invalidRequest("Subscription name can't be empty")
-  if (scope !== 'topic' || (topicNameProblem ?? null) === null) return null
-  return { name: 'INVALID_TOPIC_EXCEPTION', message: topicNameProblem! }
+  if (scope !== 'topic' || topicNameProblem === null) return null
+  return { name: 'INVALID_TOPIC_EXCEPTION', message: topicNameProblem }
 }
 
 function brokerProblem({ scope, resourceName, broker }: AlterTarget): AlterError | null {
@@ -175,12 +176,13 @@ export function applyIncremental(
   const config = new Map(current)
   const changes: NamedValue[] = []
   for (const operation of operations) {
-    const outcome = newValueOf(scope, current, operation)
-    if (!outcome.ok) return outcome
-    const { value } = outcome
-    if (value === null) config.delete(operation.name)
-    else config.set(operation.name, value)
-    if (isChange(scope, current.get(operation.name), value)) changes.push({ name: operation.name, value })
+    const { name, configOperation } = operation
+    const error = operationProblem(scope, name, configOperation)
+    if (error !== null) return refused(error)
+    const value = newValueOf(scope, current, operation)
+    if (value === null) config.delete(name)
+    else config.set(name, value)
+    if (isChange(scope, current.get(name), value)) changes.push({ name, value })
   }
   return { ok: true, config, changes }
 }
@@ -190,31 +192,22 @@ function isChange(scope: OptionScope, before: string | undefined, after: string 
   return scope === 'broker' || (before ?? null) !== after
 }
 
-function newValueOf(
-  scope: OptionScope,
-  current: ConfigMap,
-  { name, configOperation, value }: ConfigOperation,
-): { readonly ok: true; readonly value: string | null } | { readonly ok: false; readonly error: AlterError } {
-  switch (configOperation) {
-    case OPERATIONS.set:
-      return { ok: true, value }
-    case OPERATIONS.delete:
-      return { ok: true, value: null }
-    case OPERATIONS.append:
-    case OPERATIONS.subtract: {
-      const error = listProblem(scope, name, configOperation === OPERATIONS.append ? 'append' : 'subtract')
-      if (error !== null) return { ok: false, error }
-      const before = splitParts(current.get(name) ?? findOption(scope, name)?.defaultText ?? '')
-      const parts = javaSplit(value ?? '')
-      const after = configOperation === OPERATIONS.append ? appended(scope, before, parts) : subtracted(before, parts)
-      return { ok: true, value: after.join(',') }
-    }
-    default:
-      if (scope === 'broker') {
-        return { ok: false, error: invalidRequest(`Unknown operations type ${configOperation}`) }
-      }
-      return { ok: false, error: { name: 'UNKNOWN_SERVER_ERROR', message: null } }
-  }
+function newValueOf(scope: OptionScope, current: ConfigMap, operation: ConfigOperation): string | null {
+  const { name, configOperation, value } = operation
+  if (configOperation === OPERATIONS.set) return value
+  if (configOperation === OPERATIONS.delete) return null
+  const before = splitParts(current.get(name) ?? findOption(scope, name)?.defaultText ?? '')
+  const parts = javaSplit(value ?? '')
+  const after = configOperation === OPERATIONS.append ? appended(scope, before, parts) : subtracted(before, parts)
+  return after.join(',')
+}
+
+function operationProblem(scope: OptionScope, name: string, operation: number): AlterError | null {
+  if (operation === OPERATIONS.set || operation === OPERATIONS.delete) return null
+  if (operation === OPERATIONS.append) return listProblem(scope, name, 'append')
+  if (operation === OPERATIONS.subtract) return listProblem(scope, name, 'subtract')
+  if (scope === 'broker') return invalidRequest(`Unknown operations type ${operation}`)
+  return { name: 'UNKNOWN_SERVER_ERROR', message: null }
 }
 
 function listProblem(scope: OptionScope, name: string, operation: 'append' | 'subtract'): AlterError | null {
@@ -230,7 +223,7 @@ function listProblem(scope: OptionScope, name: string, operation: 'append' | 'su
 
 /** Splits at commas like Java's String.split, in which trailing commas add no entries. */
 function javaSplit(text: string): string[] {
-  return text === '' ? [''] : text.replace(/,+$/, '').split(',')
+  return text.replace(/,+$/, '').split(',')
 }
 
 function splitParts(text: string): string[] {
@@ -239,10 +232,8 @@ function splitParts(text: string): string[] {
 
 function appended(scope: OptionScope, before: readonly string[], parts: readonly string[]): readonly string[] {
   // For a broker option, keep duplicates within `parts`, so that validation refuses them. Otherwise drop them.
-  if (scope === 'broker') return [...before, ...parts.filter(part => !before.includes(part))]
-  const result = [...before]
-  for (const part of parts) if (!result.includes(part)) result.push(part)
-  return result
+  const added = parts.filter(part => !before.includes(part))
+  return [...before, ...(scope === 'broker' ? added : new Set(added))]
 }
 
 function subtracted(before: readonly string[], parts: readonly string[]): readonly string[] {
@@ -255,18 +246,9 @@ function subtracted(before: readonly string[], parts: readonly string[]): readon
 }
 
 function tooLongProblem(config: ConfigMap): string | null {
-  for (const value of config.values()) {
-    // Encode only long values to count their bytes: a UTF-16 code unit takes at most three bytes in UTF-8.
-    if (value.length * 3 <= VALUE_BYTES_MAX || new TextEncoder().encode(value).length <= VALUE_BYTES_MAX) continue
-    return (
-      'The configuration value cannot be added because it exceeds the maximum value size of ' +
-      `${VALUE_BYTES_MAX} bytes.`
-    )
-  }
-  return null
+  if ([...config.values()].every(value => Buffer.byteLength(value) <= VALUE_BYTES_MAX)) return null
+  return `The configuration value cannot be added because it exceeds the maximum value size of ${VALUE_BYTES_MAX} bytes.`
 }
-
-const MIN_ISR = 'min.insync.replicas'
 
 /** With ELR enabled, refuses to set min.insync.replicas for one broker or to delete the cluster-wide value. */
 function minIsrProblem(target: AlterTarget, changes: readonly NamedValue[]): string | null {

@@ -19,17 +19,12 @@ export function checkBrokerValues(values: BrokerValues): readonly Problem[] {
   ]
 }
 
-function optionText(values: BrokerValues, option: BrokerOptionName): string | null {
-  const value = values[option]
-  return value === null ? null : String(value)
-}
-
 function refuse(values: BrokerValues, option: BrokerOptionName, message: string): Problem {
-  return problem(option, optionText(values, option), message)
+  return problem(option, values[option]?.toString() ?? null, message)
 }
 
 function require(values: BrokerValues, option: BrokerOptionName, message: string): Problem {
-  return requirement(option, optionText(values, option), message)
+  return requirement(option, values[option]?.toString() ?? null, message)
 }
 
 /** An option, followed by the options that hold its minimum and maximum. Null means that there is no limit. */
@@ -70,11 +65,7 @@ const GROUP_BOUNDS: readonly Bounds[] = [
 ]
 
 function groupProblems(values: BrokerValues): readonly Problem[] {
-  const found: Problem[] = []
-  for (const bounds of GROUP_BOUNDS) {
-    const broken = boundsProblem(values, bounds)
-    if (broken !== null) found.push(broken)
-  }
+  const found = GROUP_BOUNDS.flatMap(bounds => boundsProblem(values, bounds) ?? [])
   for (const kind of ['consumer', 'share', 'streams'] as const) {
     const heartbeat = `group.${kind}.heartbeat.interval.ms` as const
     const session = `group.${kind}.session.timeout.ms` as const

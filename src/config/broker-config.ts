@@ -3,9 +3,16 @@ import { retentionMsOf, rollJitterMsOf, rollMsOf } from './durations.js'
 import { type ConfigMap, EMPTY_CONFIG, overlay, usableLayer } from './layers.js'
 import type { Endpoint, SecurityProtocol } from './listeners.js'
 import type { TypedValue } from './option.js'
-import { type BrokerOptionName, type BrokerValues, brokerOptionOf, brokerOptions, findOption } from './options.js'
+import {
+  type BrokerOptionName,
+  type BrokerValues,
+  brokerOptionOf,
+  brokerOptions,
+  findOption,
+  listenerPrefix,
+} from './options.js'
 import { clientMessage } from './problem.js'
-import { type HostPort, parseValue } from './values.js'
+import { type HostPort, validValue } from './values.js'
 
 /** A voter of a static controller quorum. */
 export interface QuorumVoter extends HostPort {
@@ -65,8 +72,7 @@ function defaultValues(): ValueTable {
   defaults = newTable()
   for (const name in brokerOptions) {
     const option = brokerOptions[name as BrokerOptionName]
-    const parsed = option.defaultText === null ? null : parseValue(name, option, option.defaultText)
-    defaults[name] = parsed?.ok ? parsed.value : null
+    defaults[name] = validValue(name, option, option.defaultText)?.value ?? null
   }
   return defaults
 }
@@ -75,9 +81,8 @@ function defaultValues(): ValueTable {
 export function parseBrokerValues(effective: ConfigMap): BrokerValues {
   const values = Object.assign(newTable(), defaultValues())
   for (const [name, text] of effective) {
-    const option = Object.hasOwn(brokerOptions, name) ? brokerOptions[name as BrokerOptionName] : null
-    const parsed = option === null ? null : parseValue(name, option, text)
-    if (parsed?.ok) values[name] = parsed.value
+    const parsed = validValue(name, findOption('broker', name), text)
+    if (parsed !== null) values[name] = parsed.value
   }
   return values as unknown as BrokerValues
 }
@@ -124,11 +129,10 @@ export class BrokerConfig {
 
   /** The value for one listener: `listener.name.<listener>.<name>` if it is set, otherwise the broker's value. */
   getForListener<N extends BrokerOptionName>(listenerName: string, name: N): BrokerValues[N] {
-    const full = `listener.name.${listenerName.toLowerCase()}.${name}`
+    const full = listenerPrefix(listenerName) + name
     const text = this.effective.get(full)
-    const option = text === undefined ? null : brokerOptionOf(full)
-    const parsed = option === null || text === undefined ? null : parseValue(name, option, text)
-    return parsed?.ok ? (parsed.value as BrokerValues[N]) : this.values[name]
+    const parsed = text === undefined ? null : validValue(name, brokerOptionOf(full), text)
+    return parsed === null ? this.values[name] : (parsed.value as BrokerValues[N])
   }
 
   /** Age at which a segment is rolled, in ms. */

@@ -6,7 +6,7 @@ import type { AnyOption, OptionScope } from './option.js'
 import { brokerOptionOf, brokerSynonyms, findOption, optionsOf } from './options.js'
 import { MIN_ISR, MIN_ISR_DEFAULT, STORED_MIN_ISR_DEFAULT } from './replica-defaults.js'
 import { TOPIC_OPTION_NAMES, topicDefaults } from './topic-config.js'
-import { CONFIG_TYPE_IDS, parseValue } from './values.js'
+import { CONFIG_TYPE_IDS, validValue } from './values.js'
 
 /** The source of a value, with the codes of DescribeConfigs. */
 export const CONFIG_SOURCES = {
@@ -80,14 +80,9 @@ export function isSecret(option: AnyOption | null): boolean {
   return option === null || option.type === 'PASSWORD'
 }
 
-function typeIdOf(option: AnyOption | null): number {
-  return option === null ? 0 : CONFIG_TYPE_IDS[option.type]
-}
-
 /** Normalizes a value to the text that Kafka would show. An invalid value is returned unchanged. */
 function canonicalText(name: string, option: AnyOption | null, text: string): string {
-  const parsed = option === null ? null : parseValue(name, option, text)
-  return parsed?.ok ? parsed.text : text
+  return validValue(name, option, text)?.text ?? text
 }
 
 /** Returns the options that DescribeConfigs lists even if they are not set, in Kafka's order. */
@@ -99,6 +94,12 @@ function shownNames(scope: OptionScope): readonly string[] {
 /** Returns the configured names that are not in `shown`, such as unknown options, in the order that Kafka uses. */
 function extraNames(set: Iterable<string>, shown: ReadonlySet<string>): readonly string[] {
   return inHashOrder([...set]).filter(name => !shown.has(name))
+}
+
+/** Returns all names that DescribeConfigs lists for a resource on which the options in `config` are set. */
+function listedNames(scope: OptionScope, config: ConfigMap): readonly string[] {
+  const shown = shownNames(scope)
+  return [...extraNames(config.keys(), new Set(shown)), ...shown]
 }
 
 function withKeys(entries: readonly DescribedConfig[], question: DescribeQuestion): readonly DescribedConfig[] {
@@ -121,36 +122,36 @@ function requested(entries: readonly DescribedConfig[], question: DescribeQuesti
   return withKeys(entries, question).map(described => cut(described, question))
 }
 
+/** Lists the values that are set for a broker option under any of its names, highest precedence first. */
+function givenValues(broker: BrokerConfig, name: string): { name: string; value: string; source: number }[] {
+  const layers = [
+    [broker.brokerConfig, CONFIG_SOURCES.dynamicBroker],
+    [broker.clusterConfig, CONFIG_SOURCES.dynamicDefaultBroker],
+    [broker.staticConfig, CONFIG_SOURCES.staticBroker],
+  ] as const
+  const names = brokerSynonyms(name)
+  return layers.flatMap(([layer, source]) =>
+    names.filter(synonym => layer.has(synonym)).map(synonym => ({ name: synonym, value: layer.get(synonym)!, source })),
+  )
+}
+
 /**
  * Returns the synonyms that DescribeConfigs reports for a broker option: its dynamic, static and default values under
  * any of its names, highest precedence first. As in Kafka, entries before the first one called `name` are dropped.
  */
 function brokerMentions(broker: BrokerConfig, name: string, secret: boolean): readonly DescribedSynonym[] {
-  const names = brokerSynonyms(name)
-  const found: DescribedSynonym[] = []
-  const look = (layer: ConfigMap, source: number): void => {
-    for (const synonym of names) {
-      const value = layer.get(synonym)
-      if (value !== undefined) found.push({ name: synonym, value: secret ? null : value, source })
-    }
-  }
-  look(broker.brokerConfig, CONFIG_SOURCES.dynamicBroker)
-  look(broker.clusterConfig, CONFIG_SOURCES.dynamicDefaultBroker)
-  look(broker.staticConfig, CONFIG_SOURCES.staticBroker)
-  for (const synonym of names) {
+  const found = givenValues(broker, name)
+  for (const synonym of brokerSynonyms(name)) {
     const option = findOption('broker', synonym)
     if (option === null || option.defaultText === null || option.dynamicOnly) continue
-    found.push({ name: synonym, value: secret ? null : option.defaultText, source: CONFIG_SOURCES.default })
+    found.push({ name: synonym, value: option.defaultText, source: CONFIG_SOURCES.default })
   }
   const first = found.findIndex(mention => mention.name === name)
-  return first < 0 ? NO_SYNONYMS : found.slice(first)
+  if (first < 0) return NO_SYNONYMS
+  return found.slice(first).map(mention => (secret ? { ...mention, value: null } : mention))
 }
 
-interface Described {
-  readonly value: string | null
-  readonly readOnly: boolean
-  readonly synonyms: readonly DescribedSynonym[]
-}
+type Described = Pick<DescribedConfig, 'value' | 'readOnly' | 'synonyms'>
 
 function entry(name: string, option: AnyOption | null, described: Described): DescribedConfig {
   const isSensitive = isSecret(option)
@@ -161,7 +162,7 @@ function entry(name: string, option: AnyOption | null, described: Described): De
     configSource: described.synonyms[0]?.source ?? CONFIG_SOURCES.default,
     isSensitive,
     synonyms: described.synonyms,
-    configType: typeIdOf(option),
+    configType: option === null ? 0 : CONFIG_TYPE_IDS[option.type],
     documentation: option?.doc ?? null,
   }
 }
@@ -172,9 +173,7 @@ export function describeBroker(broker: BrokerConfig, question: DescribeQuestion)
 }
 
 function describeWholeBroker(broker: BrokerConfig): readonly DescribedConfig[] {
-  const shown = shownNames('broker')
-  const names = [...extraNames(broker.effective.keys(), new Set(shown)), ...shown]
-  return names.map(name => {
+  return listedNames('broker', broker.effective).map(name => {
     const option = brokerOptionOf(name)
     const exact = findOption('broker', name)
     const text = broker.effective.get(name) ?? exact?.defaultText ?? null
@@ -262,9 +261,7 @@ export function describeGroup(
   overrides: ConfigMap,
   question: DescribeQuestion,
 ): readonly DescribedConfig[] {
-  const shown = shownNames('group')
-  const names = [...extraNames(overrides.keys(), new Set(shown)), ...shown]
-  const entries = names.map(name => {
+  const entries = listedNames('group', overrides).map(name => {
     const option = findOption('group', name)
     const own = overrides.get(name)
     // An internal option is shown exactly as it was set.
@@ -293,19 +290,15 @@ function groupDefaultText(broker: BrokerConfig, name: string): string | null {
   const serverName = option?.synonyms[0]
   if (serverName === undefined) return option?.defaultText ?? null
   const serverOption = findOption('broker', serverName)
-  const text = broker.effective.get(serverName) ?? serverOption?.defaultText ?? null
-  if (text === null || serverOption === null) return null
-  const parsed = parseValue(serverName, serverOption, text)
-  if (!parsed.ok) return null
+  const parsed = validValue(serverName, serverOption, broker.effective.get(serverName) ?? serverOption?.defaultText)
+  if (parsed === null) return null
   // If the broker option is a list but the group option is one value, as with assignors, use the first entry.
   return option?.type === 'STRING' && Array.isArray(parsed.value) ? (parsed.value[0] ?? null) : parsed.text
 }
 
 /** Describes a client metrics subscription for DescribeConfigs. `overrides` holds the options that are set. */
 export function describeClientMetrics(overrides: ConfigMap, question: DescribeQuestion): readonly DescribedConfig[] {
-  const shown = shownNames('client-metrics')
-  const names = [...extraNames(overrides.keys(), new Set(shown)), ...shown]
-  const entries = names.map(name => {
+  const entries = listedNames('client-metrics', overrides).map(name => {
     const option = findOption('client-metrics', name)
     const own = overrides.get(name)
     const value = own === undefined ? (option?.defaultText ?? null) : canonicalText(name, option, own)
@@ -316,13 +309,7 @@ export function describeClientMetrics(overrides: ConfigMap, question: DescribeQu
 }
 
 /** One option of a new topic, in the shape of CreateTopicsResponse. */
-export interface CreatedTopicConfig {
-  readonly name: string
-  readonly value: string | null
-  readonly readOnly: boolean
-  readonly configSource: number
-  readonly isSensitive: boolean
-}
+export type CreatedTopicConfig = Omit<DescribedConfig, 'synonyms' | 'configType' | 'documentation'>
 
 /**
  * Lists a new topic's options for the CreateTopics response, sorted by name. Values appear exactly as they were set,
@@ -346,21 +333,10 @@ export function describeCreatedTopic(broker: BrokerConfig, overrides: ConfigMap)
 
 function givenInBroker(broker: BrokerConfig, option: AnyOption): { value: string; source: number } | null {
   const serverName = option.synonyms[0]
-  if (serverName === undefined) return null
-  const layers = [
-    [broker.brokerConfig, CONFIG_SOURCES.dynamicBroker],
-    [broker.clusterConfig, CONFIG_SOURCES.dynamicDefaultBroker],
-    [broker.staticConfig, CONFIG_SOURCES.staticBroker],
-  ] as const
-  for (const [layer, source] of layers) {
-    for (const synonym of brokerSynonyms(serverName)) {
-      const text = layer.get(synonym)
-      if (text === undefined) continue
-      const unitMs = unitMsOf(synonym)
-      return { value: unitMs === 1 ? text : String(Number(text) * unitMs), source }
-    }
-  }
-  return null
+  const [given] = serverName === undefined ? [] : givenValues(broker, serverName)
+  if (given === undefined) return null
+  const unitMs = unitMsOf(given.name)
+  return unitMs === 1 ? given : { ...given, value: String(Number(given.value) * unitMs) }
 }
 
 interface CachedDescription {

@@ -102,6 +102,11 @@ const MECHANISM_OPTIONS = [
 /** Listener options that can also be set for the whole cluster. */
 export const CLUSTER_WIDE_LISTENER_OPTIONS = ['max.connections', 'max.connection.creation.rate', 'num.network.threads']
 
+/** The prefix of the options that are set for one listener. */
+export function listenerPrefix(listenerName: string): string {
+  return `listener.name.${listenerName.toLowerCase()}.`
+}
+
 /** The part of a name after `listener.name.<listener>.`, or null if it has no such prefix. */
 export function listenerBaseName(name: string): string | null {
   return LISTENER_OPTION.exec(name)?.[1] ?? null

@@ -79,25 +79,13 @@ const ESCAPES: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', f
 
 /** Replaces escape sequences. Returns null if `\u` is not followed by four hexadecimal digits. */
 function unescapeText(text: string): string | null {
-  if (!text.includes('\\')) return text
-  let result = ''
-  for (let at = 0; at < text.length; at++) {
-    const character = text[at] as string
-    if (character !== '\\') {
-      result += character
-      continue
-    }
-    const escaped = text[++at] ?? ''
-    if (escaped !== 'u') {
-      result += ESCAPES[escaped] ?? escaped
-      continue
-    }
-    const digits = text.slice(at + 1, at + 5)
-    if (!/^[0-9a-fA-F]{4}$/.test(digits)) return null
-    result += String.fromCharCode(Number.parseInt(digits, 16))
-    at += 4
-  }
-  return result
+  let isValid = true
+  const result = text.replace(/\\(?:u([0-9a-fA-F]{4})|(.?))/gs, (_, digits: string | undefined, escaped: string) => {
+    if (digits !== undefined) return String.fromCharCode(Number.parseInt(digits, 16))
+    if (escaped === 'u') isValid = false
+    return ESCAPES[escaped] ?? escaped
+  })
+  return isValid ? result : null
 }
 
 /** Matches a Windows path whose backslashes would be read as escapes: `C:\data`, `.\data`, `\\server\share`. */
@@ -177,15 +165,9 @@ export function renderProperties(properties: Iterable<readonly [string, string]>
 const ESCAPED: Readonly<Record<string, string>> = { '\t': '\\t', '\n': '\\n', '\r': '\\r', '\f': '\\f' }
 
 function escapeText(text: string, isName: boolean): string {
-  let result = ''
-  for (let at = 0; at < text.length; at++) {
-    const character = text[at] as string
-    const code = text.charCodeAt(at)
-    if (character === ' ') result += isName || at === 0 ? '\\ ' : ' '
-    else if (ESCAPED[character] !== undefined) result += ESCAPED[character]
-    else if ('\\=:#!'.includes(character)) result += `\\${character}`
-    else if (code < 0x20 || code > 0x7e) result += `\\u${code.toString(16).toUpperCase().padStart(4, '0')}`
-    else result += character
-  }
-  return result
+  const codeOf = (character: string) => character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')
+  return text
+    .replace(/[\\=:#!]/g, '\\$&')
+    .replace(isName ? / /g : /^ /, '\\ ')
+    .replace(/[^ -~]/g, character => ESCAPED[character] ?? `\\u${codeOf(character)}`)
 }

@@ -93,18 +93,9 @@ function topicsOf(scope: OptionScope, name: string): readonly string[] {
 }
 
 function validOf(option: AnyOption): string {
-  return option.rule === null ? validByType(option) : validByRule(option.rule)
-}
-
-function validByType(option: AnyOption): string {
-  switch (option.type) {
-    case 'BOOLEAN':
-      return 'true, false'
-    case 'CLASS':
-      return "one of Kafka's own classes"
-    default:
-      return ''
-  }
+  if (option.rule !== null) return validByRule(option.rule)
+  if (option.type === 'BOOLEAN') return 'true, false'
+  return option.type === 'CLASS' ? "one of Kafka's own classes" : ''
 }
 
 function validByRule(rule: OptionRule): string {

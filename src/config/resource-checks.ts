@@ -6,16 +6,16 @@ import { type BrokerOptionName, findOption, optionsOf } from './options.js'
 import { tieredTopicProblem } from './tiering/remote-retention.js'
 import { tieringSettingsOf, whyNoStore } from './tiering/tiering-settings.js'
 import { type TopicOptionName, topicDefaults, topicValuesOf } from './topic-config.js'
-import { parseValue, splitList } from './values.js'
+import { type ParsedValue, parseValue, splitList } from './values.js'
 
 interface ParsedOptions {
   readonly problem: string | null
-  readonly values: ReadonlyMap<string, { readonly value: TypedValue; readonly text: string | null }>
+  readonly values: ReadonlyMap<string, ParsedValue>
 }
 
 /** Parses options in the order in which they are declared, and stops at the first invalid one. */
 function parseInOrder(scope: OptionScope, config: ConfigMap): ParsedOptions {
-  const values = new Map<string, { readonly value: TypedValue; readonly text: string | null }>()
+  const values = new Map<string, ParsedValue>()
   for (const [name, option] of Object.entries(optionsOf(scope))) {
     const text = config.get(name)
     if (text === undefined) continue

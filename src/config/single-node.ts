@@ -1,11 +1,9 @@
 import { type Entry, entriesOf, isWildcard, textOfEntries } from './binding/entries.js'
 import type { ConfigMap } from './layers.js'
+import { SECURITY_PROTOCOLS, securityProtocolOf } from './listeners.js'
 import { commaSeparated } from './values.js'
 
 type Options = Readonly<Record<string, string>>
-
-/** The standard listener names, each mapped to the security protocol of the same name. */
-const PROTOCOL_MAP = 'PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL'
 
 export interface NodeOptions {
   /** The options that the user has set. */
@@ -71,9 +69,9 @@ function defaultListeners(given: ConfigMap, profile: Options, roles: readonly st
 
 /** The value of `listener.security.protocol.map` for these listeners. Those with custom names use PLAINTEXT. */
 function protocolMapOf(endpoints: readonly Entry[]): string {
-  const known = commaSeparated(PROTOCOL_MAP).map(entry => entry.replace(/:.*/, ''))
-  const names = endpoints.map(({ name }) => name.toUpperCase()).filter(name => !known.includes(name))
-  return [...new Set(names)].map(name => `${name}:PLAINTEXT,`).join('') + PROTOCOL_MAP
+  const custom = endpoints.map(({ name }) => name.toUpperCase()).filter(name => securityProtocolOf(name) === null)
+  const standard = SECURITY_PROTOCOLS.map(name => `${name}:${name}`)
+  return [...new Set(custom.map(name => `${name}:PLAINTEXT`)), ...standard].join(',')
 }
 
 /** Replaces a wildcard host such as 0.0.0.0 with localhost, so that local clients can connect to it. */

@@ -380,12 +380,9 @@ function advertisedProblems(node: NodeConfig, values: BrokerValues): readonly Pr
 
 /** Refuses 0.0.0.0 as an advertised address. */
 function reachabilityProblems(node: NodeConfig): readonly Problem[] {
-  const found: Problem[] = []
   const told = [...node.advertisedListeners, ...node.advertisedControllerListeners]
   const unroutable = told.find(endpoint => endpoint.host === '0.0.0.0')
-  if (unroutable !== undefined) {
-    const message = 'advertised.listeners cannot use the nonroutable meta-address 0.0.0.0. Use a routable IP address.'
-    found.push(requirement('advertised.listeners', `${unroutable.name}://0.0.0.0:${unroutable.port}`, message))
-  }
-  return found
+  if (unroutable === undefined) return []
+  const message = 'advertised.listeners cannot use the nonroutable meta-address 0.0.0.0. Use a routable IP address.'
+  return [requirement('advertised.listeners', `${unroutable.name}://0.0.0.0:${unroutable.port}`, message)]
 }

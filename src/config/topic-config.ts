@@ -8,7 +8,7 @@ import { brokerOptionOf, type TopicValues } from './options.js'
 import { logTieringOf } from './tiering/remote-retention.js'
 import { tieringSettingsOf } from './tiering/tiering-settings.js'
 import { type SubjectNameStrategy, strategyOf, topicOptions } from './topic-options.js'
-import { parseValue } from './values.js'
+import { validValue } from './values.js'
 
 /** The options of a topic. Times are in ms, sizes in bytes, and Infinity means no limit. */
 export interface TopicConfig extends LogConfig {
@@ -82,24 +82,19 @@ function defaultOf(broker: BrokerConfig, name: TopicOptionName): TopicDefault {
 }
 
 function textDefault(name: TopicOptionName, text: string | null): TopicDefault {
-  const parsed = text === null ? null : parseValue(name, topicOptions[name], text)
-  return parsed?.ok ? { value: parsed.value, text: parsed.text } : { value: null, text: null }
+  return validValue(name, topicOptions[name], text) ?? { value: null, text: null }
 }
 
 /** Builds a topic default from a broker duration. It is shown in ms even if it was set in minutes or hours. */
 function durationDefault(broker: BrokerConfig, serverName: string, ms: number): TopicDefault {
-  const given = broker.effective.get(serverName)
-  const option = brokerOptionOf(serverName)
-  const parsed = given === undefined || option === null ? null : parseValue(serverName, option, given)
-  return { value: ms, text: parsed?.ok && parsed.value === ms ? parsed.text : longText(ms) }
+  const given = validValue(serverName, brokerOptionOf(serverName), broker.effective.get(serverName))
+  return { value: ms, text: given?.value === ms ? given.text : longText(ms) }
 }
 
 function valuesOver(defaults: ReadonlyMap<TopicOptionName, TopicDefault>, overrides: ConfigMap): TopicValues {
   const values: Record<string, TypedValue> = {}
   for (const [name, byDefault] of defaults) {
-    const text = overrides.get(name)
-    const parsed = text === undefined ? null : parseValue(name, topicOptions[name], text)
-    values[name] = parsed?.ok ? parsed.value : byDefault.value
+    values[name] = validValue(name, topicOptions[name], overrides.get(name))?.value ?? byDefault.value
   }
   return values as unknown as TopicValues
 }

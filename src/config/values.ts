@@ -31,6 +31,17 @@ export function parseValue(name: string, option: AnyOption, text: string): Parse
   return message === null ? parsed : { ok: false, message }
 }
 
+/** Like `parseValue`, but returns null if the option is unknown, or the text is missing or invalid. */
+export function validValue(
+  name: string,
+  option: AnyOption | null,
+  text: string | null | undefined,
+): ParsedValue | null {
+  if (option === null || text === null || text === undefined) return null
+  const parsed = parseValue(name, option, text)
+  return parsed.ok ? parsed : null
+}
+
 function parseType(name: string, option: AnyOption, text: string): ParsedValue | RefusedValue {
   const trimmed = trimText(text)
   switch (option.type) {

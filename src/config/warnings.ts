@@ -118,16 +118,10 @@ function noEffectWarning(scope: OptionScope, name: string, text: string): string
 }
 
 function isServedPart(name: string, text: string): boolean {
-  switch (name) {
-    case 'listener.security.protocol.map':
-    case 'config.providers':
-    case 'listeners':
-      return true
-    case 'group.streams.topology.description.plugin.class':
-      return text === 'org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin'
-    default:
-      return false
+  if (name === 'group.streams.topology.description.plugin.class') {
+    return text === 'org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin'
   }
+  return ['listener.security.protocol.map', 'config.providers', 'listeners'].includes(name)
 }
 
 const INAPPLICABLE_OPTIONS: readonly (readonly [RegExp, string])[] = [

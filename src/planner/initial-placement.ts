@@ -38,14 +38,8 @@ export function* buildPlacement(layout: Layout, goal: Goal, weights?: ReadonlyMa
   const nextNumber = () => numbers.size % TOPIC_NUMBERS
   const partitions: PlannedPartition[] = []
   for (const source of sources) {
-    partitions.push(
-      createPartition(
-        source,
-        partitions.length,
-        entryOf(numbers, source.topic, nextNumber),
-        source.replicas.map(nodeWithId),
-      ),
-    )
+    const topic = entryOf(numbers, source.topic, nextNumber)
+    partitions.push(createPartition(source, partitions.length, topic, source.replicas.map(nodeWithId)))
     if (isPause(partitions.length)) yield
   }
   for (const { original, held } of nodes.values()) original.set(held)

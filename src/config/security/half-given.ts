@@ -2,8 +2,9 @@
 import { ACLS_WITHOUT_AUTHORIZER, refusesAcls, STANDARD_AUTHORIZER } from '../authorizer.js'
 import { isOpen, needsAuthentication } from '../binding/open-listeners.js'
 import type { BrokerConfig } from '../broker-config.js'
-import { LISTENER_PREFIX, listenersInUse } from '../listener-options.js'
+import { listenersInUse } from '../listener-options.js'
 import { type SecurityProtocol, usesSasl, usesTls } from '../listeners.js'
+import { listenerPrefix } from '../options.js'
 import { type Problem, problem } from '../problem.js'
 import { splitList } from '../values.js'
 import { GUARDS, isDefault } from './names.js'
@@ -88,7 +89,7 @@ function unusedProtocolProblems(config: BrokerConfig): Problem[] {
         : configs.test(name) && !isDefault(name, text) && !/^\s*(false|no|0|)\s*$/i.test(text)
     }
 
-    const prefix = `${LISTENER_PREFIX}${node.controllerListenerNames[0]?.toLowerCase()}.`
+    const prefix = listenerPrefix(node.controllerListenerNames[0]!)
     const message =
       `no listener uses ${what} (${listeners.join(', ')}), so this config protects nothing. ` +
       `Choose each listener's protocol in ${PROTOCOL_MAP}, or remove this config` +
@@ -125,7 +126,7 @@ function repeatedListenerProblems({ node, staticConfig }: BrokerConfig): Problem
 export function clientAuthProblems(config: BrokerConfig): Problem[] {
   if (config.get(CLIENT_AUTH) !== 'required') return []
   return config.node.listeners.flatMap(({ name, securityProtocol }) => {
-    const own = clientAuthOption(name)
+    const own = listenerPrefix(name) + CLIENT_AUTH
     if (securityProtocol !== 'SASL_SSL' || config.effective.has(own)) return []
     const message =
       `this config does not apply to the SASL_SSL listener ${name}, which would admit clients without a certificate. ` +
@@ -140,15 +141,11 @@ function mappingRulesProblems({ node, effective }: BrokerConfig): Problem[] {
   const hasChosen = [...effective.keys()].some(name => name.endsWith(CLIENT_AUTH))
   if (hasChosen) return []
   const options = names.map(name => {
-    const own = `${LISTENER_PREFIX}${name.toLowerCase()}.${MAPPING_RULES}`
+    const own = listenerPrefix(name) + MAPPING_RULES
     return effective.has(own) ? own : MAPPING_RULES
   })
   const message = `no listener asks for a client certificate, so everyone is anonymous. Set ${CLIENT_AUTH}=required`
   return [...new Set(options)]
     .filter(option => !isDefault(MAPPING_RULES, effective.get(option) ?? 'DEFAULT'))
     .map(option => problem(option, null, message))
-}
-
-function clientAuthOption(listenerName: string): string {
-  return `${LISTENER_PREFIX}${listenerName.toLowerCase()}.${CLIENT_AUTH}`
 }

@@ -71,12 +71,7 @@ interface Shared {
   readonly now: () => Millis
 }
 
-type Handle = {
-  readStop(): number
-  useUserBuffer?: unknown
-  readStart(): number
-  readonly writeQueueSize?: number
-}
+type Handle = { useUserBuffer?: unknown; readonly writeQueueSize?: number }
 type OnRead = { buffer: () => Buffer; callback: (length: number) => boolean }
 
 export function createNodeNetwork(options: NodeNetworkOptions = {}): Network {
@@ -205,22 +200,17 @@ async function openTlsConnection(options: ConnectOptions, tls: TlsContext, share
   }
 }
 
+const REASONS: Readonly<Record<string, string>> = {
+  EADDRINUSE: 'the address is in use',
+  EACCES: 'not allowed',
+  EADDRNOTAVAIL: 'this machine does not have the address',
+  ENOTFOUND: 'unknown host name',
+  ECONNREFUSED: 'connection refused',
+}
+
 function reason(error: unknown): string {
   const { code, message } = error as NodeJS.ErrnoException
-  switch (code) {
-    case 'EADDRINUSE':
-      return 'the address is in use (EADDRINUSE)'
-    case 'EACCES':
-      return 'not allowed (EACCES)'
-    case 'EADDRNOTAVAIL':
-      return 'this machine does not have the address (EADDRNOTAVAIL)'
-    case 'ENOTFOUND':
-      return 'unknown host name (ENOTFOUND)'
-    case 'ECONNREFUSED':
-      return 'connection refused (ECONNREFUSED)'
-    default:
-      return code === undefined ? message : `${message} (${code})`
-  }
+  return code === undefined ? message : `${REASONS[code] ?? message} (${code})`
 }
 
 const MAPPED_IPV4 = '::ffff:'

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { readdirSync, readFileSync, readlinkSync, statfsSync, statSync } from 'node:fs'
 import { release, uptime } from 'node:os'
 import { basename } from 'node:path'
+import { valueOr } from '#storage/control-flow.js'
 import { wallTime } from './real-time.js'
 
 /**
@@ -37,7 +38,7 @@ export function pageCacheId(files: readonly string[], fallbackMountId: string | 
     const hash = createHash('sha256').update(bootId)
     for (const file of files) {
       const { dev, ino, ctimeMs } = statSync(file)
-      const mountId = findMountId(file, dev) ?? fallbackMountId
+      const mountId = valueOr(() => findMountId(file, dev), null) ?? fallbackMountId
       if (mountId === null) return null
       hash.update(` ${mountId} ${dev} ${ino} ${ctimeMs}`)
     }
@@ -49,14 +50,10 @@ export function pageCacheId(files: readonly string[], fallbackMountId: string | 
 
 /** Returns an id that changes when the file's file system is mounted again, or null if there is none. */
 function findMountId(file: string, device: number): string | null {
-  try {
-    if (process.platform === 'linux') return findLinuxMountId(file, device)
-    // A running system cannot unmount its own volume.
-    const systemFolder = process.platform === 'win32' ? (process.env.SystemRoot ?? '') : '/etc'
-    return statSync(systemFolder).dev === device ? PERMANENT_MOUNT : null
-  } catch {
-    return null
-  }
+  if (process.platform === 'linux') return findLinuxMountId(file, device)
+  // A running system cannot unmount its own volume.
+  const systemFolder = process.platform === 'win32' ? (process.env.SystemRoot ?? '') : '/etc'
+  return statSync(systemFolder).dev === device ? PERMANENT_MOUNT : null
 }
 
 /**

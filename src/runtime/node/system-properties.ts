@@ -21,16 +21,8 @@ const PREDEFINED = new Map<string, () => string | undefined>([
 /** The system properties that Kafka would have in the environment of this process. */
 export function processProperties(): SystemProperties {
   const given = systemPropertiesOf(process.env)
-  return {
-    get(name) {
-      try {
-        return given.get(name) ?? PREDEFINED.get(name)?.()
-      } catch {
-        // The process has no home or working directory, or lacks the permission to read it.
-        return undefined
-      }
-    },
-  }
+  // A predefined property is missing if the process has no home or working directory, or may not read it.
+  return { get: name => given.get(name) ?? valueOr(() => PREDEFINED.get(name)?.(), undefined) }
 }
 
 /** Reads the OS user entry, which Java prefers over `HOME`. Returns null if there is none, as in many containers. */

@@ -3,7 +3,7 @@ import type { BrokerConfig } from '../../config/broker-config.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { usesSasl } from '../../config/listeners.js'
 import { brokerOptions } from '../../config/options.js'
-import { parseValue } from '../../config/values.js'
+import { validValue } from '../../config/values.js'
 import type { MetadataImage, ScramImage } from '../../metadata/image.js'
 import { ScramState } from '../../metadata/state/access-state.js'
 import { silentLogger } from '../../runtime/logger.js'
@@ -25,7 +25,7 @@ import { isLoginAccepted, withStoredLogin } from './own-login.js'
 import { type Recipe, Replaceable } from './replaceable.js'
 import { type MetadataOnDisk, readStoredUsers } from './scram/stored-users.js'
 import { openServerMechanism } from './server-mechanism.js'
-import { SaslSettings, unsupportedMechanism } from './settings.js'
+import { prefixesOf, SaslSettings, unsupportedMechanism } from './settings.js'
 
 export interface NodeSaslParts {
   readonly config: BrokerConfig
@@ -380,12 +380,6 @@ async function openClient(settings: SaslSettings, ports: SaslPorts, signal: Abor
   )
 }
 
-/** The prefixes under which a mechanism finds its options, with the highest precedence first. */
-function prefixesOf(listenerName: string, mechanism: string): readonly string[] {
-  const ofListener = `listener.name.${listenerName.toLowerCase()}.`
-  return [`${ofListener}${mechanism.toLowerCase()}.`, ofListener, '']
-}
-
 function selectOptions({ effective }: BrokerConfig, listenerName: string, mechanism: string): ConfigMap {
   const prefixes = prefixesOf(listenerName, mechanism)
   const isOwn = (name: string): boolean =>
@@ -396,8 +390,8 @@ function selectOptions({ effective }: BrokerConfig, listenerName: string, mechan
 
 function readSessionMsMax({ effective }: BrokerConfig, listenerName: string, mechanism: string): Millis {
   const texts = prefixesOf(listenerName, mechanism).map(prefix => effective.get(prefix + REAUTH))
-  const parsed = parseValue(REAUTH, brokerOptions[REAUTH], texts.find(text => text !== undefined) ?? '0')
-  return parsed.ok ? Math.max(0, parsed.value as number) : 0
+  const text = texts.find(one => one !== undefined)
+  return Math.max(0, Number(validValue(REAUTH, brokerOptions[REAUTH], text)?.value ?? 0))
 }
 
 function saslOptionsText(config: BrokerConfig): string {

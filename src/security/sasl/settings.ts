@@ -1,5 +1,5 @@
 import type { ConfigMap } from '../../config/layers.js'
-import { type BrokerOptionName, type BrokerValues, brokerOptions } from '../../config/options.js'
+import { type BrokerOptionName, type BrokerValues, brokerOptions, listenerPrefix } from '../../config/options.js'
 import { parseValue, splitList } from '../../config/values.js'
 import { type ClassOption, isMisspelled, MECHANISM_CLASSES, type MechanismClasses } from './classes.js'
 import { type JaasEntry, parseJaasEntry } from './jaas.js'
@@ -42,8 +42,7 @@ export class SaslSettings {
     this.listenerName = listenerName
     this.#source = source
     this.#ports = ports
-    const ofListener = `listener.name.${listenerName?.toLowerCase()}.`
-    this.#prefixes = listenerName === null ? [''] : [`${ofListener}${mechanism.toLowerCase()}.`, ofListener, '']
+    this.#prefixes = listenerName === null ? [''] : prefixesOf(listenerName, mechanism)
     const classes = MECHANISM_CLASSES.get(mechanism)
     if (classes === undefined) throw unsupportedMechanism(source)
     this.#classes = classes
@@ -196,6 +195,12 @@ export class SaslSettings {
     if (other !== option) this.#ports.logger.warn({}, `config ${other} is ignored, as in Kafka: name it ${option}`)
     return readJaasFile(this.#sectionNames, this.#ports)
   }
+}
+
+/** The prefixes under which a mechanism finds its options, with the highest precedence first. */
+export function prefixesOf(listenerName: string, mechanism: string): readonly string[] {
+  const ofListener = listenerPrefix(listenerName)
+  return [`${ofListener}${mechanism.toLowerCase()}.`, ofListener, '']
 }
 
 export function unsupportedMechanism(

@@ -1,12 +1,13 @@
 import type { BrokerConfig } from '../../config/broker-config.js'
 import type { SecurityProtocol } from '../../config/listeners.js'
+import { listenerPrefix } from '../../config/options.js'
 import type { SystemProperties } from '../../config/system-properties.js'
 import type { Clock, Logger, Millis, TlsContext, TlsEngine, TlsSettings } from '../../runtime/ports.js'
 import { DAY_MS } from '../../runtime/x509/validity.js'
 import { checkRevocationIsOff, jvmTrustStore, withDefaultTrustStore } from './jvm-properties.js'
 import { type PrincipalRules, parsePrincipalRules } from './principal-rules.js'
 import { buildSettings, OUTGOING_DEFAULTS, openSslName, outgoingProblem } from './settings.js'
-import { listenerPrefix, listenerSslValues, type SslValues } from './ssl-values.js'
+import { listenerSslValues, type SslValues } from './ssl-values.js'
 import {
   expiryWarnings,
   findUnusableIdentity,

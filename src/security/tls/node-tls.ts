@@ -1,5 +1,6 @@
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { readMap, securityProtocolOf } from '../../config/listeners.js'
+import { listenerPrefix } from '../../config/options.js'
 import type { SystemProperties } from '../../config/system-properties.js'
 import type { Clock, Logger, Millis, Network, Timer, TlsContext, TlsSettings } from '../../runtime/ports.js'
 import { subjectOf } from '../../runtime/x509/certificate.js'
@@ -7,7 +8,6 @@ import { distinguishedName } from '../../runtime/x509/distinguished-name.js'
 import { ANONYMOUS, type Principal, userPrincipal } from '../principal.js'
 import { jvmWarnings } from './jvm-properties.js'
 import { type ListenerPeers, ListenerTls, type ListenerUse } from './listener-tls.js'
-import { listenerPrefix } from './ssl-values.js'
 import type { StoreDisk } from './store-files.js'
 
 const POLL_MS: Millis = 1000

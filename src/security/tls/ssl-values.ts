@@ -1,7 +1,7 @@
 import { type BrokerConfig, parseBrokerValues } from '../../config/broker-config.js'
 import { sslOptions } from '../../config/broker-options/ssl.js'
 import type { SecurityProtocol } from '../../config/listeners.js'
-import type { BrokerValues } from '../../config/options.js'
+import { type BrokerValues, listenerPrefix } from '../../config/options.js'
 import { parseValue } from '../../config/values.js'
 
 /** The ssl.* options of one listener or client. */
@@ -18,10 +18,6 @@ export function parseSslValues(textOf: (name: string) => string | undefined): Ss
     return [name, parsed.value]
   })
   return Object.fromEntries(entries)
-}
-
-export function listenerPrefix(listenerName: string): string {
-  return `listener.name.${listenerName.toLowerCase()}.`
 }
 
 export function listenerSslValues(
