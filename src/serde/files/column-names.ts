@@ -30,7 +30,7 @@ export function similarName(name: string, names: readonly string[]): string {
   return name.length > 2 ? suggestion(name, names) : ''
 }
 
-/** Whether the schema has a top-level field with this name, or in another case that is not among the input's `names`. */
+/** Whether the schema has this top-level field, if only in another case that is not among the input's `names`. */
 export function hasField(schema: ParsedSchema, name: string, message: string | undefined, names: readonly string[]) {
   const isField = (name: string) => schema.fieldType([name], message) !== undefined
   const isFree = (other: string) => !names.includes(other) && fittingNames(name, [other]).length > 0
