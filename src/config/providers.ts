@@ -3,7 +3,7 @@ import type { ConfigMap } from './layers.js'
 import { LISTENER_PREFIX } from './listener-options.js'
 import { brokerOptionOf } from './options.js'
 import { type Problem, problem } from './problem.js'
-import { parseProperties } from './properties.js'
+import { decodeProperties, parseProperties } from './properties.js'
 import { isSecurityConfig } from './security/names.js'
 import type { Environment } from './sources.js'
 import { decodeText } from './text-file.js'
@@ -98,7 +98,7 @@ function providerNames(config: ConfigMap): readonly string[] {
 }
 
 function fromProperties(lookup: Lookup): string | undefined {
-  const file = parseProperties(readAllowed(lookup.path, lookup), lookup.path)
+  const file = parseProperties(readAllowed(lookup.path, lookup, decodeProperties), lookup.path)
   // Leave the parse errors out of the message, because they could quote a secret.
   if (!file.ok) throw new Error(`${lookup.path} is not a properties file`)
   return file.properties.get(lookup.key)
@@ -110,10 +110,9 @@ function fromEnvironment({ key, sources: { environment }, parameter }: Lookup): 
   return Object.hasOwn(environment, key) ? environment[key] : undefined
 }
 
-function readAllowed(path: string, { sources, parameter }: Lookup): string {
+function readAllowed(path: string, { sources, parameter }: Lookup, decode = decodeText): string {
   const allowed = splitList(parameter('allowed.paths')?.trim() ?? '')
   const isWithin = (folder: string): boolean => join(resolve(path), sep).startsWith(join(resolve(folder), sep))
   if (allowed.length > 0 && !allowed.some(isWithin)) throw new Error(`${path} is not in allowed.paths`)
-  // Kafka's providers read strict UTF-8 too, also from properties files.
-  return decodeText(sources.readFile(path), problem => new Error(`${path}: ${problem}`))
+  return decode(sources.readFile(path), problem => new Error(`${path}: ${problem}`))
 }

@@ -1,11 +1,13 @@
 /** Converts input to UTF-8. Invalid UTF-8 is passed through, for the format's reader to accept or report. */
 import { isUtf8 } from 'node:buffer'
 import { FormatError } from '../formats/format.js'
-import type { Chunks } from './entries.js'
+import type { Chunks, Note } from './entries.js'
 
 const MARKS = Object.entries({ efbbbf: 'utf-8', fffe: 'utf-16le', feff: 'utf-16be' })
 /** UTF-16, archives and workbooks have a null byte among their first bytes. */
 const HEAD_BYTES = 16
+/** What Windows-1252, which accepts all bytes, makes of UTF-8 and of the code pages of DOS. */
+const MISREAD = /[ÂÃ][\xa0-\xbf]|â€|[\x80-\x9f]/
 export const NAME_THE_ENCODING = 'name its encoding, as in --encoding windows-1252'
 
 /** Decodes UTF-8. Throws FormatError if the bytes are invalid. */
@@ -18,10 +20,14 @@ export function utf8Text(bytes: Buffer): string {
  * Converts a stream from `encoding` to UTF-8, and drops its byte-order mark. Throws FormatError if the mark belongs to
  * another encoding, or if the stream is binary although `isText` is set.
  */
-export function asUtf8(input: Chunks, encoding = 'utf-8', isText: boolean): AsyncGenerator<Buffer> {
+export function asUtf8(
+  input: Chunks,
+  { encoding = 'utf-8', note }: { readonly encoding?: string | undefined; readonly note: Note },
+  isText: boolean,
+): AsyncGenerator<Buffer> {
   const unmarked = (head: Buffer) => withoutMark(head, encoding)
   if (encoding === 'utf-8') return withHead(input, head => (isText ? expectText(unmarked(head)) : unmarked(head)))
-  return withHead(decode(withHead(input, unmarked), encoding), expectText)
+  return withHead(decode(withHead(input, unmarked), encoding, note), expectText)
 }
 
 /** Passes the first bytes through `check`. It waits only for the end of a line, which may come from a terminal. */
@@ -60,15 +66,22 @@ function expectText(head: Buffer): Buffer {
   )
 }
 
-async function* decode(input: Chunks, encoding: string): AsyncGenerator<Buffer> {
+async function* decode(input: Chunks, encoding: string, note: Note): AsyncGenerator<Buffer> {
   const decoder = new TextDecoder(encoding, { fatal: true, ignoreBOM: true })
   let line = 1
+  let isDoubted = false
   const convert = (chunk?: Buffer) => {
     try {
       // Outside of stream mode, Node.js decodes Windows-1252 as Latin-1, and so loses the euro sign.
       const text = decoder.decode(chunk, { stream: chunk !== undefined })
       // Node.js lacks the syllables that Windows adds to EUC-KR, and decodes some of them to control characters.
       if (encoding === 'euc-kr' && /[\x80-\x9f]/.test(text)) throw new RangeError()
+      const odd = encoding === 'windows-1252' && !isDoubted ? text.search(MISREAD) : -1
+      if (odd >= 0) {
+        isDoubted = true
+        const place = line + text.slice(0, odd).split('\n').length - 1
+        note(`line ${place} seems to be in another encoding than ${encoding}, so check its special characters`)
+      }
       line += text.split('\n').length - 1
       return Buffer.from(text)
     } catch {

@@ -17,7 +17,7 @@ const EXPORT_START = new RegExp(`^${RECORD_COLUMNS}[\\r\\n]`)
 /** Reads the input as entries. Throws FormatError for problems that affect the whole input, such as its encoding. */
 export function readEntries(input: Chunks, options: InputOptions): Entries {
   const { format } = options
-  const chunks = asUtf8(input, options.encoding, format !== 'lines')
+  const chunks = asUtf8(input, options, format !== 'lines')
   if (format === 'lines') {
     return options.isChosen || options.keySeparator !== undefined
       ? lineEntries(chunks, options)

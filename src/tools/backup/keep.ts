@@ -18,8 +18,8 @@ export interface Keep {
 /** Throws if `keep` is probably a mistake. `expired` are the backups that it would delete. */
 export function expectMeant({ ms, text }: Keep, expired: readonly BackupName[], nowMs: number): void {
   if (/^\d+$/.test(text)) {
-    const advice =
-      ms === 0 ? 'write 0ms to keep only the newest, or no --keep to keep all' : `write ${ms}d for days, or ${ms}ms`
+    const units = ms < HOUR_MS ? `${ms}d for days, or ${ms}ms` : `${ms}ms`
+    const advice = ms === 0 ? 'write 0ms to keep only the newest, or no --keep to keep all' : `write ${units}`
     throw new Failure(`--keep ${text} needs a unit; ${advice}`, Status.USAGE)
   }
   const advice = monthsAdvice({ ms, text })

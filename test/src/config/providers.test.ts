@@ -42,6 +42,16 @@ test('values come from files, directories and the environment', () => {
   assert.equal(passwordOf('other:key'), `<\${other:key}>`)
 })
 
+test('a comment in a properties file may be in Latin-1, but a value may not', () => {
+  const load = (text: string) => {
+    const properties = new Map([...PROVIDERS, ['ssl.key.password', `\${file:/b.properties:key}`]])
+    const readFile = () => Buffer.from(text, 'latin1')
+    return brokerConfigFrom({ properties, profile: embeddedProfile, sources: { ...sources, readFile } }).ok
+  }
+  assert.equal(load('# für\nkey=a'), true)
+  assert.equal(load('key=für'), false)
+})
+
 test('a variable without a value never becomes a password', () => {
   assert.match(passwordOf('env:KEY_2'), /ssl.key.password.*has no value/)
   assert.match(passwordOf('file:/b.properties:key'), /does not exist/)

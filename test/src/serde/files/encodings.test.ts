@@ -49,3 +49,9 @@ test('a Korean syllable that Node.js lacks is refused', async () => {
   const input = [Buffer.from('a\n\x8c\x63\nb\n', 'latin1')]
   await assert.rejects(read(input, { format: 'lines', encoding: 'euc-kr' }), /euc-kr in or after line 2/)
 })
+
+test('UTF-8 that is read as Windows-1252 gets one note', async () => {
+  const chunks = [Buffer.from('café\n', 'latin1'), Buffer.from('a\nMüller\n'), Buffer.from('Müller\n')]
+  const { notes } = await read(chunks, { format: 'lines', encoding: 'windows-1252' })
+  assert.deepEqual(notes, ['line 3 seems to be in another encoding than windows-1252, so check its special characters'])
+})
