@@ -89,7 +89,7 @@ function unusedProtocolProblems(config: BrokerConfig): Problem[] {
         : configs.test(name) && !isDefault(name, text) && !/^\s*(false|no|0|)\s*$/i.test(text)
     }
 
-    const prefix = listenerPrefix(node.controllerListenerNames[0]!)
+    const prefix = listenerPrefix(node.controllerListenerNames[0] ?? '')
     const message =
       `no listener uses ${what} (${listeners.join(', ')}), so this config protects nothing. ` +
       `Choose each listener's protocol in ${PROTOCOL_MAP}, or remove this config` +
