@@ -13,7 +13,7 @@ export function parseXml(text: string): XmlElement | null {
     const whole = text.replace(/<!\[CDATA\[.*?(?:\]\]>|$)|&#(x[\da-f]+|\d+);/gis, (found, number) =>
       Number(`0${number}`) > 0xffff ? String.fromCodePoint(Number(`0${number}`)) : found,
     )
-    const [name, content] = Object.entries<XmlElement['content']>(parseXML(whole))[0]!
+    const [name, content] = Object.entries<XmlElement['content']>(parseXML(whole.trimStart()))[0]!
     return { name, content }
   } catch {
     return null

@@ -7,7 +7,7 @@ import type { MirrorSettings, MirrorStatus } from '../../../tools/mirror/types.j
 import type { AdminSession } from '../session.js'
 import { isInterruption, runJob } from './job.js'
 import { blameSource, resolveSource, type SourceFlags } from './source.js'
-import { summarizeStatus } from './status.js'
+import { statusData, summarizeStatus } from './status.js'
 
 /** How often a log gets a line while the mirror is behind, and how often --json prints the status. */
 const LINE_INTERVAL_MS = 60_000
@@ -89,7 +89,7 @@ export function createStatusPrinter(session: AdminSession, isJson: boolean): (st
     if (state !== last?.state || (repeats && now() - last.atMs >= LINE_INTERVAL_MS)) {
       last = { state, isBehind, atMs: now() }
       // A full disk behind the output must not stop the mirror.
-      session.show(status, [line]).catch(() => {})
+      session.show(statusData(status), [line]).catch(() => {})
     } else terminal.progress(line)
   }
 }

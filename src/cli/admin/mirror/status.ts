@@ -16,12 +16,17 @@ const TROUBLES: Partial<Record<MirrorStatus['state'], string>> = {
   promoting: 'is being promoted; if `ottla mirror promote` was interrupted, run it again',
 }
 
+/** A status as `--json` prints it. */
+export function statusData({ problems, ...rest }: MirrorStatus) {
+  return { ...rest, problemDetails: problems }
+}
+
 export async function status(session: AdminSession, options: { readonly name?: string; readonly verbose?: boolean }) {
   const { client } = session
   const all: MirrorStatus[] = []
   for (const name of options.name ? [options.name] : await listMirrors(client))
     all.push(await readMirrorStatus(client, name, REAL_TIME))
-  const data = all.map(({ problems, ...rest }) => ({ ...rest, problemDetails: problems }))
+  const data = all.map(statusData)
   await session.show(data, all.flatMap(one => ['', ...describeStatus(one, options.verbose ?? false)]).slice(1))
   if (all.length === 0) throw noMirror(session)
   const troubles = all.flatMap(({ name, state, problems }) => {

@@ -13,6 +13,7 @@ test('keys stay exact in listings of none, one and 1,000', () => {
   }
   const written = ['&lt;&#xe9;&#0233;&#1;', '&#x1F600;&#128512;', '<![CDATA[&lt;&#x1F600;]]>']
   assert.deepEqual(keysIn(listing(written)), ['<éé\u0001', '😀😀', '&lt;&#x1F600;'])
+  assert.deepEqual(keysIn(`\ufeff${listing(['a'])}`), ['a'])
   assert.equal(textAt(parseXml('<C><Key a="b">k</Key></C>'), 'Key'), 'k')
 })
 

@@ -84,3 +84,14 @@ test('a log gets a line for each state, and one a minute while the mirror is beh
   assert.equal(String(stdio.stdout.read()), "Mirror 'm': first copy\nMirror 'm': first copy\nMirror 'm': following\n")
   assert.match(String(stdio.stderr.read()), /^Mirror 'm' copies [ -~]+ \(profile ann\)\.\n$/)
 })
+
+test('a running mirror prints its problems under the same name as `mirror status`', async () => {
+  const stdio = { stdin: new PassThrough(), stdout: new PassThrough(), stderr: new PassThrough() }
+  const session = new AdminSession(await resolveTarget({}, env, 1), new Terminal(stdio), { timeout: 1, json: true })
+  const status = { name: 'm', source: 's', reportedMs: 0, checkpointMs: 0, lagRecords: 0, lagMs: 0 }
+  const lists = { partitions: [], waitsFor: [] }
+  const problems = [{ kind: 'records-deleted', text: 'Lost.' }] as const
+  createStatusPrinter(session, true)({ ...status, ...lists, state: 'following', problems })
+  const printed = JSON.parse(String(stdio.stdout.read()))
+  assert.deepEqual(printed, { ...status, ...lists, state: 'following', problemDetails: problems })
+})
