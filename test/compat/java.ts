@@ -2,12 +2,12 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { runOrThrow } from '../harness/process.js'
 import { Program } from '../harness/program.js'
-import { classpathFlags } from './broker.js'
+import { classpathFlags, compatDirectory } from './broker.js'
 import { installed } from './cache.js'
 import { loggingKafkaJars } from './mixed/programs.js'
 
 /** Small, because several programs and brokers run on the same machine. */
-const JAVA_FLAGS = ['-Xmx256M', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xshare:auto']
+export const JAVA_FLAGS = ['-Xmx256M', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xshare:auto']
 const LOGGING = ['-Dorg.slf4j.simpleLogger.showDateTime=true', '-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS']
 
 /** Returns the class path of Kafka's clients, Streams, Connect and MirrorMaker, with a logger. */
@@ -22,6 +22,11 @@ export async function compileJava(name: string, files: readonly string[], classp
     await runOrThrow('javac', ['-cp', classpath, '-d', directory, ...files], { timeoutMs: 300_000 })
   })
   return `${classpath}:${classes}`
+}
+
+/** Like `compileJava`, for one program that uses Kafka's clients. `file` is relative to test/compat. */
+export async function compileClient(name: string, file: string): Promise<string> {
+  return compileJava(name, [join(compatDirectory, file)], await kafkaClasspath())
 }
 
 /** Installs Java packages (`group:artifact:version`) with their dependencies. Returns the folder with their jars. */

@@ -130,6 +130,11 @@ export function temporaryFolder(context: SuiteContext, name: string): string {
   return folder
 }
 
+/** Prepares an object for a `using` declaration, which then calls its `close` at the end of the block. */
+export function closing<T extends { close(): unknown }>(resource: T): T & Disposable {
+  return Object.assign(resource, { [Symbol.dispose]: () => void resource.close() })
+}
+
 export function describeError(error: unknown): string {
   return error instanceof Error ? (error.stack ?? error.message) : String(error)
 }

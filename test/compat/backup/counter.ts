@@ -8,8 +8,7 @@ import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { readCommitted } from '../../support/transactional-producer.js'
-import { compatDirectory } from '../broker.js'
-import { compileJava, kafkaClasspath, startJava } from '../java.js'
+import { compileClient, startJava } from '../java.js'
 import type { PartitionClient } from './partition-client.js'
 
 export const PARTITIONS = [0, 1, 2]
@@ -23,8 +22,7 @@ export type Counts = Record<string, number>
 
 /** Returns a function that starts the application without local state. */
 export async function compileCounter(folder: string): Promise<(bootstrap: string) => Disposable> {
-  const files = [join(compatDirectory, 'backup', 'Counter.java')]
-  const classpath = await compileJava('backup', files, await kafkaClasspath())
+  const classpath = await compileClient('backup', 'backup/Counter.java')
   return bootstrap => {
     const program = startJava('counter', classpath, ['Counter', bootstrap, mkdtempSync(join(folder, 'state-'))])
     return { [Symbol.dispose]: () => program.kill() }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { isControl } from '#protocol/records/batch.js'
 import type { ObjectStore } from '#src/object-store/object-store.js'
 import { type BackupManifest, listBackups, readManifest } from '#src/tools/backup/format/manifest.js'
+import { closing } from '../../harness/checks.js'
 import { numberedSchema, registryJson } from '../../support/registry/registry-request.js'
 import { TransactionalProducer } from '../../support/transactional-producer.js'
 import { eventually } from '../../support/wait.js'
@@ -59,37 +60,33 @@ export async function loseCluster(site: Site, backups: number, step: Step): Prom
     old.close()
   }
   await step('all disks are deleted, and three nodes are restored', () => site.loseAndRestore())
-  const ledger = new Ledger(site.addresses())
-  try {
-    await step('all batches up to the last backup are at their offsets', async () => {
-      await expectBatches(ledger, await newestManifest(site.store), batches)
-      for (const [partition, count] of before.written.entries()) {
-        assert.ok((await ledger.values(INPUT, partition)).length >= count)
-      }
-    })
-    await step('on each replica, transactions are whole, and match the offsets of their group', async () => {
-      for (const replica of site.addresses()) {
-        const offsets = await eventually(() => ledger.expectExact(replica), SETTLE_MS)
-        assert.ok(
-          offsets.every((offset, at) => offset >= before.committed[at]!),
-          `${offsets} are behind ${before.committed}`,
-        )
-      }
-    })
-    await step('the group continues, and processes each record once', async () => {
-      await ledger.start()
-      await ledger.untilProgress()
-      await ledger.stop()
-      await eventually(async () => assert.deepEqual(await ledger.expectExact(), ledger.committed), SETTLE_MS)
-    })
-    await step('schemas keep their ids, and a new one gets the next', () => expectSchemas(site.registryUrl()!))
-    await step('a transaction that was open does not hold back later records', async () => {
-      assert.equal(await ledger.produce('stuck', 0, [{ key: null, value: Buffer.from('later') }]), 2)
-      assert.deepEqual(await ledger.values('stuck', 0), ['later'])
-    })
-  } finally {
-    ledger.close()
-  }
+  using ledger = closing(new Ledger(site.addresses()))
+  await step('all batches up to the last backup are at their offsets', async () => {
+    await expectBatches(ledger, await newestManifest(site.store), batches)
+    for (const [partition, count] of before.written.entries()) {
+      assert.ok((await ledger.values(INPUT, partition)).length >= count)
+    }
+  })
+  await step('on each replica, transactions are whole, and match the offsets of their group', async () => {
+    for (const replica of site.addresses()) {
+      const offsets = await eventually(() => ledger.expectExact(replica), SETTLE_MS)
+      assert.ok(
+        offsets.every((offset, at) => offset >= before.committed[at]!),
+        `${offsets} are behind ${before.committed}`,
+      )
+    }
+  })
+  await step('the group continues, and processes each record once', async () => {
+    await ledger.start()
+    await ledger.untilProgress()
+    await ledger.stop()
+    await eventually(async () => assert.deepEqual(await ledger.expectExact(), ledger.committed), SETTLE_MS)
+  })
+  await step('schemas keep their ids, and a new one gets the next', () => expectSchemas(site.registryUrl()!))
+  await step('a transaction that was open does not hold back later records', async () => {
+    assert.equal(await ledger.produce('stuck', 0, [{ key: null, value: Buffer.from('later') }]), 2)
+    assert.deepEqual(await ledger.values('stuck', 0), ['later'])
+  })
 }
 
 async function prepare(site: Site, ledger: Ledger): Promise<void> {

@@ -16,5 +16,3 @@ export interface StartedCluster {
 }
 
 export const NODES = [0, 1, 2]
-
-export { setTimeout as pause } from 'node:timers/promises'

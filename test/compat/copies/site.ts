@@ -65,14 +65,8 @@ export class Site {
   }
 
   startMirror(): void {
-    this.#mirror = new Program('copies-mirror', [
-      process.execPath,
-      builtOttla(),
-      'mirror',
-      this.source,
-      '-b',
-      this.target,
-    ])
+    const args = ['mirror', this.source, '-b', this.target]
+    this.#mirror = new Program('copies-mirror', [process.execPath, builtOttla(), ...args])
   }
 
   async killMirror(): Promise<void> {

@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict'
-import { join } from 'node:path'
 import type { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
-import { compatDirectory } from '../broker.js'
-import { compileJava, kafkaClasspath, startJava } from '../java.js'
+import { compileClient, startJava } from '../java.js'
 import type { MixedCluster } from '../mixed/mixed-cluster.js'
 import { createTopic, WAIT_MS } from './requests.js'
 
@@ -42,8 +40,7 @@ export class Clients {
 
   /** Creates the topic and starts the producer. */
   static async start(cluster: MixedCluster, topic: string, partitions: number): Promise<Clients> {
-    const source = join(compatDirectory, 'groups', 'Clients.java')
-    const classpath = await compileJava('groups', [source], await kafkaClasspath())
+    const classpath = await compileClient('groups', 'groups/Clients.java')
     await createTopic(cluster, topic, partitions)
     return new Clients(cluster, topic, classpath)
   }

@@ -2,7 +2,9 @@
  * The applications that move from the source to the target: the ledger, which has transactions of both versions, and the
  * Streams application that counts words. A transaction in the topic `stuck` stays open all the time.
  */
+
 import assert from 'node:assert/strict'
+import { closing } from '../../harness/checks.js'
 import { committedOffset, readCommitted, TransactionalProducer } from '../../support/transactional-producer.js'
 import { eventually } from '../../support/wait.js'
 import {
@@ -40,16 +42,12 @@ export async function runOnSource(pair: ClusterPair, body: (ledger: Ledger) => P
   const stuck = new TransactionalProducer(() => allAddresses.split(','), 'stuck', 2)
   await stuck.init(STUCK_MS)
   await stuck.send('stuck', 0, ['never'])
-  const ledger = new Ledger(allAddresses.split(','))
-  try {
-    await ledger.start()
-    const done = ledger.untilProgress().then(() => body(ledger))
-    const load = underLoad(client, () => done)
-    await Promise.race([done, load])
-    if (pair.source.bootstrap !== '') await load
-  } finally {
-    ledger.close()
-  }
+  using ledger = closing(new Ledger(allAddresses.split(',')))
+  await ledger.start()
+  const done = ledger.untilProgress().then(() => body(ledger))
+  const load = underLoad(client, () => done)
+  await Promise.race([done, load])
+  if (pair.source.bootstrap !== '') await load
 }
 
 /** Waits until both applications have committed more in the source, and the target shows it. */
@@ -77,34 +75,30 @@ export async function untilPurgeArrives(pair: ClusterPair): Promise<void> {
 export async function continueOnTarget(pair: ClusterPair, before: Progress): Promise<void> {
   const { allAddresses, folder } = pair.target
   const addresses = allAddresses.split(',')
-  const ledger = new Ledger(addresses)
   using client = new PartitionClient(allAddresses)
-  try {
-    await pair.step('on each replica, transactions are whole, and match the offsets of their group', async () => {
-      for (const [partition, offset] of (await ledger.expectExact()).entries()) {
-        assert.ok(offset >= before.booked[partition]!, 'a commit was taken back')
-        assert.ok(offset <= (await client.offset(INPUT, partition, 'end')), 'the group is beyond the records')
-      }
-      for (const replica of addresses) await eventually(() => ledger.expectExact(replica), SETTLE_MS)
-      assert.ok(total(await readCounts(allAddresses)) >= before.counted, 'a count was taken back')
-    })
-    using _counter = (await compileCounter(folder))(allAddresses)
-    await pair.check('the old transactional ids continue, and process each record once', async () => {
-      await ledger.start()
-      await ledger.untilProgress()
-      await ledger.stop()
-      await eventually(async () => assert.deepEqual(await ledger.expectExact(), ledger.committed), SETTLE_MS)
-    })
-    await pair.check('a transaction that was open does not hold back later records', async () => {
-      assert.equal(await ledger.produce('stuck', 0, [{ key: null, value: Buffer.from('later') }]), 2)
-      assert.deepEqual(await ledger.values('stuck', 0), ['later'])
-    })
-    await pair.check('Kafka Streams continues without local state, and counts each event that arrived once', () =>
-      expectExactCounts(client, allAddresses),
-    )
-  } finally {
-    ledger.close()
-  }
+  using ledger = closing(new Ledger(addresses))
+  await pair.step('on each replica, transactions are whole, and match the offsets of their group', async () => {
+    for (const [partition, offset] of (await ledger.expectExact()).entries()) {
+      assert.ok(offset >= before.booked[partition]!, 'a commit was taken back')
+      assert.ok(offset <= (await client.offset(INPUT, partition, 'end')), 'the group is beyond the records')
+    }
+    for (const replica of addresses) await eventually(() => ledger.expectExact(replica), SETTLE_MS)
+    assert.ok(total(await readCounts(allAddresses)) >= before.counted, 'a count was taken back')
+  })
+  using _counter = (await compileCounter(folder))(allAddresses)
+  await pair.check('the old transactional ids continue, and process each record once', async () => {
+    await ledger.start()
+    await ledger.untilProgress()
+    await ledger.stop()
+    await eventually(async () => assert.deepEqual(await ledger.expectExact(), ledger.committed), SETTLE_MS)
+  })
+  await pair.check('a transaction that was open does not hold back later records', async () => {
+    assert.equal(await ledger.produce('stuck', 0, [{ key: null, value: Buffer.from('later') }]), 2)
+    assert.deepEqual(await ledger.values('stuck', 0), ['later'])
+  })
+  await pair.check('Kafka Streams continues without local state, and counts each event that arrived once', () =>
+    expectExactCounts(client, allAddresses),
+  )
 }
 
 /** The new events come after all old ones, and have every word, so they reveal each wrong total in the changelog. */

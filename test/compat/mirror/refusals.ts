@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict'
-import { join } from 'node:path'
 import { run } from '../../harness/process.js'
 import { eventually, waitFor } from '../../support/wait.js'
-import { compatDirectory } from '../broker.js'
-import { compileJava, kafkaClasspath, startJava } from '../java.js'
+import { compileClient, startJava } from '../java.js'
 import { kcat } from '../mixed/mixed-cluster.js'
 import { attempt, type ClusterPair, ottla } from './cluster-pair.js'
 
@@ -29,11 +27,7 @@ export async function refusals(pair: ClusterPair): Promise<void> {
       assert.equal(code, 1, stderr)
     }
   })
-  const classpath = await compileJava(
-    'mirror',
-    [join(compatDirectory, 'mirror', 'Refused.java')],
-    await kafkaClasspath(),
-  )
+  const classpath = await compileClient('mirror', 'mirror/Refused.java')
   const results: string[] = []
   const java = startJava('mirror-refused', classpath, ['Refused', target.bootstrap, TOPIC], line => results.push(line))
   using _java = { [Symbol.dispose]: () => java.kill() }

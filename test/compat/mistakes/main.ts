@@ -1,5 +1,5 @@
 import { join, resolve } from 'node:path'
-import { check, inParallel, part } from '../../harness/checks.js'
+import { check, describeError, inParallel, part } from '../../harness/checks.js'
 import { MATCH, number, text, toggle } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
 import { projectDirectory } from '../broker.js'
@@ -62,5 +62,5 @@ function describeFailure(error: unknown, site: Site): string {
   const logs = site.nodes.map(({ id, output }) =>
     [`-- node ${id}`, ...output.trimEnd().split('\n').slice(-LOG_LINES_SHOWN)].join('\n'),
   )
-  return [error instanceof Error ? error.stack : String(error), ...logs].join('\n')
+  return [describeError(error), ...logs].join('\n')
 }

@@ -93,9 +93,7 @@ export class MixedCluster {
   }
 
   node(id: number): TestNode {
-    const found = this.nodes.find(node => node.id === id)
-    if (found === undefined) throw new Error(`no node ${id}`)
-    return found
+    return this.nodes.find(node => node.id === id) ?? assert.fail(`no node ${id}`)
   }
 
   kindOf(id: number): Kind {
@@ -200,11 +198,8 @@ export async function untilAcquainted(addresses: readonly string[], timeoutMs?: 
   }
 }
 
-export async function kcat(args: readonly string[], input?: string): Promise<string> {
-  return outputOf(
-    `kcat ${args.join(' ')}`,
-    await run('kcat', args, { timeoutMs: 60_000, ...(input === undefined ? {} : { input }) }),
-  )
+export async function kcat(args: readonly string[], input = ''): Promise<string> {
+  return outputOf(`kcat ${args.join(' ')}`, await run('kcat', args, { timeoutMs: 60_000, input }))
 }
 
 /** Reads a topic to its end with kcat, and returns the sorted lines. `format` is kcat's format string. */

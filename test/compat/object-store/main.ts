@@ -4,7 +4,7 @@ import { mapConcurrently } from '#src/base/concurrency.js'
 import { type BucketLocation, parseStoreUrl } from '#src/config/tiering/store-url.js'
 import type { ObjectStore } from '#src/object-store/object-store.js'
 import { openS3Store } from '#src/object-store/s3/s3-store.js'
-import { check, part, type SuiteContext } from '../../harness/checks.js'
+import { check, closing, part, type SuiteContext } from '../../harness/checks.js'
 import { toggle, UsageError } from '../../harness/flags.js'
 import { listenLocally } from '../../harness/ports.js'
 import { defineSuite } from '../../harness/suite.js'
@@ -13,7 +13,7 @@ import { allOf, failsAs, keysIn, STORE_CONTRACT } from '../../support/stores/sto
 import { eventually } from '../../support/wait.js'
 import { checkSdkAnswers } from './aws-sdks.js'
 import { PROTECTED_BUCKETS } from './protected-buckets.js'
-import { S3_SERVERS, type S3Server, type S3ServerName, startS3Server } from './servers.js'
+import { beginUpload, S3_SERVERS, type S3Server, type S3ServerName, startS3Server } from './servers.js'
 import { startStoreProxy } from './store-proxy.js'
 
 const ONE = Buffer.from('1')
@@ -46,63 +46,44 @@ const CHECKS: Readonly<Record<string, (server: S3Server, store: ObjectStore) => 
         received.pipe(answer.writeHead(received.statusCode!, received.headers))
       }).end(body)
     })
-    const through = server.open(server.url('own', await listenLocally(damaging)))
-    try {
-      await through.put('k', Buffer.from('whole'))
-      assert.deepEqual([puts, String(await store.get('k', 9))], [2, 'whole'])
-    } finally {
-      through.close()
-      damaging.close()
-    }
+    using _damaging = closing(damaging)
+    using through = closing(server.open(server.url('own', await listenLocally(damaging))))
+    await through.put('k', Buffer.from('whole'))
+    assert.deepEqual([puts, String(await store.get('k', 9))], [2, 'whole'])
   },
 
   async 'does all its work although the first answer to each request is lost'(server, store) {
-    const proxy = await startStoreProxy(server.port)
+    using proxy = closing(await startStoreProxy(server.port))
     const seen = new Set<string>()
     proxy.losesAnswer = (method, path) => seen.size < seen.add(method + path).size
-    const through = server.open(server.url('own', proxy.port))
-    try {
-      const bytes = Buffer.alloc(9 * 2 ** 20, 'abc')
-      await through.put('large', bytes)
-      assert.ok(bytes.equals(await store.get('large', bytes.length)))
-      assert.equal(proxy.counts.PUT, 4, 'each of the two parts is sent twice')
-      await Promise.all(['first', 'second'].map(key => through.put(key, ONE)))
-      await Promise.all([through.delete(['first']), through.delete(['second', 'large'])])
-      for (const upload of await allOf(store.listUnfinished(''))) await through.abortUnfinished(upload)
-      assert.deepEqual([await keysIn(store), await allOf(store.listUnfinished(''))], [[], []])
-    } finally {
-      through.close()
-      proxy.close()
-    }
+    using through = closing(server.open(server.url('own', proxy.port)))
+    const bytes = Buffer.alloc(9 * 2 ** 20, 'abc')
+    await through.put('large', bytes)
+    assert.ok(bytes.equals(await store.get('large', bytes.length)))
+    assert.equal(proxy.counts.PUT, 4, 'each of the two parts is sent twice')
+    await Promise.all(['first', 'second'].map(key => through.put(key, ONE)))
+    await Promise.all([through.delete(['first']), through.delete(['second', 'large'])])
+    for (const upload of await allOf(store.listUnfinished(''))) await through.abortUnfinished(upload)
+    assert.deepEqual([await keysIn(store), await allOf(store.listUnfinished(''))], [[], []])
   },
 
   async 'accepts the signature of a request through HTTP_PROXY'(server, store) {
-    const proxy = await startForwardProxy(server.port)
+    using proxy = closing(await startForwardProxy(server.port))
     const location = parseStoreUrl(`${server.url('own').replace('127.0.0.1', 's3.test')}&proxy=always`)
-    const through = openS3Store(location as BucketLocation, { ...server.env, HTTP_PROXY: proxy.address })
-    try {
-      await through.put('a b+c', ONE)
-      assert.deepEqual(await keysIn(store), ['a b+c'])
-    } finally {
-      through.close()
-      proxy.close()
-    }
+    using through = closing(openS3Store(location as BucketLocation, { ...server.env, HTTP_PROXY: proxy.address }))
+    await through.put('a b+c', ONE)
+    assert.deepEqual(await keysIn(store), ['a b+c'])
   },
 
   async 'is reached again after an outage'(server) {
-    const proxy = await startStoreProxy(server.port, 5)
-    const through = server.open(server.url('own', proxy.port))
-    try {
-      await through.put('k', ONE)
-      proxy.cutOff()
-      const read = through.get('k', 1)
-      await eventually(async () => assert.ok(proxy.counts.GET! >= 2), 10_000, 10)
-      proxy.restore()
-      assert.deepEqual(await read, ONE)
-    } finally {
-      through.close()
-      proxy.close()
-    }
+    using proxy = closing(await startStoreProxy(server.port, 5))
+    using through = closing(server.open(server.url('own', proxy.port)))
+    await through.put('k', ONE)
+    proxy.cutOff()
+    const read = through.get('k', 1)
+    await eventually(async () => assert.ok(proxy.counts.GET! >= 2), 10_000, 10)
+    proxy.restore()
+    assert.deepEqual(await read, ONE)
   },
 }
 
@@ -145,18 +126,8 @@ async function checkServer(context: SuiteContext, name: S3ServerName): Promise<v
   for (const [behaviour, body] of Object.entries(checks)) await run(behaviour, store => body(server, store))
 }
 
-async function beginUpload(server: S3Server, key: string): Promise<void> {
-  const path = key.split('/').map(encodeURIComponent).join('/')
-  const [, id] = /<UploadId>(.*)<\/UploadId>/.exec(await (await server.request('POST', `${path}?uploads`)).text())!
-  assert.ok((await server.request('PUT', `${path}?partNumber=1&uploadId=${encodeURIComponent(id!)}`, 'half')).ok)
-}
-
 async function emptyBucket(server: S3Server): Promise<void> {
-  const store = server.open()
-  try {
-    await store.delete(await keysIn(store))
-    for (const upload of await allOf(store.listUnfinished(''))) await store.abortUnfinished(upload)
-  } finally {
-    store.close()
-  }
+  using store = closing(server.open())
+  await store.delete(await keysIn(store))
+  for (const upload of await allOf(store.listUnfinished(''))) await store.abortUnfinished(upload)
 }

@@ -1,4 +1,5 @@
 /** What the commands for backups do in buckets of MinIO that have Object Lock, deny deletions or demand encryption. */
+
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
@@ -6,6 +7,7 @@ import { type BucketLocation, parseStoreUrl } from '#src/config/tiering/store-ur
 import { startBroker } from '#src/index.js'
 import { openS3Store } from '#src/object-store/s3/s3-store.js'
 import { childrenOf, parseXml, textAt } from '#src/object-store/s3/xml.js'
+import { closing } from '../../harness/checks.js'
 import { run } from '../../harness/process.js'
 import { failsAs, keysIn } from '../../support/stores/store-contract.js'
 import { projectDirectory } from '../broker.js'
@@ -31,24 +33,20 @@ export const PROTECTED_BUCKETS: Readonly<Record<string, (server: S3Server) => Pr
       childrenOf(parseXml(await server.call('GET', 'locked?versions'))!, kind).map(
         entry => `locked/${textAt(entry, 'Key')}?versionId=${textAt(entry, 'VersionId')}`,
       )
-    const store = server.open(url)
-    try {
-      await backUpTwice(server.env, url)
-      const written = await versions('Version')
-      await backup(server.env, 0, 'prune', url, '--keep', '1ms', '--yes')
-      assert.equal((await keysIn(store)).filter(key => key.startsWith('manifests/')).length, 1)
-      assert.deepEqual(await versions('Version'), written)
+    using store = closing(server.open(url))
+    await backUpTwice(server.env, url)
+    const written = await versions('Version')
+    await backup(server.env, 0, 'prune', url, '--keep', '1ms', '--yes')
+    assert.equal((await keysIn(store)).filter(key => key.startsWith('manifests/')).length, 1)
+    assert.deepEqual(await versions('Version'), written)
 
-      const earlier = await versions('DeleteMarker')
-      await store.delete(await keysIn(store))
-      assert.deepEqual(await keysIn(store), [])
-      for (const marker of await versions('DeleteMarker')) {
-        if (!earlier.includes(marker)) await server.call('DELETE', marker)
-      }
-      await backup(server.env, 0, 'verify', url, '--all')
-    } finally {
-      store.close()
+    const earlier = await versions('DeleteMarker')
+    await store.delete(await keysIn(store))
+    assert.deepEqual(await keysIn(store), [])
+    for (const marker of await versions('DeleteMarker')) {
+      if (!earlier.includes(marker)) await server.call('DELETE', marker)
     }
+    await backup(server.env, 0, 'verify', url, '--all')
   },
 
   async 'that denies deletions takes backups, and prune fails without harm'(server) {
@@ -71,19 +69,12 @@ export const PROTECTED_BUCKETS: Readonly<Record<string, (server: S3Server) => Pr
       '&sse=AES256': 'AES256',
       [`&sse-kms-key-id=${KMS_KEY}`]: 'aws:kms',
     })) {
-      const store = open(more)
-      try {
-        for (const size of [0, 100, 9 * 2 ** 20]) {
-          const bytes = randomBytes(size)
-          await store.put(`${size}`, bytes)
-          assert.ok(bytes.equals(await store.get(`${size}`, size)))
-          assert.equal(
-            (await server.request('HEAD', `${size}`)).headers.get('x-amz-server-side-encryption'),
-            encryption,
-          )
-        }
-      } finally {
-        store.close()
+      using store = closing(open(more))
+      for (const size of [0, 100, 9 * 2 ** 20]) {
+        const bytes = randomBytes(size)
+        await store.put(`${size}`, bytes)
+        assert.ok(bytes.equals(await store.get(`${size}`, size)))
+        assert.equal((await server.request('HEAD', `${size}`)).headers.get('x-amz-server-side-encryption'), encryption)
       }
     }
   },
@@ -97,14 +88,10 @@ async function backup(env: Environment, status: number, ...args: string[]): Prom
 }
 
 async function backUpTwice(env: Environment, url: string): Promise<void> {
-  const broker = await startBroker({ topics: ['orders'] })
-  try {
-    for (const record of RECORDS) {
-      await broker.produce('orders', [record])
-      await backup(env, 0, url, '-b', broker.brokers[0]!)
-    }
-  } finally {
-    await broker.close()
+  await using broker = await startBroker({ topics: ['orders'] })
+  for (const record of RECORDS) {
+    await broker.produce('orders', [record])
+    await backup(env, 0, url, '-b', broker.brokers[0]!)
   }
 }
 

@@ -1,5 +1,6 @@
 /** Three S3 servers from conda-forge, each on loopback with one bucket and dummy credentials. */
 
+import assert from 'node:assert/strict'
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { AwsClient } from 'aws4fetch'
@@ -151,6 +152,15 @@ export async function startS3Server(name: S3ServerName): Promise<S3Server> {
     await server.stop()
     throw new Error(`${name} did not start: see ${program.logFile}`, { cause: error })
   }
+}
+
+/** Leaves a multipart upload with one part behind, as an interrupted client does. */
+export async function beginUpload(server: S3Server, key: string): Promise<void> {
+  const path = key.split('/').map(encodeURIComponent).join('/')
+  const text = await (await server.request('POST', `${path}?uploads`)).text()
+  const id = /<UploadId>(.+)<\/UploadId>/.exec(text)?.[1] ?? assert.fail(text)
+  const part = await server.request('PUT', `${path}?partNumber=1&uploadId=${encodeURIComponent(id)}`, 'part')
+  assert.ok(part.ok, await part.text())
 }
 
 async function makeBucket(server: S3Server): Promise<void> {

@@ -4,6 +4,7 @@ import { journalName } from '#storage/file-names.js'
 import type { SuiteContext } from '../../harness/checks.js'
 import type { Kind, Launch, Programs } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
+import { combinedNodes } from '../mixed/node.js'
 import { CLUSTER_ID, NodeGroup } from '../node-group.js'
 import { brokerConfigsOf, type Setup } from './story.js'
 
@@ -46,11 +47,7 @@ export class Nodes {
   static async create(context: SuiteContext, story: Setup, { kind, programs }: Target): Promise<Nodes> {
     const plan = {
       name: `ordinary/${story.name}/${kind}`,
-      nodes: Array.from({ length: story.nodes }, (_, at) => ({
-        kind,
-        id: at + 1,
-        roles: 'broker,controller' as const,
-      })),
+      nodes: combinedNodes(kind, story.nodes).nodes,
       listeners: { [LISTENER]: story.tls ? 'SSL' : 'PLAINTEXT' } as const,
       options: Object.entries(brokerConfigsOf(story)).map(pair => pair.join('=')),
       programs,
@@ -135,13 +132,13 @@ export class Nodes {
   }
 }
 
-/** Adds up files and folders that may vanish meanwhile. Holes, as in Kafka's index files, do not count. */
 /**
  * Syncing needs a journal, which Kafka does not have because it does not sync. It holds no leftovers, and is removed
  * when it is idle. A light load needs its header and two parts, so only what it takes beyond that counts.
  */
 const JOURNAL_BYTES = 4096 + 2 * 8 * 1024 * 1024
 
+/** Adds up files and folders that may vanish meanwhile. Holes, as in Kafka's index files, do not count. */
 function bytesOf(paths: readonly string[]): number {
   let bytes = 0
   for (const path of paths) {

@@ -8,6 +8,7 @@ import { check } from '../../harness/checks.js'
 import { addressOf } from '../../harness/wire.js'
 import { until } from '../../support/wait.js'
 import { createCertificates } from '../certificates.js'
+import { combinedNodes } from '../mixed/node.js'
 import type { NodeGroup } from '../node-group.js'
 import type { SecurityContext } from './context.js'
 import { underLoad } from './load.js'
@@ -21,10 +22,7 @@ const ALL_IN_SYNC = /(Isr: \d,\d,\d.*){3}/s
 /** Three nodes with SASL_SSL between brokers and controllers. */
 export function clusterChecks(context: SecurityContext): Promise<void> {
   const { kind, tools } = context
-  const plan = securedPlan(
-    'cluster',
-    IDS.map(id => ({ kind, id, roles: 'broker,controller' })),
-  )
+  const plan = securedPlan('cluster', combinedNodes(kind, IDS.length).nodes)
   return withNodes(plan, async nodes => {
     const [admin, alice] = [loginOf(nodes, 'admin', 'PLAIN'), loginOf(nodes, 'alice')]
     await tools.untilPrints(admin, 'cluster list-endpoints', /(unfenced.*){3}/s)

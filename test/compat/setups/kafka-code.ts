@@ -1,9 +1,8 @@
 import { basename, join } from 'node:path'
 import { runOrThrow } from '../../harness/process.js'
 import { classpathFlags, compatDirectory, kafkaJars } from '../broker.js'
-import { compileJava } from '../java.js'
+import { compileJava, JAVA_FLAGS } from '../java.js'
 
-const JAVA_FLAGS = ['-Xmx256M', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xshare:auto']
 const RUN_MS_MAX = 900_000
 
 /** Compiles a Java file of the suites with the jars of Kafka's broker, which include Jackson. Returns the class path. */

@@ -4,7 +4,7 @@ import { GapMeter } from '../../chaos/gaps.js'
 import { Program } from '../../harness/program.js'
 import { eventually } from '../../support/wait.js'
 import { compatDirectory } from '../broker.js'
-import { compileJava, kafkaClasspath, startJava } from '../java.js'
+import { compileClient, startJava } from '../java.js'
 import { confluentPython } from '../suites/confluent.js'
 import { SETTLE_MS, type SlowCluster } from './cluster.js'
 import { range, readKeys } from './topics.js'
@@ -44,13 +44,12 @@ export class Writers {
     body: (writers: Writers) => Promise<void>,
     clients: readonly Client[] = CLIENTS,
   ) {
-    const folder = join(compatDirectory, 'slow')
     const python = await confluentPython()
     const writers = new Writers(cluster, topic, partitions, clients)
     const args = [cluster.client.addresses, topic, partitions, VALUE_BYTES, PAUSE_MS].map(String)
-    const script = [python, '-B', join(folder, 'writer.py'), ...args]
+    const script = [python, '-B', join(compatDirectory, 'slow', 'writer.py'), ...args]
     if (clients.includes('Java')) {
-      const classpath = await compileJava('slow', [join(folder, 'Writer.java')], await kafkaClasspath())
+      const classpath = await compileClient('slow', 'slow/Writer.java')
       writers.#programs.push(
         startJava('slow-java', classpath, ['Writer', ...args], line => writers.#hear('Java', line)),
       )

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import type { ObjectStore } from '#src/object-store/object-store.js'
+import { allOf } from '../../../support/stores/store-contract.js'
 import { eventually } from '../../../support/wait.js'
-import type { S3Server } from '../../object-store/servers.js'
+import { beginUpload, type S3Server } from '../../object-store/servers.js'
 
 export const PREFIX = 'cluster/'
 const EMPTY_MS_MAX = 120_000
@@ -24,7 +25,7 @@ export class Bucket {
     const segments = [`${PREFIX}${OTHER_TOPIC}/${SEGMENT}.log`, `cluster-2/${OTHER_TOPIC}/${SEGMENT}.log`]
     for (const key of ['notes.txt', `${PREFIX}notes.txt`, ...segments]) await this.#addForeignObject(key)
     for (const key of segments.map(segment => segment.replace(/log$/, 'indexes'))) {
-      await this.#beginUpload(key)
+      await beginUpload(this.#server, key)
       this.#foreign.uploads.push(key)
     }
   }
@@ -34,7 +35,7 @@ export class Bucket {
     const { objects } = await this.#content()
     const folder = objects.find(key => key.startsWith(`${PREFIX}${topic}-`))!.replace(/[^/]+$/, '')
     await this.#store.put(`${folder}${SEGMENT}.indexes`, Buffer.from('orphan'))
-    await this.#beginUpload(`${folder}${SEGMENT}.log`)
+    await beginUpload(this.#server, `${folder}${SEGMENT}.log`)
     await this.#addForeignObject(`${folder}notes.txt`)
   }
 
@@ -49,24 +50,13 @@ export class Bucket {
   }
 
   async #content(): Promise<Record<'objects' | 'uploads', string[]>> {
-    const keysOf = async (pages: AsyncIterable<readonly { readonly key: string }[]>) => {
-      const keys: string[] = []
-      for await (const page of pages) keys.push(...page.map(({ key }) => key))
-      return keys.sort()
-    }
+    const keysOf = async (pages: AsyncIterable<readonly { readonly key: string }[]>) =>
+      (await allOf(pages)).map(({ key }) => key).sort()
     return { objects: await keysOf(this.#store.list('')), uploads: await keysOf(this.#store.listUnfinished('')) }
   }
 
   async #addForeignObject(key: string): Promise<void> {
     await this.#store.put(key, Buffer.from('foreign'))
     this.#foreign.objects.push(key)
-  }
-
-  async #beginUpload(key: string): Promise<void> {
-    const text = await (await this.#server.request('POST', `${key}?uploads`)).text()
-    const id = /<UploadId>(.+)<\/UploadId>/.exec(text)?.[1]
-    assert.ok(id !== undefined, text)
-    const part = await this.#server.request('PUT', `${key}?partNumber=1&uploadId=${encodeURIComponent(id)}`, 'part')
-    assert.ok(part.ok, await part.text())
   }
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { Program } from '../../../harness/program.js'
 import { eventually } from '../../../support/wait.js'
 import { compatDirectory } from '../../broker.js'
-import { compileJava, kafkaClasspath, startJava } from '../../java.js'
+import { compileClient, startJava } from '../../java.js'
 import { confluentPython } from '../../suites/confluent.js'
 import { kafkajsPackages } from '../../suites/kafkajs.js'
 
@@ -16,7 +16,7 @@ const READ_MS_MAX = 120_000
 /** Installs the clients, and returns how to start each of them. */
 export async function installReaders(): Promise<Readonly<Record<Client, Start>>> {
   const folder = join(compatDirectory, 'tiered', 'cluster')
-  const classpath = await compileJava('tiered', [join(folder, 'Reader.java')], await kafkaClasspath())
+  const classpath = await compileClient('tiered', 'tiered/cluster/Reader.java')
   const python = [await confluentPython(), '-B', join(folder, 'reader.py')]
   const packages = await kafkajsPackages()
   const node = [process.execPath, join(folder, 'reader.mjs')]
