@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { readFileSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { succeeds, systemPackages } from '../compat/cache.js'
 import { number } from '../harness/flags.js'
@@ -13,10 +12,10 @@ import { spawnBroker } from '../support/spawned-broker.js'
 import { eventually } from '../support/wait.js'
 import { withoutSyncs } from './brokers.js'
 import { formatCells } from './cells.js'
+import { produceToEach, timeCommand } from './commands.js'
 import { readFlags } from './flags.js'
 import { describeRounds, publish } from './page.js'
 import { Figures, temporaryFolder } from './table.js'
-import { median } from './works.js'
 
 const OTTLA = [process.execPath, 'dist/bundle/main.cjs']
 const MIB = 1024 * 1024
@@ -52,15 +51,8 @@ export async function backupBench(args: readonly string[]): Promise<void> {
   const address = `127.0.0.1:${node.port}`
   await fill(address, mib, batchKib)
   // Without these options, kcat pauses whenever its queue is full, and waits at the end of each partition.
-  const eager = [
-    '-X',
-    'fetch.wait.max.ms=1',
-    '-X',
-    'queued.min.messages=10000000',
-    '-X',
-    'queued.max.messages.kbytes=2097151',
-  ]
-  const kcat = ['kcat', '-b', address, '-C', '-t', 'events', '-e', '-q', ...eager]
+  const eager = ['fetch.wait.max.ms=1', 'queued.min.messages=10000000', 'queued.max.messages.kbytes=2097151']
+  const kcat = ['kcat', '-b', address, '-C', '-t', 'events', '-e', '-q', ...eager.flatMap(option => ['-X', option])]
   const commands = {
     'kcat without output': [...kcat, '-f', ''],
     'kcat into a file': ['sh', '-c', '"$@" > "$0" && sync "$0"', target, ...kcat],
@@ -74,17 +66,14 @@ export async function backupBench(args: readonly string[]): Promise<void> {
     for (const [name, command] of Object.entries(commands)) {
       rmSync(target, { recursive: true, force: true })
       await runOrThrow('sync', ['--file-system', folder], { timeoutMs: 600_000 })
-      await runOrThrow('time', ['-f', '%e %U %S %M', '-o', join(folder, 'time'), ...command], { timeoutMs: 3_600_000 })
-      const [seconds = 0, user = 0, system = 0, kib = 0] = readFileSync(join(folder, 'time'), 'utf8')
-        .split(' ')
-        .map(Number)
+      const { seconds, cpuSeconds, peakMib } = await timeCommand(command, folder)
       figures.add('speed', name, mib / seconds)
-      figures.add('CPU', name, user + system)
-      figures.add('memory', name, kib / 1024)
+      figures.add('CPU', name, cpuSeconds)
+      figures.add('memory', name, peakMib)
     }
   }
   await node.end()
-  const of = (figure: string, name: string): number => median(figures.of(figure).get(name)!)
+  const of = (figure: string, name: string): number => figures.median(figure, name)
   const cells = (name: string) => [name, of('speed', name).toFixed(0), `${of('CPU', name).toFixed(1)} s`]
   const rows = PAIRS.map(([ours, theirs]) => [
     ...cells(ours),
@@ -100,13 +89,8 @@ async function fill(address: string, mib: number, batchKib: number): Promise<voi
   await runOrThrow(OTTLA[0]!, [OTTLA[1]!, 'topics', 'create', 'events', '--partitions', `${PARTITIONS}`, '-b', address])
   const record = () => ({ key: null, value: randomBytes(RECORD_BYTES - 10), timestamp: Date.now() })
   const records = buildBatch({ records: Array.from({ length: batchKib }, record) })
-  const partitionData = Array.from({ length: PARTITIONS }, (_, index) => ({ index, records }))
-  const request = { acks: 1, timeoutMs: 30_000, topicData: [{ name: 'events', partitionData }] }
   const peer = await connectTo(address)
-  const send = async (): Promise<void> => {
-    const { responses } = await peer.send(Produce, 12, request)
-    for (const { errorCode } of responses[0]!.partitionResponses) assert.equal(errorCode, 0)
-  }
+  const send = () => produceToEach(peer, 'events', Array(PARTITIONS).fill(records))
   await eventually(send)
   for (let requests = 1; requests * PARTITIONS * records.length < mib * MIB; requests++) await send()
   peer.close()

@@ -1,6 +1,7 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { TestNode } from '../harness/node.js'
 import { responds } from '../harness/wire.js'
 
@@ -127,8 +128,7 @@ export const kafka: Kind = {
       'group.initial.rebalance.delay.ms': '0',
       ...options,
     })
-    formatKafka(file)
-    return { file: 'java', args: ['-Xmx1G', '-cp', kafkaClasspath(), 'kafka.Kafka', file] }
+    return prepareKafka(file)
   },
 }
 
@@ -143,10 +143,11 @@ export function floorOf(program: string): Kind {
   }
 }
 
-/** Formats the log directories of a properties file, unless they are already formatted. */
-export function formatKafka(file: string): void {
+/** Formats the log directories of a properties file, unless they are already formatted. Returns the start command. */
+export function prepareKafka(file: string): { file: string; args: string[] } {
   const tool = ['-cp', kafkaClasspath(), 'kafka.tools.StorageTool', 'format', '--ignore-formatted']
   execFileSync('java', [...tool, '-t', CLUSTER_ID, '-c', file], { stdio: 'ignore' })
+  return { file: 'java', args: ['-Xmx1G', '-cp', kafkaClasspath(), 'kafka.Kafka', file] }
 }
 
 /** Starts a broker. Resolves when it responds. */
@@ -217,6 +218,11 @@ export function spawnBroker(
   }
 }
 
+/** The highest resident memory since the start of the process. */
+export function readPeakMib({ pid }: Pick<Running, 'pid'>): number {
+  return Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) / 1024
+}
+
 /** Resolves when the broker responds to ApiVersions without an error. */
 async function untilResponse(kind: Pick<Kind, 'name' | 'port'>, child: ChildProcess, directory: string): Promise<void> {
   const deadline = performance.now() + START_TIMEOUT_MS
@@ -227,7 +233,7 @@ async function untilResponse(kind: Pick<Kind, 'name' | 'port'>, child: ChildProc
       )
     }
     if (await responds(`127.0.0.1:${kind.port}`)) return
-    await new Promise(resolve => setTimeout(resolve, 2))
+    await sleep(2)
   }
   throw new Error(`${kind.name} did not respond within ${START_TIMEOUT_MS} ms`)
 }
@@ -238,8 +244,19 @@ export function removeDirectory(directory: string): void {
   execFileSync('sh', ['-c', 'rm -rf -- "$0" || rm -rf -- "$0"', directory])
 }
 
+export type Discardable = Pick<Running, 'stop' | 'directory'>
+
 /** Kills a broker or a cluster and removes its files. A clean stop would wait for the disk, or for a lost quorum. */
-export async function discard(broker: Pick<Running, 'stop' | 'directory'>): Promise<void> {
+export async function discard(broker: Discardable): Promise<void> {
   await broker.stop('SIGKILL')
   removeDirectory(broker.directory)
+}
+
+/** With `await using`, all brokers that the list or map then holds are discarded at the end of the block. */
+export function discardAtEnd<All extends { values(): Iterable<Discardable> }>(all: All): All & AsyncDisposable {
+  return Object.assign(all, {
+    async [Symbol.asyncDispose]() {
+      for (const broker of all.values()) await discard(broker)
+    },
+  })
 }

@@ -5,21 +5,21 @@ import { dirname, join } from 'node:path'
 import { buildBatch } from '#protocol/records/build.js'
 import { loadCompression } from '#protocol/records/compression/compression.js'
 import { writeCertificates } from '#src/cli/certificates.js'
-import { choices, number } from '../harness/flags.js'
+import { choices } from '../harness/flags.js'
 import { findOrBuild } from './against/build.js'
 import { alternate, byName, describeTiming, type Timing, warmUp } from './alternate.js'
-import { discard, type Kind, kafka, ottla, ottlaOf, type Running, start } from './brokers.js'
+import { type Discardable, discardAtEnd, type Kind, kafka, ottla, ottlaOf, start } from './brokers.js'
 import { prepareTopics } from './cluster/main.js'
 import { NODES, portsOf, startNodes } from './cluster/nodes.js'
 import { untilAll } from './cluster/partition-probe.js'
 import { createTopic } from './cluster/producer.js'
 import { createWideTopic, recordsPerCpuSecond, writeBatches } from './events.js'
-import { BESIDE, readFlags, turnFlags } from './flags.js'
+import { BESIDE, RUN_IN, readFlags, turnFlags } from './flags.js'
 import { describeRounds, publish } from './page.js'
 import { createTopics } from './partitions.js'
 import { PORT_OFFSET, secureOptions } from './security.js'
 import { compileLoad, compileSecureLoad, formatTable, Measurements, publishRows, temporaryFolder } from './table.js'
-import { type Figure, isSelected, type Measurable, RUN_IN_SECONDS, runLoad, type Work } from './works.js'
+import { type Figure, isSelected, type Measurable, runLoad, type Work } from './works.js'
 
 const ABOUT = `Eight producers, each with its own partition and two requests in flight, send batches of 1,000 JSON
 events. Each setup gets new brokers, and its codecs share --warm.`
@@ -29,7 +29,7 @@ const SETUP_NAMES = ['plain', 'tls', 'replicas'] as const
 const FLAGS = {
   ...turnFlags(5, 40),
   beside: BESIDE,
-  'run-in': number('seconds of the same work before each measurement; see works.ts', RUN_IN_SECONDS),
+  'run-in': RUN_IN,
   setups: choices(SETUP_NAMES, 'only these setups'),
 }
 
@@ -58,7 +58,7 @@ interface Setting extends Timing {
   readonly earlierMain: string | undefined
   readonly only: string
   /** The brokers and clusters that have to be discarded. */
-  readonly started: Pick<Running, 'stop' | 'directory'>[]
+  readonly started: Discardable[]
 }
 
 /** The process that is measured, with the port that the load connects to. */
@@ -98,28 +98,26 @@ export async function busyBench(args: readonly string[]): Promise<void> {
     load: setups.includes('tls') ? compileSecureLoad(folder) : compileLoad(folder),
   }
   if (setups.includes('tls')) writeCertificates({ out: folder, node: ['localhost'] }, Date.now())
-  for (const name of setups) await measureSetup(SETUPS[name], { ...setting, started: [] })
+  for (const name of setups) {
+    await using started = discardAtEnd<Discardable[]>([])
+    await measureSetup(SETUPS[name], { ...setting, started })
+  }
 }
 
 async function measureSetup(setup: Setup, setting: Setting): Promise<void> {
-  const { kinds, only, started } = setting
-  const works = CODECS.map(codec => workOf(codec, setup)).filter(({ name }) => isSelected(name, { only, except: '' }))
+  const works = CODECS.map(codec => workOf(codec, setup)).filter(({ name }) => isSelected(name, setting))
   if (works.length === 0) return
-  try {
-    const targets: Target[] = []
-    for (const kind of kinds) targets.push(await setup.start(kind, setting))
-    for (const target of targets) await warmUp(setting, target, works)
-    const rows = await alternate(setting, byName(targets), works, new Measurements({ listsRounds: true }))
-    for (const target of targets) await target.verify?.()
+  const targets: Target[] = []
+  for (const kind of setting.kinds) targets.push(await setup.start(kind, setting))
+  for (const target of targets) await warmUp(setting, target, works)
+  const rows = await alternate(setting, byName(targets), works, new Measurements({ listsRounds: true }))
+  for (const target of targets) await target.verify?.()
 
-    const isComplete = works.length === CODECS.length
-    if (kinds.includes(kafka)) return publishRows(setup.marker, rows, describeTiming(setting), isComplete)
-    // Without Kafka, the table compares with the earlier commit, and is only printed.
-    const method = `${describeRounds(setting.rounds)} of ${setting.seconds} s`
-    publish(null, formatTable(rows, 'Ottla', 'Earlier'), method)
-  } finally {
-    for (const broker of started) await discard(broker)
-  }
+  const isComplete = works.length === CODECS.length
+  if (setting.kinds.includes(kafka)) return publishRows(setup.marker, rows, describeTiming(setting), isComplete)
+  // Without Kafka, the table compares with the earlier commit, and is only printed.
+  const method = `${describeRounds(setting.rounds)} of ${setting.seconds} s`
+  publish(null, formatTable(rows, 'Ottla', 'Earlier'), method)
 }
 
 function workOf(codec: string, { suffix, args }: Setup): Work {

@@ -9,6 +9,7 @@ import {
   text,
   toggle,
 } from '../harness/flags.js'
+import { RUN_IN_SECONDS } from './works.js'
 
 /** Returns the flags of a benchmark and its help text. With `--help`, it prints that text and exits. */
 export function readFlags<Declared extends Flags>(
@@ -38,6 +39,7 @@ export const ONLY = text('WORD,...', 'only rows whose name contains one of the w
 export const EXCEPT = text('WORD,...', 'leave out the rows whose name contains one of the words', '')
 export const BESIDE = text('REV', 'also measure the load of this commit, or of a folder that is already built')
 export const SKIP_KAFKA = toggle('only measure Ottla')
+export const RUN_IN = number('seconds of the same work before each measurement; see works.ts', RUN_IN_SECONDS)
 export const roundsFlag = (fallback: number) => positive('the number of rounds', fallback)
 
 /** Returns the flags for benchmarks that first warm up the brokers, and then measure each broker in turn. */

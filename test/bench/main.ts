@@ -57,6 +57,31 @@ import { transactionBench } from './transactions.js'
 import { versionsBench } from './versions.js'
 import { volumeBench } from './volume/main.js'
 
+const BENCHMARKS: Readonly<Record<string, (args: readonly string[]) => Promise<void> | void>> = {
+  busy: busyBench,
+  rolling: rollingBench,
+  cluster: clusterBench,
+  production: productionBench,
+  everyday: everydayBench,
+  synced: syncedBench,
+  sick: sickBench,
+  volume: volumeBench,
+  transactions: transactionBench,
+  groups: groupsBench,
+  security: securityBench,
+  testing: testingBench,
+  scaling: scalingBench,
+  registry: registryBench,
+  filter: filterBench,
+  planner: plannerBench,
+  'auto-balance': autoBalanceBench,
+  tiered: tieredBench,
+  backup: backupBench,
+  mirror: mirrorBench,
+  versions: versionsBench,
+  'remote-segments': remoteSegmentsBench,
+}
+
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(1))
 
 function makeCodeCache(node: string): void {
@@ -76,27 +101,7 @@ if (process.versions.node.split('.')[0] !== versions.node.split('.')[0]) {
 
 // `publish` reads --write.
 const args = process.argv.slice(2).filter(arg => arg !== '--write')
+const [name = '', ...rest] = args
 if (args.some(arg => /^--against(=|$)/.test(arg))) await compareWithCommit(args)
-else if (args[0] === 'busy') await busyBench(args.slice(1))
-else if (args[0] === 'rolling') await rollingBench(args.slice(1))
-else if (args[0] === 'cluster') await clusterBench(args.slice(1))
-else if (args[0] === 'production') await productionBench(args.slice(1))
-else if (args[0] === 'everyday') await everydayBench(args.slice(1))
-else if (args[0] === 'synced') await syncedBench(args.slice(1))
-else if (args[0] === 'sick') await sickBench(args.slice(1))
-else if (args[0] === 'volume') await volumeBench(args.slice(1))
-else if (args[0] === 'transactions') await transactionBench(args.slice(1))
-else if (args[0] === 'groups') await groupsBench(args.slice(1))
-else if (args[0] === 'security') await securityBench(args.slice(1))
-else if (args[0] === 'testing') await testingBench(args.slice(1))
-else if (args[0] === 'scaling') await scalingBench(args.slice(1))
-else if (args[0] === 'registry') await registryBench(args.slice(1))
-else if (args[0] === 'filter') await filterBench(args.slice(1))
-else if (args[0] === 'planner') plannerBench(args.slice(1))
-else if (args[0] === 'auto-balance') await autoBalanceBench(args.slice(1))
-else if (args[0] === 'tiered') await tieredBench(args.slice(1))
-else if (args[0] === 'backup') await backupBench(args.slice(1))
-else if (args[0] === 'mirror') await mirrorBench(args.slice(1))
-else if (args[0] === 'versions') await versionsBench(args.slice(1))
-else if (args[0] === 'remote-segments') await remoteSegmentsBench(args.slice(1))
+else if (Object.hasOwn(BENCHMARKS, name)) await BENCHMARKS[name]!(rest)
 else await brokerBench(args)

@@ -1,11 +1,12 @@
 import { join } from 'node:path'
-import { number, toggle } from '../harness/flags.js'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { toggle } from '../harness/flags.js'
 import { kindsBeside } from './against/build.js'
 import { alternate, byName, describeTiming, type Timing, turns, warmUp } from './alternate.js'
-import { DEFAULT_SYNCS, discard, floorOf, type Kind, kafka, ottla, type Running, start } from './brokers.js'
+import { DEFAULT_SYNCS, discardAtEnd, floorOf, type Kind, kafka, ottla, type Running, start } from './brokers.js'
 import { CATCH_UP_WORKS } from './catch-up.js'
 import { EVENT_WORKS } from './events.js'
-import { BESIDE, EXCEPT, readFlags, turnFlags } from './flags.js'
+import { BESIDE, EXCEPT, RUN_IN, readFlags, turnFlags } from './flags.js'
 import { MANY_PRODUCER_WORKS } from './many-producers.js'
 import { describeRounds } from './page.js'
 import { createPartitions, untilServed } from './partitions.js'
@@ -19,7 +20,7 @@ import {
   row,
   temporaryFolder,
 } from './table.js'
-import { isSelected, RUN_IN_SECONDS, WORKS, type Work } from './works.js'
+import { isSelected, WORKS, type Work } from './works.js'
 
 const ABOUT = `Compares a broker of Ottla with one of Apache Kafka. Both are warm, and each work runs on one after
 the other. All works share --warm. The rows are the works of TABLES, "start" and "10,000 partitions".`
@@ -27,7 +28,7 @@ the other. All works share --warm. The rows are the works of TABLES, "start" and
 const FLAGS = {
   ...turnFlags(6, 60),
   beside: BESIDE,
-  'run-in': number('seconds of the same work before each measurement; see works.ts', RUN_IN_SECONDS),
+  'run-in': RUN_IN,
   except: EXCEPT,
   floor: toggle('also measure the C program in floor.c, which can only produce and fetch'),
   alone: toggle('run one broker at a time: each round starts it, warms it up and stops it'),
@@ -37,8 +38,6 @@ const TABLES = { 'one-broker': WORKS, events: EVENT_WORKS, 'catch-up': CATCH_UP_
 const SETTLE_MS = 3000
 const TOPICS = 1000
 const PARTITIONS_OF_A_TOPIC = 10
-
-const settle = () => new Promise(resolve => setTimeout(resolve, SETTLE_MS))
 
 interface Setting extends Timing {
   readonly kinds: readonly Kind[]
@@ -52,8 +51,7 @@ export async function brokerBench(args: readonly string[]): Promise<void> {
   const folder = temporaryFolder()
   const floor = values.floor ? [floorOf(compileFloor(folder))] : []
   const setting: Setting = {
-    rounds: values.rounds,
-    seconds: values.seconds,
+    ...values,
     warmSeconds: values.warm,
     runInSeconds: values['run-in'],
     kinds: [ottla, ...(values['skip-kafka'] ? [] : [kafka]), ...floor, ...(await kindsBeside(values.beside, folder))],
@@ -104,14 +102,10 @@ async function withBrokers(
   works: readonly Work[],
   use: (brokers: readonly Running[]) => Promise<unknown>,
 ): Promise<void> {
-  const brokers: Running[] = []
-  try {
-    for (const kind of setting.kinds) brokers.push(await start(kind, join(setting.folder, `load-${kind.name}`)))
-    for (const broker of brokers) await warmUp(setting, broker, works)
-    await use(brokers)
-  } finally {
-    for (const broker of brokers) await discard(broker)
-  }
+  await using brokers = discardAtEnd<Running[]>([])
+  for (const kind of setting.kinds) brokers.push(await start(kind, join(setting.folder, `load-${kind.name}`)))
+  for (const broker of brokers) await warmUp(setting, broker, works)
+  await use(brokers)
 }
 
 async function measureStart({ rounds, kinds, folder }: Setting): Promise<void> {
@@ -119,7 +113,7 @@ async function measureStart({ rounds, kinds, folder }: Setting): Promise<void> {
   for (const kind of turns(kinds, rounds)) {
     const broker = await start(kind, join(folder, `start-${kind.name}`), DEFAULT_SYNCS)
     figures.add('start', kind.name, broker.startMs)
-    await settle()
+    await sleep(SETTLE_MS)
     figures.add('memory', kind.name, broker.residentMib())
     await broker.stop()
   }
@@ -141,7 +135,7 @@ async function measurePartitions({ rounds, kinds, folder }: Setting): Promise<vo
       await broker.stop()
       broker = await startBroker()
       figures.add('stopped', kind.name, broker.startMs)
-      await settle()
+      await sleep(SETTLE_MS)
       figures.add('memory', kind.name, broker.residentMib())
       await broker.stop('SIGKILL')
       broker = await startBroker()

@@ -26,7 +26,6 @@ import { formatCells } from './cells.js'
 import { readFlags } from './flags.js'
 import { describeRounds, publish } from './page.js'
 import { Figures } from './table.js'
-import { median } from './works.js'
 
 const ABOUT = `Starts a node whose one tiered partition has many remote segments. Figures are medians of alternating runs.`
 
@@ -62,7 +61,7 @@ export async function remoteSegmentsBench(args: readonly string[]): Promise<void
       }
     }
     const rows = counts.map(count => {
-      const of = (key: keyof Start) => median(figures.of(key).get(count)!).toFixed(0)
+      const of = (key: keyof Start) => figures.median(key, count).toFixed(0)
       return [Number(count).toLocaleString('en'), `${of('readyMs')} ms`, `${of('loadedMs')} ms`, `${of('heapMib')} MiB`]
     })
     const header = ['Remote segments', 'Serves local records after', 'Serves remote records after', 'Heap']

@@ -6,15 +6,33 @@ import { AlterUserScramCredentials } from '#protocol/messages/alter-user-scram-c
 import { CreateAcls } from '#protocol/messages/create-acls.js'
 import { writeCertificates } from '#src/cli/certificates.js'
 import type { Peer } from '#src/peers/peer.js'
-import { number } from '../harness/flags.js'
 import { connectTo } from '../support/cluster-client.js'
 import { kindsBeside } from './against/build.js'
 import { alternate, describeTiming, type Timing, warmUp } from './alternate.js'
-import { discard, type Kind, kafka, LOG_OPTIONS, OTTLA_MAIN, ottla, ottlaOf, type Running, start } from './brokers.js'
-import { BESIDE, readFlags, turnFlags } from './flags.js'
+import {
+  discardAtEnd,
+  type Kind,
+  kafka,
+  LOG_OPTIONS,
+  OTTLA_MAIN,
+  ottla,
+  ottlaOf,
+  type Running,
+  start,
+} from './brokers.js'
+import { BESIDE, RUN_IN, readFlags, turnFlags } from './flags.js'
 import { describeRounds, publish } from './page.js'
 import { compileSecureLoad, formatTable, publishRows, type Row, temporaryFolder } from './table.js'
-import { type Figure, fill, type Measurable, perCpu, rate, requestsPerCpuSecond, type Work } from './works.js'
+import {
+  type Figure,
+  fill,
+  isSelected,
+  type Measurable,
+  perCpu,
+  rate,
+  requestsPerCpuSecond,
+  type Work,
+} from './works.js'
 
 const ABOUT = `Compares TLS and SCRAM with Apache Kafka, and then Ottla with and without ACLs and quotas.
 The brokers take turns. --warm applies to each work.`
@@ -22,7 +40,7 @@ The brokers take turns. --warm applies to each work.`
 const FLAGS = {
   ...turnFlags(2, 20),
   beside: BESIDE,
-  'run-in': number('seconds of the same work before each measurement; see works.ts', 3),
+  'run-in': RUN_IN,
 }
 
 const USER = 'bench'
@@ -71,11 +89,10 @@ interface Setting extends Timing {
 
 export async function securityBench(args: readonly string[]): Promise<void> {
   const { values } = readFlags('security', ABOUT, FLAGS, args)
-  const isWanted = ({ name }: { name: string }) => values.only.split(',').some(word => name.includes(word))
+  const isWanted = ({ name }: { name: string }) => isSelected(name, values)
   const folder = temporaryFolder()
   const setting: Setting = {
-    rounds: values.rounds,
-    seconds: values.seconds,
+    ...values,
     warmSeconds: values.warm,
     runInSeconds: values['run-in'],
     folder,
@@ -95,18 +112,14 @@ async function kafkaRows(setting: Setting, kinds: readonly Kind[], works: readon
   if (works.length === 0) return []
   const { folder, load } = setting
   writeCertificates({ out: folder, node: ['localhost'] }, Date.now())
-  const brokers = new Map<string, Running>()
-  try {
-    for (const kind of kinds) {
-      const broker = await start(kind, join(folder, kind.name), secureOptions(kind.port, folder))
-      brokers.set(kind.name, broker)
-      await administer(broker, createUser)
-      await fill(load, broker, 'fill', FILL_MIB)
-    }
-    return await measureListeners(setting, brokers, works)
-  } finally {
-    for (const broker of brokers.values()) await discard(broker)
+  await using brokers = discardAtEnd(new Map<string, Running>())
+  for (const kind of kinds) {
+    const broker = await start(kind, join(folder, kind.name), secureOptions(kind.port, folder))
+    brokers.set(kind.name, broker)
+    await administer(broker, createUser)
+    await fill(load, broker, 'fill', FILL_MIB)
   }
+  return await measureListeners(setting, brokers, works)
 }
 
 export function secureOptions(port: number, folder: string): Record<string, string> {
@@ -128,17 +141,13 @@ export function secureOptions(port: number, folder: string): Record<string, stri
 
 async function featureRows(setting: Setting, { name, options, create }: (typeof FEATURES)[number]): Promise<Row[]> {
   const directory = join(setting.folder, create.name)
-  const brokers = new Map<string, Running>()
-  try {
-    const second = ottlaOf('Ottla', OTTLA_MAIN, ottla.port + 10)
-    brokers.set('with', await start(second, join(directory, 'with'), { ...LOG_OPTIONS, ...options }))
-    brokers.set('without', await start(ottla, join(directory, 'without')))
-    await administer(brokers.get('with')!, create)
-    const work = workOf(`produce 16 KiB batches, ${name}`, produceArgs(16384), [perCpu, rate])
-    return await measureListeners(setting, brokers, [work])
-  } finally {
-    for (const broker of brokers.values()) await discard(broker)
-  }
+  await using brokers = discardAtEnd(new Map<string, Running>())
+  const second = ottlaOf('Ottla', OTTLA_MAIN, ottla.port + 10)
+  brokers.set('with', await start(second, join(directory, 'with'), { ...LOG_OPTIONS, ...options }))
+  brokers.set('without', await start(ottla, join(directory, 'without')))
+  await administer(brokers.get('with')!, create)
+  const work = workOf(`produce 16 KiB batches, ${name}`, produceArgs(16384), [perCpu, rate])
+  return await measureListeners(setting, brokers, [work])
 }
 
 /** Runs each work on the listener that it needs. */

@@ -106,6 +106,10 @@ export class Figures {
   of(figure: string): ReadonlyMap<string, readonly number[]> {
     return this.#all.get(figure) ?? new Map()
   }
+
+  median(figure: string, name: string): number {
+    return median(this.of(figure).get(name)!)
+  }
 }
 
 /** The results of all rounds, by work and kind of broker. */

@@ -1,10 +1,10 @@
 import { join } from 'node:path'
-import { alternate, byName, describeTiming, type Timing, warmUp } from './alternate.js'
-import { discard, kafka, ottla, type Running, start } from './brokers.js'
+import { alternate, byName, describeTiming, warmUp } from './alternate.js'
+import { discardAtEnd, kafka, ottla, type Running, start } from './brokers.js'
 import { readFlags, turnFlags } from './flags.js'
 import { createPartitions, untilServed } from './partitions.js'
 import { compileLoad, publishRows, temporaryFolder } from './table.js'
-import { type Figure, p50, p99, perCpu, rate, runLoad, type Work } from './works.js'
+import { type Figure, isSelected, p50, p99, perCpu, rate, runLoad, type Work } from './works.js'
 
 const ABOUT = `Compares a broker of Ottla with one of Apache Kafka. Producers use the protocol of transaction.version 2.
 CPU time is counted from the moment when all producers have their ids.`
@@ -67,30 +67,20 @@ const WORKS: readonly Work[] = [
 
 export async function transactionBench(args: readonly string[]): Promise<void> {
   const { values } = readFlags('transactions', ABOUT, FLAGS, args)
-  const works = WORKS.filter(({ name }) => values.only.split(',').some(word => name.includes(word)))
+  const works = WORKS.filter(({ name }) => isSelected(name, values))
   const folder = temporaryFolder()
-  const timing: Timing = {
-    load: compileLoad(folder),
-    rounds: values.rounds,
-    seconds: values.seconds,
-    warmSeconds: values.warm,
-    runInSeconds: RUN_IN_SECONDS,
+  const timing = { ...values, load: compileLoad(folder), warmSeconds: values.warm, runInSeconds: RUN_IN_SECONDS }
+  await using brokers = discardAtEnd<Running[]>([])
+  for (const kind of [ottla, ...(values['skip-kafka'] ? [] : [kafka])]) {
+    const broker = await start(kind, join(folder, kind.name))
+    brokers.push(broker)
+    await createPartitions(kind.port, 2, PARTITIONS)
+    await untilServed(kind.port, 2, PARTITIONS)
+    if (works.some(({ topic }) => topic === FILLED)) await fill(timing.load, broker)
+    await warmUp(timing, broker, works)
   }
-  const brokers: Running[] = []
-  try {
-    for (const kind of [ottla, ...(values['skip-kafka'] ? [] : [kafka])]) {
-      const broker = await start(kind, join(folder, kind.name))
-      brokers.push(broker)
-      await createPartitions(kind.port, 2, PARTITIONS)
-      await untilServed(kind.port, 2, PARTITIONS)
-      if (works.some(({ topic }) => topic === FILLED)) await fill(timing.load, broker)
-      await warmUp(timing, broker, works)
-    }
-    const rows = await alternate(timing, byName(brokers), works)
-    publishRows('transactions', rows, describeTiming(timing), works.length === WORKS.length)
-  } finally {
-    for (const broker of brokers) await discard(broker)
-  }
+  const rows = await alternate(timing, byName(brokers), works)
+  publishRows('transactions', rows, describeTiming(timing), works.length === WORKS.length)
 }
 
 /** Writes the records for the fetch. Every tenth transaction is aborted. */

@@ -3,7 +3,7 @@ import { nodeOfVersion } from '../compat/cache.js'
 import { versions } from '../compat/versions.js'
 import { number } from '../harness/flags.js'
 import { alternate, warmUp } from './alternate.js'
-import { discard, OTTLA_MAIN, ottla, ottlaOf, type Running, start } from './brokers.js'
+import { discardAtEnd, OTTLA_MAIN, ottla, ottlaOf, type Running, start } from './brokers.js'
 import { formatCells } from './cells.js'
 import { EVENT_WORKS } from './events.js'
 import { positive, readFlags, roundsFlag } from './flags.js'
@@ -29,22 +29,18 @@ export async function versionsBench(args: readonly string[]): Promise<void> {
   const works = [...WORKS, ...EVENT_WORKS]
     .filter(({ name }) => NAMES.test(name))
     .map(work => ({ ...work, figures: work.figures.slice(0, 1) }))
-  const brokers = new Map<string, Running>()
-  try {
-    for (const version of [versions.oldestNode, ...versions.nodesWithZstd]) {
-      const kind = ottlaOf('Ottla', OTTLA_MAIN, ottla.port + 10 * brokers.size, await nodeOfVersion(version))
-      const broker = await start(kind, join(folder, version))
-      brokers.set(version, broker)
-      await warmUp(timing, broker, works)
-    }
-
-    const rows = (await alternate(timing, brokers, works)).map(({ work, values }) => [
-      work,
-      ...[...brokers.keys()].map(version => (values.get(version)! / values.get(versions.node)!).toFixed(2)),
-    ])
-    const method = `${describeRounds(timing.rounds)} of ${timing.seconds} s`
-    publish('versions', formatCells(['Work per CPU second', ...brokers.keys()], rows), method)
-  } finally {
-    for (const broker of brokers.values()) await discard(broker)
+  await using brokers = discardAtEnd(new Map<string, Running>())
+  for (const version of [versions.oldestNode, ...versions.nodesWithZstd]) {
+    const kind = ottlaOf('Ottla', OTTLA_MAIN, ottla.port + 10 * brokers.size, await nodeOfVersion(version))
+    const broker = await start(kind, join(folder, version))
+    brokers.set(version, broker)
+    await warmUp(timing, broker, works)
   }
+
+  const rows = (await alternate(timing, brokers, works)).map(({ work, values }) => [
+    work,
+    ...[...brokers.keys()].map(version => (values.get(version)! / values.get(versions.node)!).toFixed(2)),
+  ])
+  const method = `${describeRounds(timing.rounds)} of ${timing.seconds} s`
+  publish('versions', formatCells(['Work per CPU second', ...brokers.keys()], rows), method)
 }

@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { promisify } from 'node:util'
+import { ascending } from '#src/base/lists.js'
 import type { Running } from './brokers.js'
 
 const run = promisify(execFile)
@@ -125,7 +126,7 @@ export async function runLoad(
 /** Whether the options `--only` and `--except`, which are lists of words, select the row with this name. */
 export function isSelected(
   name: string,
-  { only, except }: { readonly only: string; readonly except: string },
+  { only, except = '' }: { readonly only: string; readonly except?: string },
 ): boolean {
   // The comma in a number such as 10,000 does not separate words.
   const isNamedIn = (words: string) => words.split(/,(?!000)/).some(word => name.includes(word))
@@ -186,7 +187,7 @@ export function combine(results: readonly LoadResult[]): LoadResult {
 }
 
 export function median(values: readonly number[]): number {
-  const sorted = [...values].sort((a, b) => a - b)
+  const sorted = ascending(values)
   const half = sorted.length >> 1
   return sorted.length % 2 === 1 ? sorted[half]! : (sorted[half - 1]! + sorted[half]!) / 2
 }

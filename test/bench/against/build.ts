@@ -17,7 +17,7 @@ export interface Version {
 /** `source` is a folder in which Ottla is already built, or else a commit. */
 export async function findOrBuild(source: string, folder: string): Promise<Version> {
   if (!existsSync(join(source, 'package.json'))) {
-    const version = await buildCommit(source, folder, { isProgramOnly: true })
+    const version = await buildCommit(source, folder)
     // npm may have run another Node.js than the benchmarks do. Without its code cache, a start takes twice as long.
     const cwd = join(folder, version.name)
     if (existsSync(join(cwd, MAKE_CACHE))) await runOrThrow(process.execPath, [MAKE_CACHE, 'dist/bundle'], { cwd })
@@ -37,11 +37,7 @@ export async function kindsBeside(source: string | undefined, folder: string): P
  * Takes the files of a commit from Git, installs their packages and builds them. With `sharesPackages`, the build may
  * link to the packages of the working directory, so it must not outlive that.
  */
-export async function buildCommit(
-  revision: string,
-  folder: string,
-  { sharesPackages = true, isProgramOnly = false } = {},
-): Promise<Version> {
+export async function buildCommit(revision: string, folder: string, { sharesPackages = true } = {}): Promise<Version> {
   const git = (...args: string[]) => execFileSync('git', args, { encoding: 'utf8' }).trim()
   const commit = git('rev-parse', '--short', '--verify', toGitCommit(revision))
   const directory = join(folder, commit)
@@ -56,7 +52,7 @@ export async function buildCommit(
     symlinkSync(resolve('node_modules'), join(directory, 'node_modules'))
   else await npm('ci', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund')
   // Versions with build.mjs can build the program alone, without tests and type checks.
-  await npm('run', isProgramOnly && existsSync(join(directory, 'build.mjs')) ? 'bundle' : 'build')
+  await npm('run', existsSync(join(directory, 'build.mjs')) ? 'bundle' : 'build')
   return { name: commit, main: commandOf(directory) }
 }
 

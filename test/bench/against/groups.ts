@@ -4,14 +4,15 @@ import { runOrThrow } from '../../harness/process.js'
 import { turns } from '../alternate.js'
 import {
   DEFAULT_SYNCS,
+  type Discardable,
   discard,
+  discardAtEnd,
   type Kind,
   LOG_OPTIONS,
   OTTLA_MAIN,
   OTTLA_NODE,
   ottla,
   ottlaOf,
-  type Running,
   start,
 } from '../brokers.js'
 import { CLUSTER_WORKS, prepareTopics } from '../cluster/main.js'
@@ -53,7 +54,7 @@ interface Side {
   readonly mode: string | null
 }
 
-type Started = Measurable & Pick<Running, 'stop' | 'directory'>
+type Started = Measurable & Discardable
 
 const START_ROW: Row = { name: 'process start', figure: 'ms', better: 'lower' }
 const MEMORY_ROW: Row = { name: 'idle memory', figure: 'MiB', better: 'lower' }
@@ -153,19 +154,15 @@ function loadGroup(
   return {
     rows: works.map(work => work.name),
     async measure(rows, rounds) {
-      const brokers: Started[] = []
-      try {
-        for (const side of sides) brokers.push(await startOne(side))
-        for (const work of works.filter(({ name }) => rows.includes(name))) {
-          for (const broker of brokers) {
-            await work.prepare?.(load, broker)
-            await measure(load, broker, work, warmSeconds, 0)
-          }
-          const run = (broker: Started) => measure(load, broker, work, seconds, runInSeconds)
-          for (const round of rounds()) reportWork(setting, sides, work, await takeTurns(brokers, round, 2, run))
+      await using brokers = discardAtEnd<Started[]>([])
+      for (const side of sides) brokers.push(await startOne(side))
+      for (const work of works.filter(({ name }) => rows.includes(name))) {
+        for (const broker of brokers) {
+          await work.prepare?.(load, broker)
+          await measure(load, broker, work, warmSeconds, 0)
         }
-      } finally {
-        for (const broker of brokers) await discard(broker)
+        const run = (broker: Started) => measure(load, broker, work, seconds, runInSeconds)
+        for (const round of rounds()) reportWork(setting, sides, work, await takeTurns(brokers, round, 2, run))
       }
     },
   }

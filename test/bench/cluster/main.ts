@@ -1,8 +1,9 @@
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { number, toggle } from '../../harness/flags.js'
 import { findOrBuild } from '../against/build.js'
 import { alternate, byName, describeTiming, type Timing, warmUp } from '../alternate.js'
-import { DEFAULT_SYNCS, discard } from '../brokers.js'
+import { DEFAULT_SYNCS, discard, discardAtEnd } from '../brokers.js'
 import { BESIDE, readFlags, turnFlags } from '../flags.js'
 import { describeRounds } from '../page.js'
 import {
@@ -16,7 +17,7 @@ import {
   row,
   temporaryFolder,
 } from '../table.js'
-import { p50, p99, perCpu, RUN_IN_SECONDS, rate, type Work } from '../works.js'
+import { isSelected, p50, p99, perCpu, RUN_IN_SECONDS, rate, type Work } from '../works.js'
 import { type Cluster, type Name, NODES, type NodeId, portsOf, startFloor, startNodes } from './nodes.js'
 import { untilAll } from './partition-probe.js'
 import { partitionRows } from './partitions.js'
@@ -41,7 +42,6 @@ const IN_SYNC_MS_MAX = 60_000
 const WARM_BATCHES = 200
 
 const TOPIC = 'bench'
-const settle = (ms = SETTLE_MS) => new Promise(resolve => setTimeout(resolve, ms))
 
 interface Options extends Timing {
   readonly names: readonly Name[]
@@ -84,41 +84,29 @@ export const CLUSTER_WORKS: readonly Work[] = [
 
 export async function clusterBench(args: readonly string[]): Promise<void> {
   const { values } = readFlags('cluster', ABOUT, FLAGS, args)
-  const only = values.only === '' ? [] : values.only.split(',')
   const folder = temporaryFolder()
   const options: Options = {
+    ...values,
     load: compileLoad(folder),
     runInSeconds: RUN_IN_SECONDS,
-    rounds: values.rounds,
-    seconds: values.seconds,
     warmSeconds: values.warm,
     names: NAMES.filter(name => !values[`skip-${name === 'Kafka' ? 'kafka' : 'ottla'}`]),
-    partitions: values.partitions,
     earlierMain: values.beside && (await findOrBuild(values.beside, folder)).main,
     hasFloor: values.floor,
     isAlone: values.alone,
-    isWanted: name =>
-      (only.length === 0 || only.some(word => name.includes(word))) && !(values.floor && !name.startsWith('produce')),
+    isWanted: name => isSelected(name, values) && !(values.floor && !name.startsWith('produce')),
   }
   const method = describeRounds(options.rounds)
   publishRows(null, await startRows(folder, options), method)
   const rows = await loadRows(folder, options)
-  publishRows(
-    'cluster',
-    rows,
-    describeTiming(options),
-    CLUSTER_WORKS.every(work => options.isWanted(work.name)),
-  )
+  const hasAllWorks = CLUSTER_WORKS.every(work => options.isWanted(work.name))
+  publishRows('cluster', rows, describeTiming(options), hasAllWorks)
   if (options.hasFloor) console.log(formatTable(rows, 'Ottla', 'C'))
   publishRows('failover', await gapRows(folder, options), method)
   if (options.isWanted('partitions')) {
     const partitions = await partitionRows(folder, options)
-    publishRows(
-      'cluster-partitions',
-      partitions,
-      method,
-      partitions.every(({ values }) => values.size === NAMES.length),
-    )
+    const hasBoth = partitions.every(({ values }) => values.size === NAMES.length)
+    publishRows('cluster-partitions', partitions, method, hasBoth)
   }
 }
 
@@ -137,7 +125,7 @@ async function startRows(folder: string, { names, rounds, isWanted }: Options): 
       await producer.more(1)
       figures.add('start', name, performance.now() - (name === 'Kafka' ? started : begun))
       await producer.stop()
-      await settle()
+      await sleep(SETTLE_MS)
       figures.add('memory', name, cluster.residentMib())
       await discard(cluster)
     }
@@ -190,27 +178,19 @@ async function measureRounds(
   options: Options,
   measured: Measurements,
 ): Promise<void> {
-  const clusters: Cluster[] = []
-  try {
-    for (const name of names) {
-      const cluster = startNodes(
-        name,
-        join(folder, `load-${name}`),
-        {},
-        name === 'Earlier' ? options.earlierMain : undefined,
-      )
-      clusters.push(cluster)
-      await prepareTopics(name, works)
-      await warmUp(options, cluster, works)
-    }
-    if (options.hasFloor) {
-      clusters.push(startFloor(compileFloor(folder), join(folder, 'load-C')))
-      await settle()
-    }
-    await alternate(options, byName(clusters), works, measured)
-  } finally {
-    for (const cluster of clusters) await discard(cluster)
+  await using clusters = discardAtEnd<Cluster[]>([])
+  for (const name of names) {
+    const main = name === 'Earlier' ? options.earlierMain : undefined
+    const cluster = startNodes(name, join(folder, `load-${name}`), {}, main)
+    clusters.push(cluster)
+    await prepareTopics(name, works)
+    await warmUp(options, cluster, works)
   }
+  if (options.hasFloor) {
+    clusters.push(startFloor(compileFloor(folder), join(folder, 'load-C')))
+    await sleep(SETTLE_MS)
+  }
+  await alternate(options, byName(clusters), works, measured)
 }
 
 /** `victim` gets the signal, and `leader` leads the partition. Each is the active controller or one other node. */
@@ -239,7 +219,7 @@ async function measureGap(cluster: Cluster, topic: string, failure: (typeof FAIL
   try {
     await producer.more(WARM_BATCHES)
     // A node that has just restarted gets time to finish its start.
-    await settle(1000)
+    await sleep(1000)
     producer.reset()
     const victim = cluster.processes.get(nodes[failure.victim])!
     if (failure.signal === 'SIGSTOP') victim.process.kill('SIGSTOP')

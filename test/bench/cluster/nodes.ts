@@ -1,12 +1,11 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import {
-  formatKafka,
   type Kind,
-  kafkaClasspath,
   LOG_OPTIONS,
   OTTLA_MAIN,
   OTTLA_NODE,
+  prepareKafka,
   type Running,
   spawnBroker,
   withoutSyncs,
@@ -64,9 +63,7 @@ export function startNodesWith(
 ): Cluster {
   return startAll(name, folder, node => {
     const file = writeProperties(name, node, folder, withoutSyncs(optionsOf(node)))
-    if (name !== 'Kafka') return { file: OTTLA_NODE, args: [main, 'start', file] }
-    formatKafka(file)
-    return { file: 'java', args: ['-Xmx1G', '-cp', kafkaClasspath(), 'kafka.Kafka', file] }
+    return name === 'Kafka' ? prepareKafka(file) : { file: OTTLA_NODE, args: [main, 'start', file] }
   })
 }
 
@@ -90,19 +87,17 @@ function startAll(name: Name, folder: string, commandOf: (node: NodeId) => { fil
   }
   for (const node of NODES) spawnNode(node)
   const live = () => [...processes.values()].filter(({ process: child }) => !hasEnded(child))
-  let endedCpuSeconds = 0
   return {
     name,
     kind: { name, port: portOf(name, 1) },
     directory: folder,
     processes,
-    cpuSeconds: () => live().reduce((sum, node) => sum + node.cpuSeconds(), endedCpuSeconds),
+    cpuSeconds: () => live().reduce((sum, node) => sum + node.cpuSeconds(), 0),
     residentMib: () => live().reduce((sum, node) => sum + node.residentMib(), 0),
     restart: async node => {
       await spawnNode(node).firstResponse()
     },
     stop: async (signal = 'SIGTERM') => {
-      endedCpuSeconds = 0
       await Promise.all(live().map(node => node.stop(signal)))
     },
   }

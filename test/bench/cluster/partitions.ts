@@ -1,8 +1,9 @@
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { ErrorCode } from '#protocol/errors.js'
 import { createPartitions } from '../partitions.js'
 import { Figures, type Row, row } from '../table.js'
-import { type Cluster, type Name, NODES, type NodeId, portOf, startNodes } from './nodes.js'
+import { type Cluster, type Name, NODES, type NodeId, portOf, portsOf, startNodes } from './nodes.js'
 import {
   electPreferredLeaders,
   type PartitionState,
@@ -34,7 +35,6 @@ export interface PartitionOptions {
 }
 
 const say = (line: string) => console.error(`${new Date().toISOString().slice(11, 19)} ${line}`)
-const settle = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
 const seconds = (ms: number) => `${(ms / 1000).toFixed(2)} s`
 
 /** Measures what many replicated partitions cost when idle, and how long they are unavailable when a node fails. */
@@ -82,7 +82,7 @@ async function measureOne(
       add('idle', 100 * (await idleCpu(cluster)))
       add('memory', cluster.residentMib())
       for (const role of ['follower', 'controller'] as const) {
-        const controller = (await activeController(NODES.map(node => portOf(name, node)))) as NodeId
+        const controller = (await activeController(portsOf(name))) as NodeId
         const victim = role === 'controller' ? controller : NODES.find(node => node !== controller)!
         const { leadersMs, recordsMs } = await failover(cluster, victim)
         add(`${role} leaders`, leadersMs)
@@ -134,7 +134,7 @@ async function onAllNodes(
   isDone: (partition: PartitionState) => boolean,
   what: string,
 ): Promise<void> {
-  const ports = [...portsWithout(cluster, null).values()]
+  const ports = portsOf(cluster.name)
   await Promise.all(ports.map(port => untilAll(port, topicNames(topics), isDone, { what, limitMs: LIMIT_MS })))
 }
 
@@ -144,7 +144,7 @@ async function untilQuiet(cluster: Cluster): Promise<void> {
   let last = Infinity
   while (performance.now() < deadline) {
     const before = cluster.cpuSeconds()
-    await settle(QUIET_MS)
+    await sleep(QUIET_MS)
     const used = cluster.cpuSeconds() - before
     say(`${cluster.name}: settling, ${((used * 1000) / QUIET_MS).toFixed(3)} s/s of CPU`)
     if (used >= last * QUIET_SHARE) return
@@ -155,7 +155,7 @@ async function untilQuiet(cluster: Cluster): Promise<void> {
 async function idleCpu(cluster: Cluster): Promise<number> {
   const begun = performance.now()
   const before = cluster.cpuSeconds()
-  await settle(IDLE_MS)
+  await sleep(IDLE_MS)
   return (cluster.cpuSeconds() - before) / ((performance.now() - begun) / 1000)
 }
 

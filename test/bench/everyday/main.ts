@@ -40,7 +40,7 @@ export async function everydayBench(args: readonly string[]): Promise<void> {
   if (beside !== undefined) clusters.push(start('Earlier', (await findOrBuild(beside, folder)).main))
 
   const rows: Row[] = []
-  for (const [library, rates] of RATES.filter(([name]) => isSelected(name, { only, except: '' }))) {
+  for (const [library, rates] of RATES.filter(([name]) => isSelected(name, values))) {
     const sides: Side[] = []
     try {
       for (const cluster of clusters) sides.push(await connect(cluster, library, load))

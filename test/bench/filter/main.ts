@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Produce } from '#protocol/messages/produce.js'
+import { batches } from '#src/base/lists.js'
 import { pythonPackages, succeeds, systemPackages } from '../../compat/cache.js'
 import { versions } from '../../compat/versions.js'
 import { number, text, toggle } from '../../harness/flags.js'
@@ -13,10 +12,10 @@ import { spawnBroker } from '../../support/spawned-broker.js'
 import { eventually } from '../../support/wait.js'
 import { withoutSyncs } from '../brokers.js'
 import { formatCells } from '../cells.js'
+import { produceToEach, timeCommand } from '../commands.js'
 import { readFlags } from '../flags.js'
 import { describeRounds, publish } from '../page.js'
 import { Figures, temporaryFolder } from '../table.js'
-import { median } from '../works.js'
 import { CUSTOMER, PAYMENT_SCHEMA, paymentBatches } from './payments.js'
 import { measureWaits } from './waits.js'
 
@@ -61,7 +60,7 @@ export async function filterBench(args: readonly string[]): Promise<void> {
   }
   const node = await spawnBroker({ port, data: join(folder, 'data'), overrides: withoutSyncs(overrides) })
   const [brokers, registry] = [`127.0.0.1:${port}`, `http://${address}`]
-  const { batches, matches } = paymentBatches(count, await createTopic({ port, registry }, 'payments'))
+  const { batches: payments, matches } = paymentBatches(count, await createTopic({ port, registry }, 'payments'))
   const profile = values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${values.profile}`]
   const ottla = (topic: string) => [
     ...[process.execPath, ...profile, OTTLA, 'consume', topic, '--bootstrap-server', brokers],
@@ -73,7 +72,7 @@ export async function filterBench(args: readonly string[]): Promise<void> {
     decoder,
     ...[brokers, registry, 'payments', `${PARTITIONS}`, `${CUSTOMER}`],
   ]
-  await fill(port, 'payments', batches)
+  await fill(port, 'payments', payments)
   if (values.waits) {
     for (const topic of ['copies', 'large', 'bystander']) await createTopic({ port, registry }, topic)
     const command = (...words: string[]) => [process.execPath, OTTLA, ...words, '-b', brokers, '--registry', registry]
@@ -89,7 +88,7 @@ export async function filterBench(args: readonly string[]): Promise<void> {
   })
   if (factor > 0) {
     await createTopic({ port, registry }, 'more-payments')
-    for (let copy = 0; copy < factor; copy++) await fill(port, 'more-payments', batches)
+    for (let copy = 0; copy < factor; copy++) await fill(port, 'more-payments', payments)
     rows.push(...(await compare(factor * count, rounds, factor * matches, { Ottla: ottla('more-payments') })))
   }
   const header = ['Records found', 'Program', 'Time', 'CPU', 'Peak memory', "Time / Ottla's"]
@@ -105,30 +104,22 @@ async function createTopic({ port, registry }: Cluster, topic: string): Promise<
   return (await eventually(() => registryJson<{ id: number }>(url, { schema: PAYMENT_SCHEMA }), 60_000, 20)).id
 }
 
-async function fill(port: number, name: string, batches: readonly Uint8Array[]): Promise<void> {
+async function fill(port: number, name: string, all: readonly Uint8Array[]): Promise<void> {
   const peer = await connectTo(`127.0.0.1:${port}`)
-  for (let first = 0; first < batches.length; first += PARTITIONS) {
-    const partitionData = batches.slice(first, first + PARTITIONS).map((records, index) => ({ index, records }))
-    const request = { acks: 1, timeoutMs: 30_000, topicData: [{ name, partitionData }] }
-    const { responses } = await peer.send(Produce, 12, request)
-    for (const { errorCode } of responses[0]!.partitionResponses) assert.equal(errorCode, 0)
-  }
+  for (const some of batches(all, PARTITIONS)) await produceToEach(peer, name, some)
   peer.close()
 }
 
 async function compare(count: number, rounds: number, matches: number, commands: Record<string, string[]>) {
-  const report = join(temporaryFolder(), 'time')
+  const folder = temporaryFolder()
   const figures = new Figures()
   let first: string[] | undefined
   for (let round = 0; round < rounds; round++) {
     for (const [name, command] of Object.entries(commands)) {
-      const { stdout } = await runOrThrow('time', ['-f', '%e %U %S %M', '-o', report, ...command], {
-        timeoutMs: 3_600_000,
-      })
-      const [seconds = 0, user = 0, system = 0, kib = 0] = readFileSync(report, 'utf8').split(' ').map(Number)
+      const { stdout, seconds, cpuSeconds, peakMib } = await timeCommand(command, folder)
       figures.add('time', name, seconds)
-      figures.add('CPU', name, user + system)
-      figures.add('peak memory', name, kib / 1024)
+      figures.add('CPU', name, cpuSeconds)
+      figures.add('peak memory', name, peakMib)
       const records = (stdout.match(/.+/g) ?? []).map(line => JSON.parse(line))
       const found = records.map(({ partition, offset, value }) => `${partition} ${offset} ${value.orderId}`).sort()
       first ??= found
@@ -138,8 +129,8 @@ async function compare(count: number, rounds: number, matches: number, commands:
   }
   const work = `${matches.toLocaleString('en')} of ${count.toLocaleString('en')}`
   return Object.keys(commands).map(name => {
-    const [seconds = 0, cpu = 0, mib = 0] = FIGURES.map(figure => median(figures.of(figure).get(name)!))
-    const ratio = seconds / median(figures.of('time').get('Ottla')!)
+    const [seconds = 0, cpu = 0, mib = 0] = FIGURES.map(figure => figures.median(figure, name))
+    const ratio = seconds / figures.median('time', 'Ottla')
     const cells = [`${seconds.toFixed(2)} s`, `${cpu.toFixed(2)} s`, `${mib.toFixed(0)} MiB`, ratio.toFixed(1)]
     return [work, name, ...cells]
   })

@@ -1,6 +1,6 @@
 /** `--waits`: how long another client waits for a node while people filter, export and import. It needs Linux and curl. */
 import assert from 'node:assert/strict'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { buildBatch } from '#protocol/records/build.js'
@@ -8,6 +8,7 @@ import type { ScanStep } from '#src/services/console/api/messages/types.js'
 import { runOrThrow } from '../../harness/process.js'
 import { produceBatch } from '../../support/clients/partition-requests.js'
 import { connectTo } from '../../support/cluster-client.js'
+import { readPeakMib } from '../brokers.js'
 import { formatCells } from '../cells.js'
 import { Figures, temporaryFolder } from '../table.js'
 import { median } from '../works.js'
@@ -102,6 +103,5 @@ async function observe({ pid, brokers }: BusyNode, work: () => Promise<unknown>)
   }
   await Promise.all([write(), work().finally(() => (isDone = true))])
   peer.close()
-  const kib = Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1])
-  return [(performance.now() - startMs) / 1000, longestMs, kib / 1024]
+  return [(performance.now() - startMs) / 1000, longestMs, readPeakMib({ pid })]
 }

@@ -7,11 +7,11 @@ import { join } from 'node:path'
 import { kafkaClasspath } from '../../compat/java.js'
 import type { Version } from '../against/build.js'
 import { turns } from '../alternate.js'
-import { OTTLA_NODE } from '../brokers.js'
+import { OTTLA_NODE, readPeakMib } from '../brokers.js'
 import { describeRounds, publish } from '../page.js'
 import { Figures, formatTable, printRows, type Row, row } from '../table.js'
 import { runLoad } from '../works.js'
-import { type Child, readPeakMib, Setup } from './setup.js'
+import { type Child, Setup } from './setup.js'
 
 const [OURS, THEIRS] = ['Ottla', 'MirrorMaker 2']
 const PER_CPU = { name: 'per CPU second', unit: 'MiB' }

@@ -6,19 +6,11 @@ import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { ascending } from '#src/base/lists.js'
-import { kafka, OTTLA_MAIN, ottlaOf } from '../brokers.js'
+import { kafka, OTTLA_MAIN, ottlaOf, readPeakMib } from '../brokers.js'
 import { type Cells, formatCells } from '../cells.js'
 import { publish } from '../page.js'
 import { createTopics } from '../partitions.js'
-import {
-  assertRunning,
-  type Child,
-  RECORDS_PER_MIB,
-  readOutput,
-  readPeakMib,
-  Setup,
-  STEADY_MIB_PER_SECOND,
-} from './setup.js'
+import { assertRunning, type Child, RECORDS_PER_MIB, readOutput, Setup, STEADY_MIB_PER_SECOND } from './setup.js'
 
 const TOPIC = 'events'
 /** Gives the steady rate, with the commit interval of Kafka Streams. */

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict'
 import { PartitionClient } from '../../compat/backup/partition-client.js'
 import { runOrThrow } from '../../harness/process.js'
-import { OTTLA_MAIN, OTTLA_NODE } from '../brokers.js'
+import { OTTLA_MAIN, OTTLA_NODE, readPeakMib } from '../brokers.js'
 import { type Cells, formatCells } from '../cells.js'
 import { describeRounds, medianCells, publish } from '../page.js'
 import { runLoad } from '../works.js'
-import { PARTITIONS, RECORDS_PER_MIB, readPeakMib, Setup, STEADY_MIB_PER_SECOND } from './setup.js'
+import { PARTITIONS, RECORDS_PER_MIB, Setup, STEADY_MIB_PER_SECOND } from './setup.js'
 
 const TOPIC = 'events'
 const FOLLOWING_SECONDS = 15

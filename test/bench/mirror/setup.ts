@@ -114,8 +114,3 @@ export function assertRunning(child: Child): void {
   if ((child.process.exitCode ?? child.process.signalCode) !== null)
     assert.fail(`a program has ended:\n${readOutput(child)}`)
 }
-
-/** The highest resident memory since the start of the process. */
-export function readPeakMib({ pid }: Child): number {
-  return Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]) / 1024
-}

@@ -1,11 +1,11 @@
 /** Measures how long `ottla mirror verify` takes when source and target are equal and the mirror has stopped. */
 import assert from 'node:assert/strict'
 import { until } from '../../support/wait.js'
-import { OTTLA_MAIN, OTTLA_NODE } from '../brokers.js'
+import { OTTLA_MAIN, OTTLA_NODE, readPeakMib } from '../brokers.js'
 import { type Cells, formatCells } from '../cells.js'
 import { describeRounds, medianCells, publish } from '../page.js'
 import { runLoad } from '../works.js'
-import { readOutput, readPeakMib, Setup } from './setup.js'
+import { readOutput, Setup } from './setup.js'
 
 const TOPIC = 'events'
 const MIB = 2048

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { ErrorCode } from '#protocol/errors.js'
 import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
+import { placedTopic } from '../../support/fixtures/new-topics.js'
 import { until } from '../../support/wait.js'
 import type { NodeId } from '../cluster/nodes.js'
 import { reach, untilAll } from '../cluster/partition-probe.js'
@@ -45,8 +46,7 @@ export class Backlog {
 
   async fill(mib: number): Promise<void> {
     const { cluster } = this.deployment
-    const assignments = INDEXES.map(partitionIndex => ({ partitionIndex, brokerIds: [LEADER] }))
-    const topics = [{ name: TOPIC, numPartitions: -1, replicationFactor: -1, assignments, configs: [] }]
+    const topics = [placedTopic(TOPIC, Array(PARTITIONS).fill([LEADER]))]
     const peer = await reach(cluster.kind.port)
     const response = await peer.send(CreateTopics, 7, { topics }).finally(() => peer.close())
     assert.equal(response.topics[0]?.errorCode, ErrorCode.NONE)

@@ -23,17 +23,15 @@ export async function productionBench(args: readonly string[]): Promise<void> {
   const folder = temporaryFolder()
   const rows: Row[] = []
   const setting: Setting = {
+    ...values,
     names: values['skip-kafka'] ? ['Ottla'] : ['Ottla', 'Kafka'],
-    rounds: values.rounds,
-    seconds: values.seconds,
     warmSeconds: values.warm,
-    rate: values.rate,
     backlogMib: values.mib,
     hasTlsCatchUp: values['tls-catch-up'],
     folder,
     load: compileLoad(folder),
     clients: await compileClients(folder),
-    isWanted: work => isSelected(work, { only: values.only, except: '' }),
+    isWanted: work => isSelected(work, values),
     report: measured => rows.push(...printRows(measured)),
   }
   await measureTraffic(setting)

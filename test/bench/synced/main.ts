@@ -8,13 +8,13 @@ import { findOrBuild } from '../against/build.js'
 import { rotate } from '../alternate.js'
 import {
   DEFAULT_SYNCS,
+  type Discardable,
   FLUSH_MESSAGES,
   kafka,
   NEVER,
   OTTLA_MAIN,
   ottla,
   ottlaOf,
-  type Running,
   start,
 } from '../brokers.js'
 import { formatCells } from '../cells.js'
@@ -130,7 +130,7 @@ interface Setting {
   readonly ottlaOptions: Readonly<Record<string, string>>
 }
 
-type Broker = Measurable & Pick<Running, 'stop' | 'directory'>
+type Broker = Measurable & Discardable
 
 export async function syncedBench(args: readonly string[]): Promise<void> {
   const { values } = readFlags('synced', ABOUT, FLAGS, args)

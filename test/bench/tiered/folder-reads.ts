@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { localTieredStorage } from '../../compat/tiered/nodes.js'
+import { turns } from '../alternate.js'
 import { kafka, ottla, type Running, removeDirectory } from '../brokers.js'
 import { describeRounds } from '../page.js'
 import { Measurements, publishRows } from '../table.js'
@@ -29,11 +30,9 @@ export async function folderReads(bench: TieredBench): Promise<void> {
       brokers.push(broker)
       for (const until = performance.now() + WARM_MS; performance.now() < until; ) await readArchive(bench, broker)
     }
-    for (let round = 0; round < bench.rounds; round++) {
-      for (const broker of round % 2 === 0 ? brokers : [...brokers].reverse()) {
-        await readArchive(bench, broker)
-        measured.add(WORK, broker.kind.name, await readArchive(bench, broker))
-      }
+    for (const broker of turns(brokers, bench.rounds)) {
+      await readArchive(bench, broker)
+      measured.add(WORK, broker.kind.name, await readArchive(bench, broker))
     }
   } finally {
     for (const broker of brokers) await broker.stop('SIGKILL')

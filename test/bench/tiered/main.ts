@@ -24,13 +24,6 @@ const PARTS = { folder: folderReads, s3: s3Reads, produce: produceLatency }
 export async function tieredBench(args: readonly string[]): Promise<void> {
   const { values } = readFlags('tiered', ABOUT, FLAGS, args)
   const folder = temporaryFolder()
-  const bench: TieredBench = {
-    folder,
-    load: compileLoad(folder),
-    rounds: values.rounds,
-    mib: values.mib,
-    server: values.server,
-    hasKafka: !values['skip-kafka'],
-  }
+  const bench: TieredBench = { ...values, folder, load: compileLoad(folder), hasKafka: !values['skip-kafka'] }
   for (const [name, run] of Object.entries(PARTS)) if (isSelected(name, values)) await run(bench)
 }

@@ -5,7 +5,7 @@ import { ottla, type Running, removeDirectory } from '../brokers.js'
 import { formatCells } from '../cells.js'
 import { describeRounds, publish } from '../page.js'
 import { Figures } from '../table.js'
-import { fill, type LoadResult, median, runLoad } from '../works.js'
+import { fill, type LoadResult, runLoad } from '../works.js'
 import {
   ARCHIVE,
   createTopic,
@@ -62,7 +62,7 @@ export async function produceLatency(bench: TieredBench): Promise<void> {
   }
   const cell = (work: string, name: string) =>
     Object.keys(QUANTILES)
-      .map(quantile => median(figures.of(`${work} ${quantile}`).get(name)!).toFixed(2))
+      .map(quantile => figures.median(`${work} ${quantile}`, name).toFixed(2))
       .join(' / ')
   const rows = Object.keys(CONSUMERS).map(work => [work, ...['calm', 'local', 'busy'].map(name => cell(work, name))])
   const header = ['Latency of the producer, p50 / p99 in ms', 'Alone', 'Local reads', 'Remote reads and uploads']

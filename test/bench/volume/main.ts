@@ -44,7 +44,7 @@ export async function volumeBench(args: readonly string[]): Promise<void> {
   const { values } = readFlags('volume', ABOUT, FLAGS, args)
   const { small, large, rounds, mib, partitions } = values
   if (small >= large) throw new Error('--small must be less than --large')
-  const isWanted = (work: string) => isSelected(work, { only: values.only, except: '' })
+  const isWanted = (work: string) => isSelected(work, values)
   const works = Object.entries(listWorks(mib)).filter(([name]) => isWanted(name))
   if (works.length === 0 && !isWanted(FIRST_CRASH)) throw new Error(`--only ${values.only} matches no work`)
   requireFreeSpace((small + large) * 1024 + 2 * (rounds + 1) * (mib + UNSYNCED_MIB) + SPARE_MIB)

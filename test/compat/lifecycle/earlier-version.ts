@@ -15,7 +15,7 @@ export async function installCommit(revision: string): Promise<string> {
   }
   const commit = found.stdout.trim()
   const folder = await installed('ottla', commit, async directory => {
-    const { name } = await buildCommit(commit, directory, { sharesPackages: false, isProgramOnly: true })
+    const { name } = await buildCommit(commit, directory, { sharesPackages: false })
     rmSync(join(directory, `${name}.tar`))
     renameSync(join(directory, name), join(directory, 'built'))
   })
