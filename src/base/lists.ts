@@ -18,6 +18,17 @@ export function unique<T>(items: Iterable<T>): T[] {
   return [...new Set(items)]
 }
 
+/** Returns the items that occur more than once, in the order of their second occurrences. */
+export function duplicatesIn<T>(items: Iterable<T>): Set<T> {
+  const seen = new Set<T>()
+  const duplicates = new Set<T>()
+  for (const item of items) {
+    if (seen.has(item)) duplicates.add(item)
+    else seen.add(item)
+  }
+  return duplicates
+}
+
 export function* batches<T>(items: readonly T[], size: number): Generator<T[]> {
   for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size)
 }

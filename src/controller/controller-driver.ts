@@ -96,7 +96,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
   #epoch = -1
   #controller: Controller | null = null
   /** Requests that arrived while the controller was loading its state. */
-  #waiting: Request[] = []
+  readonly #waiting: Request[] = []
   /** Requests whose commands go on after the next periodic task. */
   readonly #unfinished = new Set<Request>()
   /** Requests that wait for a commit. */
@@ -192,9 +192,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
     this.#append(controller, records)
     logger.info({ epoch, records: records.length }, 'this node is the active controller')
     this.#parts.watcher?.replayed(state, controller.config, null)
-    const waiting = this.#waiting
-    this.#waiting = []
-    for (const request of waiting) if (!request.done) this.#execute(controller, request)
+    for (const request of this.#waiting.splice(0)) if (!request.done) this.#execute(controller, request)
     this.#arm()
   }
 
@@ -202,10 +200,8 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
   #firstRecords(state: MetadataState): readonly MetadataRecord[] {
     const records: MetadataRecord[] = []
     if (state.inTransaction) {
-      if (
-        state.features.hasMetadataVersion &&
-        !metadataAllows(state.features.metadataVersion, 'metadataTransactions')
-      ) {
+      const { hasMetadataVersion, metadataVersion } = state.features
+      if (hasMetadataVersion && !metadataAllows(metadataVersion, 'metadataTransactions')) {
         throw new Error('the metadata log ends inside a transaction, which its metadata.version does not support')
       }
       records.push({ type: 'AbortTransactionRecord', version: 0, value: { reason: 'Controller failover' } })
@@ -367,9 +363,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
     this.#timer?.cancel()
     this.#timer = null
     this.#timerAt = Number.POSITIVE_INFINITY
-    const waiting = this.#waiting
-    this.#waiting = []
-    for (const request of [...waiting, ...this.#unfinished, ...this.#held]) {
+    for (const request of [...this.#waiting.splice(0), ...this.#unfinished, ...this.#held]) {
       this.#settle(request, () => request.reject(new ApiError(ErrorCode.NOT_CONTROLLER)))
     }
   }

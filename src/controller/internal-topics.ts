@@ -51,50 +51,33 @@ export function internalTopic(name: string, config: BrokerConfig, factorByDefaul
   const minIsr = (option: 'transaction.state.log.min.isr' | 'share.coordinator.state.topic.min.isr', factor: number) =>
     systemMinIsr(config.effective.has(option) ? config.get(option) : null, factor)
   switch (name) {
-    case OFFSETS_TOPIC:
-      return {
-        name,
-        numPartitions: config.get('offsets.topic.num.partitions'),
-        replicationFactor: configuredFactor(config, 'offsets.topic.replication.factor') ?? factorByDefault,
-        assignments: [],
-        configs: entries({
-          'compression.type': 'producer',
-          'cleanup.policy': 'compact',
-          'segment.bytes': config.get('offsets.topic.segment.bytes'),
-        }),
-      }
+    case OFFSETS_TOPIC: {
+      const factor = configuredFactor(config, 'offsets.topic.replication.factor') ?? factorByDefault
+      return defineTopic(name, config.get('offsets.topic.num.partitions'), factor, {
+        'compression.type': 'producer',
+        'cleanup.policy': 'compact',
+        'segment.bytes': config.get('offsets.topic.segment.bytes'),
+      })
+    }
     case TRANSACTION_TOPIC: {
-      const replicationFactor = configuredFactor(config, 'transaction.state.log.replication.factor') ?? factorByDefault
-      return {
-        name,
-        numPartitions: config.get('transaction.state.log.num.partitions'),
-        replicationFactor,
-        assignments: [],
-        configs: entries({
-          'unclean.leader.election.enable': 'false',
-          'compression.type': 'uncompressed',
-          'cleanup.policy': 'compact',
-          ...minIsr('transaction.state.log.min.isr', replicationFactor),
-          'segment.bytes': config.get('transaction.state.log.segment.bytes'),
-        }),
-      }
+      const factor = configuredFactor(config, 'transaction.state.log.replication.factor') ?? factorByDefault
+      return defineTopic(name, config.get('transaction.state.log.num.partitions'), factor, {
+        'unclean.leader.election.enable': 'false',
+        'compression.type': 'uncompressed',
+        'cleanup.policy': 'compact',
+        ...minIsr('transaction.state.log.min.isr', factor),
+        'segment.bytes': config.get('transaction.state.log.segment.bytes'),
+      })
     }
     case SHARE_TOPIC: {
-      const replicationFactor =
-        configuredFactor(config, 'share.coordinator.state.topic.replication.factor') ?? factorByDefault
-      return {
-        name,
-        numPartitions: config.get('share.coordinator.state.topic.num.partitions'),
-        replicationFactor,
-        assignments: [],
-        configs: entries({
-          'cleanup.policy': 'delete',
-          'compression.type': 'producer',
-          'retention.ms': -1,
-          ...minIsr('share.coordinator.state.topic.min.isr', replicationFactor),
-          'segment.bytes': config.get('share.coordinator.state.topic.segment.bytes'),
-        }),
-      }
+      const factor = configuredFactor(config, 'share.coordinator.state.topic.replication.factor') ?? factorByDefault
+      return defineTopic(name, config.get('share.coordinator.state.topic.num.partitions'), factor, {
+        'cleanup.policy': 'delete',
+        'compression.type': 'producer',
+        'retention.ms': -1,
+        ...minIsr('share.coordinator.state.topic.min.isr', factor),
+        'segment.bytes': config.get('share.coordinator.state.topic.segment.bytes'),
+      })
     }
     default:
       throw new Error(`'${name}' is not an internal topic`)
@@ -103,17 +86,18 @@ export function internalTopic(name: string, config: BrokerConfig, factorByDefaul
 
 /** Defines an auto-created user topic. The partition count is this broker's if set, and otherwise the controller's. */
 function userTopic(name: string, config: BrokerConfig): NewTopic {
-  return {
-    name,
-    numPartitions: config.effective.has('num.partitions') ? config.get('num.partitions') : -1,
-    replicationFactor: -1,
-    assignments: [],
-    configs: [],
-  }
+  return defineTopic(name, config.effective.has('num.partitions') ? config.get('num.partitions') : -1, -1, {})
 }
 
-function entries(configs: Readonly<Record<string, string | number>>): NewTopic['configs'] {
-  return Object.entries(configs).map(([name, value]) => ({ name, value: String(value) }))
+/** Builds the CreateTopics entry for a topic whose replicas the controller places. */
+export function defineTopic(
+  name: string,
+  numPartitions: number,
+  replicationFactor: number,
+  options: Readonly<Record<string, string | number | boolean>>,
+): NewTopic {
+  const configs = Object.entries(options).map(([name, value]) => ({ name, value: String(value) }))
+  return { name, numPartitions, replicationFactor, assignments: [], configs }
 }
 
 /** The client on whose behalf topics are created. Its permissions and quota apply. */

@@ -1,7 +1,6 @@
 import { AddRaftVoter } from '#protocol/messages/add-raft-voter.js'
 import { answerAddVoter } from '../raft/network/wire-requests.js'
-import { clusterHandler } from '../request/handler.js'
-import { type QuorumServices, quorumCaller, sourceOf } from './support/quorum-services.js'
+import { quorumHandler } from './support/quorum-services.js'
 
 /**
  * AddRaftVoter 0-1.
@@ -10,6 +9,4 @@ import { type QuorumServices, quorumCaller, sourceOf } from './support/quorum-se
  * Needs:     ALTER on the cluster.
  * Versions:  1 optional response before the change is committed (KIP-1186).
  */
-export const addRaftVoter = clusterHandler(AddRaftVoter, 'ALTER', (services: QuorumServices, request, context) =>
-  answerAddVoter(quorumCaller(services), request, sourceOf(services, context)),
-)
+export const addRaftVoter = quorumHandler(AddRaftVoter, 'ALTER', answerAddVoter)

@@ -1,11 +1,8 @@
 import { ApiError } from '#protocol/errors.js'
-import {
-  AlterPartitionReassignments,
-  type AlterPartitionReassignmentsRequest,
-  type AlterPartitionReassignmentsResponse,
-} from '#protocol/messages/alter-partition-reassignments.js'
+import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-reassignments.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
 import { alterPartitionReassignments as reassignCommand } from '../controller/partitions/reassignment.js'
+import { errorResponse } from '../request/error-response.js'
 import { clusterHandler } from '../request/handler.js'
 
 /**
@@ -18,26 +15,13 @@ import { clusterHandler } from '../request/handler.js'
 export const alterPartitionReassignments = clusterHandler(
   AlterPartitionReassignments,
   'ALTER',
-  async ({ controller }: { readonly controller: ControllerRequests }, request) => {
+  async ({ controller }: { readonly controller: ControllerRequests }, request, { apiVersion }) => {
     try {
       const options = { timeoutMs: request.timeoutMs, untilPublished: true }
       return await controller.run(reassignCommand(request), options)
     } catch (error) {
-      if (error instanceof ApiError) return failed(request, error)
-      throw error
+      if (!(error instanceof ApiError)) throw error
+      return errorResponse(AlterPartitionReassignments, apiVersion, request, error.code, null)
     }
   },
 )
-
-/** Builds a response that has the error at the top level and in each partition. */
-function failed(
-  { topics }: AlterPartitionReassignmentsRequest,
-  { code: errorCode }: ApiError,
-): AlterPartitionReassignmentsResponse {
-  const errorMessage = null
-  const responses = topics.map(({ name, partitions }) => ({
-    name,
-    partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode, errorMessage })),
-  }))
-  return { throttleTimeMs: 0, allowReplicationFactorChange: true, errorCode, errorMessage, responses }
-}

@@ -2,14 +2,13 @@ import { ErrorCode } from '#protocol/errors.js'
 import { ApiVersions, type ApiVersionsRequest } from '#protocol/messages/api-versions.js'
 import { BUSY_TAG } from '#protocol/ottla/busy-tag.js'
 import type { ListenerKind } from '#protocol/schema.js'
+import type { AdvertisedApi } from '../request/api-table.js'
 import { handler } from '../request/handler.js'
 
 /** The API versions and features that this node advertises. The functions return the current state. */
 export interface AdvertisedVersions {
   /** The APIs of a kind of listener with their version ranges, sorted by API key. */
-  apis(
-    kind: ListenerKind,
-  ): readonly { readonly apiKey: number; readonly minVersion: number; readonly maxVersion: number }[]
+  apis(kind: ListenerKind): readonly AdvertisedApi[]
   supportedFeatures(): readonly { readonly name: string; readonly minVersion: number; readonly maxVersion: number }[]
   /** The finalized feature levels above 0, by name. `epoch` is their metadata offset, or -1 before any metadata. */
   finalizedFeatures(): { readonly epoch: number; readonly levels: ReadonlyMap<string, number> }

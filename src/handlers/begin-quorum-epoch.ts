@@ -1,7 +1,6 @@
 import { BeginQuorumEpoch } from '#protocol/messages/begin-quorum-epoch.js'
 import { answerBeginQuorumEpoch } from '../raft/network/wire-requests.js'
-import { clusterHandler } from '../request/handler.js'
-import { type QuorumServices, quorumCaller, sourceOf } from './support/quorum-services.js'
+import { quorumHandler } from './support/quorum-services.js'
 
 /**
  * BeginQuorumEpoch 0-1.
@@ -9,9 +8,4 @@ import { type QuorumServices, quorumCaller, sourceOf } from './support/quorum-se
  * Needs:     CLUSTER_ACTION on the cluster.
  * Versions:  1 flexible, directory ids and endpoints of the leader (KIP-853).
  */
-export const beginQuorumEpoch = clusterHandler(
-  BeginQuorumEpoch,
-  'CLUSTER_ACTION',
-  (services: QuorumServices, request, context) =>
-    answerBeginQuorumEpoch(quorumCaller(services), request, sourceOf(services, context)),
-)
+export const beginQuorumEpoch = quorumHandler(BeginQuorumEpoch, 'CLUSTER_ACTION', answerBeginQuorumEpoch)

@@ -1,6 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DeleteRecords, type DeleteRecordsRequest } from '#protocol/messages/delete-records.js'
-import { entryOf } from '../base/lists.js'
 import { expectNoCopy } from '../controller/topics/copy-guard.js'
 import type { MetadataImage } from '../metadata/image.js'
 import { findRegistryBroker } from '../metadata/registration/registry-topics.js'
@@ -8,6 +7,7 @@ import { isInternalTopic } from '../replication/partition/topic-index.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
 import { handler } from '../request/handler.js'
+import { mergeTopics } from './support/merged-topics.js'
 
 export interface DeleteRecordsServices {
   readonly replicas: ReplicaManager
@@ -28,18 +28,12 @@ type PartitionRequest = DeleteRecordsRequest['topics'][number]['partitions'][num
 export const deleteRecords = handler(
   DeleteRecords,
   async (services: DeleteRecordsServices, { topics, timeoutMs }, _context, permissions) => {
-    const byTopic = new Map<string, Map<number, PartitionRequest>>()
-    for (const { name, partitions } of topics) {
-      if (partitions.length === 0) continue
-      const known = entryOf(byTopic, name, () => new Map<number, PartitionRequest>())
-      for (const partition of partitions) known.set(partition.partitionIndex, partition)
-    }
-    const responses = [...byTopic].map(async ([name, partitions]) => ({
-      name,
-      partitions: permissions.allows('DELETE', 'TOPIC', name)
-        ? await Promise.all([...partitions.values()].map(each => deleteFrom(services, name, each, timeoutMs)))
-        : [...partitions.keys()].map(denied),
-    }))
+    const responses = mergeTopics(topics).map(async ({ name, partitions }) => {
+      const byIndex = new Map(partitions.map(partition => [partition.partitionIndex, partition]))
+      if (!permissions.allows('DELETE', 'TOPIC', name)) return { name, partitions: [...byIndex.keys()].map(denied) }
+      const deleting = [...byIndex.values()].map(each => deleteFrom(services, name, each, timeoutMs))
+      return { name, partitions: await Promise.all(deleting) }
+    })
     return { topics: await Promise.all(responses) }
   },
 )

@@ -1,8 +1,8 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
-import { DeleteTopics, type DeleteTopicsRequest, type DeleteTopicsResponse } from '#protocol/messages/delete-topics.js'
-import { ZERO_UUID } from '#protocol/schema.js'
+import { DeleteTopics } from '#protocol/messages/delete-topics.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { deleteTopics as deleteTopicsCommand } from '../controller/topics/delete-topics.js'
+import { errorResponse } from '../request/error-response.js'
 import { handler } from '../request/handler.js'
 import type { MutationServices } from './create-topics.js'
 
@@ -21,26 +21,17 @@ export interface DeleteTopicsServices extends MutationServices {
 export const deleteTopics = handler(
   DeleteTopics,
   async ({ controller, config, quotas }: DeleteTopicsServices, request, context, permissions) => {
+    const { apiVersion } = context
+    const failed = (code: ErrorCode) => errorResponse(DeleteTopics, apiVersion, request, code, null)
     if (!config().get('delete.topic.enable')) {
-      return failed(request, context.apiVersion < 3 ? ErrorCode.INVALID_REQUEST : ErrorCode.TOPIC_DELETION_DISABLED)
+      return failed(apiVersion < 3 ? ErrorCode.INVALID_REQUEST : ErrorCode.TOPIC_DELETION_DISABLED)
     }
     try {
-      const options = { timeoutMs: request.timeoutMs, untilPublished: true }
-      return await controller.run(
-        deleteTopicsCommand(request, permissions, quotas?.mutationsOf(context, context.apiVersion >= 5)),
-        options,
-      )
+      const command = deleteTopicsCommand(request, permissions, quotas?.mutationsOf(context, apiVersion >= 5))
+      return await controller.run(command, { timeoutMs: request.timeoutMs, untilPublished: true })
     } catch (error) {
-      if (error instanceof ApiError) return failed(request, error.code)
+      if (error instanceof ApiError) return failed(error.code)
       throw error
     }
   },
 )
-
-function failed({ topics, topicNames }: DeleteTopicsRequest, errorCode: ErrorCode): DeleteTopicsResponse {
-  const responses = [
-    ...topicNames.map(name => ({ name, topicId: ZERO_UUID, errorCode, errorMessage: null })),
-    ...topics.map(({ name, topicId }) => ({ name, topicId, errorCode, errorMessage: null })),
-  ]
-  return { throttleTimeMs: 0, responses }
-}

@@ -62,13 +62,11 @@ export const describeCluster = handler(
       ? [...cluster.brokers.values()].filter(broker => includeFencedBrokers || !broker.fenced)
       : [...cluster.controllers.values()].map(controller => ({ ...controller, rack: null, fenced: false }))
 
-    const brokers: NonNullable<DescribeClusterResponse['brokers']>[number][] = []
-    for (const node of nodes) {
+    const brokers = nodes.flatMap(node => {
       const endpoint = endpointOf(node, listenerName)
-      if (endpoint === undefined) continue
-      const { host, port } = endpoint
-      brokers.push({ brokerId: node.id, host, port, rack: node.rack, isFenced: node.fenced })
-    }
+      if (endpoint === undefined) return []
+      return { brokerId: node.id, host: endpoint.host, port: endpoint.port, rack: node.rack, isFenced: node.fenced }
+    })
 
     return {
       throttleTimeMs: 0,

@@ -1,5 +1,9 @@
 import { ErrorCode } from '#protocol/errors.js'
-import { DescribeLogDirs, type DescribeLogDirsRequest } from '#protocol/messages/describe-log-dirs.js'
+import {
+  DescribeLogDirs,
+  type DescribeLogDirsRequest,
+  type DescribeLogDirsResponse,
+} from '#protocol/messages/describe-log-dirs.js'
 import { DIRECTORY_HEALTH_TAG, TIER_TAG } from '#protocol/ottla/log-dir-tags.js'
 import { OPEN_DIRECTORIES_TAG, OPEN_QUESTION_TAG, type OpenDirectory } from '#protocol/ottla/open-directories-tag.js'
 import { ANSWER_TAG, QUESTION_TAG } from '#protocol/ottla/peer-tag.js'
@@ -40,12 +44,7 @@ export interface DescribeLogDirsServices extends AuditServices, OpenDirectorySer
 /** How long to wait for a fresh measurement of free disk space before responding with the previous one. */
 const MEASURING_MS_MAX: Millis = 500
 
-interface DescribedPartition {
-  readonly partitionIndex: number
-  readonly partitionSize: number
-  readonly offsetLag: number
-  readonly isFutureKey: boolean
-}
+type DescribedPartition = DescribeLogDirsResponse['results'][number]['topics'][number]['partitions'][number]
 
 /**
  * DescribeLogDirs 1-5.

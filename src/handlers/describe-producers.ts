@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeProducers, type DescribeProducersResponse } from '#protocol/messages/describe-producers.js'
+import type { RequestOf } from '#protocol/schema.js'
 import { entryOf } from '../base/lists.js'
 import { topicNameProblem } from '../controller/topic-name.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
@@ -12,11 +13,7 @@ export interface DescribeProducersServices {
   readonly replicas: ReplicaManager
 }
 
-interface AskedTopic {
-  readonly name: string
-  readonly partitionIndexes: readonly number[]
-}
-
+type AskedTopic = RequestOf<typeof DescribeProducers>['topics'][number]
 type PartitionResponse = DescribeProducersResponse['topics'][number]['partitions'][number]
 
 const NO_SUCH_TOPIC = 'This server does not host this topic-partition.'

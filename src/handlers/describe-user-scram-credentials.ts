@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeUserScramCredentials } from '#protocol/messages/describe-user-scram-credentials.js'
 import { hashMapOrder, javaHash } from '../base/java-order.js'
+import { duplicatesIn, unique } from '../base/lists.js'
 import type { MetadataImage, ScramImage } from '../metadata/image.js'
 import { SCRAM_MECHANISMS } from '../metadata/scram-keys.js'
 import { handler } from '../request/handler.js'
@@ -21,17 +22,14 @@ export const describeUserScramCredentials = handler(
       return { ...denial, results: asked.map(() => ({ user: '', ...denial, credentialInfos: [] })) }
     }
     const { scram } = metadata.image
-    const isRepeated = new Map<string, boolean>()
-    for (const user of asked) isRepeated.set(user, isRepeated.has(user))
+    const duplicates = duplicatesIn(asked)
     const users = asked.length > 0 ? asked : SCRAM_MECHANISMS.flatMap(({ type }) => [...scram.users(type).keys()])
-    const results = hashMapOrder([...new Set(users)], javaHash).map(user =>
-      describeUser(scram, user, isRepeated.get(user)),
-    )
+    const results = hashMapOrder(unique(users), javaHash).map(user => describeUser(scram, user, duplicates.has(user)))
     return { errorCode: ErrorCode.NONE, errorMessage: '', results }
   },
 )
 
-function describeUser(scram: ScramImage, user: string, isRepeated = false) {
+function describeUser(scram: ScramImage, user: string, isRepeated: boolean) {
   const refused = (errorCode: ErrorCode, why: string) => {
     return { user, errorCode, errorMessage: `${why}: ${user}`, credentialInfos: [] }
   }

@@ -1,7 +1,8 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
-import { ElectLeaders, type ElectLeadersRequest, type ElectLeadersResponse } from '#protocol/messages/elect-leaders.js'
+import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
 import { electLeaders as electLeadersCommand } from '../controller/partitions/elect-leaders.js'
+import { errorResponse } from '../request/error-response.js'
 import { clusterHandler } from '../request/handler.js'
 
 /**
@@ -14,23 +15,14 @@ import { clusterHandler } from '../request/handler.js'
 export const electLeaders = clusterHandler(
   ElectLeaders,
   'ALTER',
-  async ({ controller }: { readonly controller: ControllerRequests }, request) => {
+  async ({ controller }: { readonly controller: ControllerRequests }, request, { apiVersion }) => {
     try {
       const options = { timeoutMs: request.timeoutMs, untilPublished: true }
       return await controller.run(electLeadersCommand(request), options)
     } catch (error) {
-      if (error instanceof ApiError) return failed(request, error)
-      throw error
+      if (!(error instanceof ApiError)) throw error
+      const message = error.code === ErrorCode.INVALID_REQUEST ? error.message : null
+      return errorResponse(ElectLeaders, apiVersion, request, error.code, message)
     }
   },
 )
-
-/** Sets the error for the response and for each partition. */
-function failed({ topicPartitions }: ElectLeadersRequest, { code, message }: ApiError): ElectLeadersResponse {
-  const errorMessage = code === ErrorCode.INVALID_REQUEST ? message : null
-  const replicaElectionResults = (topicPartitions ?? []).map(({ topic, partitions }) => ({
-    topic,
-    partitionResult: partitions.map(partitionId => ({ partitionId, errorCode: code, errorMessage })),
-  }))
-  return { throttleTimeMs: 0, errorCode: code, replicaElectionResults }
-}

@@ -1,7 +1,6 @@
 import { EndQuorumEpoch } from '#protocol/messages/end-quorum-epoch.js'
 import { answerEndQuorumEpoch } from '../raft/network/wire-requests.js'
-import { clusterHandler } from '../request/handler.js'
-import { type QuorumServices, quorumCaller, sourceOf } from './support/quorum-services.js'
+import { quorumHandler } from './support/quorum-services.js'
 
 /**
  * EndQuorumEpoch 0-1.
@@ -9,9 +8,4 @@ import { type QuorumServices, quorumCaller, sourceOf } from './support/quorum-se
  * Needs:     CLUSTER_ACTION on the cluster.
  * Versions:  1 flexible, candidates with directory ids, endpoints of the leader (KIP-853).
  */
-export const endQuorumEpoch = clusterHandler(
-  EndQuorumEpoch,
-  'CLUSTER_ACTION',
-  (services: QuorumServices, request, context) =>
-    answerEndQuorumEpoch(quorumCaller(services), request, sourceOf(services, context)),
-)
+export const endQuorumEpoch = quorumHandler(EndQuorumEpoch, 'CLUSTER_ACTION', answerEndQuorumEpoch)

@@ -1,7 +1,6 @@
 import { FetchSnapshot } from '#protocol/messages/fetch-snapshot.js'
 import { answerFetchSnapshot } from '../raft/network/wire-requests.js'
-import { clusterHandler } from '../request/handler.js'
-import { type QuorumServices, quorumCaller, sourceOf } from './support/quorum-services.js'
+import { quorumHandler } from './support/quorum-services.js'
 
 /**
  * FetchSnapshot 0-1.
@@ -10,9 +9,4 @@ import { type QuorumServices, quorumCaller, sourceOf } from './support/quorum-se
  * Needs:     CLUSTER_ACTION on the cluster.
  * Versions:  1 directory id of the replica and endpoints of the leader (KIP-853).
  */
-export const fetchSnapshot = clusterHandler(
-  FetchSnapshot,
-  'CLUSTER_ACTION',
-  (services: QuorumServices, request, context) =>
-    answerFetchSnapshot(quorumCaller(services), request, sourceOf(services, context)),
-)
+export const fetchSnapshot = quorumHandler(FetchSnapshot, 'CLUSTER_ACTION', answerFetchSnapshot)

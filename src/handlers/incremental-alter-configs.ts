@@ -4,6 +4,7 @@ import {
   type IncrementalAlterConfigsRequest,
 } from '#protocol/messages/incremental-alter-configs.js'
 import type { ListenerKind } from '#protocol/schema.js'
+import { duplicatesIn } from '../base/lists.js'
 import { alterIncrementally, DUPLICATE_RESOURCE } from '../config/alter.js'
 import { type ItemError, itemError, NO_ERROR } from '../controller/command.js'
 import {
@@ -51,14 +52,12 @@ export const incrementalAlterConfigs = handler(
       for (const [i, resource] of forController.entries()) results.set(resource, responses[i]!)
     }
     const loggerResources = resources.filter(isLogger)
-    const counts = new Map<string, number>()
-    for (const { resourceName } of loggerResources) counts.set(resourceName, (counts.get(resourceName) ?? 0) + 1)
+    const duplicates = duplicatesIn(loggerResources.map(({ resourceName }) => resourceName))
     for (const resource of loggerResources) {
       const { resourceType, resourceName, configs } = resource
-      const problem =
-        counts.get(resourceName)! > 1
-          ? { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: DUPLICATE_RESOURCE }
-          : (loggerDenial(permissions, listenerKind) ?? loggerProblem(loggers, brokerId, resourceName, configs))
+      const problem = duplicates.has(resourceName)
+        ? { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: DUPLICATE_RESOURCE }
+        : (loggerDenial(permissions, listenerKind) ?? loggerProblem(loggers, brokerId, resourceName, configs))
       if (problem === null && !validateOnly) applyLoggerOperations(loggers, configs)
       results.set(resource, { ...(problem ?? NO_ERROR), resourceType, resourceName })
     }

@@ -2,7 +2,7 @@ import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { ListOffsets, type ListOffsetsRequest } from '#protocol/messages/list-offsets.js'
 import { LAST_EPOCH_TAG } from '#protocol/ottla/last-epoch-tag.js'
 import type { ResponseOf } from '#protocol/schema.js'
-import { entryOf } from '../base/lists.js'
+import { groupBy } from '../base/lists.js'
 import { listLastEpochs } from '../repair/log-ends/log-end-reporter.js'
 import { readErrorCode } from '../replication/fetch/fetch-reading.js'
 import { findOffset } from '../replication/partition/offset-lookup.js'
@@ -11,6 +11,7 @@ import type { ReplicaManager } from '../replication/replica-manager.js'
 import { pipelinedHandler } from '../request/handler.js'
 import type { Millis } from '../runtime/ports.js'
 import { splitAllowed } from '../security/acl/authorizer.js'
+import { mergeTopics } from './support/merged-topics.js'
 
 const CONSUMER = -1
 const DEBUGGING_CONSUMER = -2
@@ -64,13 +65,14 @@ export const listOffsets = pipelinedHandler(
 
     const topics: { name: string; partitions: PartitionResponse[] }[] = []
     const lookups: (() => Promise<void>)[] = []
-    for (const [name, partitions] of byTopic(allowed)) {
+    for (const { name, partitions } of mergeTopics(allowed)) {
+      const byIndex = groupBy(partitions, ({ partitionIndex }) => partitionIndex)
       const responses: PartitionResponse[] = []
-      for (const [partitionIndex, partition] of partitions) {
+      for (const [partitionIndex, mentions] of byIndex) {
         const at = responses.push({ partitionIndex, errorCode: ErrorCode.INVALID_REQUEST }) - 1
-        if (partition === REPEATED) continue
+        if (mentions.length > 1) continue
         lookups.push(async () => {
-          responses[at] = await lookUp(replicas, name, partition, asked)
+          responses[at] = await lookUp(replicas, name, mentions[0]!, asked)
         })
       }
       topics.push({ name, partitions: responses })
@@ -90,24 +92,6 @@ export const listOffsets = pipelinedHandler(
     return { topics }
   },
 )
-
-const REPEATED = Symbol('named more than once')
-
-/** Merges the partitions of topics that the request lists several times. Leaves out topics without partitions. */
-function byTopic(
-  topics: ListOffsetsRequest['topics'],
-): ReadonlyMap<string, Map<number, PartitionRequest | typeof REPEATED>> {
-  const all = new Map<string, Map<number, PartitionRequest | typeof REPEATED>>()
-  for (const { name, partitions } of topics) {
-    if (partitions.length === 0) continue
-    const known = entryOf(all, name, () => new Map<number, PartitionRequest | typeof REPEATED>())
-    for (const partition of partitions) {
-      const { partitionIndex } = partition
-      known.set(partitionIndex, known.has(partitionIndex) ? REPEATED : partition)
-    }
-  }
-  return all
-}
 
 async function lookUp(
   replicas: ReplicaManager,

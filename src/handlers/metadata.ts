@@ -188,9 +188,7 @@ async function missingTopics(
       failure(name, isLegal(name) ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.INVALID_TOPIC_EXCEPTION),
     )
   }
-  const legal: string[] = []
-  const illegal: string[] = []
-  for (const name of names) (isLegal(name) ? legal : illegal).push(name)
+  const { allowed: legal, denied: illegal } = splitAllowed(names, isLegal)
   const made = services.topicMaker.autoCreate(legal, context)
   const responses = legal.map(async name => {
     const errorCode = await made.get(name)!.then(() => ErrorCode.NONE, errorCodeOf)

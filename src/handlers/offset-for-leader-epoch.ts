@@ -1,17 +1,13 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { OffsetForLeaderEpoch } from '#protocol/messages/offset-for-leader-epoch.js'
+import type { RequestOf } from '#protocol/schema.js'
 import { lookUpIn } from '../replication/partition/partition-lookup.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
 import { errorCodeOf, isExpectedError } from '../replication/replication-error.js'
 import { pipelinedHandler } from '../request/handler.js'
 import { splitAllowed } from '../security/acl/authorizer.js'
-import { withPartitions } from './support/partition-results.js'
 
-interface PartitionRequest {
-  readonly partition: number
-  readonly currentLeaderEpoch: number
-  readonly leaderEpoch: number
-}
+type PartitionRequest = RequestOf<typeof OffsetForLeaderEpoch>['topics'][number]['partitions'][number]
 
 interface EpochEnd {
   readonly errorCode: ErrorCode
@@ -44,9 +40,20 @@ export const offsetForLeaderEpoch = pipelinedHandler(
       topic,
       partitions: partitions.map(({ partition }) => ({ errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, partition })),
     }))
-    return withPartitions(results, topics => ({ topics: [...topics, ...refusals] }))
+
+    // Respond synchronously, unless a lookup has to wait for the disk.
+    if (results.every(isFound)) return { topics: [...results, ...refusals] }
+    const found = results.map(async ({ topic, partitions }) => ({ topic, partitions: await Promise.all(partitions) }))
+    return Promise.all(found).then(all => ({ topics: [...all, ...refusals] }))
   },
 )
+
+function isFound(result: {
+  topic: string
+  partitions: unknown[]
+}): result is { topic: string; partitions: EpochEnd[] } {
+  return !result.partitions.some(end => end instanceof Promise)
+}
 
 function findEpochEnd(
   replicas: ReplicaManager,

@@ -1,7 +1,6 @@
 import { RemoveRaftVoter } from '#protocol/messages/remove-raft-voter.js'
 import { answerRemoveVoter } from '../raft/network/wire-requests.js'
-import { clusterHandler } from '../request/handler.js'
-import { type QuorumServices, quorumCaller, sourceOf } from './support/quorum-services.js'
+import { quorumHandler } from './support/quorum-services.js'
 
 /**
  * RemoveRaftVoter 0.
@@ -9,6 +8,4 @@ import { type QuorumServices, quorumCaller, sourceOf } from './support/quorum-se
  *            is committed.
  * Needs:     ALTER on the cluster.
  */
-export const removeRaftVoter = clusterHandler(RemoveRaftVoter, 'ALTER', (services: QuorumServices, request, context) =>
-  answerRemoveVoter(quorumCaller(services), request, sourceOf(services, context)),
-)
+export const removeRaftVoter = quorumHandler(RemoveRaftVoter, 'ALTER', answerRemoveVoter)

@@ -1,7 +1,6 @@
 import { Vote } from '#protocol/messages/vote.js'
 import { answerVote } from '../raft/network/wire-requests.js'
-import { clusterHandler } from '../request/handler.js'
-import { type QuorumServices, quorumCaller, sourceOf } from './support/quorum-services.js'
+import { quorumHandler } from './support/quorum-services.js'
 
 /**
  * Vote 0-2.
@@ -10,6 +9,4 @@ import { type QuorumServices, quorumCaller, sourceOf } from './support/quorum-se
  * Needs:     CLUSTER_ACTION on the cluster.
  * Versions:  1 directory ids and endpoints of the leader (KIP-853), 2 pre-votes (KIP-996).
  */
-export const vote = clusterHandler(Vote, 'CLUSTER_ACTION', (services: QuorumServices, request, context) =>
-  answerVote(quorumCaller(services), request, sourceOf(services, context)),
-)
+export const vote = quorumHandler(Vote, 'CLUSTER_ACTION', answerVote)

@@ -247,16 +247,7 @@ export class QuorumControllerChannel implements ControllerChannel {
     if (deadline === Number.POSITIVE_INFINITY) return work
     return new Promise((resolve, reject) => {
       const timer = this.#parts.clock.at(deadline, () => reject(new TimeIsUp()))
-      work.then(
-        value => {
-          timer.cancel()
-          resolve(value)
-        },
-        (error: unknown) => {
-          timer.cancel()
-          reject(error)
-        },
-      )
+      work.then(resolve, reject).finally(() => timer.cancel())
     })
   }
 }

@@ -24,19 +24,16 @@ interface Watch {
   readonly options: PeerOptions
 }
 
+type ApiVersionRanges = ReadonlyMap<number, { readonly min: number; readonly max: number }>
+
 /** A connection to a peer whose API versions are known. */
 export class VersionedPeer {
   readonly #peer: Peer
-  readonly #versions: ReadonlyMap<number, { readonly min: number; readonly max: number }>
-
+  readonly #versions: ApiVersionRanges
   readonly #watch: Watch
   #isClosedByOwner = false
 
-  private constructor(
-    peer: Peer,
-    versions: ReadonlyMap<number, { readonly min: number; readonly max: number }>,
-    watch: Watch,
-  ) {
+  private constructor(peer: Peer, versions: ApiVersionRanges, watch: Watch) {
     this.#peer = peer
     this.#versions = versions
     this.#watch = watch

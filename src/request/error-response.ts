@@ -1,20 +1,21 @@
-import { type Api, inRange } from '#protocol/schema.js'
+import { type Api, type Fields, inRange, type ResponseOf } from '#protocol/schema.js'
 
 /**
  * Builds the response to a request that failed as a whole, placing the error code where Kafka does. Most APIs have one
  * top-level error code. The table below covers the APIs that have a code for each item of the request.
  */
-export function errorResponse(
-  // biome-ignore lint/suspicious/noExplicitAny: any API at all
-  api: Api<any, any>,
+export function errorResponse<Q extends Fields, R extends Fields>(
+  api: Api<Q, R>,
   version: number,
   request: unknown,
   code: number,
   message: string | null,
-): object {
-  const shape = SHAPES[api.key]?.(request as Items, { code, message, version })
-  if (shape !== undefined) return shape
-  const { errorCode, errorMessage } = api.response.fields
+): ResponseOf<Api<Q, R>> {
+  const failure = { code, message, version }
+  return (SHAPES[api.key]?.(request, failure) ?? topLevel(api.response.fields, failure)) as ResponseOf<Api<Q, R>>
+}
+
+function topLevel({ errorCode, errorMessage }: Fields, { code, message, version }: Failure): object {
   if (errorCode === undefined || !inRange(errorCode.spec.versions, version)) return {}
   return { errorCode: code, ...(errorMessage === undefined ? {} : { errorMessage: message }) }
 }
@@ -55,13 +56,15 @@ const shareState: Shape = (q, { code, message }) => ({
   })),
 })
 
-const committed: Shape = (q, { code }) => ({
-  topics: q.topics.map((t: Items) => ({
-    name: t.name,
-    topicId: t.topicId,
-    partitions: t.partitions.map((p: Items) => ({ partitionIndex: p.partitionIndex, errorCode: code })),
-  })),
-})
+/** Gives each partition of these topics the same result. The request has either partitions or only their indexes. */
+function perPartition(topics: Items[], result: object): object[] {
+  return topics.map(({ name, topicId, partitions, partitionIndexes }) => {
+    const indexes: number[] = partitionIndexes ?? partitions.map((p: Items) => p.partitionIndex)
+    return { name, topicId, partitions: indexes.map(partitionIndex => ({ partitionIndex, ...result })) }
+  })
+}
+
+const partitioned: Shape = (q, { code }) => ({ topics: perPartition(q.topics, { errorCode: code }) })
 
 const SHAPES: Readonly<Record<number, Shape>> = {
   // Produce
@@ -96,12 +99,7 @@ const SHAPES: Readonly<Record<number, Shape>> = {
           })),
   }),
   // ListOffsets
-  2: (q, { code }) => ({
-    topics: q.topics.map((t: Items) => ({
-      name: t.name,
-      partitions: t.partitions.map((p: Items) => ({ partitionIndex: p.partitionIndex, errorCode: code })),
-    })),
-  }),
+  2: partitioned,
   // Metadata
   3: (q, { code }) => ({
     brokers: [],
@@ -114,24 +112,14 @@ const SHAPES: Readonly<Record<number, Shape>> = {
     errorCode: code,
   }),
   // OffsetCommit, TxnOffsetCommit
-  8: committed,
-  28: committed,
+  8: partitioned,
+  28: partitioned,
   // OffsetFetch: the error code is per partition before v2, top-level in v2 to v7, and per group from v8.
   9: (q, { code, version }) => {
     if (version >= 8)
       return { groups: q.groups.map((g: Items) => ({ groupId: g.groupId, topics: [], errorCode: code })) }
     if (version >= 2) return { errorCode: code, topics: [] }
-    return {
-      topics: q.topics.map((t: Items) => ({
-        name: t.name,
-        partitions: t.partitionIndexes.map((partitionIndex: number) => ({
-          partitionIndex,
-          committedOffset: -1,
-          metadata: '',
-          errorCode: code,
-        })),
-      })),
-    }
+    return { topics: perPartition(q.topics, { committedOffset: -1, metadata: '', errorCode: code }) }
   },
   // FindCoordinator
   10: (q, { code, message, version }) => {
@@ -162,16 +150,7 @@ const SHAPES: Readonly<Record<number, Shape>> = {
         : q.topicNames.map((name: string) => ({ name, errorCode: code })),
   }),
   // DeleteRecords
-  21: (q, { code }) => ({
-    topics: q.topics.map((t: Items) => ({
-      name: t.name,
-      partitions: t.partitions.map((p: Items) => ({
-        partitionIndex: p.partitionIndex,
-        lowWatermark: -1,
-        errorCode: code,
-      })),
-    })),
-  }),
+  21: (q, { code }) => ({ topics: perPartition(q.topics, { lowWatermark: -1, errorCode: code }) }),
   // InitProducerId
   22: (_q, { code }) => ({ errorCode: code, producerEpoch: -1 }),
   // OffsetForLeaderEpoch
@@ -198,10 +177,7 @@ const SHAPES: Readonly<Record<number, Shape>> = {
   27: (q, { code }) => ({
     markers: q.markers.map((m: Items) => ({
       producerId: m.producerId,
-      topics: m.topics.map((t: Items) => ({
-        name: t.name,
-        partitions: t.partitionIndexes.map((partitionIndex: number) => ({ partitionIndex, errorCode: code })),
-      })),
+      topics: perPartition(m.topics, { errorCode: code }),
     })),
   }),
   // CreateAcls, DeleteAcls
@@ -255,24 +231,10 @@ const SHAPES: Readonly<Record<number, Shape>> = {
   45: (q, { code, message }) => ({
     errorCode: code,
     errorMessage: message,
-    responses: q.topics.map((t: Items) => ({
-      name: t.name,
-      partitions: t.partitions.map((p: Items) => ({
-        partitionIndex: p.partitionIndex,
-        errorCode: code,
-        errorMessage: message,
-      })),
-    })),
+    responses: perPartition(q.topics, { errorCode: code, errorMessage: message }),
   }),
   // ListPartitionReassignments
-  46: (q, { code, message }) => ({
-    errorCode: code,
-    errorMessage: message,
-    topics: (q.topics ?? []).map((t: Items) => ({
-      name: t.name,
-      partitions: t.partitionIndexes.map((partitionIndex: number) => ({ partitionIndex })),
-    })),
-  }),
+  46: (q, { code, message }) => ({ errorCode: code, errorMessage: message, topics: perPartition(q.topics ?? [], {}) }),
   // AlterClientQuotas
   49: (q, { code, message }) => ({
     entries: q.entries.map((e: Items) => ({ errorCode: code, errorMessage: message, entity: e.entity })),
@@ -286,16 +248,7 @@ const SHAPES: Readonly<Record<number, Shape>> = {
     })),
   }),
   // DescribeProducers
-  61: (q, { code }) => ({
-    topics: q.topics.map((t: Items) => ({
-      name: t.name,
-      partitions: t.partitionIndexes.map((partitionIndex: number) => ({
-        partitionIndex,
-        errorCode: code,
-        activeProducers: [],
-      })),
-    })),
-  }),
+  61: (q, { code }) => ({ topics: perPartition(q.topics, { errorCode: code, activeProducers: [] }) }),
   // DescribeTransactions
   65: (q, { code }) => ({
     transactionStates: q.transactionalIds.map((transactionalId: string) => ({ transactionalId, errorCode: code })),

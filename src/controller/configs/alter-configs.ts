@@ -1,4 +1,5 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
+import { duplicatesIn } from '../../base/lists.js'
 import {
   type AlterError,
   type Altered,
@@ -42,6 +43,9 @@ export interface AlteredResource<Entry> {
   readonly resourceName: string
   readonly configs: readonly Entry[]
 }
+
+/** Computes the options of a resource after a change. */
+export type Apply<Entry> = (target: AlterTarget, entries: readonly Entry[]) => Altered
 
 export interface AlterResponse extends ItemError {
   readonly resourceType: number
@@ -100,19 +104,17 @@ function alter<Entry extends NamedValue>(
   validateOnly: boolean,
   asked: AskedNode,
   permissions: Permissions,
-  apply: (target: AlterTarget, entries: readonly Entry[]) => Altered,
+  apply: Apply<Entry>,
 ): Command<AlterResult> {
   return context => {
-    const counts = new Map<string, number>()
-    for (const resource of resources) counts.set(resourceKey(resource), (counts.get(resourceKey(resource)) ?? 0) + 1)
+    const duplicates = duplicatesIn(resources.map(resourceKey))
     const records: MetadataRecord[] = []
     const responses = resources.map(resource => {
       const { resourceType, resourceName } = resource
-      const error =
-        counts.get(resourceKey(resource)) === 1
-          ? (checkPermission(permissions, resource, asked) ??
-            alterOne(context, resource, asked, permissions, apply, records))
-          : itemError(ErrorCode.INVALID_REQUEST, DUPLICATE_RESOURCE)
+      const error = duplicates.has(resourceKey(resource))
+        ? itemError(ErrorCode.INVALID_REQUEST, DUPLICATE_RESOURCE)
+        : (checkPermission(permissions, resource, asked) ??
+          alterOne(context, resource, asked, permissions, apply, records))
       return { ...error, resourceType, resourceName }
     })
     if (isElrEnabled(context.image)) for (const record of clearElrRecords(records)) records.push(record)
@@ -132,7 +134,7 @@ function checkPermission(
   return denial !== null && isOfBroker ? itemError(denial.errorCode) : denial
 }
 
-function resourceKey({ resourceType, resourceName }: AlteredResource<unknown>): string {
+export function resourceKey({ resourceType, resourceName }: Omit<AlteredResource<unknown>, 'configs'>): string {
   return `${resourceType}:${resourceName}`
 }
 
@@ -141,7 +143,7 @@ function alterOne<Entry extends NamedValue>(
   { resourceType, resourceName, configs }: AlteredResource<Entry>,
   asked: AskedNode,
   permissions: Permissions,
-  apply: (target: AlterTarget, entries: readonly Entry[]) => Altered,
+  apply: Apply<Entry>,
   records: MetadataRecord[],
 ): ItemError {
   const { image, config } = context

@@ -1,6 +1,7 @@
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import type { UpdateFeaturesRequest, UpdateFeaturesResponse } from '#protocol/messages/update-features.js'
 import { inHashOrder } from '../../config/java-text.js'
+import { MIN_ISR } from '../../config/replica-defaults.js'
 import { ResourceType, type SupportedFeature } from '../../metadata/image.js'
 import { configRecord } from '../../metadata/image-to-records.js'
 import { losesMetadata, METADATA_VERSION, metadataAllows } from '../../metadata/metadata-version.js'
@@ -10,8 +11,6 @@ import { ELR_FEATURE, isElrEnabled } from '../cluster-view.js'
 import type { Command, ControllerContext } from '../command.js'
 
 const UpgradeType = { UPGRADE: 1, SAFE_DOWNGRADE: 2, UNSAFE_DOWNGRADE: 3 } as const
-
-const minIsrOption = 'min.insync.replicas'
 
 export interface FeaturesUpdated {
   readonly response: UpdateFeaturesResponse
@@ -90,7 +89,14 @@ function updateProblem(
   if (name === METADATA_VERSION) return metadataVersionProblem(current, level, upgradeType)
   if (featureSupport(name) === undefined) return refuse(`Feature ${name} not found.`)
   if (name === KRAFT_VERSION && level < current) return refuse("Can't downgrade the version of this feature.")
-  return dependencyProblem(context, name, level, proposed, refuse)
+
+  for (const need of level === 0 ? [] : (featureSupport(name)?.needs ?? [])) {
+    const have = proposed.get(need.feature) ?? image.features.level(need.feature)
+    if (level >= need.level && have < need.minLevel) {
+      return refuse(`${name} could not be set to ${level} because it depends on ${need.feature} level ${need.minLevel}`)
+    }
+  }
+  return null
 }
 
 function metadataVersionProblem(current: number, level: number, upgradeType: number): string | null {
@@ -100,24 +106,6 @@ function metadataVersionProblem(current: number, level: number, upgradeType: num
       ? 'Unsafe metadata downgrade is not supported in this version.'
       : 'Refusing to perform the requested downgrade because it might delete metadata information.'
   return `Unsupported metadata.version downgrade from ${current} to ${level}. ${why}`
-}
-
-function dependencyProblem(
-  { image }: ControllerContext,
-  name: string,
-  level: number,
-  proposed: ReadonlyMap<string, number>,
-  refuse: (why: string) => string,
-): string | null {
-  if (level === 0) return null
-  for (const need of featureSupport(name)?.needs ?? []) {
-    if (level < need.level) continue
-    const have = proposed.get(need.feature) ?? image.features.level(need.feature)
-    if (have < need.minLevel) {
-      return refuse(`${name} could not be set to ${level} because it depends on ${need.feature} level ${need.minLevel}`)
-    }
-  }
-  return null
 }
 
 /** Returns Kafka's error message for the first node that does not support a feature level; null if all do. */
@@ -150,14 +138,13 @@ function rangeProblem(features: readonly SupportedFeature[], name: string, level
  */
 function minIsrRecords({ image, config }: ControllerContext): readonly MetadataRecord[] {
   const { configs } = image
-  const record = (broker: string, value: string | null) =>
-    configRecord(ResourceType.BROKER, broker, minIsrOption, value)
+  const record = (broker: string, value: string | null) => configRecord(ResourceType.BROKER, broker, MIN_ISR, value)
   const records: MetadataRecord[] = []
-  if (!configs.of(ResourceType.BROKER, '').has(minIsrOption)) {
-    records.push(record('', String(config.get(minIsrOption))))
+  if (!configs.of(ResourceType.BROKER, '').has(MIN_ISR)) {
+    records.push(record('', String(config.get(MIN_ISR))))
   }
   for (const name of configs.resourceNames(ResourceType.BROKER)) {
-    if (name !== '' && configs.of(ResourceType.BROKER, name).has(minIsrOption)) records.push(record(name, null))
+    if (name !== '' && configs.of(ResourceType.BROKER, name).has(MIN_ISR)) records.push(record(name, null))
   }
   return records
 }

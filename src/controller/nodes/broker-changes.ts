@@ -157,22 +157,13 @@ interface RegistrationChange {
   readonly brokerEpoch: number
   readonly fenced?: -1 | 1
   readonly inControlledShutdown?: 1
-  readonly logDirs?: readonly string[]
-  readonly cordonedLogDirs?: readonly string[]
+  readonly logDirs?: string[]
+  readonly cordonedLogDirs?: string[]
 }
 
 /** Builds a BrokerRegistrationChangeRecord. `version` is the lowest record version that has the changed field. */
 export function registrationChange(version: number, change: RegistrationChange): MetadataRecord {
-  return {
-    type: 'BrokerRegistrationChangeRecord',
-    version,
-    value: {
-      brokerId: change.brokerId,
-      brokerEpoch: change.brokerEpoch,
-      fenced: change.fenced ?? 0,
-      inControlledShutdown: change.inControlledShutdown ?? 0,
-      logDirs: [...(change.logDirs ?? [])],
-      cordonedLogDirs: change.cordonedLogDirs === undefined ? null : [...change.cordonedLogDirs],
-    },
-  }
+  const { brokerId, brokerEpoch, fenced = 0, inControlledShutdown = 0, logDirs = [], cordonedLogDirs = null } = change
+  const value = { brokerId, brokerEpoch, fenced, inControlledShutdown, logDirs, cordonedLogDirs }
+  return { type: 'BrokerRegistrationChangeRecord', version, value }
 }

@@ -15,20 +15,11 @@ export function registerController(request: ControllerRegistrationRequest): Comm
       throw new ApiError(ErrorCode.UNSUPPORTED_VERSION, 'The version of API is not supported.')
     }
     const { controllerId, incarnationId, zkMigrationReady } = request
+    const endPoints = request.listeners.map(copyEndpoint)
+    const features = request.features.map(copyFeature)
+    const value = { controllerId, incarnationId, zkMigrationReady, endPoints, features }
     return {
-      records: [
-        {
-          type: 'RegisterControllerRecord',
-          version: 0,
-          value: {
-            controllerId,
-            incarnationId,
-            zkMigrationReady,
-            endPoints: request.listeners.map(copyEndpoint),
-            features: request.features.map(copyFeature),
-          },
-        },
-      ],
+      records: [{ type: 'RegisterControllerRecord', version: 0, value }],
       response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, errorMessage: '' },
     }
   }

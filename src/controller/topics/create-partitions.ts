@@ -1,6 +1,7 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { CreatePartitionsRequest, CreatePartitionsResponse } from '#protocol/messages/create-partitions.js'
 import { COPY_FENCE_TAG } from '#protocol/ottla/copy-fence-tag.js'
+import { duplicatesIn } from '../../base/lists.js'
 import { inHashOrder } from '../../config/java-text.js'
 import { REMOTE_METADATA_TOPIC } from '../../config/tiering/tiering-settings.js'
 import type { TopicImage } from '../../metadata/image.js'
@@ -50,12 +51,8 @@ export function createPartitions(
   quota: MutationQuota = NO_MUTATION_QUOTA,
 ): Command<CreatePartitionsResponse> {
   return context => {
-    const byName = new Map<string, RequestTopic>()
-    const duplicates = new Set<string>()
-    for (const topic of request.topics) {
-      if (byName.has(topic.name)) duplicates.add(topic.name)
-      byName.set(topic.name, topic)
-    }
+    const byName = new Map(request.topics.map(topic => [topic.name, topic]))
+    const duplicates = duplicatesIn(request.topics.map(({ name }) => name))
 
     const names = inHashOrder([...byName.keys()].filter(name => !duplicates.has(name)))
     const { allowed, denied } = splitAllowed(names, name => permissions.allows('ALTER', 'TOPIC', name))

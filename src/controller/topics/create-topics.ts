@@ -4,7 +4,6 @@ import { ZERO_UUID } from '#protocol/schema.js'
 import { configsOfNewTopic } from '../../config/alter.js'
 import { describeCreatedTopic } from '../../config/describe.js'
 import { inHashOrder } from '../../config/java-text.js'
-import type { ConfigMap } from '../../config/layers.js'
 import { MIN_ISR, STORED_MIN_ISR_DEFAULT } from '../../config/replica-defaults.js'
 import { type PartitionImage, ResourceType } from '../../metadata/image.js'
 import { configRecord, partitionRecord } from '../../metadata/image-to-records.js'
@@ -17,6 +16,7 @@ import {
   batchTooLargeError,
   type Command,
   type ControllerContext,
+  NO_ERROR,
   toItemError,
   USER_PARTITIONS_MAX,
   USER_RECORDS_MAX,
@@ -91,16 +91,7 @@ export function createTopics(
 
 /** The result for a topic that was not created. */
 function failedTopic(name: string, errorCode: ErrorCode, errorMessage: string | null): ResponseTopic {
-  return {
-    name,
-    topicId: ZERO_UUID,
-    errorCode,
-    errorMessage,
-    topicConfigErrorCode: ErrorCode.NONE,
-    numPartitions: -1,
-    replicationFactor: -1,
-    configs: [],
-  }
+  return { name, topicId: ZERO_UUID, errorCode, errorMessage, ...UNDESCRIBED, topicConfigErrorCode: ErrorCode.NONE }
 }
 
 function checkPartitionCount({ config }: ControllerContext, topics: readonly RequestTopic[]): void {
@@ -174,7 +165,16 @@ function createTopic(
     overrides.set(MIN_ISR, STORED_MIN_ISR_DEFAULT)
     defaults.push(defaultMinIsrRecord(name))
   }
-  return { records, defaults, response: createdTopic(context, name, topicId, partitions, overrides) }
+  const response = {
+    name,
+    topicId,
+    ...NO_ERROR,
+    topicConfigErrorCode: ErrorCode.NONE,
+    numPartitions: partitions.length,
+    replicationFactor: partitions[0]!.replicas.length,
+    configs: describeCreatedTopic(config, overrides),
+  }
+  return { records, defaults, response }
 }
 
 function checkName({ image }: ControllerContext, name: string, cases: TopicCases | null): void {
@@ -260,23 +260,4 @@ function placed(
     }
     return newPartition(image.cluster, replicas)
   })
-}
-
-function createdTopic(
-  { config }: ControllerContext,
-  name: string,
-  topicId: string,
-  partitions: readonly PartitionImage[],
-  overrides: ConfigMap,
-): ResponseTopic {
-  return {
-    name,
-    topicId,
-    errorCode: ErrorCode.NONE,
-    errorMessage: null,
-    topicConfigErrorCode: ErrorCode.NONE,
-    numPartitions: partitions.length,
-    replicationFactor: partitions[0]!.replicas.length,
-    configs: describeCreatedTopic(config, overrides),
-  }
 }

@@ -1,6 +1,7 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { DeleteTopicsRequest, DeleteTopicsResponse } from '#protocol/messages/delete-topics.js'
 import { ZERO_UUID } from '#protocol/schema.js'
+import { duplicatesIn } from '../../base/lists.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { ALL_PERMISSIONS, DENIALS, type Permissions } from '../../security/acl/authorizer.js'
 import { type MutationQuota, NO_MUTATION_QUOTA } from '../../security/quota/mutation-quota.js'
@@ -27,7 +28,9 @@ export function deleteTopics(
       responses.push({ name, topicId, errorCode, errorMessage })
     }
 
-    const { names, ids, twiceNamed, twiceGiven } = gather(request, refuse)
+    const { names, ids } = gather(request, refuse)
+    const twiceNamed = duplicatesIn(names)
+    const twiceGiven = duplicatesIn(ids)
     for (const name of twiceNamed) refuse(name, ZERO_UUID, ErrorCode.INVALID_REQUEST, 'Duplicate topic name.')
     for (const id of twiceGiven) refuse(null, id, ErrorCode.INVALID_REQUEST, 'Duplicate topic id.')
 
@@ -37,14 +40,14 @@ export function deleteTopics(
     const deny = (name: string | null, topicId: string) => responses.push({ name, topicId, ...DENIALS.TOPIC })
 
     const toDelete = new Map<string, string>()
-    for (const id of ids) {
+    for (const id of ids.filter(id => !twiceGiven.has(id))) {
       const topic = image.topics.byId(id)
       if (topic === undefined) refuse(null, id, ErrorCode.UNKNOWN_TOPIC_ID, unknownId)
       else if (may('DELETE', topic.name)) toDelete.set(id, topic.name)
       else deny(may('DESCRIBE', topic.name) ? topic.name : null, id)
     }
 
-    for (const name of names) {
+    for (const name of names.filter(name => !twiceNamed.has(name))) {
       const topic = image.topics.byName(name)
       if (!may('DESCRIBE', name)) deny(name, ZERO_UUID)
       else if (topic === undefined) refuse(name, ZERO_UUID, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, unknownName)
@@ -74,33 +77,19 @@ export function deleteTopics(
   }
 }
 
-interface Gathered {
-  readonly names: ReadonlySet<string>
-  readonly ids: ReadonlySet<string>
-  readonly twiceNamed: ReadonlySet<string>
-  readonly twiceGiven: ReadonlySet<string>
-}
-
+/** Lists the names and the ids in a request. Refuses a topic that has both, or neither. */
 function gather(
   request: DeleteTopicsRequest,
   refuse: (name: string | null, topicId: string, errorCode: ErrorCode, errorMessage: string) => void,
-): Gathered {
-  const names = new Set<string>()
-  const ids = new Set<string>()
-  const twiceNamed = new Set<string>()
-  const twiceGiven = new Set<string>()
-  const add = (item: string, once: Set<string>, twice: Set<string>): void => {
-    if (twice.has(item)) return
-    if (once.delete(item)) twice.add(item)
-    else once.add(item)
-  }
-  for (const name of request.topicNames) add(name, names, twiceNamed)
+): { names: string[]; ids: string[] } {
+  const names = [...request.topicNames]
+  const ids: string[] = []
   for (const { name, topicId } of request.topics) {
     if (name !== null && topicId !== ZERO_UUID) {
       refuse(name, topicId, ErrorCode.INVALID_REQUEST, 'You may not specify both topic name and topic id.')
-    } else if (name !== null) add(name, names, twiceNamed)
-    else if (topicId !== ZERO_UUID) add(topicId, ids, twiceGiven)
+    } else if (name !== null) names.push(name)
+    else if (topicId !== ZERO_UUID) ids.push(topicId)
     else refuse(null, ZERO_UUID, ErrorCode.INVALID_REQUEST, 'Neither topic name nor id were specified.')
   }
-  return { names, ids, twiceNamed, twiceGiven }
+  return { names, ids }
 }

@@ -30,8 +30,8 @@ interface Rack {
 export class ReplicaPlacer {
   readonly #random: Random
   readonly #racks: Rack[] = []
-  readonly #total: number
-  readonly #unfenced: number
+  #total = 0
+  #unfenced = 0
   #firstRack = 0
   #placed = 0
 
@@ -42,8 +42,6 @@ export class ReplicaPlacer {
   constructor(cluster: ClusterImage, random: Random, { usesStopping = false } = {}) {
     this.#random = random
     const byRack = new Map<string | null, { unfenced: number[]; fenced: number[] }>()
-    let total = 0
-    let unfenced = 0
     for (const broker of cluster.brokers.values()) {
       // A fenced broker has finished its shutdown, even if the flag is still set.
       if (broker.inControlledShutdown && !broker.fenced && !usesStopping) continue
@@ -51,11 +49,9 @@ export class ReplicaPlacer {
       const rack = entryOf(byRack, broker.rack, () => ({ unfenced: [], fenced: [] }))
       const isFenced = broker.fenced || broker.inControlledShutdown
       ;(isFenced ? rack.fenced : rack.unfenced).push(broker.id)
-      total++
-      if (!isFenced) unfenced++
+      this.#total++
+      if (!isFenced) this.#unfenced++
     }
-    this.#total = total
-    this.#unfenced = unfenced
     const names = [...byRack.keys()].sort((a, b) => (a === b ? 0 : a === null || (b !== null && a < b) ? -1 : 1))
     for (const name of names) {
       const rack = byRack.get(name)!

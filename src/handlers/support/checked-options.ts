@@ -1,11 +1,12 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { ListenerKind } from '#protocol/schema.js'
-import type { Altered, AlterTarget, NamedValue } from '../../config/alter.js'
+import { duplicatesIn } from '../../base/lists.js'
+import type { NamedValue } from '../../config/alter.js'
 import { componentRefusal } from '../../config/broker-change.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { isElrEnabled } from '../../controller/cluster-view.js'
 import { itemError } from '../../controller/command.js'
-import type { AlteredResource, AlterResult } from '../../controller/configs/alter-configs.js'
+import type { AlteredResource, AlterResult, Apply } from '../../controller/configs/alter-configs.js'
 import { ResourceType } from '../../metadata/image.js'
 import { type Handler, permissionsOf } from '../../request/handler.js'
 import type { OwnOptionsServices } from './own-options.js'
@@ -21,8 +22,6 @@ export interface CheckedOptionsServices extends OwnOptionsServices {
    */
   readonly checkOptions?: (changes: readonly NamedValue[], next: BrokerConfig | null) => OptionsProblem
 }
-
-type Apply<Entry> = (target: AlterTarget, entries: readonly Entry[]) => Altered
 
 /**
  * Wraps a handler that alters configs. The wrapper refuses broker options that cannot take effect, and passes the
@@ -64,9 +63,8 @@ export function withCheckedOptions<Services, Entry>(
 /** Selects the BROKER resources. Skips any that the request names twice, because the controller refuses those. */
 function ofBrokers<Entry>(resources: readonly AlteredResource<Entry>[]): readonly AlteredResource<Entry>[] {
   const brokers = resources.filter(({ resourceType }) => resourceType === ResourceType.BROKER)
-  const counts = new Map<string, number>()
-  for (const { resourceName } of brokers) counts.set(resourceName, (counts.get(resourceName) ?? 0) + 1)
-  return brokers.filter(({ resourceName }) => counts.get(resourceName) === 1)
+  const duplicates = duplicatesIn(brokers.map(({ resourceName }) => resourceName))
+  return brokers.filter(({ resourceName }) => !duplicates.has(resourceName))
 }
 
 function checkResource<Entry>(

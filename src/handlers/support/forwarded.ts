@@ -41,15 +41,11 @@ export function forwarded<Services, SplitServices = unknown>(
 
       if (forwarder.isLocal) {
         const watched = new WatchedController(controller)
-        let outcome: { readonly response: unknown } | { readonly error: unknown }
         try {
-          outcome = { response: await inner.handle({ ...services, controller: watched }, request, context) }
+          const response = await inner.handle({ ...services, controller: watched }, request, context)
+          if (!watched.wasLost) return response
         } catch (error) {
-          outcome = { error }
-        }
-        if (!watched.wasLost) {
-          if ('error' in outcome) throw outcome.error
-          return outcome.response
+          if (!watched.wasLost) throw error
         }
       }
 
@@ -75,23 +71,19 @@ export const FORWARDABLE_KEYS: ReadonlySet<number> = new Set([
 
 /** Wraps the controller of this process and remembers whether it responded with NOT_CONTROLLER. */
 export class WatchedController implements ControllerRequests {
+  /** Whether the local controller has answered NOT_CONTROLLER, so that the request must be forwarded. */
+  wasLost = false
   readonly #inner: ControllerRequests
-  #wasLost = false
 
   constructor(inner: ControllerRequests) {
     this.#inner = inner
-  }
-
-  /** Whether the local controller has answered NOT_CONTROLLER, so that the request must be forwarded. */
-  get wasLost(): boolean {
-    return this.#wasLost
   }
 
   async run<Response>(command: Command<Response>, options?: RunOptions): Promise<Response> {
     try {
       return await this.#inner.run(command, options)
     } catch (error) {
-      if (error instanceof ApiError && error.code === ErrorCode.NOT_CONTROLLER) this.#wasLost = true
+      if (error instanceof ApiError && error.code === ErrorCode.NOT_CONTROLLER) this.wasLost = true
       throw error
     }
   }

@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
-import { type Altered, type AlterTarget, DUPLICATE_RESOURCE } from '../../config/alter.js'
+import { duplicatesIn } from '../../base/lists.js'
+import { type AlterTarget, DUPLICATE_RESOURCE } from '../../config/alter.js'
 import type { BrokerConfig } from '../../config/broker-config.js'
 import { isElrEnabled } from '../../controller/cluster-view.js'
 import { type ItemError, itemError } from '../../controller/command.js'
@@ -7,7 +8,9 @@ import {
   type AlteredResource,
   type AlterResponse,
   type AlterResult,
+  type Apply,
   clearsLeavingBroker,
+  resourceKey,
 } from '../../controller/configs/alter-configs.js'
 import type { PublishedMetadata } from '../../metadata/delta.js'
 import { ResourceType } from '../../metadata/image.js'
@@ -35,19 +38,17 @@ export function splitOptions<Entry>(
   request: AlterRequest<Entry>,
   services: OwnOptionsServices,
   permissions: Permissions,
-  apply: (target: AlterTarget, entries: readonly Entry[]) => Altered,
+  apply: Apply<Entry>,
   isForThisNode: (resource: AlteredResource<Entry>) => boolean,
 ): SplitRequest {
   const { resources } = request
-  const counts = new Map<string, number>()
-  for (const resource of resources) counts.set(resourceKey(resource), (counts.get(resourceKey(resource)) ?? 0) + 1)
+  const duplicates = duplicatesIn(resources.map(resourceKey))
 
   const refused = new Map<AlteredResource<Entry>, ItemError>()
   for (const resource of resources) {
-    const problem =
-      counts.get(resourceKey(resource)) === 1
-        ? ownOptionsProblem(services, permissions, resource, apply)
-        : itemError(ErrorCode.INVALID_REQUEST, DUPLICATE_RESOURCE)
+    const problem = duplicates.has(resourceKey(resource))
+      ? itemError(ErrorCode.INVALID_REQUEST, DUPLICATE_RESOURCE)
+      : ownOptionsProblem(services, permissions, resource, apply)
     if (problem !== null) refused.set(resource, problem)
   }
 
@@ -78,16 +79,12 @@ function responsesOf(result: object | null): readonly AlterResponse[] {
   return (result as AlterResult | null)?.responses ?? []
 }
 
-function resourceKey({ resourceType, resourceName }: Omit<AlteredResource<unknown>, 'configs'>): string {
-  return `${resourceType}:${resourceName}`
-}
-
 /** Validates a change of this broker's options or of the cluster-wide defaults. Returns the error, or null. */
 function ownOptionsProblem<Entry>(
   { metadata, config }: OwnOptionsServices,
   permissions: Permissions,
   { resourceType, resourceName, configs }: AlteredResource<Entry>,
-  apply: (target: AlterTarget, entries: readonly Entry[]) => Altered,
+  apply: Apply<Entry>,
 ): ItemError | null {
   if (resourceType !== ResourceType.BROKER) return null
   // Check the permission first, because validation errors reveal options and files of this broker.

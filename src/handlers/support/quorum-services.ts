@@ -1,6 +1,9 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
+import type { Api, Fields, RequestOf, ResponseOf } from '#protocol/schema.js'
+import type { AclOperation } from '../../metadata/acl/acl-codes.js'
 import { NotLeaderError } from '../../metadata/metadata-log.js'
 import type { Ask, RequestSource } from '../../raft/network/wire-requests.js'
+import { clusterHandler, type Handler } from '../../request/handler.js'
 import type { RequestContext } from '../../request/request-context.js'
 
 /** What the handlers of the metadata quorum use (see raft/driver.ts). */
@@ -13,7 +16,18 @@ export interface QuorumServices {
   }
 }
 
-export function quorumCaller({ quorum }: QuorumServices): Ask {
+/** Declares a handler that needs one operation on the cluster, and passes its request to the quorum. */
+export function quorumHandler<Q extends Fields, R extends Fields>(
+  api: Api<Q, R>,
+  operation: AclOperation,
+  answer: (ask: Ask, request: RequestOf<Api<Q, R>>, source: RequestSource) => Promise<ResponseOf<Api<Q, R>>>,
+): Handler<QuorumServices> {
+  return clusterHandler(api, operation, (services: QuorumServices, request, context) =>
+    answer(quorumCaller(services), request, sourceOf(services, context)),
+  )
+}
+
+function quorumCaller({ quorum }: QuorumServices): Ask {
   const ask = quorum.asker()
   return async call => {
     try {
