@@ -58,12 +58,13 @@ import { Transactions } from './coordinators/transactions.js'
 import { directoryIds, type NodeDirectories, previousBrokerEpoch } from './directories/directories.js'
 import { DirectoryLoader } from './directories/directory-loader.js'
 import type { DynamicConfig } from './dynamic-config.js'
+import { liveConfig } from './live-config.js'
 import { connectBrokers } from './network/broker-connections.js'
 import type { NodeIdentity } from './network/identity.js'
 import type { OwnRequests } from './network/own-requests.js'
 import type { BrokerPorts } from './ports.js'
 import { gateUntilRegistered } from './registered-gate.js'
-import { LiveReplicationConfig } from './replication-config.js'
+import { REPLICATION_OPTIONS } from './replication-config.js'
 import { Telemetry } from './telemetry.js'
 import { TieringSwitch } from './tiering/tiering-switch.js'
 
@@ -190,7 +191,8 @@ export class BrokerRole {
     this.#coordinators = new CoordinatorLeadership(this.groups, this.transactions.coordinator, wallTime)
     this.#pauses = this.#makePauseWatch(parts)
 
-    const shared = { config: new LiveReplicationConfig(options), logger: ports.logger.child({ component: 'replicas' }) }
+    const logger = ports.logger.child({ component: 'replicas' })
+    const shared = { config: liveConfig(options, REPLICATION_OPTIONS), logger }
     this.replicas = this.#makeReplicas(shared)
     this.additions = this.#makeAdditions(options, shared)
     this.#logEnds = this.#makeLogEnds()
@@ -200,18 +202,11 @@ export class BrokerRole {
   }
 
   #makeTopicMaker(options: () => BrokerConfig): TopicMaker {
-    const { ports, config } = this.#parts
-    const { forwarder, controllerChannel: channel, publisher } = this.#parts
+    const { ports, config, forwarder, controllerChannel: channel, publisher } = this.#parts
+    const { clock, logger } = ports
     const { quorumVoters, quorumBootstrapServers } = config.node
     const controllerCount = Math.max(quorumVoters.length, quorumBootstrapServers.length)
-    const topicRequests = new TopicRequests({
-      forwarder,
-      channel,
-      publisher,
-      clock: ports.clock,
-      logger: ports.logger,
-      controllerCount,
-    })
+    const topicRequests = new TopicRequests({ forwarder, channel, publisher, clock, logger, controllerCount })
     return new TopicMaker({
       create: (request, client) => topicRequests.send(request, client),
       image: this.#image,

@@ -3,11 +3,11 @@ import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import { deferred } from '#storage/control-flow.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { AuditLog } from '../request/audit/audit-log.js'
+import { demotingLogger } from '../runtime/logger.js'
 import type { Millis } from '../runtime/ports.js'
 import { type BoundListener, NodeIdentity } from './network/identity.js'
 import { withinMemory } from './network/serving.js'
 import { Node } from './node.js'
-import { NodeLogger } from './node-logger.js'
 import type { NodeParts } from './node-parts.js'
 import type { BrokerPorts } from './ports.js'
 
@@ -70,7 +70,9 @@ export function createBroker(configured: BrokerConfig, ports: BrokerPorts & Brok
   const { promise: ended, resolve: endStart } = deferred<Error>()
   let clusterId = ''
   let phase: 'starting' | 'running' | 'stopping' = 'starting'
-  const logger = new NodeLogger(ports.logger, () => phase === 'running')
+  // Log info messages at debug level during startup and shutdown, where the CLI already prints one summary line each.
+  // Elections and registrations are thus logged at info level only on a running node.
+  const logger = demotingLogger(ports.logger, ['info'], () => phase !== 'running')
 
   const broker: Broker = {
     failed,
@@ -92,7 +94,7 @@ export function createBroker(configured: BrokerConfig, ports: BrokerPorts & Brok
       return identity.listeners
     },
     start: async () => {
-      // The audit log bypasses the NodeLogger, because a controller also makes changes while its node starts or stops.
+      // The audit log is never demoted, because a controller also makes changes while its node starts or stops.
       running = new Node(config, { ...ports, logger }, identity, new AuditLog(ports.clock, ports.logger), fail)
       clusterId = running.clusterId
       await Promise.race([running.start(), Promise.race([failed, ended]).then(error => Promise.reject(error))])

@@ -1,5 +1,5 @@
 import { areCompressionsAtHand, loadCompression } from '#protocol/records/compression/compression.js'
-import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
+import type { Api, DecodedFields, Encodable, Fields, ListenerKind } from '#protocol/schema.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { LogError } from '#storage/log-error.js'
 import type { BrokerConfig } from '../config/broker-config.js'
@@ -19,6 +19,7 @@ import type { RaftDriver } from '../raft/driver.js'
 import { findDeletion } from '../repair/set-aside/deleted.js'
 import { SetAsideKeeper } from '../repair/set-aside/keeper.js'
 import { awaitClose } from '../replication/directories/closing.js'
+import type { AnyHandler } from '../request/api-table.js'
 import type { AuditLog } from '../request/audit/audit-log.js'
 import { RequestAudit } from '../request/audit/request-audit.js'
 import type { RequestContext } from '../request/request-context.js'
@@ -153,18 +154,17 @@ export class Node {
 
     const incarnationId = ports.random.uuid()
     this.#controller = this.#makeController(incarnationId)
-    this.#requests = this.#makeRequests()
-    const controllerChannel = this.#makeChannel('controller')
-    this.#controllerChannel = controllerChannel
+    this.#requests = this.#makeRequests('controller', this.#controller === null ? [] : controllerHandlers)
+    this.#controllerChannel = this.#makeChannel('controller')
     this.#forwarder = this.#makeForwarder()
 
-    this.#broker = this.#makeBroker(incarnationId, controllerChannel)
+    this.#broker = this.#makeBroker(incarnationId)
     this.#services = this.#makeServices(incarnationId)
     this.#overrides = new AddressOverrides(ports.network)
 
     this.parts = this.#makeParts()
     this.#server = this.parts.server
-    this.#subscribe(controllerChannel)
+    this.#subscribe()
   }
 
   readonly #options = (): BrokerConfig => this.#dynamic.current
@@ -172,7 +172,8 @@ export class Node {
 
   async start(): Promise<void> {
     // Load zstd during the start, so that the first batch does not wait for it. Embedded brokers load it when needed.
-    const zstd = areCompressionsAtHand() ? null : loadCompression('zstd').catch(error => this.#warnOfZstd(error))
+    const warn = (err: unknown) => this.#ports.logger.warn({ err }, 'cannot load zstd')
+    const zstd = areCompressionsAtHand() ? null : loadCompression('zstd').catch(warn)
 
     expectNoIgnoredAcls(this.#config, () => this.#quorum.storedRecords())
     this.#watches.start()
@@ -251,10 +252,6 @@ export class Node {
     await this.#broker?.leave()
     this.#closeOwnRequests()
     await this.#server.closeListeners('broker')
-  }
-
-  #warnOfZstd(error: unknown): void {
-    this.#ports.logger.warn({ err: error }, 'cannot load zstd')
   }
 
   async stop(): Promise<void> {
@@ -419,24 +416,15 @@ export class Node {
     })
   }
 
-  #makeRequests(): HandledRequests<NodeServices> {
+  /** Creates the handlers for requests that this node sends to itself, or that arrive in an Envelope. */
+  #makeRequests(kind: ListenerKind, handlers: readonly AnyHandler<NodeServices>[]): HandledRequests<NodeServices> {
+    const { controllerListenerNames, interBrokerListenerName } = this.#config.node
     return new HandledRequests<NodeServices>({
-      handlers: this.#controller === null ? [] : controllerHandlers,
+      handlers,
+      kind,
       services: () => this.#services,
       unstableVersions: this.#config.get('unstable.api.versions.enable'),
-      listenerName: this.#config.node.controllerListenerNames[0] ?? '',
-      logger: this.#ports.logger.child({ component: 'server' }),
-    })
-  }
-
-  /** Creates the handler for WriteTxnMarkers requests that this broker sends to itself. */
-  #makeOwnRequests(): HandledRequests<NodeServices> {
-    return new HandledRequests<NodeServices>({
-      handlers: [writeTxnMarkers],
-      kind: 'broker',
-      services: () => this.#services,
-      unstableVersions: this.#config.get('unstable.api.versions.enable'),
-      listenerName: this.#config.node.interBrokerListenerName,
+      listenerName: kind === 'broker' ? interBrokerListenerName : (controllerListenerNames[0] ?? ''),
       logger: this.#ports.logger.child({ component: 'server' }),
     })
   }
@@ -494,7 +482,7 @@ export class Node {
     })
   }
 
-  #makeBroker(incarnationId: string, controllerChannel: QuorumControllerChannel): BrokerRole | null {
+  #makeBroker(incarnationId: string): BrokerRole | null {
     if (!this.#config.node.roles.broker) return null
     return new BrokerRole({
       config: this.#config,
@@ -512,10 +500,10 @@ export class Node {
       budget: this.#budget,
       lifecycleChannel: this.#makeChannel('lifecycle'),
       replicationChannel: this.#makeChannel('replication'),
-      controllerChannel,
+      controllerChannel: this.#controllerChannel,
       forwarder: this.#forwarder,
       authorizer: this.#authorizer,
-      ownRequests: this.#makeOwnRequests(),
+      ownRequests: this.#makeRequests('broker', [writeTxnMarkers]),
       brokers: this,
       ownProduce: { call: (api, request) => this.call(this.#config.node.nodeId, api, request) },
       leaving: this.#shutdownParts,
@@ -528,7 +516,7 @@ export class Node {
     })
   }
 
-  #subscribe(channel: QuorumControllerChannel): void {
+  #subscribe(): void {
     const features: MetadataSubscriber = {
       name: 'features',
       onMetadata: (delta, image) => {
@@ -550,7 +538,7 @@ export class Node {
       this.#rates,
       closeWithoutLeaders(this.#server, () => this.#leaving !== null),
       ...(this.#broker?.subscribers ?? []),
-      ...(this.#controller?.subscribers(channel) ?? []),
+      ...(this.#controller?.subscribers(this.#controllerChannel) ?? []),
     ]
     for (const subscriber of subscribers) this.#publisher.subscribe(subscriber)
   }

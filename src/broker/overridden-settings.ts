@@ -6,12 +6,12 @@
 import { unitMsOf } from '../config/durations.js'
 import type { ConfigMap } from '../config/layers.js'
 import { type BrokerOptionName, brokerSynonyms, findOption } from '../config/options.js'
+import { MIN_ISR } from '../config/replica-defaults.js'
 import { GUARDS } from '../config/security/names.js'
 import { undoesProtection } from '../config/security/repeated-lines.js'
 import { parseValue } from '../config/values.js'
 import { SHARE_TOPIC, TRANSACTION_TOPIC } from '../controller/internal-topics.js'
 
-const MIN_ISR = 'min.insync.replicas'
 const JAAS = 'sasl.jaas.config'
 
 /** The dynamic configs that decide whether records survive a failure, and for how long they are kept. */

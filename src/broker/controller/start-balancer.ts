@@ -4,11 +4,12 @@ import { BalancerDriver } from '../../controller/balancer/balancer-driver.js'
 import type { MoveCounts } from '../../controller/balancer/journal.js'
 import type { ControllerRequests } from '../../controller/controller-driver.js'
 import type { MetadataImage } from '../../metadata/image.js'
-import { type BrokerClients, ConnectedBrokers } from '../../peers/broker-clients.js'
+import type { BrokerClients } from '../../peers/broker-clients.js'
 import type { LocalRequests } from '../../peers/controller-channel.js'
 import { createDialer, type DialSecurity } from '../../peers/dialer.js'
 import { PeerError } from '../../peers/peer.js'
 import type { Millis, Network } from '../../runtime/ports.js'
+import { connectBrokers } from '../network/broker-connections.js'
 import type { BrokerPorts } from '../ports.js'
 
 /** The timeout of the balancer's requests to brokers. */
@@ -27,20 +28,11 @@ export interface BalancerParts {
 
 /** Starts automatic balancing on the active controller. */
 export function startBalancer(parts: BalancerParts, image: MetadataImage, config: BrokerConfig): BalancerDriver {
-  const { clock, logger } = parts.ports
+  const { ports, controller, counts } = parts
   const { nodeId } = config.node
   const brokers = connectToBrokers(parts, image, config)
-  const { controller, counts } = parts
-  return new BalancerDriver({
-    nodeId,
-    image,
-    config,
-    controller,
-    brokers,
-    counts,
-    clock,
-    logger: logger.child({ component: 'balancer' }),
-  })
+  const logger = ports.logger.child({ component: 'balancer' })
+  return new BalancerDriver({ nodeId, image, config, controller, brokers, counts, clock: ports.clock, logger })
 }
 
 /** Creates separate broker connections for the balancer, so that other slow requests do not delay it. */
@@ -50,20 +42,13 @@ function connectToBrokers(parts: BalancerParts, image: MetadataImage, config: Br
   const protocol = securityProtocols.get(listener) ?? 'PLAINTEXT'
 
   const closing = new AbortController()
-  const idleMs = config.get('connections.max.idle.ms')
-  const brokers = new ConnectedBrokers({
-    nodeId,
-    local: parts.broker?.local ?? { call: () => Promise.reject(new PeerError('this node is no broker')) },
-    image: () => image,
-    interBrokerListener: listener,
-    network: parts.broker?.network ?? controllersNetwork(parts, listener, closing.signal),
-    clock: parts.ports.clock,
-    clientId: `balancer-${nodeId}`,
-    connectTimeoutMs: ANSWER_MS_MAX,
-    requestTimeoutMs: ANSWER_MS_MAX,
-    idleMs: idleMs < 0 ? Infinity : idleMs,
-    callsMax: CALLS_MAX,
-  })
+  const network = parts.broker?.network ?? controllersNetwork(parts, listener, closing.signal)
+  const ownRequests = parts.broker?.local ?? { call: () => Promise.reject(new PeerError('this node is no broker')) }
+  const brokers = connectBrokers(
+    { config: () => config, image: () => image, ports: { ...parts.ports, network }, ownRequests },
+    `balancer-${nodeId}`,
+    { connectTimeoutMs: ANSWER_MS_MAX, requestTimeoutMs: ANSWER_MS_MAX, callsMax: CALLS_MAX },
+  )
 
   return {
     call: async (id, api, minVersion, request) => {

@@ -17,6 +17,7 @@ import type { PeerWatch } from '../../health/peer-watch.js'
 import type { MetadataDelta, MetadataSubscriber } from '../../metadata/delta.js'
 import type { MetadataImage } from '../../metadata/image.js'
 import type { Partition } from '../../replication/partition/partition.js'
+import { type ConfigSources, liveConfig } from '../live-config.js'
 import type { BrokerPorts } from '../ports.js'
 import { createShardLog } from './partition-shard-log.js'
 
@@ -37,7 +38,7 @@ export function openGroups(
 ): Groups {
   const start = config()
   return createGroupCoordinator({
-    config: new LiveGroupConfig(config),
+    config: liveConfig(config, GROUP_OPTIONS),
     cluster: new ClusterView(config, image),
     partitionCount: () =>
       image().topics.byName(OFFSETS_TOPIC)?.partitions.length ?? config().get('offsets.topic.num.partitions'),
@@ -54,49 +55,17 @@ export function openGroups(
   })
 }
 
-/** The current values of the options that the group coordinator uses. */
-class LiveGroupConfig implements GroupConfig {
-  readonly #config: () => BrokerConfig
-
-  constructor(config: () => BrokerConfig) {
-    this.#config = config
-  }
-
-  get sessionTimeoutMsMin() {
-    return this.#config().get('group.min.session.timeout.ms')
-  }
-
-  get sessionTimeoutMsMax() {
-    return this.#config().get('group.max.session.timeout.ms')
-  }
-
-  get initialRebalanceDelayMs() {
-    return this.#config().get('group.initial.rebalance.delay.ms')
-  }
-
-  get disconnectTimeoutMs() {
-    return this.#config().get('group.disconnect.timeout.ms')
-  }
-
-  get isFastRebalanceEnabled() {
-    return this.#config().get('group.fast.rebalance.enable')
-  }
-
-  get membersMax() {
-    return this.#config().get('group.max.size')
-  }
-
-  get offsetMetadataBytesMax() {
-    return this.#config().get('offset.metadata.max.bytes')
-  }
-
-  get offsetsRetentionMs() {
-    return this.#config().get('offsets.retention.minutes') * MINUTE_MS
-  }
-
-  get offsetsRetentionCheckIntervalMs() {
-    return this.#config().get('offsets.retention.check.interval.ms')
-  }
+/** The options that the group coordinator uses. */
+const GROUP_OPTIONS: ConfigSources<GroupConfig> = {
+  sessionTimeoutMsMin: 'group.min.session.timeout.ms',
+  sessionTimeoutMsMax: 'group.max.session.timeout.ms',
+  initialRebalanceDelayMs: 'group.initial.rebalance.delay.ms',
+  disconnectTimeoutMs: 'group.disconnect.timeout.ms',
+  isFastRebalanceEnabled: 'group.fast.rebalance.enable',
+  membersMax: 'group.max.size',
+  offsetMetadataBytesMax: 'offset.metadata.max.bytes',
+  offsetsRetentionMs: config => config.get('offsets.retention.minutes') * MINUTE_MS,
+  offsetsRetentionCheckIntervalMs: 'offsets.retention.check.interval.ms',
 }
 
 /** A coordinator with one shard per partition of its internal topic. */

@@ -15,6 +15,7 @@ import type { MetadataImage } from '../../metadata/image.js'
 import { TRANSACTION_VERSION } from '../../metadata/supported-features.js'
 import type { ConnectedBrokers } from '../../peers/broker-clients.js'
 import type { LocalRequests } from '../../peers/controller-channel.js'
+import { type ConfigSources, liveConfig } from '../live-config.js'
 import { connectBrokers } from '../network/broker-connections.js'
 import type { BrokerPorts } from '../ports.js'
 
@@ -52,7 +53,7 @@ export class Transactions {
     this.#markers = createMarkerSender({ clients: markerConnections, image, clock, logger })
 
     this.coordinator = createTransactionCoordinator({
-      config: new LiveTransactionConfig(config),
+      config: liveConfig(config, TRANSACTION_OPTIONS),
       partitionCount: () =>
         image().topics.byName(TRANSACTION_TOPIC)?.partitions.length ??
         config().get('transaction.state.log.num.partitions'),
@@ -102,31 +103,11 @@ export class Transactions {
   }
 }
 
-/** The current values of the options that the transaction coordinator uses. */
-class LiveTransactionConfig implements TransactionConfig {
-  readonly #config: () => BrokerConfig
-
-  constructor(config: () => BrokerConfig) {
-    this.#config = config
-  }
-
-  get timeoutMsMax() {
-    return this.#config().get('transaction.max.timeout.ms')
-  }
-
-  get timeoutCheckIntervalMs() {
-    return this.#config().get('transaction.abort.timed.out.transaction.cleanup.interval.ms')
-  }
-
-  get idExpirationMs() {
-    return this.#config().get('transactional.id.expiration.ms')
-  }
-
-  get idExpirationCheckIntervalMs() {
-    return this.#config().get('transaction.remove.expired.transaction.cleanup.interval.ms')
-  }
-
-  get isTwoPhaseCommitEnabled() {
-    return this.#config().get('transaction.two.phase.commit.enable')
-  }
+/** The options that the transaction coordinator uses. */
+const TRANSACTION_OPTIONS: ConfigSources<TransactionConfig> = {
+  timeoutMsMax: 'transaction.max.timeout.ms',
+  timeoutCheckIntervalMs: 'transaction.abort.timed.out.transaction.cleanup.interval.ms',
+  idExpirationMs: 'transactional.id.expiration.ms',
+  idExpirationCheckIntervalMs: 'transaction.remove.expired.transaction.cleanup.interval.ms',
+  isTwoPhaseCommitEnabled: 'transaction.two.phase.commit.enable',
 }

@@ -7,7 +7,7 @@ import type { BrokerPorts } from '../ports.js'
 /** The maximum number of requests in progress to one broker. */
 const CALLS_MAX = 100
 
-type ConnectionLimits = Pick<ConnectedBrokersParts, 'callsMax' | 'requestTimeoutMs' | 'idleMs'>
+type ConnectionLimits = Pick<ConnectedBrokersParts, 'callsMax' | 'connectTimeoutMs' | 'requestTimeoutMs' | 'idleMs'>
 
 export interface BrokerConnectionParts {
   readonly config: () => BrokerConfig

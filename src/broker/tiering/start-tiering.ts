@@ -1,5 +1,5 @@
 import { REMOTE_METADATA_TOPIC, type TieringSettings } from '../../config/tiering/tiering-settings.js'
-import { systemMinIsr, type TopicMaker } from '../../controller/internal-topics.js'
+import { defineTopic, systemMinIsr, type TopicMaker } from '../../controller/internal-topics.js'
 import type { MetadataSubscriber } from '../../metadata/delta.js'
 import { OWN_CLIENT_ID } from '../../peers/broker-clients.js'
 import type { ReplicaManager } from '../../replication/replica-manager.js'
@@ -73,12 +73,9 @@ export async function openTiering(parts: TieringParts): Promise<RunningTiering> 
  * Defines the topic for remote segment metadata. Unlike in Kafka, it syncs every record, forbids unclean elections and
  * has no size limit. No record may be lost, because a local segment is deleted once a record marks it as copied.
  */
-function defineMetadataTopic(
-  { metadataTopic }: TieringSettings,
-  factorByDefault: number,
-): Parameters<TopicMaker['ensureTopic']>[0] {
+function defineMetadataTopic({ metadataTopic }: TieringSettings, factorByDefault: number) {
   const replicationFactor = metadataTopic.replicationFactor ?? factorByDefault
-  const configs = {
+  return defineTopic(REMOTE_METADATA_TOPIC, metadataTopic.partitions, replicationFactor, {
     'retention.ms': metadataTopic.retentionMs,
     'retention.bytes': -1,
     'cleanup.policy': 'delete',
@@ -86,12 +83,5 @@ function defineMetadataTopic(
     ...systemMinIsr(metadataTopic.minInsyncReplicas, replicationFactor),
     'flush.messages': 1,
     'unclean.leader.election.enable': false,
-  }
-  return {
-    name: REMOTE_METADATA_TOPIC,
-    numPartitions: metadataTopic.partitions,
-    replicationFactor,
-    assignments: [],
-    configs: Object.entries(configs).map(([name, value]) => ({ name, value: String(value) })),
-  }
+  })
 }

@@ -7,6 +7,7 @@ import type { BrokerConfig } from '../../../config/broker-config.js'
 import { tieringSettingsOf } from '../../../config/tiering/tiering-settings.js'
 import type { MetadataImage } from '../../../metadata/image.js'
 import { parseDuration } from '../../../runtime/duration.js'
+import { demotingLogger } from '../../../runtime/logger.js'
 import { whileAlive } from '../../../runtime/node/real-next-tick.js'
 import type { Logger } from '../../../runtime/ports.js'
 import { printable } from '../../../runtime/text.js'
@@ -288,13 +289,5 @@ export class Lifecycle implements LifecycleControls {
 
 /** Demotes info and warn lines to debug during a restore, because restored nodes log as if they had crashed. */
 function restoreLogger(logger: Logger, isRestoring: () => boolean): Logger {
-  return {
-    trace: (fields, message) => logger.trace(fields, message),
-    debug: (fields, message) => logger.debug(fields, message),
-    info: (fields, message) => logger[isRestoring() ? 'debug' : 'info'](fields, message),
-    warn: (fields, message) => logger[isRestoring() ? 'debug' : 'warn'](fields, message),
-    error: (fields, message) => logger.error(fields, message),
-    fatal: (fields, message) => logger.fatal(fields, message),
-    child: fields => restoreLogger(logger.child(fields), isRestoring),
-  }
+  return demotingLogger(logger, ['info', 'warn'], isRestoring)
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LiveReplicationConfig } from '#src/broker/replication-config.js'
+import { liveConfig } from '#src/broker/live-config.js'
+import { REPLICATION_OPTIONS } from '#src/broker/replication-config.js'
 import type { Chore, Housekeeping } from '#src/replication/housekeeping/housekeeping.js'
 import { addChores } from '#src/replication/housekeeping/replica-chores.js'
 import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
@@ -25,7 +26,7 @@ async function schedule(options: Record<string, string> = {}) {
   const housekeeping = {
     add: ({ name, initialDelayMs, intervalMs }: Chore) => void chores.set(name, [initialDelayMs, intervalMs()]),
   }
-  const config = new LiveReplicationConfig(() => brokerConfig)
+  const config = liveConfig(() => brokerConfig, REPLICATION_OPTIONS)
   addChores(housekeeping as unknown as Housekeeping, broker.replicas, { config, logger: keepingLogger() })
   chores.delete('removal of deleted files')
   chores.delete('timed log flush')
