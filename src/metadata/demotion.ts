@@ -2,11 +2,13 @@
  * The controller's verdict that a broker is sick. It is stored as a dynamic cluster config, in the same batch as the
  * ISR changes that follow from it. So every node and the next controller know it, and Kafka can replay it.
  */
+
 import { unique } from '../base/lists.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import type { Millis } from '../runtime/ports.js'
-import { type MetadataImage, ResourceType, type SupportedFeature } from './image.js'
+import { type MetadataImage, ResourceType } from './image.js'
 import { nodesWithout } from './registration/copy-feature.js'
+import { flagFeature } from './registration/flag-features.js'
 
 export const DEMOTION_OPTION = 'sick.broker.state'
 export const SICK_TIMEOUT_OPTION = 'sick.broker.timeout.ms'
@@ -29,11 +31,7 @@ export function countSilenceTests(silenceMs: Millis): number {
 }
 
 /** Nodes that know demotions say so in their registration. */
-export const DEMOTION_FEATURE: SupportedFeature = {
-  name: 'ottla.demotion',
-  minSupportedVersion: 0,
-  maxSupportedVersion: 0,
-}
+export const DEMOTION_FEATURE = flagFeature('ottla.demotion')
 
 /**
  * The ways in which one broker waits for another:

@@ -3,20 +3,26 @@
  *
  *   frame version (uvarint, always 1) | record type (uvarint) | version of the record (uvarint) | body
  */
+
 import { messageCodec } from '#protocol/codec.js'
 import { ProtocolError } from '#protocol/errors.js'
+import { METADATA_RECORDS } from '#protocol/internal/metadata-records.js'
 import { Reader } from '#protocol/reader.js'
-import { inRange } from '#protocol/schema.js'
+import { type Fields, inRange, type Message } from '#protocol/schema.js'
 import { Writer } from '#protocol/writer.js'
-import { type MetadataRecord, metadataRecordSchema, metadataRecordSchemaOf } from './record.js'
+import type { MetadataRecord } from './record.js'
 
 const FRAME_VERSION = 1
 /** The initial size of the encoding buffer. It is small because thousands of records can be in memory at once. */
 const INITIAL_BYTES = 128
 
+const SCHEMAS = METADATA_RECORDS as unknown as readonly Message<Fields>[]
+const BY_KEY = new Map(SCHEMAS.map(schema => [schema.key, schema]))
+const BY_NAME = new Map(SCHEMAS.map(schema => [schema.name, schema]))
+
 /** Encodes a record. Throws RangeError if the version does not exist. */
 export function encodeFrame(record: MetadataRecord): Buffer {
-  const schema = metadataRecordSchemaOf(record.type)
+  const schema = BY_NAME.get(record.type)!
   const writer = new Writer(Buffer.allocUnsafe(INITIAL_BYTES))
   writer.unsignedVarint(FRAME_VERSION)
   writer.unsignedVarint(schema.key)
@@ -36,7 +42,7 @@ export function decodeFrame(buffer: Buffer): MetadataRecord {
     throw new ProtocolError(`metadata record with unsupported frame version ${frame}; expected ${FRAME_VERSION}`)
   }
   const key = reader.unsignedVarint()
-  const schema = metadataRecordSchema(key)
+  const schema = BY_KEY.get(key)
   if (schema === undefined) throw new ProtocolError(`metadata record of unknown type ${key}`)
   const version = reader.unsignedVarint()
   if (!inRange(schema.versions, version)) {

@@ -91,7 +91,7 @@ export class SnapshotWriter {
   readonly #partPath: string
   readonly #nowMs: () => number
   readonly #file: File
-  #nextOffset: number
+  #nextOffset = 0
   #frames: Buffer[] = []
   #frameBytes = 0
   #isClosed = false
@@ -105,8 +105,9 @@ export class SnapshotWriter {
     this.#partPath = `${directory}/${snapshotFileName(content.id, 'partial')}`
     disk.remove(this.#partPath)
     this.#file = disk.open(this.#partPath, { create: true })
+    const header = { version: 0, lastContainedLogTimestamp: content.lastContainedLogTimestamp }
     const control: ControlRecord[] = [
-      { type: 'SNAPSHOT_HEADER', value: encodeMessage(SnapshotHeaderRecord, 0, headerOf(content)) },
+      { type: 'SNAPSHOT_HEADER', value: encodeMessage(SnapshotHeaderRecord, 0, header) },
     ]
     if (content.kraftVersion > 0) {
       const version = kraftVersionToRecord(content.kraftVersion)
@@ -115,7 +116,6 @@ export class SnapshotWriter {
         control.push({ type: 'KRAFT_VOTERS', value: encodeMessage(VotersRecord, 0, votersToRecord(content.voters)) })
       }
     }
-    this.#nextOffset = 0
     this.#writeControl(control)
   }
 
@@ -186,10 +186,6 @@ export class SnapshotWriter {
     this.#frames = []
     this.#frameBytes = 0
   }
-}
-
-function headerOf(content: SnapshotContent): { version: number; lastContainedLogTimestamp: number } {
-  return { version: 0, lastContainedLogTimestamp: content.lastContainedLogTimestamp }
 }
 
 /** A snapshot whose checksums, header and footer were verified. */

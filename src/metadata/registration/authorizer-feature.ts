@@ -1,12 +1,10 @@
 /** A node that would stop at the first ACL says so in its registration, so that the controller refuses that ACL. */
-import { ascending, unique } from '../../base/lists.js'
-import type { ClusterImage, SupportedFeature } from '../image.js'
 
-export const NO_AUTHORIZER_FEATURE: SupportedFeature = {
-  name: 'ottla.no.authorizer',
-  minSupportedVersion: 0,
-  maxSupportedVersion: 0,
-}
+import { ascending, unique } from '../../base/lists.js'
+import type { ClusterImage } from '../image.js'
+import { flagFeature, hasFeature } from './flag-features.js'
+
+export const NO_AUTHORIZER_FEATURE = flagFeature('ottla.no.authorizer')
 
 /**
  * Lists the running nodes that can neither enforce nor ignore ACLs. A controller's registration outlives its process,
@@ -20,6 +18,6 @@ export function findNodesWithoutAuthorizer(
   // A node may have changed its roles, so the registration of an unfenced broker is the more reliable one.
   const others = connected.filter(id => brokers.get(id)?.fenced !== false)
   const running = [...serving, ...others.flatMap(id => controllers.get(id) ?? brokers.get(id) ?? [])]
-  const without = running.filter(({ features }) => features.some(({ name }) => name === NO_AUTHORIZER_FEATURE.name))
+  const without = running.filter(node => hasFeature(node, NO_AUTHORIZER_FEATURE))
   return ascending(unique(without.map(({ id }) => id)))
 }

@@ -2,8 +2,7 @@ import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
 import type { BrokerHeartbeatRequest, BrokerHeartbeatResponse } from '#protocol/messages/broker-heartbeat.js'
 import type { BrokerRegistrationRequest, BrokerRegistrationResponse } from '#protocol/messages/broker-registration.js'
 import { BROKER_HEALTH_TAG, type HealthReport } from '#protocol/ottla/broker-health-tag.js'
-import type { LogEnds } from '#protocol/ottla/log-ends-tag.js'
-import { LOG_ENDS_TAG } from '#protocol/ottla/log-ends-tag.js'
+import { LOG_ENDS_TAG, type LogEnds } from '#protocol/ottla/log-ends-tag.js'
 import { type PlannedMove, READY_MOVES_TAG } from '#protocol/ottla/planned-moves-tag.js'
 import { joinTags } from '#protocol/ottla/private-tag.js'
 import { BackOff, backOffMs, doubling } from '../../base/back-off.js'
@@ -91,7 +90,7 @@ export class BrokerLifecycle {
   #unfencedAt: { readonly first: Millis; readonly latest: Millis } | null = null
   #onRunning: (() => void)[] = []
   readonly #onRenewed: (() => void)[] = []
-  #onStopped: ((released: boolean) => void)[] = []
+  readonly #onStopped: ((released: boolean) => void)[] = []
 
   constructor(parts: BrokerLifecycleParts) {
     this.#parts = parts
@@ -351,9 +350,7 @@ export class BrokerLifecycle {
     if (this.#state === 'running') return
     this.#state = 'running'
     this.#parts.logger.info({ brokerEpoch: this.#epoch }, 'broker unfenced')
-    const waiting = this.#onRunning
-    this.#onRunning = []
-    for (const resolve of waiting) resolve()
+    for (const resolve of this.#onRunning.splice(0)) resolve()
   }
 
   #failed(error: unknown): Millis {
@@ -379,9 +376,7 @@ export class BrokerLifecycle {
     this.#state = 'stopped'
     this.#timer?.cancel()
     this.#stopTimer?.cancel()
-    const waiting = this.#onStopped
-    this.#onStopped = []
     this.#onRunning = []
-    for (const resolve of waiting) resolve(released)
+    for (const resolve of this.#onStopped.splice(0)) resolve(released)
   }
 }

@@ -1,12 +1,9 @@
-import type { BrokerRegistration, SupportedFeature } from '../image.js'
+import type { BrokerRegistration } from '../image.js'
+import { flagFeature, hasFeature } from './flag-features.js'
 
 /** A broker with this feature hands its partitions over at planned moves. Any other leader is replaced as in Kafka. */
-export const HAND_OVER_FEATURE: SupportedFeature = {
-  name: 'ottla.hand.over',
-  minSupportedVersion: 0,
-  maxSupportedVersion: 0,
-}
+export const HAND_OVER_FEATURE = flagFeature('ottla.hand.over')
 
 export function handsOver(broker: BrokerRegistration | undefined): boolean {
-  return broker?.features.some(({ name }) => name === HAND_OVER_FEATURE.name) === true
+  return hasFeature(broker, HAND_OVER_FEATURE)
 }

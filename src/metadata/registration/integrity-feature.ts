@@ -1,6 +1,7 @@
 import type { Lineage } from '#storage/checkpoints/lineage.js'
 import { COPY_WRITER_OPTION } from '../../config/copy-writer.js'
 import { type MetadataImage, ResourceType, type SupportedFeature } from '../image.js'
+import { flagFeature, listSuffixes, type Registered } from './flag-features.js'
 import { findPageCacheId, wasKilled } from './recovery-features.js'
 
 /**
@@ -12,11 +13,11 @@ import { findPageCacheId, wasKilled } from './recovery-features.js'
 const PREFIX = 'ottla.integrity:'
 
 export function integrityFeature(lineageId: string): SupportedFeature {
-  return { name: PREFIX + lineageId, minSupportedVersion: 0, maxSupportedVersion: 0 }
+  return flagFeature(PREFIX + lineageId)
 }
 
-export function findLineageId(broker: { readonly features: readonly SupportedFeature[] } | undefined): string | null {
-  return broker?.features.find(({ name }) => name.startsWith(PREFIX))?.name.slice(PREFIX.length) ?? null
+export function findLineageId(broker: Registered): string | null {
+  return listSuffixes(broker, PREFIX)[0] ?? null
 }
 
 /** Returns the lineage of a broker's process, or null. The image must contain the registration of that process. */

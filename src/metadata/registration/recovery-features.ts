@@ -2,7 +2,9 @@
  * Facts for unclean recovery in a broker's registration. They are encoded as supported features with level 0, so they
  * are stored in the metadata log and survive a change of the controller.
  */
+
 import type { BrokerRegistration, SupportedFeature } from '../image.js'
+import { flagFeature, hasFeature, listSuffixes, type Registered } from './flag-features.js'
 
 /**
  * A broker registers a feature with this prefix if it can report where its logs end. The rest of the name identifies
@@ -12,12 +14,10 @@ import type { BrokerRegistration, SupportedFeature } from '../image.js'
 const REPORTING_PREFIX = 'ottla.log.ends:'
 
 /** The controller adds this to the registration of a broker whose previous process was killed. */
-export const KILLED_FEATURE: SupportedFeature = { name: 'ottla.killed', minSupportedVersion: 0, maxSupportedVersion: 0 }
-
-type Registered = { readonly features: readonly SupportedFeature[] } | undefined
+export const KILLED_FEATURE = flagFeature('ottla.killed')
 
 export function reportingFeature(pageCacheId: string | null): SupportedFeature {
-  return { name: REPORTING_PREFIX + (pageCacheId ?? ''), minSupportedVersion: 0, maxSupportedVersion: 0 }
+  return flagFeature(REPORTING_PREFIX + (pageCacheId ?? ''))
 }
 
 /** Whether a broker can report where its logs end. Kafka's brokers cannot. */
@@ -32,7 +32,7 @@ export function sharePageCache(earlier: Registered, later: Registered): boolean 
 }
 
 export function wasKilled(broker: Registered): boolean {
-  return broker?.features.some(({ name }) => name === KILLED_FEATURE.name) === true
+  return hasFeature(broker, KILLED_FEATURE)
 }
 
 /** Returns the epoch of a fenced broker, -1 for a broker that is not registered, and null for an unfenced one. */
@@ -42,5 +42,5 @@ export function absentEpochOf(broker: Pick<BrokerRegistration, 'epoch' | 'fenced
 }
 
 export function findPageCacheId(broker: Registered): string | undefined {
-  return broker?.features.find(({ name }) => name.startsWith(REPORTING_PREFIX))?.name.slice(REPORTING_PREFIX.length)
+  return listSuffixes(broker, REPORTING_PREFIX)[0]
 }

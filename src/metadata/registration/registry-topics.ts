@@ -6,15 +6,17 @@
  * The name is encoded as a supported feature whose only level is 0. Apache Kafka logs such a feature as unknown and
  * stores it. Clients never see it.
  */
+
 import type { BrokerConfig } from '../../config/broker-config.js'
 import type { ClusterImage, SupportedFeature } from '../image.js'
+import { flagFeature } from './flag-features.js'
 
 const PREFIX = 'ottla.registry.topic:'
 
 /** Encodes the broker's schema registry topic as a registration feature. Empty if it runs no registry. */
 export function registryFeatures(config: BrokerConfig): SupportedFeature[] {
   if (!config.get('registry.listener')) return []
-  return [{ name: PREFIX + config.get('registry.topic'), minSupportedVersion: 0, maxSupportedVersion: 0 }]
+  return [flagFeature(PREFIX + config.get('registry.topic'))]
 }
 
 /** Finds a broker, running or not, whose schema registry uses this topic. Returns its id, or null. */

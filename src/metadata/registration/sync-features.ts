@@ -2,7 +2,9 @@
  * What a broker and the controller store in a registration so that the broker's replicas stay eligible after a power
  * failure. `controller/recovery/reboot.ts` has the rules. Each fact is a feature with level 0.
  */
+
 import type { SupportedFeature } from '../image.js'
+import { flagFeature, listSuffixes, type Registered } from './flag-features.js'
 
 /** The broker registers its SyncClaim with these two prefixes, followed by the broker epoch and by each topic name. */
 const EPOCH_PREFIX = 'ottla.synced:'
@@ -19,11 +21,9 @@ export interface SyncClaim {
   readonly unsyncedTopics: readonly string[]
 }
 
-type Registered = { readonly features: readonly SupportedFeature[] } | undefined
-
 export function syncFeatures(claim: SyncClaim | null): SupportedFeature[] {
   if (claim === null) return []
-  return [EPOCH_PREFIX + claim.brokerEpoch, ...claim.unsyncedTopics.map(name => TOPIC_PREFIX + name)].map(toFeature)
+  return [EPOCH_PREFIX + claim.brokerEpoch, ...claim.unsyncedTopics.map(name => TOPIC_PREFIX + name)].map(flagFeature)
 }
 
 export function findSyncClaim(broker: Registered): SyncClaim | null {
@@ -48,13 +48,5 @@ export function wasRebooted(broker: Registered): boolean {
 /** Returns the features for which `findRebootEpoch` gives `epoch`. */
 export function withRebootEpoch(features: readonly SupportedFeature[], epoch: number | null): SupportedFeature[] {
   const others = features.filter(({ name }) => !name.startsWith(REBOOT_PREFIX))
-  return epoch === null ? others : [...others, toFeature(REBOOT_PREFIX + epoch)]
-}
-
-function toFeature(name: string): SupportedFeature {
-  return { name, minSupportedVersion: 0, maxSupportedVersion: 0 }
-}
-
-function listSuffixes(broker: Registered, prefix: string): string[] {
-  return (broker?.features ?? []).flatMap(({ name }) => (name.startsWith(prefix) ? [name.slice(prefix.length)] : []))
+  return epoch === null ? others : [...others, flagFeature(REBOOT_PREFIX + epoch)]
 }

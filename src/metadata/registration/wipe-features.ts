@@ -2,7 +2,9 @@
  * What the controller remembers about the earlier log directories of a broker; `controller/recovery/wipe.ts` has the
  * rules. Each directory is a feature with level 0 in the broker's registration.
  */
-import type { BrokerRegistration, SupportedFeature } from '../image.js'
+
+import type { SupportedFeature } from '../image.js'
+import { flagFeature, listSuffixes, type Registered } from './flag-features.js'
 
 /** The prefixes of the feature names, which end with a directory id. */
 const PREFIXES = {
@@ -14,19 +16,18 @@ const PREFIXES = {
 
 export type EarlierDirectories = Readonly<Record<keyof typeof PREFIXES, readonly string[]>>
 
-type Registered = Pick<BrokerRegistration, 'features'>
-
-export function earlierDirectoriesOf(broker: Registered | undefined): EarlierDirectories {
-  const idsOf = (prefix: string): string[] =>
-    (broker?.features ?? []).flatMap(({ name }) => (name.startsWith(prefix) ? [name.slice(prefix.length)] : []))
-  return { missing: idsOf(PREFIXES.missing), wiped: idsOf(PREFIXES.wiped) }
+export function earlierDirectoriesOf(broker: Registered): EarlierDirectories {
+  return { missing: listSuffixes(broker, PREFIXES.missing), wiped: listSuffixes(broker, PREFIXES.wiped) }
 }
 
 /** Returns the features of a broker, with these earlier directories instead of those that it has. */
-export function withEarlierDirectories({ features }: Registered, earlier: EarlierDirectories): SupportedFeature[] {
+export function withEarlierDirectories(
+  { features }: NonNullable<Registered>,
+  earlier: EarlierDirectories,
+): SupportedFeature[] {
   const names = [...earlier.missing.map(id => PREFIXES.missing + id), ...earlier.wiped.map(id => PREFIXES.wiped + id)]
   return [
     ...features.filter(({ name }) => !Object.values(PREFIXES).some(prefix => name.startsWith(prefix))),
-    ...names.map(name => ({ name, minSupportedVersion: 0, maxSupportedVersion: 0 })),
+    ...names.map(flagFeature),
   ]
 }

@@ -11,25 +11,23 @@ import type { MetadataRecordValues } from '../record.js'
 
 /** Registrations of brokers and controllers, built by replaying records. */
 export class ClusterState implements ClusterImage {
-  readonly #brokers = new Map<number, BrokerRegistration>()
-  readonly #controllers = new Map<number, ControllerRegistration>()
-  #brokersBefore = new Map<number, BrokerRegistration | null>()
-  #controllersBefore = new Map<number, ControllerRegistration | null>()
+  readonly #brokers = new Registrations<BrokerRegistration>()
+  readonly #controllers = new Registrations<ControllerRegistration>()
 
   get brokers(): ReadonlyMap<number, BrokerRegistration> {
-    return this.#brokers
+    return this.#brokers.byId
   }
 
   get controllers(): ReadonlyMap<number, ControllerRegistration> {
-    return this.#controllers
+    return this.#controllers.byId
   }
 
   broker(id: number): BrokerRegistration | undefined {
-    return this.#brokers.get(id)
+    return this.#brokers.byId.get(id)
   }
 
   replayRegisterBroker(record: MetadataRecordValues['RegisterBrokerRecord']): void {
-    this.#setBroker(record.brokerId, {
+    this.#brokers.set(record.brokerId, {
       id: record.brokerId,
       epoch: record.brokerEpoch,
       incarnationId: record.incarnationId,
@@ -46,13 +44,15 @@ export class ClusterState implements ClusterImage {
 
   replayUnregisterBroker(record: MetadataRecordValues['UnregisterBrokerRecord']): void {
     this.#brokerOf(record.brokerId, record.brokerEpoch, 'UnregisterBrokerRecord')
-    noteBefore(this.#brokersBefore, this.#brokers, record.brokerId)
-    this.#brokers.delete(record.brokerId)
+    this.#brokers.set(record.brokerId, null)
   }
 
   /** Replays the legacy FenceBrokerRecord and UnfenceBrokerRecord. */
   replayFence(id: number, epoch: number, fenced: boolean): void {
-    this.#setBroker(id, { ...this.#brokerOf(id, epoch, fenced ? 'FenceBrokerRecord' : 'UnfenceBrokerRecord'), fenced })
+    this.#brokers.set(id, {
+      ...this.#brokerOf(id, epoch, fenced ? 'FenceBrokerRecord' : 'UnfenceBrokerRecord'),
+      fenced,
+    })
   }
 
   replayRegistrationChange(record: MetadataRecordValues['BrokerRegistrationChangeRecord']): void {
@@ -64,7 +64,7 @@ export class ClusterState implements ClusterImage {
         `BrokerRegistrationChangeRecord with invalid inControlledShutdown value ${record.inControlledShutdown}`,
       )
     }
-    this.#setBroker(record.brokerId, {
+    this.#brokers.set(record.brokerId, {
       ...before,
       fenced: record.fenced === 0 ? before.fenced : record.fenced === 1,
       inControlledShutdown: before.inControlledShutdown || record.inControlledShutdown === 1,
@@ -75,7 +75,6 @@ export class ClusterState implements ClusterImage {
   }
 
   replayRegisterController(record: MetadataRecordValues['RegisterControllerRecord']): void {
-    noteBefore(this.#controllersBefore, this.#controllers, record.controllerId)
     this.#controllers.set(record.controllerId, {
       id: record.controllerId,
       incarnationId: record.incarnationId,
@@ -86,38 +85,26 @@ export class ClusterState implements ClusterImage {
   }
 
   replayUnregisterController(id: number): void {
-    if (!this.#controllers.has(id))
+    if (!this.#controllers.byId.has(id))
       throw new Error(`UnregisterControllerRecord for controller ${id}, which is not registered`)
-    noteBefore(this.#controllersBefore, this.#controllers, id)
-    this.#controllers.delete(id)
+    this.#controllers.set(id, null)
   }
 
   takeBrokerChanges(): ReadonlyMap<number, Change<BrokerRegistration>> {
-    const before = this.#brokersBefore
-    if (before.size > 0) this.#brokersBefore = new Map()
-    return changesSince(before, this.#brokers)
+    return this.#brokers.takeChanges()
   }
 
   takeControllerChanges(): ReadonlyMap<number, Change<ControllerRegistration>> {
-    const before = this.#controllersBefore
-    if (before.size > 0) this.#controllersBefore = new Map()
-    return changesSince(before, this.#controllers)
+    return this.#controllers.takeChanges()
   }
 
   copyFrom(other: ClusterImage): void {
-    this.#brokers.clear()
-    for (const [id, broker] of other.brokers) this.#brokers.set(id, broker)
-    this.#controllers.clear()
-    for (const [id, controller] of other.controllers) this.#controllers.set(id, controller)
-  }
-
-  #setBroker(id: number, broker: BrokerRegistration): void {
-    noteBefore(this.#brokersBefore, this.#brokers, id)
-    this.#brokers.set(id, broker)
+    this.#brokers.copyFrom(other.brokers)
+    this.#controllers.copyFrom(other.controllers)
   }
 
   #brokerOf(id: number, epoch: number, record: string): BrokerRegistration {
-    const broker = this.#brokers.get(id)
+    const broker = this.#brokers.byId.get(id)
     if (broker === undefined) throw new Error(`${record} for broker ${id}, which is not registered`)
     if (broker.epoch !== epoch)
       throw new Error(`${record} for broker ${id} has epoch ${epoch}, but the broker's epoch is ${broker.epoch}`)
@@ -125,18 +112,29 @@ export class ClusterState implements ClusterImage {
   }
 }
 
-function changesSince<Entry>(
-  before: ReadonlyMap<number, Entry | null>,
-  now: ReadonlyMap<number, Entry>,
-): ReadonlyMap<number, Change<Entry>> {
-  const changes = new Map<number, Change<Entry>>()
-  for (const [id, entry] of before) changes.set(id, { before: entry, after: now.get(id) ?? null })
-  return changes
-}
+/** The registrations of one kind of node, and their changes since the last `takeChanges`. */
+class Registrations<Entry> {
+  readonly byId = new Map<number, Entry>()
+  #changes = new Map<number, Change<Entry>>()
 
-/** Saves an entry's old value in `before`, unless one is already saved. Saves null for a new entry. */
-function noteBefore<Key, Entry>(before: Map<Key, Entry | null>, table: ReadonlyMap<Key, Entry>, key: Key): void {
-  if (!before.has(key)) before.set(key, table.get(key) ?? null)
+  /** Replaces a registration. Null removes it. */
+  set(id: number, after: Entry | null): void {
+    const { before } = this.#changes.get(id) ?? { before: this.byId.get(id) ?? null }
+    this.#changes.set(id, { before, after })
+    if (after === null) this.byId.delete(id)
+    else this.byId.set(id, after)
+  }
+
+  takeChanges(): ReadonlyMap<number, Change<Entry>> {
+    const changes = this.#changes
+    this.#changes = new Map()
+    return changes
+  }
+
+  copyFrom(other: ReadonlyMap<number, Entry>): void {
+    this.byId.clear()
+    for (const [id, entry] of other) this.byId.set(id, entry)
+  }
 }
 
 /** Copies an endpoint without any unknown tagged fields. */

@@ -30,12 +30,8 @@ export class ConfigsState implements ConfigsImage {
     const config = this.#touch(type, resourceName)
     if (value === null) config.delete(name)
     else config.set(name, value)
-    let ofType = this.#byType.get(type)
-    if (config.size === 0) ofType?.delete(resourceName)
-    else {
-      if (ofType === undefined) this.#byType.set(type, (ofType = new Map()))
-      ofType.set(resourceName, config)
-    }
+    if (config.size === 0) this.#byType.get(type)?.delete(resourceName)
+    else entryOf(this.#byType, type, () => new Map()).set(resourceName, config)
   }
 
   /** Deletes the configuration of a deleted topic. */

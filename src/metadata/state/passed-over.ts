@@ -1,6 +1,5 @@
 import type { PartitionImage } from '../image.js'
-
-const RECOVERING = 1
+import { LeaderRecovery } from './partition-state.js'
 
 /**
  * Tracks the replicas that lost an unclean election and have not rejoined the ISR since. They may have committed
@@ -17,7 +16,7 @@ export class PassedOverReplicas {
 
   noteChange(topicId: string, partition: number, before: PartitionImage, after: PartitionImage): void {
     const known = this.#topics.get(topicId)?.get(partition)
-    const isUnclean = after.leaderRecoveryState === RECOVERING
+    const isUnclean = after.leaderRecoveryState === LeaderRecovery.RECOVERING
     if (known === undefined && !isUnclean) return
     const all = new Set([...(known ?? []), ...(isUnclean ? before.replicas : [])])
     const left = [...all].filter(id => !after.isr.includes(id))
