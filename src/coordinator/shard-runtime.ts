@@ -91,11 +91,7 @@ export class ShardRuntime<Command, Response, Rec extends ShardRecord> {
 
   async #runLoads(loads: Loads): Promise<void> {
     loads.running++
-    for (;;) {
-      const load = loads.waiting.shift()
-      if (load === undefined) break
-      await load()
-    }
+    while (loads.waiting.length > 0) await loads.waiting.shift()!()
     loads.running--
   }
 }

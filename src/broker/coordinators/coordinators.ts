@@ -4,11 +4,7 @@ import type { BrokerConfig } from '../../config/broker-config.js'
 import { OFFSETS_TOPIC, SHARE_TOPIC, type TopicMaker, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
 import { ClusterView } from '../../coordinator/group/cluster-view.js'
 import type { GroupConfig } from '../../coordinator/group/group-config.js'
-import {
-  createGroupCoordinator,
-  type GroupCoordinator,
-  type GroupCoordinatorControl,
-} from '../../coordinator/group/group-coordinator.js'
+import { GroupCoordinator } from '../../coordinator/group/group-coordinator.js'
 import type { ShardLog } from '../../coordinator/shard-log.js'
 import type { StateBudget } from '../../coordinator/state-budget.js'
 import type { CoordinatorLocator } from '../../handlers/find-coordinator.js'
@@ -27,7 +23,7 @@ const TICKETS_MAX = 100_000
 const TOPICS_BY_KEY_TYPE = [OFFSETS_TOPIC, TRANSACTION_TOPIC, SHARE_TOPIC]
 const MINUTE_MS = 60_000
 
-export type Groups = GroupCoordinator & GroupCoordinatorControl
+export type Groups = GroupCoordinator
 
 export function openGroups(
   config: () => BrokerConfig,
@@ -37,7 +33,7 @@ export function openGroups(
   reachesNobody: () => boolean,
 ): Groups {
   const start = config()
-  return createGroupCoordinator({
+  return new GroupCoordinator({
     config: liveConfig(config, GROUP_OPTIONS),
     cluster: new ClusterView(config, image),
     partitionCount: () =>

@@ -4,11 +4,7 @@ import type { StateBudget } from '../../coordinator/state-budget.js'
 import type { MarkerSender } from '../../coordinator/transaction/marker-order.js'
 import { createMarkerSender } from '../../coordinator/transaction/marker-sender.js'
 import { createPartitionVerifier, type PartitionVerifier } from '../../coordinator/transaction/partition-verifier.js'
-import {
-  createTransactionCoordinator,
-  type TransactionCoordinator,
-  type TransactionCoordinatorControl,
-} from '../../coordinator/transaction/transaction-coordinator.js'
+import { TransactionCoordinator } from '../../coordinator/transaction/transaction-coordinator.js'
 import type { TransactionConfig } from '../../coordinator/transaction/transaction-turn.js'
 import type { MetadataSubscriber } from '../../metadata/delta.js'
 import type { MetadataImage } from '../../metadata/image.js'
@@ -32,7 +28,7 @@ export interface TransactionsParts {
 
 /** Holds a broker's transaction coordinator, marker sender and partition verifier. */
 export class Transactions {
-  readonly coordinator: TransactionCoordinator & TransactionCoordinatorControl
+  readonly coordinator: TransactionCoordinator
   readonly verifier: PartitionVerifier
   readonly #parts: TransactionsParts
   readonly #markers: MarkerSender & MetadataSubscriber
@@ -52,7 +48,7 @@ export class Transactions {
     this.#connections = [markerConnections, verifierConnections]
     this.#markers = createMarkerSender({ clients: markerConnections, image, clock, logger })
 
-    this.coordinator = createTransactionCoordinator({
+    this.coordinator = new TransactionCoordinator({
       config: liveConfig(config, TRANSACTION_OPTIONS),
       partitionCount: () =>
         image().topics.byName(TRANSACTION_TOPIC)?.partitions.length ??

@@ -1,25 +1,19 @@
 import { type ApiError, ErrorCode } from '#protocol/errors.js'
+import type { CompressionType } from '#protocol/records/compression/compression.js'
 import { concurrentMapOrder, hashMapOrder, javaHash, partitionOf, topicPartitionHash } from '../../base/java-order.js'
 import { groupBy } from '../../base/lists.js'
 import { OFFSETS_TOPIC } from '../../controller/internal-topics.js'
+import type { Clock, Logger, Millis, Random } from '../../runtime/ports.js'
 import { named } from '../../runtime/text.js'
 import { clientMessageOf, codeOf, coordinatorError } from '../coordinator-error.js'
 import { keptBytes } from '../record-codec.js'
 import type { ShardLog } from '../shard-log.js'
 import type { ShardLimits, TransactionMarker } from '../shard-machine.js'
 import { ShardRuntime } from '../shard-runtime.js'
+import type { StateBudget } from '../state-budget.js'
 import { copyProtocols } from './classic/group.js'
 import { joinError, syncError } from './classic/members.js'
 import type { ClusterView } from './cluster-view.js'
-import type {
-  ArgsFor,
-  DeleteShareState,
-  Failed,
-  GroupCoordinator,
-  GroupCoordinatorControl,
-  GroupCoordinatorOptions,
-  WithErrorCode,
-} from './coordinator-types.js'
 import { describeClassic, removeMember } from './group-admin.js'
 import type {
   CommitCommand,
@@ -53,15 +47,46 @@ import { makeMemberId } from './member-id.js'
 import { decodeGroupRecord, type GroupRecord } from './records.js'
 import { StartingMembers } from './starting-members.js'
 
-export type { GroupCoordinator, GroupCoordinatorControl, GroupCoordinatorOptions }
+type ArgsFor<Command> = Omit<Command, 'type'>
 
-/** Creates the group coordinator. It serves no groups until `lead` is called for a partition. */
-export function createGroupCoordinator(options: GroupCoordinatorOptions): GroupCoordinator & GroupCoordinatorControl {
-  return new LocalGroupCoordinator(options)
+type DeleteShareState = (groupId: string) => Promise<ErrorCode>
+type Failed<Failure> = (errorCode: ErrorCode, errorMessage: string | null) => Failure
+
+interface WithErrorCode {
+  readonly errorCode: ErrorCode
 }
 
-class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl {
+export interface GroupCoordinatorOptions {
+  readonly config: GroupConfig
+  readonly cluster: ClusterView
+  /** The number of partitions that `__consumer_offsets` has or will have. */
+  readonly partitionCount: () => number
+  /** `offsets.commit.timeout.ms`. */
+  readonly commitTimeoutMs: Millis
+  /** While this returns true, responses wait beyond that time. */
+  readonly postponesTimeouts?: () => boolean
+  /** `offsets.load.buffer.size`. */
+  readonly loadBytesMax: number
+  /** `offsets.topic.compression.codec`. */
+  readonly compression: CompressionType
+  /** The memory that groups share with transactions. At the limit, new members, groups and offsets are refused. */
+  readonly budget: StateBudget
+  /** The most requests that may wait in one partition of `__consumer_offsets`. */
+  readonly ticketsMax: number
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
+}
+
+/**
+ * Coordinates the groups in the `__consumer_offsets` partitions that this broker leads. The methods report request and
+ * log errors as error codes instead of rejecting. They copy byte fields synchronously, so callers may reuse buffers.
+ * The coordinator serves nothing until the broker calls `lead` for a partition.
+ */
+export class GroupCoordinator {
+  /** Tracks the connections of members. It is null unless `group.disconnect.timeout.ms` is set. */
   readonly connections: MemberConnections | null
+  /** Tracks consumers that are starting. It is null unless `group.fast.rebalance.enable` is set. */
   readonly starting: StartingMembers | null
   readonly cluster: ClusterView
   readonly #listeners: RebalanceListener[] = []
@@ -70,21 +95,14 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
 
   constructor(options: GroupCoordinatorOptions) {
     this.#options = options
-    const { config, clock, logger, commitTimeoutMs, loadBytesMax, compression, ticketsMax, budget } = options
+    const { config, clock, logger, budget } = options
     this.cluster = options.cluster
     const onRebalance: RebalanceListener = rebalance => {
       for (const listener of this.#listeners) listener(rebalance)
     }
     const createMachine = (_partition: number, limits: ShardLimits) =>
       new GroupMachine(config, limits, budget.open(), this.cluster, onRebalance)
-    const common = {
-      commitTimeoutMs,
-      postponesTimeouts: options.postponesTimeouts,
-      loadBytesMax,
-      compression,
-      ticketsMax,
-    }
-    const kind = { topic: OFFSETS_TOPIC, createMachine, decode: decodeGroupRecord, baseSequence: 0, ...common }
+    const kind = { ...options, topic: OFFSETS_TOPIC, createMachine, decode: decodeGroupRecord, baseSequence: 0 }
     this.#runtime = new ShardRuntime(kind, clock, logger)
     this.connections = this.#watchConnections(config)
     this.starting = config.isFastRebalanceEnabled === true ? new StartingMembers(clock, this.#groupOf) : null
@@ -106,11 +124,16 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     })
   }
 
+  /** The partition of `__consumer_offsets` for a group. */
   partitionOf(groupId: string): number {
     return partitionOf(groupId, this.#options.partitionCount())
   }
 
-  run<Result, Failure>(
+  /**
+   * Runs an operation on a group's shard, and resolves once all state that it wrote or read is committed. If the
+   * operation throws ApiError or the shard is unavailable, resolves with the result of calling `failed`.
+   */
+  run<Result, Failure = Result>(
     groupId: string,
     operation: GroupOperation<Result>,
     failed: Failed<Failure>,
@@ -126,6 +149,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     )
   }
 
+  /** Calls `run` for each group. The results are ordered as in Kafka's responses. Duplicate ids share one result. */
   async runEach<Result>(
     groupIds: readonly string[],
     operation: (turn: GroupTurn, groupId: string) => Result,
@@ -152,10 +176,12 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     return (await Promise.all(results)).flat()
   }
 
+  /** Calls the listener whenever a group begins to rebalance. */
   watchRebalances(listener: RebalanceListener): void {
     this.#listeners.push(listener)
   }
 
+  /** Handles a JoinGroup. Resolves when the join phase of the rebalance ends, which may take minutes. */
   async join(request: Omit<ArgsFor<JoinCommand>, 'newMemberId'>): Promise<JoinResponse> {
     const { groupId, memberId, sessionTimeoutMs } = request
     const { config, random } = this.#options
@@ -173,6 +199,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     return this.#submit(this.partitionOf(groupId), command, code => joinError('', code))
   }
 
+  /** Handles a SyncGroup. Resolves when the group leader has sent the assignment. */
   async sync(request: ArgsFor<SyncCommand>): Promise<SyncResponse> {
     if (request.groupId === '') return syncError(ErrorCode.INVALID_GROUP_ID)
     const assignments = new Map([...request.assignments].map(([id, bytes]) => [id, keptBytes(bytes)]))
@@ -200,11 +227,13 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     return { errorCode: ErrorCode.NONE, ...response }
   }
 
+  /** Commits offsets. The caller must have checked that the topics exist. */
   async commit(request: ArgsFor<CommitCommand>): Promise<PartitionErrors> {
     const failed = (errorCode: ErrorCode) => commitFailed(request, errorCode)
     return this.#submit(this.partitionOf(request.groupId), { ...request, type: 'commit' }, failed)
   }
 
+  /** Commits offsets in a transaction. The caller must have checked the topics and verified the transaction. */
   async commitTransactional(request: ArgsFor<CommitTransactionalCommand>): Promise<PartitionErrors> {
     if (request.groupId === '') return commitFailed(request, ErrorCode.INVALID_GROUP_ID)
     const failed = (errorCode: ErrorCode) => commitFailed(request, errorCode)
@@ -220,6 +249,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     return { errorCode: ErrorCode.NONE, ...response }
   }
 
+  /** Deletes committed offsets. The caller must have checked that the topics exist. */
   async deleteOffsets(request: ArgsFor<DeleteOffsetsCommand>): Promise<PartitionErrors & WithErrorCode> {
     const failed = (errorCode: ErrorCode) => ({ errorCode, topics: [] })
     if (request.groupId === '') return failed(ErrorCode.INVALID_GROUP_ID)
@@ -231,6 +261,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     return { errorCode: ErrorCode.NONE, ...response }
   }
 
+  /** Describes classic groups. A repeated id gets the same result object again, which saves memory. */
   describe(groupIds: readonly string[]): Promise<readonly (DescribedGroup & WithErrorCode)[]> {
     return this.runEach<DescribedGroup & WithErrorCode>(
       groupIds,
@@ -253,6 +284,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     return wrong ?? { errorCode: ErrorCode.NONE, groups: responses.flatMap(({ groups }) => groups) }
   }
 
+  /** Deletes empty groups. A share group is deleted only after `deleteShareState` has succeeded for it. */
   async deleteGroups(
     groupIds: readonly string[],
     deleteShareState?: DeleteShareState,
@@ -274,6 +306,11 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     return (await Promise.all(responses)).flat()
   }
 
+  /**
+   * Writes a transaction marker to a partition of `__consumer_offsets`, which commits or drops the transaction's
+   * offsets. Resolves with NONE once the marker is committed. Resolves with NOT_LEADER_OR_FOLLOWER if this broker does
+   * not lead the partition or is still loading it, so that the transaction coordinator retries.
+   */
   async writeMarker(partition: number, marker: TransactionMarker): Promise<ErrorCode> {
     try {
       await this.#runtime.writeMarker(partition, marker)
@@ -284,6 +321,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     }
   }
 
+  /** The state machines of the loaded `__consumer_offsets` partitions. Callers must not change them. */
   machines(): readonly GroupMachine[] {
     return [...this.#runtime.states().keys()].flatMap(partition => this.#machineOf(partition) ?? [])
   }
@@ -292,6 +330,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     return this.#runtime.machineOf(partition) as GroupMachine | null
   }
 
+  /** Removes the members of all groups. Returns true if all partitions are loaded and no member is left. */
   async removeMembers(reason: string): Promise<boolean> {
     const groups = () => this.machines().flatMap(machine => [...machine.groups.values()])
     const removed = await Promise.all(
@@ -309,11 +348,13 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     return (await this.run(groupId, remove, () => false)) !== false
   }
 
+  /** Removes expired offsets now, before the next regular check. Resolves when that is committed or has failed. */
   async expireOffsets(): Promise<void> {
     const expire = (partition: number) => this.#runtime.submitWhenLoaded(partition, { type: 'expireOffsets' })
     await Promise.allSettled([...this.#runtime.states().keys()].map(expire))
   }
 
+  /** Loads and serves a partition of `__consumer_offsets` after this broker has become its leader. */
   lead(partition: number, log: ShardLog): void {
     this.#runtime.lead(partition, log)
   }
@@ -322,6 +363,7 @@ class LocalGroupCoordinator implements GroupCoordinator, GroupCoordinatorControl
     this.#runtime.resign(partition)
   }
 
+  /** Removes the offsets of deleted topics. */
   topicsDeleted(topics: TopicsDeletedCommand['topics']): void {
     for (const partition of this.#runtime.states().keys()) {
       this.#runtime.submitWhenLoaded(partition, { type: 'topicsDeleted', topics }).catch((error: Error) => {

@@ -1,4 +1,5 @@
 /** Adds and removes groups together with their deadlines, and accounts for their memory. */
+import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { ClassicGroup, ClassicMember } from './classic/group.js'
 import type { GroupTables } from './group-turn.js'
 import type { Group } from './group-types.js'
@@ -29,6 +30,19 @@ export function groupBytes(groupId: string): number {
 export function classicGroupOf(tables: GroupTables, groupId: string): ClassicGroup | undefined {
   const group = tables.groups.get(groupId)
   return group?.type === 'classic' ? group : undefined
+}
+
+/** Returns the group with this id. Throws ApiError if it does not exist or has another type. */
+export function requireGroupOf<Type extends Group['type']>(
+  tables: GroupTables,
+  type: Type,
+  groupId: string,
+  noun = 'Group',
+): Extract<Group, { type: Type }> {
+  const group = tables.groups.get(groupId)
+  if (group?.type === type) return group as Extract<Group, { type: Type }>
+  const message = group === undefined ? `${noun} ${groupId} not found.` : `Group ${groupId} is not a ${type} group.`
+  throw new ApiError(ErrorCode.GROUP_ID_NOT_FOUND, message)
 }
 
 /** Adds a group, or replaces the one with the same id. */

@@ -50,6 +50,11 @@ export class RecordTable<const S extends Schemas> {
     }
   }
 
+  /** The tombstones that delete a member. Keep their order: Kafka fails to load a log with any other order. */
+  memberTombstones(groupId: string, memberId: string): GroupRecord[] {
+    return ['current', 'target', 'member'].map(kind => this.record(kind, { groupId, memberId } as never, null))
+  }
+
   /** Decodes a record, or returns null if its type is not in this table. Byte fields are views of `bytes`. */
   read(recordType: number, reader: Reader, bytes: Uint8Array | null): TableContent | null {
     for (const kind in this.schemas) {

@@ -125,8 +125,13 @@ function readContent(recordType: number, key: Reader, value: Uint8Array | null):
     case OffsetCommitKey.key: {
       // Both types of keys have the same fields.
       const { group, topic, partition } = messageCodec(OffsetCommitKey, 0).read(key)
-      const read = recordType === OffsetCommitKey.key ? readOffset : readLegacyOffset
-      return { type: 'offset', groupId: group, topic, partition, value: value === null ? null : read(value) }
+      return {
+        type: 'offset',
+        groupId: group,
+        topic,
+        partition,
+        value: value === null ? null : readOffset(recordType, value),
+      }
     }
     default:
       return (
@@ -152,8 +157,11 @@ function readGroup(bytes: Uint8Array): GroupMetadata {
   return { ...value, members }
 }
 
-function readOffset(bytes: Uint8Array): CommittedOffset {
-  const value = readValue(OffsetCommitValue, bytes)
+function readOffset(recordType: number, bytes: Uint8Array): CommittedOffset {
+  const value =
+    recordType === OffsetCommitKey.key
+      ? readValue(OffsetCommitValue, bytes)
+      : { ...readValue(LegacyOffsetCommitValue, bytes), leaderEpoch: -1, expireTimestamp: -1, topicId: ZERO_UUID }
   return {
     offset: value.offset,
     leaderEpoch: value.leaderEpoch,
@@ -161,17 +169,5 @@ function readOffset(bytes: Uint8Array): CommittedOffset {
     commitTimestampMs: value.commitTimestamp,
     expireTimestampMs: value.expireTimestamp,
     topicId: value.topicId,
-  }
-}
-
-function readLegacyOffset(bytes: Uint8Array): CommittedOffset {
-  const value = readValue(LegacyOffsetCommitValue, bytes)
-  return {
-    offset: value.offset,
-    leaderEpoch: -1,
-    metadata: value.metadata,
-    commitTimestampMs: value.commitTimestamp,
-    expireTimestampMs: -1,
-    topicId: ZERO_UUID,
   }
 }

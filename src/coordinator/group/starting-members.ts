@@ -57,7 +57,9 @@ export class StartingMembers {
     if (start === null) return null
     return new Promise(resolve => {
       start.joins.push(resolve)
-      this.#endIfComplete(groupId, start)
+      const group = this.#groupOf(groupId)
+      const expected = Math.max(start.expected, group?.type === 'classic' ? group.pendingJoin.size : 0)
+      if (start.joins.length >= expected) this.#end(groupId)
     })
   }
 
@@ -73,11 +75,6 @@ export class StartingMembers {
     const start: Start = { seekers: new Map(), expected: 0, joins: [], timer }
     this.#starts.set(groupId, start)
     return start
-  }
-
-  #endIfComplete(groupId: string, { expected, joins }: Start): void {
-    const group = this.#groupOf(groupId)
-    if (joins.length >= Math.max(expected, group?.type === 'classic' ? group.pendingJoin.size : 0)) this.#end(groupId)
   }
 
   #end(groupId: string): void {

@@ -1,3 +1,4 @@
+import { entryOf } from '../../base/lists.js'
 import type { MetadataDelta, TopicDelta } from '../../metadata/delta.js'
 import type { MetadataImage, TopicImage } from '../../metadata/image.js'
 import { groupHash, topicHash } from './metadata-hash.js'
@@ -74,9 +75,7 @@ export class TopicView {
   }
 
   #hashOf(topic: TopicImage): bigint {
-    const hash = this.#hashes.get(topic) ?? topicHash(viewOf(topic)!, partition => this.racksOf(topic.id, partition))
-    this.#hashes.set(topic, hash)
-    return hash
+    return entryOf(this.#hashes, topic, () => topicHash(viewOf(topic)!, partition => this.racksOf(topic.id, partition)))
   }
 }
 

@@ -1,4 +1,4 @@
-import { isTooLarge } from '../../base/regex-size.js'
+import { compileTopicPattern } from '../group/consumer/topic-pattern.js'
 
 /** Whether a transactional id matches. */
 export type IdPattern = (transactionalId: string) => boolean
@@ -12,13 +12,7 @@ const PROGRAM_SIZE_MAX = 2000
  * large. The engine needs linear time for any pattern, unlike `RegExp`. It is loaded on first use.
  */
 export async function compileIdPattern(pattern: string): Promise<IdPattern | null> {
-  if (pattern.length > LENGTH_MAX || isTooLarge(pattern, PROGRAM_SIZE_MAX)) return null
-  const { RE2JS, RE2JSException } = await import('re2js')
-  try {
-    const compiled = RE2JS.compile(pattern)
-    return transactionalId => compiled.matches(transactionalId)
-  } catch (error) {
-    if (error instanceof RE2JSException) return null
-    throw error
-  }
+  if (pattern.length > LENGTH_MAX) return null
+  const compiled = await compileTopicPattern(pattern, PROGRAM_SIZE_MAX)
+  return typeof compiled === 'string' ? null : compiled
 }

@@ -65,7 +65,8 @@ export function createPartitionVerifier(options: PartitionVerifierOptions): Part
 class Verifier implements PartitionVerifier {
   readonly #options: PartitionVerifierOptions
   readonly #parking: ParkingPlace
-  readonly #queues = new Map<number, CoordinatorQueue>()
+  /** The verifications that wait while a request to their coordinator is in flight, in the order of arrival. */
+  readonly #queues = new Map<number, Call[]>()
 
   constructor(options: PartitionVerifierOptions) {
     this.#options = options
@@ -113,12 +114,12 @@ class Verifier implements PartitionVerifier {
 
   #enqueue(leader: number, call: Call): void {
     const queue = this.#queues.get(leader)
-    if (queue !== undefined) queue.calls.push(call)
-    else void this.#askRemote(leader, { calls: [call] })
+    if (queue !== undefined) queue.push(call)
+    else void this.#askRemote(leader, [call])
   }
 
   /** Sends the queued verifications to the coordinator on another broker, one request at a time. */
-  async #askRemote(leader: number, queue: CoordinatorQueue): Promise<void> {
+  async #askRemote(leader: number, queue: Call[]): Promise<void> {
     this.#queues.set(leader, queue)
     for (let calls = takeCalls(queue); calls.size > 0; calls = takeCalls(queue)) await this.#ask(leader, calls)
     this.#queues.delete(leader)
@@ -152,27 +153,20 @@ class Verifier implements PartitionVerifier {
       logger.warn({ coordinator: leader, reason: (error as Error).message }, 'cannot verify transactions')
       settleAll(isTooOld ? ErrorCode.NONE : ErrorCode.NETWORK_EXCEPTION)
       // Let the producers in the queue retry too. Their coordinator may have moved, and this one may stay unreachable.
-      if (!isTooOld) for (const call of this.#queues.get(leader)!.calls) call.settleAll(ErrorCode.NETWORK_EXCEPTION)
+      if (!isTooOld) for (const call of this.#queues.get(leader)!) call.settleAll(ErrorCode.NETWORK_EXCEPTION)
     }
   }
 }
 
-/** The verifications that wait while a request to their coordinator is in flight, in the order of arrival. */
-interface CoordinatorQueue {
-  calls: Call[]
-}
-
 /** Dequeues the verifications for the next request: at most one per transactional id. The rest stay queued. */
-function takeCalls(queue: CoordinatorQueue): Map<string, Call> {
+function takeCalls(queue: Call[]): Map<string, Call> {
   const taken = new Map<string, Call>()
-  const left: Call[] = []
-  for (const call of queue.calls) {
+  for (const call of queue.splice(0)) {
     if (call.isOver) continue
     const { transactionalId } = call.asked
     if (taken.size < TRANSACTIONS_MAX && !taken.has(transactionalId)) taken.set(transactionalId, call)
-    else left.push(call)
+    else queue.push(call)
   }
-  queue.calls = left
   return taken
 }
 

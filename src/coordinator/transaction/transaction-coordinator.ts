@@ -20,6 +20,7 @@ import type {
   TransactionResponse,
   TransactionResponses,
   VerifiedTopic,
+  VerifyCommand,
 } from './transaction-commands.js'
 import { TransactionFinisher } from './transaction-finisher.js'
 import { TransactionMachine } from './transaction-machine.js'
@@ -90,42 +91,9 @@ export interface AddRequest extends TransactionRequest {
   readonly isBatched?: boolean
 }
 
-/**
- * Coordinates the transactional ids in the `__transaction_state` partitions that this broker leads. The methods report
- * protocol errors as error codes instead of rejecting.
- */
-export interface TransactionCoordinator {
-  /** The partition of `__transaction_state` for a transactional id. */
-  partitionOf(transactionalId: string): number
-  /** Gives a transactional producer its id and epoch, and fences earlier producers with the same transactional id. */
-  initProducerId(request: InitRequest): Promise<IdentityResult>
-  /** Adds partitions to a transaction. Waits briefly if the previous transaction's markers are still being written. */
-  addPartitions(request: AddRequest): Promise<ErrorCode>
-  /** The error code of each partition: NONE if it is part of the open transaction. */
-  verifyPartitions(
-    request: TransactionRequest & { readonly topics: readonly TopicPartitions[] },
-  ): Promise<readonly VerifiedTopic[]>
-  /** Commits or aborts a transaction. Resolves once that decision is durable, before the markers are written. */
-  end(
-    request: TransactionRequest & { readonly isCommit: boolean; readonly transactionVersion: number },
-  ): Promise<IdentityResult>
-  describe(transactionalIds: readonly string[]): Promise<readonly TransactionSummary[]>
-  list(filters: ListFilters): Promise<ListResult>
-}
-
 /** The services of a handler that calls only these methods of the coordinator. */
 export interface TransactionServices<Method extends keyof TransactionCoordinator> {
   readonly transactions: Pick<TransactionCoordinator, Method>
-}
-
-/** How the broker controls the coordinator. */
-export interface TransactionCoordinatorControl {
-  /** Loads and serves a partition of `__transaction_state` after this broker has become its leader. */
-  lead(partition: number, log: ShardLog): void
-  resign(partition: number): void
-  /** Aborts transactions that have timed out, before the next regular check. Waits for their markers. */
-  abortTimedOut(): Promise<void>
-  close(): void
 }
 
 export interface TransactionCoordinatorOptions {
@@ -169,14 +137,12 @@ const STATES_OF_KAFKA = new Set<string>([...TRANSACTION_STATES, 'Dead', 'Prepare
 
 const NO_IDENTITY = { producerId: -1, producerEpoch: -1 } as const
 
-/** Creates the transaction coordinator. It serves no transactional ids until `lead` is called for a partition. */
-export function createTransactionCoordinator(
-  options: TransactionCoordinatorOptions,
-): TransactionCoordinator & TransactionCoordinatorControl {
-  return new LocalTransactionCoordinator(options)
-}
-
-class LocalTransactionCoordinator implements TransactionCoordinator, TransactionCoordinatorControl {
+/**
+ * Coordinates the transactional ids in the `__transaction_state` partitions that this broker leads. The methods report
+ * protocol errors as error codes instead of rejecting.
+ * The coordinator serves nothing until the broker calls `lead` for a partition.
+ */
+export class TransactionCoordinator {
   readonly #options: TransactionCoordinatorOptions
   readonly #runtime: ShardRuntime<TransactionCommand, TransactionResponse, TransactionRecord>
   /** Each `__transaction_state` partition led here has a finisher, which sends markers and aborts on timeout. */
@@ -198,10 +164,12 @@ class LocalTransactionCoordinator implements TransactionCoordinator, Transaction
     this.#runtime = new ShardRuntime(kind, clock, logger)
   }
 
+  /** The partition of `__transaction_state` for a transactional id. */
   partitionOf(transactionalId: string): number {
     return partitionOf(transactionalId, this.#options.partitionCount())
   }
 
+  /** Gives a transactional producer its id and epoch, and fences earlier producers with the same transactional id. */
   async initProducerId(request: InitRequest): Promise<IdentityResult> {
     const { transactionalId, transactionTimeoutMs, enable2Pc, keepPreparedTransaction, expected } = request
     const { isTwoPhaseCommitEnabled, timeoutMsMax } = this.#options.config
@@ -220,6 +188,7 @@ class LocalTransactionCoordinator implements TransactionCoordinator, Transaction
     return (await finisher?.waitFor(transactionalId, PREVIOUS_MS_MAX)) === true ? this.#identify(command) : result
   }
 
+  /** Adds partitions to a transaction. Waits briefly if the previous transaction's markers are still being written. */
   async addPartitions(request: AddRequest): Promise<ErrorCode> {
     const { transactionalId, isBatched = false } = request
     if (transactionalId === '') return ErrorCode.INVALID_REQUEST
@@ -233,15 +202,15 @@ class LocalTransactionCoordinator implements TransactionCoordinator, Transaction
     return isFinished === true ? add() : errorCode
   }
 
-  async verifyPartitions(
-    request: Parameters<TransactionCoordinator['verifyPartitions']>[0],
-  ): Promise<readonly VerifiedTopic[]> {
+  /** The error code of each partition: NONE if it is part of the open transaction. */
+  async verifyPartitions(request: Omit<VerifyCommand, 'type'>): Promise<readonly VerifiedTopic[]> {
     const failed = (errorCode: ErrorCode) => verifiedTopics(request.topics, () => errorCode)
     if (request.transactionalId === '') return failed(ErrorCode.INVALID_REQUEST)
     return this.#submit(this.partitionOf(request.transactionalId), { ...request, type: 'verify' }, failed)
   }
 
-  async end(request: Parameters<TransactionCoordinator['end']>[0]): Promise<IdentityResult> {
+  /** Commits or aborts a transaction. Resolves once that decision is durable, before the markers are written. */
+  async end(request: Omit<EndCommand, 'type' | 'newProducerId'>): Promise<IdentityResult> {
     if (request.transactionalId === '') return { errorCode: ErrorCode.INVALID_REQUEST, ...NO_IDENTITY }
     return this.#identify({ ...request, type: 'end', newProducerId: null })
   }
@@ -280,6 +249,7 @@ class LocalTransactionCoordinator implements TransactionCoordinator, Transaction
     }
   }
 
+  /** Loads and serves a partition of `__transaction_state` after this broker has become its leader. */
   lead(partition: number, log: ShardLog): void {
     this.#runtime.lead(partition, log)
     const finisher = this.#finishers.get(partition)
@@ -302,6 +272,7 @@ class LocalTransactionCoordinator implements TransactionCoordinator, Transaction
     this.#options.markers.forget(partition)
   }
 
+  /** Aborts transactions that have timed out, before the next regular check. Waits for their markers. */
   async abortTimedOut(): Promise<void> {
     await Promise.all([...this.#finishers.values()].map(finisher => finisher.sweepNow(this.#options.commitTimeoutMs)))
   }

@@ -5,7 +5,7 @@ import { encodeMessage, requestCodec, responseCodec } from '#protocol/codec.js'
 import { JoinGroup } from '#protocol/messages/join-group.js'
 import { Reader } from '#protocol/reader.js'
 import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
-import { createGroupCoordinator, type GroupCoordinatorOptions } from '#src/coordinator/group/group-coordinator.js'
+import { GroupCoordinator, type GroupCoordinatorOptions } from '#src/coordinator/group/group-coordinator.js'
 import { StateBudget } from '#src/coordinator/state-budget.js'
 import { joinGroup } from '#src/handlers/join-group.js'
 import type { TopicLookup } from '#src/handlers/support/committed-partitions.js'
@@ -42,7 +42,7 @@ export class GroupWorld {
   #correlationId = 0
 
   constructor(overrides: Partial<GroupCoordinatorOptions['config']> = {}, isLed = true) {
-    this.groups = createGroupCoordinator({
+    this.groups = new GroupCoordinator({
       config: {
         ...GROUP_CONFIG,
         offsetMetadataBytesMax: 10,

@@ -1,9 +1,9 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { hashSetOrder, javaHash } from '../../../base/java-order.js'
 import { NO_ASSIGNMENT } from '../assignors/assignor.js'
+import { requireGroupOf } from '../group-table.js'
 import type { GroupTurn } from '../group-turn.js'
 import { withTopicNames } from '../heartbeats.js'
-import { requireGroup } from './heartbeat.js'
 import { mergePartitions } from './member.js'
 import { chooseAssignor } from './target.js'
 
@@ -11,7 +11,7 @@ const MemberType = { CLASSIC: 0, CONSUMER: 1 } as const
 
 /** Describes one group for a ConsumerGroupDescribe response. Throws ApiError if it is not a consumer group. */
 export function describeConsumerGroup(turn: GroupTurn, groupId: string) {
-  const group = requireGroup(turn, groupId)
+  const group = requireGroupOf(turn, 'consumer', groupId)
   const { topics } = turn.cluster
   return {
     errorCode: ErrorCode.NONE as ErrorCode,

@@ -4,7 +4,7 @@ import { type GroupTurn, groupAlarm, logRemoval, write } from '../group-turn.js'
 import type { ConsumerGroup } from './group.js'
 import type { ConsumerMember, Timeout } from './member.js'
 import { downgrade, mayDowngrade } from './migration.js'
-import { memberTombstones, targetEpochRecord } from './records.js'
+import { consumerRecords, targetEpochRecord } from './records.js'
 import { dropUnusedRegex } from './regex.js'
 import { updateEpoch } from './target.js'
 
@@ -53,7 +53,7 @@ export function removeMembers(
     downgrade(turn, group, members, reason)
     return
   }
-  for (const { memberId } of members) write(turn, memberTombstones(groupId, memberId))
+  for (const { memberId } of members) write(turn, consumerRecords.memberTombstones(groupId, memberId))
   for (const regex of new Set(members.map(({ metadata }) => metadata.regex))) dropUnusedRegex(turn, group, regex)
   updateEpoch(turn, group, reason)
   // Reset the assignment time of an empty group to 0, so that the next member gets its assignment without delay.

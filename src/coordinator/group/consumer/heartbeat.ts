@@ -3,6 +3,7 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { ConsumerGroupHeartbeatRequest } from '#protocol/messages/consumer-group-heartbeat.js'
 import type { Millis } from '../../../runtime/ports.js'
+import { requireGroupOf } from '../group-table.js'
 import { type GroupTurn, write } from '../group-turn.js'
 import { pacedHeartbeatMs } from '../heartbeat-pace.js'
 import { listPartitions, rejoinIfVanished } from '../heartbeats.js'
@@ -66,20 +67,15 @@ export function heartbeatError(errorCode: ErrorCode, errorMessage: string | null
   }
 }
 
-/** Returns the consumer group with this id. Throws ApiError if it does not exist or has another type. */
-export function requireGroup(turn: GroupTurn, groupId: string, noun = 'Group'): ConsumerGroup {
-  const group = turn.groups.get(groupId)
-  if (group instanceof ConsumerGroup) return group
-  const message = group === undefined ? `${noun} ${groupId} not found.` : `Group ${groupId} is not a consumer group.`
-  throw new ApiError(ErrorCode.GROUP_ID_NOT_FOUND, message)
-}
-
 export function consumerHeartbeat(turn: GroupTurn, heartbeat: Heartbeat): ConsumerHeartbeatResult {
   const { request } = heartbeat
   const { groupId, memberId, memberEpoch, topicPartitions } = request
   rejoinIfVanished(turn, groupId, memberEpoch)
   if (memberEpoch < 0) return leave(turn, request)
-  let group = memberEpoch === JOIN_EPOCH ? groupToJoin(turn, groupId) : requireGroup(turn, groupId, 'Consumer group')
+  let group =
+    memberEpoch === JOIN_EPOCH
+      ? groupToJoin(turn, groupId)
+      : requireGroupOf(turn, 'consumer', groupId, 'Consumer group')
   const update = admit(turn, group, heartbeat)
   let hasResubscribed = false
   if (changesMember(update)) {
@@ -87,10 +83,10 @@ export function consumerHeartbeat(turn: GroupTurn, heartbeat: Heartbeat): Consum
     const stored = turn.groups.get(groupId)
     if (stored?.type === 'classic') {
       upgrade(turn, stored, group)
-      if (group.members.size > 0) startSessions(turn, requireGroup(turn, groupId))
+      if (group.members.size > 0) startSessions(turn, requireGroupOf(turn, 'consumer', groupId))
     }
     hasResubscribed = updateMember(turn, groupId, update)
-    group = requireGroup(turn, groupId)
+    group = requireGroupOf(turn, 'consumer', groupId)
   }
   updateEpoch(turn, group, null)
   updateTarget(turn, group, update.before?.memberId === memberId ? undefined : memberId)
@@ -134,7 +130,7 @@ function isFull(request: ConsumerGroupHeartbeatRequest): boolean {
 function groupToJoin(turn: GroupTurn, groupId: string): ConsumerGroup {
   const group = turn.groups.get(groupId)
   if (group === undefined) return new ConsumerGroup(groupId)
-  return group.type === 'classic' ? planUpgrade(turn, group) : requireGroup(turn, groupId)
+  return group.type === 'classic' ? planUpgrade(turn, group) : requireGroupOf(turn, 'consumer', groupId)
 }
 
 function admit(turn: GroupTurn, group: ConsumerGroup, heartbeat: Heartbeat): MemberUpdate {
@@ -211,7 +207,7 @@ function mergeMetadata(old: MemberMetadata, { request, clientId, clientHost }: H
 
 function leave(turn: GroupTurn, request: ConsumerGroupHeartbeatRequest): ConsumerHeartbeatResult {
   const { groupId, memberId, memberEpoch } = request
-  const group = requireGroup(turn, groupId)
+  const group = requireGroupOf(turn, 'consumer', groupId)
   const member = requireMember(group, memberId, request.instanceId)
   if (memberEpoch === STATIC_LEAVE_EPOCH) {
     // The static member will rejoin with epoch 0. Mark its partitions as owned since epoch 0, so that it can commit.

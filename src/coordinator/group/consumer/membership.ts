@@ -18,7 +18,7 @@ import {
   sameNames,
 } from './member.js'
 import { nextAssignment } from './reconcile.js'
-import { currentRecord, memberRecord, memberTombstones, targetRecord } from './records.js'
+import { consumerRecords, currentRecord, memberRecord, targetRecord } from './records.js'
 import { dropUnusedRegex } from './regex.js'
 import { metadataBytes, newTopicsBytes } from './state-bytes.js'
 import { chooseAssignor, updateEpoch } from './target.js'
@@ -88,7 +88,7 @@ function replaceStatic(turn: GroupTurn, group: ConsumerGroup, old: ConsumerMembe
   const { groupId } = group
   const overwritten = memberId === old.memberId ? undefined : group.members.get(memberId)?.metadata
   write(turn, [
-    ...memberTombstones(groupId, old.memberId),
+    ...consumerRecords.memberTombstones(groupId, old.memberId),
     memberRecord(groupId, memberId, old.metadata),
     targetRecord(groupId, memberId, listPartitions(group.targets.get(old.memberId) ?? NO_ASSIGNMENT)),
     currentRecord(groupId, memberId, { ...old.current, epoch: JOIN_EPOCH, previousEpoch: JOIN_EPOCH }),

@@ -76,13 +76,6 @@ export function regexRecord(groupId: string, regularExpression: string, resolved
   return consumerRecords.record('regex', { groupId, regularExpression }, value)
 }
 
-/** The tombstones that delete a member. Keep their order: Kafka fails to load a log with any other order. */
-export function memberTombstones(groupId: string, memberId: string): GroupRecord[] {
-  return (['current', 'target', 'member'] as const).map(kind =>
-    consumerRecords.record(kind, { groupId, memberId }, null),
-  )
-}
-
 export function groupTombstones(group: ConsumerGroup): GroupRecord[] {
   const { groupId } = group
   const members = group.orderedMembers()

@@ -9,8 +9,8 @@ const PROGRAM_SIZE_MAX = 40_000
 const TOO_LARGE = 'expression too large'
 
 /** Returns the pattern, or the reason why it is invalid. */
-export async function compileTopicPattern(regex: string): Promise<TopicPattern | string> {
-  if (isTooLarge(regex, PROGRAM_SIZE_MAX)) return TOO_LARGE
+export async function compileTopicPattern(regex: string, sizeMax = PROGRAM_SIZE_MAX): Promise<TopicPattern | string> {
+  if (isTooLarge(regex, sizeMax)) return TOO_LARGE
   const { RE2JS, RE2JSException, RE2JSSyntaxException } = await import('re2js')
   try {
     const compiled = RE2JS.compile(regex)

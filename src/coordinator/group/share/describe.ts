@@ -1,15 +1,16 @@
 /** ShareGroupDescribe within one shard. */
+
 import { ErrorCode } from '#protocol/errors.js'
 import type { ShareGroupDescribeResponse } from '#protocol/messages/share-group-describe.js'
 import { hashSetOrder, javaHash, timelineMapOrder } from '../../../base/java-order.js'
+import { requireGroupOf } from '../group-table.js'
 import type { GroupTurn } from '../group-turn.js'
 import { withTopicNames } from '../heartbeats.js'
-import { requireShareGroup } from './group.js'
 
 export type DescribedShareGroup = ShareGroupDescribeResponse['groups'][number]
 
 export function describeShareGroup(turn: GroupTurn, groupId: string): DescribedShareGroup {
-  const group = requireShareGroup(turn, groupId)
+  const group = requireGroupOf(turn, 'share', groupId)
   const members = timelineMapOrder(
     [...group.members.values()],
     ({ memberId }) => javaHash(memberId),

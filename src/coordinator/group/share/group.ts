@@ -1,4 +1,3 @@
-import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { addCount } from '../../../base/lists.js'
 import type { Millis } from '../../../runtime/ports.js'
@@ -6,6 +5,7 @@ import type { Alarm } from '../../deadlines.js'
 import { type Assignment, NO_ASSIGNMENT } from '../assignors/assignor.js'
 import { namesBytes } from '../consumer/state-bytes.js'
 import type { GroupBase } from '../group-rules.js'
+import { requireGroupOf } from '../group-table.js'
 import type { GroupDue, GroupTables } from '../group-turn.js'
 import { readAssignment } from '../heartbeats.js'
 import type { ShareContent } from './records.js'
@@ -171,15 +171,7 @@ export function newMember(memberId: string): ShareMember {
 
 /** Returns the share group with this id, if it exists. Throws ApiError if the group has another type. */
 export function findShareGroup(tables: GroupTables, groupId: string): ShareGroup | undefined {
-  const group = tables.groups.get(groupId)
-  if (group === undefined || group instanceof ShareGroup) return group
-  throw new ApiError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} is not a share group.`)
-}
-
-export function requireShareGroup(tables: GroupTables, groupId: string): ShareGroup {
-  const group = findShareGroup(tables, groupId)
-  if (group === undefined) throw new ApiError(ErrorCode.GROUP_ID_NOT_FOUND, `Group ${groupId} not found.`)
-  return group
+  return tables.groups.has(groupId) ? requireGroupOf(tables, 'share', groupId) : undefined
 }
 
 /** The memory that a group takes without members and partitions. */

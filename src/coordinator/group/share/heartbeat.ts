@@ -8,6 +8,7 @@ import type {
 import { NO_ASSIGNMENT, sameAssignment } from '../assignors/assignor.js'
 import { assignSimple } from '../assignors/simple.js'
 import { sameNames } from '../consumer/member.js'
+import { requireGroupOf } from '../group-table.js'
 import { type GroupTurn, groupAlarm, log, reportRebalance, write } from '../group-turn.js'
 import { pacedAssignmentMs, pacedHeartbeatMs } from '../heartbeat-pace.js'
 import { listPartitions, mayAssign, rejoinIfVanished, requireRoom } from '../heartbeats.js'
@@ -16,7 +17,6 @@ import { assignTargets, stableLookup } from '../target-assignment.js'
 import {
   findShareGroup,
   newMember,
-  requireShareGroup,
   type ShareGroup,
   type ShareMember,
   shareGroupBytes,
@@ -48,7 +48,7 @@ export function shareHeartbeat(
   const before = admit(turn, request)
   const hasOtherTopics = updateMember(turn, before, request, client)
 
-  const group = requireShareGroup(turn, groupId)
+  const group = requireGroupOf(turn, 'share', groupId)
   const { version } = turn.cluster.topics
   const mustCheck = group.checkedVersion !== version
   const reason = hasOtherTopics
@@ -209,7 +209,7 @@ function reconcile(turn: GroupTurn, group: ShareGroup, memberId: string, hasReba
 }
 
 function leave(turn: GroupTurn, groupId: string, memberId: string): ShareHeartbeatResult {
-  const group = requireShareGroup(turn, groupId)
+  const group = requireGroupOf(turn, 'share', groupId)
   if (!group.members.has(memberId)) throw unknownMember(groupId, memberId)
   removeMember(turn, group, memberId, 'it leaves')
   return {
@@ -224,7 +224,7 @@ export function watchSession(turn: GroupTurn, group: ShareGroup, memberId: strin
   if (session === undefined) {
     const { groupId } = group
     session = groupAlarm(later =>
-      removeMember(later, requireShareGroup(later, groupId), memberId, 'its session has expired'),
+      removeMember(later, requireGroupOf(later, 'share', groupId), memberId, 'its session has expired'),
     )
     group.sessions.set(memberId, session)
   }
@@ -241,8 +241,7 @@ export function removeMember(turn: GroupTurn, group: ShareGroup, memberId: strin
   )
   turn.deadlines.clear(group.sessions.get(memberId)!)
   group.sessions.delete(memberId)
-  for (const kind of ['current', 'target', 'member'] as const)
-    write(turn, [shareRecords.record(kind, { groupId, memberId }, null)])
+  write(turn, shareRecords.memberTombstones(groupId, memberId))
   rebalance(turn, group, `member ${memberId} is removed: ${why}`)
   // Reset the assignment time of an empty group to 0, so that the next member gets its assignment without delay.
   if (group.members.size === 0) writeTargetEpoch(turn, group, 0)

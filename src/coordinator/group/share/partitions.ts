@@ -19,17 +19,11 @@ import { topicNameProblem } from '../../../controller/topic-name.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { Assignment } from '../assignors/assignor.js'
 import { namesBytes } from '../consumer/state-bytes.js'
+import { requireGroupOf } from '../group-table.js'
 import { type GroupTurn, log, write } from '../group-turn.js'
 import { requireRoom } from '../heartbeats.js'
 import type { GroupTopic } from '../topic-view.js'
-import {
-  assignmentBytes,
-  findShareGroup,
-  requireShareGroup,
-  ShareGroup,
-  type StatePartitions,
-  shareGroupBytes,
-} from './group.js'
+import { assignmentBytes, findShareGroup, ShareGroup, type StatePartitions, shareGroupBytes } from './group.js'
 import { shareRecords } from './records.js'
 
 /** Start offsets by topic id and partition. With -1, `share.auto.offset.reset` decides. */
@@ -97,7 +91,7 @@ function markInitializing(turn: GroupTurn, group: ShareGroup, added: Assignment)
 
 /** Returns the share state to initialize, or null if there is nothing to do. */
 export function beginInitialization(turn: GroupTurn, groupId: string): Initialization | null {
-  const group = requireShareGroup(turn, groupId)
+  const group = requireGroupOf(turn, 'share', groupId)
   const { initializing, initialized, awaited } = partitionsOf(group)
   const replaced = new Set(replacedTopics(turn, group).values())
   const offsets = new Map<string, Map<number, number>>()
@@ -135,7 +129,7 @@ export function beginAlteration(turn: GroupTurn, groupId: string, offsets: Start
   if (partitions.size === 0) return null
   requireRoom(turn, groupId, [], assignmentBytes(partitions) + (known === undefined ? shareGroupBytes(groupId) : 0))
   markInitializing(turn, known ?? new ShareGroup(groupId), partitions)
-  return { stateEpoch: nextStateEpoch(turn, requireShareGroup(turn, groupId)), offsets, atEnd: new Map() }
+  return { stateEpoch: nextStateEpoch(turn, requireGroupOf(turn, 'share', groupId)), offsets, atEnd: new Map() }
 }
 
 function nextStateEpoch(turn: GroupTurn, group: ShareGroup): number {
@@ -151,7 +145,7 @@ function nextStateEpoch(turn: GroupTurn, group: ShareGroup): number {
  * taken effect after all, and the group must remember all state that might exist.
  */
 export function finishInitialization(turn: GroupTurn, groupId: string, done: Assignment): void {
-  const group = requireShareGroup(turn, groupId)
+  const group = requireGroupOf(turn, 'share', groupId)
   const { initializing, initialized } = partitionsOf(group)
   const left = without(initializing, done)
   // `moved` can be smaller than `done`, because a topic may have been deleted in the meantime.
@@ -166,7 +160,7 @@ export function finishInitialization(turn: GroupTurn, groupId: string, done: Ass
 
 /** Marks the topics' share state for deletion, and returns the affected partitions. Null if there never was state. */
 export function beginDeletion(turn: GroupTurn, groupId: string, topics: readonly GroupTopic[]): Assignment | null {
-  const group = requireShareGroup(turn, groupId)
+  const group = requireGroupOf(turn, 'share', groupId)
   if (group.state !== 'Empty') throw new ApiError(ErrorCode.NON_EMPTY_GROUP)
   if (group.partitions === null) return null
   const { initialized, deleting, names, awaited } = group.partitions
@@ -199,7 +193,7 @@ export function beginGroupDeletion(turn: GroupTurn, groupId: string): Assignment
 
 /** Records that the share state of these topics has been deleted. */
 export function finishDeletion(turn: GroupTurn, groupId: string, topicIds: ReadonlySet<string>): void {
-  const group = requireShareGroup(turn, groupId)
+  const group = requireGroupOf(turn, 'share', groupId)
   writePartitions(turn, group, { deleting: withoutTopics(partitionsOf(group), topicIds).deleting })
 }
 

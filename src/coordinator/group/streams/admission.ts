@@ -3,6 +3,8 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { entryOf } from '../../../base/lists.js'
 import type { TaskSet } from '../assignors/assignor.js'
+import { JOIN_EPOCH, STATIC_LEAVE_EPOCH } from '../consumer/member.js'
+import { requireGroupOf } from '../group-table.js'
 import type { GroupTurn } from '../group-turn.js'
 import { requireRoom } from '../heartbeats.js'
 import { requireMember, requireVacancy, unreleasedInstance } from '../member-checks.js'
@@ -11,16 +13,9 @@ import { type ConfiguredTopology, configureTopology } from './configured-topolog
 import { sameEndpoint } from './endpoints.js'
 import { type Configuration, NO_METADATA, type StreamsGroup, type StreamsMember, type ThreadMetadata } from './group.js'
 import { malformed, requireDistinct, samePairs, sortedPairs } from './lists.js'
-import { requireGroup } from './members.js'
 import { bytesOf, GROUP_BYTES, MEMBER_BYTES, TASK_BYTES, topologyBytes } from './memory.js'
 import { memberRecord, topologyRecord } from './records.js'
-import {
-  type HeartbeatClient,
-  type HeartbeatRequest,
-  invalidRequest,
-  JOIN_EPOCH,
-  STATIC_LEAVE_EPOCH,
-} from './request.js'
+import { type HeartbeatClient, type HeartbeatRequest, invalidRequest } from './request.js'
 import { containsTasks, ROLES, readTasks, type TaskNumbers } from './tasks.js'
 import { indexTopology, plainTopology, sameTopology, type Topology, type TopologyValue } from './topology.js'
 
@@ -47,7 +42,7 @@ export interface Admission {
 export function admit(turn: GroupTurn, request: HeartbeatRequest, client: HeartbeatClient): Admission {
   const { groupId, memberId, instanceId } = request
   const isJoining = request.memberEpoch === JOIN_EPOCH
-  const group = isJoining ? groupToJoin(turn, groupId) : requireGroup(turn, groupId, 'Streams group')
+  const group = isJoining ? groupToJoin(turn, groupId) : requireGroupOf(turn, 'streams', groupId, 'Streams group')
   const known = group && (isJoining ? joiningMember(turn, group, request) : requireMember(group, memberId, instanceId))
   const isReplacement = isJoining && instanceId !== null && known?.metadata.instanceId === instanceId
   const owned = readOwnedTasks(request)
@@ -96,7 +91,7 @@ function growth(before: object | undefined, after: object | null): number {
 function groupToJoin(turn: GroupTurn, groupId: string): StreamsGroup | undefined {
   const group = turn.groups.get(groupId)
   const isFree = group === undefined || (group.type === 'classic' && group.state === 'Empty')
-  return isFree ? undefined : requireGroup(turn, groupId)
+  return isFree ? undefined : requireGroupOf(turn, 'streams', groupId)
 }
 
 function joiningMember(turn: GroupTurn, group: StreamsGroup, { memberId, instanceId }: HeartbeatRequest) {

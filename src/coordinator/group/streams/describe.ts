@@ -2,9 +2,9 @@ import { ErrorCode } from '#protocol/errors.js'
 import type { StreamsGroupDescribeResponse } from '#protocol/messages/streams-group-describe.js'
 import { hashMapOrder, javaHash } from '../../../base/java-order.js'
 import { ascending, sortedBy } from '../../../base/lists.js'
+import { requireGroupOf } from '../group-table.js'
 import type { GroupTurn } from '../group-turn.js'
 import type { StreamsGroup, StreamsMember } from './group.js'
-import { requireGroup } from './members.js'
 import { listTasks, NO_TASKS, type TaskNumbers } from './tasks.js'
 import { nameOf, type SubtopologyTopics } from './topology.js'
 
@@ -14,7 +14,7 @@ const DescriptionStatus = { NOT_REQUESTED: 0, NOT_STORED: 1, AVAILABLE: 3 }
 
 /** Describes a group for StreamsGroupDescribe. Throws ApiError if there is no such streams group. */
 export function describe(turn: GroupTurn, groupId: string, withDescription: boolean): DescribedStreamsGroup {
-  const group = requireGroup(turn, groupId)
+  const group = requireGroupOf(turn, 'streams', groupId)
   const members = group.inListOrder([...group.members.values()])
   const availability = group.description === null ? DescriptionStatus.NOT_STORED : DescriptionStatus.AVAILABLE
   return {

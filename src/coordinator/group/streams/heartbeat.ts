@@ -11,6 +11,8 @@ import type { StreamsGroupHeartbeatResponse } from '#protocol/messages/streams-g
 import { hashMapOrder, javaHash } from '../../../base/java-order.js'
 import type { Millis } from '../../../runtime/ports.js'
 import type { TaskSet } from '../assignors/assignor.js'
+import { JOIN_EPOCH, STATIC_LEAVE_EPOCH } from '../consumer/member.js'
+import { requireGroupOf } from '../group-table.js'
 import { type GroupTurn, write } from '../group-turn.js'
 import { pacedHeartbeatMs } from '../heartbeat-pace.js'
 import { rejoinIfVanished } from '../heartbeats.js'
@@ -21,11 +23,11 @@ import { type Admission, admit, sameAssignorInput } from './admission.js'
 import { listEndpoints, sameEndpoint } from './endpoints.js'
 import { StreamsGroup, type StreamsMember } from './group.js'
 import { samePairs } from './lists.js'
-import { removeMember, requireGroup, startEpoch, watchRevocation, watchSession } from './members.js'
+import { removeMember, startEpoch, watchRevocation, watchSession } from './members.js'
 import { grow, reserveTasks } from './memory.js'
 import { activeEpochs, isReconciled, reconcile } from './reconcile.js'
-import { currentRecord, memberRecord, memberTombstones, targetEpochRecord, targetRecord } from './records.js'
-import { type HeartbeatClient, type HeartbeatRequest, JOIN_EPOCH, STATIC_LEAVE_EPOCH } from './request.js'
+import { currentRecord, memberRecord, streamsRecords, targetEpochRecord, targetRecord } from './records.js'
+import type { HeartbeatClient, HeartbeatRequest } from './request.js'
 import { type Status, StatusCode, status } from './status.js'
 import { assignmentConfigsOf, startInitialDelay, updateTarget } from './target.js'
 import { listTasks, NO_TASKS, sameTasks } from './tasks.js'
@@ -134,7 +136,7 @@ function store(turn: GroupTurn, request: HeartbeatRequest, admission: Admission)
   if (admission.group === undefined && turn.groups.has(groupId)) write(turn, [groupRecord(groupId, null)])
   if (admission.isReplacement) replace(turn, admission.group!, admission.known!, memberId)
   write(turn, admission.records)
-  const group = admission.group ?? requireGroup(turn, groupId)
+  const group = admission.group ?? requireGroupOf(turn, 'streams', groupId)
   const member = group.members.get(memberId)!
   member.taskOffsets = admission.taskOffsets ?? member.taskOffsets
   member.taskEndOffsets = admission.taskEndOffsets ?? member.taskEndOffsets
@@ -151,7 +153,7 @@ function replace(turn: GroupTurn, group: StreamsGroup, old: StreamsMember, membe
   // its records would leave its tasks without an owner.
   if (namesake !== undefined && namesake !== old) removeMember(turn, group, namesake, 'has taken another instance id')
   write(turn, [
-    ...memberTombstones(groupId, old.memberId),
+    ...streamsRecords.memberTombstones(groupId, old.memberId),
     memberRecord(groupId, memberId, old.metadata),
     targetRecord(groupId, memberId, group.targets.get(old.memberId) ?? NO_TASKS),
     currentRecord(groupId, memberId, { ...old.current, epoch: JOIN_EPOCH, previousEpoch: JOIN_EPOCH }),
@@ -211,7 +213,7 @@ function updateMemberEpoch(
 
 function leave(turn: GroupTurn, request: HeartbeatRequest): StreamsHeartbeatResult {
   const { groupId, memberId, memberEpoch } = request
-  const group = requireGroup(turn, groupId)
+  const group = requireGroupOf(turn, 'streams', groupId)
   // Even a member that was already removed can ask the others to shut down.
   if (request.shutdownApplication && group.members.size > 0) group.shutdownRequestedBy ??= memberId
   const member = requireMember(group, memberId, request.instanceId)

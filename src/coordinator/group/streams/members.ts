@@ -1,16 +1,9 @@
-/** Looks up and removes the members of streams groups, and manages their timeouts. */
-import { ApiError, ErrorCode } from '#protocol/errors.js'
+/** Removes the members of streams groups, and manages their timeouts. */
+import { requireGroupOf } from '../group-table.js'
 import { type GroupTables, type GroupTurn, groupAlarm, log, reportRebalance, write } from '../group-turn.js'
-import { StreamsGroup, type StreamsMember, type StreamsMetadata } from './group.js'
+import type { StreamsGroup, StreamsMember, StreamsMetadata } from './group.js'
 import { MemberState } from './reconcile.js'
-import { memberTombstones, metadataRecord, targetEpochRecord } from './records.js'
-
-export function requireGroup({ groups }: GroupTables, groupId: string, noun = 'Group'): StreamsGroup {
-  const group = groups.get(groupId)
-  if (group instanceof StreamsGroup) return group
-  const message = group === undefined ? `${noun} ${groupId} not found.` : `Group ${groupId} is not a streams group.`
-  throw new ApiError(ErrorCode.GROUP_ID_NOT_FOUND, message)
-}
+import { metadataRecord, streamsRecords, targetEpochRecord } from './records.js'
 
 export function startEpoch(
   turn: GroupTurn,
@@ -26,7 +19,7 @@ export function startEpoch(
 }
 
 export function removeMember(turn: GroupTurn, group: StreamsGroup, { memberId }: StreamsMember, why: string): void {
-  write(turn, memberTombstones(group.groupId, memberId))
+  write(turn, streamsRecords.memberTombstones(group.groupId, memberId))
   startEpoch(turn, group, `member ${memberId} ${why}`)
   // Reset the assignment time of an empty group to 0, so that the next member gets its assignment without delay.
   if (group.members.size === 0) write(turn, [targetEpochRecord(group.groupId, group.metadata.epoch, 0)])
@@ -34,7 +27,7 @@ export function removeMember(turn: GroupTurn, group: StreamsGroup, { memberId }:
 
 function removal({ groupId }: StreamsGroup, { memberId }: StreamsMember, why: string) {
   return groupAlarm(turn => {
-    const group = requireGroup(turn, groupId)
+    const group = requireGroupOf(turn, 'streams', groupId)
     removeMember(turn, group, group.members.get(memberId)!, why)
   })
 }

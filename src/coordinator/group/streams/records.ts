@@ -89,13 +89,6 @@ export function readCurrent(value: ValueOf<typeof schemas.StreamsGroupCurrentMem
   }
 }
 
-/** The tombstones that delete a member. Keep their order: Kafka fails to load a log with any other order. */
-export function memberTombstones(groupId: string, memberId: string): GroupRecord[] {
-  return (['current', 'target', 'member'] as const).map(kind =>
-    streamsRecords.record(kind, { groupId, memberId }, null),
-  )
-}
-
 /** The tombstones that delete a group without members. */
 export function groupTombstones(groupId: string): GroupRecord[] {
   return (['targetEpoch', 'metadata', 'topology'] as const).map(kind => streamsRecords.record(kind, { groupId }, null))

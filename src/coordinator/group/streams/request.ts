@@ -1,7 +1,9 @@
 /** Validates a StreamsGroupHeartbeat request, as far as that is possible without the group's state. */
+
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { StreamsGroupHeartbeatRequest } from '#protocol/messages/streams-group-heartbeat.js'
 import type { ClusterView } from '../cluster-view.js'
+import { JOIN_EPOCH, STATIC_LEAVE_EPOCH } from '../consumer/member.js'
 import { isBlank } from '../heartbeats.js'
 import { invalidTopology } from './partition-counts.js'
 import type { TopologyValue } from './topology.js'
@@ -15,9 +17,6 @@ export interface HeartbeatClient {
   readonly connectionId: number
 }
 
-export const JOIN_EPOCH = 0
-/** The epoch with which a static member leaves temporarily. Its tasks stay reserved for its instance id. */
-export const STATIC_LEAVE_EPOCH = -2
 export const SUBTOPOLOGIES_MAX = 10_000
 
 export function invalidRequest(message: string): ApiError {

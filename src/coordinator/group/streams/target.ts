@@ -3,6 +3,7 @@
 import type { GroupMembers } from '../assignors/assignor.js'
 import { assignStickyTasks } from '../assignors/sticky-tasks.js'
 import type { GroupValues } from '../cluster-view.js'
+import { requireGroupOf } from '../group-table.js'
 import { type GroupTurn, groupAlarm, write } from '../group-turn.js'
 import { pacedAssignmentMs } from '../heartbeat-pace.js'
 import { mayAssign } from '../heartbeats.js'
@@ -10,7 +11,6 @@ import { assignTargets, indexInstanceIds } from '../target-assignment.js'
 import type { ConfiguredTopology } from './configured-topology.js'
 import type { StreamsGroup } from './group.js'
 import type { KeyValue } from './lists.js'
-import { requireGroup } from './members.js'
 import { targetEpochRecord, targetRecord } from './records.js'
 import { type Status, status } from './status.js'
 
@@ -32,7 +32,7 @@ export function startInitialDelay(turn: GroupTurn, group: StreamsGroup): void {
   const delayMs = turn.cluster.optionsOf(group.groupId)['streams.initial.rebalance.delay.ms']
   if (delayMs === 0 || group.initialDelay !== null) return
   const { groupId } = group
-  group.initialDelay = groupAlarm(later => endInitialDelay(later, requireGroup(later, groupId)))
+  group.initialDelay = groupAlarm(later => endInitialDelay(later, requireGroupOf(later, 'streams', groupId)))
   turn.deadlines.set(group.initialDelay, turn.now + delayMs)
 }
 

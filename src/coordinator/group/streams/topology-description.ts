@@ -6,11 +6,11 @@
 import type * as messages from '#protocol/messages/streams-group-topology-description-update.js'
 import { backOffMs, doubling } from '../../../base/back-off.js'
 import type { ClusterView } from '../cluster-view.js'
+import { requireGroupOf } from '../group-table.js'
 import { type GroupTurn, write } from '../group-turn.js'
 import { requireRoom } from '../heartbeats.js'
 import { requireMember } from '../member-checks.js'
 import type { StreamsGroup } from './group.js'
-import { requireGroup } from './members.js'
 import { bytesOf, grow } from './memory.js'
 import { metadataRecord } from './records.js'
 import { invalidRequest } from './request.js'
@@ -39,7 +39,7 @@ export function requestDescription(turn: GroupTurn, group: StreamsGroup): boolea
 /** Stores the description that a member has sent. Throws ApiError if it is refused. */
 export function updateDescription(turn: GroupTurn, request: UpdateRequest): void {
   const { groupId, topologyEpoch } = request
-  const group = requireGroup(turn, groupId)
+  const group = requireGroupOf(turn, 'streams', groupId)
   requireMember(group, request.memberId, null)
   const epoch = group.topology?.epoch ?? -1
   if (topologyEpoch !== epoch) {

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { baseSequence, sizeInBytes } from '#protocol/records/batch.js'
 import { ZERO_UUID } from '#protocol/schema.js'
-import { createGroupCoordinator, type GroupCoordinatorOptions } from '#src/coordinator/group/group-coordinator.js'
+import { GroupCoordinator, type GroupCoordinatorOptions } from '#src/coordinator/group/group-coordinator.js'
 import { StateBudget } from '#src/coordinator/state-budget.js'
 import { sourceFolder } from '../../../support/transcript.js'
 import { CountingRandom, type LogLine, MemoryLog, memoryLogger, VirtualClock } from '../support.js'
@@ -15,7 +15,7 @@ import { GROUP_CONFIG } from './test-config.js'
 function setUp(overrides: Partial<GroupCoordinatorOptions> = {}) {
   const clock = new VirtualClock()
   const lines: LogLine[] = []
-  const groups = createGroupCoordinator({
+  const groups = new GroupCoordinator({
     config: GROUP_CONFIG,
     cluster: emptyCluster(),
     partitionCount: () => 5,

@@ -9,8 +9,8 @@ import { unknownMetadata } from '#src/coordinator/transaction/next-metadata.js'
 import { partitionSet } from '#src/coordinator/transaction/partition-set.js'
 import { transactionRecord } from '#src/coordinator/transaction/records.js'
 import {
-  createTransactionCoordinator,
   type ListFilters,
+  TransactionCoordinator,
   type TransactionCoordinatorOptions,
 } from '#src/coordinator/transaction/transaction-coordinator.js'
 import { type LogLine, MemoryLog, memoryLogger, VirtualClock } from '../support.js'
@@ -59,7 +59,7 @@ function setUp(overrides: Partial<TransactionCoordinatorOptions> = {}) {
     logger: memoryLogger(lines),
     ...overrides,
   }
-  const coordinator = createTransactionCoordinator(options)
+  const coordinator = new TransactionCoordinator(options)
   const run = async <T>(promise: Promise<T>): Promise<T> => {
     await clock.settle()
     return promise
@@ -436,7 +436,7 @@ test('InitProducerId checks the request', async () => {
   for (const ms of [1, 900_000]) assert.equal(await errorOf({ transactionalId: 'y', transactionTimeoutMs: ms }), 'NONE')
   assert.equal(await errorOf({ enable2Pc: true }), 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED')
   assert.equal(await errorOf({ keepPreparedTransaction: true }), 'UNSUPPORTED_VERSION')
-  const twoPhase = createTransactionCoordinator({
+  const twoPhase = new TransactionCoordinator({
     ...options,
     config: { ...TRANSACTION_CONFIG, isTwoPhaseCommitEnabled: true },
   })

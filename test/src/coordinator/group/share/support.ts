@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { readRecords } from '#protocol/records/reader.js'
 import type { GroupConfig } from '#src/coordinator/group/group-config.js'
-import { createGroupCoordinator } from '#src/coordinator/group/group-coordinator.js'
+import { GroupCoordinator } from '#src/coordinator/group/group-coordinator.js'
 import { partitionsByName } from '#src/coordinator/group/heartbeats.js'
 import { ShareGroups } from '#src/coordinator/group/share/share-groups.js'
 import type { ShareKey, ShareStateClient, StateResult } from '#src/coordinator/share/share-state.js'
@@ -37,7 +37,7 @@ export class ShareWorld {
     this.topicId = this.cluster.setTopic('t', 2)
     this.budget = new StateBudget(bytesMax)
     const logger = memoryLogger()
-    this.groups = createGroupCoordinator({
+    this.groups = new GroupCoordinator({
       config: CONFIG,
       cluster: this.cluster.view,
       partitionCount: () => 1,
