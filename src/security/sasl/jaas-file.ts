@@ -1,4 +1,5 @@
 /** Finds and reads the JAAS file of the process, as Java's class ConfigFile does. */
+import { isUtf8 } from 'node:buffer'
 import type { SystemProperties } from '../../config/system-properties.js'
 import { type JaasEntry, parseJaasSection } from './jaas.js'
 import { SaslConfigError, type SaslPorts } from './mechanism.js'
@@ -15,8 +16,11 @@ type FilePorts = Pick<SaslPorts, 'disk' | 'systemProperties'>
 export function readJaasFile(names: readonly string[], ports: FilePorts): readonly JaasEntry[] {
   const path = jaasPath(ports)
   if (path === null) return []
-  // As in Java, invalid UTF-8 becomes U+FFFD. That does no harm in a comment, and the parser refuses it elsewhere.
-  const text = readSmallFile(ports.disk, JAAS_FILE, path, bytes => new TextDecoder().decode(bytes))
+  const text = readSmallFile(ports.disk, JAAS_FILE, path, bytes => {
+    // Invalid bytes become a lone surrogate. That does no harm in a comment, and the parser refuses it elsewhere.
+    const decoded = new TextDecoder().decode(bytes)
+    return isUtf8(bytes) ? decoded : decoded.replaceAll('\ufffd', '\udc00')
+  })
   return parseJaasSection(text, path, names, value => expand(value, ports.systemProperties))
 }
 

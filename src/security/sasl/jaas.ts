@@ -118,7 +118,7 @@ class Scanner {
     const first = this.#peek()
     const text = first === '"' || first === "'" ? this.#quoted(first) : this.#match(WORD)
     if (text === null) throw this.error(expected)
-    if (text.includes('\ufffd') || this.#text[this.#at] === '\0') throw this.error('UTF-8 text; save it as UTF-8')
+    if (/\p{Surrogate}/u.test(text) || this.#text[this.#at] === '\0') throw this.error('UTF-8 text; save it as UTF-8')
     return text
   }
 

@@ -6,8 +6,9 @@ completes its pending requests and ends.
 
 Some bugs of librdkafka make a client hang forever. Since 2.10 it drops all brokers that a Metadata response does not
 contain, even the configured ones, and does not always reconnect to these (librdkafka issue 5301; Apache Kafka returns no
-brokers for a moment while all of its nodes stop). Its threads can also deadlock (librdkafka issue 5476). The program detects
-this from the client's statistics (see `Client`), reports it and continues with a new client.
+brokers for a moment while all of its nodes stop). Its threads can also deadlock (librdkafka issue 5476), and a transaction
+can wait for a group coordinator that has restarted (librdkafka issue 5511). The program detects this
+from the client's statistics (see `Client`), reports it and continues with a new client.
 """
 
 import itertools

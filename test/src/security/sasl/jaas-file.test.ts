@@ -59,6 +59,10 @@ test('a comment in another encoding does not change a password', () => {
   }
 })
 
+test('a valid file may have the replacement character, as in Java', () => {
+  assert.equal(read(Buffer.from(withValue('\ufffd💀'))), '\ufffd💀')
+})
+
 test('a password or a file in another encoding is refused', () => {
   for (const encoding of ['latin1', 'utf16le'] as const) {
     assert.throws(() => read(Buffer.from(withValue('pä'), encoding)), /line 1, column \d+: .*save it as UTF-8/)
