@@ -21,6 +21,6 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       # The bundled packages are development dependencies, so those must be included.
       - run: npm audit --package-lock-only --include=dev --include=optional

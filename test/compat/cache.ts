@@ -65,12 +65,16 @@ export async function nodeOfVersion(version: string): Promise<string> {
 }
 
 /** Installs Python packages into a virtual environment and returns its interpreter. */
-export async function pythonPackages(name: string, packages: Readonly<Record<string, string>>): Promise<string> {
+export async function pythonPackages(
+  name: string,
+  packages: Readonly<Record<string, string>>,
+  python = 'python3',
+): Promise<string> {
   await systemPackages([
-    { packages: ['python3', 'python3-venv'], present: () => succeeds('python3', ['-c', 'import venv, ensurepip']) },
+    { packages: ['python3', 'python3-venv'], present: () => succeeds(python, ['-c', 'import venv, ensurepip']) },
   ])
   const directory = await installed(`python-${name}`, packages, async partial => {
-    await runOrThrow('python3', ['-m', 'venv', partial], { timeoutMs: 300_000 })
+    await runOrThrow(python, ['-m', 'venv', partial], { timeoutMs: 300_000 })
     const wanted = Object.entries(packages).map(([dependency, version]) => `${dependency}==${version}`)
     await runOrThrow(join(partial, 'bin', 'python'), ['-m', 'pip', 'install', '--quiet', ...wanted], {
       timeoutMs: 600_000,

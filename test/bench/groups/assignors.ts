@@ -74,7 +74,7 @@ function taskSteps(random: SeededRandom): Steps {
 }
 
 export async function assignorRows(rounds: number, withKafka: boolean): Promise<Row[]> {
-  const kafka = withKafka ? await startKafkaAssignors(['-Xms1G', '-Xmx1G']) : null
+  const kafka = withKafka ? await startKafkaAssignors('java', ['-Xms1G', '-Xmx1G']) : null
   const rows: Row[] = []
   try {
     for (const [work, stepsOf] of Object.entries(WORKS)) {

@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process'
+import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { compileWithKafka } from '../setups/kafka-code.js'
+import { compatDirectory, kafkaJars } from '../broker.js'
 import { type Case, toJson } from './cases.js'
 
 export interface KafkaResponse {
@@ -17,9 +18,9 @@ export interface KafkaAssignors {
 }
 
 /** Starts Assign.java with the classes of Kafka's broker. */
-export async function startKafkaAssignors(javaFlags: readonly string[]): Promise<KafkaAssignors> {
-  const classpath = await compileWithKafka('assignors/Assign.java')
-  const java = spawn('java', [...javaFlags, '-cp', classpath, 'Assign'], { stdio: ['pipe', 'pipe', 'inherit'] })
+export async function startKafkaAssignors(command: string, javaFlags: readonly string[]): Promise<KafkaAssignors> {
+  const program = ['-cp', await kafkaJars('core'), join(compatDirectory, 'assignors', 'Assign.java')]
+  const java = spawn(command, [...javaFlags, ...program], { stdio: ['pipe', 'pipe', 'inherit'] })
   const lines = createInterface({ input: java.stdout })[Symbol.asyncIterator]()
   // If Java ends, `ask` reports it.
   java.stdin.on('error', () => {})

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
+import { join } from 'node:path'
 import { check } from '../../harness/checks.js'
 import { number, text, UsageError } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
 import { SeededRandom } from '../../support/random.js'
+import { condaPackages } from '../cache.js'
 import { type Case, holdsUninitialized, resultOf, toJson } from './cases.js'
 import { type KafkaAssignors, startKafkaAssignors } from './kafka-assignors.js'
 import { casesOf, partitionHistory, randomTable, taskHistory } from './random-cases.js'
@@ -30,7 +32,7 @@ const CHECKS: readonly Check[] = [
 export const suite = defineSuite({
   about:
     "Compares the assignors with Apache Kafka's classes for random groups: which members get a new target, and the\n" +
-    'content and order of each record. Needs Java 17, because later versions size their hash tables differently.',
+    'content and order of each record. Installs Java 17, because later versions size their hash tables differently.',
   flags: {
     groups: number('groups per assignor', 10_000),
     seed: number('the seed of the groups', 1),
@@ -39,7 +41,7 @@ export const suite = defineSuite({
   async run(context, { flags: { groups, seed, only } }) {
     const checks = CHECKS.filter(({ name }) => name.includes(only))
     if (checks.length === 0 || groups === 0) throw new UsageError('--only and --groups leave nothing to compare')
-    const kafka = await startKafkaAssignors(JAVA_FLAGS)
+    const kafka = await startKafkaAssignors(join(await condaPackages('java-17', { openjdk: '17' }), 'java'), JAVA_FLAGS)
     context.defer(kafka.stop)
     for (const one of checks)
       await check(context, one.name, () => compare(kafka, one, Math.ceil(groups * one.share), seed))

@@ -8,13 +8,15 @@ import { versions } from '../versions.js'
 
 export const VERSIONS = [...versions.oldConfluentKafkas, versions.confluentKafka]
 
+/** Debian's Python is old enough for the wheels of the old clients. */
+const DEBIAN_PYTHON = '/usr/bin/python3'
 const PATIENCE_MS = 60_000
 /** Makes glibc overwrite freed memory, so that the use of a freed cache entry crashes at once. */
 const POISONED_HEAP = { GLIBC_TUNABLES: 'glibc.malloc.tcache_count=0:glibc.malloc.perturb=165' }
 
 export function installPython(version: string): Promise<string> {
   if (version === versions.confluentKafka) return confluentPython()
-  return pythonPackages(`confluent-${version}`, { 'confluent-kafka': version })
+  return pythonPackages(`confluent-${version}`, { 'confluent-kafka': version }, DEBIAN_PYTHON)
 }
 
 /** A process with a default producer of confluent-kafka for each topic. They write all the time. */

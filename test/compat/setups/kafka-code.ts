@@ -6,7 +6,7 @@ import { compileJava, JAVA_FLAGS } from '../java.js'
 const RUN_MS_MAX = 900_000
 
 /** Compiles a Java file of the suites with the jars of Kafka's broker, which include Jackson. Returns the class path. */
-export async function compileWithKafka(file: string): Promise<string> {
+async function compileWithKafka(file: string): Promise<string> {
   return compileJava(basename(file, '.java'), [join(compatDirectory, file)], await kafkaJars('core'))
 }
 

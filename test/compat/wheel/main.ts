@@ -30,7 +30,7 @@ export const suite = defineSuite({
         await runOrThrow(tools, ['-m', 'ruff', 'format', '--no-cache', '--diff', 'python', 'examples'])
       },
       mypy: async () => {
-        const flags = ['--strict', '--python-version', '3.11', '--cache-dir', join(cacheDirectory, 'mypy')]
+        const flags = ['--strict', '--cache-dir', join(cacheDirectory, 'mypy')]
         await runOrThrow(tools, ['-m', 'mypy', ...flags, 'python/ottla', 'python/build_wheel.py'])
       },
     }
