@@ -9,10 +9,21 @@ export function loadZlib(): Zlib {
   return (zlib ??= createRequire(import.meta.url)('node:zlib') as Zlib)
 }
 
+/** Creates a zstd stream. `params` are named as in zlib's constants. Check `hasZstdStreams` first. */
+export function createZstdStream(kind: 'Compress' | 'Decompress', params: Record<string, number>): ZlibStream {
+  const zlib = loadZlib() as unknown as ZstdZlib
+  const numbered = Object.entries(params).map(([name, value]) => [zlib.constants[name], value])
+  return zlib[`createZstd${kind}`]({ chunkSize: 64, params: Object.fromEntries(numbered) })
+}
+
+type ZstdZlib = Record<'createZstdCompress' | 'createZstdDecompress', (options: object) => ZlibStream> & {
+  readonly constants: Record<string, number>
+}
+
 type Write = (flush: number, from: Uint8Array, at: number, bytes: number, ...to: [Uint8Array, number, number]) => void
 
 /**
- * A decoder of node:zlib with its internal members. Only they decompress synchronously into the caller's buffer. Wrong
+ * A stream of node:zlib with its internal members. Only they work synchronously into the caller's buffer. Wrong
  * arguments to the handle crash the process.
  */
 export interface ZlibStream {

@@ -19,13 +19,20 @@ const Z_FINISH = 4
 const flushes = { gzip: Z_FINISH, zstd: 0 }
 const streams: Record<KeptType, ZlibStream | null> = { gzip: null, zstd: null }
 let isEnabled = false
+let isNode = true
 
 /** The content of `process.versions`. */
 export type RuntimeVersions = Readonly<Record<string, string | undefined>>
 
 /** Enables the decoders if this runtime is a tested one. Nothing is allocated before their first use. */
 export function enableKeptDecoders({ node = '', bun, deno }: RuntimeVersions): void {
-  isEnabled = bun === undefined && deno === undefined && testedMajorVersions.includes(Number.parseInt(node, 10))
+  isNode = bun === undefined && deno === undefined
+  isEnabled = isNode && testedMajorVersions.includes(Number.parseInt(node, 10))
+}
+
+/** Whether zstd can work in pieces with the handles of node:zlib's streams. Node.js has them since 22.15. */
+export function hasZstdStreams(): boolean {
+  return isNode && findCreator('zstd') !== undefined
 }
 
 /** Whether `inflateKept` may be called for this type. */

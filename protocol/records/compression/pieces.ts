@@ -1,10 +1,12 @@
 import { Decompress as ZstdPieces } from 'fzstd'
 import { crc32 } from '../checksum/crc32.js'
 import { corrupt, type InvalidRecordError } from '../error.js'
-import { loadZlib, type ZlibStream } from '../zlib.js'
+import { createZstdStream, loadZlib, type ZlibStream } from '../zlib.js'
 import type { CompressionType } from './compression.js'
+import { hasZstdStreams } from './kept-decoders.js'
 import { lz4Pieces } from './lz4.js'
 import { snappyPieces } from './snappy.js'
+import { zstdFrames } from './zstd.js'
 
 /*
  * Decompresses in pieces, for batches that are too large to be in memory at once. It is slower than `decompress`, but
@@ -26,7 +28,7 @@ export function decompressInPieces(type: CompressionType, source: Uint8Array): G
     case 'lz4':
       return lz4Pieces(source)
     case 'zstd':
-      return zstdPieces(source)
+      return hasZstdStreams() ? nativeZstdPieces(source) : portableZstdPieces(source)
   }
 }
 
@@ -106,11 +108,43 @@ function gzipHeaderEnd(source: Uint8Array, start: number): number {
   return at <= source.length ? at : -1
 }
 
+const ZSTD_PIECE_BYTES = 128 * 1024
+/** Allows the windows that the other decoders accept. Only the part of a window that the data fills takes memory. */
+const ZSTD_WINDOW_LOG_MAX = 30
+const ZSTD_CONTINUE = 0
+
+/** Decompresses all frames into one reused buffer. */
+function* nativeZstdPieces(source: Uint8Array): Generator<Uint8Array, void, void> {
+  const stream = createZstdStream('Decompress', { ZSTD_d_windowLogMax: ZSTD_WINDOW_LOG_MAX })
+  const target = Buffer.allocUnsafeSlow(ZSTD_PIECE_BYTES)
+  let failure: string | null = null
+  stream._handle.onerror = message => {
+    failure = message
+  }
+  try {
+    // The decoder would wait for the rest of an incomplete frame, so give it only whole ones.
+    for (const { start, end } of zstdFrames(source)) {
+      for (let at = start, roomLeft = 0; roomLeft === 0; ) {
+        stream._handle.writeSync(ZSTD_CONTINUE, source, at, end - at, target, 0, target.length)
+        if (failure !== null) throw corrupt('zstd', failure)
+        roomLeft = stream._writeState[0]!
+        at = end - stream._writeState[1]!
+        if (roomLeft < target.length) yield target.subarray(0, target.length - roomLeft)
+      }
+    }
+  } finally {
+    stream.destroy()
+  }
+}
+
 /** How many compressed bytes the decoder gets per step. It is small, because four bytes may decompress to 128 KiB. */
 const ZSTD_INPUT_BYTES = 128
 
-/** Decompresses all frames. Skips zstd's content checksums, because the batch CRC already covers the data. */
-function* zstdPieces(source: Uint8Array): Generator<Uint8Array, void, void> {
+/**
+ * Decompresses all frames in JavaScript, which leaves each piece to the garbage collector. Skips zstd's content
+ * checksums, because the batch CRC already covers the data.
+ */
+function* portableZstdPieces(source: Uint8Array): Generator<Uint8Array, void, void> {
   const pieces: Uint8Array[] = []
   const decoder = new ZstdPieces(piece => {
     if (piece.length > 0) pieces.push(piece)

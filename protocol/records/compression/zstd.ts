@@ -282,15 +282,20 @@ function inflateFrame(source: Uint8Array, frame: Frame, room: number, bytesMax: 
   }
 }
 
+/** Yields the frames of `source`, except skippable ones. Throws CORRUPT_MESSAGE at an invalid or incomplete one. */
+export function* zstdFrames(source: Uint8Array): Generator<Frame, void, void> {
+  for (let at = 0; at < source.length; ) {
+    const frame = walkFrame(source, at)
+    at = frame.end
+    if (!frame.isSkippable) yield frame
+  }
+}
+
 /** An upper bound on the decompressed size, computed from the block headers; Infinity if they are corrupt. */
 export function zstdInflatedBytesMax(source: Uint8Array): number {
   let bytes = 0
   try {
-    for (let at = 0; at < source.length; ) {
-      const frame = walkFrame(source, at)
-      bytes += frame.bound
-      at = frame.end
-    }
+    for (const { bound } of zstdFrames(source)) bytes += bound
     return bytes
   } catch (error) {
     if (error instanceof InvalidRecordError) return Infinity
@@ -307,14 +312,11 @@ export function zstdInflate(source: Uint8Array, bytesMax: number): Uint8Array {
     throw new InvalidRecordError('UNSUPPORTED_COMPRESSION_TYPE', missingZstd)
   const parts: Uint8Array[] = []
   let length = 0
-  for (let at = 0; at < source.length; ) {
-    const frame = walkFrame(source, at)
-    at = frame.end
-    if (frame.isSkippable) continue
+  for (const frame of zstdFrames(source)) {
     const part = inflateFrame(source, frame, bytesMax - length, bytesMax)
     length += part.length
     if (length > bytesMax) throw tooLarge('zstd', bytesMax)
-    parts.push(at < source.length && isScratch(part) ? Buffer.from(part) : part)
+    parts.push(frame.end < source.length && isScratch(part) ? Buffer.from(part) : part)
   }
   const [only] = parts
   return only !== undefined && parts.length === 1 ? only : Buffer.concat(parts, length)

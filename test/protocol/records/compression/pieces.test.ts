@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { constants, gzipSync } from 'node:zlib'
 import { type CompressionType, compress, loadCompression } from '#protocol/records/compression/compression.js'
+import { enableKeptDecoders } from '#protocol/records/compression/kept-decoders.js'
 import { decompressInPieces } from '#protocol/records/compression/pieces.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { heapTest, liveMemory } from '../../../support/heap.js'
@@ -62,6 +63,18 @@ for (const type of codecs) {
     assert.equal(bytes, 64 * 1024 * 1024)
     assert.ok(greatest <= 128 * 1024, `a piece has ${greatest} bytes`)
     assert.ok(process.memoryUsage().arrayBuffers - before < 64 * 1024 * 1024)
+  })
+}
+
+for (const [decoder, versions] of Object.entries({ native: {}, portable: { bun: '1' } })) {
+  test(`the ${decoder} zstd decoder reads several frames, and refuses an incomplete one`, t => {
+    enableKeptDecoders(versions)
+    t.after(() => enableKeptDecoders(process.versions))
+    const plains = [Buffer.alloc(256 * 1024, 'whole pieces'), ...samples(new SeededRandom(13))]
+    const skippable = Buffer.from('502a4d1802000000abcd', 'hex')
+    const frames = Buffer.concat(plains.flatMap(plain => [skippable, compress('zstd', plain)]))
+    assert.ok(joined('zstd', frames).equals(Buffer.concat(plains)))
+    assert.throws(() => joined('zstd', frames.subarray(0, -1)), { kind: 'CORRUPT_MESSAGE' })
   })
 }
 
