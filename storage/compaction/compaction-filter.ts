@@ -40,6 +40,8 @@ export class CompactionFilter {
   retainsLegacyTombstones = true
   /** The offset after the last tombstone or marker that was removed because its `delete.retention.ms` had passed. */
   purgedBelow = 0
+  /** The earliest delete horizon of the tombstones that were kept. */
+  firstHorizonMs = Infinity
   #heldBytes = 0
 
   constructor(options: CompactionFilterOptions) {
@@ -75,7 +77,7 @@ export class CompactionFilter {
     horizon: number | null,
     staysEmpty: boolean,
   ): Promise<Filtered> {
-    const { work } = this.#options
+    const { work, nowMs, deleteRetentionMs } = this.#options
     const cursor = this.#cursor
     const firstOffset = batch.baseOffset(buffer, position)
     const count = batch.recordsCount(buffer, position)
@@ -101,6 +103,7 @@ export class CompactionFilter {
     }
 
     if (retainedCount === 0) return staysEmpty ? emptied(buffer, position) : 'remove'
+    if (hasTombstones) this.firstHorizonMs = Math.min(this.firstHorizonMs, horizon ?? nowMs + deleteRetentionMs)
     const needsHorizon = hasTombstones && horizon === null
     if (retainedCount === count && !needsHorizon) return 'keep'
 

@@ -20,6 +20,7 @@ import { DamageError } from '../segment/damage.js'
 import { digestBatch } from '../segment/digest.js'
 import { RELATIVE_OFFSET_MAX, type Segment } from '../segment/segment.js'
 import { CompactionFilter } from './compaction-filter.js'
+import type { CompactionPlan } from './compaction-plan.js'
 import { CompactionTransactions } from './compaction-transactions.js'
 import { CompactionWork } from './compaction-work.js'
 import { CompactionWriter, swapSegments } from './compaction-writer.js'
@@ -35,21 +36,6 @@ const HOLDS_MAX = 32
 /** Expired tombstones and markers may take this share of a log, plus this many bytes. */
 const HELD_SHARE_MAX = 0.1
 const HELD_BYTES_MIN = 64 * 1024
-
-/** The work of one round of compaction. */
-export interface CompactionPlan {
-  /** The first offset that was not compacted yet. */
-  readonly firstDirtyOffset: number
-  /** The offset at which the compaction round ends. It is a segment boundary. */
-  readonly firstUncleanableOffset: number
-  readonly cleanableBytes: number
-  /** The share of the bytes that is not compacted yet, from 0 to 1. */
-  readonly dirtyRatio: number
-  /** Whether an uncompacted record is older than `max.compaction.lag.ms`. */
-  readonly isOverdue: boolean
-  /** The log's truncation count when the plan was made. A later truncation aborts the round. */
-  readonly truncations: number
-}
 
 export interface CompactionOptions {
   readonly nowMs: number
@@ -77,6 +63,8 @@ export interface CompactionResult {
   readonly endOffset: number
   readonly bytesRead: number
   readonly bytesWritten: number
+  /** The earliest delete horizon of the tombstones that the round has kept; Infinity if there are none. */
+  readonly firstHorizonMs: number
 }
 
 /** Thrown if a corrupt batch prevents compaction. The log remains readable. */
@@ -87,45 +75,6 @@ export class UncleanableError extends Error {
 /** Thrown if the log is truncated, deleted or closed during compaction. The unfinished output is discarded. */
 export class CompactionAbortedError extends Error {
   override readonly name = 'CompactionAbortedError'
-}
-
-/**
- * Plans a compaction round. `checkpoint` is the offset at which the previous round ended. The round stops at the first
- * of: the last stable offset, the active segment, or a segment younger than `min.compaction.lag.ms`. Planning reads
- * segment timestamps and is safe to retry.
- */
-export function planCompaction(
-  { state }: PartitionLog,
-  checkpoint: number | undefined,
-  lastStableOffset: number,
-  nowMs: number,
-): CompactionPlan {
-  const { config, segments, logStartOffset, logEndOffset } = state
-  const isValid = checkpoint !== undefined && checkpoint >= logStartOffset && checkpoint <= logEndOffset
-  const firstDirtyOffset = isValid ? checkpoint : logStartOffset
-  const dirty = state.segmentsFrom(firstDirtyOffset).slice(0, -1)
-
-  const minLagMs = Math.max(0, config.minCompactionLagMs)
-  const young = minLagMs > 0 ? dirty.find(segment => segment.largestTimestamp > nowMs - minLagMs) : undefined
-  const bound = Math.min(lastStableOffset, state.active.baseOffset, young?.baseOffset ?? Infinity)
-  // Round down to a segment boundary, because only whole segments are compacted.
-  const firstUncleanable = segments[Math.max(0, state.segmentIndexOf(Math.max(bound, firstDirtyOffset)))]!
-  const firstUncleanableOffset = firstUncleanable.baseOffset
-
-  let cleanBytes = 0
-  let cleanableBytes = 0
-  for (const segment of segments) if (segment.baseOffset < firstDirtyOffset) cleanBytes += segment.size
-  for (const segment of dirty) if (segment.baseOffset < firstUncleanableOffset) cleanableBytes += segment.size
-
-  const oldest = Math.min(...dirty.map(segment => segment.firstTimestamp).filter(timestamp => timestamp > 0))
-  return {
-    firstDirtyOffset,
-    firstUncleanableOffset,
-    cleanableBytes,
-    dirtyRatio: cleanableBytes === 0 ? 0 : cleanableBytes / (cleanBytes + cleanableBytes),
-    isOverdue: oldest < nowMs - config.maxCompactionLagMs,
-    truncations: state.truncations,
-  }
 }
 
 /**
@@ -140,6 +89,15 @@ export async function compact(
   options: CompactionOptions,
 ): Promise<CompactionResult> {
   return new Compaction(state, plan, options).run()
+}
+
+/** Reads the compacted part of a log, and returns the `firstHorizonMs` of its last round. Throws like `compact`. */
+export async function findFirstHorizon(
+  { state }: PartitionLog,
+  plan: CompactionPlan,
+  options: CompactionOptions,
+): Promise<number> {
+  return new Compaction(state, plan, options).findFirstHorizon()
 }
 
 class Compaction {
@@ -161,13 +119,52 @@ class Compaction {
     this.#work = new CompactionWork(() => this.#pause(0, []), options.runJob)
   }
 
-  async run(): Promise<CompactionResult> {
-    if (!this.#state.beginCompacting()) throw aborted(this.#state)
-    try {
+  run(): Promise<CompactionResult> {
+    return this.#exclusively(async () => {
       await this.#buildMap()
       const endOffset = this.#options.map.latestOffset + 1
-      await this.#rewrite(endOffset)
-      return { endOffset, bytesRead: this.#bytesRead, bytesWritten: this.#bytesWritten }
+      const transactions = new CompactionTransactions()
+      const filter = await this.#createFilter(transactions)
+      await this.#rewrite(endOffset, filter, transactions)
+      const { firstHorizonMs } = filter
+      return { endOffset, bytesRead: this.#bytesRead, bytesWritten: this.#bytesWritten, firstHorizonMs }
+    })
+  }
+
+  findFirstHorizon(): Promise<number> {
+    return this.#exclusively(async () => {
+      let firstMs = Infinity
+      const visit = async (at: number): Promise<boolean> => {
+        const buffer = this.#buffer
+        if (batch.magic(buffer, at) !== batch.CURRENT_MAGIC || batch.isControl(buffer, at)) return true
+        const horizon = batch.deleteHorizonMs(buffer, at) ?? Infinity
+        // A batch keeps its horizon after its tombstones have gone.
+        if (horizon < firstMs && (await this.#hasTombstone(at))) firstMs = horizon
+        return true
+      }
+      const clean = this.#state.segments.filter(({ baseOffset }) => baseOffset < this.#plan.firstDirtyOffset)
+      for (const segment of clean) await this.#walk(segment, 0, visit)
+      return firstMs
+    })
+  }
+
+  async #hasTombstone(at: number): Promise<boolean> {
+    const cursor = this.#cursor
+    const count = batch.recordsCount(this.#buffer, at)
+    if (count > 0) await this.#work.open(cursor, this.#buffer, at)
+    for (let index = 0; index < count; index++) {
+      readRecord(cursor)
+      if (cursor.valueLength < 0) return true
+      if (this.#work.count(0)) await this.#work.pause()
+    }
+    return false
+  }
+
+  /** Runs `work` while nothing else rewrites the log, and translates its errors. */
+  async #exclusively<T>(work: () => Promise<T>): Promise<T> {
+    if (!this.#state.beginCompacting()) throw aborted(this.#state)
+    try {
+      return await work()
     } catch (error) {
       if (error instanceof CompactionAbortedError || this.#state.isClosed) throw aborted(this.#state)
       if (error instanceof InvalidRecordError) throw new UncleanableError(error.message)
@@ -274,11 +271,9 @@ class Compaction {
     })
   }
 
-  async #rewrite(endOffset: number): Promise<void> {
+  async #rewrite(endOffset: number, filter: CompactionFilter, transactions: CompactionTransactions): Promise<void> {
     const state = this.#state
     const { nowMs, expiryMs = nowMs } = this.#options
-    const transactions = new CompactionTransactions()
-    const filter = await this.#createFilter(transactions)
     const upperBoundOffset = this.#plan.firstUncleanableOffset
     const lastClean = state.segments.findLast(segment => segment.baseOffset < this.#plan.firstDirtyOffset)
     const mayPurge = lastClean !== undefined && this.#passed.length === 0

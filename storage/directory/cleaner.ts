@@ -1,12 +1,13 @@
 import type { RunBatchJob } from '#protocol/records/jobs.js'
 import {
   CompactionAbortedError,
-  type CompactionPlan,
+  type CompactionOptions,
   type CompactionResult,
   compact,
-  planCompaction,
+  findFirstHorizon,
   UncleanableError,
 } from '../compaction/compaction.js'
+import { type CompactionPlan, hasCompactionDeadline, planCompaction } from '../compaction/compaction-plan.js'
 import type { OffsetMap } from '../compaction/offset-map.js'
 import { folderName } from '../file-names.js'
 import type { PartitionLog } from '../log/log.js'
@@ -76,12 +77,22 @@ export interface CleaningReport {
  * Compacts one directory's logs, one at a time, highest dirty ratio first. Call `clean` in a loop, and wait
  * `log.cleaner.backoff.ms` whenever it finds nothing to compact.
  *
+ * A log with `max.compaction.lag.ms` has deadlines, which hold without new writes. When its oldest uncompacted record
+ * reaches that age, the cleaner rolls the active segment and compacts the log. When a tombstone's `delete.retention.ms`
+ * has passed, it compacts the log again. Kafka does neither before the next write.
+ *
  * A log with a damaged or oversized batch is uncleanable. Kafka skips such a log until the broker restarts. We retry
  * it, because the cause may go away: a size limit is raised, the batch is deleted, or the disk reads it correctly.
  */
 export class LogCleaner {
   readonly #options: LogCleanerOptions
   readonly #failures = new WeakMap<PartitionLog, Failure>()
+  /** When the cleaner last rolled each log. */
+  readonly #rolledMs = new WeakMap<PartitionLog, number>()
+  /** The earliest delete horizon of each log's tombstones. It is valid while the log's `rewrites` stay the same. */
+  readonly #horizons = new WeakMap<PartitionLog, { readonly firstMs: number; readonly rewrites: number }>()
+  /** Whether the next round is for the log that is most overdue, instead of the dirtiest one. */
+  #isOverdueTurn = false
   #isRunning = false
 
   constructor(options: LogCleanerOptions) {
@@ -94,7 +105,10 @@ export class LogCleaner {
   }
 
   #compactedLogs(): PartitionLog[] {
-    return [...this.#options.directory.logs()].filter(log => log.config.cleanupPolicy.compact && log.segmentCount > 1)
+    return [...this.#options.directory.logs()].filter(
+      ({ config, segmentCount, size }) =>
+        config.cleanupPolicy.compact && (segmentCount > 1 || (size > 0 && hasCompactionDeadline(config))),
+    )
   }
 
   /**
@@ -116,7 +130,8 @@ export class LogCleaner {
   async #choose(nowMs: number, expiryMs: number): Promise<Choice | null> {
     const { directory, pace } = this.#options
     if (directory.offline !== null) return null
-    let best: Choice | null = null
+    let dirtiest: Choice | null = null
+    let mostOverdue: Choice | null = null
     for (const [index, log] of this.#compactedLogs().entries()) {
       if (index % PLANS_PER_SLICE === PLANS_PER_SLICE - 1) await pace?.(0)
       const failure = this.#failures.get(log)
@@ -126,17 +141,66 @@ export class LogCleaner {
       // latest record and each transaction's outcome.
       if (!passed.every(one => this.#mayPass(log, one)) || log.state.integrity.isDoubted || log.state.isCompacting)
         continue
-      const plan = await this.#plan(log, expiryMs)
-      if (plan === null || plan.cleanableBytes === 0) {
-        this.#failures.delete(log)
-        continue
-      }
-      // Retry an uncleanable log even if its dirty ratio is low. Otherwise the log would still be reported as
-      // uncleanable after its problem is gone.
-      const isWanted = plan.dirtyRatio > log.config.minCleanableDirtyRatio || plan.isOverdue || failure !== undefined
-      if (isWanted && (best === null || plan.dirtyRatio > best.plan.dirtyRatio)) best = { log, plan, passed }
+      const choice = await this.#consider(log, passed, nowMs, expiryMs)
+      if (choice === null) continue
+      if (choice.plan.dirtyRatio > (dirtiest?.plan.dirtyRatio ?? -1)) dirtiest = choice
+      if (choice.dueMs <= expiryMs && choice.dueMs < (mostOverdue?.dueMs ?? Infinity)) mostOverdue = choice
     }
-    return best
+    // Take turns, so that busy logs cannot keep an idle one from its deadline, nor short deadlines starve other logs.
+    this.#isOverdueTurn = !this.#isOverdueTurn
+    return this.#isOverdueTurn ? (mostOverdue ?? dirtiest) : dirtiest
+  }
+
+  /** Returns the round that a log needs now, or null. Rolls the log's active segment if that is due. */
+  async #consider(log: PartitionLog, passed: Segment[], nowMs: number, expiryMs: number): Promise<Choice | null> {
+    let plan = await this.#plan(log, expiryMs)
+    if (plan !== null && this.#rollIfDue(log, plan, nowMs, expiryMs)) plan = await this.#plan(log, expiryMs)
+    if (plan === null) return null
+
+    // All tombstones stay while compaction passes damage.
+    const purgeMs = plan.mayPurge && passed.length === 0 ? await this.#findPurgeMs(log, plan, nowMs) : Infinity
+    const dueMs = Math.min(plan.dueMs, purgeMs)
+    if (plan.cleanableBytes === 0 && dueMs > expiryMs) this.#failures.delete(log)
+    // Retry an uncleanable log even if its dirty ratio is low. Otherwise the log would still be reported as
+    // uncleanable after its problem is gone.
+    const isWanted = plan.dirtyRatio > log.config.minCleanableDirtyRatio || dueMs <= expiryMs || this.#failures.has(log)
+    return isWanted ? { log, plan, passed, dueMs } : null
+  }
+
+  #rollIfDue(log: PartitionLog, { rollDueMs }: CompactionPlan, nowMs: number, expiryMs: number): boolean {
+    if (rollDueMs > expiryMs) return false
+    // Records with old timestamps are overdue when they arrive. They must not cause one round after the other.
+    if (Math.abs(nowMs - (this.#rolledMs.get(log) ?? -Infinity)) < log.config.maxCompactionLagMs) return false
+    // A roll needs the producer state, and must not wait for the disk.
+    if (!this.#isHere(log) || !log.state.areProducersLoaded || log.io.isFull) return false
+    log.roll(nowMs)
+    this.#rolledMs.set(log, nowMs)
+    return true
+  }
+
+  /** Returns when a round would remove the first tombstone. To learn that after a start, reads the log once. */
+  async #findPurgeMs(log: PartitionLog, plan: CompactionPlan, nowMs: number): Promise<number> {
+    const { rewrites } = log.state
+    if (this.#horizons.get(log)?.rewrites !== rewrites) {
+      try {
+        this.#horizons.set(log, { firstMs: await findFirstHorizon(log, plan, this.#roundOptions(nowMs)), rewrites })
+      } catch (error) {
+        if (error instanceof CompactionAbortedError) return Infinity
+        if (!(error instanceof UncleanableError)) throw error
+        // Start a round, which fails in the same way and reports the log.
+        return -Infinity
+      }
+    }
+    return this.#horizons.get(log)!.firstMs + (this.#options.holdMsOf?.(log) ?? 0)
+  }
+
+  #roundOptions(nowMs: number): CompactionOptions {
+    const { createMap, pace, runJob } = this.#options
+    return { nowMs, map: createMap(), pace, runJob }
+  }
+
+  #isHere(log: PartitionLog): boolean {
+    return !log.isClosed && this.#options.directory.get(log.topic, log.partition) === log
   }
 
   #mayPass(log: PartitionLog, { damage, areAbortsKnown }: Segment): boolean {
@@ -147,23 +211,23 @@ export class LogCleaner {
   /** Plans the compaction of a log. Returns null if the log was closed or moved in the meantime. */
   async #plan(log: PartitionLog, nowMs: number): Promise<CompactionPlan | null> {
     const { directory, lastStableOffsetOf } = this.#options
-    const isHere = (): boolean => !log.isClosed && directory.get(log.topic, log.partition) === log
     try {
-      if (isHere()) await log.prepare()
+      if (this.#isHere(log)) await log.prepare()
       return await log.readWithoutBlocking(() => {
-        if (!isHere()) return null
+        if (!this.#isHere(log)) return null
         const checkpoint = directory.cleanerOffsets.get(folderName(log.topic, log.partition))
         return planCompaction(log, checkpoint, lastStableOffsetOf(log), nowMs)
       })
     } catch (error) {
-      if (isHere() && !(error instanceof LogError && error.code === 'CORRUPT_MESSAGE')) throw error
+      if (this.#isHere(log) && !(error instanceof LogError && error.code === 'CORRUPT_MESSAGE')) throw error
       return null
     }
   }
 
   async #cleanOne({ log, plan, passed }: Choice, nowMs: number, expiryMs: number): Promise<CleaningReport> {
-    const { directory, createMap, holdMsOf, pace, runJob } = this.#options
+    const { directory, holdMsOf } = this.#options
     const { config, logStartOffset } = log
+    const { rewrites } = log.state
     const earlier = this.#failures.get(log)
     const report = { log, plan, result: null, uncleanable: null, uncleanableBefore: earlier?.reason ?? null }
     try {
@@ -173,7 +237,8 @@ export class LogCleaner {
         throw log.isClosed && directory.offline === null ? new CompactionAbortedError('the log was closed') : error
       })
       const holdMs = holdMsOf?.(log)
-      const result = await compact(log, plan, { nowMs, expiryMs, holdMs, passed, map: createMap(), pace, runJob })
+      const result = await compact(log, plan, { ...this.#roundOptions(nowMs), expiryMs, holdMs, passed })
+      this.#horizons.set(log, { firstMs: result.firstHorizonMs, rewrites })
       this.#failures.delete(log)
       if (log.state.integrity.isDirty) log.syncInBackground()
       if (directory.get(log.topic, log.partition) === log)
@@ -202,4 +267,6 @@ interface Choice {
   readonly log: PartitionLog
   readonly plan: CompactionPlan
   readonly passed: readonly Segment[]
+  /** The log's next deadline; Infinity if it has none. */
+  readonly dueMs: number
 }

@@ -73,6 +73,8 @@ export class Segment implements IndexOwner {
   /** Whether a truncation still needs a sync. Until then, a power failure can bring the truncated bytes back. */
   #isTruncationUnsynced = false
   #firstTimestamp = Number.NaN
+  /** A time at which the first batch had already been written. */
+  #firstSeenMs: number | null = null
   /** The digest of the first `#digestedBytes` bytes, taken as they were appended. -1 bytes mean that it is unknown. */
   #digest = 0
   #digestedBytes = -1
@@ -350,6 +352,15 @@ export class Segment implements IndexOwner {
     return (this.#firstTimestamp = cursor.next() ? maxTimestampAt(cursor.buffer, cursor.at) : -1)
   }
 
+  /**
+   * The time from which the age of the first batch counts. That is its timestamp, unless the timestamp is missing or
+   * the batch is known to have been written earlier. The segment must not be empty.
+   */
+  firstRecordMs(nowMs: number): number {
+    this.#firstSeenMs = Math.min(this.#firstSeenMs ?? this.modifiedMs, nowMs)
+    return this.firstTimestamp > 0 ? Math.min(this.firstTimestamp, this.#firstSeenMs) : this.#firstSeenMs
+  }
+
   /** Adds a batch to the indexes, with one entry per `intervalBytes`. Call this for every batch in order. */
   noteBatch(position: number, size: number, lastOffset: number, timestamp: number, intervalBytes: number): void {
     this.indexes.add(position, size, lastOffset, timestamp, intervalBytes)
@@ -457,7 +468,7 @@ export class Segment implements IndexOwner {
     // Keep `syncedSize` below the new size, so that the next sync does not skip the truncated file.
     this.#syncedSize = Math.min(this.syncedSize, position - 1)
     this.#isTruncationUnsynced = true
-    if (position === 0) this.#firstTimestamp = Number.NaN
+    if (position === 0) [this.#firstTimestamp, this.#firstSeenMs] = [Number.NaN, null]
     this.indexes.rescanMaxTimestamp(position)
   }
 

@@ -1,7 +1,8 @@
 /** Timestamps and producer ids beyond 2^53, which a client may put into a batch. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { compact, planCompaction } from '#storage/compaction/compaction.js'
+import { compact } from '#storage/compaction/compaction.js'
+import { planCompaction } from '#storage/compaction/compaction-plan.js'
 import { OffsetMap } from '#storage/compaction/offset-map.js'
 import { batchWithTimes, greatestOf, HARD_TIMES, LONG_MAX, longsOf, NANOS } from '../support/long-values.js'
 import { examineAll, open, recover, reopen } from './integrity/support.js'

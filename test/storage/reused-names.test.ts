@@ -1,7 +1,8 @@
 /** A reader gets the bytes that it has located, or an error, whichever file has their name by now. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { compact, planCompaction } from '#storage/compaction/compaction.js'
+import { compact } from '#storage/compaction/compaction.js'
+import { planCompaction } from '#storage/compaction/compaction-plan.js'
 import { OffsetMap } from '#storage/compaction/offset-map.js'
 import type { IoMode } from '#storage/directory-io.js'
 import type { PartitionLog } from '#storage/log/log.js'

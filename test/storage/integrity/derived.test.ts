@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { compact, planCompaction } from '#storage/compaction/compaction.js'
+import { compact } from '#storage/compaction/compaction.js'
+import { planCompaction } from '#storage/compaction/compaction-plan.js'
 import { OffsetMap } from '#storage/compaction/offset-map.js'
 import { rebuildDerived } from '#storage/integrity/derived.js'
 import { LogRepair } from '#storage/integrity/log-repair.js'

@@ -1,4 +1,5 @@
-import { CompactionAbortedError, compact, planCompaction } from '#storage/compaction/compaction.js'
+import { CompactionAbortedError, compact } from '#storage/compaction/compaction.js'
+import { planCompaction } from '#storage/compaction/compaction-plan.js'
 import { OffsetMap } from '#storage/compaction/offset-map.js'
 import type { NodeParts } from '../../../broker/node-parts.js'
 import { OFFSETS_TOPIC, TRANSACTION_TOPIC } from '../../../controller/internal-topics.js'

@@ -18,6 +18,7 @@ import {
   restartBroker,
   settingWithTopic,
 } from '../../handlers/replica-support.js'
+import { ALL, DamagedCluster } from '../../repair/support.js'
 
 const keyed = (key: string, value: string) => batchOf({ keys: [key], values: [value] })
 
@@ -93,6 +94,19 @@ test('after a restart, a queued directory is compacted without a read on the eve
   await setting.clock.advance(16_000)
   assert.deepEqual(stalling.blockingReads, [])
   assert.equal(recordsOf(setting, 't'), 3 + 6)
+})
+
+test('without new writes, max.compaction.lag.ms erases a key on every replica, also after a restart', async t => {
+  const config = { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '5000', 'delete.retention.ms': '20000' }
+  const c = await DamagedCluster.start(t, config, { 'log.cleaner.backoff.ms': '1000' })
+  const isEverywhereWithout = (value: string) => () => [1, 2, 3].every(id => !c.values(id).includes(value))
+  await c.produce('secret', 'customer')
+  await c.produce(null, 'customer')
+  await c.cluster.until(isEverywhereWithout('secret'))
+  for (const id of [1, 2, 3]) assert.ok(c.values(id).includes('null'))
+  await c.restart(2, () => {})
+  await c.cluster.until(isEverywhereWithout('null'))
+  for (const id of [1, 2, 3]) assert.deepEqual(c.values(id), ALL)
 })
 
 const MINUTE_MS = 60_000

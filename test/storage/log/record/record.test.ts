@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { compact, planCompaction } from '#storage/compaction/compaction.js'
+import { compact } from '#storage/compaction/compaction.js'
+import { planCompaction } from '#storage/compaction/compaction-plan.js'
 import { OffsetMap } from '#storage/compaction/offset-map.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
