@@ -71,12 +71,21 @@ export function Dialog({ title, onClose, isWide, onSubmit, submitLabel = 'Save',
   )
 }
 
+interface DialogButtonProps extends ButtonProps {
+  dialog(close: () => void): VNode
+  onOpen?(): void
+}
+
 /** A button that opens the dialog which `dialog` renders. */
-export function DialogButton({ dialog, ...button }: ButtonProps & { dialog(close: () => void): VNode }) {
+export function DialogButton({ dialog, onOpen, ...button }: DialogButtonProps) {
   const [isOpen, setOpen] = useState(false)
+  const open = () => {
+    onOpen?.()
+    setOpen(true)
+  }
   return (
     <>
-      <Button {...button} onClick={() => setOpen(true)} />
+      <Button {...button} onClick={open} />
       {isOpen && dialog(() => setOpen(false))}
     </>
   )

@@ -9,6 +9,7 @@ import { useSession } from './session.js'
 const SUGGESTIONS_MAX = 50
 /** A longer text is no name, and is not repeated below its field. */
 const REPEATED_LENGTH_MAX = 300
+const TEXT_FIELDS = ':is(textarea, input:not([type=checkbox], [type=radio])):enabled'
 
 export interface ButtonProps extends Omit<ButtonHTMLAttributes<HTMLButtonElement>, 'role'> {
   kind?: 'primary' | 'danger' | 'quiet'
@@ -48,7 +49,7 @@ export function CopyButton({ text, label = 'Copy' }: { text: string; label?: str
 interface FieldProps<T> {
   label: string
   value: T
-  onChange(value: T): void
+  onChange(value: T, event: Event): void
   hint?: ComponentChildren
   /** Hides the label, except from screen readers. */
   hidesLabel?: boolean
@@ -59,7 +60,7 @@ interface FieldProps<T> {
 /** Returns the attributes for a field's input element, and a function that wraps it with the label and hint. */
 function useField<Props extends FieldProps<string>>({ label, hint, hidesLabel, onChange, ...rest }: Props) {
   const id = useId()
-  const onInput = (event: Event) => onChange((event.currentTarget as HTMLInputElement).value)
+  const onInput = (event: Event) => onChange((event.currentTarget as HTMLInputElement).value, event)
   const labelled = (control: ComponentChildren) => (
     <div class="field">
       <label for={id} class={hidesLabel ? 'visually-hidden' : undefined}>
@@ -133,9 +134,19 @@ export function TextField({ suggestions, type = 'text', ...props }: TextFieldPro
   )
 }
 
-export function TextArea(props: FieldProps<string> & { rows?: number; placeholder?: string }) {
+interface TextAreaProps extends FieldProps<string> {
+  rows?: number
+  placeholder?: string
+  /** For text that rarely has line breaks: Enter goes to the next field, and only Shift+Enter adds a line. */
+  isLine?: boolean
+}
+
+export function TextArea({ isLine, ...props }: TextAreaProps) {
   const [control, labelled] = useField(props)
-  return labelled(<textarea rows={6} autocapitalize="off" spellcheck={false} {...control} />)
+  const enterkeyhint = isLine ? 'next' : undefined
+  return labelled(
+    <textarea rows={6} autocapitalize="off" spellcheck={false} enterkeyhint={enterkeyhint} {...control} />,
+  )
 }
 
 interface SelectProps<T> extends FieldProps<T> {
@@ -159,7 +170,12 @@ export function Select<T extends string>({ options, ...props }: SelectProps<T>) 
 export function Checkbox({ label, hidesLabel, value, onChange, ...rest }: Omit<FieldProps<boolean>, 'hint'>) {
   return (
     <label class="checkbox">
-      <input type="checkbox" checked={value} onChange={event => onChange(event.currentTarget.checked)} {...rest} />
+      <input
+        type="checkbox"
+        checked={value}
+        onChange={event => onChange(event.currentTarget.checked, event)}
+        {...rest}
+      />
       <span class={hidesLabel ? 'visually-hidden' : undefined}>{label}</span>
     </label>
   )
@@ -171,12 +187,27 @@ export interface FormProps {
   onSubmit(): unknown
   canSubmit?: boolean
   isDestructive?: boolean
+  /** Lets Enter submit from any field, for a form that is complete after its first. */
+  submitsEarly?: boolean
   /** Extra buttons, shown before the submit button. */
   actions?: ComponentChildren
   children?: ComponentChildren
 }
 
-export function Form({ submitLabel, onSubmit, canSubmit = true, isDestructive, actions, children }: FormProps) {
+/** Makes Enter go to the next text field, if there is one. Browsers would submit the unfinished form. */
+function advanceOnEnter(event: KeyboardEvent): void {
+  const field = event.target as HTMLElement
+  if (event.key !== 'Enter' || event.isComposing) return
+  if (!field.matches(event.shiftKey ? 'input, select' : 'input, select, [enterkeyhint=next]')) return
+  const controls = [...(event.currentTarget as HTMLFormElement).elements]
+  const next = controls.slice(controls.indexOf(field) + 1).find(control => control.matches(TEXT_FIELDS))
+  if (next === undefined) return
+  event.preventDefault()
+  ;(next as HTMLElement).focus()
+}
+
+export function Form(props: FormProps) {
+  const { submitLabel, onSubmit, canSubmit = true, isDestructive, submitsEarly, actions, children } = props
   const [{ isBusy, error }, setState] = useState<{ isBusy?: boolean; error?: unknown }>({})
   const submit = async (event: Event) => {
     event.preventDefault()
@@ -191,7 +222,7 @@ export function Form({ submitLabel, onSubmit, canSubmit = true, isDestructive, a
     }
   }
   return (
-    <form class="stack" method="post" onSubmit={submit}>
+    <form class="stack" method="post" onSubmit={submit} onKeyDown={submitsEarly ? undefined : advanceOnEnter}>
       {children}
       {error !== undefined && <ErrorNotice error={error} />}
       <div class="row form-actions">

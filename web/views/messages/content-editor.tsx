@@ -1,23 +1,29 @@
 import type {
-  Content,
   ContentInput,
+  EditableContent,
+  EditedInput,
   InputChoice,
   Part,
   SchemaTemplate,
 } from '#src/services/console/api/messages/types.js'
 import { Button, Notice, Select, TextArea, TextField, url, useData, useSession } from '../../ui/index.js'
 import { TYPE_NAMES } from './code.js'
+import { type EditedText, editableText, exactText, withEdit } from './edited-text.js'
 import { optionsOf } from './filters.js'
 import { indented } from './json-text.js'
 
 /** A key or value being edited. The format 'schema' without a subject or id reuses the original message's schema. */
-export interface ContentDraft extends Omit<ContentInput, 'format'> {
+export interface ContentDraft extends Omit<ContentInput, 'format'>, EditedText {
   readonly format: Exclude<ContentInput['format'], 'bytes'> | 'null'
+  /** The user has erased the text, and has not chosen a format since. */
+  readonly isErased?: boolean
 }
 
 export interface HeaderDraft {
-  readonly name: string
+  readonly name: EditedText
   readonly value: ContentDraft
+  /** Whether this is a header of the resent message that the user has not touched. */
+  readonly isOriginal?: boolean
 }
 
 const FORMATS: Readonly<Record<ContentDraft['format'], string>> = {
@@ -50,30 +56,54 @@ const ROWS_MAX = 16
 const LINE_WIDTH = 50
 
 /** Converts the decoded content of a message to a draft that encodes to the same value. */
-export function draftOf(content: Content | null): ContentDraft {
+export function draftOf(content: EditableContent | null): ContentDraft {
   if (content === null) return { format: 'null', text: '' }
-  const { format, text, schemaId, message } = content
-  if (format === 'AVRO' || format === 'JSON' || format === 'PROTOBUF') {
+  const { format, text, exact = text, schemaId, message } = content
+  if (format === 'text' || format === 'json') return { format, ...editableText(exact, format) }
+  if (format === 'JSON') return { format: 'schema', ...editableText(exact, 'json'), schemaId }
+  if (format === 'AVRO' || format === 'PROTOBUF') {
     return { format: 'schema', text: indented(text, LINE_WIDTH), schemaId, message }
   }
   return { format: format === 'bytes' ? 'hex' : format, text }
 }
 
-export function inputOf({ format, ...rest }: ContentDraft): ContentInput | null {
-  return format === 'null' ? null : { format, ...rest }
+export function inputOf(draft: ContentDraft): EditedInput | null {
+  const { format, text, spellings, subject, schemaId, message } = draft
+  if (format === 'null') return null
+  const isExact = spellings !== undefined && ['text', 'json', 'schema'].includes(format)
+  return { format, text, subject, schemaId, message, ...(isExact && { text: exactText(draft), isExact }) }
+}
+
+/** Converts the headers to those of a request. It leaves out rows in which the user has typed nothing. */
+export function headerInputsOf(headers: readonly HeaderDraft[]) {
+  return headers
+    .filter(({ name, value, isOriginal }) => isOriginal || name.text !== '' || hasText(value))
+    .map(({ name, value }) => ({ name: exactText(name), value: inputOf(value) }))
+}
+
+function hasText({ format, text }: ContentDraft): boolean {
+  return format !== 'null' && text !== ''
+}
+
+function afterInput(old: EditedText, text: string, event: Event): EditedText {
+  const caret = (event.currentTarget as HTMLInputElement).selectionEnd
+  return withEdit(old, text, { caret, isUndoOrRedo: (event as InputEvent).inputType?.startsWith('history') })
 }
 
 /** Returns the props of a draft's text field. `typed` is the format that a null draft gets when the user types. */
 function textProps(
   draft: ContentDraft,
   onChange: (changes: Partial<ContentDraft>) => void,
-  typed: ContentDraft['format'] = 'text',
+  typed: Partial<Pick<ContentDraft, 'format'>>,
 ) {
-  const isNull = draft.format === 'null'
+  // An erased key only appears as null. It gets its own format back when the user types again.
+  const isNull = draft.format === 'null' && !draft.isErased
+  const shown = isNull ? { text: '', spellings: draft.spellings && [] } : draft
   return {
-    value: isNull ? '' : draft.text,
+    value: shown.text,
     placeholder: PLACEHOLDERS[draft.format] ?? 'A number',
-    onChange: (text: string) => onChange(isNull ? { text, format: typed } : { text }),
+    onChange: (text: string, event: Event) =>
+      onChange({ ...afterInput(shown, text, event), isErased: text === '', ...(isNull && typed) }),
   }
 }
 
@@ -104,22 +134,22 @@ export function ContentEditor(props: EditorProps) {
     onChange(isNewSchema ? { ...usualSchema(props), ...changes } : changes)
   }
   // While the topic's format is loading, typing must not set a format, which would override the loaded one.
-  const type = (changes: Partial<ContentDraft>) =>
-    props.isLoading ? onChange({ text: changes.text! }) : choose(changes)
+  const typed = props.isLoading ? {} : { format: (usual?.format ?? 'text') as ContentDraft['format'] }
   const lines = draft.text.split('\n', ROWS_MAX).length
   return (
     <div class="message-editor">
       <TextArea
         label={label}
         rows={Math.max(part === 'value' ? 9 : draft.format === 'schema' ? 6 : 1, lines)}
-        {...textProps(draft, type, usual?.format as ContentDraft['format'] | undefined)}
+        isLine={part === 'key' && draft.format !== 'schema'}
+        {...textProps(draft, choose, typed)}
       />
       <div class="stack">
         <Select
           label={`${label} format`}
           options={useSession().hasRegistry ? OPTIONS : PLAIN_OPTIONS}
           value={draft.format}
-          onChange={format => choose({ format })}
+          onChange={format => choose({ format, isErased: false })}
         />
         {draft.format === 'schema' && <SchemaChoice {...props} />}
       </div>
@@ -166,7 +196,7 @@ function SchemaChoice({ part, topic, draft, onChange }: EditorProps) {
       )}
       {template && (
         <div>
-          <Button isSmall disabled={isLoading} onClick={() => onChange({ text: template })}>
+          <Button isSmall disabled={isLoading} onClick={() => onChange(withEdit(draft, template))}>
             {draft.text.trim() === '' ? `Insert ${part} template` : `Replace ${part} with template`}
           </Button>
         </div>
@@ -219,8 +249,9 @@ export function HeadersEditor({
   headers: readonly HeaderDraft[]
   onChange(headers: HeaderDraft[]): void
 }) {
-  const rows = headers.map(({ name, value }, index) => {
+  const rows = headers.map(({ name, value, isOriginal }, index) => {
     const change = (changes: Partial<HeaderDraft>) => onChange(headers.with(index, { name, value, ...changes }))
+    const changeValue = (changes: Partial<ContentDraft>) => change({ value: { ...value, ...changes } })
     const header = `header ${index + 1}`
     return (
       <div key={index} class="editor-row">
@@ -228,20 +259,23 @@ export function HeadersEditor({
           label={`Name of ${header}`}
           hidesLabel
           placeholder="Header name"
-          value={name}
-          onChange={text => change({ name: text })}
+          required={!isOriginal && hasText(value)}
+          value={name.text}
+          onChange={(text, event) => change({ name: afterInput(name, text, event) })}
         />
-        <TextField
+        <TextArea
           label={`Value of ${header}`}
           hidesLabel
-          {...textProps(value, changes => change({ value: { ...value, ...changes } }))}
+          isLine
+          rows={1}
+          {...textProps(value, changeValue, { format: 'text' })}
         />
         <Select
           label={`Format of ${header}`}
           hidesLabel
           options={PLAIN_OPTIONS}
           value={value.format}
-          onChange={format => change({ value: { ...value, format } })}
+          onChange={format => changeValue({ format, isErased: false })}
         />
         <Button
           kind="quiet"
@@ -259,7 +293,7 @@ export function HeadersEditor({
         <Button
           isSmall
           icon="plus"
-          onClick={() => onChange([...headers, { name: '', value: { format: 'text', text: '' } }])}
+          onClick={() => onChange([...headers, { name: { text: '' }, value: { format: 'text', text: '' } }])}
         >
           Add header
         </Button>

@@ -36,6 +36,8 @@ function formatName(format: string): string {
 interface DetailsProps {
   topic: string
   id: string
+  /** The message is loaded again when this changes. Undefined while it is not known. */
+  fate: string | undefined
   /** The rows of the message list, used to find the previous and the next message. */
   rows: readonly MessageRow[]
   columns: ChosenColumns
@@ -59,10 +61,16 @@ function useFocus(id: string) {
   return heading
 }
 
-export function Details({ topic, id, rows, columns, onResend }: DetailsProps) {
+export function Details({ topic, id, fate, rows, columns, onResend }: DetailsProps) {
   const decodings = decodingsOf(useParams())
   const [partition, offset] = id.split('-')
   const details = useData<MessageDetails>(url('/api/message', { topic, partition, offset, ...decodings }))
+  const knownFate = useRef(fate)
+  useLayoutEffect(() => {
+    if (fate === undefined) return
+    if (knownFate.current !== undefined && knownFate.current !== fate) details.reload()
+    knownFate.current = fate
+  }, [fate])
   const heading = useFocus(id)
   const close = () => setParams({ message: null }, { push: true })
   return (
@@ -188,10 +196,10 @@ function Headers({ message: { headers, headerCount }, columns }: Pick<PartProps,
 
 /** Downloads through the API, because a plain link would not send the key of the session. */
 async function download(topic: string, message: MessageDetails, part: Part): Promise<void> {
-  const { partition, offset } = message
+  const { partition, offset, timestamp } = message
   const pieces: Uint8Array<ArrayBuffer>[] = []
   for (let from = 0; from < message[part]!.size; from += pieces.at(-1)!.length) {
-    const text = atob(await get<string>(url('/api/message/bytes', { topic, partition, offset, part, from })))
+    const text = atob(await get<string>(url('/api/message/bytes', { topic, partition, offset, timestamp, part, from })))
     if (text === '') throw new Error('The message has changed.')
     pieces.push(new Uint8Array(text.length).map((_, at) => text.charCodeAt(at)))
   }

@@ -14,8 +14,10 @@ import {
   Notice,
   Progress,
   Select,
+  setParams,
   url,
 } from '../../ui/index.js'
+import { typedParams } from './filters.js'
 
 const POLL_MS = 300
 
@@ -26,8 +28,9 @@ interface ExportProps {
 }
 
 export function ExportButton(props: ExportProps) {
+  const search = () => setParams(typedParams(), { push: true })
   return (
-    <DialogButton isSmall icon="download" dialog={close => <ExportDialog {...props} onClose={close} />}>
+    <DialogButton isSmall icon="download" onOpen={search} dialog={close => <ExportDialog {...props} onClose={close} />}>
       Export
     </DialogButton>
   )

@@ -1,4 +1,4 @@
-import type { Cursor, MessageRow, ScanRequest, ScanStep } from '#src/services/console/api/messages/types.js'
+import type { Cursor, MessageRow, Position, ScanRequest, ScanStep } from '#src/services/console/api/messages/types.js'
 import { api, RequestError, url } from '../../ui/index.js'
 import { isTemporary } from '../../ui/poller.js'
 import { joinedPaths } from './known-paths.js'
@@ -30,6 +30,11 @@ export class Feed {
     return this.page !== null && isComplete(this.page)
   }
 
+  /** Whether the last request found the topic deleted (404), or replaced while it was read (409). */
+  get isTopicGone(): boolean {
+    return this.error instanceof RequestError && [404, 409].includes(this.error.status)
+  }
+
   /** Scans until the page is full. After `stop` or an error, it continues where it was. */
   async fill(): Promise<void> {
     const signal = this.#begin('scanning')
@@ -45,14 +50,15 @@ export class Feed {
   /** Runs the live tail. It polls, because a long-polling Fetch would delay the user's other requests. */
   async follow(): Promise<void> {
     const signal = this.#begin('live')
-    while (!signal.aborted) {
+    for (let isFirst = this.page === null; !signal.aborted; isFirst = false) {
       const startMs = performance.now()
       try {
-        if (this.page === null || !document.hidden) this.#show(await this.#latest(signal))
+        if (isFirst || !document.hidden) this.#show(await this.#latest(signal))
       } catch (error) {
         if (signal.aborted) return
         this.error = error
-        if (!(error instanceof RequestError && isTemporary(error))) return this.stop()
+        if (this.isTopicGone) this.page = null
+        else if (!(error instanceof RequestError && isTemporary(error))) return this.stop()
         this.#onChange()
       }
       const pauseMs = this.error ? RETRY_MS : Math.min(RETRY_MS, Math.max(POLL_MS, performance.now() - startMs))
@@ -71,6 +77,7 @@ export class Feed {
     this.#run = new AbortController()
     this.state = state
     this.error = undefined
+    this.#onChange()
     return this.#run.signal
   }
 
@@ -86,6 +93,7 @@ export class Feed {
     let fresh: ScanStep | null = null
     do fresh = await this.#extended(fresh, { since: old.from }, signal)
     while (!isComplete(fresh))
+    if (isReplaced(old, fresh)) return this.#extended(null, {}, signal)
     const page = prependFresh(old, fresh)
     return isComplete(page) ? page : this.#extended(page, {}, signal)
   }
@@ -101,6 +109,7 @@ export class Feed {
     const step = await api<ScanStep>('POST', url('/api/messages/scan', { topic }), request, signal)
     signal.throwIfAborted()
     if (page === null) return step
+    if (step.topicId !== page.topicId) return this.#extended(null, start, signal)
     return {
       ...step,
       messages: [...page.messages, ...step.messages],
@@ -127,24 +136,42 @@ function mergeRemarks(first: ScanStep, second: ScanStep): Pick<ScanStep, 'search
   }
 }
 
-/** Prepends new messages to the page. Adjusts the `to` cursor so that "Older" shows those pushed off the end. */
+/** Whether the old messages are no longer at their offsets, because the topic was recreated or a log was truncated. */
+function isReplaced(old: ScanStep, fresh: ScanStep): boolean {
+  const hasMovedBack = fresh.from.some((offset, partition) => offset !== null && offset < (old.from[partition] ?? 0))
+  return hasMovedBack || fresh.topicId !== old.topicId
+}
+
+export function isDeleted({ partition, offset }: Position, { starts }: ScanStep): boolean {
+  return offset < (starts[partition] ?? 0)
+}
+
+/**
+ * Prepends new messages to the page, and drops the deleted ones. Adjusts the `to` cursor so that "Older" shows those
+ * pushed off the end.
+ */
 function prependFresh(old: ScanStep, fresh: ScanStep): ScanStep {
   // An unavailable partition keeps its old cursor, so that a later poll reads the messages missed now.
   const failed = new Set(fresh.unavailable.map(({ partition }) => partition))
   const from = fresh.from.map((offset, partition) => (failed.has(partition) ? (old.from[partition] ?? null) : offset))
-  // A cursor that moved back means that the topic was recreated, so start again with an empty page.
-  const isReset = from.some((offset, partition) => offset !== null && offset < (old.from[partition] ?? 0))
-  if (isReset) return { ...fresh, messages: [], to: fresh.from, scanned: 0, ahead: 1 }
-  const all = [...fresh.messages.filter(({ partition }) => !failed.has(partition)), ...old.messages]
+  const kept = old.messages.filter(message => !isDeleted(message, fresh))
+  const all = [...fresh.messages.filter(({ partition }) => !failed.has(partition)), ...kept]
   const lower = from.map((top, partition) =>
     failed.has(partition)
       ? (old.to[partition] ?? null)
       : ((fresh.ahead > 0 ? null : old.to[partition]) ?? fresh.to[partition] ?? top),
   )
-  const to = above(lower, all.slice(PAGE_SIZE))
-  const scanned = from.reduce<number>((total, top, partition) => total + (top ?? 0) - (to[partition] ?? 0), 0)
-  const ahead = old.scanned + old.ahead + fresh.scanned + fresh.ahead - scanned
+  const starts = fresh.starts.map((start, partition) => (failed.has(partition) ? null : start))
+  const to = above(lower, all.slice(PAGE_SIZE)).map((offset, at) =>
+    offset === null ? null : Math.max(offset, starts[at] ?? 0),
+  )
+  const [scanned, ahead] = [distance(from, to), distance(to, starts)]
   return { ...fresh, messages: all.slice(0, PAGE_SIZE), from, to, scanned, ahead, ...mergeRemarks(old, fresh) }
+}
+
+/** Counts the offsets between two cursors, in the partitions that both know. */
+function distance(high: Cursor, low: Cursor): number {
+  return high.reduce<number>((total, top, at) => total + (top === null ? 0 : top - (low[at] ?? top)), 0)
 }
 
 function above(cursor: Cursor, messages: readonly MessageRow[]): Cursor {

@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact'
 import { IconButton, setParams, useParams } from '../../ui/index.js'
 import type { ChosenColumns } from './columns.js'
 import { buildCondition, formatPath, narrowed } from './conditions.js'
+import { typedParams } from './filters.js'
 import type { JsonPath } from './json-text.js'
 import { FIRST_PAGE } from './query.js'
 
@@ -17,14 +18,20 @@ interface FieldActionsProps {
 
 /** The filter and column buttons of a field. A whole key or value gets no column button: it is always a column. */
 export function FieldActions({ root, steps, json, columns, children }: FieldActionsProps) {
-  const filter = useParams().get('filter') ?? ''
+  const applied = useParams().get('filter')
   const path = formatPath(root, steps)
   const condition = buildCondition(root, steps, json)
   const narrow = () => {
     // On a small screen the open message hides the list, so close the message to show the filtered results.
     const hidesList = document.querySelector<HTMLElement>('.message-list')!.offsetParent === null
+    const { filter = applied, ...typed } = typedParams()
     setParams(
-      { ...FIRST_PAGE, filter: narrowed(filter, condition!), ...(hidesList && { message: null }) },
+      {
+        ...typed,
+        ...FIRST_PAGE,
+        filter: narrowed(String(filter ?? ''), condition!),
+        ...(hidesList && { message: null }),
+      },
       { push: true },
     )
   }

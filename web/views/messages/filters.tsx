@@ -29,6 +29,17 @@ export function optionsOf<T extends string>(labels: Readonly<Record<T, string>>)
   return Object.entries<string>(labels).map(([value, label]) => ({ value: value as T, label }))
 }
 
+/** The fields that the user has edited without pressing Search, as URL parameters. */
+let unapplied: Params = {}
+
+/**
+ * Returns the URL changes that apply what the user has typed into the search, filter and start fields. Every control
+ * that loads or exports messages adds them to its own, so that the results belong to what the fields show.
+ */
+export function typedParams(): Params {
+  return Object.keys(unapplied).length > 0 ? { ...FIRST_PAGE, ...unapplied } : {}
+}
+
 /** Holds an input's unsubmitted text. Resets it whenever `applied`, the value in the URL, changes. */
 function useDraft(applied: string) {
   const [value, onChange] = useState(applied)
@@ -44,11 +55,18 @@ function useDrafts() {
   const search = useDraft(params.get('search') ?? '')
   const filter = useDraft(params.get('filter') ?? '')
   const at = useDraft(isTime ? formatTimeInput(Number(params.get('at')), zone) : (params.get('at') ?? ''))
-  const apply = (changes: Params) => {
-    const edited = at.isEdited && at.value !== '' && { at: isTime ? parseTimeInput(at.value, zone) : at.value }
-    const texts = { search: search.value || null, filter: filter.value.trim() || null }
-    setParams({ ...FIRST_PAGE, ...texts, ...edited, ...changes }, { push: true })
+  const typed = {
+    ...(search.isEdited && { search: search.value || null }),
+    ...(filter.value.trim() !== (params.get('filter') ?? '') && { filter: filter.value.trim() || null }),
+    ...(at.isEdited && at.value !== '' && { at: isTime ? parseTimeInput(at.value, zone) : at.value }),
   }
+  useLayoutEffect(() => {
+    unapplied = typed
+    return () => {
+      unapplied = {}
+    }
+  })
+  const apply = (changes: Params) => setParams({ ...FIRST_PAGE, ...typed, ...changes }, { push: true })
   return { search, filter, at, apply }
 }
 
@@ -157,6 +175,7 @@ function Settings({ partitionCount, apply }: { partitionCount: number; apply(cha
       />
     </Setting>
   )
+  const decode = (changes: Params) => setParams({ ...typedParams(), ...changes })
   const numbers = Array.from({ length: partitionCount }, (_, partition) => String(partition))
   const partitions = [...new Set(['All', ...numbers, params.get('partition') ?? 'All'])]
   const partitionOptions = partitions.map(value => ({ value, label: value }))
@@ -164,8 +183,8 @@ function Settings({ partitionCount, apply }: { partitionCount: number; apply(cha
     <>
       {choice('Partition', 'partition', partitionOptions)}
       {choice('Search in', 'in', optionsOf(SCOPES))}
-      {choice('Key as', 'keyAs', optionsOf(DECODINGS), setParams)}
-      {choice('Value as', 'valueAs', optionsOf(DECODINGS), setParams)}
+      {choice('Key as', 'keyAs', optionsOf(DECODINGS), decode)}
+      {choice('Value as', 'valueAs', optionsOf(DECODINGS), decode)}
       {/* This setting can stay hidden, because each timestamp shows its zone. */}
       <Setting isSet={false}>
         <Select label="Time zone" options={optionsOf(ZONES)} value={zone} onChange={chooseZone} />

@@ -4,13 +4,14 @@ import { Button, Empty, Loaded, links, Page, setParams, Table, TopicTabs, useDat
 import { ColumnsButton, useColumns } from './columns.js'
 import { Details } from './details.js'
 import { ExportButton } from './export.js'
-import { Feed } from './feed.js'
+import { Feed, isDeleted } from './feed.js'
 import { filterProblemOf } from './filter-field.js'
-import { Filters } from './filters.js'
+import { Filters, typedParams } from './filters.js'
 import { useKnownPaths } from './known-paths.js'
 import { MessageList, Paging, rowsOf, Status } from './list.js'
 import { ProduceDialog } from './produce.js'
 import { FIRST_PAGE, isSearch, parseQuery, type Query, requestOf } from './query.js'
+import { Tally } from './tally.js'
 
 export function View() {
   const topic = useParams().get('topic')
@@ -58,7 +59,18 @@ function useFeed(query: Query, isLive: boolean) {
   }, [feed, isLive])
   const shown = previous !== null && feed.page === null && feed.state !== 'idle' ? previous : feed
   last.current = { messages, feed: shown }
-  return { feed, shown, reload: () => setRound(old => old + 1) }
+  // The live tail drops and skips messages, so only its current page counts.
+  const searched = JSON.stringify([round, query.origin, { ...query.selection, columns: null }])
+  const tally = useMemo(() => new Tally(), [searched, isLive && feed.page])
+  return { feed, shown, tally, reload: () => setRound(old => old + 1) }
+}
+
+/** Describes what the feed knows about the message with this id. The text changes if it arrives or is deleted. */
+function fateOf(id: string, { page, isTopicGone }: Feed): string | undefined {
+  if (page === null) return isTopicGone ? 'gone' : undefined
+  const [partition = 0, offset = 0] = id.split('-').map(Number)
+  const isWritten = offset < (page.from[partition] ?? 0)
+  return `${page.topicId} ${isDeleted({ partition, offset }, page)} ${isWritten}`
 }
 
 function Messages({ topic }: { topic: string }) {
@@ -66,7 +78,7 @@ function Messages({ topic }: { topic: string }) {
   const columns = useColumns(topic)
   const query = parseQuery(params, columns.paths)
   const isLive = params.has('live') && query.isNewestFirst && query.start.cursor === undefined
-  const { feed, shown, reload } = useFeed(query, isLive)
+  const { feed, shown, tally, reload } = useFeed(query, isLive)
   const paths = useKnownPaths(query, feed.page?.paths, feed.state !== 'scanning' && isSearch(query))
   const [sending, setSending] = useState<{ source?: MessageDetails } | null>(null)
   const partitionCount = useRef(0)
@@ -77,7 +89,9 @@ function Messages({ topic }: { topic: string }) {
       title={topic}
       back={{ label: 'Topics', href: '/topics' }}
       tabs={<TopicTabs topic={topic} current="messages" />}
-      actions={<Actions isLive={isLive} onRefresh={reload} onProduce={() => setSending({})} />}
+      actions={
+        <Actions isLive={isLive} hasEnded={feed.state === 'idle'} onRefresh={reload} onProduce={() => setSending({})} />
+      }
     >
       <div class={`messages ${selected ? 'has-details' : ''}`}>
         <Filters
@@ -87,7 +101,7 @@ function Messages({ topic }: { topic: string }) {
           onSubmit={reload}
         >
           <div class="message-tools">
-            <Status feed={feed} />
+            <Status feed={feed} tally={tally} />
             <ColumnsButton topic={topic} columns={columns} known={paths} />
             <ExportButton topic={topic} request={requestOf(query)} />
             <Paging feed={feed} />
@@ -99,6 +113,7 @@ function Messages({ topic }: { topic: string }) {
             <Details
               topic={topic}
               id={selected}
+              fate={fateOf(selected, feed)}
               rows={rowsOf(shown)}
               columns={columns}
               onResend={source => setSending({ source })}
@@ -118,21 +133,32 @@ function Messages({ topic }: { topic: string }) {
   )
 }
 
-function Actions({ isLive, onRefresh, onProduce }: { isLive: boolean; onRefresh(): void; onProduce(): void }) {
+interface ActionsProps {
+  isLive: boolean
+  /** Whether the feed has stopped. A live tail does so only after an error. */
+  hasEnded: boolean
+  onRefresh(): void
+  onProduce(): void
+}
+
+function Actions({ isLive, hasEnded, onRefresh, onProduce }: ActionsProps) {
+  const isRunning = isLive && !hasEnded
   const refresh = () => {
-    setParams(FIRST_PAGE, { push: true })
+    setParams({ ...typedParams(), ...FIRST_PAGE }, { push: true })
     onRefresh()
+  }
+  const pause = () => setParams({ live: null })
+  const follow = () => {
+    setParams({ ...typedParams(), ...FIRST_PAGE, from: null, at: null, live: true })
+    if (isLive) onRefresh()
   }
   return (
     <>
       <Button icon="refresh" onClick={refresh}>
         Refresh
       </Button>
-      <Button
-        icon={isLive ? 'pause' : 'play'}
-        onClick={() => setParams({ ...FIRST_PAGE, from: null, at: null, live: !isLive })}
-      >
-        {isLive ? 'Pause' : 'Live tail'}
+      <Button icon={isRunning ? 'pause' : 'play'} onClick={isRunning ? pause : follow}>
+        {isRunning ? 'Pause' : 'Live tail'}
       </Button>
       <Button kind="primary" icon="plus" writes onClick={onProduce}>
         Produce

@@ -13,8 +13,10 @@ import {
 } from '../../ui/index.js'
 import type { Feed } from './feed.js'
 import { filterProblemOf } from './filter-field.js'
-import { cursorText, FIRST_PAGE, isSearch } from './query.js'
+import { typedParams } from './filters.js'
+import { cursorText, FIRST_PAGE, isSearch, type Query } from './query.js'
 import { MessageTable } from './rows.js'
+import type { Tally } from './tally.js'
 
 const LISTED_MAX = 5
 
@@ -45,18 +47,26 @@ export function MessageList({ feed, shown, onRetry }: { feed: Feed; shown: Feed;
   )
 }
 
-export function Status({ feed }: { feed: Feed }) {
+function summaryOf(page: ScanStep, query: Query, tally: Tally): string {
+  const total = page.behind + page.scanned + page.ahead
+  if (!isSearch(query)) {
+    const count = formatCount(page.messages.length, 'message')
+    return `${count}${page.scanned < total ? ' shown' : ''}, ${query.isNewestFirst ? 'newest' : 'oldest'} first`
+  }
+  const { matches, scanned } = tally.add(page, query.start.direction === 'older')
+  const count = `${formatCount(matches, 'match', 'matches')}${scanned < total ? ' so far,' : ''}`
+  return `${count} in ${formatNumber(scanned)} of ${formatCount(total, 'offset')}`
+}
+
+export function Status({ feed, tally }: { feed: Feed; tally: Tally }) {
   const { page, state, query, error } = feed
-  const { scanned = 0, ahead = 0, messages = [] } = page ?? {}
+  const { scanned = 0, ahead = 0 } = page ?? {}
   const isLong = state !== 'live' && !feed.isComplete && (page !== null || (isSearch(query) && error === undefined))
-  const summary = isSearch(query)
-    ? `${formatCount(messages.length, 'match', 'matches')} in ${formatNumber(scanned)} of ${formatCount(scanned + ahead, 'offset')}`
-    : `${formatCount(messages.length, 'message')}, ${query.isNewestFirst ? 'newest' : 'oldest'} first`
   return (
     <div class="message-status">
       {state === 'live' && <Badge tone="good">Live</Badge>}
       <span class="hint" role="status" aria-busy={state !== 'idle'}>
-        {page && summary}
+        {page && summaryOf(page, query, tally)}
       </span>
       {isLong && <Progress label="Scanned offsets" value={scanned} max={scanned + ahead || 1} />}
       {isLong && (
@@ -77,7 +87,12 @@ export function Paging({ feed: { page, query } }: { feed: Feed }) {
     const turn = () => {
       if (!cursor) return
       setParams(
-        { ...FIRST_PAGE, live: null, [direction === 'older' ? 'before' : 'after']: cursorText(cursor) },
+        {
+          ...typedParams(),
+          ...FIRST_PAGE,
+          live: null,
+          [direction === 'older' ? 'before' : 'after']: cursorText(cursor),
+        },
         { push: true },
       )
     }

@@ -14,10 +14,12 @@ import {
   draftOf,
   type HeaderDraft,
   HeadersEditor,
+  headerInputsOf,
   ignoresSchema,
   inputOf,
   SchemaWarning,
 } from './content-editor.js'
+import { editableText, hasInvalidBytes } from './edited-text.js'
 
 const PARTS = ['key', 'value'] as const
 
@@ -40,19 +42,19 @@ function firstDraft(part: Part, usual: InputChoice = { format: 'text' }, isTyped
   return { ...usual, format: isNull ? 'null' : (usual.format as ContentDraft['format']), text: '' }
 }
 
-function requestOf(
-  topic: string,
-  source: MessageDetails | undefined,
-  drafts: Record<Part, ContentDraft>,
-  edits: Edits,
-) {
-  const input = (part: Part) => {
-    if (source !== undefined && edits[part] === undefined) return undefined
+/** An erased key is null, as it was before the user typed it. For an empty key, the user chooses a format. */
+function withErasedAsNull(key: ContentDraft): ContentDraft {
+  return key.isErased && key.format !== 'schema' ? { ...key, format: 'null' } : key
+}
+
+/** Returns the key and the value to send. They are undefined if they equal those of the resent message. */
+function inputsOf(topic: string, drafts: Record<Part, ContentDraft>, original: Record<Part, ContentDraft> | undefined) {
+  const changed = (part: Part) => {
     const draft = drafts[part]
-    return inputOf(draft.subject === '' ? { ...draft, subject: `${topic}-${part}` } : draft)
+    const input = inputOf(draft.subject === '' ? { ...draft, subject: `${topic}-${part}` } : draft)
+    return original && JSON.stringify(input) === JSON.stringify(inputOf(original[part])) ? undefined : input
   }
-  const headers = edits.headers?.map(({ name, value }) => ({ name, value: inputOf(value) }))
-  return { key: input('key'), value: input('value'), headers } satisfies ProduceRequest
+  return { key: changed('key'), value: changed('value') }
 }
 
 export function ProduceDialog({ topic, source, onSent, onClose }: ProduceProps) {
@@ -69,18 +71,20 @@ export function ProduceDialog({ topic, source, onSent, onClose }: ProduceProps) 
     ...(original?.[part] ?? firstDraft(part, formats.data?.[part], edits[part] !== undefined)),
     ...edits[part],
   })
-  const drafts = { key: draft('key'), value: draft('value') }
+  const drafts = { key: withErasedAsNull(draft('key')), value: draft('value') }
+  const inputs = inputsOf(target, drafts, original)
+  const { isInternal = false, problem = formats.error?.message } = formats.data ?? {}
   // Resend an unchanged key to its original partition, because its producer may have used another partitioner.
-  const partition = chosenPartition ?? (source && target === topic && !edits.key ? String(source.partition) : '')
+  const isInPlace = source && target === topic && inputs.key === undefined
+  const partition = chosenPartition ?? (isInPlace ? String(source.partition) : '')
   const send = async () => {
-    const written = await api<ProduceResult>('POST', url('/api/messages', { topic: target }), {
-      ...requestOf(target, source, drafts, edits),
+    await produce(target, {
+      ...inputs,
+      headers: edits.headers && headerInputsOf(edits.headers),
       source: source && { topic, partition: source.partition, offset: source.offset, timestamp: source.timestamp },
       partition: partition === '' ? undefined : Number(partition),
-    } satisfies ProduceRequest)
-    const offset = written.offset < 0 ? '' : `, offset ${written.offset}`
-    notify(`Sent to ${target}, partition ${written.partition}${offset}.`)
-    if (written.warning !== undefined) notify(`Warning: ${written.warning}.`, 'warning')
+      force: isInternal || undefined,
+    })
     onSent()
   }
   const propsOf = (part: Part) => ({
@@ -91,17 +95,18 @@ export function ProduceDialog({ topic, source, onSent, onClose }: ProduceProps) 
     isLoading: formats.isLoading && source === undefined,
     onChange: (changes: Partial<ContentDraft>) => setEdits(old => ({ ...old, [part]: { ...old[part], ...changes } })),
   })
-  const isWarned = PARTS.some(part => ignoresSchema(drafts[part], formats.data?.[part]))
-  const problem = formats.data?.problem ?? formats.error?.message
+  const isWarned = isInternal || PARTS.some(part => ignoresSchema(drafts[part], formats.data?.[part]))
+  const isChecking = formats.isLoading || (!exists && topics.isLoading)
   return (
     <Dialog
       title={source ? 'Resend message' : `Produce to ${topic}`}
       isWide={isEditing}
-      submitLabel={formats.isLoading ? 'Checking the topic…' : isWarned ? 'Send anyway' : 'Send'}
-      canSubmit={!formats.isLoading}
+      submitLabel={isChecking ? 'Checking the topic…' : isWarned ? 'Send anyway' : 'Send'}
+      canSubmit={!isChecking}
       onSubmit={send}
       onClose={onClose}
     >
+      {isInternal && <InternalWarning topic={target} />}
       {source && (
         <>
           <TextField label="Topic" required suggestions={topics.data ?? []} value={target} onChange={setTarget} />
@@ -119,16 +124,39 @@ export function ProduceDialog({ topic, source, onSent, onClose }: ProduceProps) 
       {PARTS.map(part => (
         <SchemaWarning key={part} {...propsOf(part)} isEditing={isEditing} />
       ))}
+      {isEditing &&
+        PARTS.map(part => (
+          <ByteWarnings
+            key={part}
+            part={part}
+            draft={drafts[part]}
+            isForeign={!!inputs[part] && source?.[part]?.isForeign}
+          />
+        ))}
+      {edits.headers?.map(({ value }, at) => (
+        <ByteWarnings key={at} part="header" draft={value} />
+      ))}
       <Cautions problem={problem} isTombstone={drafts.value.format === 'null'} />
     </Dialog>
   )
+}
+
+async function produce(topic: string, request: ProduceRequest): Promise<void> {
+  const written = await api<ProduceResult>('POST', url('/api/messages', { topic }), request)
+  const offset = written.offset < 0 ? '' : `, offset ${written.offset}`
+  notify(`Sent to ${topic}, partition ${written.partition}${offset}.`)
+  if (written.warning !== undefined) notify(`Warning: ${written.warning}.`, 'warning')
 }
 
 function originalOf({ key, value, headers }: MessageDetails) {
   return {
     key: draftOf(key),
     value: draftOf(value),
-    headers: headers.map(({ name, value }) => ({ name, value: draftOf(value) })),
+    headers: headers.map(({ name, value }) => ({
+      name: editableText(name, 'line'),
+      value: draftOf(value),
+      isOriginal: true,
+    })),
   }
 }
 
@@ -151,6 +179,40 @@ function PartitionField({ hasKey, ...props }: { hasKey: boolean; value: string; 
     props.value !== '' &&
     'Messages with the same key stay in order only within one partition. Leave this empty to partition by key.'
   return <TextField hint={hint} type="number" label="Partition" min={0} placeholder={placeholder} {...props} />
+}
+
+function InternalWarning({ topic }: { topic: string }) {
+  return (
+    <Notice tone="warning" title={`${topic} is an internal topic`}>
+      The cluster, the schema registry or a mirror keeps its state here. A message from anyone else can damage that
+      state, and you cannot take it back.
+    </Notice>
+  )
+}
+
+/** Says where an edit cannot keep the stored bytes. */
+function ByteWarnings({ part, draft, isForeign }: { part: string; draft: ContentDraft; isForeign?: boolean }) {
+  const title = `Other bytes of the ${part} may change`
+  return (
+    <>
+      {hasInvalidBytes(draft) && (
+        <Notice title={`The ${part} is not UTF-8`}>
+          Each {'\ufffd'} keeps its byte while it stays in its place. What you type or paste is written as UTF-8.
+        </Notice>
+      )}
+      {draft.isRespelled && (
+        <Notice tone="warning" title={title}>
+          The pasted text differs too much from the old one, so it is written with its own escapes and line breaks.
+        </Notice>
+      )}
+      {isForeign && draft.format === 'schema' && (
+        <Notice tone="warning" title={title}>
+          Its producer encodes it differently than the console does, such as with another order of fields. If the edit
+          does not fit into the stored bytes, the whole {part} is encoded again from what you see.
+        </Notice>
+      )}
+    </>
+  )
 }
 
 function Cautions({ problem, isTombstone }: { problem: string | undefined; isTombstone: boolean }) {

@@ -39,7 +39,7 @@ export function CreateDialog({ onClose }: { onClose(): void }) {
   }
   const count = { type: 'number', min: 1, placeholder: 'Cluster default' } as const
   return (
-    <Dialog title="Create topic" submitLabel="Create" onSubmit={create} onClose={onClose}>
+    <Dialog title="Create topic" submitLabel="Create" submitsEarly onSubmit={create} onClose={onClose}>
       <TextField
         label="Name"
         required

@@ -104,7 +104,7 @@ export async function checks({ check, ottla, bootstrap, registryUrl }: ConsoleSu
       if (++steps !== 2) await route.continue({ postData: { ...route.request().postDataJSON(), limit: 1 } })
     })
     await tab.open('/messages?topic=messages-orders&search=grace')
-    await tab.see(/1 match in \d+ of 120 offsets/)
+    await tab.see(/1 match so far, in \d+ of 120 offsets/)
     await Promise.all([tab.page.waitForEvent('requestfailed'), tab.click('Stop')])
     await tab.click('Continue')
     await seeOrders(tab, [80, 40, 0])

@@ -27,7 +27,19 @@ function step(from: ScanStep['from'], to: ScanStep['to'], more: Partial<ScanStep
       }),
     ),
   )
-  return { messages, from, to, behind: 0, scanned: messages.length, ahead: 0, heldBack: 0, unavailable: [], ...more }
+  const log = { topicId: 'first', starts: from.map(top => (top === null ? null : 0)) }
+  return {
+    ...log,
+    messages,
+    from,
+    to,
+    behind: 0,
+    scanned: messages.length,
+    ahead: 0,
+    heldBack: 0,
+    unavailable: [],
+    ...more,
+  }
 }
 
 async function follow(first: ScanStep): Promise<Feed> {
@@ -98,8 +110,6 @@ test('Older continues right below a live page, also after a burst larger than th
 test('the live tail neither skips nor repeats messages of a partition that fails during a poll', async () => {
   const feed = await follow(step([1, 1], [0, 0]))
   await poll(step([2, 3], [1, 2], { unavailable: [{ partition: 1, reason: 'There is no leader.' }] }))
-  // The discarded message counts as unread, so the feed looks for older messages once.
-  await takeRequest().respond(step([0, 0], [0, 0]))
   assert.deepEqual(await poll(step([2, 3], [2, 1])), [2, 1])
   assert.deepEqual(shownIds(feed), ['1-2', '1-1', '0-1', '0-0', '1-0'])
 })
@@ -108,6 +118,30 @@ test('the live tail drops the messages of a topic that was recreated', async () 
   const feed = await follow(step([9], [0]))
   await poll(step([1], [0]))
   await takeRequest().respond(step([1], [0]))
+  assert.deepEqual(shownIds(feed), ['0-0'])
+})
+
+test('the live tail starts again if a recreated topic has outgrown the old one', async () => {
+  const feed = await follow(step([2], [0]))
+  await poll(step([3], [2], { topicId: 'second' }))
+  const request = takeRequest()
+  assert.deepEqual([request.body.since, request.body.cursor], [undefined, undefined])
+  await request.respond(step([3], [0], { topicId: 'second' }))
+  assert.deepEqual([shownIds(feed), feed.page!.topicId], [['0-2', '0-1', '0-0'], 'second'])
+})
+
+test('the live tail drops deleted messages, and no longer counts their offsets', async () => {
+  const feed = await follow(step([60], [10], { ahead: 10 }))
+  await poll(step([60], [60], { starts: [58] }))
+  assert.deepEqual([shownIds(feed), feed.page!.scanned, feed.page!.ahead], [['0-59', '0-58'], 2, 0])
+})
+
+test('a scan does not join the messages of a recreated topic to the old ones', async () => {
+  const feed = newFeed()
+  void feed.fill()
+  await takeRequest().respond(step([9], [8], { ahead: 8 }))
+  await takeRequest().respond(step([1], [0], { topicId: 'second' }))
+  await takeRequest().respond(step([1], [0], { topicId: 'second' }))
   assert.deepEqual(shownIds(feed), ['0-0'])
 })
 

@@ -11,7 +11,18 @@ import { offsetText } from '../../../../web/views/messages/times.js'
 import { fireTimers, takeRequest } from '../../fake-browser.js'
 import { click, control, fill, screen, see, show, submit } from '../../screen.js'
 
-const EMPTY = { messages: [], from: [0], to: [0], behind: 0, scanned: 0, ahead: 0, heldBack: 0, unavailable: [] }
+const EMPTY = {
+  topicId: 'id',
+  starts: [0],
+  messages: [],
+  from: [0],
+  to: [0],
+  behind: 0,
+  scanned: 0,
+  ahead: 0,
+  heldBack: 0,
+  unavailable: [],
+}
 const json = (text: string, isCut = false): Content => ({ format: 'json', text, size: text.length, isCut })
 
 async function open(query: string): Promise<Record<string, unknown>> {

@@ -5,6 +5,7 @@ import { bufferOf, plainContent } from '../../../../serde/plain.js'
 import { RecordCodec } from '../../../../serde/record-codec.js'
 import type { SchemaLookup } from '../../../../serde/registry/schema-lookup.js'
 import type { Batch, BatchRecord } from './batch-records.js'
+import { editablePart, withExactText } from './edited-record.js'
 import type { MessageDetails, MessageRow, ScanRequest } from './types.js'
 
 /** The lengths of a preview and of a field in a column, in characters. */
@@ -49,7 +50,7 @@ export class Decoder {
     const length = Math.floor(HEADERS_LENGTH / shown.length)
     const headers = shown.map(({ key, value }) => ({
       name: key.slice(0, length),
-      value: value && plainContent(bufferOf(value), 'auto', length),
+      value: value && withExactText(plainContent(bufferOf(value), 'auto', length), value),
     }))
     const isComplete =
       shown.length === record.headerCount &&
@@ -57,6 +58,8 @@ export class Decoder {
       ![message.key, message.value, ...headers.map(({ value }) => value)].some(content => content?.isCut)
     return {
       ...message,
+      key: await editablePart(message.key, record, 'key', this.codec),
+      value: await editablePart(message.value, record, 'value', this.codec),
       headers,
       isComplete,
       compression: batch.header.compressionType,

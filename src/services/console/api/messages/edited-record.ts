@@ -2,20 +2,102 @@
 import type { RecordHeader } from '#protocol/records/record.js'
 import { HttpError } from '../../../../base/http.js'
 import { idHeaderOf, storedBytes } from '../../../../serde/files/stored-schema.js'
-import { FormatError } from '../../../../serde/formats/format.js'
+import { FormatError, isSchemaType } from '../../../../serde/formats/format.js'
 import { ID_HEADERS, prefixBytesOf, readSchemaId } from '../../../../serde/framing.js'
-import { bufferOf, plainContent } from '../../../../serde/plain.js'
-import type { RecordCodec } from '../../../../serde/record-codec.js'
+import { bufferOf } from '../../../../serde/plain.js'
+import { type RecordCodec, toInput } from '../../../../serde/record-codec.js'
 import type { RecordBytes } from '../../../../serde/types.js'
-import type { ContentInput, Part, ProduceRequest } from './types.js'
+import { exactBytes, exactText, mergeBytes } from './stored-form.js'
+import type { Content, ContentInput, EditableContent, EditedInput, Part, ProduceRequest } from './types.js'
 
+const PARTS = ['key', 'value'] as const
 const NOTHING: RecordBytes = { key: null, value: null, headers: [] }
 const BINARY_FORMATS: readonly unknown[] = ['bytes', 'hex', 'base64']
 
-/** Encodes the key, value and headers of `request`. Omitted parts are copied from `source`. */
+/** Encodes the key, value and headers of `request`. What the user has not changed keeps the bytes of `source`. */
 export async function editedRecord(request: ProduceRequest, codec: RecordCodec, source = NOTHING) {
+  const record = await encodeRecord(request, codec, source)
+  for (const part of PARTS) {
+    const input = request[part]
+    if (input?.format !== 'schema' || source[part] === null) continue
+    record[part] = (await inStoredForm(record, part, input, codec, source)) ?? record[part]
+  }
+  return record
+}
+
+/** Adds the stored form to the decoded key or value of a record. */
+export async function editablePart(
+  content: Content | null,
+  record: RecordBytes,
+  part: Part,
+  codec: RecordCodec,
+): Promise<EditableContent | null> {
+  if (content === null || content.isCut) return content
+  if (content.format === 'JSON') return withExactText(content, record[part]!.subarray(prefixLength(record, part)))
+  if (!isSchemaType(content.format)) return withExactText(content, record[part]!)
+  const encoded = await encodeAgain(content, record, part, codec)
+  return encoded?.equals(record[part]!) ? content : { ...content, isForeign: true }
+}
+
+export function withExactText(content: Content, bytes: Uint8Array): EditableContent {
+  if (content.isCut || !['text', 'json', 'JSON'].includes(content.format)) return content
+  const exact = exactText(bytes)
+  return exact === content.text ? content : { ...content, exact }
+}
+
+/**
+ * Rewrites a key or value that was encoded with a schema in the way in which `source` is written. Returns undefined
+ * unless the result means exactly the same.
+ */
+async function inStoredForm(
+  record: RecordBytes,
+  part: Part,
+  input: EditedInput,
+  codec: RecordCodec,
+  source: RecordBytes,
+) {
+  const decode = async (one: RecordBytes) => {
+    await codec.load(one)
+    const content = codec.content(one, part)!
+    return isSchemaType(content.format) ? content : undefined
+  }
+  const [original, wanted, encoded] = [await decode(source), await decode(record), record[part]!]
+  if (original === undefined || wanted?.format !== original.format) return undefined
+
+  let guesses: Iterable<Buffer> = []
+  if (wanted.format !== 'JSON') {
+    const base = await encodeAgain(original, source, part, codec)
+    if (base?.equals(source[part]!) === false) guesses = mergeBytes(base, source[part]!, encoded)
+  } else if (input.isExact) {
+    guesses = [Buffer.concat([encoded.subarray(0, prefixLength(record, part)), Buffer.from(input.text)])]
+  }
+
+  for (const bytes of guesses) {
+    const result = await decode({ ...record, [part]: bytes })
+    if ((['text', 'schemaId', 'message'] as const).every(name => result?.[name] === wanted[name])) return bytes
+  }
+  return undefined
+}
+
+/** Encodes the decoded key or value of a record, as an edit without changes would. Undefined if that is refused. */
+async function encodeAgain(content: Content, record: RecordBytes, part: Part, codec: RecordCodec) {
+  try {
+    return bufferOf((await encodeRecord({ [part]: toInput(content) }, codec, record))[part]!)
+  } catch (error) {
+    if (error instanceof HttpError) return undefined
+    throw error
+  }
+}
+
+/** The number of bytes before the payload of a key or value that has a schema. */
+function prefixLength(record: RecordBytes, part: Part): number {
+  return idHeaderOf(record.headers, part) ? 0 : prefixBytesOf(readSchemaId(record[part]!)!)
+}
+
+/** Encodes the parts that `request` has, and copies the others from `source`. */
+async function encodeRecord(request: ProduceRequest, codec: RecordCodec, source: RecordBytes) {
   const record = { key: source.key, value: source.value, headers: await encodeHeaders(request, codec, source) }
-  for (const part of ['key', 'value'] as const) {
+  for (const part of PARTS) {
     const input = request[part]
     if (input === undefined) continue
     const header = idHeaderOf(record.headers, part)
@@ -26,33 +108,35 @@ export async function editedRecord(request: ProduceRequest, codec: RecordCodec, 
       if (input?.format === 'schema' && input.text.trim() === '') {
         throw new FormatError('it is empty. Enter its fields as JSON, or choose the format Null')
       }
-      return prefix === undefined ? input && codec.encode(input, part) : withId(prefix, input!, part, codec, header)
+      return prefix === undefined ? encode(input, part, codec) : withId(prefix, input!, part, codec, header)
     })
     // Remove a schema id header that no longer matches the content, because deserializers would trust it.
     const isInherited = header !== undefined && oldHeader !== undefined && bufferOf(header).equals(oldHeader)
-    const isStale = input?.format === 'schema' || (isInherited && !BINARY_FORMATS.includes(input?.format))
+    const editsPayload = input?.isExact || BINARY_FORMATS.includes(input?.format)
+    const isStale = input?.format === 'schema' || (isInherited && !editsPayload)
     if (isStale && prefix === undefined) record.headers = record.headers.filter(({ key }) => key !== ID_HEADERS[part])
   }
   return record
 }
 
-/** Encodes the headers. A JSON header that the user did not edit keeps its original bytes, including escapes. */
+async function encode(input: EditedInput | null, part: Part, codec: RecordCodec): Promise<Uint8Array | null> {
+  if (input?.isExact && (input.format === 'text' || input.format === 'json'))
+    return exactBytes(input.text, input.format)
+  return input && codec.encode(input, part)
+}
+
 async function encodeHeaders(
   { headers }: ProduceRequest,
   codec: RecordCodec,
   source: RecordBytes,
 ): Promise<RecordHeader[]> {
   if (headers === undefined) return [...source.headers]
-  const unchanged = new Map<string, Uint8Array>()
-  for (const { key, value } of source.headers) {
-    const shown = value && plainContent(bufferOf(value), 'auto')
-    if (shown?.format === 'json') unchanged.set(JSON.stringify([key, shown.text]), value!)
-  }
   const result: RecordHeader[] = []
   for (const { name: key, value } of headers) {
-    const kept = value?.format === 'json' ? unchanged.get(JSON.stringify([key, value.text])) : undefined
-    const encode = async () => kept ?? (value && codec.encode(value, 'value'))
-    result.push({ key, value: await withErrorPrefix(`header ${result.length + 1}`, encode) })
+    result.push({
+      key,
+      value: await withErrorPrefix(`header ${result.length + 1}`, () => encode(value, 'value', codec)),
+    })
   }
   return result
 }

@@ -15,6 +15,9 @@ import { editedRecord } from './edited-record.js'
 import { recordAt } from './one-record.js'
 import type { ProduceRequest, ProduceResult } from './types.js'
 
+/** Only edits with a schema are decoded again, so the codec need not guess their format. */
+const WITH_SCHEMA = { decoding: 'schema' } as const
+
 /** Writes one message with the current time. */
 export async function produce(
   client: Transport,
@@ -31,7 +34,7 @@ export async function produce(
   if (request.headers === undefined && source !== undefined && source.record.headerCount > HEADERS_MAX) {
     throw new HttpError(422, `a message with more than ${HEADERS_MAX} headers cannot be sent again`)
   }
-  const codec = new RecordCodec(request.source?.topic ?? name, lookup)
+  const codec = new RecordCodec(request.source?.topic ?? name, lookup, { key: WITH_SCHEMA, value: WITH_SCHEMA })
   const record = { ...(await editedRecord(request, codec, source?.record)), timestamp: Math.floor(wallTime()) }
   // Reuse the compression of a resent message. Uncompressed, it might exceed max.message.bytes.
   const producer = await Producer.open(client, topic, source?.batch.header.compressionType ?? 'none')

@@ -1,3 +1,4 @@
+import { HttpError } from '../../../../base/http.js'
 import type { Logger } from '../../../../runtime/ports.js'
 import { PLAIN_FORMATS } from '../../../../serde/types.js'
 import type { HttpRequest } from '../../../http/route.js'
@@ -20,12 +21,15 @@ import {
   setOf,
   text,
 } from '../fields.js'
+import { isInternal } from '../topics/watches.js'
 import { limiter } from '../waiting.js'
 import { HEADERS_MAX } from './batch-records.js'
+import { existingTopic } from './browsed-topic.js'
 import { Exports } from './exports.js'
 import { withShortTimeout } from './registry-timeout.js'
 import type { TaskInput, TaskName } from './tasks.js'
 import { MessageThread } from './thread/message-thread.js'
+import type { TopicFormats } from './types.js'
 
 const REQUESTS_AT_ONCE = 6
 const LIMIT_MAX = 200
@@ -45,6 +49,7 @@ const searchText: Check<string> = (value, place) => {
 
 const DECODINGS = { keyAs: decoding, valueAs: decoding }
 const MESSAGE = { topic: nonEmpty, partition: literal(index), offset: literal(offset) }
+const BYTES = { ...MESSAGE, part: oneOf(['key', 'value']), from: literal(index), timestamp: optional(text) }
 const SCAN = {
   ...DECODINGS,
   direction: optional(oneOf(['older', 'newer'])),
@@ -68,8 +73,10 @@ const content = object({
   subject: optional(nonEmpty),
   schemaId: optional(index),
   message: optional(text),
+  isExact: flag,
 })
-const header = object({ name: longText, value: nullable(object({ format: oneOf(PLAIN_FORMATS), text: longText })) })
+const plainContent = object({ format: oneOf(PLAIN_FORMATS), text: longText, isExact: flag })
+const header = object({ name: longText, value: nullable(plainContent) })
 /** Accepts any number, because producers can write any 64-bit number as a timestamp. */
 const timestamp: Check<number> = (value, place) => {
   if (typeof value === 'number') return value
@@ -81,6 +88,7 @@ const PRODUCE = {
   key: optional(nullable(content)),
   value: optional(nullable(content)),
   headers: optional(listOf(header, HEADERS_MAX)),
+  force: flag,
 }
 const TEMPLATE = { subject: nonEmpty, schemaId: optional(literal(index)), message: optional(nonEmpty) }
 
@@ -118,17 +126,22 @@ export function messageRoutes(closed: AbortSignal, logger: Logger): (ConsoleRout
       read('details', parseQuery(request, { ...MESSAGE, ...DECODINGS }), request, context),
     ),
     route('GET', '/api/message/bytes', (request, context) => {
-      const query = parseQuery(request, { ...MESSAGE, part: oneOf(['key', 'value']), from: literal(index) })
+      const query = parseQuery(request, BYTES)
       return read('bytes', query, request, context)
     }),
     route('POST', '/api/messages', async (request, context) => {
       const input = { ...topicOf(request), ...(await parseBody(request, PRODUCE)) }
+      if (!input.force && isInternal(context, await existingTopic(context.client, input.topic))) {
+        throw new HttpError(409, `${input.topic} is an internal topic. Nothing was sent.`)
+      }
       return limitedWrite(() => run('produce', input, request, context))
     }),
     // These two give the Produce dialog a topic's key and value formats, and example JSON for a schema.
-    route('GET', '/api/messages/formats', (request, context) =>
-      read('topicFormats', topicOf(request).topic, request, context),
-    ),
+    route('GET', '/api/messages/formats', async (request, context): Promise<TopicFormats> => {
+      const topic = await existingTopic(context.client, topicOf(request).topic)
+      const formats = await read('topicFormats', topic.name, request, context)
+      return isInternal(context, topic) ? { ...formats, isInternal: true } : formats
+    }),
     route('GET', '/api/messages/template', (request, context) =>
       read('template', parseQuery(request, TEMPLATE), request, context),
     ),

@@ -38,9 +38,12 @@ export async function scan(
     from[partition] = origin
     to[partition] = position
   }
+  const starts = new Map(bounds.map(({ partition, start }) => [partition, start]))
   const { problem } = decoder.codec
   const undecided = scans.flatMap(one => one.undecided)
   return {
+    topicId: topic.id,
+    starts: topic.partitions.map(({ partition }) => starts.get(partition) ?? null),
     messages,
     from,
     to,

@@ -1,4 +1,5 @@
 /** The tasks behind the message routes. Inputs and results are plain data, because they are sent between threads. */
+import { HttpError } from '../../../../base/http.js'
 import type { Transport } from '../../../../kafka-client/transport.js'
 import { bufferOf } from '../../../../serde/plain.js'
 import type { RegistryAccess } from '../../../../serde/registry/registry-calls.js'
@@ -37,6 +38,13 @@ interface Tools extends TaskContext {
 
 type InTopic<T> = T & { readonly topic: string }
 
+interface BytesRequest extends Position {
+  readonly part: Part
+  readonly from: number
+  /** The timestamp of the message that the page shows, because a recreated topic reuses offsets. */
+  readonly timestamp?: string | undefined
+}
+
 const TASKS = {
   scan: (request: InTopic<ScanRequest>, { client, lookup, signal }: Tools) =>
     scan(client, request, new Decoder(request, lookup), new StepTime(signal)),
@@ -46,8 +54,11 @@ const TASKS = {
     return new Decoder(request, lookup).details(batch, record)
   },
 
-  bytes: async (request: InTopic<Position & { readonly part: Part; readonly from: number }>, { client }: Tools) => {
+  bytes: async (request: InTopic<BytesRequest>, { client }: Tools) => {
     const { record } = await recordAt(client, request.topic, request)
+    if (request.timestamp !== undefined && request.timestamp !== String(record.timestamp)) {
+      throw new HttpError(409, 'This offset now has another message. Reload the page.')
+    }
     const bytes = bufferOf(record[request.part] ?? new Uint8Array())
     return bytes.toString('base64', request.from, request.from + DOWNLOAD_PIECE_BYTES)
   },

@@ -36,6 +36,10 @@ export interface ScanRequest extends Decodings {
 
 /** The result of one scan request. While `ahead` is not 0, the caller can get more by passing `to` as the cursor. */
 export interface ScanStep {
+  /** Changes when the topic is deleted and created again, which makes all earlier cursors invalid. */
+  readonly topicId: string
+  /** The log start offsets. Null for a partition that is unavailable or was not requested. */
+  readonly starts: Cursor
   /** Newest first for the direction 'older', oldest first for 'newer'. */
   readonly messages: readonly MessageRow[]
   readonly from: Cursor
@@ -73,8 +77,23 @@ export interface MessageRow extends Position {
   readonly problem?: string
 }
 
+/** Content with what an edit needs to keep its other bytes: see stored-form.ts. */
+export interface EditableContent extends Content {
+  /** The exact text of JSON or text, if it differs from `text`. */
+  readonly exact?: string
+  /** Set for Avro and Protobuf if encoding `text` gives other bytes than the stored ones. */
+  readonly isForeign?: boolean
+}
+
+export interface EditedInput extends ContentInput {
+  /** Whether `text` is an exact text, which is written without removing its BOM, escapes or white space. */
+  readonly isExact?: boolean | undefined
+}
+
 export interface MessageDetails extends MessageRow {
-  readonly headers: readonly { readonly name: string; readonly value: Content | null }[]
+  readonly key: EditableContent | null
+  readonly value: EditableContent | null
+  readonly headers: readonly { readonly name: string; readonly value: EditableContent | null }[]
   /** True if the key, the value and all headers are included in full. */
   readonly isComplete: boolean
   readonly compression: string
@@ -86,9 +105,11 @@ export interface ProduceRequest {
   /** The message to resend. `timestamp` must match the stored record's, because a recreated topic reuses offsets. */
   readonly source?: (Position & { readonly topic: string; readonly timestamp?: number | undefined }) | undefined
   readonly partition?: number | undefined
-  readonly key?: ContentInput | null | undefined
-  readonly value?: ContentInput | null | undefined
-  readonly headers?: readonly { readonly name: string; readonly value: ContentInput | null }[] | undefined
+  readonly key?: EditedInput | null | undefined
+  readonly value?: EditedInput | null | undefined
+  readonly headers?: readonly { readonly name: string; readonly value: EditedInput | null }[] | undefined
+  /** Allows writing to an internal topic. The page sets it when it has shown its warning. */
+  readonly force?: boolean | undefined
 }
 
 export interface ProduceResult extends Position {
@@ -133,6 +154,8 @@ export type InputChoice = Omit<ContentInput, 'text'>
 export interface TopicFormats extends Readonly<Record<Part, InputChoice>> {
   /** Why the console could not determine whether the topic has schemas. */
   readonly problem?: string | undefined
+  /** Set if the topic has the state of the cluster, the schema registry or a mirror. */
+  readonly isInternal?: boolean
 }
 
 export interface TemplateRequest {

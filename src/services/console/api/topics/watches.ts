@@ -26,12 +26,16 @@ export function watchesOf(context: ConsoleContext): Watches {
 }
 
 /** Finds one topic, or all if `name` is null. Protects the state of the registry and of mirrors as internal. */
-export async function topicsNamed({ client, node }: ConsoleContext, name: string | null): Promise<Topic[]> {
-  const topics = await findTopics(client, name === null ? null : [name])
+export async function topicsNamed(context: ConsoleContext, name: string | null): Promise<Topic[]> {
+  const topics = await findTopics(context.client, name === null ? null : [name])
   if (name !== null && topics.length === 0) throw new HttpError(404, `The topic ${name} does not exist.`)
+  return topics.map(topic => (isInternal(context, topic) ? { ...topic, isInternal: true } : topic))
+}
+
+/** Whether a topic has the state of the cluster, of the registry or of a mirror. */
+export function isInternal({ node }: ConsoleContext, topic: Topic): boolean {
   const schemasTopic = node?.parts?.config().get('registry.topic') ?? SCHEMAS_TOPIC
-  const isProtected = (topic: Topic) => topic.name === schemasTopic || mirrorOfTopic(topic.name) !== null
-  return topics.map(topic => (isProtected(topic) ? { ...topic, isInternal: true } : topic))
+  return topic.isInternal || topic.name === schemasTopic || mirrorOfTopic(topic.name) !== null
 }
 
 class Watches {

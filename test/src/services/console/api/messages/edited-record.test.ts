@@ -43,17 +43,59 @@ test('a header with a schema id does not outlive the content that it describes',
   const headers = [{ name: ID_HEADER, value: hex(header) }]
   assert.deepEqual(await resent('0801', header, { value: { ...edit, schemaId: 2 }, headers }), [framed])
   assert.deepEqual(await resent('0801', header, { value: { format: 'text', text: 'a' } }), ['61'])
+  const asText = { format: 'text', text: 'b', isExact: true }
+  assert.deepEqual(await resent('61', header, { value: asText }), ['62', header])
   assert.deepEqual(await resent('0801', header, { value: null }), [undefined])
   assert.deepEqual(await resent('0801', header, { value: hex('0803') }), ['0803', header])
   assert.deepEqual(await resent('0801', header, { key: { format: 'long', text: '1' } }), ['0801', header])
 })
 
-test('a JSON header keeps its escapes when another header is edited', async () => {
-  const json = (text: string) => ({ name: 'who', value: { format: 'json', text } })
-  const source = { topic: 'pay', ...(await ok('POST /messages?topic=pay', { headers: [json('["\\u00fc"]')] })) }
-  const { offset } = await ok('POST /messages?topic=pay', { source, headers: [json('["ü"]'), json('["ä"]')] })
-  const { headers } = await ok(`GET /message?topic=pay&partition=0&offset=${offset}`)
-  assert.deepEqual([headers[0].value.size, headers[1].value.size], [10, 6])
+test('the details have the exact text of a header, which is written as it is', async () => {
+  const exact = '\ufeff["\\u00fc"]'
+  const headers = [{ name: 'who', value: { format: 'json', text: exact, isExact: true } }]
+  const { offset } = await ok('POST /messages?topic=pay', { headers })
+  const stored = await ok(`GET /message?topic=pay&partition=0&offset=${offset}`)
+  assert.deepEqual(stored.headers[0].value, { format: 'json', text: '\ufeff["ü"]', size: 13, exact })
+  const invalid = { format: 'json', text: '[', isExact: true }
+  await fails(400, /^value: invalid JSON/, 'POST /messages?topic=pay', { value: invalid })
+})
+
+test("an edit keeps another library's encoding of the other fields, where they mean the same", async () => {
+  const [prefix, newer] = ['00000000020202', { ...edit, schemaId: 2, text: '{"n":2,"newer":true}' }]
+  const cases = [
+    { name: 'another order', stored: '10010805', edited: '10010802' },
+    { name: 'a padded number', stored: '0805108100', edited: '0802108100' },
+    { name: 'a default that would undo the edit', stored: '08051000', edited: '08021001' },
+  ]
+  for (const { name, stored, edited } of cases) {
+    assert.deepEqual(await resent(prefix + stored, null, { value: newer }), [prefix + edited], name)
+  }
+})
+
+test('an edit keeps the blocks of an Avro array, and the details say that they are not ours', async () => {
+  const fields = [
+    { name: 'list', type: { type: 'array', items: 'int' } },
+    { name: 'text', type: 'string' },
+  ]
+  const schema = JSON.stringify({ type: 'record', name: 'R', fields })
+  const { id: schemaId } = await registry('/subjects/blocks-value/versions', { schema })
+  const prefix = schemaId.toString(16).padStart(10, '0')
+  const value = { format: 'schema', schemaId, text: '{"list":[5,6],"text":"bc"}' }
+  for (const [list, isForeign] of [
+    ['020a020c00', true],
+    ['040a0c00', undefined],
+  ] as const) {
+    assert.deepEqual(await resent(`${prefix}${list}0261`, null, { value }), [`${prefix}${list}046263`])
+    const { offset } = await ok('POST /messages?topic=pay', { value: hex(`${prefix}${list}0261`) })
+    assert.equal((await ok(`GET /message?topic=pay&partition=0&offset=${offset}`)).value.isForeign, isForeign)
+  }
+})
+
+test('an internal topic is written only by a page that has warned', async () => {
+  assert.equal((await ok('GET /messages/formats?topic=_schemas')).isInternal, true)
+  await fails(409, /_schemas is an internal topic. Nothing was sent/, 'POST /messages?topic=_schemas', {
+    key: hex('00'),
+  })
 })
 
 test('an error names the part and the field', async () => {
