@@ -16,6 +16,7 @@ import { type Finding, newWarning, type Subject, sentenceStart, subjectsOfNode }
 import type { ReplicaOverview } from './partitions.js'
 import { probe } from './probe.js'
 import type { ExaminedQuorum } from './quorum.js'
+import { runbookOf } from './runbooks.js'
 
 export interface AbsentNode {
   readonly id: number
@@ -96,6 +97,7 @@ export function absenceFindings(absent: readonly AbsentNode[], isVoter: (id: num
     return newWarning('broker-down', {
       ...explain(state, nodes),
       explains: [...ids.flatMap(subjectsOfNode), ...quorum],
+      runbook: runbookOf(state === 'starting' || state === 'cut-off' ? 'node-absent' : 'broker-down'),
     })
   })
 }

@@ -68,14 +68,16 @@ function buildCause(root: Finding, group: readonly Finding[]): Cause {
   const merged = [...groupBy(alternatives, ({ text }) => text)].map(
     ([text, same]): Step => ({ text, commands: unique(same.flatMap(({ commands = [] }) => commands)) }),
   )
-  const runbook = root.runbook ?? runbookOf(root.id)
+  const { runbook = runbookOf(root.id), blockedPartition } = root
+  const areMostDown = runbook === runbookOf('broker-down') && group.some(({ id }) => id === 'no-controller')
   return {
     id: root.id,
     severity: group.some(isError) ? 'error' : 'warning',
     problem: heading ?? root.problem,
     consequences: unique(effects.filter(text => text !== '')),
     steps: [{ text: root.fix, settings: root.settings ?? {}, commands: root.commands ?? [] }, ...merged],
-    runbook: group.some(({ id }) => id === 'no-controller') ? runbookOf('no-controller') : runbook,
+    runbook: areMostDown ? runbookOf('no-controller') : runbook,
+    ...(blockedPartition !== undefined && { blockedPartition }),
   }
 }
 

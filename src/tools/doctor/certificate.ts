@@ -36,6 +36,8 @@ export function datesFinding(
       `${isValid ? 'Renew' : 'If that time is right, renew'} each such certificate, and put it into the node's key ` +
       'store file. Ottla reloads that file without a restart.',
     ...(renewal !== null && { alternative: renewal }),
+    // A certificate that is not valid yet points to a wrong clock, which the runbook for expiry does not cover.
+    ...(now < from && { runbook: null }),
     asConsequence: problem,
     asOneOfSeveral: isValid
       ? 'The certificates of several nodes expire soon. From then on, clients cannot connect.'

@@ -132,6 +132,8 @@ export interface Finding extends Observation {
   readonly stopsReadsOf?: readonly string[]
   /** The place in the manual, if it is not that of the id. */
   readonly runbook?: string | null
+  /** A partition of the open transaction that the finding is about. */
+  readonly blockedPartition?: string
 }
 
 /** A finding as the report has it. Its fix and commands include those of its alternative. */
@@ -141,7 +143,7 @@ export interface ReportedFinding extends Required<Observation> {
 }
 
 /** A finding together with those that follow from it. */
-export interface Cause extends Pick<Observation, 'id' | 'severity' | 'problem'> {
+export interface Cause extends Pick<Finding, 'id' | 'severity' | 'problem' | 'blockedPartition'> {
   readonly consequences: readonly string[]
   /** The fix, and then its alternatives. */
   readonly steps: readonly Step[]

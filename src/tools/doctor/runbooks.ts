@@ -17,7 +17,10 @@ const START =
   'Use `docker compose up -d --no-recreate node-N` or `systemctl start ottla`. On Kubernetes, ' +
   '`kubectl describe pod` says why a pod does not run.'
 
-const TABLE: readonly (Runbook & { readonly ids: readonly Finding['id'][] })[] = [
+/** A finding's id, or the name of a cause that shares its id with others but needs other advice. */
+type Incident = Finding['id'] | 'open-transaction' | 'node-absent'
+
+const TABLE: readonly (Runbook & { readonly ids: readonly Incident[] })[] = [
   {
     title: 'A node is down',
     ids: ['broker-down', 'voter-behind'],
@@ -29,6 +32,15 @@ const TABLE: readonly (Runbook & { readonly ids: readonly Finding['id'][] })[] =
       'Stop no other node until the doctor allows it.',
     ],
     details: ['Replacing a disk or a machine', 'docs/operate/operations.md#replacing-a-disk-or-a-machine'],
+  },
+  {
+    title: 'A node runs but does not join',
+    ids: ['node-absent'],
+    steps: [
+      "Read the node's log. If it is recovering its logs, wait, because a restart begins that again.",
+      'Otherwise check its route to the controllers, its `controller.quorum.*` addresses and its `advertised.listeners`.',
+    ],
+    details: ['New addresses', 'docs/operate/quorum.md#new-addresses'],
   },
   {
     title: 'Most controllers are down',
@@ -55,15 +67,24 @@ const TABLE: readonly (Runbook & { readonly ids: readonly Finding['id'][] })[] =
   },
   {
     title: 'A disk has failed',
-    ids: ['disk-offline', 'disk-stalled', 'disk-slow'],
+    ids: ['disk-offline'],
     steps: [
       "Read the node's log and the kernel log. If the disk is only unmounted or read-only, correct that and restart " +
-        'the node. A stalled disk needs no restart.',
+        'the node.',
       'Otherwise stop the node, mount an empty disk at the same path, and start the node. It copies its replicas ' +
         'from the other nodes.',
       'Keep the old disk until the doctor reports no problems. It may have the only replica of a partition.',
     ],
     details: ['Replacing a disk or a machine', 'docs/operate/operations.md#replacing-a-disk-or-a-machine'],
+  },
+  {
+    title: 'A disk is slow',
+    ids: ['disk-stalled', 'disk-slow'],
+    steps: [
+      "Check the volume's throughput and IOPS limits, its other users, and the kernel log.",
+      'Do not restart the node or empty the disk. The replicas return by themselves when the disk responds again.',
+    ],
+    details: ['Slow and stalled directories', 'docs/operate/disks.md#slow-and-stalled-directories'],
   },
   {
     title: 'A node or a link is sick',
@@ -112,6 +133,16 @@ const TABLE: readonly (Runbook & { readonly ids: readonly Finding['id'][] })[] =
     details: ['Reset offsets', 'docs/use/groups.md#reset-offsets'],
   },
   {
+    title: 'A transaction blocks a group',
+    ids: ['open-transaction'],
+    steps: [
+      "Find the transaction with `ottla transactions list --state open`. Leave the group's offsets as they are.",
+      'Let its producer finish, restart that producer, or wait for the timeout. The group then continues by itself.',
+      'To end it now, run `ottla transactions abort ID`. That discards its records in all partitions.',
+    ],
+    details: ['Troubleshooting transactions', 'docs/use/transactions.md#troubleshooting'],
+  },
+  {
     title: 'A transaction hangs',
     ids: ['hanging-transaction'],
     steps: [
@@ -135,7 +166,7 @@ const TABLE: readonly (Runbook & { readonly ids: readonly Finding['id'][] })[] =
 ]
 
 /** The findings that have a page of the manual instead of a runbook. */
-const PAGES: Partial<Record<Finding['id'], string>> = {
+const PAGES: Partial<Record<Incident, string>> = {
   'open-listener': 'docs/operate/security.md#listeners-without-authentication',
   'node-locked-out': 'docs/operate/tls.md#if-a-node-is-locked-out',
   'voter-not-super-user': 'docs/operate/acls.md#acls-for-brokers-and-controllers',
@@ -159,7 +190,7 @@ export function listRunbooks(): Record<string, Runbook> {
 }
 
 /** Returns the place in the manual that explains a finding, or null if its fix says everything. */
-export function runbookOf(id: Finding['id']): string | null {
+export function runbookOf(id: Incident): string | null {
   const runbook = TABLE.find(({ ids }) => ids.includes(id))
   return runbook === undefined ? (PAGES[id] ?? null) : pathOf(runbook)
 }

@@ -20,6 +20,7 @@ import { findTopics, nameOf, type PartitionInfo } from '../../kafka-client/parti
 import type { Millis } from '../../runtime/ports.js'
 import { abridged, counted, durationText } from '../../runtime/text.js'
 import { type Examined, type Finding, firstFew, newWarning } from './finding.js'
+import { runbookOf } from './runbooks.js'
 
 /** A partition in which a group has not committed old records. */
 interface Backlog extends PartitionInfo {
@@ -170,5 +171,7 @@ function heldGroup(held: readonly Suspect[]): Finding {
     stopsReadsOf: names,
     dependsOn: names.map(name => `transaction in ${name}` as const),
     asConsequence: problem,
+    runbook: runbookOf('open-transaction'),
+    blockedPartition: names[0]!,
   })
 }

@@ -1,3 +1,4 @@
+import type { ComponentChildren } from 'preact'
 import type { Cause, Check, Report, Runbook } from '#src/services/console/api/health/types.js'
 import {
   Badge,
@@ -9,6 +10,7 @@ import {
   Notice,
   TableCard,
   type Tone,
+  url,
   urlWith,
   useParam,
 } from '../../ui/index.js'
@@ -79,6 +81,7 @@ export function Findings({ ok, summary, causes, checks, findings, runbooks }: Re
   const passed = checks.filter(({ status }) => status === 'ok').length
   const skipped = checks.filter(({ status }) => status === 'skipped').length
   const runbook = Object.entries(runbooks).find(([path]) => anchorOf(path) === opened)?.[1]
+  const explained = causes.filter(cause => cause.runbook !== null && anchorOf(cause.runbook) === opened)
   const tone = !ok || summary.isDataAtRisk ? 'bad' : causes.length > 0 ? 'warning' : 'good'
   return (
     <>
@@ -99,13 +102,27 @@ export function Findings({ ok, summary, causes, checks, findings, runbooks }: Re
           </ul>
         </Card>
       )}
-      {runbook && <RunbookDialog {...runbook} onClose={() => open('')} />}
+      {runbook && (
+        <RunbookDialog {...runbook} onClose={() => open('')}>
+          <TransactionLinks causes={explained} />
+        </RunbookDialog>
+      )}
     </>
   )
 }
 
 function anchorOf(path: string): string {
   return path.slice(path.indexOf('#') + 1)
+}
+
+/** Links to the open transactions that block groups. */
+function TransactionLinks({ causes }: { causes: readonly Cause[] }) {
+  const partitions = [...new Set(causes.flatMap(({ blockedPartition }) => blockedPartition ?? []))]
+  return partitions.map(filter => (
+    <a key={filter} class="button small" href={url('/transactions', { filter })}>
+      Show the transaction{partitions.length > 1 && ` in ${filter}`}
+    </a>
+  ))
 }
 
 /** Shows a cause. `ids` are those of its findings, including its consequences. */
@@ -133,6 +150,7 @@ function CauseItem({ cause, ids, hasRunbook }: { cause: Cause; ids: readonly Cau
               Open the runbook
             </a>
           )}
+          <TransactionLinks causes={[cause]} />
           {pages.map(({ label, href }) => (
             <a key={href} class="button small" href={href}>
               {label}
@@ -166,9 +184,10 @@ function WithCode({ text }: { text: string }) {
   return <>{text.split(/`([^`]+)`/).map((part, at) => (at % 2 === 0 ? part : <code key={at}>{part}</code>))}</>
 }
 
-function RunbookDialog({ title, steps, details, onClose }: Runbook & { onClose(): void }) {
+function RunbookDialog(props: Runbook & { onClose(): void; children: ComponentChildren }) {
+  const { title, steps, details, onClose, children } = props
   return (
-    <Dialog title={title} isWide onClose={onClose}>
+    <Dialog title={title} isWide actions={children} onClose={onClose}>
       <ol class="runbook">
         {steps.map(step => (
           <li key={step}>

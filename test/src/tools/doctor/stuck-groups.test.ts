@@ -70,7 +70,8 @@ test('a group that an old open transaction holds up is told about that transacti
   await commitOffsets(client, 'held', [{ topic: 'held', partition: 0, offset: 0 }])
   await joinIdle(client, 'classic', 'held', 'held')
   assert.equal(await findingOf('held', 4), undefined)
-  const { problem, commands } = (await findingOf('held'))!
+  const { problem, commands, runbook } = (await findingOf('held'))!
+  assert.match(runbook ?? '', /#a-transaction-blocks-a-group$/)
   assert.match(problem, /waits for an open transaction in held-0\./)
   commands!.forEach(expectParses)
 })
