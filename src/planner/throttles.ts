@@ -99,6 +99,15 @@ export function listChanges(owner: Owner, topic: ConfigMap, moves: readonly Thro
   return LIST_OPTIONS.flatMap(name => listChange(owner, name, entriesOf(topic, name), wanted[name]) ?? [])
 }
 
+/** Computes the option changes that remove `owner`'s entries of some partitions, and keep all its other entries. */
+export function unlistChanges(owner: Owner, topic: ConfigMap, partitions: ReadonlySet<number>): ConfigOperation[] {
+  return LIST_OPTIONS.flatMap(name => {
+    const listed = entriesOf(topic, name)
+    const kept = ownedEntries(owner, listed).filter(entry => !partitions.has(Number.parseInt(entry, 10)))
+    return listChange(owner, name, listed, new Set(kept)) ?? []
+  })
+}
+
 function listChange(
   owner: Owner,
   name: string,

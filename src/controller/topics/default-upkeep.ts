@@ -2,21 +2,23 @@ import type { MetadataDelta, TopicDelta } from '../../metadata/delta.js'
 import { ResourceType } from '../../metadata/image.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import type { Command, ControllerContext } from '../command.js'
+import { removeLeftoverThrottles } from '../configs/leftover-throttles.js'
 import { endGrowth, growTopics } from './default-factor.js'
 import { addDefaultMinIsr, adoptStaticMinIsr, hasThreeReplicas, removeDefaultMinIsr } from './default-min-isr.js'
 
 /**
- * Finds the commands that keep the replica defaults of topics right after a metadata change. Many commands can complete
- * a reassignment or unfence a broker, so this class looks at their results instead.
+ * Finds the commands that keep the replica defaults of topics and the throttles right after a metadata change. Many
+ * commands can complete a reassignment or unfence a broker, so this class looks at their results instead.
  */
 export class DefaultUpkeep {
   /** A new controller checks everything, because its predecessor may have run Kafka, or stopped halfway. */
-  readonly #due = new Set<Command<void>>([adoptStatic, reviewAllTopics, growTopics])
+  readonly #due = new Set<Command<void>>([adoptStatic, reviewAllTopics, growTopics, removeLeftoverThrottles])
 
   replayed({ topics, brokers, configs }: MetadataDelta): void {
     const changed = [...topics.values()].filter(isResizedOrDeleted)
     if (changed.length > 0) this.#due.add(context => done(changed.flatMap(one => reviewTopic(context, one))))
     if (configs.some(({ type }) => type === ResourceType.BROKER)) this.#due.add(reviewAllTopics)
+    if (configs.length + brokers.size > 0) this.#due.add(removeLeftoverThrottles)
     for (const { before, after } of brokers.values()) {
       if (after?.fenced === false && before?.fenced !== false) this.#due.add(growTopics)
     }

@@ -7,7 +7,7 @@ import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
 import { expectSafeCancellation } from '../../planner/invariants.js'
 import { endsBelowMinIsr } from '../../planner/layout.js'
 import { INSTANT_MOVES_MAX } from '../../planner/schedule.js'
-import { removeThrottles, settleClaim, unlessDenied } from './claim.js'
+import { endCommand, releaseThrottlesOf, settleClaim, unlessDenied } from './claim.js'
 import { sendToDirectories } from './directories.js'
 import { isReassigning, moveInProgress } from './move-state.js'
 import { type ClusterPartition, readLayout } from './read-layout.js'
@@ -18,14 +18,17 @@ export interface Cancellation extends TopicPartition {
 }
 
 const ENDED: readonly number[] = [ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
+const OFFLINE = 'a move without a leader cannot be cancelled. Start the brokers of the old replicas, and cancel again'
 
-/** Stops a running command and cancels all moves. If all were cancelled, it also removes the throttles. */
-export async function cancelAll(client: Client): Promise<Cancellation[]> {
+/** Stops a running command and cancels all moves. Only the moves that cannot be cancelled keep their throttles. */
+export async function cancelAll(client: Client, note: (sentence: string) => void = () => {}): Promise<Cancellation[]> {
   // Remove the claim first. A running command notices that, and cancels any move that it starts meanwhile.
   await settleClaim(client, null).catch(unlessDenied)
   const { partitions } = await readLayout(client)
   const cancellations = await cancelMoves(client, partitions)
-  if (cancellations.every(({ error }) => error === null)) await removeThrottles(client).catch(unlessDenied)
+  const cancelled = cancellations.filter(({ error }) => error === null)
+  const isComplete = cancelled.length === cancellations.length
+  await (isComplete ? endCommand(client, note) : releaseThrottlesOf(client, cancelled, note)).catch(unlessDenied)
   return cancellations
 }
 
@@ -46,7 +49,9 @@ export async function cancelMoves(client: Client, partitions: readonly ClusterPa
     for (const state of batch) expectSafeCancellation(nameOf(state), state)
     const changes = batch.map(({ topic, partition }) => ({ topic, partition, replicas: null }))
     for (const [name, outcome] of await client.retrying(() => reassign(client, changes).catch(asRepeatable))) {
-      if (!ENDED.includes(outcome.errorCode)) errors.set(name, refusal(outcome, 'the controller').message)
+      if (ENDED.includes(outcome.errorCode)) continue
+      const isOffline = batch.some(state => state.leader === null && nameOf(state) === name)
+      errors.set(name, isOffline ? OFFLINE : refusal(outcome, 'the controller').message)
     }
   }
   const currentDirectories = moving.flatMap(({ topic, partition, stored }) =>

@@ -4,9 +4,10 @@ import { ErrorCode } from '#protocol/errors.js'
 import { allFinished } from '../../base/concurrency.js'
 import { groupBy, unique } from '../../base/lists.js'
 import { type ConfigMap, EMPTY_CONFIG } from '../../config/layers.js'
+import { registeredBrokers } from '../../kafka-client/admin/registrations.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode } from '../../kafka-client/failure.js'
-import { nameOf, topicNames } from '../../kafka-client/partitions.js'
+import { nameOf, type TopicPartition, topicNames } from '../../kafka-client/partitions.js'
 import {
   claimChanges,
   claimOf,
@@ -18,18 +19,22 @@ import {
   rateChanges,
   type ThrottledMove,
   throttledPartitions,
+  unlistChanges,
 } from '../../planner/throttles.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
 import { nodesText } from '../../runtime/text.js'
+import { isReassigning } from './move-state.js'
 import { readOptions, settleOptions } from './options.js'
-import { startSurvey } from './read-layout.js'
+import { readLayout, startSurvey } from './read-layout.js'
 
 const DENIALS = [ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.TOPIC_AUTHORIZATION_FAILED]
+
+type Note = (sentence: string) => void
 
 export class Claim {
   readonly #client: Client
   readonly #bytesPerSecond: number | null
-  readonly #note: (sentence: string) => void
+  readonly #note: Note
   readonly #value = claimValue(createNodeRandom().below(1e9))
   /** The name of the cluster option that holds our claim. Undefined without permission or an unused option. */
   #option: string | undefined
@@ -39,7 +44,7 @@ export class Claim {
   #listed = new Map<string, string>()
   #inherited: ReadonlySet<string> = new Set()
 
-  constructor(client: Client, bytesPerSecond: number | null, note: (sentence: string) => void) {
+  constructor(client: Client, bytesPerSecond: number | null, note: Note) {
     this.#client = client
     this.#bytesPerSecond = bytesPerSecond
     this.#note = note
@@ -101,9 +106,7 @@ export class Claim {
   async release(): Promise<void> {
     await this.#ifAllowed(async () => {
       const reached = await removeThrottles(this.#client)
-      const kept = [...this.#limited].filter(id => !reached.includes(id) && this.#bytesPerSecond !== null)
-      if (kept.length === 0) return
-      this.#note(`The throttle stays on ${nodesText(kept)}, which cannot be reached. Later, run: ottla cluster cancel`)
+      if (this.#bytesPerSecond !== null) noteUnreached([...this.#limited], reached, this.#note)
     })
   }
 
@@ -140,6 +143,45 @@ export async function removeThrottles(client: Client): Promise<number[]> {
   const settled = await removeRates(client)
   await settleClaim(client, null)
   return settled
+}
+
+/**
+ * Removes the throttles that commands have set for these moves, which have just been cancelled. The rates and the claim
+ * go with the last throttled move. A command that still runs then stops, as it does when any of its moves is cancelled.
+ */
+export async function releaseThrottlesOf(client: Client, ended: readonly TopicPartition[], note: Note): Promise<void> {
+  const throttled = await throttledByTopic(client)
+  const isThrottled = ({ topic, partition }: TopicPartition) => throttled.get(topic)?.includes(partition) === true
+  const released = groupBy(ended.filter(isThrottled), ({ topic }) => topic)
+  if (released.size === 0) return
+
+  // Moves between directories are in no list, and need only the rates.
+  const endedNames = new Set(ended.map(nameOf))
+  const areRatesNeeded = (await readLayout(client)).partitions.some(
+    one =>
+      one.stored.some(({ isFuture }) => isFuture) ||
+      (isReassigning(one) && isThrottled(one) && !endedNames.has(nameOf(one))),
+  )
+  if (!areRatesNeeded) return endCommand(client, note)
+  await settleOptions(client, 'topic', [...released.keys()], LIST_OPTIONS, (own, topic) =>
+    unlistChanges('command', own, new Set(released.get(topic)!.map(({ partition }) => partition))),
+  )
+}
+
+/** Removes the throttles of a command whose moves were cancelled, and names the nodes that could not be reached. */
+export async function endCommand(client: Client, note: Note): Promise<void> {
+  const reached = await removeThrottles(client)
+  const registered = (await registeredBrokers(client)).map(({ brokerId }) => brokerId)
+  noteUnreached(registered, reached, note)
+}
+
+function noteUnreached(nodes: readonly number[], reached: readonly number[], note: Note): void {
+  const unreached = nodes.filter(id => !reached.includes(id))
+  if (unreached.length === 0) return
+  note(
+    `Cannot reach ${nodesText(unreached)}, so the controller removes any throttle there. ` +
+      'If the controllers run Apache Kafka, run this later instead: ottla cluster cancel',
+  )
 }
 
 /** Removes the throttle rates set by commands from all running nodes. Returns the nodes that responded. */

@@ -112,7 +112,7 @@ export class Mover {
     const own = this.#listRunning(({ origin }) => origin !== 'found')
     await cancelMoves(this.#client, (await readLayout(this.#client, own)).partitions)
     this.#runningMoves.clear()
-    throw new Failure('cancelled by `ottla cluster cancel`')
+    throw new Failure('cancelled by `ottla cluster cancel` or in the console')
   }
 
   /**

@@ -1,4 +1,4 @@
-import type { BalanceRun, BalanceTask, RunStatus } from '#src/services/console/api/nodes/types.js'
+import type { BalanceRun, BalanceTask, CancelOutcome, RunStatus } from '#src/services/console/api/nodes/types.js'
 import {
   api,
   Card,
@@ -9,6 +9,7 @@ import {
   formatDuration,
   formatNumber,
   Notice,
+  notify,
   Progress,
   useData,
 } from '../../ui/index.js'
@@ -106,7 +107,9 @@ function Running({ run, problem }: { run: BalanceRun; problem: string | undefine
 }
 
 function CancelButton() {
-  const cancel = () => api('POST', '/api/nodes/run/cancel', {})
+  const cancel = async () => {
+    for (const note of (await api<CancelOutcome>('POST', '/api/nodes/run/cancel', {})).notes) notify(note, 'info')
+  }
   const dialog = (close: () => void) => (
     <Dialog title="Cancel the run" submitLabel="Stop moving" isDestructive onSubmit={cancel} onClose={close}>
       <p>

@@ -108,11 +108,12 @@ export async function cancel(session: AdminSession, flags: MoveFlags): Promise<v
     await removeThrottles(client).catch(unlessDenied)
     return session.show([], ['No partition is moving.'])
   }
-  const cancellations = await cancelAll(client)
+  const notes: string[] = []
+  const cancellations = await cancelAll(client, note => isTaken && notes.push(note))
   const byError = groupBy(cancellations, ({ error }) => error)
   const count = byError.get(null)?.length ?? 0
   const line = cancellations.length > 0 ? `Cancelled ${counted(count, 'move')}.` : 'No partition is moving.'
-  await session.show(cancellations, [line])
+  await session.show(cancellations, [line, ...notes])
   byError.delete(null)
   const failures = [...byError].map(([error, some]) => `the moves of ${partitionsText(some)} continue: ${error}`)
   if (failures.length > 0) throw new Failure(failures.join('; '))

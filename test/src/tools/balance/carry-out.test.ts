@@ -153,7 +153,7 @@ test('a move to a node that stops is cancelled in the end, and the plan takes an
   }
   assert.deepEqual([await ended, await replicas('t')], ['done', ['3']])
   assert.match(notes.join('\n'), /t-0 cannot move on, because node 2 is down.*\nCancelled the moves of t-0/)
-  assert.match(notes.at(-1)!, /The throttle stays on node 2/)
+  assert.match(notes.at(-1)!, /^Cannot reach node 2, so the controller removes any throttle there/)
 })
 
 test('a move waits while it would leave too few replicas in sync, and a deleted topic is skipped', async context => {

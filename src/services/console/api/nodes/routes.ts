@@ -1,13 +1,17 @@
+import { ErrorCode } from '#protocol/errors.js'
 import { isElectable, runElection } from '../../../../kafka-client/admin/elections.js'
 import { describeQuorum } from '../../../../kafka-client/admin/quorum.js'
 import { reassign } from '../../../../kafka-client/admin/reassignments.js'
 import { type ApiOutcome, checked } from '../../../../kafka-client/failure.js'
+import { nameOf } from '../../../../kafka-client/partitions.js'
+import { releaseThrottlesOf, unlessDenied } from '../../../../tools/balance/claim.js'
 import type { HttpRequest } from '../../../http/route.js'
 import { type ConsoleContext, type ConsoleRoute, readingRoute, route } from '../../route.js'
 import { index, integer, nonEmpty, optional, parseBody, partitionsWith, setOf } from '../fields.js'
 import { awaitBriefly, untilVisible } from '../waiting.js'
 import { brokerListing, readPartitions } from './brokers.js'
 import { expectStartable, MOVES_MAX, moveListing, NO_CONTROLLER, previewMoves } from './reassignments.js'
+import type { CancelOutcome } from './types.js'
 
 const BROKERS_MAX = 1000
 const brokerIds = setOf(index, BROKERS_MAX)
@@ -45,10 +49,16 @@ async function startMoves(request: HttpRequest, { client }: ConsoleContext): Pro
   expectNoFailure(await reassign(client, plan.partitions), plan.partitions.length)
 }
 
-async function cancelMoves(request: HttpRequest, { client }: ConsoleContext): Promise<void> {
+async function cancelMoves(request: HttpRequest, { client }: ConsoleContext): Promise<CancelOutcome> {
   const { partitions } = await parseBody(request, { partitions: partitionsWith({}, MOVES_MAX) })
   const cancellations = partitions.map(partition => ({ ...partition, replicas: null }))
-  expectNoFailure(await reassign(client, cancellations), partitions.length)
+  const failures = await reassign(client, cancellations)
+  const endedCodes: unknown[] = [undefined, ErrorCode.NO_REASSIGNMENT_IN_PROGRESS]
+  const ended = partitions.filter(one => endedCodes.includes(failures.get(nameOf(one))?.errorCode))
+  const notes: string[] = []
+  await releaseThrottlesOf(client, ended, note => notes.push(note)).catch(unlessDenied)
+  expectNoFailure(failures, partitions.length)
+  return { notes }
 }
 
 /** Throws the first failure. The message also says how many partitions were changed successfully. */

@@ -16,7 +16,7 @@ import type { ConsoleContext } from '../../route.js'
 import { expectOnCluster } from '../permissions.js'
 import { limiter } from '../waiting.js'
 import { describeLastingBlockers, executeTask, planTask, previewTask } from './tasks.js'
-import type { BalanceRun, BalanceTask, RunRequest, RunStatus, TaskPreview } from './types.js'
+import type { BalanceRun, BalanceTask, CancelOutcome, RunRequest, RunStatus, TaskPreview } from './types.js'
 
 /** The request timeout during a run. It is long enough to survive a controller election. */
 const TIMEOUT_MS: Millis = 30_000
@@ -77,20 +77,25 @@ export class Runs {
   }
 
   /** Stops the run, cancels all moves and removes the throttles, even those left by another console or a command. */
-  async cancel({ client }: ConsoleContext): Promise<void> {
+  async cancel({ client }: ConsoleContext): Promise<CancelOutcome> {
     await expectOnCluster(client, 'Cancelling a run', 'Alter')
+    const notes: string[] = []
     await this.#changing(async () => {
       this.#stop.abort(new Error('The run was cancelled, but not all of its moves have ended.'))
       // Wait for the run to stop first. Otherwise it could start another move after we have cancelled all moves.
       await this.#ended
-      const failed = (await cancelAll(client)).filter(({ error }) => error !== null)
-      if (failed.length > 0)
-        throw new HttpError(409, `The moves of ${partitionsText(failed)} continue: ${failed[0]!.error}`)
+      const failed = (await cancelAll(client, note => notes.push(note))).filter(({ error }) => error !== null)
+      if (failed.length > 0) {
+        const reason = `The moves of ${partitionsText(failed)} continue with their throttles: ${failed[0]!.error}`
+        if (this.#run?.state === 'stopped') this.#update({ reason })
+        throw new HttpError(409, reason)
+      }
       if (await isClaimed(client)) {
         throw new HttpError(403, 'The moves are cancelled. Removing the throttles needs the permission AlterConfigs.')
       }
       if (this.#run?.state === 'stopped') this.#update({ state: 'cancelled', reason: null, notes: [] })
     })
+    return { notes }
   }
 
   /** Executes a run, and never rejects. It uses a separate client, so that it can clean up after the user logs out. */

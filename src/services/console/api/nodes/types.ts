@@ -144,3 +144,8 @@ export interface RunStatus {
   /** True if throttles are set by a balance or drain that was interrupted, or that runs outside this console. */
   readonly hasOtherRun: boolean
 }
+
+export interface CancelOutcome {
+  /** What the user should know about the throttles of the cancelled moves. */
+  readonly notes: readonly string[]
+}
