@@ -109,6 +109,8 @@ async function leaderOf(addresses: Addresses, topic: string, partition: number):
 export class TransactionalProducer {
   /** The key of all records. A compacted topic needs one. */
   recordKey: Buffer | null = null
+  /** How long ago the records claim to have been created. */
+  recordAgeMs = 0
   readonly transactionalId: string
   readonly #addresses: Addresses
   readonly #version: 0 | 2
@@ -151,8 +153,9 @@ export class TransactionalProducer {
     const { transactionalId } = this
     const key = `${topic}-${partition}`
     const baseSequence = this.#sequences.get(key) ?? 0
+    const timestamp = Date.now() - this.recordAgeMs
     const records = buildBatch({
-      records: values.map(value => ({ timestamp: Date.now(), key: this.recordKey, value: Buffer.from(value) })),
+      records: values.map(value => ({ timestamp, key: this.recordKey, value: Buffer.from(value) })),
       ...this.identity,
       baseSequence,
       isTransactional: true,

@@ -2,7 +2,7 @@ import type { ButtonHTMLAttributes, ComponentChildren } from 'preact'
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { Icon, type IconName } from './icon.js'
 import { watchSize } from './layout.js'
-import { ErrorNotice, notify } from './notice.js'
+import { ErrorNotice, InView, notify } from './notice.js'
 import { useSession } from './session.js'
 
 /** Limits the suggestions shown, because browsers become slow with thousands of them. */
@@ -224,7 +224,11 @@ export function Form(props: FormProps) {
   return (
     <form class="stack" method="post" onSubmit={submit} onKeyDown={submitsEarly ? undefined : advanceOnEnter}>
       {children}
-      {error !== undefined && <ErrorNotice error={error} />}
+      {error !== undefined && (
+        <InView key={error}>
+          <ErrorNotice error={error} />
+        </InView>
+      )}
       <div class="row form-actions">
         {actions}
         <Button type="submit" kind={isDestructive ? 'danger' : 'primary'} disabled={!canSubmit} aria-disabled={isBusy}>

@@ -10,7 +10,16 @@ const TEXT_ATTRIBUTES = ['title', 'aria-label', 'placeholder']
 
 /** Replaces invisible characters with Unicode escapes, which are valid in JSON and in filters. */
 export function visible(text: string): string {
-  return text.replace(INVISIBLE, character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  return text.replace(INVISIBLE, escaped)
+}
+
+/** Escapes a space at either end of a name, with which the name would look like another one. */
+export function visibleName(name: string): string {
+  return name.replace(/^\s|\s$/g, escaped)
+}
+
+function escaped(character: string): string {
+  return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
 }
 
 /** Installs a Preact hook that escapes all rendered text. Form values and link addresses are not changed. */

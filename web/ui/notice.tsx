@@ -1,4 +1,5 @@
 import type { ComponentChildren } from 'preact'
+import { useLayoutEffect, useRef } from 'preact/hooks'
 import { messageOf, RequestError } from './api.js'
 import { Icon } from './icon.js'
 import type { Tone } from './layout.js'
@@ -12,7 +13,7 @@ type NoticeTone = Exclude<Tone, 'neutral'>
 
 interface NoticeProps {
   tone?: NoticeTone
-  title?: string
+  title?: ComponentChildren
   action?: ComponentChildren
   children?: ComponentChildren
 }
@@ -41,6 +42,13 @@ export function ErrorNotice({ error, onRetry }: { error: unknown; onRetry?: () =
       {messageOf(error)}
     </Notice>
   )
+}
+
+/** Scrolls to the response to a click when it appears, because it may be outside of a small window. */
+export function InView({ children }: { children: ComponentChildren }) {
+  const element = useRef<HTMLDivElement>(null)
+  useLayoutEffect(() => void element.current!.scrollIntoView?.({ block: 'nearest' }), [])
+  return <div ref={element}>{children}</div>
 }
 
 const toasts = new SharedState<readonly { readonly text: string; readonly tone: NoticeTone }[]>([])

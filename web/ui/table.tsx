@@ -3,6 +3,7 @@ import { useRef } from 'preact/hooks'
 import { Button, TextField } from './form.js'
 import { formatNumber, NONE } from './format.js'
 import { Icon } from './icon.js'
+import { visibleName } from './invisible.js'
 import { Card, Empty } from './layout.js'
 import { setParams, useParams } from './router.js'
 
@@ -84,7 +85,8 @@ function classOf<Row>({ isNumeric, hasNames, isOptional, isActions }: Column<Row
 
 function cellOf<Row>(column: Column<Row>, row: Row): ComponentChildren {
   if (column.cell) return column.cell(row)
-  const value = column.value?.(row)
+  const read = column.value?.(row)
+  const value = column.hasNames && typeof read === 'string' ? visibleName(read) : read
   if (column.link) return <a href={column.link(row)}>{value}</a>
   if (column.format) return column.format(value)
   return column.isNumeric ? formatNumber(value) : (value ?? NONE)

@@ -44,6 +44,8 @@ export interface TagChange {
 export interface SchemaRoles {
   readonly reader: 'new' | 'old'
   readonly writer: 'new' | 'old'
+  /** For Avro: write sentences that name the fields, also inside unions, instead of Confluent's messages. */
+  readonly namesFields?: boolean
 }
 
 /** The kind of value that a field accepts. It guides the conversion of untyped input such as CSV. */

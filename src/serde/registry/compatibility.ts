@@ -1,12 +1,13 @@
 /** Finds out whether a registry would accept a schema, without changing the registry. */
-import { DIFFERENT_TYPE, loadFormat, type ParsedSchema } from '../formats/format.js'
+import { HttpError } from '../../base/http.js'
+import { REASONS_MAX } from '../formats/budget.js'
+import { DIFFERENT_TYPE, FormatError, loadFormat, type ParsedSchema } from '../formats/format.js'
 import { findVersion, optionsOf, requestOf, type SchemaTexts, type Step, walk } from './register.js'
 import { callRegistry, nullFor, type RegistryAccess, segment } from './registry-calls.js'
 import { SchemaCache, SchemaLookup } from './schema-lookup.js'
 import { listVersions, readLevel, readVersion } from './subjects.js'
 import type { NewVersion, SchemaVerdict } from './types.js'
 
-const REASONS_MAX = 50
 const REASON_LENGTH_MAX = 1000
 
 export interface SubjectVerdict extends SchemaVerdict {
@@ -24,9 +25,25 @@ export async function check(registry: RegistryAccess, subject: string, version: 
   // Prefer the endpoint without a version, which honors transitive compatibility levels. Not all registries have it, so
   // fall back to `/latest`, which returns 404 for a new subject.
   const verdict = (await ask('').catch(nullFor(404, 405))) ?? (await ask('/latest').catch(nullFor(404)))
-  return {
-    isCompatible: verdict?.is_compatible ?? true,
-    reasons: (verdict?.messages ?? []).slice(0, REASONS_MAX).flatMap(readable),
+  const isCompatible = verdict?.is_compatible ?? true
+  const reasons = listReasons(verdict?.messages ?? [])
+  if (isCompatible || version.type !== 'AVRO') return { isCompatible, reasons }
+  return { isCompatible, reasons: (await explainAvro(registry, subject, version, reasons)) ?? reasons }
+}
+
+/**
+ * Repeats a registry's comparison to name the fields, for which its own reasons have only numbers. Returns null if that
+ * fails, or finds no conflict with the version that the registry names.
+ */
+async function explainAvro(registry: RegistryAccess, subject: string, version: NewVersion, ofRegistry: string[]) {
+  try {
+    const schema = await new SchemaLookup(registry, new SchemaCache()).parse({ ...requestOf(version), subject })
+    const { reasons } = await compareWithVersions(registry, subject, schema)
+    const compared = ofRegistry.find(reason => reason.startsWith('Compared with')) ?? reasons.at(-1)
+    return reasons.length > 0 && reasons.at(-1) === compared ? reasons : null
+  } catch (error) {
+    if (error instanceof HttpError || error instanceof FormatError) return null
+    throw error
   }
 }
 
@@ -49,29 +66,45 @@ export async function checkSchema(
 /** Checks compatibility locally. A registry cannot check a schema whose references are not registered yet. */
 async function compareHere(registry: RegistryAccess, texts: SchemaTexts, step: Step): Promise<SchemaVerdict> {
   const { subject, text, before: references } = step
+  return compareWithVersions(registry, subject, (await loadFormat(texts.type)).parse(text, { references }))
+}
+
+async function compareWithVersions(
+  registry: RegistryAccess,
+  subject: string,
+  schema: ParsedSchema,
+): Promise<SchemaVerdict> {
   const versions = (await listVersions(registry, subject, false).catch(nullFor(404))) ?? []
   if (versions.length === 0) return { isCompatible: true, reasons: [] }
   // If the user may not read the compatibility level, assume the registry default, BACKWARD.
   const level = (await readLevel(registry, subject)).level ?? (await readLevel(registry, null)).level ?? 'BACKWARD'
-  const schema = (await loadFormat(texts.type)).parse(text, { references })
   const parsed = new SchemaCache()
   const compared = level === 'NONE' ? [] : level.endsWith('TRANSITIVE') ? versions.toReversed() : versions.slice(-1)
   for (const version of compared) {
     const { id } = await readVersion(registry, subject, version)
     const reasons = reasonsAgainst(schema, await new SchemaLookup(registry, parsed).byId(id, subject), level)
     if (reasons.length === 0) continue
-    const shown = reasons.slice(0, REASONS_MAX).flatMap(readable)
-    return { isCompatible: false, reasons: [...shown, `Compared with version ${version}.`] }
+    return { isCompatible: false, reasons: [...listReasons(reasons), `Compared with version ${version}.`] }
   }
   return { isCompatible: true, reasons: [] }
 }
 
 function reasonsAgainst(schema: ParsedSchema, old: ParsedSchema, level: string): string[] {
   if (schema.type !== old.type) return [DIFFERENT_TYPE]
+  const namesFields = true
   return [
-    ...(level.startsWith('BACKWARD') ? [] : old.incompatibilities(schema, { reader: 'old', writer: 'new' })),
-    ...(level.startsWith('FORWARD') ? [] : schema.incompatibilities(old, { reader: 'new', writer: 'old' })),
+    ...(level.startsWith('BACKWARD')
+      ? []
+      : old.incompatibilities(schema, { reader: 'old', writer: 'new', namesFields })),
+    ...(level.startsWith('FORWARD')
+      ? []
+      : schema.incompatibilities(old, { reader: 'new', writer: 'old', namesFields })),
   ]
+}
+
+function listReasons(messages: readonly string[]): string[] {
+  const reasons = messages.slice(0, REASONS_MAX).flatMap(readable)
+  return messages.length < REASONS_MAX ? reasons : [...reasons, 'Correct these to see any further reasons.']
 }
 
 /** Converts one of Confluent's incompatibility messages to a sentence. Drops echoed schemas and settings. */

@@ -98,9 +98,9 @@ export class SchemaLookup {
 
   /** Looks up a schema by id or GUID. `subject` lets the registry find an id in another context. */
   async byId(id: number | string, subject: string): Promise<ParsedSchema> {
-    if (typeof id === 'string') return this.#parse(await this.#get(`/schemas/guids/${id}`))
+    if (typeof id === 'string') return this.parse(await this.#get(`/schemas/guids/${id}`))
     const inSubject = await this.#get(`/schemas/ids/${id}?subject=${segment(subject)}`).catch(nullFor(403, 404))
-    return this.#parse(inSubject ?? (await this.#get(`/schemas/ids/${id}`)))
+    return this.parse(inSubject ?? (await this.#get(`/schemas/ids/${id}`)))
   }
 
   /** Lists the subjects with a prefix, including deleted ones. Empty if the user may not list them. */
@@ -120,7 +120,7 @@ export class SchemaLookup {
   }
 
   async byVersion(subject: string, version: number): Promise<ParsedSchema> {
-    return this.#parse(await this.#get(`/subjects/${segment(subject)}/versions/${version}?deleted=true`))
+    return this.parse(await this.#get(`/subjects/${segment(subject)}/versions/${version}?deleted=true`))
   }
 
   /** Lists the subjects that have a schema id, including deleted ones. Empty if the user may not list them. */
@@ -138,10 +138,11 @@ export class SchemaLookup {
 
   async latest(subject: string): Promise<{ readonly id: number; readonly schema: ParsedSchema }> {
     const found = await this.#get(`/subjects/${segment(subject)}/versions/latest`)
-    return { id: found.id!, schema: await this.#parse(found) }
+    return { id: found.id!, schema: await this.parse(found) }
   }
 
-  async #parse(root: RegisteredSchema): Promise<ParsedSchema> {
+  /** Parses a schema, which need not be registered, with its registered references. */
+  async parse(root: RegisteredSchema): Promise<ParsedSchema> {
     const type = root.schemaType ?? 'AVRO'
     if (!isSchemaType(type)) throw new FormatError(`the schema type ${type} is not supported`)
     const resolved: ResolvedReference[] = []

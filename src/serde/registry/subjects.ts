@@ -14,7 +14,6 @@ import {
 import type { SubjectDetail, SubjectLevel, SubjectList, SubjectVersion, Usage, Version } from './types.js'
 
 const CALLS_AT_ONCE = 5
-const USAGES_MAX = 50
 
 export interface SubjectQuery {
   readonly search: string
@@ -94,15 +93,21 @@ export async function readVersion(
   }
 }
 
-/** Lists the versions that reference the given version. */
-export async function readUsage(registry: RegistryAccess, subject: string, version: number): Promise<Usage> {
+/** Lists the versions of the first `limit` schemas that reference the given version. */
+export async function readUsage(
+  registry: RegistryAccess,
+  subject: string,
+  version: number,
+  limit = 50,
+): Promise<Usage> {
   const path = `/subjects/${segment(subject)}/versions/${version}/referencedby`
   const ids = (await getList<number>(registry, path).catch(nullFor(404))) ?? []
-  const lists = await mapInGroups(ids.slice(0, USAGES_MAX), id =>
+  const lists = await mapInGroups(ids.slice(0, limit), id =>
     versionsWithId(registry, Number(id), inContextOf(subject, '')).catch(nullFor(403, 404)),
   )
   const shown = lists.filter(list => list !== null)
-  return { versions: shown.flatMap(list => list.slice(0, USAGES_MAX)), more: ids.length - shown.length }
+  const isCut = ids.length > limit || shown.some(list => list.length > limit)
+  return { versions: shown.flatMap(list => list.slice(0, limit)), more: ids.length - shown.length, isCut }
 }
 
 /** Lists the subject versions with a schema id. `subject` selects the context, and may be empty. */

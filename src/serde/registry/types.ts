@@ -46,6 +46,8 @@ export interface Usage {
   readonly versions: readonly SubjectVersion[]
   /** The number of referring schemas that are not listed in `versions`. */
   readonly more: number
+  /** True if a higher limit would list more. */
+  readonly isCut: boolean
 }
 
 export interface NewVersion {

@@ -38,8 +38,7 @@ test('the lag of a share group is described without committed offsets', async ()
 })
 
 test('the list shows assigned topics, and the known part of a lag', async () => {
-  const assignedOnly = { topics: ['b'], topicCount: 1 }
-  const row = { ...group, members: 1, lag: null, lagAtLeast: 200, topics: ['a'], topicCount: 1, assignedOnly }
+  const row = { ...group, members: 1, lag: null, lagAtLeast: 200, topics: ['a'], assignedOnly: ['b'] }
   await show(GroupList, {})
   await takeRequest().respond({ groups: [row], gaps: [] })
   see('a, b', 'at least 200')

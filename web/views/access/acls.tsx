@@ -1,12 +1,12 @@
 import type { AclListing, AclRow } from '#src/services/console/api/access/types.js'
-import { api, Badge, Card, Loaded, Notice, url, useData, useParam } from '../../ui/index.js'
+import { api, Badge, Card, Loaded, Notice, url, useData, useParam, visibleName } from '../../ui/index.js'
 import { AclDialog } from './acl-dialog.js'
 import { EditableTable, type Kind } from './editable-table.js'
 
 /** Describes the resource in words. "orders*" would be ambiguous: it could be a prefix or a literal name. */
 function resourceOf({ resourceType, name, pattern }: AclRow): string {
-  if (pattern === 'prefixed') return `${resourceType}s starting with ${name}`
-  return name === '*' ? `all ${resourceType}s` : `${resourceType} ${name}`
+  if (pattern === 'prefixed') return `${resourceType}s starting with ${visibleName(name)}`
+  return name === '*' ? `all ${resourceType}s` : `${resourceType} ${visibleName(name)}`
 }
 
 const hostOf = ({ host }: AclRow) => (host === '*' ? 'any host' : host)

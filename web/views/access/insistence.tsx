@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { Checkbox, Notice, RequestError } from '../../ui/index.js'
+import { Checkbox, InView, Notice, RequestError } from '../../ui/index.js'
 
 /** The status with which the server refuses a change that it would make with `force`. */
 const NEEDS_FORCE = 409
@@ -22,15 +22,17 @@ export function useInsistence(change: string, label: string) {
     }
   }
   const question = current && (
-    <Notice tone="warning" title="Nothing was changed">
-      <p>{current.message}</p>
-      <Checkbox
-        label={label}
-        required
-        value={current.isAgreed}
-        onChange={isAgreed => setObjection({ ...current, isAgreed })}
-      />
-    </Notice>
+    <InView>
+      <Notice tone="warning" title="Nothing was changed">
+        <p>{current.message}</p>
+        <Checkbox
+          label={label}
+          required
+          value={current.isAgreed}
+          onChange={isAgreed => setObjection({ ...current, isAgreed })}
+        />
+      </Notice>
+    </InView>
   )
   return { attempt, question }
 }

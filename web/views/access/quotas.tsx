@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { QuotaRow } from '#src/services/console/api/access/types.js'
-import { api, Dialog, formatBytes, Loaded, notify, Select, TextField, useData } from '../../ui/index.js'
+import { api, Dialog, formatBytes, Loaded, notify, Select, TextField, useData, visibleName } from '../../ui/index.js'
 import { EditableTable, type EditorProps, type Kind } from './editable-table.js'
 
 const PATH = '/api/access/quotas'
@@ -26,7 +26,7 @@ const LIMITS: readonly { key: string; label: string; isOfIp?: boolean; format(va
 function ownerOf({ entity }: QuotaRow): string {
   const parts = Object.entries(PARTS).filter(([type]) => type in entity)
   return parts
-    .map(([type, { noun }]) => (entity[type] === null ? `default ${noun}` : `${noun} ${entity[type]}`))
+    .map(([type, { noun }]) => (entity[type] === null ? `default ${noun}` : `${noun} ${visibleName(entity[type]!)}`))
     .join(' with ')
 }
 
@@ -72,7 +72,7 @@ function QuotaDialog({ row, onClose }: EditorProps<QuotaRow>) {
   const changed = limits.filter(({ key }) => field(key).value !== String(row?.values[key] ?? ''))
   const save = async () => {
     const values = Object.fromEntries(changed.map(({ key }) => [key, typed[key] ? Number(typed[key]) : null]))
-    await api('POST', PATH, { entity, values })
+    await api('POST', PATH, { entity, values, isNew: !row })
     notify('Saved the quota.')
   }
   return (

@@ -42,11 +42,13 @@ function UserDialog({ row, onClose }: EditorProps<ScramUser>) {
   const [password, setPassword] = useState('')
   const [repeated, setRepeated] = useState('')
   const [mechanisms, setMechanisms] = useState(row ? mechanismsOf(row) : MECHANISMS)
-  const [iterations, setIterations] = useState(String(row ? iterationsOf(row) : ITERATIONS.min))
+  const [initial] = useState(String(row ? iterationsOf(row) : ITERATIONS.min))
+  const [iterations, setIterations] = useState(initial)
   const save = async () => {
     if (password !== repeated) throw new Error('The passwords differ.')
     const user = row?.user ?? name.trim()
-    await api('POST', '/api/access/users', { user, password, mechanisms, iterations: Number(iterations), isNew: !row })
+    const count = row && iterations === initial ? undefined : Number(iterations)
+    await api('POST', '/api/access/users', { user, password, mechanisms, iterations: count, isNew: !row })
     notify(`Set the password of ${user}.`)
   }
   const secret = { type: 'password', autocomplete: 'new-password', required: true } as const

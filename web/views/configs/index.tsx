@@ -11,6 +11,7 @@ import {
   useData,
   useParam,
   useParams,
+  visibleName,
 } from '../../ui/index.js'
 import { ConfigTable } from './config-table.js'
 
@@ -37,7 +38,7 @@ export function View() {
   const isTopic = type === 'topic'
   return (
     <Page
-      title={isTopic ? name : `Configs of ${type} ${name}`}
+      title={isTopic ? name : `Configs of ${type} ${visibleName(name)}`}
       back={{ label, href: isTopic ? '/topics' : href }}
       tabs={isTopic && <TopicTabs topic={name} current="configs" />}
     >
@@ -48,8 +49,10 @@ export function View() {
 
 function Resources({ type, label }: { type: ConfigType; label: string }) {
   const names = useData<string[]>(url('/api/configs/names', { type }))
-  const [filter] = useParam('filter')
-  const cell = (name: string) => <a href={links.configs(type, name)}>{type === 'broker' ? `Broker ${name}` : name}</a>
+  const filter = useParam('filter')[0].trim()
+  const cell = (name: string) => (
+    <a href={links.configs(type, name)}>{type === 'broker' ? `Broker ${name}` : visibleName(name)}</a>
+  )
   return (
     <Loaded of={names}>
       {rows => (

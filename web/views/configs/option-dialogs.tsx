@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { ConfigOption, ConfigOutcome, ConfigType } from '#src/services/console/api/configs/types.js'
-import { api, Badge, Checkbox, Dialog, Facts, Notice, notify, TextArea, TextField } from '../../ui/index.js'
+import { api, Badge, Checkbox, Dialog, Facts, InView, Notice, notify, TextArea, TextField } from '../../ui/index.js'
 import { inUnits, sourceText, unitHint, Value } from './setting.js'
 
 /** The options with PEM text. Their values have several lines, which a password field would join. */
@@ -29,7 +29,7 @@ export function OptionFacts({ option }: { option: ConfigOption }) {
 }
 
 /** Submits a config change. If the server says that it may delete records, asks the user to confirm that change. */
-function useChange(resource: Props<unknown>['resource'], option: string, value: string | null) {
+function useChange(resource: Props<unknown>['resource'], option: string, value: string | null, isNew = false) {
   const change = JSON.stringify([option, value])
   const [heldBack, setHeldBack] = useState('')
   const [agreed, setAgreed] = useState('')
@@ -42,6 +42,7 @@ function useChange(resource: Props<unknown>['resource'], option: string, value: 
       option,
       value,
       mayDeleteRecords,
+      isNew,
     })
     if (!isChanged) setHeldBack(change)
     else if (consequence) notify(`Saved. ${consequence}`, 'warning')
@@ -50,27 +51,31 @@ function useChange(resource: Props<unknown>['resource'], option: string, value: 
     return isChanged
   }
   const question = isDestructive && (
-    <Notice tone="warning" title="This change may delete messages, which cannot be undone.">
-      {warning && <p>{warning}</p>}
-      <Checkbox
-        label="Change it anyway"
-        required
-        value={mayDeleteRecords}
-        onChange={isOn => setAgreed(isOn ? change : '')}
-      />
-    </Notice>
+    <InView>
+      <Notice tone="warning" title="This change may delete messages, which cannot be undone.">
+        {warning && <p>{warning}</p>}
+        <Checkbox
+          label="Change it anyway"
+          required
+          value={mayDeleteRecords}
+          onChange={isOn => setAgreed(isOn ? change : '')}
+        />
+      </Notice>
+    </InView>
   )
   return [{ onSubmit, isDestructive }, question] as const
 }
 
 export function EditDialog({ resource, option, onClose }: Props<ConfigOption | null>) {
   const [name, setName] = useState(option?.name ?? '')
-  const [value, setValue] = useState(option?.value ?? '')
-  const [form, question] = useChange(resource, name.trim(), value)
+  // Saving an untouched value would turn an inherited value into an override, or undo another user's change.
+  const [typed, setValue] = useState<string | null>(null)
+  const value = typed ?? option?.value ?? ''
+  const [form, question] = useChange(resource, option?.name ?? name.trim(), value, !option)
   const isSecret = option?.sensitive ?? /password|secret|jaas|\.key$/i.test(name)
   const field = { label: 'Value', value, onChange: setValue }
   return (
-    <Dialog title={option?.name ?? 'Add config'} {...form} onClose={onClose}>
+    <Dialog title={option?.name ?? 'Add config'} canSubmit={!option || typed !== null} {...form} onClose={onClose}>
       {option ? (
         <OptionFacts option={option} />
       ) : (
@@ -88,6 +93,8 @@ export function EditDialog({ resource, option, onClose }: Props<ConfigOption | n
         </div>
       ) : isSecret ? (
         <TextField {...field} required type="password" autocomplete="new-password" hint="It is never shown again." />
+      ) : option?.value?.includes('\n') ? (
+        <TextArea {...field} />
       ) : (
         <TextField {...field} hint={inUnits(name, value) ?? unitHint(name)} />
       )}

@@ -12,9 +12,10 @@ import {
   url,
   useData,
   useParam,
+  visibleName,
 } from '../../ui/index.js'
 import { GROUP_LAG } from '../shared/group-lag.js'
-import { shortList } from '../shared/lists.js'
+import { ShortList } from '../shared/short-list.js'
 
 /** The label for the empty group id, with which old clients may commit offsets. */
 export const NO_NAME = '(no name)'
@@ -29,18 +30,23 @@ const COLUMNS: readonly Column<GroupRow>[] = [
     title: 'Group',
     hasNames: true,
     value: row => row.group,
-    cell: row => <a href={links.group(row.group)}>{row.group || NO_NAME}</a>,
+    cell: row => <a href={links.group(row.group)}>{visibleName(row.group) || NO_NAME}</a>,
   },
   { title: 'State', value: row => row.state, cell: row => <GroupState state={row.state} /> },
   { title: 'Type', value: row => row.type, isOptional: true },
-  { title: 'Topics', hasNames: true, value: topicsOf, isOptional: true },
+  {
+    title: 'Topics',
+    hasNames: true,
+    value: row => topicsOf(row).join(', '),
+    cell: row => <ShortList of={topicsOf(row)} shownMax={TOPICS_SHOWN_MAX} />,
+    isOptional: true,
+  },
   { title: 'Members', value: row => row.members, isNumeric: true, isOptional: true },
   GROUP_LAG,
 ]
 
-function topicsOf({ topics, topicCount, assignedOnly }: GroupRow): string {
-  const names = [...topics, ...(assignedOnly?.topics ?? [])]
-  return shortList(names, TOPICS_SHOWN_MAX, topicCount + (assignedOnly?.topicCount ?? 0))
+function topicsOf({ topics, assignedOnly = [] }: GroupRow): string[] {
+  return [...topics, ...assignedOnly]
 }
 
 export function GroupState({ state }: { state: string }) {

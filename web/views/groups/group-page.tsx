@@ -22,9 +22,11 @@ import {
   url,
   useData,
   useTab,
+  visibleName,
 } from '../../ui/index.js'
 import { ConfigTable } from '../configs/config-table.js'
-import { partitionName, shortList } from '../shared/lists.js'
+import { partitionName } from '../shared/lists.js'
+import { ShortList } from '../shared/short-list.js'
 import { GroupState, NO_NAME } from './group-list.js'
 import { formatAge, LagChart, LagStats } from './lag.js'
 import { linkToNext } from './next-message.js'
@@ -42,11 +44,16 @@ const MEMBER_COLUMNS: readonly Column<GroupMember>[] = [
     title: 'Client',
     hasNames: true,
     value: row => row.clientId,
-    cell: ({ clientId }) => (clientId ? <a href={links.timeline(clientId)}>{clientId}</a> : NONE),
+    cell: ({ clientId }) => (clientId ? <a href={links.timeline(clientId)}>{visibleName(clientId)}</a> : NONE),
   },
   { title: 'Host', hasNames: true, value: row => row.host },
   { title: 'Member', hasNames: true, value: row => row.id, cell: row => <code>{row.id}</code>, isOptional: true },
-  { title: 'Partitions', hasNames: true, value: row => shortList(row.partitions.map(partitionName), 12) },
+  {
+    title: 'Partitions',
+    hasNames: true,
+    value: row => row.partitions.map(partitionName).join(', '),
+    cell: row => <ShortList of={row.partitions.map(partitionName)} shownMax={12} />,
+  },
 ]
 
 export function GroupPage({ name }: { name: string }) {
@@ -74,7 +81,7 @@ export function GroupPage({ name }: { name: string }) {
   )
   return (
     <Page
-      title={name || NO_NAME}
+      title={visibleName(name) || NO_NAME}
       description={description}
       back={{ label: 'Groups', href: '/groups' }}
       actions={actions}
@@ -128,7 +135,8 @@ function Partitions({ group, timeLag }: { group: GroupDetail; timeLag: TimeLag |
     {
       title: 'Client',
       hasNames: true,
-      value: row => shortList(clients.get(partitionName(row)) ?? [], 3),
+      value: row => clients.get(partitionName(row))?.join(', '),
+      cell: row => <ShortList of={clients.get(partitionName(row)) ?? []} shownMax={3} />,
       isOptional: true,
     },
     {

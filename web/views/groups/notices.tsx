@@ -1,7 +1,8 @@
 /** The notices about what a group's lag does not show. */
 import type { GroupDetail } from '#src/services/console/api/groups/types.js'
 import { formatCount, Notice } from '../../ui/index.js'
-import { partitionName, shortList } from '../shared/lists.js'
+import { partitionName } from '../shared/lists.js'
+import { ShortList } from '../shared/short-list.js'
 import { offsetName } from './lag.js'
 
 const PARTITIONS_NAMED_MAX = 5
@@ -23,8 +24,8 @@ function BeyondEndNotice({ group }: { group: GroupDetail }) {
   const title = `${formatCount(names.length, 'committed offset is', 'committed offsets are')} out of range`
   return (
     <Notice tone="warning" title={title}>
-      The offset is beyond the end of {shortList(names, PARTITIONS_NAMED_MAX)}, so a lag of 0 does not mean that the
-      group has read everything. <ResetRule /> To choose where it continues, reset the offsets.
+      The offset is beyond the end of <ShortList of={names} shownMax={PARTITIONS_NAMED_MAX} />, so a lag of 0 does not
+      mean that the group has read everything. <ResetRule /> To choose where it continues, reset the offsets.
     </Notice>
   )
 }
@@ -37,7 +38,8 @@ function DeletedNotice({ group }: { group: GroupDetail }) {
   const title = `Up to ${formatCount(count, 'unread message was', 'unread messages were')} deleted`
   return (
     <Notice tone="warning" title={title}>
-      The group's offset is before the start of {shortList(affected.map(partitionName), PARTITIONS_NAMED_MAX)}.{' '}
+      The group's offset is before the start of{' '}
+      <ShortList of={affected.map(partitionName)} shownMax={PARTITIONS_NAMED_MAX} />.{' '}
       {group.type !== 'share' && (
         <>
           The lag still counts the deleted messages. <ResetRule />

@@ -15,7 +15,8 @@ import {
   TextField,
   useData,
 } from '../../ui/index.js'
-import { parseNumbers, partitionName, shortList } from '../shared/lists.js'
+import { parseNumbers, partitionName } from '../shared/lists.js'
+import { ShortList } from '../shared/short-list.js'
 
 interface Props {
   group: GroupDetail
@@ -72,7 +73,14 @@ export function MirrorNotice({ partitions }: { partitions: readonly { readonly t
   const mirrored = data?.topics.filter(topic => affected.has(topic)) ?? []
   if (mirrored.length === 0) return null
   return (
-    <Notice tone="warning" title={`Mirrored from another cluster: ${shortList(mirrored, 3)}`}>
+    <Notice
+      tone="warning"
+      title={
+        <>
+          Mirrored from another cluster: <ShortList of={mirrored} shownMax={3} />
+        </>
+      }
+    >
       Do not rely on the mirror to undo this change. If the source cluster has this group too, its consumers may skip or
       repeat messages after a failover. To change that group, use the source cluster.
     </Notice>

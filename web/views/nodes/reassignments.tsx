@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { MoveListing, MoveRow } from '#src/services/console/api/nodes/types.js'
+import type { CancelOutcome, MoveListing, MoveRow } from '#src/services/console/api/nodes/types.js'
 import {
   api,
   Button,
@@ -17,7 +17,8 @@ import {
   Table,
   useData,
 } from '../../ui/index.js'
-import { partitionName, shortList } from '../shared/lists.js'
+import { partitionName } from '../shared/lists.js'
+import { ShortList } from '../shared/short-list.js'
 import { ReassignDialog } from './reassign-dialog.js'
 
 const without = (ids: readonly number[], others: readonly number[]) => ids.filter(id => !others.includes(id)).join(', ')
@@ -92,15 +93,19 @@ function CancelDialog({ moves, onClose }: { moves: readonly MoveRow[]; onClose()
   const count = formatCount(moves.length, 'reassignment')
   const cancel = async () => {
     const partitions = moves.map(({ topic, partition }) => ({ topic, partition }))
-    await api('POST', '/api/nodes/reassignments/cancel', { partitions })
+    const { notes } = await api<CancelOutcome>('POST', '/api/nodes/reassignments/cancel', { partitions })
     notify(`Cancelled ${count}.`)
+    for (const note of notes) notify(note, 'info')
   }
   return (
     <Dialog title={`Cancel ${count}`} submitLabel="Stop moving" isDestructive onSubmit={cancel} onClose={onClose}>
       <p>
-        <strong>{shortList(moves.map(partitionName), 10)}</strong>
+        <strong>
+          <ShortList of={moves.map(partitionName)} shownMax={10} />
+        </strong>
       </p>
       <p>The old replicas stay. The new replicas are deleted, with the data that they have copied so far.</p>
+      <p>If a balance or drain has started these moves, it stops, and their throttles are removed.</p>
     </Dialog>
   )
 }

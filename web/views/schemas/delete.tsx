@@ -35,7 +35,7 @@ export function DeleteButton({ subject, version, isDeleted, isLast }: DeleteProp
           title={`Delete ${what}${how}?`}
           submitLabel="Delete"
           isDestructive
-          canSubmit={!isDeleted || typed === subject}
+          canSubmit={!isDeleted || typed.trim() === subject.trim()}
           onSubmit={remove}
           onClose={() => setTyped(null)}
         >

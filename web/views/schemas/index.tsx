@@ -19,6 +19,7 @@ import {
   useData,
   useParams,
   useSession,
+  visibleName,
 } from '../../ui/index.js'
 import { Pager } from '../../ui/table.js'
 import { TYPE_NAMES } from '../messages/code.js'
@@ -30,7 +31,11 @@ const PAGE_SIZE = 50
 const TYPING_MS = 150
 
 const COLUMNS: readonly Column<SubjectRow>[] = [
-  { title: 'Subject', hasNames: true, cell: ({ subject }) => <a href={links.subject(subject)}>{subject}</a> },
+  {
+    title: 'Subject',
+    hasNames: true,
+    cell: ({ subject }) => <a href={links.subject(subject)}>{visibleName(subject)}</a>,
+  },
   { title: 'Type', cell: ({ latest }) => (latest ? <Badge>{TYPE_NAMES[latest.type] ?? latest.type}</Badge> : NONE) },
   { title: 'Version', isNumeric: true, cell: ({ latest }) => latest?.version ?? NONE },
   { title: 'Schema id', isNumeric: true, isOptional: true, cell: ({ latest }) => latest?.id ?? NONE },
@@ -61,9 +66,9 @@ function Subjects() {
   const filter = params.get('filter') ?? ''
   const deleted = params.has('deleted')
   const page = Math.max(1, Math.floor(Number(params.get('page'))) || 1)
-  const [search, setSearch] = useState(filter)
+  const [search, setSearch] = useState(filter.trim())
   useLayoutEffect(() => {
-    const timer = setTimeout(() => setSearch(filter), TYPING_MS)
+    const timer = setTimeout(() => setSearch(filter.trim()), TYPING_MS)
     return () => clearTimeout(timer)
   }, [filter])
   const list = useData<SubjectList>(

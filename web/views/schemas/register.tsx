@@ -6,6 +6,7 @@ import {
   Checkbox,
   Dialog,
   ErrorNotice,
+  InView,
   links,
   Notice,
   navigate,
@@ -38,8 +39,19 @@ export function RegisterDialog({ base, onClose }: { base?: Version; onClose(): v
     value: draft[name],
     onChange: (value: (typeof draft)[Name]) => setDraft(old => ({ ...old, [name]: value })),
   })
-  const { subject, references, ...rest } = draft
-  const body: NewVersion = { ...rest, references: references.map(one => ({ ...one, version: Number(one.version) })) }
+  const { subject: typedSubject, references, ...rest } = draft
+  // Trim typed names, because serializers would never find one with a pasted space. Stored names stay as they are.
+  const stored = base ? [base.subject, ...base.references.flatMap(one => [one.name, one.subject])] : []
+  const trimmed = (name: string) => (stored.includes(name) ? name : name.trim())
+  const subject = trimmed(typedSubject)
+  const body: NewVersion = {
+    ...rest,
+    references: references.map(one => ({
+      name: trimmed(one.name),
+      subject: trimmed(one.subject),
+      version: Number(one.version),
+    })),
+  }
   const check = async () => {
     const verdict = await api<SchemaVerdict>('POST', url('/api/subject/check', { subject }), body)
     setChecked({ draft, verdict })
@@ -48,13 +60,15 @@ export function RegisterDialog({ base, onClose }: { base?: Version; onClose(): v
   const register = async () => {
     setChecked({})
     try {
-      const { id, version } = await api<Registered>('POST', url('/api/subject/version', { subject }), body)
+      const path = url('/api/subject/version', { subject })
+      const { id, version } = await api<Registered>('POST', path, { ...body, isNew: !base })
       notify(`The schema is registered with id ${id}${version === null ? '' : ` as version ${version}`}.`)
       navigate(links.subject(subject, { version }))
       return true
     } catch (error) {
       // On a conflict, run the compatibility check, which shows the reasons as a readable list.
-      if (error instanceof RequestError && error.status === 409 && !(await check().catch(() => true))) return false
+      const isConflict = base && error instanceof RequestError && error.status === 409
+      if (isConflict && !(await check().catch(() => true))) return false
       throw error
     }
   }
@@ -91,8 +105,11 @@ export function RegisterDialog({ base, onClose }: { base?: Version; onClose(): v
         </Button>
         <Checkbox label="Normalize" {...bound('normalize')} />
       </div>
-      {checked.draft === draft &&
-        (checked.verdict ? <VerdictView {...checked.verdict} /> : <ErrorNotice error={checked.error} />)}
+      {checked.draft === draft && (
+        <InView key={checked}>
+          {checked.verdict ? <VerdictView {...checked.verdict} /> : <ErrorNotice error={checked.error} />}
+        </InView>
+      )}
     </Dialog>
   )
 }

@@ -15,6 +15,7 @@ import {
   url,
   useData,
   useParams,
+  visibleName,
 } from '../../ui/index.js'
 import { Code, TYPE_NAMES } from '../messages/code.js'
 import { DeleteButton } from './delete.js'
@@ -28,7 +29,7 @@ export const BACK = { label: 'Schemas', href: '/schemas' }
 export function VersionLink({ subject, version }: SubjectVersion) {
   return (
     <a href={links.subject(subject, { version: version > 0 && version })}>
-      {subject}, version {version}
+      {visibleName(subject)}, version {version}
     </a>
   )
 }
@@ -60,7 +61,7 @@ export function SubjectView({ subject }: { subject: string }) {
   )
   const description = data?.level && `Compatibility: ${data.level}${data.isInherited ? ' (default)' : ''}`
   return (
-    <Page title={subject} back={BACK} description={description} actions={actions}>
+    <Page title={visibleName(subject)} back={BACK} description={description} actions={actions}>
       <Loaded of={resource}>
         {({ versions }) => (
           <>
@@ -128,7 +129,8 @@ function VersionView({ shown, versions }: { shown: Version; versions: SubjectDet
 }
 
 function References({ of: { subject, version, references } }: { of: Version }) {
-  const usage = useData<Usage>(url('/api/subject/usage', { subject, version }))
+  const [limit, setLimit] = useState(50)
+  const usage = useData<Usage>(url('/api/subject/usage', { subject, version, limit }))
   return (
     <div class="columns">
       <Card title="References">
@@ -141,7 +143,7 @@ function References({ of: { subject, version, references } }: { of: Version }) {
       </Card>
       <Card title="Referenced by">
         <Loaded of={usage}>
-          {({ versions, more }) => (
+          {({ versions, more, isCut }) => (
             <>
               {versions.length + more === 0 && <p class="muted">No schema refers to this version.</p>}
               {versions.map(one => (
@@ -150,6 +152,11 @@ function References({ of: { subject, version, references } }: { of: Version }) {
                 </p>
               ))}
               {more > 0 && <p class="muted">{formatCount(more, 'schema')} not shown.</p>}
+              {isCut && (
+                <Button isSmall onClick={() => setLimit(4 * limit)}>
+                  Show more
+                </Button>
+              )}
             </>
           )}
         </Loaded>

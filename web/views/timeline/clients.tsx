@@ -12,6 +12,7 @@ import {
   Table,
   TextField,
   useData,
+  visibleName,
 } from '../../ui/index.js'
 
 export const NO_CLIENT_ID = '(no client id)'
@@ -21,7 +22,7 @@ const COLUMNS: readonly Column<ConnectedClient>[] = [
     title: 'Client id',
     hasNames: true,
     value: row => row.clientId,
-    cell: row => <a href={links.timeline(row.clientId)}>{row.clientId || NO_CLIENT_ID}</a>,
+    cell: row => <a href={links.timeline(row.clientId)}>{visibleName(row.clientId) || NO_CLIENT_ID}</a>,
   },
   { title: 'User', hasNames: true, value: row => row.users.join(', '), isOptional: true },
   { title: 'Address', hasNames: true, value: row => row.addresses.join(', '), isOptional: true },
@@ -49,7 +50,7 @@ export function Clients() {
               />
             </Card>
             <Card title="Wait for a client">
-              <Form submitLabel="Watch" onSubmit={() => navigate(links.timeline(typed))}>
+              <Form submitLabel="Watch" onSubmit={() => navigate(links.timeline(typed.trim()))}>
                 <TextField
                   label="Client id"
                   hint="Watch a client before it connects to see its first requests and its authentication."

@@ -20,6 +20,7 @@ import {
   url,
   useData,
   useParam,
+  visibleName,
 } from '../../ui/index.js'
 import { NO_CLIENT_ID } from './clients.js'
 import { hasFailed, Lanes, timeOfDay } from './lanes.js'
@@ -124,7 +125,7 @@ export function Requests({ clientId }: { clientId: string }) {
   )
   return (
     <Page
-      title={clientId.trim() || NO_CLIENT_ID}
+      title={visibleName(clientId) || NO_CLIENT_ID}
       back={{ label: 'Clients', href: '/timeline' }}
       description={live.data && `Requests to broker ${live.data.nodeId}, recorded while this page is visible.`}
       actions={pause}

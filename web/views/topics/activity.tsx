@@ -1,6 +1,16 @@
 /** The table columns and charts that the topic pages share with the health page. */
 import type { HistoryPoint, TopicGroup, TopicRow } from '#src/services/console/api/topics/types.js'
-import { Badge, Card, Chart, type Column, formatBytes, formatRate, links, type Tone } from '../../ui/index.js'
+import {
+  Badge,
+  Card,
+  Chart,
+  type Column,
+  formatBytes,
+  formatRate,
+  links,
+  type Tone,
+  visibleName,
+} from '../../ui/index.js'
 import { GROUP_LAG } from '../shared/group-lag.js'
 import { CopyBadge } from './copy.js'
 
@@ -50,7 +60,7 @@ export const GROUP_COLUMNS: readonly Column<TopicGroup>[] = [
     title: 'Group',
     hasNames: true,
     value: row => row.group,
-    cell: row => <a href={links.group(row.group)}>{row.group.trim() || '(no name)'}</a>,
+    cell: row => <a href={links.group(row.group)}>{visibleName(row.group) || '(no name)'}</a>,
   },
   { title: 'State', value: row => row.state },
   GROUP_LAG,

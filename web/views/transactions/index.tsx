@@ -20,12 +20,14 @@ import {
   Table,
   useData,
 } from '../../ui/index.js'
-import { partitionName, shortList } from '../shared/lists.js'
+import { partitionName } from '../shared/lists.js'
+import { ShortList } from '../shared/short-list.js'
 
 const OPEN_COLUMNS: readonly Column<OpenTransaction>[] = [
   { title: 'Transactional id', hasNames: true, value: row => row.transactionalId },
   {
     title: 'State',
+    isOptional: true,
     value: row => row.state,
     cell: ({ state }) => <Badge tone={state === 'Ongoing' ? 'info' : 'warning'}>{state}</Badge>,
   },
@@ -34,8 +36,8 @@ const OPEN_COLUMNS: readonly Column<OpenTransaction>[] = [
   {
     title: 'Partitions',
     hasNames: true,
-    isOptional: true,
-    value: row => shortList(row.partitions.map(partitionName), row.partitions.length, row.partitionCount),
+    value: row => row.partitions.map(partitionName).join(', '),
+    cell: row => <ShortList of={row.partitions.map(partitionName)} shownMax={12} />,
   },
   { title: 'Producer id', isOptional: true, value: row => row.producerId },
   {

@@ -19,6 +19,8 @@ interface Reason {
   readonly type: keyof typeof DESCRIPTIONS
   readonly path: string
   readonly detail: string
+  /** The names of the fields that lead to the problem, as in 'address.zip'. Set only with `namesFields`. */
+  readonly field?: string
 }
 
 type Words = SchemaRoles & { readonly path: string; readonly detail: string }
@@ -40,6 +42,19 @@ const DESCRIPTIONS = {
     `The field '${detail}' at path '${path}' in the ${reader} schema matches multiple fields in the ${writer} schema`,
 }
 
+/** What follows "The field 'address.zip'". Confluent's paths have only numbers, and end at a union. */
+const PREDICATES: Record<Reason['type'], (words: Words) => string> = {
+  NAME_MISMATCH: ({ detail, reader }) => `has a type with another name in the ${reader} schema (${detail})`,
+  TYPE_MISMATCH: ({ detail, reader, writer }) =>
+    `has a type in the ${reader} schema that cannot read the ${writer} one (${detail})`,
+  FIXED_SIZE_MISMATCH: ({ detail, reader }) => `has another size in the ${reader} schema (${detail})`,
+  MISSING_ENUM_SYMBOLS: ({ detail, reader }) => `lacks the enum symbols ${detail} in the ${reader} schema`,
+  MISSING_UNION_BRANCH: ({ detail, reader }) => `lacks the type ${detail} in its union in the ${reader} schema`,
+  READER_FIELD_MISSING_DEFAULT_VALUE: ({ reader, writer }) =>
+    `has no default value in the ${reader} schema, and is missing in the ${writer} schema`,
+  AMBIGUOUS_FIELD: ({ writer }) => `matches several fields of the ${writer} schema`,
+}
+
 /** Avro's type promotions: maps a writer's type to the other reader types that can read it. */
 export const PROMOTIONS: Partial<Record<AvroType['kind'], readonly string[]>> = {
   int: ['long', 'float', 'double'],
@@ -51,7 +66,12 @@ export const PROMOTIONS: Partial<Record<AvroType['kind'], readonly string[]>> = 
 
 export function avroIncompatibilities(reader: AvroType, writer: AvroType, roles: SchemaRoles): string[] {
   const budget = new Budget('The comparison of the schemas')
-  return new Resolution(budget).reasons(reader, writer, '').map(({ type, path, detail }) => {
+  const { namesFields = false } = roles
+  return new Resolution(budget, namesFields).reasons(reader, writer, '').map(({ type, path, detail, field }) => {
+    if (namesFields) {
+      const subject = field === undefined ? 'The top level' : `The field '${field}'`
+      return budget.text(`${subject} ${PREDICATES[type]({ ...roles, path, detail })}.`)
+    }
     const description = DESCRIPTIONS[type]({ ...roles, path: path || '/', detail })
     return budget.text(`{errorType:'${type}', description:'${description}', additionalInfo:'${detail}'}`)
   })
@@ -59,11 +79,13 @@ export function avroIncompatibilities(reader: AvroType, writer: AvroType, roles:
 
 class Resolution {
   readonly #budget: Budget
+  readonly #namesFields: boolean
   readonly #results = new PairMap<AvroType, readonly Reason[]>()
   readonly #branches = new Map<UnionType, Map<string, AvroType[]>>()
 
-  constructor(budget: Budget) {
+  constructor(budget: Budget, namesFields: boolean) {
     this.#budget = budget
+    this.#namesFields = namesFields
   }
 
   reasons(reader: AvroType, writer: AvroType, path: string): readonly Reason[] {
@@ -74,11 +96,7 @@ class Resolution {
         this.reasons(reader, branch, reader.kind === 'union' ? `${path}/${index}` : ''),
       )
     }
-    if (reader.kind === 'union') {
-      if (this.#candidates(reader, writer).some(branch => this.reasons(branch, writer, '').length === 0)) return []
-      const detail = `reader union lacking writer type: ${writer.kind.toUpperCase()}`
-      return [{ type: 'MISSING_UNION_BRANCH', path, detail }]
-    }
+    if (reader.kind === 'union') return this.#union(reader, writer, path)
     if (reader.kind !== writer.kind) {
       if (PROMOTIONS[writer.kind]?.includes(reader.kind)) return []
       const detail = `reader type: ${reader.kind.toUpperCase()} not compatible with writer type: ${writer.kind.toUpperCase()}`
@@ -92,6 +110,24 @@ class Resolution {
     return isNamed(reader) && isNamed(writer)
       ? (this.#results.get(reader, writer) ?? this.#named(reader, writer, path))
       : []
+  }
+
+  #union(reader: UnionType, writer: AvroType, path: string): readonly Reason[] {
+    let ofClosest: readonly Reason[] | undefined
+    for (const branch of this.#candidates(reader, writer)) {
+      const reasons = this.reasons(branch, writer, '')
+      if (reasons.length === 0) return []
+      ofClosest ??= reasons
+    }
+    if (this.#namesFields) return ofClosest ?? [{ type: 'MISSING_UNION_BRANCH', path, detail: branchName(writer) }]
+    const detail = `reader union lacking writer type: ${writer.kind.toUpperCase()}`
+    return [{ type: 'MISSING_UNION_BRANCH', path, detail }]
+  }
+
+  /** Puts the name of a field before the fields that its reasons name. */
+  #within({ name }: AvroField, reasons: readonly Reason[]): readonly Reason[] {
+    if (!this.#namesFields) return reasons
+    return reasons.map(reason => ({ ...reason, field: reason.field === undefined ? name : `${name}.${reason.field}` }))
   }
 
   /** Finds the union branches that match the writer's name or kind. An index avoids quadratic time on large unions. */
@@ -116,7 +152,8 @@ class Resolution {
     } else if (reader.kind === 'enum' && writer.kind === 'enum') {
       reasons.push(...this.#symbols(reader, writer, `${path}/symbols`))
     } else if (reader.kind === 'record' && writer.kind === 'record') {
-      const check = (field: AvroField, index: number) => this.#field(field, writer, `${path}/fields/${index}`)
+      const check = (field: AvroField, index: number) =>
+        this.#within(field, this.#field(field, writer, `${path}/fields/${index}`))
       reasons.push(...this.#gather(reader.fields.values(), check))
     }
     reasons.splice(REASONS_MAX)

@@ -80,7 +80,7 @@ export async function saveAcls(request: HttpRequest, { client }: ConsoleContext)
   const acls = body.acls.map(acl => ({
     ...acl,
     principal: principalOf(acl.principal),
-    host: canonicalHost(acl.host),
+    host: acl.host === body.replaces?.host ? acl.host : canonicalHost(acl.host),
   }))
   if (!body.force) await expectHarmless(client, acls, body.replaces === undefined ? [] : [body.replaces])
   await createAcls(client, acls)

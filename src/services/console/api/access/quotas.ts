@@ -1,10 +1,11 @@
 import { isDeepStrictEqual } from 'node:util'
 import { HttpError } from '../../../../base/http.js'
+import { canonicalHost } from '../../../../config/ip-address.js'
 import { allQuotas, alterQuotas, QUOTAS } from '../../../../kafka-client/admin/quotas.js'
 import { addressBits } from '../../../../metadata/acl/acl-hosts.js'
 import type { HttpRequest } from '../../../http/route.js'
 import type { ConsoleContext } from '../../route.js'
-import { type Check, nonEmpty, nullable, object, optional, parseBody } from '../fields.js'
+import { type Check, flag, nonEmpty, nullable, object, optional, parseBody } from '../fields.js'
 import { untilVisible } from '../waiting.js'
 import type { QuotaRow } from './types.js'
 
@@ -29,15 +30,25 @@ export function listQuotas(_request: HttpRequest, { client }: ConsoleContext): P
 
 /** Sets the limits of a quota. A null value removes a limit. Limits that the request omits are unchanged. */
 export async function saveQuota(request: HttpRequest, { client }: ConsoleContext): Promise<void> {
-  const { entity: parts, values } = await parseBody(request, {
+  const {
+    entity: parts,
+    values,
+    isNew,
+  } = await parseBody(request, {
     entity: someOf(['user', 'client-id', 'ip'], nonEmpty),
     values: someOf([...QUOTAS, 'connection_creation_rate'], positive),
+    isNew: flag,
   })
   const owner = Object.fromEntries(parts)
   const find = async () => (await allQuotas(client)).find(quota => isDeepStrictEqual(quota.entity, owner))
   // A new IP quota needs an IP address. Refuse host names, because Apache Kafka would resolve them through DNS.
   if (owner.ip && addressBits(owner.ip) === null && (await find()) === undefined) {
     throw new HttpError(400, 'entity.ip: expected an IP address')
+  }
+  // Brokers treat two spellings of an IP address as one.
+  const canonical = (entity: QuotaRow['entity']) => (entity.ip ? { ip: canonicalHost(entity.ip) } : entity)
+  if (isNew && (await allQuotas(client)).some(quota => isDeepStrictEqual(canonical(quota.entity), canonical(owner)))) {
+    throw new HttpError(409, 'This quota exists already. To change its limits, edit it in the list.')
   }
   const entity = parts.map(([entityType, entityName]) => ({ entityType, entityName }))
   const ops = values.map(([key, value]) => ({ key, value: value ?? 0, remove: value === null }))

@@ -11,7 +11,7 @@ import {
 import { SCRAM_ITERATIONS_MAX, SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '../../../../metadata/scram-keys.js'
 import type { HttpRequest } from '../../../http/route.js'
 import type { ConsoleContext } from '../../route.js'
-import { flag, integer, nonEmpty, oneOf, parseBody, setOf } from '../fields.js'
+import { flag, integer, nonEmpty, oneOf, optional, parseBody, setOf } from '../fields.js'
 import { untilVisible } from '../waiting.js'
 import type { ScramUser } from './types.js'
 
@@ -19,7 +19,8 @@ const USER = {
   user: nonEmpty,
   password: nonEmpty,
   mechanisms: setOf(oneOf(SCRAM_MECHANISMS.map(({ name }) => name)), SCRAM_MECHANISMS.length),
-  iterations: integer(SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX),
+  /** By default, each mechanism keeps its count, and a further mechanism gets the highest one. */
+  iterations: optional(integer(SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX)),
   isNew: flag,
 }
 
@@ -43,13 +44,15 @@ export async function saveUser(request: HttpRequest, context: ConsoleContext): P
   const dropped = before.filter(({ mechanism }) => !mechanisms.includes(mechanism))
   const lockout = await findOwnLockout(client, dropped, kept)
   if (lockout !== null) throw new HttpError(400, `Keep your mechanism: ${lockout}.`)
+  const highest = Math.max(SCRAM_ITERATIONS_MIN, ...before.map(one => one.iterations))
+  const countOf = (name: string) => iterations ?? before.find(one => one.mechanism === name)?.iterations ?? highest
   for (const { scram } of await sortForChange(client, kept))
-    await setPassword(client, user, password, scram, iterations)
+    await setPassword(client, user, password, scram, countOf(scram.name))
   for (const old of dropped) await deleteCredential(client, old)
   if (dropped.some(old => isOwnCredential(client, old))) return
   await untilVisible(async () => {
     const after = await readUserCredentials(context, user)
-    return after.length === mechanisms.length && after.every(one => one.iterations === iterations)
+    return after.length === mechanisms.length && after.every(one => one.iterations === countOf(one.mechanism))
   })
 }
 

@@ -1,3 +1,4 @@
+import { HttpError } from '../../../../base/http.js'
 import { sortedBy } from '../../../../base/lists.js'
 import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../../../config/tiering/tiering-settings.js'
 import { readConfigWarnings } from '../../../../kafka-client/admin/config-warnings.js'
@@ -21,7 +22,7 @@ import type { ConfigOutcome } from './types.js'
 
 const RESOURCE = { type: oneOf(['topic', 'broker', 'cluster', 'group']), name: optional(text) }
 /** A null value resets the option. */
-const CHANGE = { ...RESOURCE, option: nonEmpty, value: nullable(text), mayDeleteRecords: flag }
+const CHANGE = { ...RESOURCE, option: nonEmpty, value: nullable(text), mayDeleteRecords: flag, isNew: flag }
 
 export const configRoutes: readonly ConsoleRoute[] = [
   route('GET', '/api/configs', async (request, { client }) => {
@@ -40,9 +41,13 @@ async function resourceNames(request: HttpRequest, { client }: ConsoleContext): 
 }
 
 async function change(request: HttpRequest, { client }: ConsoleContext): Promise<ConfigOutcome> {
-  const { type, name = '', option, value: typed, mayDeleteRecords: isConfirmed } = await parseBody(request, CHANGE)
+  const body = await parseBody(request, CHANGE)
+  const { type, name = '', option, value: typed, mayDeleteRecords: isConfirmed } = body
   const value = typed === null ? null : toPlainValue(option, typed)
   const before = (await readOptions(client, type, name)).options.find(one => one.name === option)
+  if (body.isNew && before?.source === type) {
+    throw new HttpError(409, `The config ${option} is set already. To change it, edit it in the list.`)
+  }
   const previous = before?.value ?? null
   const mustAsk = !isConfirmed && mayDeleteRecords({ name: option, previous, value })
   const resource = configResource(client, type, name)

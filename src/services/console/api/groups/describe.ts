@@ -20,7 +20,6 @@ import { awaitBriefly } from '../waiting.js'
 import type { GroupDetail, GroupListing, GroupPartition, LagPoint } from './types.js'
 import { countMessages, totalOf, withAssignments } from './uncommitted.js'
 
-const TOPICS_LISTED_MAX = 5
 const NO_OFFSETS = "The group's committed offsets are not available."
 
 export async function groupListing(client: Client, onlyTopic: string | undefined): Promise<GroupListing> {
@@ -50,16 +49,12 @@ export async function groupListing(client: Client, onlyTopic: string | undefined
       members,
       lag: lags?.lag ?? null,
       lagAtLeast: lags?.lagAtLeast,
-      ...firstFew(topics),
-      assignedOnly: assignedOnly.length > 0 ? firstFew(assignedOnly.sort()) : undefined,
+      topics,
+      assignedOnly: assignedOnly.length > 0 ? assignedOnly.sort() : undefined,
       uncommitted,
     }
   })
   return { groups, gaps: survey.gaps }
-}
-
-function firstFew(topics: readonly string[]) {
-  return { topics: topics.slice(0, TOPICS_LISTED_MAX), topicCount: topics.length }
 }
 
 export async function groupDetail(context: ConsoleContext, name: string): Promise<GroupDetail> {

@@ -19,11 +19,10 @@ export interface GroupRow extends GroupLags {
   readonly type: string
   readonly state: string
   readonly members: number | null
-  /** The first few topics in which the group has offsets. `topicCount` is their total number. */
+  /** The topics in which the group has offsets. */
   readonly topics: readonly string[]
-  readonly topicCount: number
-  /** The first few topics that are assigned to the group but have no offsets, and their total number. */
-  readonly assignedOnly?: { readonly topics: readonly string[]; readonly topicCount: number } | undefined
+  /** The topics that are assigned to the group but have no offsets. */
+  readonly assignedOnly?: readonly string[] | undefined
 }
 
 /** Partitions in which a group has no committed offset. The group's lag does not include them. */

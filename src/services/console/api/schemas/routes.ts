@@ -18,6 +18,7 @@ import {
 import {
   configPath,
   listSubjects,
+  listVersions,
   readLevel,
   readSubject,
   readUsage,
@@ -89,8 +90,8 @@ export const schemaRoutes: readonly ConsoleRoute[] = [
     return readVersion(registry, subject, version)
   }),
   route('GET', '/api/subject/usage', (request, registry) => {
-    const { subject, version } = parseQuery(request, VERSION)
-    return readUsage(registry, subject, version)
+    const { subject, version, limit } = parseQuery(request, { ...VERSION, limit: optional(literal(integer(1))) })
+    return readUsage(registry, subject, version, limit)
   }),
   {
     ...route('POST', '/api/subject/check', async (request, registry) =>
@@ -98,9 +99,7 @@ export const schemaRoutes: readonly ConsoleRoute[] = [
     ),
     isReading: true,
   },
-  route('POST', '/api/subject/version', async (request, registry) =>
-    register(registry, subjectOf(request), await parseBody(request, NEW_VERSION)),
-  ),
+  route('POST', '/api/subject/version', addVersion),
   route('DELETE', '/api/subject/version', (request, registry) => {
     const { subject, version, permanent } = parseQuery(request, { ...VERSION, permanent: literal(flag) })
     const path = `/subjects/${segment(subject)}/versions/${version}?permanent=${permanent}`
@@ -120,6 +119,15 @@ function route(method: Method, path: string, handler: Handler): ConsoleRoute {
 
 function subjectOf(request: HttpRequest): string {
   return parseQuery(request, { subject: nonEmpty }).subject
+}
+
+/** With `isNew`, the user means to create the subject, and must not change one that applications already use. */
+async function addVersion(request: HttpRequest, registry: RegistryAccess): Promise<unknown> {
+  const subject = subjectOf(request)
+  const { isNew, ...version } = await parseBody(request, { ...NEW_VERSION, isNew: flag })
+  const versions = isNew ? await listVersions(registry, subject, false).catch(nullFor(403, 404)) : null
+  if (versions?.length) throw new HttpError(409, `The subject '${subject}' exists already. Open it to add a version.`)
+  return register(registry, subject, version)
 }
 
 async function setLevel(request: HttpRequest, registry: RegistryAccess, subject: string | null): Promise<unknown> {

@@ -12,7 +12,6 @@ import { type ConsoleContext, type ConsoleRoute, route } from '../../route.js'
 import { sharedByPages } from '../shared-reading.js'
 import type { HangingTransactions, OpenTransactions } from './types.js'
 
-const PARTITIONS_LISTED_MAX = 5
 const DENIALS = [
   ErrorCode.TOPIC_AUTHORIZATION_FAILED,
   ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
@@ -30,16 +29,10 @@ export const transactionRoutes: readonly ConsoleRoute[] = [
 async function listOpen({ client }: ConsoleContext): Promise<OpenTransactions> {
   const survey = new Survey(client)
   const found = await listTransactions(survey, { states: OPEN_STATES })
-  const transactions = found.flatMap(({ startedAt, partitions, producerEpoch: _, ...rest }) => {
+  const transactions = found.flatMap(({ startedAt, producerEpoch: _, ...rest }) => {
     // The transaction has ended between the request that listed it and the request that described it.
     if (startedAt === null) return []
-    const openMs = Math.max(wallTime() - startedAt, 0)
-    return {
-      ...rest,
-      openMs,
-      partitions: partitions.slice(0, PARTITIONS_LISTED_MAX),
-      partitionCount: partitions.length,
-    }
+    return { ...rest, openMs: Math.max(wallTime() - startedAt, 0) }
   })
   return { transactions, gaps: survey.gaps }
 }

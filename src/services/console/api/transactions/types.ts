@@ -4,8 +4,6 @@ import type { FoundTransaction } from '../../../../kafka-client/admin/transactio
 export interface OpenTransaction extends Omit<FoundTransaction, 'startedAt' | 'producerEpoch'> {
   /** The transaction's age. It is only accurate if the console's clock matches the coordinator's. */
   readonly openMs: number
-  /** The total number of partitions of the transaction. `partitions` has only the first few. */
-  readonly partitionCount: number
 }
 
 export interface OpenTransactions {

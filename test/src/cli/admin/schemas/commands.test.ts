@@ -53,7 +53,7 @@ test('check tells an incompatible schema from one that it could not check, and w
   const path = avro('Pay', ID, REQUIRED)
   for (const command of ['check', 'register']) {
     const { stdout } = await fails(`schemas ${command} pay-value ${path}`, 4, /Pay.avsc is not compatible/)
-    assert.match(stdout, /^pay-value: incompatible\n {2}The field 'note' .* no default value/)
+    assert.match(stdout, /^pay-value: incompatible\n {2}The field 'note' has no default value/)
   }
   assert.match(await ok(`schemas check pay-valeu ${path}`), /new subject.*Did you mean 'pay-value'\?/)
   await fails(`schemas check pay-value ${file('bad/bad.avsc', '{"type":')}`, 1, /bad\.avsc/)

@@ -114,7 +114,7 @@ test('a consumer that has never committed counts in the list, for its topic and 
   assert.deepEqual(groups, [{ ...row, hasOffsets: false, mayHaveUnread: true }])
   assert.deepEqual((await admin.ok<Overview>('overview')).slowestGroups[0], row)
   const [listed] = (await admin.ok<GroupListing>('groups?topic=fresh')).groups
-  assert.deepEqual([listed?.assignedOnly, listed?.uncommitted], [{ topics: ['fresh'], topicCount: 1 }, uncommitted])
+  assert.deepEqual([listed?.assignedOnly, listed?.uncommitted], [['fresh'], uncommitted])
   await leave()
 })
 

@@ -50,7 +50,6 @@ for (const type of GROUP_TYPES) {
       members: 0,
       lag: 6,
       topics: ['jobs'],
-      topicCount: 1,
     })
     const { partitions } = await admin.ok<GroupDetail>(`groups/detail?group=${group}`)
     assert.deepEqual(

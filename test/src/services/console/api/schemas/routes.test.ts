@@ -50,7 +50,7 @@ test('references lead both ways, and deletion has two stages', async () => {
     references: [reference],
   })
   const versions = [{ subject: 'whole', version: 1 }]
-  assert.deepEqual(await ok('GET /subject/usage?subject=part&version=1'), { versions, more: 0 })
+  assert.deepEqual(await ok('GET /subject/usage?subject=part&version=1'), { versions, more: 0, isCut: false })
   assert.deepEqual(await ok(`GET /schemas/id?id=${id}&near=other-value`), versions)
   await fails(422, /reference/, 'DELETE /subject?subject=part')
   await ok('DELETE /subject/version?subject=whole&version=1')
