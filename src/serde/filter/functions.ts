@@ -17,8 +17,8 @@ interface Builtin {
 
 /** `timestamp(n)` reads numbers below this (the year 5138) as seconds, and larger ones as milliseconds. */
 const SECONDS_MAX = 10n ** 11n
-/** Unicode's white space and the byte order mark. JavaScript's own `trim` leaves out U+0085. */
-const SPACE = /[\s\u0085]/
+/** What CEL's `trim` removes. JavaScript's own would keep U+0085, and remove the byte order mark. */
+const SPACE = /\p{White_Space}/u
 const TRUE_SPELLINGS: readonly Operand[] = [true, 'true', 'True', 'TRUE', 't', 'T', '1']
 const FALSE_SPELLINGS: readonly Operand[] = [false, 'false', 'False', 'FALSE', 'f', 'F', '0']
 

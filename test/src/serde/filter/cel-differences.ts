@@ -117,9 +117,6 @@ export const DIFFERENCES: Readonly<Record<string, Readonly<Record<string, string
     'timestamps/timestamp_selectors_tz/getMonth': 'error',
     'timestamps/timestamp_selectors_tz/getSeconds': 'error',
   },
-  'White space': {
-    'string_ext/trim/unicode_no_trim': 'false',
-  },
   'Range of times': {
     'timestamps/timestamp_range/from_string_under': 'timestamp(-62167219200000000000e-9)',
     'timestamps/timestamp_range/add_duration_under': 'timestamp(-62135596801000000000e-9)',

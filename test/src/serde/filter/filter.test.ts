@@ -78,6 +78,7 @@ test('texts, lists, maps, bytes and headers have the functions and macros of CEL
   expectTrue(`
     value.name == "Müller" && value.name.contains("ü") && value.name.matches("(?i)^MÜ") && !matches(key, r"\\d\\d")
     size("a😀") == 2 && value.tags.size() == 2 && "a,b".split(",") == ["a", "b"] && " A ".trim().lowerAscii() == "a"
+    "\\u0085\\u00a0\\u2028a\\u3000\\v".trim() == "a" && "\\ufeff\\u200b".trim().size() == 2 && "\\u180e".trim() != ""
     value.items.exists(item, item.sku == "b") && !value.items.all(item, item.sku == "b")
     value.items.exists_one(item, item.count > 1) && value.items.map(item, item.count) == [2, null]
     value.items.filter(item, item.count > 1).size() == 1 && value.tags.map(tag, tag > "x", tag + "!") == ["y!"]
