@@ -36,6 +36,7 @@ export class RecordEncoder {
   readonly #defaults: Readonly<Record<Part, ParsedSchema | null>>
   readonly #warn: (message: string) => void
   readonly #warned = new Set<string>()
+  readonly #checkedSchemas = new WeakSet<ParsedSchema>()
   /** Maps an exported schema, keyed by `part/hash`, to its id in the target registry. */
   readonly #movedIds = new Map<string, Promise<number | undefined>>()
 
@@ -133,7 +134,14 @@ export class RecordEncoder {
     this.#warned.add(message)
   }
 
+  #warnOfSchema(schema: ParsedSchema | null): void {
+    if (schema === null || this.#checkedSchemas.has(schema)) return
+    this.#checkedSchemas.add(schema)
+    for (const warning of schema.warnings?.() ?? []) this.#warnOnce(warning)
+  }
+
   async #withDefault(input: TextInput, part: Part): Promise<Uint8Array> {
+    this.#warnOfSchema(this.#defaults[part])
     const codec = this.#codec
     const message = codec.choiceOf(part).message ?? input.message
     const encode = (text: string) => codec.encode({ format: 'schema', text, message }, part)
@@ -181,6 +189,7 @@ export class RecordEncoder {
           `or remove ${part}SchemaHash if the id is right`,
       )
     }
+    this.#warnOfSchema(schema)
     const stored = { schema, message, schemaId, header }
     return original !== undefined && decodesTo(stored, original, json) ? original : storedBytes(stored, json)
   }

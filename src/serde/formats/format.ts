@@ -80,6 +80,8 @@ export interface ParsedSchema {
   identity?(): string
   /** Implements the REST parameter `format`, such as `resolved`. Returns `text` if the value is not supported. */
   formatted(format: string): string
+  /** Describes the parts of a valid schema that have no effect, although their author surely meant them to. */
+  warnings?(): string[]
   /** Lists the schema's inline tags, each as a TagChange that adds them. */
   inlineTags(): TagChange[]
   /** Returns the schema text with the tag changes applied. */

@@ -25,11 +25,8 @@ export async function check(
   path: string,
 ): Promise<void> {
   const registry = await registryIn(session)
-  await report(
-    session,
-    path,
-    await checkSchema(registry, subject, await loadSchemaFile(path, options), options.normalize),
-  )
+  const file = await loadAndWarn(session, path, options)
+  await report(session, path, await checkSchema(registry, subject, file, options.normalize))
 }
 
 export async function register(
@@ -41,7 +38,7 @@ export async function register(
   if (options.dryRun) return check(session, options, subject, path)
   const { normalize } = options
   const registry = await registryIn(session)
-  const file = await loadSchemaFile(path, options)
+  const file = await loadAndWarn(session, path, options)
   // Check compatibility first. Referenced schemas are registered before the main one, and would be left behind if it
   // were refused. Skip the check if the user lacks read permission (403).
   const verdicts = await checkSchema(registry, subject, file, normalize).catch(nullFor(403))
@@ -57,6 +54,12 @@ export async function register(
     })
     if (rows.length > 0) await session.show(rows, lines)
   }
+}
+
+async function loadAndWarn({ terminal }: AdminSession, path: string, options: FileOptions) {
+  const file = await loadSchemaFile(path, options)
+  for (const warning of file.schema.warnings?.() ?? []) terminal.note(`Warning: ${warning}.`)
+  return file
 }
 
 /** Prints the verdicts, and rejects unless all are compatible. */

@@ -8,6 +8,7 @@ import { decodeAvro, type FieldSubset, selectFields } from './decode.js'
 import { encodeAvro } from './encode.js'
 import { avroFieldType } from './field-type.js'
 import { AvroLayout } from './layout.js'
+import { findIgnoredLogicalTypes } from './logical-types.js'
 import { type AvroSchema, parseAvro } from './parse.js'
 import { printAvro } from './print.js'
 import { resolveAvro } from './resolve.js'
@@ -42,6 +43,7 @@ function parse(source: string, options: ParseOptions = {}): ParsedAvro {
     normalized: () => parse(printAvro(root, referenced, 'normalized'), options).text,
     identity: () => printAvro(root, [], 'sorted'),
     formatted: format => (format === 'resolved' ? printAvro(root, [], 'stored') : text),
+    warnings: () => findIgnoredLogicalTypes(root),
     inlineTags: () => tagsOf(defined),
     withTags: changes => tagged(parseAvro(source, options), changes),
     incompatibilities: (writer, roles) =>

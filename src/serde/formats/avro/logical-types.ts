@@ -1,6 +1,6 @@
 /** Recognizes the logical types of Avro, Kafka Connect and Debezium. */
 
-import { memberOf, textOf } from '../json-text.js'
+import { excerpt, memberOf, textOf } from '../json-text.js'
 import { DECIMAL_DIGITS_MAX } from '../readable/decimals.js'
 import type { TimeType } from '../readable/times.js'
 import { type AvroType, type Decimal, decimalType } from './types.js'
@@ -75,6 +75,32 @@ export function findLogicalType(type: AvroType): LogicalType | undefined {
     default:
       return TIME_TYPES[`${type.kind} ${name}`] ?? TIME_TYPES[`${type.kind} ${connectName}`]
   }
+}
+
+/** Describes each field that has `logicalType` beside its type. Avro accepts that, but ignores the attribute. */
+export function findIgnoredLogicalTypes(root: AvroType): string[] {
+  const found: string[] = []
+  // The loop also visits the types that it adds.
+  const types = new Set([root])
+  for (const type of types) {
+    if (type.kind === 'union') for (const branch of type.branches) types.add(branch)
+    else if ('element' in type) types.add(type.element)
+    if (type.kind !== 'record') continue
+    for (const field of type.fields.values()) {
+      types.add(field.type)
+      const name = textOf(field.properties, 'logicalType')
+      const branches = field.type.kind === 'union' ? field.type.branches : [field.type]
+      const hasIt = (one: AvroType) => one.kind !== 'union' && textOf(one.properties, 'logicalType') === name
+      if (name === undefined || branches.some(hasIt)) continue
+      const attribute = `"logicalType": ${excerpt(name)}`
+      const { kind } = branches.find(one => one.kind !== 'null') ?? field.type
+      found.push(
+        `Avro ignores ${attribute} of the field ${type.name}.${field.name}, because it is beside the type, so values ` +
+          `are stored as plain ${kind}. Move it into the type: "type": {"type": "${kind}", ${attribute}, ...}`,
+      )
+    }
+  }
+  return found
 }
 
 function opaque(cause: string): LogicalType {
