@@ -30,6 +30,14 @@ export function addConsume(add: AddCommand, run: RunTask): void {
     )
     .option('--commit', 'with --group: commit all that is read, even with a pipe or a filter')
     .option('--no-commit', 'with --group: commit nothing')
+    .addOption(
+      new Option('--table', 'print only the last value of each key, and no deleted keys').conflicts([
+        'follow',
+        'from',
+        'group',
+        'uncommitted',
+      ]),
+    )
     .addOption(keySeparator('print the key and this text before each value'))
     .addOption(
       new Option('-v, --verbose', 'print partition, offset, time, key and headers').conflicts([

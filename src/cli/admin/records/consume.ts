@@ -4,7 +4,7 @@ import { groupOffsets } from '../../../kafka-client/admin/group-offsets.js'
 import { expectNoMembers, findGroup } from '../../../kafka-client/admin/groups.js'
 import type { Client } from '../../../kafka-client/client.js'
 import { readClusterName } from '../../../kafka-client/cluster-identity.js'
-import { Consumer, type PartitionCursor } from '../../../kafka-client/consumer.js'
+import { Consumer, type ConsumerOptions, type PartitionCursor } from '../../../kafka-client/consumer.js'
 import { Failure, usage } from '../../../kafka-client/failure.js'
 import { type LogPosition, listRanges, offsetsAt } from '../../../kafka-client/offsets.js'
 import { getPartitions, nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
@@ -12,6 +12,7 @@ import { type AdminSession, interruptible } from '../session.js'
 import { counted } from '../table.js'
 import type { Terminal } from '../terminal.js'
 import { findFilterFlag } from './filter.js'
+import { LastValues } from './last-values.js'
 import { MissingRecords } from './missing-records.js'
 import { type HiddenRange, hiddenWarning, TransactionWatch } from './open-transactions.js'
 import { RecordPrinter } from './printer.js'
@@ -27,7 +28,11 @@ export interface ConsumeOptions extends SelectionOptions {
   readonly until?: LogPosition
   readonly uncommitted?: boolean
   readonly allowGaps?: boolean
+  readonly table?: boolean
 }
+
+/** How often `--table` reads the records that have arrived meanwhile, before it gives up. */
+const CATCH_UPS_MAX = 20
 
 export async function consume(
   session: AdminSession,
@@ -84,18 +89,20 @@ async function read(
   const { cursors, hidden, isOvertaken } = await openCursors(session, options, topics, warn)
   const missing = new MissingRecords(client, warn)
   if (isOvertaken && !options.allowGaps) missing.onOvertaken()
-  const consumer = new Consumer(client, cursors, {
+  const reading = {
     isCommitted: !options.uncommitted,
     takesNewPartitions: options.follow === true && options.partition === undefined,
     signal,
     warn,
     ...(!options.allowGaps && { onGap: missing.onGap, onOvertaken: missing.onOvertaken }),
-  })
+  }
+  const consumer = new Consumer(client, cursors, reading)
   const transactions = options.follow && !options.uncommitted ? new TransactionWatch(warn) : null
   const commit = committer(client, consumer, output, options.committingGroup)
   await commit()
   try {
-    for await (const portions of consumer.responses()) {
+    const table = options.table ? await readTable(session, options, selection, cursors, reading) : null
+    for await (const portions of table === null ? consumer.responses() : [table.portions()]) {
       await selection.print(portions).finally(commit)
       if (selection.isDone) break
       transactions?.check(consumer.cursors)
@@ -114,6 +121,40 @@ async function read(
   if (warning !== null) warn(warning)
   await selection.finish()
   if (!signal.aborted && !terminal.isClosed) missing.check()
+}
+
+/**
+ * Reads the last value of each key. Compaction may remove a value before we read it, in favour of one that lies beyond
+ * the end that we have chosen. So after each pass that has met a gap, we also read the records that have arrived since.
+ */
+async function readTable(
+  { client, terminal }: AdminSession,
+  { until }: ConsumeOptions,
+  selection: Selection,
+  first: readonly PartitionCursor[],
+  reading: ConsumerOptions,
+): Promise<LastValues> {
+  const table = new LastValues()
+  for (let cursors = first, count = 0; cursors.length > 0; count++) {
+    if (count > CATCH_UPS_MAX) throw new Failure('compaction keeps removing records before they are read')
+    const withGaps = new Set<PartitionCursor>()
+    const onGap: ConsumerOptions['onGap'] = async (cursor, gap) => {
+      withGaps.add(cursor)
+      await reading.onGap?.(cursor, gap)
+    }
+    for await (const portions of new Consumer(client, cursors, { ...reading, onGap }).responses()) {
+      for await (const { cursor, records } of portions) {
+        for (const record of records) if (await selection.mayHaveKey(cursor, record)) table.add(cursor, record)
+      }
+      const left = sum(cursors.map(({ offset, end }) => Math.max(end - offset, 0)))
+      if (!terminal.isPiped) terminal.progress(`${left} left to read`)
+    }
+    const unsure = until === undefined ? [...withGaps] : []
+    const ranges = unsure.length === 0 ? [] : await listRanges(client, unsure, { isCommitted: true })
+    cursors = unsure.map((cursor, at) => ({ ...cursor, end: ranges[at]!.end })).filter(one => one.offset < one.end)
+  }
+  for (const warning of table.warnings()) reading.warn(warning)
+  return table
 }
 
 async function openCursors(

@@ -45,6 +45,7 @@ const CSV_FLAGS = [
 ] as const
 /** These flags name a column of a CSV file, or a field if the input is JSON. */
 const FIELD_FLAGS = ['keyColumn', 'timestampColumn'] as const
+export const COLUMN_FLAGS = [...CSV_FLAGS, ...FIELD_FLAGS]
 
 export function addImportOptions(command: Command): Command {
   const adder = (group: string, conflicts: string[]) => (flags: string, about: string) => {
@@ -86,7 +87,7 @@ export function addImportOptions(command: Command): Command {
 export function chooseInputFormat(flags: ImportFlags, note: Note): InputFormat {
   const ofFile = formatOfFile(flags.file ?? '')
   const named = flags.format ?? ofFile
-  const columnFlag = [...CSV_FLAGS, ...FIELD_FLAGS].find(name => flags[name] !== undefined)
+  const columnFlag = COLUMN_FLAGS.find(name => flags[name] !== undefined)
   const hasOnlyFieldFlags = FIELD_FLAGS.some(name => name === columnFlag)
   if (hasOnlyFieldFlags && (named === 'json' || named === 'jsonl')) return named
 

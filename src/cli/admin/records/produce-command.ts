@@ -4,7 +4,9 @@ import { PARTITIONER_NAMES } from '../../../kafka-client/partitioners.js'
 import { integer, nonEmpty, once, pair, repeated } from '../../flag-values.js'
 import { type AddCommand, keySeparator, lazy, type RunTask, withUnneededYes } from '../definition.js'
 import { addCodecOptions } from './codec-flags.js'
-import { addImportOptions } from './import-options.js'
+import { addImportOptions, COLUMN_FLAGS } from './import-options.js'
+
+const NOT_WITH_TOMBSTONES = ['raw', 'keySeparator', 'format', 'startLine', 'repartition', ...COLUMN_FLAGS]
 
 export function addProduce(add: AddCommand, run: RunTask): void {
   const json = 'read records as `consume --json`, `kcat -J` or rpk prints them, and print JSON'
@@ -29,6 +31,11 @@ export function addProduce(add: AddCommand, run: RunTask): void {
     )
     .addOption(compressionOption())
     .addOption(new Option('--raw', 'the whole input is the value of one record').conflicts('json'))
+    .addOption(
+      new Option('--tombstone', 'delete --key, or the key on each line, in every partition that has it').conflicts(
+        NOT_WITH_TOMBSTONES,
+      ),
+    )
     .option('--allow-expiry', "write records even if the topic's retention will delete them at once")
     .option('--allow-unknown-schemas', 'write undecoded schema ids from another cluster unchanged')
     .option('--allow-unencrypted', 'write records unencrypted even if their schema has an encryption rule')

@@ -12,6 +12,7 @@ import { createPartitionChooser, type PartitionChooser, Producer } from '../../.
 import { DateReader } from '../../../serde/files/csv-dates.js'
 import { ENTRY_BYTES_MAX, type Entries, type InputEntry } from '../../../serde/files/entries.js'
 import { type InputOptions, readEntries } from '../../../serde/files/input-formats.js'
+import type { InputFormat } from '../../../serde/files/input-names.js'
 import { inputOfBytes } from '../../../serde/files/lines.js'
 import { RecordEncoder } from '../../../serde/files/record-encoder.js'
 import type { PartInput, RecordInput, TextInput } from '../../../serde/files/record-input.js'
@@ -28,6 +29,7 @@ import { readAll } from '../terminal.js'
 import { type CodecFlags, openWritingCodec, wantsCodec } from './codec-options.js'
 import { chooseInputFormat, type ImportFlags } from './import-options.js'
 import { type ImportedRecord, ImportProgress, lineText } from './import-progress.js'
+import { writeTombstones } from './tombstones.js'
 
 interface ProduceOptions extends CodecFlags, ImportFlags {
   readonly key?: string
@@ -39,11 +41,12 @@ interface ProduceOptions extends CodecFlags, ImportFlags {
   readonly allowExpiry?: boolean
   readonly allowUnknownSchemas?: boolean
   readonly compression: CompressionType
+  readonly tombstone?: boolean
   readonly dryRun?: boolean
 }
 
 /** One run of the command. */
-interface Import {
+export interface Import {
   readonly session: AdminSession
   readonly options: ProduceOptions
   readonly topic: Topic
@@ -80,6 +83,7 @@ export const REMEDIES = {
 }
 const PARTS = ['key', 'value'] as const
 const OTHER_SUBJECT = '--value-subject names another subject'
+const TOMBSTONE_HINT = 'To delete the key, add --tombstone'
 const FOREIGN_ID =
   'the record has a schema id of another cluster, which may mean another schema here. To translate the ids, give ' +
   'both `consume` and `produce` their --registry. If the clusters have the same schemas, add --allow-unknown-schemas'
@@ -88,6 +92,7 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
   const note = (message: string) => session.terminal.note(`Note: ${message}.`)
   const format = chooseInputFormat(options, note)
   checkDateFlags(options)
+  if (options.tombstone) checkTombstoneFlags(options, format)
   const codec = wantsCodec(session, options)
     ? await openWritingCodec(session, options, name)
     : new RecordCodec(name, new SchemaLookup(null, new SchemaCache()))
@@ -137,8 +142,14 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
     storedBeforeMs,
     reread: isReadTwice && isRedirected ? rereadable(fd) : null,
   }
+  if (options.tombstone) return writeTombstones(run, () => inputOf(run))
   if (isReadTwice) await expectNoLoss({ ...run, warnings: new ImportCheck(target, () => {}) })
   await (options.dryRun ? check(run) : write(run))
+}
+
+function checkTombstoneFlags({ key, file }: ProduceOptions, format: InputFormat): void {
+  if (key !== undefined && file !== undefined) throw usage('--tombstone takes either --key or a --file of keys')
+  if (key === undefined && format !== 'lines') throw usage('--tombstone reads one key per line, not JSON or CSV')
 }
 
 function checkDateFlags(flags: ImportFlags): void {
@@ -253,6 +264,7 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
   // Warn about a missing subject only if the user passed --registry. A registry from a profile applies to every
   // command, so it does not suggest that this topic should have a schema.
   let expectsSchema = typeof options.registry === 'string' && !options.valueFormat && encoder.isVerbatim('value')
+  let mayMeanDeletion = key !== null && run.rules?.cleanupPolicy.compact === true
   const hasSubject = PARTS.some(part => subjectApplies(run, part))
   for await (const entries of options.raw ? rawEntries(input, encoder) : readEntries(input, run.reading)) {
     for (const entry of entries) {
@@ -270,6 +282,10 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
         const encoded = encoding instanceof Promise ? await encoding : encoding
         if (hasSubject && run.cluster !== null && given.schemaCluster === undefined)
           await expectOwnIds(run, given, encoded)
+        if (mayMeanDeletion && encoded.value?.length === 0) {
+          mayMeanDeletion = false
+          run.reading.note(`an empty value does not delete its key. ${TOMBSTONE_HINT}`)
+        }
         deliver(run, given, encoded, sink)
       } catch (error) {
         if (!(error instanceof FormatError)) throw error
@@ -281,6 +297,9 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
     await sink.pause()
   }
   run.warnings.finish()
+  if (key !== null && progress.line === 0) {
+    throw new Failure(`the input has no value for --key, so nothing was written. ${TOMBSTONE_HINT}`)
+  }
   if (options.startLine !== undefined && !progress.hasStarted) {
     run.reading.note(`the input has no records from line ${options.startLine.line} on`)
   }

@@ -1,6 +1,8 @@
 /** Decodes and filters the records that `consume` and `replay` read, and passes them to the output. */
+import type { StoredRecord } from '#protocol/records/reader.js'
 import type { ConsumedBatch } from '../../../kafka-client/consumer.js'
 import { Failure } from '../../../kafka-client/failure.js'
+import type { TopicPartition } from '../../../kafka-client/partitions.js'
 import type { RecordCodec } from '../../../serde/record-codec.js'
 import type { PlacedRecord } from '../../../serde/types.js'
 import type { AdminSession } from '../session.js'
@@ -29,6 +31,7 @@ export class Selection {
   readonly #problems: Problems
   readonly #decoding: TopicCodecs | null
   #filter: Filter = () => true
+  #keyFilter: Filter | null = null
   #wantsHint: boolean
 
   constructor(session: AdminSession, options: SelectionOptions, output: RecordOutput, signal: AbortSignal) {
@@ -47,14 +50,24 @@ export class Selection {
 
   /** Compiles the filters and opens the codecs, so that a mistake in them is reported before any record is read. */
   async open(topics: readonly string[]): Promise<void> {
-    const { json, csv, columns } = this.#options
+    const { json, csv, columns, key } = this.#options
     this.#filter = await compileFilters(this.#options)
+    if (key !== undefined) this.#keyFilter = await compileFilters({ key })
     for (const topic of topics) await this.#decoding?.open(topic, this.#options, Boolean(json || (csv && !columns)))
   }
 
   get isDone(): boolean {
     const isStopped = this.#session.terminal.isClosed || this.#signal.aborted
     return isStopped || this.failure !== null || this.printed === this.#options.count
+  }
+
+  /** Whether a record passes --key, or may do so. `print` reports a key that cannot be decoded. */
+  async mayHaveKey({ topic, partition }: TopicPartition, stored: StoredRecord): Promise<boolean> {
+    if (this.#keyFilter === null) return true
+    const record = { ...stored, topic, partition, value: null }
+    const codec = this.#decoding?.codecOf(topic) ?? null
+    if (codec !== null) await this.#decoding!.load(record, codec)
+    return (await this.#keyFilter(record, codec)) !== false || (this.#wantsHint && seemsToHaveSchema(record))
   }
 
   /** Prints the matching records of one response. */

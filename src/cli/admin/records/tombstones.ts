@@ -1,0 +1,86 @@
+/** `ottla produce --tombstone`: deletes the key of --key, or the key on each line of the input. */
+import type { Readable } from 'node:stream'
+import { Failure } from '../../../kafka-client/failure.js'
+import { createPartitionChooser, Producer } from '../../../kafka-client/producer.js'
+import { printable } from '../../../runtime/text.js'
+import { readEntries } from '../../../serde/files/input-formats.js'
+import { inputOfBytes } from '../../../serde/files/lines.js'
+import type { PartInput } from '../../../serde/files/record-input.js'
+import { FormatError } from '../../../serde/formats/format.js'
+import { counted } from '../table.js'
+import { KeySearch } from './key-search.js'
+import type { Import } from './produce.js'
+
+/** This many keys that the topic lacks are named, and the others are counted. */
+const NAMED_KEYS_MAX = 20
+const KEYS_MAX = 100_000
+const RECORDS_PER_SEND = 1000
+
+export async function writeTombstones(run: Import, openInput: () => Readable): Promise<void> {
+  const { session, options, topic, rules } = run
+  const warn = (message: string) => session.terminal.note(`Warning: ${message}.`)
+  if (rules?.cleanupPolicy.compact === false) {
+    warn(`${topic.name} is not compacted, so a tombstone removes none of its records (docs/operate/erase.md)`)
+  }
+  const keys = await readKeys(run, openInput)
+  const search = options.partition === undefined && options.partitioner === undefined ? new KeySearch(run.codec) : null
+  for (const { key } of keys) await search?.add(key)
+  await search?.run(session, topic)
+
+  const choosePartition = createPartitionChooser(topic, options.partitioner)
+  const added = (options.header ?? []).map(([name, value]) => ({ key: name, value: Buffer.from(value) }))
+  const timestamp = Date.now()
+  let absent = 0
+  const tombstones = keys.flatMap(({ key, text }) => {
+    const guess = { key, value: null, headers: added, timestamp }
+    const found = search?.find(key) ?? []
+    if (found.length > 0) return found.map(one => ({ ...guess, ...one, headers: [...one.headers, ...added] }))
+    const partition = options.partition ?? choosePartition(guess)
+    if (search !== null && ++absent <= NAMED_KEYS_MAX) {
+      warn(`${topic.name} has no record with the key ${printable(text)}, so its tombstone deletes nothing`)
+    }
+    return [{ ...guess, partition }]
+  })
+  if (absent > NAMED_KEYS_MAX) warn(`${topic.name} has no records with ${absent - NAMED_KEYS_MAX} more keys`)
+
+  const result = { topic: topic.name, records: tombstones.length }
+  if (options.dryRun) {
+    const summary = `Dry run: would write ${counted(tombstones.length, 'tombstone')} to ${topic.name}.`
+    return session.show({ ...result, invalid: 0, dryRun: true }, [summary])
+  }
+  const producer = await Producer.open(session.client, topic, options.compression)
+  for (const [at, tombstone] of tombstones.entries()) {
+    producer.add(tombstone, tombstone.partition)
+    if (at % RECORDS_PER_SEND === RECORDS_PER_SEND - 1) await producer.send()
+  }
+  await producer.flush()
+  await session.show(result, [`Wrote ${counted(tombstones.length, 'tombstone')} to ${topic.name}.`])
+}
+
+/** Reads and encodes all keys first, so that nothing is deleted if one of them is invalid. */
+async function readKeys({ options, encoder, reading }: Import, openInput: () => Readable) {
+  const keys: { readonly key: Uint8Array; readonly text: string }[] = []
+  const add = async (input: PartInput) => {
+    const { key } = await encoder.encode({ key: input, value: null, headers: [] })
+    const text = input instanceof Uint8Array ? Buffer.from(input).toString() : input!.text
+    if (keys.push({ key: Buffer.from(key!), text }) > KEYS_MAX) {
+      throw new Failure(`the input has more than ${KEYS_MAX} keys. Split it`)
+    }
+  }
+  if (options.key !== undefined) {
+    await add(inputOfBytes(Buffer.from(options.key), encoder.isVerbatim('key')))
+    return keys
+  }
+  // The reader returns each line as a value. It skips blank lines, because no line counts as verbatim.
+  const lines = { ...reading, format: 'lines', isChosen: true, isVerbatim: () => false } as const
+  for await (const entries of readEntries(openInput(), lines)) {
+    for (const { line, read } of entries) {
+      try {
+        await add(read().value)
+      } catch (error) {
+        throw error instanceof FormatError ? new Failure(`nothing was written. line ${line}: ${error.message}`) : error
+      }
+    }
+  }
+  return keys
+}

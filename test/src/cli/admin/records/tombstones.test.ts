@@ -1,0 +1,81 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { callRegistry } from '#src/serde/registry/registry-calls.js'
+import { registryWith } from '../../../serde/files/topics.js'
+import { commandsFor } from '../run.js'
+
+const keySchema = (doc: string) => ({
+  schema: JSON.stringify({ type: 'record', name: 'K', doc, fields: [{ name: 'id', type: 'long' }] }),
+})
+const { kafka, registry: access } = await registryWith({
+  'versions-key': keySchema('first'),
+  'strings-key': { schema: '"string"' },
+  'avro-value': { schema: '"long"' },
+})
+const { run, ok, fails } = commandsFor(kafka)
+const registry = `--registry ${kafka.registryUrl}`
+const create = (name: string) => ok(`topics create ${name} --partitions 5 -c cleanup.policy=compact`)
+
+test('a tombstone reaches each partition that has its key', async () => {
+  await create('spread')
+  for (const partition of [0, 2, 3]) await ok(`produce spread -k 50 -p ${partition}`, { input: 'old' })
+  await ok('produce spread -k 500', { input: 'other' })
+  assert.equal(await ok('produce spread -k 50 --tombstone --dry-run'), 'Dry run: would write 3 tombstones to spread.\n')
+  assert.equal(await ok('produce spread -k 50 --tombstone'), 'Wrote 3 tombstones to spread.\n')
+  assert.equal(await ok('consume spread --table'), 'other\n')
+})
+
+test('a tombstone has the bytes of the stored key, whatever its schema version or number format', async () => {
+  await create('versions')
+  await ok(`produce versions -k {"id":50} ${registry}`, { input: 'first' })
+  await callRegistry(access, 'POST', '/subjects/versions-key/versions', keySchema('second'))
+  await ok(`produce versions -k {"id":50} ${registry}`, { input: 'second' })
+  await ok(`produce versions -k {"id":50} --tombstone ${registry}`)
+  await create('longs')
+  await ok('produce longs -k 50 --key-format long', { input: 'old' })
+  await ok('produce longs -k 50 --tombstone')
+  assert.equal(await ok('consume versions longs --table'), '')
+})
+
+test('keys with a schema are not searched without their registry', async () => {
+  await create('strings')
+  await ok(`produce strings -k ben ${registry}`, { input: 'old' })
+  await fails('produce strings -k ben --tombstone', 1, /key of strings-\d@0 cannot be decoded.*--registry/)
+  await ok(`produce strings --tombstone ${registry}`, { input: 'ben\n' })
+  assert.equal(await ok('consume strings --table'), '')
+})
+
+test('each line is a key, and a key that the topic lacks is named', async () => {
+  await create('list')
+  await ok('produce list --key-separator = --partitioner crc32', { input: 'a=1\nb=2\nc=3\n' })
+  const { stdout, stderr } = await run('produce list --tombstone', { input: 'a\n\nc\r\nd\n' })
+  assert.equal(stdout, 'Wrote 3 tombstones to list.\n')
+  assert.equal(stderr, 'Warning: list has no record with the key d, so its tombstone deletes nothing.\n')
+  assert.equal(await ok('consume list --table'), '2\n')
+})
+
+test('an invalid key in a list deletes nothing', async () => {
+  await create('invalid')
+  await fails('produce invalid --tombstone --key-format long', 1, /nothing was written. line 2/, { input: '1\nx\n' })
+  assert.equal(await ok('consume invalid'), '')
+})
+
+test('with --partition, a tombstone goes only there', async () => {
+  await create('placed')
+  await ok('produce placed -k a -p 0', { input: 'old' })
+  await ok('produce placed -k a -p 1 --tombstone')
+  assert.equal(await ok('consume placed -p 1'), 'null\n')
+  assert.equal(await ok('consume placed --table'), 'old\n')
+})
+
+test('a tombstone for a topic that is not compacted gets a warning', async () => {
+  await ok('topics create events')
+  assert.match((await run('produce events -k a --tombstone')).stderr, /events is not compacted/)
+})
+
+test('--key without any value fails, but empty input alone does not', async () => {
+  await create('avro')
+  for (const input of ['', '\n']) await fails(`produce avro -k 50 ${registry}`, 1, /no value.*--tombstone/, { input })
+  assert.equal(await ok(`produce avro ${registry}`), 'Wrote 0 records to avro.\n')
+  assert.match((await run('produce avro -k 50', { input: '\n' })).stderr, /an empty value does not delete its key/)
+})
