@@ -126,7 +126,10 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
   }
 
   environment.reading(state.place.path, () => {
-    sweep('log start offset', (_, next) => next !== undefined && next.baseOffset <= state.logStartOffset)
+    // Unlike Kafka, also roll and delete an active segment whose records were all deleted on purpose. An idle log would
+    // otherwise keep their bytes until they expire, which may be never.
+    const isAllDeleted = state.logEndOffset <= Math.min(state.logStartOffset, state.integrity.deletedBelow)
+    sweep('log start offset', (_, next) => (next ? next.baseOffset <= state.logStartOffset : isAllDeleted))
     plan.doubted = segments.slice(0, plan.count).filter(segment => isDoubted(state, segment, bytesLeft, nowMs))
 
     const expire = (kind: '' | 'local.', bytes: number, ms: number, may = (_: Segment) => true): void => {

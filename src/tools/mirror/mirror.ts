@@ -36,6 +36,8 @@ const STATE_TOPIC_OPTIONS = new Map([
   ['retention.ms', '-1'],
   ['retention.bytes', '-1'],
   ['segment.bytes', String(64 * 1024 * 1024)],
+  // Staged batches are copies of records that a user may erase, and their bytes go only with their segment.
+  ['segment.ms', '3600000'],
   ['unclean.leader.election.enable', 'false'],
   // The state is written before the copies that it describes, so a power failure must not take it and leave them.
   ['flush.messages', '1'],

@@ -79,6 +79,15 @@ test('segments below the start of the log go whatever the policy', () => {
   }
 })
 
+test('the active segment goes if all its records were deleted on purpose', () => {
+  for (const deletedBelow of [4, 5]) {
+    const { log } = five({ retentionMs: -1 })
+    log.advanceStart(5, deletedBelow)
+    log.deleteOldSegments(startMs, 5)
+    assert.deepEqual({ isEmpty: log.size === 0, end: log.logEndOffset }, { isEmpty: deletedBelow === 5, end: 5 })
+  }
+})
+
 test('records without timestamps are as old as their file', () => {
   const { disk, log } = rig({ segmentBytes: size, retentionMs: 1000 })
   disk.nowMs = startMs
