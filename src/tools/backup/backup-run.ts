@@ -20,9 +20,10 @@ import { isSelected } from '../transfer/source/selection.js'
 import type { BackupOptions } from './back-up.js'
 import type { Chain, ConcurrentBackup } from './chain.js'
 import { findOmissions, omissionsText, selectionText } from './coverage.js'
+import { type ErasurePlan, findRepackedLogs, planErasure, Repacker } from './erasure.js'
 import { sequenceOf } from './format/keys.js'
 import type { BackupManifest } from './format/manifest.js'
-import { startOffsetsOf } from './format/read-batches.js'
+import { readBatches, startOffsetsOf } from './format/read-batches.js'
 import type { RunStart } from './format/receipt.js'
 import { findSchemasTopic } from './format/saved-schemas.js'
 import { IndexWriter } from './index-writer.js'
@@ -80,6 +81,7 @@ export class BackupRun {
   readonly #writer: ObjectWriter
   readonly #partitions: Partitions
   readonly #snapshotter: SourceSnapshotter
+  readonly #erasure: ErasurePlan
 
   constructor(parts: RunParts) {
     const { client, options, lease, report, start, from } = parts
@@ -90,7 +92,12 @@ export class BackupRun {
     this.#parts = parts
     this.#writer = writer
     this.#partitions = partitions
-    this.#snapshotter = new SourceSnapshotter(copierParts, !options.without.includes('groups'))
+    this.#erasure = planErasure(from.base, options.wallTime(), options.trustsObjects === true)
+    const { topics } = this.#erasure
+    const readSaved = (names: ReadonlySet<string>) =>
+      readBatches(lease.store, { ...from.base!, topics: topics.filter(({ name }) => names.has(name)) }, lease.signal)
+    const check = { topics: new Set(topics.map(({ name }) => name)), readSaved }
+    this.#snapshotter = new SourceSnapshotter(copierParts, !options.without.includes('groups'), check)
   }
 
   /** Copies and publishes the backup. Resolves with null if a concurrent full backup has made its base obsolete. */
@@ -195,15 +202,22 @@ export class BackupRun {
    * again afterwards: at least one of the two then sees the other.
    */
   async #publish(contents: Contents, firstSequence: number): Promise<BackupManifest | null> {
-    const { options, chain, lease, from } = this.#parts
+    const { options, chain, lease, from, report } = this.#parts
     const added = addedTo(contents.topics, [...from.objects, ...this.#writer.objects])
-    const index = await new IndexWriter(lease, startOffsetsOf(contents.topics)).write(from.index, added)
+    const repacker = new Repacker({
+      lease,
+      logs: findRepackedLogs(this.#erasure, contents.topics),
+      firstNumber: this.#writer.objects.length,
+      objectBytes: options.objectBytes ?? OBJECT_BYTES,
+      note: text => report.note(text),
+    })
+    const index = await new IndexWriter(lease, startOffsetsOf(contents.topics)).write(from.index, added, repacker)
     await from.expectObjects()
     const clusterTraits = await this.#confirmCluster()
     for (let count = 0, sequence = firstSequence; ; count++) {
       const fullSequence = options.isFull ? sequence : this.#parts.generation
       const place = { id: lease.idAt(sequence), completedMs: options.wallTime(), fullSequence }
-      const manifest = this.#withOmissions({ ...place, ...contents, clusterTraits, ...index })
+      const manifest = this.#withOmissions({ ...place, ...contents, notes: report.notes, clusterTraits, ...index })
       await lease.publish(manifest)
       const concurrent = await chain.findConcurrent(sequence - 1, manifest.id)
       if (!options.isFull) return this.#isReplaced(concurrent) ? null : manifest

@@ -4,6 +4,7 @@
  * doubled, it is rewritten without obsolete chunks. So the work per chunk is logarithmic in the number of backups.
  */
 import { sum } from '../../base/lists.js'
+import type { Repacker } from './erasure.js'
 import { encodeDocument } from './format/document.js'
 import {
   checksumOf,
@@ -37,11 +38,13 @@ export class IndexWriter {
     this.#pageChunks = pageChunks
   }
 
-  async write(previous: Index | null, added: readonly DataObject[]): Promise<Index> {
-    const isKept = previous !== null && chunksIn(previous.index) <= previous.indexChunksMax
-    if (isKept) this.#pages = [...previous.index]
-    else await this.#append(this.#walkIndex(previous?.index ?? []))
-    await this.#append(added)
+  async write(previous: Index | null, added: readonly DataObject[], repacker?: Repacker): Promise<Index> {
+    const index = previous?.index ?? []
+    const repacks = (await repacker?.hasWork(this.#listNeeded(index, added))) === true
+    const isKept = !repacks && previous !== null && chunksIn(index) <= previous.indexChunksMax
+    if (isKept) this.#pages = [...index]
+    else if (!repacks) await this.#append(this.#walkIndex(index))
+    await this.#append(repacks ? repacker!.repack(this.#listNeeded(index, added)) : added)
     const indexChunksMax = isKept ? previous.indexChunksMax : 2 * chunksIn(this.#pages) + this.#pageChunks
     return { index: this.#pages, indexChunksMax }
   }
@@ -74,6 +77,10 @@ export class IndexWriter {
       chunks = 0
     }
     if (objects.length > 0) yield objects
+  }
+
+  async *#listNeeded(index: readonly IndexReference[], added: readonly DataObject[]): AsyncGenerator<DataObject> {
+    for (const all of [this.#walkIndex(index), added]) for await (const objects of this.#inPages(all)) yield* objects
   }
 
   #walkIndex(pages: readonly IndexReference[]): AsyncGenerator<DataObject> {

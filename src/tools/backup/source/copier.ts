@@ -19,6 +19,7 @@ import type { OtherHistory } from '../../transfer/source/same-history.js'
 import { SavedLog, type TakenBatches } from '../../transfer/source/saved-log.js'
 import { HeldChunks, type ObjectWriter } from '../object-writer.js'
 import type { Partitions } from './partitions.js'
+import { type ReadSaved, readSavedValues } from './saved-values.js'
 import { skipUnreadable } from './unreadable.js'
 
 const MIB = 1024 * 1024
@@ -82,6 +83,42 @@ export class Copier {
       pending = stuck.filter(log => partitions.isUsable(log))
     }
     await this.#chunks.flush()
+  }
+
+  /**
+   * Reads copied partitions again, and restarts those that compaction has changed. See `../erasure.ts`. A partition
+   * that cannot be read whole stays as it is saved, because the backup may have the last copy of its records.
+   */
+  async dropCompacted(logs: readonly SavedLog[], readSaved: ReadSaved): Promise<void> {
+    const { partitions, report } = this.#parts
+    const isIntact = (log: SavedLog) => log.isDone && partitions.isUsable(log) && log.unread === null
+    const readAgain = async (some: readonly SavedLog[], onBatches?: (log: SavedLog, bytes: Uint8Array) => unknown) => {
+      const originals = new Map(some.map(log => [newReading(log), log]))
+      await this.#read(
+        [...originals.keys()],
+        async (one, { bytes }) => void (await onBatches?.(originals.get(one)!, bytes)),
+      )
+      return [...originals].flatMap(([reading, log]) => {
+        // After a leader change or a truncation, the next backup must first compare the histories, to notice a loss.
+        const isComparable = isIntact(reading) && reading.sampleCount > 0 && reading.leaderEpoch === log.leaderEpoch
+        partitions.unavailable.delete(reading)
+        return isComparable && reading.bytes !== log.bytes ? log : []
+      })
+    }
+
+    const saved = logs.filter(log => log.isCompacted && !log.isFirstCopy && log.missing === null && isIntact(log))
+    const changed = await readAgain(saved)
+    if (changed.length === 0) return
+    const values = await readSavedValues(changed, readSaved)
+    for (const log of await readAgain(changed, (log, bytes) => values.get(log)?.addSource(bytes))) {
+      if ((values.get(log)?.missingCount ?? 0) === 0) log.restart()
+      else {
+        report.note(
+          `${log.name} lacks saved values that no later record replaces, so the backup keeps all its saved records, ` +
+            'also compacted ones. If this note returns, the cluster has lost records; --full gives them up.',
+        )
+      }
+    }
   }
 
   /** Copies the partitions into memory. It waits for the store only if the buffer is full. */

@@ -27,6 +27,7 @@ import { TopicWitnesses } from '../../transfer/source/topic-witnesses.js'
 import { Copier, type CopierParts } from './copier.js'
 import { type FoundGroups, readGroups } from './groups.js'
 import type { SourceTopic } from './partitions.js'
+import type { ReadSaved } from './saved-values.js'
 import { restartRepaired } from './unreadable.js'
 
 /**
@@ -56,6 +57,12 @@ export interface SourceSnapshot extends FoundGroups {
   readonly hasExactOffsets: boolean
 }
 
+/** The topics to check for records that compaction has removed. See `../erasure.ts`. */
+interface CompactionCheck {
+  readonly topics: ReadonlySet<string>
+  readonly readSaved: ReadSaved
+}
+
 interface Attempt {
   readonly snapshot: SourceSnapshot
   /** The problems and notes to report if this attempt becomes the backup. */
@@ -71,8 +78,11 @@ export class SourceSnapshotter {
   readonly #copier: Copier
   readonly #witnesses: TopicWitnesses
   readonly #savesGroups: boolean
+  /** Null once the first attempt has made this check. */
+  #check: CompactionCheck | null
 
-  constructor(parts: CopierParts, savesGroups: boolean) {
+  constructor(parts: CopierParts, savesGroups: boolean, check: CompactionCheck | null = null) {
+    this.#check = check
     this.#parts = parts
     this.#copier = new Copier(parts)
     this.#witnesses = new TopicWitnesses(parts.partitions.client)
@@ -122,6 +132,7 @@ export class SourceSnapshotter {
     await this.#copier.copyUrgently([...this.#copier.volatileLogs, ...(offsetLogs ?? [])])
     const added = await this.#sampleLatecomers(known, lastSlot)
     await this.#copier.copy([...added, ...known])
+    await this.#checkCompaction(known)
     // Refresh the topic ids, because fetches go by name and may have read a re-created topic.
     await partitions.refresh([])
 
@@ -151,6 +162,16 @@ export class SourceSnapshotter {
       isValid: logs.every(log => log.sampleCount > lastSlot && log.isDone) && added.filter(isUsable).every(fitsIn),
       isOvertaken: losses.length > 0 || deleted.length > 0,
     }
+  }
+
+  async #checkCompaction(logs: readonly SavedLog[]): Promise<void> {
+    if (this.#check === null) return
+    const { topics, readSaved } = this.#check
+    this.#check = null
+    await this.#copier.dropCompacted(
+      logs.filter(({ topic }) => topics.has(topic)),
+      readSaved,
+    )
   }
 
   async #offsetLogs(commits: OffsetCommits): Promise<SavedLog[] | null> {

@@ -86,6 +86,11 @@ export function mayBeCompacted(options: SavedOptions): boolean {
   return optionOf(options, 'cleanup.policy')?.includes('compact') ?? true
 }
 
+/** Whether the topic sets `max.compaction.lag.ms`, whose default is the largest long. */
+export function hasCompactionDeadline(options: SavedOptions): boolean {
+  return Number(optionOf(options, 'max.compaction.lag.ms')) <= Number.MAX_SAFE_INTEGER
+}
+
 /** The minimum time for which the topic keeps a tombstone, or 0 if that is unknown. */
 export function tombstoneMsOf(options: SavedOptions): number {
   return Number(optionOf(options, 'delete.retention.ms') ?? 0)

@@ -157,6 +157,16 @@ export class SavedLog implements TopicPartition {
     return this.isCompacted ? trim(this.#previous?.missing ?? null, this.#startOffset) : this.#missing
   }
 
+  /** See `SavedPartition.log`. */
+  get id(): string {
+    return this.#log
+  }
+
+  /** The size of all batches that were ever saved under the current log id. */
+  get bytes(): number {
+    return this.#bytes
+  }
+
   get startOffset(): number {
     return this.#startOffset
   }

@@ -53,8 +53,9 @@ test('the table of a single node is right after a crash has taken its tail, and 
   const write = async (keys: string) => {
     for (const key of keys) await kafka.produce('t', { key, value: 'v' })
   }
+  // As most backups of --follow, these do not copy a table again only because it was compacted.
   const backUpAndMark = async () => {
-    const manifest = await backUp(client, store, { ...DEFAULTS, markName: 'x' })
+    const manifest = await backUp(client, store, { ...DEFAULTS, markName: 'x', trustsObjects: true })
     const mark = { completedMs: manifest.completedMs, destination: '', intervalMs: null, problems: 0 }
     await commitMark(client, 'x', manifest, mark)
     return manifest

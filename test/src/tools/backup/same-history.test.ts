@@ -13,8 +13,8 @@ function writeAndCompact(log: ModelLog, ...texts: string[]): void {
   log.compact()
 }
 
-async function backUpAndMark(cluster: ModelCluster, store: MemoryStore) {
-  const manifest = await cluster.backUp(store, { markName: 'x' })
+async function backUpAndMark(cluster: ModelCluster, store: MemoryStore, trustsObjects = false) {
+  const manifest = await cluster.backUp(store, { markName: 'x', trustsObjects })
   const metadata = encodeBackupMark({ completedMs: cluster.nowMs++, destination: '', intervalMs: null, problems: 0 })
   cluster.groups.set('ottla-backup.x', [{ topic: 't', partition: 0, offset: 0, leaderEpoch: -1, metadata }])
   return manifest
@@ -102,8 +102,9 @@ test('deleted records that a crash has brought back are saved', async () => {
 
 test('a compacted topic stays incremental if its last saved batch is removed or thinned, also with new leaders', async () => {
   const { cluster, store, log } = await backUpTable('a=1', 'b=1')
+  // As most backups of --follow, these do not copy a table again only because it was compacted.
   const expectOneBatch = async () => {
-    const { addedBytes, notes } = await backUpAndMark(cluster, store)
+    const { addedBytes, notes } = await backUpAndMark(cluster, store, true)
     assert.deepEqual([addedBytes, notes], [log.batches.at(-1)!.bytes.length, []])
   }
   for (const elections of [0, 1, 1, 0]) {
