@@ -1,5 +1,11 @@
 import * as batch from './batch.js'
 import { type CompressionType, compress, compressionCodeOf } from './compression/compression.js'
+import {
+  COMPRESSED_PIECE_BYTES_MAX,
+  compressInPieces,
+  type PieceCompressor,
+  type PieceCompressorOptions,
+} from './compression/piece-compressor.js'
 import { encodeHeaderName, headerNameBytes } from './header-name.js'
 import { type Long, toInt64 } from './long.js'
 import type { RecordCursor, RecordHeader } from './record.js'
@@ -231,11 +237,18 @@ export interface RecordCopier {
   /** Appends the record that the cursor has just read, with new deltas. */
   append(cursor: RecordCursor, timestampDelta: Long, offsetDelta: number): void
   readonly count: number
-  /** The records so far, not compressed. */
+  /** The records that were not drained, not compressed. */
   readonly records: Uint8Array
+  /** Whether the records fill a piece, so that `drain` is worth calling. */
+  readonly isFull: boolean
+  /**
+   * Compresses the records so far, so that they need not stay in memory. After each piece, yields the size that the
+   * compressed records have reached. All calls, and `finish`, must name the same compression.
+   */
+  drain(type: CompressionType, options: PieceCompressorOptions): Generator<number, void, void>
   /**
    * Completes the batch. The records' deltas must be relative to `baseOffset` and `baseTimestamp`. Pass `compressed` if
-   * `records` has already been compressed.
+   * `records` has already been compressed. Once a copier was drained, it must not be full at this call.
    */
   finish(options: CopiedBatchOptions, compressed?: Uint8Array): Buffer
 }
@@ -246,11 +259,18 @@ export interface CopiedBatchOptions extends BatchHeaderOptions {
   readonly lastOffset: number
 }
 
+function lastPieces(compressor: PieceCompressor, rest: Uint8Array): Uint8Array[] {
+  return rest.length === 0 ? [compressor.end()] : [compressor.write(rest), compressor.end()]
+}
+
 /** Begins a new batch. `bytesExpected` is the initial capacity for records, which grows if necessary. */
 export function copyRecords(bytesExpected: number): RecordCopier {
   let buffer = Buffer.allocUnsafe(batch.BATCH_HEADER_BYTES + bytesExpected + 64)
   let at = batch.BATCH_HEADER_BYTES
   let count = 0
+  let compressor: PieceCompressor | null = null
+  const drained: Uint8Array[] = []
+  let drainedBytes = 0
 
   return {
     append(cursor, timestampDelta, offsetDelta) {
@@ -274,8 +294,28 @@ export function copyRecords(bytesExpected: number): RecordCopier {
     get records() {
       return buffer.subarray(batch.BATCH_HEADER_BYTES, at)
     },
+    get isFull() {
+      return at >= COMPRESSED_PIECE_BYTES_MAX
+    },
+    *drain(type, options) {
+      compressor ??= compressInPieces(type, options)
+      for (let start = batch.BATCH_HEADER_BYTES; start < at; start += COMPRESSED_PIECE_BYTES_MAX) {
+        const piece = compressor.write(buffer.subarray(start, Math.min(at, start + COMPRESSED_PIECE_BYTES_MAX)))
+        drained.push(piece)
+        drainedBytes += piece.length
+        yield drainedBytes
+      }
+      at = batch.BATCH_HEADER_BYTES
+    },
     finish(options, compressed) {
-      const result = deflated(buffer.subarray(0, at), options, compressed)
+      const result =
+        compressor === null
+          ? deflated(buffer.subarray(0, at), options, compressed)
+          : Buffer.concat([
+              Buffer.alloc(batch.BATCH_HEADER_BYTES),
+              ...drained,
+              ...lastPieces(compressor, buffer.subarray(batch.BATCH_HEADER_BYTES, at)),
+            ])
       const { baseTimestamp, maxTimestamp, lastOffset } = options
       writeHeader(
         result,

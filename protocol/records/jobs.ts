@@ -38,6 +38,8 @@ export interface InflateJob {
   readonly bytes: Uint8Array
   readonly type: CompressionType
   readonly ignoreLz4HeaderChecksum: boolean
+  /** If this is set, a larger result fails with MESSAGE_TOO_LARGE, and the job never becomes huge. */
+  readonly bytesMax?: number | undefined
 }
 
 /** Compresses `bytes` at the default level. */
@@ -107,7 +109,8 @@ function* check({ bytes, context, ...job }: CheckJob, isHuge: boolean): Generato
   }
 }
 
-function inflate({ type, bytes, ignoreLz4HeaderChecksum }: InflateJob, isHuge: boolean): Uint8Array {
+function inflate({ type, bytes, ignoreLz4HeaderChecksum, ...job }: InflateJob, isHuge: boolean): Uint8Array {
+  if (job.bytesMax !== undefined) return decompress(type, bytes, job.bytesMax, ignoreLz4HeaderChecksum)
   const bytesMax = isHuge ? DEFAULT_INFLATED_BYTES_MAX : INFLATED_AT_ONCE_BYTES_MAX
   try {
     return decompress(type, bytes, bytesMax, ignoreLz4HeaderChecksum)

@@ -200,6 +200,19 @@ export function readRecord(cursor: RecordCursor): void {
   if (at - bodyStart !== length || at > end) throw wrongLength(length, at - bodyStart)
 }
 
+/**
+ * Reads only the length field of the record at `at`. `size` includes that field. It is 0 if the field does not end
+ * before `end`.
+ */
+export function recordSizeAt(buffer: Uint8Array, at: number, end: number): { size: number; bodyBytes: number } {
+  let last = at
+  while (last < end && last < at + 5 && buffer[last]! > 0x7f) last++
+  if (last === end) return { size: 0, bodyBytes: 0 }
+  const bodyBytes = readVarint(buffer, at)
+  if (bodyBytes < 0) throw invalid(`Invalid record size: ${bodyBytes} is negative.`)
+  return { size: after - at + bodyBytes, bodyBytes }
+}
+
 function tooLong(length: number, left: number): InvalidRecordError {
   const expected = `Invalid record size: expected ${length} bytes in record payload`
   return invalid(`${expected}, but instead the buffer has only ${left} remaining bytes.`)

@@ -1,10 +1,11 @@
 import * as batch from './batch.js'
-import { copyRecords } from './build.js'
+import { copyRecords, type RecordCopier } from './build.js'
 import {
   type CompressionType,
   compressionTypeOf,
   compressionTypes,
   DEFAULT_INFLATED_BYTES_MAX,
+  INFLATED_AT_ONCE_BYTES_MAX,
 } from './compression/compression.js'
 import { decompressInPieces } from './compression/pieces.js'
 import { SCRATCH_BYTES_MAX } from './compression/scratch.js'
@@ -12,8 +13,9 @@ import { InvalidRecordError, type InvalidRecordKind, invalid, LargeBatchError } 
 import { addLongs, type Long, maxLong } from './long.js'
 import { deflatedOnLoopBytesMax, inflatedOnLoopBytesMax, RECORDS_ON_LOOP_MAX } from './loop-limits.js'
 import { expectEnd, openRecords } from './reader.js'
-import { type RecordCursor, readRecord, recordCursor } from './record.js'
+import { type RecordCursor, readRecord, recordCursor, resetCursor } from './record.js'
 import { RecordErrors, refuseRecords } from './record-errors.js'
+import { RecordRuns, takeRun } from './record-runs.js'
 import { RecordScanner, recordTooLarge } from './scanner.js'
 
 /*
@@ -482,7 +484,8 @@ export function validateBatch(
   if (source !== target || !walked.offsetsCountFromZero) {
     const bytes = checked === null || target !== 'none' ? 0 : batch.BATCH_HEADER_BYTES + checked.inflatedBytes
     if (bytes > policy.messageBytesMax) throw tooLargeWhenRewritten(bytes, policy, context)
-    rewrite(buffer, position, source, target, policy, context, into)
+    const isHuge = checked !== null && checked.inflatedBytes > INFLATED_AT_ONCE_BYTES_MAX
+    rewrite(buffer, position, source, target, policy, context, into, isHuge && source !== 'none')
     return
   }
 
@@ -509,7 +512,7 @@ function isUncompressedControl(buffer: Uint8Array, position: number): boolean {
  *
  * An uncompressed batch with wrong deltas is repaired, whereas Kafka would store duplicate offsets. A compressed batch
  * with wrong deltas fails with UNKNOWN_SERVER_ERROR unless its compression type changes. Invalid timestamps or producer
- * fields cause the same error, as in Kafka.
+ * fields cause the same error, as in Kafka. With `isInPieces`, the records are never in memory all at once.
  */
 function rewrite(
   buffer: Uint8Array,
@@ -519,26 +522,16 @@ function rewrite(
   policy: AppendPolicy,
   context: AppendContext,
   into: ValidatedBatch,
+  isInPieces: boolean,
 ): void {
   if (source === target && source !== 'none') {
     throw fail('UNKNOWN_SERVER_ERROR', 'The offsets of a compressed batch do not count from 0')
   }
   checkProducer(buffer, position)
 
-  openRecords(cursor, buffer, position, DEFAULT_INFLATED_BYTES_MAX, false)
-  const copier = copyRecords(cursor.end - cursor.position)
+  const { copier, firstDelta } = copyRenumbered(buffer, position, target, policy, context, isInPieces)
   const hasLogAppendTime = batch.isLogAppendTime(buffer, position)
   const baseTimestamp = batch.exactBaseTimestamp(buffer, position)
-  let firstDelta: Long = 0
-  for (let index = 0; index < into.recordsCount; index++) {
-    readRecord(cursor)
-    const timestamp = hasLogAppendTime ? batch.NO_TIMESTAMP : addLongs(baseTimestamp, cursor.timestampDelta)
-    if (timestamp < batch.NO_TIMESTAMP) throw fail('UNKNOWN_SERVER_ERROR', `Invalid negative timestamp ${timestamp}`)
-    if (index === 0) firstDelta = cursor.timestampDelta
-    copier.append(cursor, hasLogAppendTime ? 0 : addLongs(cursor.timestampDelta, -firstDelta), index)
-  }
-  cursor.buffer = noBytes
-
   const logAppendTimeMs = policy.timestampType === 'LogAppendTime' ? context.nowMs : null
   if (logAppendTimeMs !== null) {
     into.maxTimestamp = logAppendTimeMs
@@ -569,6 +562,43 @@ function rewrite(
   into.position = 0
   into.sizeInBytes = rewritten.length
   into.isRewritten = true
+}
+
+/** Copies the records with offset deltas from 0, and with timestamp deltas from that of the first record. */
+function copyRenumbered(
+  buffer: Uint8Array,
+  position: number,
+  target: CompressionType,
+  policy: AppendPolicy,
+  context: AppendContext,
+  isInPieces: boolean,
+): { copier: RecordCopier; firstDelta: Long } {
+  const runs = isInPieces ? new RecordRuns().read(buffer, position, policy.recordBytesMax) : null
+  if (runs === null) openRecords(cursor, buffer, position, DEFAULT_INFLATED_BYTES_MAX, false)
+  else resetCursor(cursor, noBytes, 0, 0)
+  const copier = copyRecords(cursor.end - cursor.position)
+  const count = batch.recordsCount(buffer, position)
+  const hasLogAppendTime = batch.isLogAppendTime(buffer, position)
+  const baseTimestamp = batch.exactBaseTimestamp(buffer, position)
+  let firstDelta: Long = 0
+  try {
+    for (let index = 0; index < count; index++) {
+      while (runs !== null && cursor.position === cursor.end && takeRun(cursor, runs));
+      readRecord(cursor)
+      const timestamp = hasLogAppendTime ? batch.NO_TIMESTAMP : addLongs(baseTimestamp, cursor.timestampDelta)
+      if (timestamp < batch.NO_TIMESTAMP) throw fail('UNKNOWN_SERVER_ERROR', `Invalid negative timestamp ${timestamp}`)
+      if (index === 0) firstDelta = cursor.timestampDelta
+      copier.append(cursor, hasLogAppendTime ? 0 : addLongs(cursor.timestampDelta, -firstDelta), index)
+      if (runs === null || !copier.isFull) continue
+      for (const bytes of copier.drain(target, { level: policy.compressionLevel })) {
+        if (bytes > policy.messageBytesMax) throw tooLargeWhenRewritten(bytes, policy, context)
+      }
+    }
+  } finally {
+    runs?.return()
+    cursor.buffer = noBytes
+  }
+  return { copier, firstDelta }
 }
 
 function tooLargeWhenRewritten(bytes: number, policy: AppendPolicy, context: AppendContext): InvalidRecordError {

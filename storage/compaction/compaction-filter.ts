@@ -2,7 +2,7 @@ import * as batch from '#protocol/records/batch.js'
 import { buildBatch, copyRecords } from '#protocol/records/build.js'
 import { type CompressionType, compressionTypeOf } from '#protocol/records/compression/compression.js'
 import { addLongs, type Long, maxLong, toInt64, toLong } from '#protocol/records/long.js'
-import { readRecord, recordCursor, recordKey } from '#protocol/records/record.js'
+import { readRecord, recordKey } from '#protocol/records/record.js'
 import type { ProducerState } from '../producers/producer-state.js'
 import type { CompactionTransactions } from './compaction-transactions.js'
 import type { CompactionWork } from './compaction-work.js'
@@ -35,7 +35,6 @@ export type Filtered = 'keep' | 'remove' | Buffer
  */
 export class CompactionFilter {
   readonly #options: CompactionFilterOptions
-  readonly #cursor = recordCursor(Buffer.alloc(0), 0, 0)
   /** Whether to keep tombstones of magic 0 and 1. They lack a delete horizon, so the segment's age decides. */
   retainsLegacyTombstones = true
   /** The offset after the last tombstone or marker that was removed because its `delete.retention.ms` had passed. */
@@ -67,7 +66,7 @@ export class CompactionFilter {
   }
 
   async #addHorizon(buffer: Buffer, position: number): Promise<Filtered> {
-    await this.#options.work.open(this.#cursor, buffer, position)
+    await this.#options.work.open(buffer, position)
     return this.#rewrite(buffer, position, () => true, true)
   }
 
@@ -78,7 +77,7 @@ export class CompactionFilter {
     staysEmpty: boolean,
   ): Promise<Filtered> {
     const { work, nowMs, deleteRetentionMs } = this.#options
-    const cursor = this.#cursor
+    const { cursor } = work
     const firstOffset = batch.baseOffset(buffer, position)
     const count = batch.recordsCount(buffer, position)
 
@@ -87,9 +86,9 @@ export class CompactionFilter {
     let hasTombstones = false
 
     // Decide which records stay, without copying any.
-    await work.open(cursor, buffer, position)
-    const first = cursor.position
+    await work.open(buffer, position)
     for (let index = 0; index < count; index++) {
+      if (work.mustFill) await work.fill()
       readRecord(cursor)
       if (work.count(cursor.keyLength)) await work.pause()
       const isTombstone = cursor.valueLength < 0
@@ -108,7 +107,7 @@ export class CompactionFilter {
     if (retainedCount === count && !needsHorizon) return 'keep'
 
     // Read the records a second time, and copy those that stay.
-    cursor.position = first
+    work.rewind()
     return this.#rewrite(buffer, position, index => retained[index] === 1, needsHorizon)
   }
 
@@ -156,7 +155,7 @@ export class CompactionFilter {
     setsHorizon: boolean,
   ): Promise<Buffer> {
     const { nowMs, deleteRetentionMs, work } = this.#options
-    const cursor = this.#cursor
+    const { cursor } = work
     const copier = copyRecords(batch.sizeInBytes(buffer, position))
 
     const count = batch.recordsCount(buffer, position)
@@ -167,6 +166,7 @@ export class CompactionFilter {
     let maxTimestamp: Long = batch.NO_TIMESTAMP
 
     for (let index = 0; index < count; index++) {
+      if (work.mustFill) await work.fill()
       readRecord(cursor)
       if (work.count(cursor.position - cursor.start)) await work.pause()
       if (!isRetained(index)) continue
@@ -174,18 +174,17 @@ export class CompactionFilter {
       baseTimestamp ??= timestamp
       maxTimestamp = maxLong(maxTimestamp, timestamp)
       copier.append(cursor, addLongs(timestamp, -baseTimestamp), cursor.offsetDelta)
+      if (work.mustDrain(copier)) await work.drain(copier)
     }
 
-    const compression = compressionOf(buffer, position)
-    const header = {
+    return work.finish(copier, {
       ...headerOf(buffer, position),
-      compression,
+      compression: compressionOf(buffer, position),
       deleteHorizonMs: horizon,
       baseTimestamp: baseTimestamp ?? batch.NO_TIMESTAMP,
       maxTimestamp: appendTime ?? maxTimestamp,
       lastOffset: batch.lastOffset(buffer, position),
-    }
-    return copier.finish(header, compression === 'none' ? undefined : await work.deflate(compression, copier.records))
+    })
   }
 
   /** Filters a message of magic 0 or 1. A compressed message is kept whole if any inner message is retained. */

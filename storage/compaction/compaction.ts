@@ -1,7 +1,7 @@
 import * as batch from '#protocol/records/batch.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import type { RunBatchJob } from '#protocol/records/jobs.js'
-import { readRecord, recordCursor, recordKey } from '#protocol/records/record.js'
+import { readRecord, recordKey } from '#protocol/records/record.js'
 import { recordTooLarge } from '#protocol/records/scanner.js'
 import { isDiskError } from '../disk.js'
 import { txnIndexSuffix } from '../file-names.js'
@@ -106,7 +106,6 @@ class Compaction {
   readonly #options: CompactionOptions
   readonly #work: CompactionWork
   readonly #passed: readonly Segment[]
-  readonly #cursor = recordCursor(Buffer.alloc(0), 0, 0)
   #buffer = Buffer.allocUnsafeSlow(CHUNK_BYTES)
   #bytesRead = 0
   #bytesWritten = 0
@@ -149,13 +148,14 @@ class Compaction {
   }
 
   async #hasTombstone(at: number): Promise<boolean> {
-    const cursor = this.#cursor
+    const work = this.#work
     const count = batch.recordsCount(this.#buffer, at)
-    if (count > 0) await this.#work.open(cursor, this.#buffer, at)
+    if (count > 0) await work.open(this.#buffer, at)
     for (let index = 0; index < count; index++) {
-      readRecord(cursor)
-      if (cursor.valueLength < 0) return true
-      if (this.#work.count(0)) await this.#work.pause()
+      if (work.mustFill) await work.fill()
+      readRecord(work.cursor)
+      if (work.cursor.valueLength < 0) return true
+      if (work.count(0)) await work.pause()
     }
     return false
   }
@@ -172,6 +172,7 @@ class Compaction {
       if (!environment.isDamage(error)) throw environment.fail(`compacting ${place.path}`, error)
       throw new UncleanableError(environment.failRead(place.path, error).message)
     } finally {
+      this.#work.close()
       this.#state.endCompacting()
       this.#state.integrity.resume()
     }
@@ -214,16 +215,17 @@ class Compaction {
         if (!this.#mapKey(key, offset)) return false
       }
     } else if (!transactions.isDiscardable(buffer, at) && !batch.isControl(buffer, at)) {
-      const cursor = this.#cursor
+      const { cursor } = work
       const firstOffset = batch.baseOffset(buffer, at)
       // Do not read the records of a batch below the dirty range. The batch may be below the log start offset, and a
       // bad record that is already deleted must not keep the log uncleanable.
       const count = lastOffset < firstDirtyOffset ? 0 : batch.recordsCount(buffer, at)
       const isCompressed = batch.compressionCode(buffer, at) !== 0
       const recordBytesMax = isCompressed ? this.#state.config.maxDecompressedMessageBytes : Infinity
-      if (count > 0) await work.open(cursor, buffer, at)
+      if (count > 0) await work.open(buffer, at, recordBytesMax)
 
       for (let index = 0; index < count; index++) {
+        if (work.mustFill) await work.fill()
         readRecord(cursor)
         const bytes = cursor.position - cursor.bodyStart
         if (bytes > recordBytesMax) throw recordTooLarge(bytes, recordBytesMax)
@@ -344,17 +346,20 @@ class Compaction {
 
   /** Copies the batches of a segment through the filter to the writer. */
   async #copy(segment: Segment, filter: CompactionFilter, writer: CompactionWriter): Promise<void> {
+    const write = async (): Promise<void> => {
+      writer.write()
+      await this.#whenWritten()
+      await this.#whenRoom()
+    }
     const visit = async (at: number, size: number): Promise<boolean> => {
       const result = await filter.filter(this.#buffer, at)
       if (result === 'keep') writer.add(this.#buffer.subarray(at, at + size))
       else if (result !== 'remove') writer.add(result)
+      // A batch grows if we compress it less than its producer did.
+      if (writer.size - writer.segment.size > 2 * CHUNK_BYTES) await write()
       return true
     }
-    await this.#walk(segment, 0, visit, async () => {
-      writer.write()
-      await this.#whenWritten()
-      await this.#whenRoom()
-    })
+    await this.#walk(segment, 0, visit, write)
   }
 
   async #whenWritten(): Promise<void> {

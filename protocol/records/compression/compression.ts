@@ -24,7 +24,7 @@ export type CompressionType = (typeof compressionTypes)[number]
 /** The largest batch that a leader decompresses at once. Larger ones are checked in pieces to limit memory. */
 export const INFLATED_AT_ONCE_BYTES_MAX = 16 * 1024 * 1024
 
-/** The maximum decompressed size for work that needs a whole batch in memory, such as compaction. */
+/** The maximum decompressed size for work that needs a whole batch or a whole record in memory. */
 export const DEFAULT_INFLATED_BYTES_MAX = 2 ** 30
 
 /** The compression type for a code in a header. Throws UNSUPPORTED_COMPRESSION_TYPE for undefined codes. */
@@ -158,7 +158,9 @@ const compressionLevels = {
   zstd: { min: ZSTD_LEVEL_MIN, max: ZSTD_LEVEL_MAX, default: ZSTD_LEVEL_DEFAULT },
 } as const
 
-function clamp(level: number | undefined, bounds: { min: number; max: number; default: number }): number {
+/** Limits `level` to the range of the type. Returns the default level if it is undefined. */
+export function clampLevel(type: keyof typeof compressionLevels, level: number | undefined): number {
+  const bounds = compressionLevels[type]
   if (level === undefined || level === bounds.default) return bounds.default
   return Math.max(bounds.min, Math.min(bounds.max, level))
 }
@@ -170,7 +172,7 @@ export function compress(type: CompressionType, source: Uint8Array, level?: numb
     case 'none':
       return asBuffer(source)
     case 'gzip': {
-      const gzipLevel = clamp(level, compressionLevels.gzip)
+      const gzipLevel = clampLevel(type, level)
       return loadZlib().gzipSync(source, { level: gzipLevel })
     }
     case 'snappy': {
@@ -179,9 +181,9 @@ export function compress(type: CompressionType, source: Uint8Array, level?: numb
     }
     case 'lz4': {
       const target = takeScratch(lz4DeflatedBytesMax(source.length))
-      return Buffer.from(target.subarray(0, lz4Deflate(source, target, 0, clamp(level, compressionLevels.lz4))))
+      return Buffer.from(target.subarray(0, lz4Deflate(source, target, 0, clampLevel(type, level))))
     }
     case 'zstd':
-      return asBuffer(zstdDeflate(source, clamp(level, compressionLevels.zstd)))
+      return asBuffer(zstdDeflate(source, clampLevel(type, level)))
   }
 }

@@ -186,6 +186,8 @@ function overrun(targetEnd: number, bytesMax: number): InvalidRecordError {
 const WRITTEN_BLOCK_BYTES = 64 * 1024
 /** Kafka's frame header: version 1, independent blocks of up to 64 KiB, no block or content checksums. */
 const writtenHeader = [0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82]
+export const LZ4_WRITTEN_HEADER_BYTES = writtenHeader.length
+export const LZ4_END_MARK_BYTES = 4
 
 /** The maximum output size of `lz4Deflate` for an input of size `bytes`. */
 export function lz4DeflatedBytesMax(bytes: number): number {

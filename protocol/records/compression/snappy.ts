@@ -14,7 +14,7 @@ import { inflateBlockInWasm } from './scratch.js'
  * Some clients send one raw block without a header, which is accepted too. Several streams may follow each other.
  */
 const streamMagic = [0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00]
-const STREAM_HEADER_BYTES = 16
+export const STREAM_HEADER_BYTES = 16
 const STREAM_VERSION = 1
 /** The size of the blocks that we write, as in the Java library. */
 const BLOCK_PLAIN_BYTES = 32 * 1024

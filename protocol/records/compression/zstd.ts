@@ -165,6 +165,8 @@ interface Frame {
   readonly isSizeKnown: boolean
   /** The size of the decoder's history window. Null if `isSizeKnown`, because such a frame needs no window. */
   readonly windowBytes: number | null
+  /** How far back a match may reach. */
+  readonly reachBytes: number
 }
 
 function uintAt(source: Uint8Array, at: number, bytes: number): number {
@@ -183,7 +185,7 @@ function walkFrame(source: Uint8Array, start: number): Frame {
   if (word - (word % 16) === SKIPPABLE_MAGIC) {
     const end = start + 8 + uintAt(source, start + 4, 4)
     if (end > source.length) throw corrupt('zstd', 'a skippable frame is incomplete')
-    return { start, end, isSkippable: true, bound: 0, isSizeKnown: true, windowBytes: null }
+    return { start, end, isSkippable: true, bound: 0, isSizeKnown: true, windowBytes: null, reachBytes: 0 }
   }
 
   if (word !== FRAME_MAGIC) throw corrupt('zstd', 'no frame header')
@@ -208,7 +210,8 @@ function walkFrame(source: Uint8Array, start: number): Frame {
   at += sizeBytes
 
   // Walk the blocks to find the frame's end, and an upper bound for its inflated size.
-  const blockMax = Math.min(isSingleSegment ? declared : window, BLOCK_BYTES_MAX)
+  const reachBytes = isSingleSegment ? declared : window
+  const blockMax = Math.min(reachBytes, BLOCK_BYTES_MAX)
   let bound = 0
   for (let last = false; !last; ) {
     const block = uintAt(source, at, 3)
@@ -226,7 +229,7 @@ function walkFrame(source: Uint8Array, start: number): Frame {
   if (end > source.length) throw corrupt('zstd', 'a frame is incomplete')
   if (isSizeKnown && declared > bound) throw corrupt('zstd', 'a frame announces more than it can inflate to')
   const windowBytes = isSizeKnown ? null : window
-  return { start, end, isSkippable: false, bound: isSizeKnown ? declared : bound, isSizeKnown, windowBytes }
+  return { start, end, isSkippable: false, bound: isSizeKnown ? declared : bound, isSizeKnown, windowBytes, reachBytes }
 }
 
 /**

@@ -16,6 +16,7 @@ import type { Long } from '#protocol/records/long.js'
 import { describeBatch, readRecords } from '#protocol/records/reader.js'
 import {
   type AppendPolicy,
+  type CheckedRecords,
   checkInPieces,
   checkProduceRecords,
   newValidatedBatch,
@@ -25,6 +26,7 @@ import {
 } from '#protocol/records/validate.js'
 import { DEFAULT_POLICY } from '../../support/fixtures/append-policy.js'
 import { readJsonLines } from '../../support/fixtures/json-lines.js'
+import { heapTest, liveMemory } from '../../support/heap.js'
 import { damaged, SeededRandom, testSeed } from '../../support/random.js'
 import { startValidationThread } from '../../support/system/validation-pools.js'
 
@@ -468,6 +470,27 @@ test('a batch that is checked in pieces gives the same result as one that is che
       }
     }
   }
+})
+
+/** Runs the job for a batch that is too large to decompress at once, and returns the batch that is stored. */
+function rewrittenByHugeJob(bytes: Buffer, changes: Partial<AppendPolicy>): Buffer | InvalidRecordKind {
+  const steps = jobSteps({ kind: 'check', bytes, policy: { ...DEFAULT_POLICY, ...changes }, context }, true)
+  let step = steps.next()
+  while (step.done !== true) step = steps.next()
+  if (step.value.is === 'invalid') return step.value.kind
+  return Buffer.from((step.value as { result: CheckedRecords }).result.rewritten!)
+}
+
+heapTest('a huge batch gets the compression of its topic in little memory', () => {
+  const value = Buffer.alloc(100_000, 'text')
+  const sent = Array.from({ length: 400 }, (_, index) => ({ timestamp: now + index, key: null, value }))
+  const bytes = buildBatch({ records: sent, compression: 'gzip' })
+  const before = liveMemory().arrayBuffers
+  const stored = rewrittenByHugeJob(bytes, { compression: 'zstd' }) as Buffer
+  assert.ok(process.memoryUsage().arrayBuffers - before < 16 * 1024 * 1024)
+  assert.equal(describeBatch(stored, 0).compressionType, 'zstd')
+  assert.deepEqual([...readRecords(stored, 0)], [...readRecords(bytes, 0)])
+  assert.equal(rewrittenByHugeJob(bytes, { compression: 'snappy' }), 'MESSAGE_TOO_LARGE')
 })
 
 test('damaged compressed records are refused with the errors of Kafka', () => {
