@@ -18,6 +18,8 @@ export function takeRun(cursor: RecordCursor, runs: Runs): boolean {
  * the memory of one piece and one record, and reuses that memory for the next batch.
  */
 export class RecordRuns {
+  /** How many bytes were decompressed for the last run. */
+  pieceBytes = 0
   #buffer: Buffer = Buffer.alloc(0);
 
   /**
@@ -42,6 +44,7 @@ export class RecordRuns {
       const buffer = this.#buffer
       buffer.set(piece, length)
       length += piece.length
+      this.pieceBytes = piece.length
 
       let end = 0
       for (; ; end += nextSize) {

@@ -29,8 +29,6 @@ const DEFLATED_BYTE_MICROS = 1 / 32
 
 /** The largest batch that is decompressed at once, which is faster. A larger one is *streamed*: read in pieces. */
 const WHOLE_BYTES_MAX = 8 * 1024 * 1024
-/** An empty run stands for a piece of a large record, which has about this size. */
-const EMPTY_RUN_BYTES = 64 * 1024
 const NO_BYTES = Buffer.alloc(0)
 
 /** A batch that is being streamed. */
@@ -122,7 +120,7 @@ export class CompactionWork {
   /** Decompresses until the cursor has another record, or the batch ends. */
   async fill(): Promise<void> {
     while (this.mustFill && takeRun(this.cursor, this.#stream!.runs)) {
-      this.#cost += (this.cursor.end || EMPTY_RUN_BYTES) * STREAMED_BYTE_MICROS
+      this.#cost += this.#runs.pieceBytes * STREAMED_BYTE_MICROS
       if (this.#cost >= SLICE_MICROS) await this.pause()
     }
   }

@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import * as batch from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { type CompressionType, loadCompression } from '#protocol/records/compression/compression.js'
-import { fetchPartition, produceBatch } from '../../support/clients/partition-requests.js'
+import { fetchUnlessAtEnd, produceBatch } from '../../support/clients/partition-requests.js'
 import { connectTo } from '../../support/cluster-client.js'
 import { newTopic } from '../../support/fixtures/new-topics.js'
 import { createTopicAt } from '../../support/plain-requests.js'
@@ -12,11 +12,17 @@ const RECORDS = 2000
 const VALUE = Buffer.alloc(100_000, 'a')
 const COMPACTED = { 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '1', 'max.message.bytes': '20000000' }
 
+/** Compacts one huge batch of each compression type, and many batches that are just small enough not to be streamed. */
+export async function compactLargeBatches(port: number): Promise<void> {
+  const types = ['zstd', 'gzip', 'lz4', 'snappy'] as const
+  await Promise.all([...types.map(type => compactBatches(port, type, 1)), compactBatches(port, 'zstd', 25)])
+}
+
 /**
  * Writes 2,000 records of 100 KB in this many batches to a compacted topic, and waits until the cleaner has rewritten
  * each batch without its first record.
  */
-export async function compactLargeBatches(port: number, compression: CompressionType, batches: number) {
+async function compactBatches(port: number, compression: CompressionType, batches: number) {
   await loadCompression(compression)
   const address = `localhost:${port}`
   const place = [`compacted-${compression}-${batches}`, 0] as const
@@ -38,10 +44,14 @@ export async function compactLargeBatches(port: number, compression: Compression
   await produce(['end'], startMs + 10)
 
   const countRecords = async (): Promise<number> => {
-    const { records } = await fetchPartition(peer, place, 0, { maxWaitMs: 0, maxBytes: 30_000_000 })
-    const bytes = Buffer.from(records ?? [])
-    return [...batch.batchPositions(bytes)].reduce((sum, at) => sum + batch.recordsCount(bytes, at), 0)
+    let count = 0
+    for (let offset = 0; offset < RECORDS; ) {
+      const bytes = Buffer.from((await fetchUnlessAtEnd(peer, place, offset, 1)).records!)
+      count += batch.recordsCount(bytes, 0)
+      offset = batch.lastOffset(bytes, 0) + 1
+    }
+    return count
   }
-  await until(countRecords, count => count === RECORDS - batches + 1, { pause: 1000, timeoutMs: 240_000 })
+  await until(countRecords, count => count === RECORDS - batches, { pause: 1000, timeoutMs: 240_000 })
   peer.close()
 }

@@ -12,6 +12,7 @@ import { nodeOfVersion } from '../cache.js'
 import { copyClient, kafkajsPackages } from '../suites/kafkajs.js'
 import { versions } from '../versions.js'
 import { commitOffsets, expectOffsets, fillWithOffsets, startSteadyClient } from './clients.js'
+import { compactLargeBatches } from './compaction.js'
 import { createMemoryGroup, type MemoryGroup } from './memory-group.js'
 
 const MB = 1048576
@@ -59,6 +60,9 @@ Then fills the heap of another node with offsets. Needs root.`,
     await measure('after a restart all offsets are there', () =>
       expectOffsets(broker.port, 'read', GROUPS, PARTITIONS_OF_GROUP),
     )
+    await broker.end()
+    broker = await start({ data: temporaryFolder(context, 'compaction') })
+    await measure('compaction of batches that inflate to 200 MB', () => compactLargeBatches(broker.port))
     await broker.end()
 
     await step(

@@ -13,7 +13,7 @@ function runsOf(pieces: readonly Buffer[], recordBytesMax = Infinity): Buffer[] 
   const header = buildBatch({ records, compression: 'gzip' }).subarray(0, BATCH_HEADER_BYTES)
   const bytes = Buffer.concat([header, ...pieces.map(piece => gzipSync(piece))])
   writeInt32(bytes, 8, bytes.length - 12)
-  return Array.from(new RecordRuns().of(bytes, 0, recordBytesMax), run => Buffer.from(run)).filter(
+  return Array.from(new RecordRuns().read(bytes, 0, recordBytesMax), run => Buffer.from(run)).filter(
     run => run.length > 0,
   )
 }

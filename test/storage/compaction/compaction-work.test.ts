@@ -72,12 +72,8 @@ for (const compression of ['gzip', 'snappy', 'lz4', 'zstd'] as const) {
   heapTest(`a ${compression} batch that inflates to 40 MB is compacted in little memory`, async () => {
     const log = logWith(repeated(compression, 400, Buffer.alloc(100_000)))
     const before = liveMemory().arrayBuffers
-    let [peak, pauses] = [0, 0]
-    const pace = async () => {
-      if (pauses++ % 40 === 1) peak = Math.max(peak, liveMemory().arrayBuffers - before)
-    }
-    await round(log, { pace })
-    assert.ok(peak < 16 * MIB, `${peak} bytes`)
+    const isSmall = ({ arrayBuffers }: NodeJS.MemoryUsage): boolean => arrayBuffers - before < 16 * MIB
+    await round(log, { pace: async () => assert.ok(isSmall(process.memoryUsage()) || isSmall(liveMemory())) })
     assert.equal(records(log).length, 399)
   })
 }
