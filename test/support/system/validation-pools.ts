@@ -55,18 +55,19 @@ class TestHost implements PoolHost {
   nextThread: 'sound' | 'stuck' | 'absent' = 'sound'
   #cores = 0
   #cpu: Millis = 0
-  #cpuAt: Millis = time.now()
+  #cpuAt: Millis = 0
   #idle: Millis = 0
-  #skippedMs: Millis = 0
+  /** Only `run` moves this clock. In real time, a slow start of a thread would end a window of the pool. */
+  #now: Millis = 0
   readonly #idleTimers = new Set<() => void>()
 
   constructor(t: TestContext) {
-    const { now, startTimer } = time
+    const { startTimer } = time
     t.after(time.keepProcessAlive())
     t.after(() => Promise.all(this.workers.map(worker => worker.terminate())))
     const restore = time.replaceTime({
       ...time,
-      now: () => now() + this.#skippedMs,
+      now: () => this.#now,
       startTimer: (delayMs, wake) => {
         if (delayMs !== IDLE_MS) return startTimer(delayMs, wake)
         this.#idleTimers.add(wake)
@@ -80,7 +81,7 @@ class TestHost implements PoolHost {
   run(ms: Millis, cores: number): void {
     this.cpuTime()
     this.#cores = cores
-    this.#skippedMs += ms
+    this.#now += ms
   }
 
   /** Fires the timers that end idle threads. They never fire by themselves. */
