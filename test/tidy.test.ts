@@ -419,6 +419,12 @@ test('the world is touched only through ports', () => {
   )
 })
 
+test('one place starts all threads', () => {
+  const loadsWorker = /import (?!type )[^;']*(?<!type )\bWorker\b[^;']*'node:worker_threads'|\bnew [\w.]*\bWorker\(/
+  const starters = layers.filter(({ text }) => loadsWorker.test(text)).map(({ path }) => path)
+  assert.deepEqual(starters, ['storage/system/node-start-thread.ts'], 'Call startThread, and work without the thread.')
+})
+
 /** Calls that return only when a change is durable, or make the later writes of a queued directory wait for that. */
 const BLOCKING_SYNC =
   /\.(replaceFile|syncDirectory|freeName|checkpointLogStarts|write(RecoveryPoints|LogStarts|CleanerOffset))\(|\b(environment\.checkpointRecoveryPoints|cleanerOffsets\.\w*(lower|write|removeAll)|directory\.checkpoint)\(/

@@ -121,11 +121,19 @@ interface WebAssemblyApi {
   readonly Instance: new (module: object, imports?: unknown) => { readonly exports: unknown }
 }
 
-/** The WebAssembly API. Throws if the engine has none, as with `node --jitless`. */
-export function webAssembly(): WebAssemblyApi {
+let hasRoom = (): boolean => true
+
+/** Sets the check that is asked before each module starts, because its memory reserves gigabytes of address space. */
+export function limitWebAssembly(hasRoomForModule: () => boolean): void {
+  hasRoom = hasRoomForModule
+}
+
+/** Starts a module. Throws if the engine has no WebAssembly, as with `node --jitless`, or no room for its memory. */
+export function startModule(bytes: Uint8Array, imports?: unknown): { readonly exports: unknown } {
   const { WebAssembly } = globalThis as { WebAssembly?: WebAssemblyApi }
   if (WebAssembly === undefined) throw new Error('WebAssembly is not available')
-  return WebAssembly
+  if (!hasRoom()) throw new Error('the limit of address space (ulimit -v) leaves no room for WebAssembly')
+  return new WebAssembly.Instance(new WebAssembly.Module(bytes), imports)
 }
 
 /** The memory and the functions of a module. The memory never grows, so views of it stay valid. */
@@ -138,6 +146,5 @@ export function instantiate<Name extends string>(
   functions: Readonly<Record<Name, WasmFunction>>,
   memoryBytes: number,
 ): WasmExports<Name> {
-  const { Module, Instance } = webAssembly()
-  return new Instance(new Module(moduleBytes(functions, memoryBytes))).exports as WasmExports<Name>
+  return startModule(moduleBytes(functions, memoryBytes)).exports as WasmExports<Name>
 }

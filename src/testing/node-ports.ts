@@ -1,11 +1,10 @@
-import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
-import { loadCompressionsWhenNeeded } from '#protocol/records/compression/compression.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import type { BrokerPorts } from '../broker/ports.js'
 import { openConfiguredStore } from '../broker/tiering/tiering-switch.js'
 import { processBatchThreads } from '../runtime/node/batch-threads.js'
 import { createNodeClock } from '../runtime/node/clock.js'
+import { prepareCodecs } from '../runtime/node/codecs.js'
 import { memoryShares } from '../runtime/node/memory.js'
 import { createNodeNetwork } from '../runtime/node/network.js'
 import { pageCacheId } from '../runtime/node/page-cache-id.js'
@@ -18,7 +17,7 @@ let processId: string | undefined
 
 /** Creates the clock, network, disk and other system interfaces of an embedded broker. */
 export function embeddedPorts(keepAlive: boolean): Omit<BrokerPorts, 'logger'> {
-  loadCompressionsWhenNeeded(path => readFileSync(path), process.versions)
+  prepareCodecs()
   return {
     clock: createNodeClock(),
     random: createNodeRandom(),

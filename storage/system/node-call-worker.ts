@@ -1,5 +1,6 @@
-import { Worker } from 'node:worker_threads'
+import type { Worker } from 'node:worker_threads'
 import type { CallWorker } from './call-lanes.js'
+import { startThread } from './node-start-thread.js'
 
 /** A call for a worker: the name of a `node:fs` function, 'prefetch' or 'writeAll', and its arguments. */
 export interface NamedCall {
@@ -75,9 +76,9 @@ export class NodeCallWorker implements CallWorker<NamedCall> {
   constructor(events: WorkerEvents) {
     this.#events = events
     // `trackUnmanagedFds: false` keeps the files that the worker opened from being closed when it exits. The empty
-    // `execArgv` and `env` keep it from loading the process's preload modules.
+    // `env` keeps it from loading the process's preload modules.
     const resourceLimits = { maxYoungGenerationSizeMb: 1, codeRangeSizeMb: 4 }
-    this.#worker = new Worker(script, { eval: true, trackUnmanagedFds: false, execArgv: [], env: {}, resourceLimits })
+    this.#worker = startThread(script, { eval: true, trackUnmanagedFds: false, env: {}, resourceLimits })
     this.#worker.on('message', (answer: Answer) => this.#onAnswer(answer))
     this.#worker.on('error', error => this.#end(error))
     this.#worker.on('exit', () => this.#end(null))

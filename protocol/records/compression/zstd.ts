@@ -1,8 +1,9 @@
 import { createRequire } from 'node:module'
 import { corrupt, InvalidRecordError, tooLarge } from '../error.js'
-import { webAssembly } from '../wasm.js'
+import { startModule } from '../wasm.js'
 import { loadZlib } from '../zlib.js'
 import { hasKeptDecoder, inflateKept } from './kept-decoders.js'
+import { decompressInPieces } from './pieces.js'
 import { isScratch, takeScratch } from './scratch.js'
 
 /*
@@ -10,6 +11,9 @@ import { isScratch, takeScratch } from './scratch.js'
  * first of these that is available: a reused native decoder (kept-decoders.ts), the package, and `zstdDecompressSync`.
  * If the reused decoder rejects a frame, the next decoder retries it and reports the error. The package rejects some
  * corrupt Huffman-coded literals that native decoders, including Kafka's, accept.
+ *
+ * Node.js 20 has none of them if it cannot start WebAssembly, as under `ulimit -v`. Then the slow decoder of pieces.ts
+ * reads the frames, and new frames store their content without compression.
  *
  * All decoders trust the sizes in the data, and some versions of node:zlib stop after the first frame. So this module
  * first reads the block sizes, which gives the end and the largest possible result of each frame.
@@ -20,6 +24,8 @@ import { isScratch, takeScratch } from './scratch.js'
 const FRAME_MAGIC = 0xfd2fb528
 const SKIPPABLE_MAGIC = 0x184d2a50
 const WINDOW_CODE_AT = 5
+/** The bit of the descriptor for a frame without a window code. Its window is its content. */
+const SINGLE_SEGMENT = 0x20
 const BLOCK_BYTES_MAX = 128 * 1024
 /** Limits the reused decoder's window, because that memory is never freed. Enough for levels up to 19. */
 const KEPT_WINDOW_BYTES_MAX = 8 * 1024 * 1024
@@ -60,6 +66,8 @@ interface WasmPackage {
 
 const builtIn = () => loadZlib() as unknown as ZlibWithZstd
 let wasm: WasmPackage | null = null
+/** True if the package is installed, but the engine could not start it. */
+let isWasmRefused = false
 let loading: Promise<void> | null = null
 let readFile: ((path: string) => Uint8Array) | null = null
 
@@ -73,12 +81,12 @@ export function loadZstdWhenNeeded(read: (path: string) => Uint8Array): void {
 
 /** Whether zstd can be used now. Loads it if that is possible without waiting. */
 export function isZstdLoaded(): boolean {
-  return wasm !== null || loadAtOnce() || builtIn().zstdDecompressSync !== undefined
+  return wasm !== null || loadAtOnce() || isWasmRefused || builtIn().zstdDecompressSync !== undefined
 }
 
 /** Whether zstd is loaded or can be loaded synchronously. Does not load it. */
 export function isZstdAtHand(): boolean {
-  return wasm !== null || readFile !== null || builtIn().zstdDecompressSync !== undefined
+  return wasm !== null || readFile !== null || isWasmRefused || builtIn().zstdDecompressSync !== undefined
 }
 
 /** The path of a file next to the main file of the package. */
@@ -91,6 +99,25 @@ function requirePackage(require: NodeJS.Require): WasmPackage {
   return { api, module: (require(siblingOf(require, 'module.js')) as { Module: WasmZstdModule }).Module }
 }
 
+/** Starts the package synchronously. Its own start would end the process if the engine refuses the module. */
+function start(found: WasmPackage, bytes: Uint8Array): void {
+  const { module } = found
+  const { onRuntimeInitialized } = module
+  module.onRuntimeInitialized = () => {
+    wasm = found
+    onRuntimeInitialized?.()
+  }
+  module.instantiateWasm = (imports, received) => {
+    try {
+      return received(startModule(bytes, imports))
+    } catch {
+      isWasmRefused = true
+      return false
+    }
+  }
+  module.init(bytes)
+}
+
 function loadAtOnce(): boolean {
   if (readFile === null) return false
   const read = readFile
@@ -98,17 +125,7 @@ function loadAtOnce(): boolean {
   try {
     const require = createRequire(import.meta.url)
     const found = withOwnModules(require, siblingOf(require, ''), () => requirePackage(require))
-    const Module = found.module
-    let isReady = false
-    Module.onRuntimeInitialized = () => {
-      isReady = true
-    }
-    const WebAssembly = webAssembly()
-    const bytes = read(siblingOf(require, 'zstd.wasm'))
-    const compiled = new WebAssembly.Module(bytes)
-    Module.instantiateWasm = (imports, received) => received(new WebAssembly.Instance(compiled, imports))
-    Module.init(bytes)
-    if (isReady) wasm = found
+    start(found, read(siblingOf(require, 'zstd.wasm')))
   } catch {
     // Ignore a missing or incompatible package here. The first use of zstd reports it.
   }
@@ -132,7 +149,7 @@ function withOwnModules<T>({ cache }: NodeJS.Require, folder: string, load: () =
 }
 
 async function load(): Promise<void> {
-  if (wasm !== null || loadAtOnce()) return
+  if (wasm !== null || loadAtOnce() || isWasmRefused) return
   let found: WasmPackage
   try {
     found = requirePackage(createRequire(import.meta.url))
@@ -140,8 +157,14 @@ async function load(): Promise<void> {
     if (builtIn().zstdDecompressSync !== undefined) return
     throw new Error(missingZstd, { cause })
   }
-  await found.api.init()
-  wasm = found
+  // The package reads its WebAssembly file, and passes the bytes to `module.init`.
+  const { api, module } = found
+  const { init } = module
+  const bytes = await new Promise<Uint8Array>((resolve, reject) => {
+    module.init = resolve
+    api.init().catch(reject)
+  }).finally(() => (module.init = init))
+  start(found, bytes)
 }
 
 /** Loads zstd. Safe to call repeatedly. If its package is missing, rejects with an error that names it. */
@@ -191,7 +214,7 @@ function walkFrame(source: Uint8Array, start: number): Frame {
   if (word !== FRAME_MAGIC) throw corrupt('zstd', 'no frame header')
   const descriptor = uintAt(source, start + 4, 1)
   if (descriptor & 8) throw corrupt('zstd', 'a reserved bit of the frame header is set')
-  const isSingleSegment = (descriptor & 0x20) !== 0
+  const isSingleSegment = (descriptor & SINGLE_SEGMENT) !== 0
 
   let at = start + 5
   let window = 0
@@ -232,6 +255,13 @@ function walkFrame(source: Uint8Array, start: number): Frame {
   return { start, end, isSkippable: false, bound: isSizeKnown ? declared : bound, isSizeKnown, windowBytes, reachBytes }
 }
 
+/** Returns a copy of a frame whose header declares the smallest power of two from `windowBytes` on as its window. */
+function withWindow(bytes: Uint8Array, windowBytes: number): Uint8Array {
+  const copy = Buffer.from(bytes)
+  copy[WINDOW_CODE_AT] = (Math.ceil(Math.log2(windowBytes)) - 10) << 3
+  return copy
+}
+
 /**
  * Decompresses a frame with the reused native decoder. Returns null if another decoder must be used.
  *
@@ -244,8 +274,7 @@ function inflateWithKeptDecoder(bytes: Uint8Array, { bound, windowBytes }: Frame
   if (windowBytes !== null && Math.max(windowBytes, bound) > KEPT_WINDOW_BYTES_MAX) return null
   if (windowBytes !== null && bound > windowBytes) {
     if (windowBytes < BLOCK_BYTES_MAX) return null
-    bytes = Buffer.from(bytes)
-    bytes[WINDOW_CODE_AT] = (Math.log2(KEPT_WINDOW_BYTES_MAX) - 10) << 3
+    bytes = withWindow(bytes, KEPT_WINDOW_BYTES_MAX)
   }
   const target = takeScratch(bound + 1)
   const length = inflateKept('zstd', bytes, target, bound + 1)
@@ -269,6 +298,22 @@ function inflateWithPackage(module: WasmZstdModule, bytes: Uint8Array, room: num
   }
 }
 
+/** Decompresses without native code and WebAssembly. */
+function inflateSlowly(bytes: Uint8Array, { bound, isSizeKnown }: Frame, room: number): Uint8Array {
+  // The decoder allocates the whole window, for which a frame may declare gigabytes.
+  const isSingleSegment = (bytes[WINDOW_CODE_AT - 1]! & SINGLE_SEGMENT) !== 0
+  const frame = isSingleSegment ? bytes : withWindow(bytes, Math.max(room, BLOCK_BYTES_MAX))
+  const pieces: Buffer[] = []
+  let length = 0
+  for (const piece of decompressInPieces('zstd', frame)) {
+    length += piece.length
+    if (length > room) throw new Error('a frame inflates to more than it announces')
+    pieces.push(Buffer.from(piece))
+  }
+  if (isSizeKnown && length !== bound) throw new Error('a frame inflates to less than it announces')
+  return Buffer.concat(pieces, length)
+}
+
 /** Decompresses one frame. The result may be in the scratch memory. */
 function inflateFrame(source: Uint8Array, frame: Frame, room: number, bytesMax: number): Uint8Array {
   if (frame.isSizeKnown && frame.bound > room) throw tooLarge('zstd', bytesMax)
@@ -278,7 +323,7 @@ function inflateFrame(source: Uint8Array, frame: Frame, room: number, bytesMax: 
   const target = Math.max(Math.min(frame.bound, room), 1)
   try {
     if (wasm !== null || loadAtOnce()) return inflateWithPackage(wasm!.module, bytes, target)
-    return builtIn().zstdDecompressSync!(bytes, { maxOutputLength: target })
+    return builtIn().zstdDecompressSync?.(bytes, { maxOutputLength: target }) ?? inflateSlowly(bytes, frame, target)
   } catch (error) {
     if (frame.bound > room) throw tooLarge('zstd', bytesMax)
     throw corrupt('zstd', error instanceof Error ? error.message : String(error))
@@ -333,5 +378,20 @@ export function zstdDeflate(source: Uint8Array, level: number): Uint8Array {
   if (zlib.zstdCompressSync !== undefined && parameter !== undefined) {
     return zlib.zstdCompressSync(source, { params: { [parameter]: level } })
   }
-  return wasm!.api.compress(source, level)
+  return wasm?.api.compress(source, level) ?? storeInFrame(source)
+}
+
+/** Builds a frame of raw blocks, which every decoder reads. */
+function storeInFrame(source: Uint8Array): Uint8Array {
+  const header = Buffer.alloc(WINDOW_CODE_AT + 1)
+  header.writeUInt32LE(FRAME_MAGIC)
+  const parts = [withWindow(header, BLOCK_BYTES_MAX)]
+  for (let at = 0, isLast = false; !isLast; at += BLOCK_BYTES_MAX) {
+    const block = source.subarray(at, at + BLOCK_BYTES_MAX)
+    isLast = at + block.length === source.length
+    const blockHeader = Buffer.alloc(3)
+    blockHeader.writeUIntLE((block.length << 3) | Number(isLast), 0, 3)
+    parts.push(blockHeader, block)
+  }
+  return Buffer.concat(parts)
 }

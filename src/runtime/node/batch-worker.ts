@@ -3,11 +3,10 @@
  * thread.
  */
 
-import { readFileSync } from 'node:fs'
 import { parentPort, workerData } from 'node:worker_threads'
-import { loadCompressionsWhenNeeded } from '#protocol/records/compression/compression.js'
 import { type JobOutcome, jobSteps } from '#protocol/records/jobs.js'
 import type { SizedJob } from './batch-threads.js'
+import { prepareCodecs } from './codecs.js'
 import type { JobMessage, OutcomeMessage } from './job-thread.js'
 import { now, soon } from './real-time.js'
 import { ValidationSlots } from './validation-slots.js'
@@ -42,7 +41,7 @@ function proceed(id: number, steps: Iterator<void, JobOutcome>): void {
   else soon(() => proceed(id, steps))
 }
 
-loadCompressionsWhenNeeded(path => readFileSync(path), process.versions)
+prepareCodecs()
 if (workerData?.memory !== undefined) {
   parentPort!.postMessage(true)
   new ValidationSlots(workerData.count, workerData.memory).serve(() => parentPort!.postMessage(false))

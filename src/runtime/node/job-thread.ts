@@ -1,4 +1,5 @@
-import { Worker } from 'node:worker_threads'
+import type { Worker } from 'node:worker_threads'
+import { startThread } from '#storage/system/node-start-thread.js'
 import type { Millis } from '../ports.js'
 import { startTimer } from './real-time.js'
 
@@ -33,8 +34,7 @@ export function scriptBeside(moduleUrl: string, name: string): URL {
 }
 
 export function startWorker(script: URL, workerData?: unknown): Worker {
-  // Clear `execArgv`, which may preload a test runner or a tracer that the thread does not need.
-  return new Worker(script, { workerData, execArgv: [], resourceLimits: { maxYoungGenerationSizeMb: 4 } })
+  return startThread(script, { workerData, resourceLimits: { maxYoungGenerationSizeMb: 4 } })
 }
 
 /** One worker thread and its jobs, in the order of their arrival. The thread starts with the first job. */

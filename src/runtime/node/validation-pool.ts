@@ -1,8 +1,7 @@
-import { readFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import type { Worker } from 'node:worker_threads'
 import { compressionCode, sizeInBytes } from '#protocol/records/batch.js'
-import { valueOr } from '#storage/control-flow.js'
+import { hasRoomForThread } from '#storage/system/node-limits.js'
 import type { Logger, Millis, Summaries, ValidationPool } from '../ports.js'
 import { readCgroupCpuLimit } from './cgroup-limits.js'
 import { IDLE_MS, RETRY_MS, scriptBeside, startWorker } from './job-thread.js'
@@ -55,17 +54,12 @@ export const PROCESS_HOST: PoolHost = {
   threadsMax() {
     // Bun and Deno do not report the idle time of their event loops.
     if (process.versions.bun !== undefined || process.versions.deno !== undefined) return 0
-    // V8 ends the whole process if it cannot reserve the addresses for a thread, as under `ulimit -v`.
-    if (process.platform === 'linux' && hasAddressLimit()) return 0
+    if (!hasRoomForThread()) return 0
     // One core is the event loop's. A process that exceeds its CPU limit is paused, and the loop with it.
     const cores = Math.min(availableParallelism(), readCgroupCpuLimit())
     return Math.floor(Math.min(cores - 1, availableMemory() / MEMORY_PER_THREAD_BYTES))
   },
   startWorker: ({ count, memory }) => startWorker(scriptBeside(import.meta.url, 'batch-worker'), { count, memory }),
-}
-
-function hasAddressLimit(): boolean {
-  return valueOr(() => /^Max address space +\d/m.test(readFileSync('/proc/self/limits', 'utf8')), false)
 }
 
 /**

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
 import { constants, deflateRawSync, gunzipSync, gzipSync } from 'node:zlib'
 import { compressFrameSync, decompressFrameSync } from 'lz4-napi'
@@ -16,6 +17,7 @@ import {
 } from '#protocol/records/compression/compression.js'
 import { enableKeptDecoders } from '#protocol/records/compression/kept-decoders.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
+import { writtenByKafka } from '../../../support/compressed-samples.js'
 import { heapTest, liveMemory } from '../../../support/heap.js'
 import { SeededRandom } from '../../../support/random.js'
 
@@ -271,4 +273,36 @@ test('zstd headers that lie are refused before memory is spent on them', () => {
   const dictionary = Buffer.from(frame)
   dictionary[4] = dictionary[4]! | 1
   refuses(() => decompress('zstd', dictionary, generous), 'CORRUPT_MESSAGE')
+})
+
+test('without memory for WebAssembly and without native zstd, frames are read, and valid ones are written', async () => {
+  await loadCompression('zstd')
+  const plains = [0, 1, 128 * 1024, 300_000].map(length => Buffer.alloc(length, 'the same words'))
+  const frames = [...plains.map(plain => Buffer.from(compress('zstd', plain))), ...writtenByKafka('zstd')]
+  const expected = frames.map(frame => Buffer.from(decompress('zstd', frame, 1 << 24)))
+  const script = `
+    import zlib from 'node:zlib'
+    import { readFileSync } from 'node:fs'
+    WebAssembly.Instance = function () { throw new RangeError('Out of memory') }
+    zlib.zstdCompressSync = zlib.zstdDecompressSync = undefined
+    const { compress, decompress, loadCompression } = await import('#protocol/records/compression/compression.js')
+    await loadCompression('zstd')
+    const rewrite = hex => {
+      try {
+        return Buffer.from(compress('zstd', decompress('zstd', Buffer.from(hex, 'hex'), 1 << 24))).toString('hex')
+      } catch (error) {
+        return error.kind
+      }
+    }
+    console.log(JSON.stringify(JSON.parse(readFileSync(0, 'utf8')).map(rewrite)))`
+  // These two frames announce 256 bytes, and have a block that repeats a byte 257 times, or no valid block.
+  const damaged = ['28b52ffd40380000' + '0b080061', '28b52ffd40380000' + '1d0000ffffff']
+  const input = JSON.stringify([...damaged, ...frames.map(frame => frame.toString('hex'))])
+  const options = { input, encoding: 'utf8', maxBuffer: 2 ** 28 } as const
+  const results: string[] = JSON.parse(execFileSync(process.execPath, ['--input-type=module', '-e', script], options))
+  assert.deepEqual(results.splice(0, 2), ['CORRUPT_MESSAGE', 'CORRUPT_MESSAGE'])
+  assert.deepEqual(
+    results.map(hex => Buffer.from(decompress('zstd', Buffer.from(hex, 'hex'), 1 << 24))),
+    expected,
+  )
 })

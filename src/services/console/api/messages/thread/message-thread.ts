@@ -1,5 +1,6 @@
-import { Worker } from 'node:worker_threads'
+import type { Worker } from 'node:worker_threads'
 import { apiOf } from '#protocol/messages/index.js'
+import { startThread } from '#storage/system/node-start-thread.js'
 import { HttpError } from '../../../../../base/http.js'
 import { scriptBeside } from '../../../../../runtime/node/job-thread.js'
 import { now, startTimer } from '../../../../../runtime/node/real-time.js'
@@ -117,8 +118,7 @@ export class MessageThread {
   }
 
   #newThread(): Started {
-    // Do not inherit Node's command-line flags, which may preload a test runner or a tracer into the worker.
-    const worker = new Worker(this.#script, { execArgv: [], resourceLimits: LIMITS })
+    const worker = startThread(this.#script, { resourceLimits: LIMITS })
     const channel = new CallChannel<ThreadCalls>(worker, this.#calls())
     const onEnd = (): void => {
       if (this.#started?.worker === worker) this.#started = null
