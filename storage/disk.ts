@@ -1,8 +1,11 @@
+import { codeOf, kindOf } from './file-errors.js'
+
 /**
  * The interface for all file access. Most methods are synchronous, and block on the real file system. Logs therefore
  * use `DirectoryIo.disk`, an implementation that does not block the event loop.
  *
  * Every method throws or rejects with the operating system's error, including its `code` (ENOSPC, EIO, ...).
+ * file-errors.ts says what each error leads to.
  */
 export interface Disk {
   /** Opens a file for reading and, unless `readOnly` is set, writing. `create` creates a missing file. */
@@ -53,7 +56,7 @@ export interface Disk {
   /** Returns the modification time, ms since 1970. The file must exist. */
   modifiedTime(path: string): number
   setModifiedTime(path: string, timeMs: number): void
-  /** The total and the free bytes of the file system that contains a folder. */
+  /** The total and the free bytes of the file system that contains a folder; -1 if it does not tell. */
   space(path: string): { totalBytes: number; usableBytes: number }
   /**
    * Takes an exclusive lock on a file, which is created if it is missing. The lock is held until `release`. Returns
@@ -191,13 +194,29 @@ export interface File {
 
 /** Whether the error comes from the operating system: its code starts with E. */
 export function isDiskError(error: unknown): boolean {
-  const code = (error as { code?: unknown } | null)?.code
-  return error instanceof Error && typeof code === 'string' && /^E[A-Z0-9]+$/.test(code)
+  return error instanceof Error && /^E[A-Z0-9]+$/.test(codeOf(error))
+}
+
+/**
+ * Whether the error of a removal says nothing against the disk, so that the removal may succeed later. For example, NFS
+ * and FUSE keep a removed file under a hidden name while a program has it open, and its folder is not empty until then.
+ */
+export function isRemovalRefused(error: unknown): boolean {
+  return isDiskError(error) && kindOf(error) !== 'failed'
+}
+
+/** Removes a file for which `isLeftoverName` is true. After a refusal, the file stays until the next start. */
+export function removeLeftover(disk: Pick<Disk, 'remove'>, path: string): void {
+  try {
+    disk.remove(path)
+  } catch (error) {
+    if (!isRemovalRefused(error)) throw error
+  }
 }
 
 /** Whether the error has one of these codes, such as 'EPERM'. */
 export function hasCode(error: unknown, ...codes: string[]): boolean {
-  return codes.includes((error as { code?: string } | null)?.code ?? '')
+  return codes.includes(codeOf(error))
 }
 
 /** Whether the error says that a file does not exist. */

@@ -29,7 +29,7 @@ export const metadataTopic = '__cluster_metadata'
 export const partitionMetadataName = 'partition.metadata'
 
 /** The longest name of a folder that common file systems allow, in bytes. */
-const NAME_BYTES_MAX = 255
+export const NAME_BYTES_MAX = 255
 
 export type FolderMark = 'delete' | 'stray' | 'future'
 
@@ -46,6 +46,11 @@ export function folderOf(path: string): string {
 
 export function nameOf(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1)
+}
+
+/** Whether a file has no meaning for any later start, so that its removal may wait. */
+export function isLeftoverName(name: string): boolean {
+  return /\.(deleted|tmp|part)$/.test(name)
 }
 
 export function offsetName(offset: number): string {
@@ -72,9 +77,15 @@ export function folderName(topic: string, partition: number): string {
  * Builds the folder name `<topic>-<partition>.<32 hexadecimal digits>-<state>`. A long topic name is shortened, except
  * for a future replica, whose topic is read from the folder name after a restart.
  */
-export function markedFolderName(topic: string, partition: number, unique: string, state: FolderMark): string {
+export function markedFolderName(
+  topic: string,
+  partition: number,
+  unique: string,
+  state: FolderMark,
+  bytesMax = NAME_BYTES_MAX,
+): string {
   const suffix = `-${partition}.${unique}-${state}`
-  return `${topic.slice(0, state === 'future' ? topic.length : NAME_BYTES_MAX - suffix.length)}${suffix}`
+  return `${topic.slice(0, state === 'future' ? topic.length : bytesMax - suffix.length)}${suffix}`
 }
 
 /** Parses the name of a folder; null if it is not a partition. The partition number follows the last dash. */

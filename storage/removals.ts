@@ -1,5 +1,5 @@
 import type { DirectoryIo } from './directory-io.js'
-import { type Disk, hasCode } from './disk.js'
+import { type Disk, hasCode, isRemovalRefused } from './disk.js'
 import { folderOf } from './file-names.js'
 
 /** The part of a log directory that `Removals` uses. */
@@ -20,13 +20,13 @@ interface Removal {
   readonly isFolder: boolean
   readonly appendedBytes: number
   readonly onGone: (() => void) | undefined
-  /** How many times the removal failed with EBUSY and was rescheduled. */
+  /** How many times the removal was refused. */
   readonly retries: number
 }
 
-/** On Windows, a removal fails while another program has the file open. It is retried every minute for an hour. */
-const RETRY_MS = 60_000
-const RETRIES_MAX = 60
+/** A refused removal is tried again until it succeeds. The pause doubles from the first of these to the second. */
+const RETRY_MS_MIN = 1000
+const RETRY_MS_MAX = 60_000
 /** How many files are removed at once. Each may wait for a busy device, so one at a time falls behind the producers. */
 export const REMOVALS_MAX = 4
 /**
@@ -43,6 +43,8 @@ const BEGUN_MAX = 4096
 export class Removals {
   /** Called with the due time (ms since 1970) whenever a removal is scheduled. */
   onAdded: ((dueMs: number) => void) | null = null
+  /** Called when a removal is refused for the first time. */
+  onRefused: ((path: string, error: Error) => void) | null = null
   readonly #host: RemovalHost
   readonly #waiting = new Set<Removal>()
   /** Pending removals, keyed by folder and then by path, so that a folder rename need not scan them all. */
@@ -157,8 +159,10 @@ export class Removals {
     } catch (error) {
       // The directory was closed meanwhile. The next start removes what is left.
       if (hasCode(error, 'EBADF')) return
-      if (!hasCode(error, 'EBUSY') || retries === RETRIES_MAX) throw host.fail('removing deleted files', error)
-      if (this.#at(path) === undefined) this.#add({ ...removal, dueMs: nowMs + RETRY_MS, retries: retries + 1 })
+      if (!isRemovalRefused(error)) throw host.fail('removing deleted files', error)
+      if (retries === 0) this.onRefused?.(path, error as Error)
+      const dueMs = nowMs + Math.min(RETRY_MS_MIN * 2 ** retries, RETRY_MS_MAX)
+      if (this.#at(path) === undefined) this.#add({ ...removal, dueMs, onGone: undefined, retries: retries + 1 })
     }
   }
 }

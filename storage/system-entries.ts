@@ -19,16 +19,20 @@ const NAMES = new Set([
   'system volume information',
   // File servers
   '.snapshot',
+  '.snapshots',
   '.zfs',
   '@eadir',
 ])
 
 /**
- * Whether a system has left this entry. macOS stores the attributes of `NAME` in a file `._NAME` on foreign file
- * systems and in archives. A folder with such a name is data, because the name of a topic may begin with `._`.
+ * macOS stores the attributes of `NAME` in a file `._NAME` on foreign file systems and in archives. NFS, FUSE and SMB
+ * keep a removed file under one of the other names while a program has it open.
  */
+const FILE_PREFIX = /^\.(_|nfs|fuse_hidden|smbdelete)/
+
+/** Whether a system has left this entry. A folder with a `FILE_PREFIX` is data, because a topic may have that name. */
 export function isSystemEntry({ name, isDirectory }: DirectoryEntry): boolean {
-  return NAMES.has(name.toLowerCase()) || (!isDirectory && name.startsWith('._'))
+  return NAMES.has(name.toLowerCase()) || (!isDirectory && FILE_PREFIX.test(name))
 }
 
 /** Lists a folder without the entries that systems leave. */

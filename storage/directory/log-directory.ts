@@ -2,13 +2,15 @@ import { formatPartitionMetadata, type Offsets, readPartitionMetadata } from '..
 import type { Lineage } from '../checkpoints/lineage.js'
 import { runToEnd } from '../control-flow.js'
 import { type BufferSource, type DirectoryIo, type IoMode, inlineIo } from '../directory-io.js'
-import type { DirectoryEntry, Disk, Lock } from '../disk.js'
+import { type DirectoryEntry, type Disk, hasCode, type Lock } from '../disk.js'
 import { makeDurableDirectory } from '../durable-directory.js'
+import { kindOf, remedyFor } from '../file-errors.js'
 import {
   type FolderMark,
   folderName,
   markedFolderName,
   metadataTopic,
+  NAME_BYTES_MAX,
   offsetOfName,
   parseFolderName,
   partitionMetadataName,
@@ -86,7 +88,8 @@ export function openLogDirectory(options: LogDirectoryOptions): LogDirectory {
     if (!disk.exists(path)) makeDurableDirectory(disk, path)
     lock = disk.lock(`${path}/${lockName}`)
   } catch (error) {
-    const text = `${path} is not writable (${(error as Error).message}). Check its permissions, or change log.dirs.`
+    const remedy = ['denied', 'failed', 'other'].includes(kindOf(error)) ? 'Check its permissions' : remedyFor(error)
+    const text = `${path} is not writable (${(error as Error).message}). ${remedy}, or change log.dirs.`
     throw new LogError('KAFKA_STORAGE_ERROR', text, { cause: error })
   }
   if (lock === null) {
@@ -111,9 +114,22 @@ export function ignoresCase(disk: Disk, path: string): boolean {
   return disk.exists(`${path}/${lockName.toUpperCase()}`)
 }
 
+/** Finds the length of the longest name that a file system allows. It is only 143 bytes on eCryptfs, for example. */
+function findNameBytesMax(disk: Disk, path: string): number {
+  for (let bytes = NAME_BYTES_MAX; bytes > 0; bytes--) {
+    try {
+      disk.fileSize(`${path}/${'x'.repeat(bytes)}`)
+    } catch (error) {
+      if (hasCode(error, 'ENAMETOOLONG')) continue
+    }
+    return bytes
+  }
+  return NAME_BYTES_MAX
+}
+
 /**
  * One of `log.dirs` with its logs and checkpoint files. Created by `openLogDirectory`; `load` then opens the logs. An
- * I/O error takes the whole directory offline.
+ * I/O error takes the whole directory offline, with the exceptions in file-errors.ts.
  */
 export class LogDirectory {
   /** The path as it is written in `log.dirs`. */
@@ -127,6 +143,7 @@ export class LogDirectory {
   readonly #system: Disk
   readonly #lock: Lock
   readonly #ignoresCase: boolean
+  readonly #nameBytesMax: number
   readonly #logs = new Map<string, PartitionLog>()
   readonly #futures = new Map<string, PartitionLog>()
   readonly #checkpoints: DirectoryCheckpoints
@@ -152,6 +169,7 @@ export class LogDirectory {
     this.#cleanShutdown = failure === null ? readCleanShutdown(options.disk, options.path) : null
     this.#lock = lock
     this.#ignoresCase = failure === null && ignoresCase(options.disk, options.path)
+    this.#nameBytesMax = failure === null ? findNameBytesMax(options.disk, options.path) : NAME_BYTES_MAX
     this.io = this.#openIo(options)
     this.#disk = this.io.disk
     this.#system = options.disk
@@ -332,6 +350,10 @@ export class LogDirectory {
     if (known !== undefined) return this.#named(known, topicId)
     this.#expectOwnFolder(plain)
     const name = isFuture ? this.#freeName(topic, partition, 'future', options.nowMs) : plain
+    if (name.length > this.#nameBytesMax) {
+      const text = `${this.path} cannot store ${name}, because its file system allows only ${this.#nameBytesMax} bytes in a name`
+      throw new LogError('KAFKA_STORAGE_ERROR', `${text}. Use a shorter topic name.`)
+    }
     const lost = this.#checkpoints.takeLostLog(name)
     const log = this.#guarded(`creating ${name}`, () => {
       if (lost !== undefined && options.keepsLostOffsets === true) return this.#replaceLost(name, options, lost)
@@ -740,7 +762,7 @@ export class LogDirectory {
     for (;;) {
       const time = Math.floor(nowMs).toString(16).padStart(16, '0')
       const unique = time + (this.#uniqueNames++).toString(16).padStart(16, '0')
-      const name = markedFolderName(topic, partition, unique, folderState)
+      const name = markedFolderName(topic, partition, unique, folderState, this.#nameBytesMax)
       if (!this.#disk.exists(`${this.path}/${name}`)) return name
     }
   }

@@ -1,3 +1,4 @@
+import { removeLeftover } from '../disk.js'
 import {
   cleanedSuffix,
   deletedSuffix,
@@ -364,7 +365,7 @@ function removeLater({ environment, path: folder, nowMs }: LoadLogOptions, name:
   const path = `${folder}/${name}`
   const deleted = name.endsWith(deletedSuffix) ? path : path + deletedSuffix
   // Remove a temporary file at once. It is small, so removing it takes no longer than renaming it.
-  if (name.endsWith('.tmp')) environment.disk.remove(path)
+  if (name.endsWith('.tmp')) removeLeftover(environment.disk, path)
   else {
     if (deleted !== path) environment.disk.rename(path, deleted)
     environment.removals.add(deleted, nowMs, false)

@@ -1,7 +1,7 @@
 import { strict as assert } from 'node:assert'
-import { type File, type GroupWriter, isMissing } from '../disk.js'
+import { type File, type GroupWriter, isMissing, isRemovalRefused } from '../disk.js'
 import { parentOf } from '../durable-directory.js'
-import { deletedSuffix } from '../file-names.js'
+import { deletedSuffix, isLeftoverName } from '../file-names.js'
 import { type QueueContext, systemError } from './queue-context.js'
 import { StoredFile } from './stored-file.js'
 import type { StoredName } from './stored-name.js'
@@ -332,7 +332,12 @@ export class FileState {
   }
 
   remove(): void {
-    this.#change('write', () => this.removeStored())
+    const mayStay = isLeftoverName(this.name)
+    this.#change('write', () =>
+      this.removeStored().catch(error => {
+        if (!mayStay || !isRemovalRefused(error)) throw error
+      }),
+    )
   }
 
   removeStored(): Promise<void> {

@@ -176,7 +176,12 @@ export class QueuedDisk implements Disk {
     await this.#context.queue.whenWritten(folder.lane)
     await folder.lane.shares.removal.run(async () => {
       // Skip the removal if a new file has taken the name meanwhile, and so has overwritten this file.
-      if (!folder.has(file.name) && folder.stored.name !== null) await file.removeStored()
+      if (folder.has(file.name) || folder.stored.name === null) return
+      await file.removeStored().catch(error => {
+        // Make the file visible again, so that the caller can retry.
+        if (!folder.has(file.name)) folder.add(file)
+        throw error
+      })
     })
   }
 

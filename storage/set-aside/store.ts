@@ -47,7 +47,7 @@ export class SetAsideStore {
     this.onAdded?.(entry)
   }
 
-  /** Looks for entries that other processes have added or removed, and removes incomplete ones. */
+  /** Looks for entries that other processes have added or removed. */
   async refresh(): Promise<void> {
     // Wait for the write queue first. A log just marked as stray is listed only once its folder is renamed.
     await this.#io.whenWritten(this.#directory)
@@ -59,11 +59,25 @@ export class SetAsideStore {
     const found = yield* listEntries(calls, this.#directory, known)
     for (const path of known.keys()) this.#entries.delete(path)
     for (const entry of found) this.#entries.set(entry.path, entry)
+  }
+
+  /** Removes incomplete entries. If some cannot be removed, it removes the others, and rejects with the first error. */
+  removeIncomplete(): Promise<void> {
+    return this.#io.runInBackground(calls => this.#removeIncomplete(calls))
+  }
+
+  *#removeIncomplete(calls: FileCalls): FileSteps<void> {
+    const errors: unknown[] = []
     const root = `${this.#directory}/${setAsideName}`
     for (const name of yield* namesIn(calls, root)) {
       const isLeftOver = name.endsWith(partSuffix) && !this.#writing.has(name.slice(0, -partSuffix.length))
-      if (isLeftOver) yield* done(calls.removeDirectory(`${root}/${name}`))
+      try {
+        if (isLeftOver) yield* done(calls.removeDirectory(`${root}/${name}`))
+      } catch (error) {
+        errors.push(error)
+      }
     }
+    if (errors.length > 0) throw errors[0]
   }
 
   async remove(entry: SetAsideEntry): Promise<void> {

@@ -3,6 +3,7 @@ import { journalName } from '../file-names.js'
 import { CallLanes, type PendingSystemCall } from './call-lanes.js'
 import { afterDelay, type NamedCall, NodeCallWorker } from './node-call-worker.js'
 import { loadLinuxCalls } from './node-linux-calls.js'
+import { patiently } from './node-patience.js'
 import { poolShares } from './node-pool-shares.js'
 
 export type FileSystemStats = Readonly<Record<'type' | 'blocks' | 'bavail' | 'bsize', number> & { frsize?: number }>
@@ -54,16 +55,21 @@ const directories = new Set<string>()
 const pathsByDescriptor: string[] = []
 
 /** Runs one system call off the event loop. A read or a write may be shorter than asked for. */
-export function offLoop<Name extends keyof Calls>(
+export function offLoopOnce<Name extends keyof Calls>(
   name: Name,
   ...parameters: Parameters<Calls[Name]>
 ): Promise<ReturnType<Calls[Name]>> {
   return enqueue(name, parameters, laneOf)
 }
 
+/** Like `offLoopOnce`, but waits while a resource is short or the file is busy. */
+export const offLoop: typeof offLoopOnce = (name, ...parameters) =>
+  patiently(name, () => enqueue(name, parameters, laneOf))
+
 /** Returns an `offLoop` that uses the queues of `path` for every call, so that none waits behind those of a parent. */
 export function offLoopFor(path: string): typeof offLoop {
-  return (name, ...parameters) => enqueue(name, parameters, () => laneOf({ name, parameters: [path] }))
+  return (name, ...parameters) =>
+    patiently(name, () => enqueue(name, parameters, () => laneOf({ name, parameters: [path] })))
 }
 
 function enqueue<T>(name: keyof Calls, parameters: readonly unknown[], findLane: typeof laneOf): Promise<T> {

@@ -1,7 +1,7 @@
 import * as fs from 'node:fs'
 import { hasCode, type OpenOptions } from '../disk.js'
 import { offLoop, offLoopFor, opened } from './node-calls.js'
-import { runNow, runOffLoop } from './node-jobs.js'
+import { call, runNow, runOffLoop } from './node-jobs.js'
 import { createFile, FILE_MODE, openOrCreate } from './node-modes.js'
 
 export const isWindows = process.platform === 'win32'
@@ -23,7 +23,8 @@ export function flagsOf(options: OpenOptions): number {
 }
 
 export function openNow(path: string, flags: number): number {
-  const open = (all: number) => (all & fs.constants.O_CREAT ? runNow(openOrCreate(path, all)) : fs.openSync(path, all))
+  const open = (all: number) =>
+    runNow(all & fs.constants.O_CREAT ? openOrCreate(path, all) : call('open', path, all, FILE_MODE))
   try {
     return opened(open(flags | noAccessTime), path)
   } catch (error) {
@@ -99,9 +100,13 @@ export class DescriptorCloser {
     this.#waitingMax = waitingMax
   }
 
-  close(descriptor: number, onError: (error: unknown) => void): void {
-    if (this.#waiting >= this.#waitingMax) {
-      fs.closeSync(descriptor)
+  close(descriptor: number, isAtOnce: boolean, onError: (error: unknown) => void): void {
+    if (isAtOnce || this.#waiting >= this.#waitingMax) {
+      try {
+        fs.closeSync(descriptor)
+      } catch (error) {
+        onError(error)
+      }
       return
     }
     this.#waiting++

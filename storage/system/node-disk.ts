@@ -4,20 +4,24 @@ import {
   type Disk,
   type DiskThreads,
   type Exposure,
-  hasCode,
   ignoreMissing,
+  isMissing,
   type Lock,
   type OpenOptions,
 } from '../disk.js'
 import { absolutePath, parentOf } from '../durable-directory.js'
-import { addLanes, allowWorkers, offLoop } from './node-calls.js'
+import { codeOf, kindOf } from '../file-errors.js'
+import { isLeftoverName } from '../file-names.js'
+import { addLanes, allowWorkers, offLoop, offLoopOnce } from './node-calls.js'
 import { DescriptorCloser, flagsOf, isWindows, writeFully } from './node-descriptors.js'
 import { findExposure } from './node-exposure.js'
 import { type FileTable, NodeFile } from './node-file.js'
-import { makeFolders, readWholeFile, removeTree, secondsOf } from './node-files.js'
-import { runNow, runOffLoop } from './node-jobs.js'
+import { ignoreFixedTime, makeFolders, readWholeFile, removeTree, secondsOf } from './node-files.js'
+import { call, runNow, runOffLoop } from './node-jobs.js'
+import { readLimit } from './node-limits.js'
 import { loadFileLocks, lockFile } from './node-lock.js'
 import { createReplacement } from './node-modes.js'
+import { blockThread, patientlyNow, warnOnce } from './node-patience.js'
 import { NodeProbe } from './node-probe.js'
 import { Replacement } from './node-replacement.js'
 import { readSpace } from './node-space.js'
@@ -33,20 +37,21 @@ export interface NodeDiskOptions {
 
 /** Creates a `Disk` on the real file system. It opens files on demand and keeps at most `openFilesMax` open. */
 export function nodeDisk(options: NodeDiskOptions = {}): Disk {
-  const disk = new NodeDisk(options.openFilesMax ?? 4000)
+  // Leave half of the process's descriptors to connections.
+  const disk = new NodeDisk(Math.min(options.openFilesMax ?? 4000, Math.floor(readLimit('open files') / 2)))
   return isWindows ? new WindowsDisk(disk, blockThread) : disk
-}
-
-function blockThread(ms: number): void {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
 }
 
 /** The mode in which a folder is opened for a sync. Windows needs write access, which other systems refuse. */
 const folderAccess = isWindows ? fs.constants.O_RDWR : fs.constants.O_RDONLY
 
-/** Whether the error only means that the file system cannot sync folders, as with network shares on Windows. */
-function lacksFolderSync(error: unknown): boolean {
-  return isWindows && !hasCode(error, 'ENOENT', 'EIO', 'ENOSPC')
+/** Rethrows the error, unless it only means that the file system cannot sync folders, as with some network shares. */
+function ignoreNoFolderSync(error: unknown, path: string): void {
+  const kind = kindOf(error)
+  if (isWindows && !isMissing(error) && !['failed', 'full', 'shortage'].includes(kind)) return
+  if (kind !== 'unsupported') throw error
+  const risk = 'a power failure may lose new files, unless the file system stores their names at once'
+  warnOnce('folder sync', `the file system of ${path} cannot sync folders (${codeOf(error)}): ${risk}`)
 }
 
 class NodeDisk implements Disk {
@@ -95,11 +100,11 @@ class NodeDisk implements Disk {
   }
 
   fileSize(path: string): number {
-    return fs.statSync(path, { throwIfNoEntry: false })?.size ?? -1
+    return patientlyNow('stat', () => fs.statSync(path, { throwIfNoEntry: false }))?.size ?? -1
   }
 
   list(path: string): readonly DirectoryEntry[] {
-    const entries = fs.readdirSync(path, { withFileTypes: true })
+    const entries = patientlyNow('readdir', () => fs.readdirSync(path, { withFileTypes: true }))
     const listed = entries.map(entry => ({ name: entry.name, isDirectory: entry.isDirectory() }))
     return listed.sort((left, right) => (left.name < right.name ? -1 : 1))
   }
@@ -141,7 +146,7 @@ class NodeDisk implements Disk {
   rename(from: string, to: string): void {
     this.#table.steps.beforeChange(from)
     this.#table.steps.beforeChange(to)
-    fs.renameSync(from, to)
+    runNow(call('rename', from, to))
   }
 
   link(from: string, to: string): void {
@@ -151,14 +156,15 @@ class NodeDisk implements Disk {
   remove(path: string): void {
     this.#table.steps.beforeChange(path)
     try {
-      fs.unlinkSync(path)
+      if (isLeftoverName(path)) fs.unlinkSync(path)
+      else runNow(call('unlink', path))
     } catch (error) {
       ignoreMissing(error)
     }
   }
 
   removeAsync(path: string): Promise<void> {
-    return offLoop('unlink', path).catch(ignoreMissing)
+    return (isLeftoverName(path) ? offLoopOnce : offLoop)('unlink', path).catch(ignoreMissing)
   }
 
   removeDirectory(path: string): void {
@@ -181,10 +187,10 @@ class NodeDisk implements Disk {
   syncDirectory(path: string): void {
     let descriptor: number | undefined
     try {
-      descriptor = fs.openSync(path, folderAccess)
+      descriptor = runNow(call('open', path, folderAccess, 0))
       fs.fsyncSync(descriptor)
     } catch (error) {
-      if (!lacksFolderSync(error)) throw error
+      ignoreNoFolderSync(error, path)
     } finally {
       if (descriptor !== undefined) fs.closeSync(descriptor)
     }
@@ -195,22 +201,28 @@ class NodeDisk implements Disk {
     const step = { path, beforeChange: () => (isMoved = true) }
     let descriptor: number | undefined
     try {
-      descriptor = await this.#table.steps.during(step, () => offLoop('open', path, folderAccess, 0))
+      descriptor = await this.#table.steps.during(step, () =>
+        (isWindows ? offLoopOnce : offLoop)('open', path, folderAccess, 0),
+      )
       if (isMoved) throw movedError(path)
       await offLoop('fsync', descriptor)
     } catch (error) {
-      if (!lacksFolderSync(error)) throw error
+      ignoreNoFolderSync(error, path)
     } finally {
       if (descriptor !== undefined) await offLoop('close', descriptor)
     }
   }
 
   modifiedTime(path: string): number {
-    return Math.floor(fs.statSync(path).mtimeMs)
+    return Math.floor(runNow(call('stat', path)).mtimeMs)
   }
 
   setModifiedTime(path: string, timeMs: number): void {
-    fs.utimesSync(path, secondsOf(timeMs), secondsOf(timeMs))
+    try {
+      runNow(call('utimes', path, secondsOf(timeMs), secondsOf(timeMs)))
+    } catch (error) {
+      ignoreFixedTime(error)
+    }
   }
 
   space(path: string): { totalBytes: number; usableBytes: number } {

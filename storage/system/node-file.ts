@@ -11,6 +11,7 @@ import {
   writeFully,
   writeOffLoop,
 } from './node-descriptors.js'
+import { call, runNow } from './node-jobs.js'
 import { loadLinuxCalls } from './node-linux-calls.js'
 import type { EvictableFile, OpenFiles } from './open-files.js'
 import type { PathSteps } from './path-steps.js'
@@ -227,7 +228,7 @@ export class NodeFile implements SystemFile, EvictableFile {
   rename(to: string): void {
     this.#table.steps.beforeChange(this.path)
     this.#table.steps.beforeChange(to)
-    fs.renameSync(this.path, to)
+    runNow(call('rename', this.path, to))
     this.path = to
   }
 
@@ -249,13 +250,13 @@ export class NodeFile implements SystemFile, EvictableFile {
     this.#release()
   }
 
-  tryEvict(): boolean {
+  tryEvict(isAtOnce = false): boolean {
     if (this.#busy > 0) return false
     if (this.#isUsed) {
       this.#isUsed = false
       return false
     }
-    this.#table.closer.close(this.#descriptor, error => {
+    this.#table.closer.close(this.#descriptor, isAtOnce, error => {
       this.#evictionError = error
     })
     this.#descriptor = NO_DESCRIPTOR

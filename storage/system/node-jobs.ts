@@ -1,6 +1,7 @@
 /** Sequences of system calls that are written once, and run either on the event loop or off it. */
 import fs from 'node:fs'
 import { type Calls, offLoop } from './node-calls.js'
+import { patientlyNow } from './node-patience.js'
 
 /** A generator that yields system calls, and is resumed with their results or errors. */
 export type SystemJob<T> = Generator<readonly [name: keyof Calls, ...parameters: unknown[]], T, unknown>
@@ -27,7 +28,7 @@ export function runNow<T>(job: SystemJob<T>): T {
     const [name, ...parameters] = step.value
     let result: unknown
     try {
-      result = Reflect.apply(Reflect.get(fs, `${name}Sync`), fs, parameters)
+      result = patientlyNow(name, () => Reflect.apply(Reflect.get(fs, `${name}Sync`), fs, parameters))
     } catch (error) {
       step = job.throw(error)
       continue

@@ -63,8 +63,8 @@ function lockWithNative(path: string, locks: FileLocks): NodeLock | null {
     locks.tryLock(descriptor, 0, 0, true)
   } catch (error) {
     fs.closeSync(descriptor)
-    // Windows reports the lock of another process as EBUSY.
-    if (hasCode(error, 'EAGAIN', 'EBUSY')) return null
+    // Windows reports the lock of another process as EBUSY, and SMB as EACCES.
+    if (hasCode(error, 'EAGAIN', 'EBUSY', 'EACCES')) return null
     throw error
   }
   const lock = { descriptor, release: () => fs.closeSync(descriptor) }

@@ -4,9 +4,10 @@
  * `frsize`, so the others ask the C library for it.
  */
 
-import * as fs from 'node:fs'
 import type { Disk } from '../disk.js'
+import { isUnavailable } from '../file-errors.js'
 import { type FileSystemStats, offLoop } from './node-calls.js'
+import { call, runNow } from './node-jobs.js'
 import { type LinuxCalls, loadLinuxCalls } from './node-linux-calls.js'
 
 type Space = ReturnType<Disk['space']>
@@ -15,8 +16,13 @@ type Space = ReturnType<Disk['space']>
 const USUAL_BLOCK_BYTES = 4096
 
 export function readSpace(path: string): Space {
-  const stats = fs.statfsSync(path)
-  return spaceOf(stats, callsIfUnitIsUnknown(stats)?.fragmentBytes(path))
+  try {
+    const stats = runNow(call('statfs', path))
+    return spaceOf(stats, callsIfUnitIsUnknown(stats)?.fragmentBytes(path))
+  } catch (error) {
+    if (!isUnavailable(error)) throw error
+    return { totalBytes: -1, usableBytes: -1 }
+  }
 }
 
 export async function readSpaceOffLoop(path: string): Promise<Space> {

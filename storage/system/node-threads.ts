@@ -4,7 +4,7 @@ import { parentOf } from '../durable-directory.js'
 import { offLoop, offLoopFor } from './node-calls.js'
 import { flagsOf } from './node-descriptors.js'
 import { type FileTable, NodeFile } from './node-file.js'
-import { secondsOf } from './node-files.js'
+import { ignoreFixedTime, secondsOf } from './node-files.js'
 import { NodeGroupWriter } from './node-group-writer.js'
 import { runOffLoop } from './node-jobs.js'
 import { loadLinuxCalls } from './node-linux-calls.js'
@@ -32,7 +32,8 @@ export function nodeThreads(table: FileTable, locks: ReadonlyMap<string, LockedD
     list: path => offLoop('readdir', path),
     makeDirectory: path => runOffLoop(createFolder(path), offLoopFor(path)),
     stat,
-    setModifiedTime: (path, timeMs) => offLoop('utimes', path, secondsOf(timeMs), secondsOf(timeMs)),
+    setModifiedTime: (path, timeMs) =>
+      offLoop('utimes', path, secondsOf(timeMs), secondsOf(timeMs)).catch(ignoreFixedTime),
     space: readSpaceOffLoop,
     isRemote,
     probe: path => locks.get(parentOf(path))?.probe.run(path) ?? probeOnce(path),

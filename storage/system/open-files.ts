@@ -3,7 +3,15 @@ export interface EvictableFile {
   /** The index of the file in the ring of OpenFiles; -1 while it holds no descriptor. */
   ringIndex: number
   /** Closes the descriptor if it has been idle since the previous call. Returns whether it was closed. */
-  tryEvict(): boolean
+  tryEvict(isAtOnce?: boolean): boolean
+}
+
+/** The tables that have open files. The limit of descriptors belongs to the process, so a shortage concerns all. */
+const tables = new Set<OpenFiles>()
+
+/** Closes the descriptor of an idle file at once. Returns false if there is none. */
+export function releaseIdleDescriptor(): boolean {
+  return [...tables].some(table => table.releaseOne())
 }
 
 /** Limits the number of open descriptors. At the limit, the clock algorithm closes a file that was not used lately. */
@@ -17,34 +25,43 @@ export class OpenFiles {
   }
 
   add(file: EvictableFile): void {
-    if (this.#ring.length < this.#limit) {
-      this.#append(file)
+    // If all files are busy, exceed the limit.
+    if (this.#ring.length >= this.#limit && this.#evict(false)) {
+      file.ringIndex = this.#hand
+      this.#ring[this.#hand] = file
       return
     }
-    // Make two passes, since the first may only clear the "used" flags. If all files are busy, exceed the limit.
+    file.ringIndex = this.#ring.length
+    if (this.#ring.push(file) === 1) tables.add(this)
+  }
+
+  releaseOne(): boolean {
+    if (!this.#evict(true)) return false
+    this.#removeAt(this.#hand)
+    return true
+  }
+
+  /** Evicts a file, and leaves the hand at its place. Returns false if all files are busy. */
+  #evict(isAtOnce: boolean): boolean {
+    // Make two passes, since the first may only clear the "used" flags.
     for (let step = 0; step < 2 * this.#ring.length; step++) {
       this.#hand = (this.#hand + 1) % this.#ring.length
-      const candidate = this.#ring[this.#hand]!
-      if (candidate.tryEvict()) {
-        file.ringIndex = this.#hand
-        this.#ring[this.#hand] = file
-        return
-      }
+      if (this.#ring[this.#hand]!.tryEvict(isAtOnce)) return true
     }
-    this.#append(file)
+    return false
   }
 
   remove(file: EvictableFile): void {
-    const last = this.#ring.pop()!
-    if (last !== file) {
-      this.#ring[file.ringIndex] = last
-      last.ringIndex = file.ringIndex
-    }
+    this.#removeAt(file.ringIndex)
     file.ringIndex = -1
   }
 
-  #append(file: EvictableFile): void {
-    file.ringIndex = this.#ring.length
-    this.#ring.push(file)
+  #removeAt(index: number): void {
+    const last = this.#ring.pop()!
+    if (index < this.#ring.length) {
+      this.#ring[index] = last
+      last.ringIndex = index
+    }
+    if (this.#ring.length === 0) tables.delete(this)
   }
 }

@@ -151,14 +151,10 @@ export class WindowsDisk implements Disk {
     }
   }
 
-  /** Repeats a removal that failed in the background. If it stays blocked, the error has the code EBUSY. */
+  /** Repeats a removal that failed in the background. */
   #repeatRemoval(firstError: unknown, removeNow: () => void): void {
     if (!isBlocked(firstError)) throw firstError
-    try {
-      this.#retryWhileBlocked(removeNow, REMOVAL_RETRY_MS_MAX)
-    } catch (error) {
-      throw isBlocked(error) ? Object.assign(error as Error, { code: 'EBUSY' }) : error
-    }
+    this.#retryWhileBlocked(removeNow, REMOVAL_RETRY_MS_MAX)
   }
 
   #markRemoved(path: string): void {

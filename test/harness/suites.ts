@@ -344,7 +344,8 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       question: "Does the package work on Bun, Deno and Windows' Node.js, and in bundled programs?",
       short: [
         "--match=round-trip --match=restart --match=tls --match=command-start --match='test with' " +
-          "--match=permissions --match='import.mjs esm' --match='webpack require' --match='Node.js 24'",
+          "--match=permissions --match='import.mjs esm' --match='webpack require' --match='Node.js 24' " +
+          "--match=ulimit --match='deleted topic'",
       ],
       budget: 120,
       load: 'cpu',

@@ -3,6 +3,7 @@ import { valueOr } from '#storage/control-flow.js'
 import { type LogDirectory, offlineLogDirectory, openLogDirectory } from '#storage/directory/log-directory.js'
 import type { BufferSource, IoMode } from '#storage/directory-io.js'
 import { type Disk, isDiskError } from '#storage/disk.js'
+import { remedyFor } from '#storage/file-errors.js'
 import { LogError } from '#storage/log-error.js'
 import { expectOwner, readMetaProperties, restoringClusterId } from '#storage/meta-properties.js'
 import { type BrokerConfig, directoriesOf } from '../../config/broker-config.js'
@@ -253,18 +254,5 @@ export function previousBrokerEpoch(directories: readonly LogDirectory[]): numbe
 
 /** Suggests how to repair a failed log directory, based on the error code of the operating system. */
 export function suggestRemedy(error: Error): string {
-  switch ((error.cause as NodeJS.ErrnoException | undefined)?.code) {
-    case 'ENOSPC':
-    case 'EDQUOT':
-      return 'Free space on the disk (`ottla set-aside list` shows records that you could export and delete)'
-    case 'EMFILE':
-    case 'ENFILE':
-      return 'Raise the limit of open files (ulimit -n)'
-    case 'EACCES':
-    case 'EPERM':
-    case 'EROFS':
-      return 'Allow this process to write there'
-    default:
-      return 'Repair the disk'
-  }
+  return remedyFor(error.cause)
 }

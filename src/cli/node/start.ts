@@ -1,9 +1,8 @@
-import { readFileSync } from 'node:fs'
 import { networkInterfaces, tmpdir } from 'node:os'
-import { loadCompressionsWhenNeeded } from '#protocol/records/compression/compression.js'
 import { deferred } from '#storage/control-flow.js'
 import { LogError } from '#storage/log-error.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
+import { watchFileCalls } from '#storage/system/node-patience.js'
 import { ConfigError } from '../../base/errors.js'
 import { type Broker, readyLine } from '../../broker/create-broker.js'
 import type { BrokerPorts } from '../../broker/ports.js'
@@ -14,6 +13,7 @@ import { OtherHistoryError } from '../../raft/history/other-history.js'
 import { addressText } from '../../runtime/host-addresses.js'
 import { processBatchThreads } from '../../runtime/node/batch-threads.js'
 import { createNodeClock } from '../../runtime/node/clock.js'
+import { prepareCodecs } from '../../runtime/node/codecs.js'
 import { memoryShares } from '../../runtime/node/memory.js'
 import { createNodeNetwork } from '../../runtime/node/network.js'
 import { pageCacheId } from '../../runtime/node/page-cache-id.js'
@@ -189,7 +189,7 @@ export async function runBroker(
     try {
       // A seed file and the test controls create users without a login.
       if (choices.seed === undefined && !config.get('http.controls.enable')) expectFirstLogin(config, ports.disk)
-      loadCompressionsWhenNeeded(path => readFileSync(path), process.versions)
+      prepareCodecs()
       node = await openNode(config, { ...ports, disk: membership.disk }, choices)
     } catch (error) {
       return complain([problemOf(error).problem])
@@ -288,6 +288,7 @@ async function endNode(
 }
 
 function processPorts({ logger, loggers }: Logging, hostname: string): BrokerPorts {
+  watchFileCalls(message => logger.warn({}, message))
   return {
     clock: createNodeClock(),
     random: createNodeRandom(),

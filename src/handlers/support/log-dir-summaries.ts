@@ -8,6 +8,7 @@ import {
 import type { Tagged } from '#protocol/ottla/private-tag.js'
 import type { UncleanableLog } from '#storage/directory/cleaner.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
+import { hasCode } from '#storage/disk.js'
 
 const NAMES_MAX = 5
 const REASON_LENGTH_MAX = 500
@@ -29,7 +30,7 @@ export function summarizeFailure({ offline }: LogDirectory): Tagged {
   if (offline === null) return {}
   const cause = offline.cause instanceof Error ? (offline.cause as NodeJS.ErrnoException) : null
   const reason = (cause ?? offline).message.slice(0, REASON_LENGTH_MAX)
-  return DIRECTORY_FAILURE_TAG.write({ reason, isFull: cause?.code === 'ENOSPC' || cause?.code === 'EDQUOT' })
+  return DIRECTORY_FAILURE_TAG.write({ reason, isFull: hasCode(cause, 'ENOSPC', 'EDQUOT') })
 }
 
 export function summarizeUncleanable(logs: readonly UncleanableLog[]): Tagged {

@@ -1,5 +1,6 @@
+import { codeOf } from '#storage/file-errors.js'
 import { Limiter } from '#storage/queue/limiter.js'
-import { offLoop } from '#storage/system/node-calls.js'
+import { offLoopOnce } from '#storage/system/node-calls.js'
 import { isWindows } from '#storage/system/node-descriptors.js'
 import { runOffLoop, type SystemJob } from '#storage/system/node-jobs.js'
 import { poolShares } from '#storage/system/node-pool-shares.js'
@@ -43,7 +44,7 @@ export class FolderIo {
   }
 
   /** Runs a system call. A timeout aborts the store operation, but this promise waits until the call returns. */
-  readonly run: typeof offLoop = (name, ...parameters) => {
+  readonly run: typeof offLoopOnce = (name, ...parameters) => {
     const policy: RetryPolicy = {
       backOff: { firstMs: 5, factor: 2, maxMs: 250 },
       isTemporary: error => PASSING.includes(codeOf(error)) && !name.endsWith('sync'),
@@ -51,14 +52,14 @@ export class FolderIo {
     }
     return this.#timed(() =>
       new Retry(new Deadline(RETRY_MS), policy).run(() =>
-        this.#slots.runUnlessAborted(this.signal, () => trackFolderCall(offLoop(name, ...parameters))),
+        this.#slots.runUnlessAborted(this.signal, () => trackFolderCall(offLoopOnce(name, ...parameters))),
       ),
     )
   }
 
   /** Runs a system call that releases a resource, even after the operation was aborted. */
-  readonly cleanUp: typeof offLoop = (name, ...parameters) =>
-    this.#timed(() => this.#slots.run(() => trackFolderCall(offLoop(name, ...parameters))))
+  readonly cleanUp: typeof offLoopOnce = (name, ...parameters) =>
+    this.#timed(() => this.#slots.run(() => trackFolderCall(offLoopOnce(name, ...parameters))))
 
   runJob<T>(job: SystemJob<T>): Promise<T> {
     return runOffLoop(job, (name, ...parameters) => (name === 'close' ? this.cleanUp : this.run)(name, ...parameters))
@@ -88,10 +89,6 @@ export class FolderIo {
       cancel()
     }
   }
-}
-
-export function codeOf(error: unknown): string {
-  return (error as NodeJS.ErrnoException | null)?.code ?? ''
 }
 
 /** Awaits a file system call, and turns a "file does not exist" error into null. */

@@ -1,7 +1,7 @@
 import { constants } from 'node:fs'
-import { constants as system } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { type Exposure, isDiskError } from '#storage/disk.js'
+import { codeOf } from '#storage/file-errors.js'
 import { addLanes } from '#storage/system/node-calls.js'
 import { isWindows } from '#storage/system/node-descriptors.js'
 import { findExposure } from '#storage/system/node-exposure.js'
@@ -17,7 +17,7 @@ import {
   type UnfinishedUpload,
 } from '../object-store.js'
 import { StoreCalls } from '../store-calls.js'
-import { codeOf, FolderIo, unlessAbsent } from './file-calls.js'
+import { FolderIo, unlessAbsent } from './file-calls.js'
 import { FolderListing } from './folder-listing.js'
 import { readCopying, readFully, UPLOAD_SUFFIX, uploadPathOf, writeObject } from './object-files.js'
 import { RootFolder } from './root-folder.js'
@@ -201,16 +201,12 @@ class FolderStore implements ObjectStore {
     const subject = `${this.url}: ${key}`
     return this.#folder.calls.run(signal, call =>
       work(new FolderIo(call, kind, subject, this.#folder.timeoutMs)).catch(cause => {
-        if (isOverQuota(cause)) throw new StoreFailure('full', `${subject}: the disk quota is exceeded`, { cause })
+        if (codeOf(cause) === 'EDQUOT')
+          throw new StoreFailure('full', `${subject}: the disk quota is exceeded`, { cause })
         if (!isDiskError(cause)) throw cause
         const failure = codeOf(cause) === 'ENOSPC' ? 'full' : REFUSALS.test(codeOf(cause)) ? 'refused' : 'unavailable'
         throw new StoreFailure(failure, `${subject}: ${cause.message}`, { cause })
       }),
     )
   }
-}
-
-/** Whether the error is EDQUOT, which Node.js 20 reports only by number. */
-function isOverQuota(error: NodeJS.ErrnoException | null): boolean {
-  return codeOf(error) === 'EDQUOT' || error?.errno === -system.errno.EDQUOT
 }

@@ -1,10 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import { constants } from 'node:fs'
 import { dirname } from 'node:path'
+import { codeOf } from '#storage/file-errors.js'
 import { createFile } from '#storage/system/node-modes.js'
 import { SpareBuffers } from '../../base/spare-buffers.js'
 import type { ObjectContent } from '../object-store.js'
-import { codeOf, type FolderIo } from './file-calls.js'
+import type { FolderIo } from './file-calls.js'
 import type { RootFolder } from './root-folder.js'
 
 /** Matches the suffix of a temporary file, and captures the id of its upload. */

@@ -1,10 +1,11 @@
 import { constants } from 'node:fs'
 import { dirname } from 'node:path'
+import { codeOf } from '#storage/file-errors.js'
 import { isWindows } from '#storage/system/node-descriptors.js'
 import { createFolder } from '#storage/system/node-modes.js'
 import { isSystemEntry } from '#storage/system-entries.js'
 import { StoreFailure } from '../object-store.js'
-import { codeOf, type FolderIo, unlessAbsent } from './file-calls.js'
+import { type FolderIo, unlessAbsent } from './file-calls.js'
 
 /** Errors to ignore when syncing a folder: the file system cannot do it, or we may not open the folder. */
 const WITHOUT_FOLDER_SYNC = ['EINVAL', 'ENOTSUP', 'EISDIR', 'EACCES', 'EPERM', 'EBADF']

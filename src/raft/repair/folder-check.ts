@@ -5,6 +5,7 @@ import { epochCheckpointName, offsetOfName } from '#storage/file-names.js'
 import { completeSizeAt } from '#storage/segment/any-batch.js'
 import { isSegmentName } from '#storage/set-aside/entry.js'
 import { setFolderAside } from '#storage/set-aside/write-entry.js'
+import { listContent } from '#storage/system-entries.js'
 import { METADATA_TOPIC, METADATA_TOPIC_ID, type SnapshotId } from '../../metadata/metadata-log.js'
 import {
   compareSnapshots,
@@ -82,7 +83,7 @@ export function repairFolder(options: FolderCheckOptions): string | null {
   }
   // The names are sorted, so `quorum-synced` is removed last. If the node crashes during this loop, it can still tell
   // from that file after the restart that records are missing.
-  for (const { name, isDirectory } of disk.list(folder)) {
+  for (const { name, isDirectory } of listContent(disk, folder)) {
     const isDropped = name === quorumStateName ? isVoteLost || isContradicted : logDamage !== null
     if (isDropped && !isDirectory && name !== ABSTAINS_NAME) disk.remove(`${folder}/${name}`)
   }

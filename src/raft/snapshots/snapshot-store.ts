@@ -1,5 +1,5 @@
 import { ColdRead, type DirectoryIo } from '#storage/directory-io.js'
-import type { Disk } from '#storage/disk.js'
+import { type Disk, removeLeftover } from '#storage/disk.js'
 import type { SnapshotId } from '../../metadata/metadata-log.js'
 import {
   compareSnapshots,
@@ -36,7 +36,7 @@ export class SnapshotStore {
       const parsed = isDirectory ? null : parseSnapshotFileName(name)
       if (parsed === null) continue
       if (parsed.state === 'complete') this.add(parsed.id, disk.fileSize(this.pathOf(parsed.id)))
-      else disk.remove(`${directory}/${name}`)
+      else removeLeftover(disk, `${directory}/${name}`)
     }
   }
 
@@ -134,7 +134,7 @@ export class SnapshotStore {
   }
 
   removeDeleted(paths: readonly string[]): void {
-    for (const path of paths) this.#disk.remove(path)
+    for (const path of paths) removeLeftover(this.#disk, path)
   }
 
   /**

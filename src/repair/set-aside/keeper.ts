@@ -79,6 +79,7 @@ export class SetAsideKeeper {
     this.#unread.delete(directory)
     await this.#attempt(directory, async () => {
       await setAside.refresh()
+      await this.#attempt(directory, () => setAside.removeIncomplete())
       for (const entry of setAside.entries) if (entry.kind === 'loss') this.#announce(directory, entry)
       for (const entry of setAside.entries) {
         const why = this.#isUsable(directory) ? this.#parts.findDeletion?.(entry) : null

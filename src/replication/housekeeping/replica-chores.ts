@@ -16,6 +16,8 @@ const SECOND_MS = 1000
 const RESUME_POINT_MS = 1000
 /** File removal may be delayed this long beyond `file.delete.delay.ms`, so that files are removed in batches. */
 const REMOVAL_MS = 50
+/** Refused removals within this time share one warning, because one program may hold thousands of files. */
+const REFUSAL_WARNING_MS = 60_000
 /** The shortest pause between two checks for `flush.ms`, so that one check serves all logs with similar deadlines. */
 const FLUSH_PAUSE_MS_MIN = 10
 /**
@@ -173,7 +175,16 @@ function addRemoval(housekeeping: Housekeeping, replicas: HostedReplicas, logger
     },
   }
   housekeeping.add(removal)
-  for (const { removals } of directories) removals.onAdded = dueMs => housekeeping.hurry(removal, delayUntil(dueMs))
+  let warnedAt = -Infinity
+  for (const { removals, path: directory } of directories) {
+    removals.onAdded = dueMs => housekeeping.hurry(removal, delayUntil(dueMs))
+    removals.onRefused = (path, error) => {
+      if (replicas.wallTime() - warnedAt < REFUSAL_WARNING_MS) return
+      warnedAt = replicas.wallTime()
+      const cause = `deleted files cannot be removed yet (${error.message}), perhaps because another program uses them`
+      logger.warn({ directory, path }, `${cause}. They take space until a later attempt succeeds`)
+    }
+  }
 }
 
 /** Applies retention to all logs that are not compacted. The log cleaner does that for compacted logs. */

@@ -1,6 +1,8 @@
 import { closeSync, openSync } from 'node:fs'
 import type { Server } from 'node:net'
 import { devNull } from 'node:os'
+import { codeOf } from '#storage/file-errors.js'
+import { readLimit } from '#storage/system/node-limits.js'
 import type { Millis } from '../ports.js'
 import { now, startTimer } from './real-time.js'
 
@@ -9,6 +11,9 @@ const PROBE_MS: Millis = 5000
 const GATHER_MS: Millis = 20
 const REPEAT_MS: Millis = 60_000
 
+/** How many descriptors below the limit of open files are kept for files. */
+const RESERVED_MAX = 64
+
 const PROBLEMS: Readonly<Record<string, string>> = {
   EMFILE:
     'this process has reached its limit of open files (EMFILE), so new connections are dropped. Raise the limit ' +
@@ -16,6 +21,15 @@ const PROBLEMS: Readonly<Record<string, string>> = {
   ENFILE:
     'this machine has reached its limit of open files (ENFILE), so new connections are dropped. Raise the limit ' +
     '(sysctl fs.file-max)',
+}
+
+/**
+ * Whether a connection with this descriptor must be dropped, so that clients cannot keep the logs from opening files.
+ * The system always assigns the lowest free number, so a high one shows that few are left.
+ */
+export function isReservedForFiles(descriptor: number): boolean {
+  const limit = readLimit('open files')
+  return descriptor >= limit - Math.min(RESERVED_MAX, limit / 8)
 }
 
 /**
@@ -31,14 +45,10 @@ export function watchDescriptors(server: Server, onProblem: (error: Error) => vo
   let reportedAt = -Infinity
   const probe = (): void => {
     if (now() - reportedAt < REPEAT_MS) return
-    try {
-      closeSync(openSync(devNull, 'r'))
-    } catch (cause) {
-      const problem = PROBLEMS[(cause as NodeJS.ErrnoException).code ?? '']
-      if (problem === undefined) return
-      reportedAt = now()
-      onProblem(new Error(problem, { cause }))
-    }
+    const problem = PROBLEMS[findShortage()]
+    if (problem === undefined) return
+    reportedAt = now()
+    onProblem(new Error(problem))
   }
   let isGathering = false
   const tick = (): void => {
@@ -57,5 +67,16 @@ export function watchDescriptors(server: Server, onProblem: (error: Error) => vo
   return () => {
     server.off('connection', probeSoon)
     cancel()
+  }
+}
+
+/** Returns the code of the error that a new connection would meet; '' if there is none. */
+function findShortage(): string {
+  try {
+    const descriptor = openSync(devNull, 'r')
+    closeSync(descriptor)
+    return isReservedForFiles(descriptor) ? 'EMFILE' : ''
+  } catch (error) {
+    return codeOf(error)
   }
 }

@@ -1,4 +1,4 @@
-import { writeSync } from 'node:fs'
+import { closeSync, writeSync } from 'node:fs'
 import net from 'node:net'
 import { bufferGuard } from '#protocol/buffer-guard.js'
 import { loadLinuxCalls } from '#storage/system/node-linux-calls.js'
@@ -15,7 +15,7 @@ import type {
 } from '../ports.js'
 import { acceptBacklog } from './accept-backlog.js'
 import { BusyPoll, RequestPace } from './busy-poll.js'
-import { watchDescriptors } from './descriptor-watch.js'
+import { isReservedForFiles, watchDescriptors } from './descriptor-watch.js'
 import { descriptorOf, FileSender } from './file-sender.js'
 import { listenOn } from './listen.js'
 import { connectionLookup, lookUpAllAddresses } from './name-lookups.js'
@@ -109,10 +109,12 @@ async function startListener(
   }
   const createServer = (): net.Server => {
     const server = net.createServer({ pauseOnConnect: true, noDelay: true, keepAlive: true }, socket => {
+      if (isReservedForFiles(descriptorOf(socket))) return void socket.destroy()
       const wrapped = rewrap ? wrap(socket, shared, localPort) : null
       accept(wrapped ?? new NodeConnection(socket, shared, true))
     })
-    if (rewrap) acceptBacklog(server, fd => accept(adopt({ fd }, shared, localPort)))
+    if (rewrap)
+      acceptBacklog(server, fd => (isReservedForFiles(fd) ? closeSync(fd) : accept(adopt({ fd }, shared, localPort))))
     return shared.keepAlive ? server : server.unref()
   }
 

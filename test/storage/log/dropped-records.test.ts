@@ -83,6 +83,7 @@ for (const [name, from, drop] of drops) {
             const kept = new Set([...values(next.log), ...valuesAside(disk)])
             assert.deepEqual([...kept], all, `${fault} at ${made.disk.trace[faultAt - 1]}`)
             await next.directory.setAside.refresh()
+            await next.directory.setAside.removeIncomplete()
             assert.equal(disk.exists(root) ? names(disk, root).length : 0, entriesOn(disk).length)
           }
           if (made.disk.ioCount < faultAt) break
