@@ -12,7 +12,9 @@ const WASM_BYTES_MAX = 10 * GIB
 let limits: string | undefined
 
 function readOwnFile(name: string): string {
-  return process.platform === 'linux' ? valueOr(() => readFileSync(`/proc/self/${name}`, 'latin1'), '') : ''
+  // Deno would prompt for a permission.
+  if (process.platform !== 'linux' || process.versions.deno !== undefined) return ''
+  return valueOr(() => readFileSync(`/proc/self/${name}`, 'latin1'), '')
 }
 
 /** Returns a soft limit, or Infinity. The limits are read once, because that read needs a free descriptor. */

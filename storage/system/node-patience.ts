@@ -2,6 +2,7 @@
  * Repeats system calls that had no effect because a resource was short, or because another program used the file. To
  * the caller, the wait looks like a slow disk. See the table in storage/file-errors.ts.
  */
+import { MessageChannel } from 'node:worker_threads'
 import { hasCode } from '../disk.js'
 import { codeOf, kindOf, remedyFor } from '../file-errors.js'
 import { afterDelay } from './node-call-worker.js'
@@ -47,9 +48,17 @@ export function patiently<T>(name: string, attempt: () => Promise<T>, waitedMs =
   if (NEVER_REPEATED.has(name)) return attempt()
   return attempt().catch(async error => {
     const pauseMs = pauseAfter(error, waitedMs, false)
-    if (pauseMs > 0) await new Promise<void>(resolve => afterDelay(pauseMs, resolve))
+    if (pauseMs > 0) await pause(pauseMs)
     return patiently(name, attempt, waitedMs + pauseMs)
   })
+}
+
+/** Waits, and keeps the process alive meanwhile, as a running call would. */
+async function pause(ms: number): Promise<void> {
+  const { port1, port2 } = new MessageChannel()
+  port1.on('message', () => {})
+  await new Promise<void>(resolve => afterDelay(ms, resolve))
+  port2.close()
 }
 
 /** Like `patiently`, for a synchronous call. */

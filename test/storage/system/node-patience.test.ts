@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { type TestContext, test } from 'node:test'
-import { keepProcessAlive } from '#src/runtime/node/real-time.js'
 import type { Disk } from '#storage/disk.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { watchFileCalls } from '#storage/system/node-patience.js'
@@ -31,8 +30,6 @@ function failCall(t: TestContext, name: string, code: string, times = 1, path = 
 }
 
 function setting(t: TestContext) {
-  // The pauses do not keep a process alive.
-  t.after(keepProcessAlive())
   const folder = scratchFolder(t)
   const path = `${folder}/file`
   fs.writeFileSync(path, bytes)
