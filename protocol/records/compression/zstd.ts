@@ -3,8 +3,8 @@ import { corrupt, InvalidRecordError, tooLarge } from '../error.js'
 import { startModule } from '../wasm.js'
 import { loadZlib } from '../zlib.js'
 import { hasKeptDecoder, inflateKept } from './kept-decoders.js'
-import { decompressInPieces } from './pieces.js'
 import { isScratch, takeScratch } from './scratch.js'
+import { portableZstdPieces } from './zstd-portable.js'
 
 /*
  * Zstandard with node:zlib if Node.js has it (22.15 and later), or with @bokuweb/zstd-wasm. Decompression uses the
@@ -12,7 +12,7 @@ import { isScratch, takeScratch } from './scratch.js'
  * If the reused decoder rejects a frame, the next decoder retries it and reports the error. The package rejects some
  * corrupt Huffman-coded literals that native decoders, including Kafka's, accept.
  *
- * Node.js 20 has none of them if it cannot start WebAssembly, as under `ulimit -v`. Then the slow decoder of pieces.ts
+ * Node.js 20 has none of them if it cannot start WebAssembly, as under `ulimit -v`. Then the slower zstd-portable.ts
  * reads the frames, and new frames store their content without compression.
  *
  * All decoders trust the sizes in the data, and some versions of node:zlib stop after the first frame. So this module
@@ -305,7 +305,7 @@ function inflateSlowly(bytes: Uint8Array, { bound, isSizeKnown }: Frame, room: n
   const frame = isSingleSegment ? bytes : withWindow(bytes, Math.max(room, BLOCK_BYTES_MAX))
   const pieces: Buffer[] = []
   let length = 0
-  for (const piece of decompressInPieces('zstd', frame)) {
+  for (const piece of portableZstdPieces(frame)) {
     length += piece.length
     if (length > room) throw new Error('a frame inflates to more than it announces')
     pieces.push(Buffer.from(piece))
