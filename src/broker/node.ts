@@ -582,7 +582,7 @@ export class Node {
     return {
       ...ofAll,
       ...this.#broker.services,
-      traffic: { incarnationId, topics: this.#broker.replicas.topics, apis },
+      traffic: { incarnationId, topics: this.#broker.replicas.topics, apis, clock: this.#ports.clock },
     }
   }
 

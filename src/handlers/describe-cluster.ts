@@ -1,6 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeCluster, type DescribeClusterResponse } from '#protocol/messages/describe-cluster.js'
 import { joinTags } from '#protocol/ottla/private-tag.js'
+import { REFUSALS_TAG } from '#protocol/ottla/refusals-tag.js'
 import { TRAFFIC_TAG } from '#protocol/ottla/traffic-tag.js'
 import type { PublishedMetadata } from '../metadata/delta.js'
 import { handler, requireCluster } from '../request/handler.js'
@@ -8,7 +9,12 @@ import type { RequestContext } from '../request/request-context.js'
 import { clusterOperations } from '../security/acl/authorizer.js'
 import { controllerForClients, endpointOf } from './support/cluster-endpoints.js'
 import { answerNodeLogins, type NodeLoginsServices } from './support/node-logins.js'
-import { readTrafficCounters, type TrafficSources } from './support/traffic-counters.js'
+import {
+  type RefusalSources,
+  readRefusals,
+  readTrafficCounters,
+  type TrafficSources,
+} from './support/traffic-counters.js'
 
 export interface DescribeClusterServices extends NodeLoginsServices {
   readonly brokerId: number
@@ -17,7 +23,7 @@ export interface DescribeClusterServices extends NodeLoginsServices {
   /** The id of the active controller; waits for an election, and returns -1 if that takes too long. */
   readonly knownController: (onClose: RequestContext['onClose']) => Promise<number>
   /** Absent on a node that is only a controller. */
-  readonly traffic?: TrafficSources
+  readonly traffic?: TrafficSources & RefusalSources
 }
 
 const EndpointType = { BROKER: 1, CONTROLLER: 2 } as const
@@ -30,13 +36,15 @@ const typeNames: Readonly<Record<number, string>> = { 1: 'BROKER', 2: 'CONTROLLE
  *            MISMATCHED_ENDPOINT_TYPE if the client asks for the other kind. On a broker listener, the reported
  *            controller is a broker. On a controller listener it is the active controller, and the response waits if an
  *            election is in progress. On request, a tagged field (not in Kafka) has those traffic counters of this
- *            broker that the client may see. Two others concern the logins of nodes (node-logins-tag.ts).
+ *            broker that the client may see, and another its recent refusals. Two others concern the logins of nodes
+ *            (node-logins-tag.ts).
  * Needs:     nothing on a broker listener, ALTER on the cluster on a controller listener.
  * Versions:  1 endpoint type, 2 optionally fenced brokers.
  */
 export const describeCluster = handler(
   DescribeCluster,
-  async (services: DescribeClusterServices, request, { listenerKind, listenerName, onClose }, permissions) => {
+  async (services: DescribeClusterServices, request, context, permissions) => {
+    const { listenerKind, listenerName, onClose, session } = context
     if (listenerKind === 'controller') requireCluster(permissions, DescribeCluster, 'ALTER')
 
     const { brokerId, clusterId, metadata, knownController, traffic } = services
@@ -79,6 +87,9 @@ export const describeCluster = handler(
       clusterAuthorizedOperations: clusterOperations(permissions, request.includeClusterAuthorizedOperations),
       ...joinTags(
         traffic && TRAFFIC_TAG.isIn(request) ? TRAFFIC_TAG.write(readTrafficCounters(traffic, permissions)) : {},
+        traffic && REFUSALS_TAG.isIn(request)
+          ? REFUSALS_TAG.write({ refusals: readRefusals(traffic, permissions, session.principal) })
+          : {},
         loginsTag,
       ),
     }

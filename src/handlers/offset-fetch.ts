@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
+import { COMMIT_TIME_TAG } from '#protocol/ottla/commit-time-tag.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { entryOf } from '../base/lists.js'
 import type { FetchCommand, FetchedOffsets } from '../coordinator/group/group-commands.js'
@@ -16,6 +17,7 @@ type FetchedGroup = FetchedOffsets & { readonly errorCode: ErrorCode }
  * OffsetFetch 1-10.
  * Behaviour: returns committed offsets. A partition without one, like an unknown group, has offset -1 and no error. A
  *            group or partition that the request names twice is returned twice (see `RepeatedItems` for the limit).
+ *            On request, a tagged field (not in Kafka) has the time of a group's last commit.
  * Needs:     DESCRIBE on the group and the topic. A request for all topics omits unauthorized ones.
  * Versions:  2 null topics for all, an error for the whole response (before: the same in every partition), 3 throttle
  *            time, 5 leader epoch, 6 flexible, 7 requireStable (KIP-447), 8 several groups (KIP-709), 9 member id and
@@ -27,7 +29,9 @@ export const offsetFetch = handler(
     const { requireStable } = request
     if (apiVersion >= 8) {
       const usesIds = apiVersion >= 10
-      return { groups: await fetchGroups(services, request.groups, { requireStable, usesIds, permissions }) }
+      const wantsCommitTime = COMMIT_TIME_TAG.isIn(request)
+      const options = { requireStable, usesIds, permissions, wantsCommitTime }
+      return { groups: await fetchGroups(services, request.groups, options) }
     }
     const topics = request.topics?.map(topic => ({ ...topic, topicId: ZERO_UUID })) ?? null
     const asked = [{ groupId: request.groupId, topics }]
@@ -48,6 +52,7 @@ interface AskedGroup {
 interface FetchOptions {
   readonly requireStable: boolean
   readonly usesIds: boolean
+  readonly wantsCommitTime?: boolean
   readonly permissions: Permissions
 }
 
@@ -109,7 +114,7 @@ function refusedTopic({ name, topicId, partitionIndexes }: AskedTopic, errorCode
 async function fetchGroup(
   { groups, topics: lookup }: OffsetServices,
   { groupId, memberId, memberEpoch, topics: asked }: AskedGroup,
-  { requireStable, usesIds, permissions }: FetchOptions,
+  { requireStable, usesIds, permissions, wantsCommitTime }: FetchOptions,
 ): Promise<FetchedGroup> {
   if (!permissions.allows('DESCRIBE', 'GROUP', groupId)) {
     return { errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED, topics: [] }
@@ -130,6 +135,7 @@ async function fetchGroup(
     memberEpoch,
     topics: asked === null ? null : known,
     requireStable,
+    ...(wantsCommitTime && { wantsCommitTime }),
   })
   if (fetched.errorCode !== ErrorCode.NONE) return { errorCode: fetched.errorCode, topics: [] }
   if (asked !== null) return { errorCode: ErrorCode.NONE, topics: [...fetched.topics, ...refused] }
@@ -142,5 +148,10 @@ async function fetchGroup(
         return topicId === undefined ? [] : [{ ...topic, topicId }]
       })
     : visible
-  return { errorCode: ErrorCode.NONE, topics }
+  const { lastCommitMs } = fetched
+  return {
+    errorCode: ErrorCode.NONE,
+    topics,
+    ...(lastCommitMs !== undefined && COMMIT_TIME_TAG.write({ lastCommitMs })),
+  }
 }

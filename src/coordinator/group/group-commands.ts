@@ -148,9 +148,12 @@ export interface FetchCommand {
     | null
   /** If true, a partition with an offset in an open transaction returns UNSTABLE_OFFSET_COMMIT (KIP-447). */
   readonly requireStable: boolean
+  readonly wantsCommitTime?: boolean
 }
 
 export interface FetchedOffsets {
+  /** The time of the group's latest commit, or -1. It is set only if the command has `wantsCommitTime`. */
+  readonly lastCommitMs?: number
   readonly topics: readonly {
     readonly name: string
     readonly topicId: string

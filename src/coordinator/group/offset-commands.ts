@@ -198,7 +198,12 @@ export function fetch(turn: GroupTurn, ticket: Ticket, command: FetchCommand): v
   const fetched = topics.map(topic =>
     fetchTopic(topic, currentId(topic.name), offsets.get(topic.name), unstable.get(topic.name)),
   )
-  response(turn, 'fetch', ticket, { topics: fetched })
+  response(turn, 'fetch', ticket, { topics: fetched, ...(command.wantsCommitTime && findLastCommit(offsets)) })
+}
+
+function findLastCommit(offsets: ReturnType<OffsetStore['of']>) {
+  const all = [...offsets.values()].flatMap(partitions => [...partitions.values()])
+  return { lastCommitMs: all.reduce((latest, { commitTimestampMs }) => Math.max(latest, commitTimestampMs), -1) }
 }
 
 const NOTHING_OPEN: ReturnType<OffsetStore['openOf']> = new Map()

@@ -1,16 +1,26 @@
+import type { ReportedRefusal } from '#protocol/ottla/refusals-tag.js'
 import type { TrafficCounters } from '#protocol/ottla/traffic-tag.js'
 import { sum } from '../../base/lists.js'
+import { listRefusals } from '../../replication/partition/recent-refusals.js'
 import { addTraffic, type TopicIndex, type TopicTraffic } from '../../replication/partition/topic-index.js'
+import type { Clock } from '../../runtime/ports.js'
 import type { Permissions } from '../../security/acl/authorizer.js'
+import { type Principal, principalText } from '../../security/principal.js'
 
 /** The most topics in one response, at 57 bytes each. */
 const TOPICS_MAX = 10_000
+const REFUSALS_MAX = 10_000
 
 export interface TrafficSources {
   readonly incarnationId: string
   readonly topics: TopicIndex
   /** The request counters of the broker listeners. */
   apis(): readonly { apiName: string; responses: number; timeMs: number; errors: number }[]
+}
+
+export interface RefusalSources {
+  readonly topics: TopicIndex
+  readonly clock: Pick<Clock, 'now'>
 }
 
 /** Reads the counters that a client may see. With CLUSTER_ACTION it sees all, as it may also replicate all topics. */
@@ -44,4 +54,22 @@ function withRequests(total: TopicTraffic, sources: TrafficSources): TrafficCoun
   }
   const failedRequests = sum(apis.map(({ errors }) => errors))
   return { ...total, failedRequests, produce: responsesOf('Produce'), fetch: responsesOf('Fetch') }
+}
+
+/** Lists the recent refusals in the topics that the `caller` may describe. */
+export function readRefusals(
+  { topics, clock }: RefusalSources,
+  permissions: Pick<Permissions, 'allowsQuietly'>,
+  caller: Principal,
+): ReportedRefusal[] {
+  const seesPrincipals = permissions.allowsQuietly('DESCRIBE', 'CLUSTER')
+  const all = [...topics.all()].flatMap(topic => {
+    if (topic.refusals.length === 0 || !permissions.allowsQuietly('DESCRIBE', 'TOPIC', topic.name)) return []
+    return listRefusals(topic, clock.now()).map(one => {
+      const principal = principalText(one.principal)
+      const isOwn = principal === principalText(caller)
+      return { ...one, topic: topic.name, isOwn, principal: seesPrincipals ? principal : '' }
+    })
+  })
+  return all.slice(0, REFUSALS_MAX)
 }

@@ -14,6 +14,7 @@ import type { Clock, Logger, Millis } from '../../runtime/ports.js'
 import type { Hooks } from '../hooks.js'
 import type { LeaderHint } from '../partition/leader-hint.js'
 import type { Partition } from '../partition/partition.js'
+import { noteRefusal } from '../partition/recent-refusals.js'
 import { absenceCode, type HostedTopic, type TopicIndex } from '../partition/topic-index.js'
 import type { FetchChecks } from '../permission-checks.js'
 import type { ReplicationConfig } from '../replication-config.js'
@@ -491,6 +492,14 @@ export class FetchHandler {
     return { results, sessionId, errorCode, throttleMs }
   }
 
+  #noteRefusals({ outcome, parameters, channel }: FetchOperation): void {
+    if (parameters.replicaId >= 0) return
+    for (const { topic, errorCode } of outcome!.results) {
+      if (errorCode === ErrorCode.NONE || topic === undefined) continue
+      noteRefusal(topic, false, errorCode, channel.session.principal, this.#options.clock.now())
+    }
+  }
+
   #sendResponse(
     operation: FetchOperation,
     response: FetchResponseWriter,
@@ -503,6 +512,7 @@ export class FetchHandler {
       if (loads !== null) for (const load of loads) this.loads.giveBack(load)
     }
     countTraffic(operation)
+    this.#noteRefusals(operation)
     this.onTime?.(this.#options.clock.now() - operation.startedAt, operation.parameters.replicaId >= 0)
     const { results } = operation.outcome!
     const isBehind = operation.parkedAt === -1 && totalBytes(results) >= CATCHING_UP_BYTES

@@ -1,5 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { Partition } from './partition.js'
+import type { RecentRefusal } from './recent-refusals.js'
 
 /** A topic of the cluster, with the replicas that this broker has. */
 export interface HostedTopic {
@@ -15,6 +16,7 @@ export interface HostedTopic {
   /** Partitions assigned to this broker whose log directory is offline. */
   readonly offline: Set<number>
   readonly traffic: TopicTraffic
+  readonly refusals: RecentRefusal[]
   /** True once the topic is deleted. Code that has cached this object must then look the topic up again. */
   isRemoved: boolean
 }
@@ -93,6 +95,7 @@ export class TopicIndex {
       hosted: [],
       offline: new Set(),
       traffic: new TopicTraffic(),
+      refusals: [],
       isRemoved: false,
     }
     this.#byName.set(name, topic)

@@ -4,9 +4,11 @@ import { InvalidRecordError } from '#protocol/records/error.js'
 import { checkProduceRecords } from '#protocol/records/validate.js'
 import type { ProducerIdentity } from '../../coordinator/transaction/transaction-coordinator.js'
 import type { RawRequest } from '../../request/raw-handler.js'
+import type { Clock } from '../../runtime/ports.js'
 import type { Hooks } from '../hooks.js'
 import type { FirstSequences } from '../partition/first-sequences.js'
 import type { Partition } from '../partition/partition.js'
+import { noteRefusal } from '../partition/recent-refusals.js'
 import { absenceCode, type HostedTopic, NAME_BYTES_MAX, type TopicIndex, UUID_BYTES } from '../partition/topic-index.js'
 import type { ProduceChecks } from '../permission-checks.js'
 import { produceErrorCodeOf } from '../replication-error.js'
@@ -15,6 +17,7 @@ import { ACKS_ALL, ACKS_LEADER, ACKS_NONE, type ProduceRequestReader, TOPIC_IDS_
 import { type TransactionalBatch, TransactionVerification } from './transaction-verification.js'
 
 export interface AdmissionParts {
+  readonly clock: Clock
   readonly topics: TopicIndex
   readonly checks: ProduceChecks | null
   readonly hooks: Hooks
@@ -167,13 +170,16 @@ export class ProduceAdmission {
     return ErrorCode.NONE
   }
 
-  /** Tells FirstSequences about the refused batches. Call this before the connection's next request starts. */
+  /** Notes refused batches for the doctor and FirstSequences. Call this before the connection's next request starts. */
   noteRefusals(raw: RawRequest): void {
     const { partitionCount, partitionIndex, recordsAt, recordsBytes } = this.#request
     for (let i = 0; i < partitionCount; i++) {
       const code = this.#pending.results.errorCode[i]!
       if (code === ErrorCode.NONE || recordsBytes[i]! <= 0) continue
-      const topic = this.topicOf(raw, i)?.name ?? this.#readUnknownTopic(raw, i)
+      const hosted = this.topicOf(raw, i)
+      if (hosted !== undefined)
+        noteRefusal(hosted, true, code, raw.channel.session.principal, this.#options.clock.now())
+      const topic = hosted?.name ?? this.#readUnknownTopic(raw, i)
       const records = raw.buffer.subarray(recordsAt[i]!, recordsAt[i]! + recordsBytes[i]!)
       this.#options.firstSequences.noteRefusal(topic, partitionIndex[i]!, records, code)
     }
