@@ -47,6 +47,11 @@ export const quorumOptions = {
       "Kafka's timeouts apply; other values begin at 1000. Not in Kafka.",
     { rule: atLeast(0), mode: 'cluster-wide', internal: true },
   ),
+  'brokers.wiped.ms': string(
+    null,
+    'When all brokers came back without their data. The active controller sets it, and `ottla doctor` reports it until you unset it. Not in Kafka.',
+    { mode: 'cluster-wide', internal: true, dynamicOnly: true },
+  ),
   'sick.broker.state': string(
     null,
     'Which broker is demoted as sick, and why. The active controller sets it. Not in Kafka.',

@@ -10,16 +10,24 @@
  * 3. The registrations now list the old directories as `wiped`. If one returns, its broker keeps the logs as strays
  *    instead of truncating them (`repair/set-aside/wiped-logs.ts`). If all return, that is another wipe, after
  *    which their logs lead again.
+ * 4. A cluster config records the loss for the doctor. The return of all old directories removes it.
  */
 import type { BrokerRegistrationRequest } from '#protocol/messages/broker-registration.js'
 import { isReservedDirectoryId } from '../../metadata/directory-id.js'
-import { type BrokerRegistration, type MetadataImage, NO_LEADER, type PartitionImage } from '../../metadata/image.js'
-import { brokerRecord } from '../../metadata/image-to-records.js'
+import {
+  type BrokerRegistration,
+  type MetadataImage,
+  NO_LEADER,
+  type PartitionImage,
+  ResourceType,
+} from '../../metadata/image.js'
+import { brokerRecord, configRecord } from '../../metadata/image-to-records.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { reportsLogEnds } from '../../metadata/registration/recovery-features.js'
 import {
   type EarlierDirectories,
   earlierDirectoriesOf,
+  WIPED_OPTION,
   withEarlierDirectories,
 } from '../../metadata/registration/wipe-features.js'
 import { named } from '../../runtime/text.js'
@@ -87,11 +95,15 @@ export function recoverFromWipe(
       image.features.metadataVersion,
     )
   })
+  const isBack = (broker: BrokerRegistration) =>
+    broker.directories.some(id => earlierDirectoriesOf(broker).wiped.includes(id))
+  const time = brokers.every(isBack) ? null : String(context.clock.wallTime())
+  const mark = configRecord(ResourceType.BROKER, '', WIPED_OPTION, time)
   const message =
     'no broker has a log directory that the cluster knows, so the brokers were wiped: their partitions go on without ' +
     'the earlier records. If volumes are only not mounted, stop all brokers, and start them with those volumes'
   const note: Notable = { level: 'warn', message, partitions: names.length, names: named(names) }
-  return { records: [...registrations, ...changes], notes: [note] }
+  return { records: [...registrations, mark, ...changes], notes: [note] }
 }
 
 /**

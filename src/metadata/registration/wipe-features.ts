@@ -6,6 +6,9 @@
 import type { SupportedFeature } from '../image.js'
 import { flagFeature, listSuffixes, type Registered } from './flag-features.js'
 
+/** The cluster config with the wall time of the last wipe. It stays until the data returns, or a person unsets it. */
+export const WIPED_OPTION = 'brokers.wiped.ms'
+
 /** The prefixes of the feature names, which end with a directory id. */
 const PREFIXES = {
   /** The broker has come back with none of its directories, and this was one of them. */

@@ -10,6 +10,7 @@ import type { Client } from '../../../kafka-client/client.js'
 import { checked, Failure, hasCode, isTemporary } from '../../../kafka-client/failure.js'
 import { DEMOTION_OPTION } from '../../../metadata/demotion.js'
 import { ResourceType } from '../../../metadata/image.js'
+import { WIPED_OPTION } from '../../../metadata/registration/wipe-features.js'
 import { brokerDefaultNames } from '../../transfer/broker-defaults.js'
 import type { Report } from '../../transfer/report.js'
 import type { SavedGroup } from '../../transfer/saved.js'
@@ -17,7 +18,7 @@ import { readOptions } from '../../transfer/source/options.js'
 import type { BackupManifest, SavedBrokerOptions } from '../format/manifest.js'
 
 /** These options hold the internal state of the controller, so they are not saved. */
-const STATE_OPTIONS = ['auto.balance.state', DEMOTION_OPTION]
+const STATE_OPTIONS = ['auto.balance.state', DEMOTION_OPTION, WIPED_OPTION]
 
 interface Listing {
   /** The groups that have options, whether they exist or not. Null if the cluster cannot list them. */

@@ -3,9 +3,9 @@ import { test } from 'node:test'
 import { LOG_ENDS_TAG } from '#protocol/ottla/log-ends-tag.js'
 import { assignReplicasToDirs } from '#src/controller/partitions/assign-replicas-to-dirs.js'
 import { createTopics } from '#src/controller/topics/create-topics.js'
-import { NO_LEADER } from '#src/metadata/image.js'
+import { NO_LEADER, ResourceType } from '#src/metadata/image.js'
 import { reportingFeature } from '#src/metadata/registration/recovery-features.js'
-import { earlierDirectoriesOf } from '#src/metadata/registration/wipe-features.js'
+import { earlierDirectoriesOf, WIPED_OPTION } from '#src/metadata/registration/wipe-features.js'
 import { registeredFeatures } from '#src/metadata/supported-features.js'
 import { directoryOf, TestController } from '../support.js'
 
@@ -73,6 +73,10 @@ class Brokers {
     return earlierDirectoriesOf(this.controller.follower.cluster.broker(id)).wiped
   }
 
+  get isMarked(): boolean {
+    return this.controller.image.configs.of(ResourceType.BROKER, '').has(WIPED_OPTION)
+  }
+
   get wipes(): number {
     return this.controller.notable.filter(({ message }) => /were wiped/.test(message)).length
   }
@@ -122,9 +126,11 @@ for (const [name, elr] of Object.entries({ 'with the ELR': 1, 'without the ELR':
   test(`${name}: when all old disks return, the most complete log leads`, () => {
     const brokers = stoppedThree(elr)
     for (const id of [1, 2, 3]) brokers.start(id, 100 + id)
+    assert.equal(brokers.isMarked, true)
     brokers.stop(1, 2, 3)
     brokers.ends.set(2, 11)
     for (const id of [1, 2, 3]) brokers.start(id, id)
+    assert.equal(brokers.isMarked, false)
     assert.equal(brokers.leaderOf('shared'), 2)
   })
 }
