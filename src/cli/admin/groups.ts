@@ -1,8 +1,8 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { allFinished } from '../../base/concurrency.js'
-import { unique } from '../../base/lists.js'
+import { sum, unique } from '../../base/lists.js'
 import { offsetOrTime } from '../../kafka-client/admin/beyond-end.js'
-import { consumedPartitions, isBeyondEnd, withLag } from '../../kafka-client/admin/group-lag.js'
+import { consumedPartitions, countDeleted, isBeyondEnd, withLag } from '../../kafka-client/admin/group-lag.js'
 import { groupOffsets } from '../../kafka-client/admin/group-offsets.js'
 import {
   deleteGroup,
@@ -15,7 +15,7 @@ import { listKnownOffsets } from '../../kafka-client/admin/known-offsets.js'
 import { planReset } from '../../kafka-client/admin/offset-reset.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode, missing, usage } from '../../kafka-client/failure.js'
-import { LATEST, type LogPosition, listRanges } from '../../kafka-client/offsets.js'
+import { EARLIEST, LATEST, type LogPosition, listRanges } from '../../kafka-client/offsets.js'
 import { getPartitions, getTopics, nameOf } from '../../kafka-client/partitions.js'
 import { abridged } from '../../runtime/text.js'
 import type { AdminSession } from './session.js'
@@ -79,6 +79,14 @@ export async function describe(session: AdminSession, _options: unknown, names: 
   })
   await session.show(groups, lines.slice(1))
   for (const { group, type, partitions } of groups) {
+    const missed = partitions.flatMap(one => (one.deleted ? `${nameOf(one)} (${one.deleted})` : []))
+    if (missed.length > 0) {
+      const count = sum(partitions.map(({ deleted = 0 }) => deleted))
+      session.terminal.note(
+        `Warning: up to ${counted(count, 'record')} of ${abridged(missed)} ${count === 1 ? 'was' : 'were'} deleted ` +
+          `before group ${group} read them. The lag does not count them.`,
+      )
+    }
     const beyond = partitions.filter(isBeyondEnd).map(one => `${nameOf(one)} (offset ${one.offset}, end ${one.end})`)
     if (type === 'share' || beyond.length === 0) continue
     session.terminal.note(
@@ -108,8 +116,13 @@ async function readLags({ client, terminal }: AdminSession, groups: readonly Fou
   )
   // Request end offsets only for partitions with a committed offset. The user may lack Describe on other topics.
   const withOffset = consumed.flat().filter(({ offset }) => offset !== null)
-  const [ends] = await listKnownOffsets(client, withOffset, [LATEST], line => terminal.note(line))
-  return groups.map((group, at) => withLag(group, consumed[at]!, ends!))
+  const [starts, ends] = await listKnownOffsets(client, withOffset, [EARLIEST, LATEST], line => terminal.note(line))
+  return allFinished(
+    groups.map(async (group, at) => {
+      const deleted = await countDeleted(consumed[at]!, starts!, groupOffsets(client, group.group, group.type).read)
+      return withLag(group, consumed[at]!, ends!, deleted)
+    }),
+  )
 }
 
 interface ResetOptions {

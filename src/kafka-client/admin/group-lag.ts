@@ -23,10 +23,13 @@ export function consumedPartitions({ members }: FoundGroup, committed: readonly 
   return inOrder(rows.values())
 }
 
-export function withLag(group: FoundGroup, consumed: readonly Consumed[], ends: Offsets) {
+/** Adds the lags. They leave out the offsets in `deletions`, which is a result of `countDeleted`. */
+export function withLag(group: FoundGroup, consumed: readonly Consumed[], ends: Offsets, deletions?: Offsets) {
   const partitions = consumed.map(one => {
     const end = ends.get(nameOf(one)) ?? null
-    return { ...one, end, lag: lagOf(one, end) }
+    const deleted = deletions?.get(nameOf(one))
+    const lag = lagOf(one, end === null ? null : end - (deleted ?? 0))
+    return { ...one, end, lag, ...(deleted !== undefined && { deleted }) }
   })
   const lags = partitions.filter(({ offset }) => offset !== null).map(({ lag }) => lag)
   return { ...group, lag: totalLag(lags), partitions }
@@ -59,4 +62,23 @@ export async function surveyEnds(survey: Survey, committed: readonly Committed[]
   const topics = await findTopics(survey.client, unique(committed.map(({ topic }) => topic)))
   const partitions = topics.flatMap(topic => topic.partitions)
   return survey.offsets(partitions, LATEST)
+}
+
+type Position = Pick<Consumed, 'topic' | 'partition' | 'offset'>
+
+/**
+ * Counts the deleted offsets that a group had not reached, by partition name. If there seem to be any, it reads the
+ * group's offsets again. Meanwhile the group may have committed and deleted what it has read, as Kafka Streams does.
+ */
+export async function countDeleted(
+  positions: readonly Position[],
+  starts: Offsets,
+  readAgain: () => Promise<readonly Position[] | null | undefined>,
+): Promise<Map<string, number>> {
+  const deletedIn = (some: readonly Position[]) =>
+    some.flatMap(one => {
+      const count = one.offset === null ? 0 : (starts.get(nameOf(one)) ?? 0) - one.offset
+      return count > 0 ? [[nameOf(one), count] as const] : []
+    })
+  return new Map(deletedIn(positions).length === 0 ? [] : deletedIn((await readAgain()) ?? []))
 }

@@ -2,6 +2,7 @@ import { HttpError } from '../../../../base/http.js'
 import { unique } from '../../../../base/lists.js'
 import {
   consumedPartitions,
+  countDeleted,
   isBeyondEnd,
   partialLag,
   surveyEnds,
@@ -13,7 +14,7 @@ import { type FoundGroup, findGroup } from '../../../../kafka-client/admin/group
 import { Survey } from '../../../../kafka-client/admin/survey.js'
 import type { Client } from '../../../../kafka-client/client.js'
 import { EARLIEST } from '../../../../kafka-client/offsets.js'
-import { findTopics, nameOf, type PartitionInfo } from '../../../../kafka-client/partitions.js'
+import { findTopics, nameOf } from '../../../../kafka-client/partitions.js'
 import { wallTime } from '../../../../runtime/node/real-time.js'
 import type { ConsoleContext } from '../../route.js'
 import { awaitBriefly } from '../waiting.js'
@@ -73,7 +74,9 @@ export async function groupDetail(context: ConsoleContext, name: string): Promis
   const listed = new Set(group.partitions.map(nameOf))
   const unassigned = all.filter(one => !listed.has(nameOf(one)))
   const counts = await countMessages(survey, [...withoutOffset, ...unassigned])
-  const deleted = await countDeleted(survey, group, all)
+  const deleted = await countDeleted(group.partitions, await survey.offsets(all, EARLIEST), () =>
+    survey.wait(groupOffsets(survey.client, name, group.type).read(), NO_OFFSETS),
+  )
   return {
     ...group,
     lagAtLeast: partialLag(committed.map(({ lag }) => lag)),
@@ -88,24 +91,6 @@ export async function groupDetail(context: ConsoleContext, name: string): Promis
     history: [...earlier, current],
     gaps: survey.gaps,
   }
-}
-
-/** Counts the deleted offsets that a group had not reached, by partition name. */
-async function countDeleted(
-  survey: Survey,
-  { group, type, partitions }: Pick<GroupDetail, 'group' | 'type' | 'partitions'>,
-  all: readonly PartitionInfo[],
-): Promise<Map<string, number>> {
-  const starts = await survey.offsets(all, EARLIEST)
-  const deletedIn = (positions: readonly Pick<GroupPartition, 'topic' | 'partition' | 'offset'>[]) =>
-    positions.flatMap(one => {
-      const count = one.offset === null ? 0 : (starts.get(nameOf(one)) ?? 0) - one.offset
-      return count > 0 ? [[nameOf(one), count] as const] : []
-    })
-  if (deletedIn(partitions).length === 0) return new Map()
-  // Read the offsets again. Meanwhile the group may have committed and deleted what it has read, as Kafka Streams does.
-  const committed = await survey.wait(groupOffsets(survey.client, group, type).read(), NO_OFFSETS)
-  return new Map(deletedIn(committed ?? []))
 }
 
 /** Describes a group with the lag of each partition. `hasOffsets` is false if its offsets could not be read. */
