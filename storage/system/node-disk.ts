@@ -181,7 +181,7 @@ class NodeDisk implements Disk {
   }
 
   findExposure(path: string, isData: (path: string) => boolean): Promise<Exposure | null> {
-    return runOffLoop(findExposure(path, isData))
+    return runOffLoop(findExposure(path, isData, true))
   }
 
   syncDirectory(path: string): void {

@@ -6,18 +6,30 @@ import { SETGID } from './node-modes.js'
 
 /** Limits the work in a large folder. An old folder is open throughout, so its first entries show that. */
 const ENTRIES_MAX = 1000
-const { S_IFDIR, S_IFMT, S_IFREG, S_IROTH, S_IXOTH } = constants
+const { S_IFDIR, S_IFMT, S_IFREG, S_IROTH, S_IWOTH, S_IXOTH } = constants
+/** With this bit, only the owner of an entry can remove or rename it. */
+const STICKY = 0o1000
 
-/** `isData` gets paths relative to the folder. Returns null if the data is closed, or cannot be examined. */
-export function* findExposure(path: string, isData: (path: string) => boolean): SystemJob<Exposure | null> {
+/**
+ * `isData` gets paths relative to the folder. Returns null if the data is closed, or cannot be examined. With
+ * `countsWrites`, a folder of ours also counts if every user can replace its entries, as with the mode 777.
+ */
+export function* findExposure(
+  path: string,
+  isData: (path: string) => boolean,
+  countsWrites = false,
+): SystemJob<Exposure | null> {
   const user = process.geteuid?.()
   const folder = user === undefined ? null : yield* attempt(call('stat', path))
   if (folder === null) return null
   const isShared = (folder.mode & SETGID) !== 0
   // This is a volume with `fsGroup`. Only the containers of its pod see it, and they all have that group.
-  if (isShared && process.env.KUBERNETES_SERVICE_HOST !== undefined) return null
-  if (!(yield* attempt(isReachable(path))) || !(yield* hasReadableData(path, isData))) return null
-  return { isShared, isOwn: folder.uid === user }
+  const isInPod = process.env.KUBERNETES_SERVICE_HOST !== undefined
+  if ((isShared && isInPod) || !(yield* attempt(isReachable(path)))) return null
+  const isOwn = folder.uid === user
+  // An `emptyDir` of a pod always has the mode 777.
+  const isWritable = countsWrites && isOwn && !isInPod && (folder.mode & (S_IWOTH | STICKY)) === S_IWOTH
+  return isWritable || (yield* hasReadableData(path, isData)) ? { isShared, isOwn } : null
 }
 
 /** Whether others may enter the folder and all its parents. It appends '..', so that links are followed. */

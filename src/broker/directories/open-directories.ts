@@ -70,6 +70,6 @@ export class OpenDirectories {
     if (this.#warned.has(path)) return
     this.#warned.add(path)
     const remedy = `To close it, run \`${closingCommand(path, exposure)}\``
-    ports.logger.warn({}, `every user of this machine can read the data in ${path}. ${remedy}`)
+    ports.logger.warn({}, `every user of this machine can read or replace the data in ${path}. ${remedy}`)
   }
 }

@@ -17,7 +17,9 @@ export function openDirectoryFindings(nodeId: number, response: Tagged): Finding
   const command = open.map(one => closingCommand(one.path, one)).join('; ')
   return [
     newWarning('open-directory', {
-      problem: `Every user on the machine of node ${nodeId} can read its data in ${open.map(one => one.path).join(', ')}.`,
+      problem:
+        `Every user on the machine of node ${nodeId} can read or replace its data in ` +
+        `${open.map(one => one.path).join(', ')}.`,
       fix: `On that machine, run \`${command}\`. If another user needs these files, share them with a group instead.`,
     }),
   ]

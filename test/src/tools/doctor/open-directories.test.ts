@@ -36,7 +36,7 @@ test('the node and the doctor name an open directory, until their command has cl
   await until(() => ofModes().length > 0)
 
   const [finding, ...others] = await findOpen(kafka)
-  assert.ok(finding!.problem.includes(`can read its data in ${dataDirectory}.`))
+  assert.ok(finding!.problem.includes(`can read or replace its data in ${dataDirectory}.`))
   follow(finding!)
   assert.deepEqual([others, await findOpen(kafka), modeOf(dataDirectory), ofModes().length], [[], [], '700', 1])
 })
@@ -46,6 +46,13 @@ test('a new node in a public mount point is no finding, whatever else lies there
   await using kafka = await startBroker({ dataDirectory, topics: ['orders'] })
   writeFileSync(join(dataDirectory, 'README'), 'text', { mode: 0o644 })
   assert.deepEqual(await findOpen(kafka), [])
+})
+
+test('a directory in which every user can replace the files is a finding', withModes, async context => {
+  const dataDirectory = folderWithMode(context, 0o777)
+  await using kafka = await startBroker({ dataDirectory, topics: ['orders'] })
+  follow((await findOpen(kafka))[0]!)
+  assert.deepEqual([await findOpen(kafka), modeOf(dataDirectory)], [[], '700'])
 })
 
 test('older files behind a closed parent, or in the volume of a pod, are no finding', withModes, async context => {
