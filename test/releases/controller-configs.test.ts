@@ -6,6 +6,7 @@ import { DEMOTION_OPTION, describeEvidence, formatDemotion, parseDemotion } from
 import { configRecord } from '#src/metadata/image-to-records.js'
 import { growsUntil, hasDynamicMinIsr } from '#src/metadata/replica-marks.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
+import { wipeFindings } from '#src/tools/doctor/damage.js'
 
 const OF_0_21 =
   '{"brokerId":3,"brokerEpoch":17,"holdMs":30000,"evidence":[{"from":1,"to":3,"kind":"silence","ms":2500},' +
@@ -45,4 +46,9 @@ test("a cluster-wide minimum of 1 is a user's only with its mark", () => {
   assert.equal(hasDynamicMinIsr(state), false)
   state.replay(configRecord(8, '', 'ottla.min.isr.configured', 'true'))
   assert.equal(hasDynamicMinIsr(state), true)
+})
+
+test('the time of a wipe, as 0.29.0 stores it, is reported', () => {
+  const [finding] = wipeFindings(new Map([['brokers.wiped.ms', '1800000000000']]), 1_800_000_120_000)
+  assert.match(finding!.problem, /2 minutes ago/)
 })

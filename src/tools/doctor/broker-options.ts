@@ -5,6 +5,7 @@ import { type ConfigLayers, findOverriddenSettings } from '../../broker/overridd
 import type { ConfigMap } from '../../config/layers.js'
 import { OFFSETS_TOPIC, TRANSACTION_TOPIC } from '../../controller/internal-topics.js'
 import { abridged, counted, nodesText } from '../../runtime/text.js'
+import { limit } from './claims.js'
 import type { ListenerOption } from './configs.js'
 import { type Finding, firstFew, newWarning } from './finding.js'
 import type { ReplicaOverview } from './partitions.js'
@@ -108,6 +109,7 @@ function* factorFindings(
       problem: `${what} cannot be created: ${name} is ${factor}, but the cluster has ${counted(size, 'broker')}.`,
       fix: 'Add brokers, or set on all nodes and restart them:',
       settings: { [name]: String(size), ...minIsr },
+      notes: topic === TRANSACTION_TOPIC ? limit('write', 'transactions cannot start') : [],
     }
   }
 }

@@ -40,9 +40,15 @@ export function groupByCause(findings: readonly Finding[]): { causes: Cause[]; f
   const groups = groupBy(ranked, finding => roots.get(finding)!)
   const deepestFirst = unique(roots.values()).map(root => buildCause(root, groups.get(root)!))
   return {
-    causes: sortedBy(deepestFirst, cause => (cause.id === 'no-controller' ? 0 : isError(cause) ? 1 : 2)),
+    causes: sortedBy(deepestFirst, urgencyOf),
     findings: ranked.map(finding => publish(finding, roots.get(finding)!)),
   }
+}
+
+/** Orders the causes. The loss of all records comes before other warnings. */
+function urgencyOf(cause: Cause): number {
+  if (cause.id === 'no-controller') return 0
+  return isError(cause) ? 1 : cause.id === 'brokers-wiped' ? 2 : 3
 }
 
 /** A lost quorum comes first, because it causes other errors and blocks their fixes. Warnings come last. */

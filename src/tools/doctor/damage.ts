@@ -2,8 +2,10 @@
 
 import { LOSS_TAG, type OffsetRange, type ScrubStatus } from '#protocol/ottla/scrub-tag.js'
 import { groupBy, sortedBy, sum, unique } from '../../base/lists.js'
+import type { ConfigMap } from '../../config/layers.js'
 import { shellWord } from '../../kafka-client/failure.js'
 import { nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
+import { WIPED_OPTION } from '../../metadata/registration/wipe-features.js'
 import { addRange } from '../../repair/offset-ranges.js'
 import { abridged, counted, durationText, nodesText, sentence } from '../../runtime/text.js'
 import { CheckSkipped, type Examined, type Finding, firstFew, newError, newWarning } from './finding.js'
@@ -38,6 +40,26 @@ export function examineIntegrity(all: ReadonlyMap<number, ScrubStatus | null>, n
     ...(others.length > 0 ? [`${nodesText(others)} cannot scrub`] : []),
   ]
   return { detail: details.join(', '), findings }
+}
+
+/** Reports the wipe that the controller has recorded in the configs of a broker. */
+export function wipeFindings(broker: ConfigMap, nowMs: number): Finding[] {
+  const wipedMs = Number(broker.get(WIPED_OPTION))
+  if (Number.isNaN(wipedMs)) return []
+  const finding = newWarning('brokers-wiped', {
+    problem:
+      `All brokers started without their data ${durationText(Math.max(0, nowMs - wipedMs))} ago. The topics went on ` +
+      'without their earlier records and consumer group offsets.',
+    fix:
+      'If the volumes were only not mounted, stop all brokers, and start them with those volumes. The old records ' +
+      'then return, and the newer ones stay in the present directories. Otherwise restore a backup.',
+    alternative: {
+      text: 'To accept the loss and end this finding:',
+      commands: [`ottla configs unset --cluster ${WIPED_OPTION}`],
+      needs: 'controller',
+    },
+  })
+  return [finding]
 }
 
 function isLost({ missing }: Pick<Damage, 'missing'>): boolean {

@@ -12,6 +12,7 @@ import { ascending, batches, sortedBy, unique } from '../../base/lists.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { majorityOf } from '../../kafka-client/admin/quorum.js'
 import { BROKER_LOGINS_REQUEST, CONTROLLER_LOGINS_REQUEST } from '../../kafka-client/admin/registrations.js'
+import { Survey } from '../../kafka-client/admin/survey.js'
 import { Client } from '../../kafka-client/client.js'
 import { identityOf, isOtherCluster } from '../../kafka-client/cluster-identity.js'
 import { Failure } from '../../kafka-client/failure.js'
@@ -22,6 +23,7 @@ import { keepProcessAlive, startTimer } from '../../runtime/node/real-time.js'
 import type { Millis, Network } from '../../runtime/ports.js'
 import { abridged, counted, nodesText } from '../../runtime/text.js'
 import { type AbsentNode, absenceFindings, findAbsentNodes, followersOf } from './absent-nodes.js'
+import { type ExaminedAccess, examineAccess } from './access.js'
 import { ineffectiveDenyFindings } from './acls.js'
 import type { VisitedBroker } from './advertised.js'
 import { findPlannable, withPossibleAlternatives } from './alternatives.js'
@@ -29,12 +31,13 @@ import { examineBackups } from './backups.js'
 import { balanceFindings } from './balance.js'
 import { brokerOptionFindings, ignoredSettingFindings, overriddenSettingFindings } from './broker-options.js'
 import { groupByCause } from './causes.js'
+import { type Claim, doubt, limit, type Note } from './claims.js'
 import { CLIENT_ID, type ExaminedClient, type Visit } from './client.js'
 import { clientOptionFindings } from './client-options.js'
 import { configLayers } from './configs.js'
 import { type BrokerLink, connect } from './connect.js'
 import { examineCopies } from './copies.js'
-import { examineIntegrity } from './damage.js'
+import { examineIntegrity, wipeFindings } from './damage.js'
 import { diskFindings, isNearlyFull } from './disks.js'
 import {
   type CheckResult,
@@ -46,6 +49,7 @@ import {
   newError,
   titleOfCheck,
 } from './finding.js'
+import { examineOffsets } from './group-offsets.js'
 import { protocolOf } from './handshake.js'
 import { lockoutFindings, refusalFinding, unlistedVoterFindings } from './lockouts.js'
 import { examineControllerDirectories } from './open-directories.js'
@@ -79,11 +83,12 @@ import {
   delayedDemotionFindings,
   demotionFinding,
   demotionKnownTo,
+  SICK_WAIT_MS,
   visitAll,
 } from './sick-brokers.js'
 import { examineGroups } from './stuck-groups.js'
-import { type ClusterState, summarize } from './summary.js'
-import { examineTiering } from './tiering.js'
+import { summarize } from './summary.js'
+import { examineTiering, isTieringOff } from './tiering.js'
 
 /** The fraction of the total timeout that one step may take. The rest leaves time to diagnose a failure. */
 const STEP_SHARE = 1 / 6
@@ -95,6 +100,16 @@ const BROKERS_AT_ONCE = 64
 const SILENCES: readonly Finding['id'][] = ['unknown-host', 'connection-refused', 'unreachable', 'no-response']
 /** Above this many partitions, the checks of balance and transactions are skipped. */
 const PARTITIONS_MAX = 10_000
+/** The claims of the first line that lack their evidence if a check is skipped. */
+const CLAIMS_OF_CHECKS: Readonly<Record<string, readonly Claim[]>> = {
+  disks: ['data', 'stop'],
+  integrity: ['data'],
+  options: ['data'],
+  quorum: ['data', 'stop'],
+  access: ['write', 'read', 'data'],
+  offsets: ['data'],
+  tiering: ['read', 'data'],
+}
 
 /** Examines a cluster with read-only requests. Finishes within the timeout and closes its connections. */
 export async function examine(
@@ -123,6 +138,8 @@ export async function examine(
     options: () => examination.options(),
     quorum: () => examination.quorum(),
     clock: async () => examination.clock(),
+    access: () => examination.access(),
+    offsets: () => examination.offsets(),
     balance: () => examination.balance(),
     transactions: () => examination.transactions(),
     tiering: () => examination.tiering(),
@@ -140,7 +157,9 @@ export async function examine(
     } catch (error) {
       detail = (error as Error).message
       isSkipped = error instanceof CheckSkipped || error instanceof UnsupportedVersionError
-      if (!isSkipped) examination.findings.push(incomplete(name, detail))
+      const reason = `the check of the ${titleOfCheck(name)} was skipped (${detail.replace(/\.$/, '')})`
+      if (isSkipped) examination.notes.push(...doubt(CLAIMS_OF_CHECKS[name] ?? [], reason))
+      else examination.findings.push(incomplete(name, detail))
     }
     const found = examination.findings.splice(0)
     const worst = (found.find(isError) ?? found[0])?.severity
@@ -178,6 +197,7 @@ function isUnreached({ link, findings }: VisitedBroker): boolean {
 /** Runs the checks, one per method. Each adds findings, stores data for later checks, and returns a summary. */
 class Examination {
   readonly findings: Finding[] = []
+  readonly notes: Note[] = []
   readonly #visit: Visit
   readonly #brokers: VisitedBroker[] = []
   readonly #options = new Map<number, ConfigMap>()
@@ -194,6 +214,8 @@ class Examination {
   /** Whether the cluster has enough brokers for a demotion, and all of them run Ottla. */
   #canDemote = false
   #hasDisks = false
+  #ottlaBrokers: readonly number[] = []
+  #access: ExaminedAccess | null = null
   #withOfflineDisk: readonly number[] = []
   /** Qualifies counts, because brokers silently omit what the user may not see. Empty for administrators. */
   #scope = ' that you may see'
@@ -220,9 +242,14 @@ class Examination {
     return this.#absent.filter(({ state }) => state !== 'starting').map(({ id }) => id)
   }
 
-  /** Returns the facts for the report's summary, or null if the partitions could not be read. */
-  state(): ClusterState | null {
-    if (this.#overview === null) return null
+  /** Whether the cluster has an authorizer. Without one, every user is an administrator. */
+  get #hasAcls(): boolean {
+    return this.#scope !== '' || [...this.#options.values()].some(options => options.get('authorizer.class.name'))
+  }
+
+  /** Returns the facts for the report's summary. */
+  state(): Parameters<typeof summarize>[0] {
+    if (this.#overview === null) return this.isConnected ? 'unknown' : 'unreachable'
     const absent = this.#absent.map(({ id }) => id)
     const working = this.#quorum === null ? [] : classifyVoters(this.#quorum, this.#silent).working
     const brokers = this.#overview.brokers.map(({ nodeId }) => nodeId).filter(id => !absent.includes(id))
@@ -234,7 +261,10 @@ class Examination {
       hasAbsentNode: absent.length > 0 || voters?.some(({ isCaughtUp }) => !isCaughtUp) === true,
       demoted: this.#sick,
       voters: this.hasController ? (voters ?? null) : 'lost',
-      isRestricted: this.#scope !== '',
+      isRestricted: this.#access?.mayMissTopics ?? this.#scope !== '',
+      hasAcls: this.#hasAcls,
+      topics: this.#access?.topics ?? null,
+      notes: this.notes,
     }
   }
 
@@ -300,6 +330,9 @@ class Examination {
       this.#visit.signal.throwIfAborted()
     }
     this.#examineDemotion()
+    this.findings.push(...wipeFindings(this.#anyOptions(), this.#visit.wallTime()))
+    const unreached = this.#brokers.filter(({ link }) => link === null).map(({ nodeId }) => nodeId)
+    if (unreached.length > 0) this.notes.push(...doubt(['data'], `it has no connection to ${nodesText(unreached)}`))
     return abridged(brokers.map(broker => `${broker.nodeId} at ${addressText(broker)}`)) || 'none'
   }
 
@@ -364,14 +397,19 @@ class Examination {
 
   /** Reports the nodes that are locked out. Returns the ids of those whose absence that explains. */
   async #examineLogins(): Promise<number[]> {
-    const ask = ({ peer }: BrokerLink) => peer.send(DescribeCluster, 0, BROKER_LOGINS_REQUEST).catch(() => undefined)
+    // A node that is locked out would not come back, so no node may stop without these reports.
+    const noteFailure = (error: Error) => {
+      if (!(error instanceof UnsupportedVersionError)) this.notes.push(...doubt(['stop'], error.message))
+      return undefined
+    }
+    const ask = ({ peer }: BrokerLink) => peer.send(DescribeCluster, 0, BROKER_LOGINS_REQUEST).catch(noteFailure)
     const responses = await this.#askBrokers(ask)
     const reports: NodeLoginsReport[] = responses.flatMap(([, response]) => NODE_LOGINS_TAG.read(response) ?? [])
     const quorum = this.#quorum
     // Only Ottla reports, so ask an active controller that is no broker only if the brokers have reported.
     if (quorum !== null && reports.length > 0 && !reports.some(({ nodeId }) => nodeId === quorum.leaderId)) {
       const { peer } = await this.#link()
-      const response = await peer.send(DescribeQuorum, 0, CONTROLLER_LOGINS_REQUEST).catch(() => undefined)
+      const response = await peer.send(DescribeQuorum, 0, CONTROLLER_LOGINS_REQUEST).catch(noteFailure)
       reports.push(...[NODE_LOGINS_TAG.read(response) ?? []].flat())
     }
 
@@ -415,8 +453,11 @@ class Examination {
     const responses = await this.#askBrokers(({ peer }) => peer.send(DescribeLogDirs, 1, request))
     if (responses.length === 0) throw new CheckSkipped('no broker was reached')
     const statuses = new Map(responses.map(([nodeId, response]) => [nodeId, SCRUB_STATUS_TAG.read(response)]))
+    this.#ottlaBrokers = [...statuses].flatMap(([id, status]) => (status === null ? [] : id))
     const { detail, findings } = examineIntegrity(statuses, this.#visit.wallTime())
     this.findings.push(...findings)
+    const unknown = this.#brokers.map(({ nodeId }) => nodeId).filter(id => !this.#ottlaBrokers.includes(id))
+    if (unknown.length > 0) this.notes.push(...doubt(['data'], `it has no report on damage from ${nodesText(unknown)}`))
     const missed = this.#brokers.map(({ nodeId }) => nodeId).filter(id => !statuses.has(id))
     return missed.length === 0 ? detail : `${detail}; no response from ${nodesText(missed)}`
   }
@@ -490,6 +531,36 @@ class Examination {
     return `${Math.round(Math.abs(this.#quorum.aheadMs) / 1000)} s from that of node ${this.#quorum.leaderId}`
   }
 
+  async access(): Promise<string> {
+    if (this.#overview === null) throw new CheckSkipped('needs the check of the partitions')
+    const reached = this.#brokers.filter(one => !isUnreached(one) && one.nodeId !== this.#sick).map(one => one.nodeId)
+    // The metadata keeps a dead follower in its ISRs for some seconds, and writes wait for it meanwhile.
+    const missing = unique(this.#overview.partitions.flatMap(({ isr }) => isr)).filter(id => !reached.includes(id))
+    if (missing.length > 0)
+      this.notes.push(...limit('write', `writes with acks=all may wait for ${nodesText(missing)}`))
+    const hasClockError = this.#quorum !== null && [...clockFindings(this.#quorum, this.#anyOptions())].some(isError)
+    const facts = {
+      properties: this.#visit.options,
+      reached,
+      brokers: this.#options,
+      ottlaBrokers: this.#ottlaBrokers,
+      aheadMs: hasClockError ? 0 : (this.#quorum?.aheadMs ?? 0),
+      hasAcls: this.#hasAcls,
+      isAdministrator: this.#scope === '',
+    }
+    this.#access = await this.#withClient(client => examineAccess(client, facts))
+    return this.#collect(this.#access) + this.#scope
+  }
+
+  async offsets(): Promise<string> {
+    this.#expectAllPartitions()
+    if (this.#brokers.some(isUnreached)) throw new CheckSkipped('needs all brokers')
+    const { stepMs, wallTime } = this.#visit
+    const waitMs = this.#sick === undefined ? stepMs : SICK_WAIT_MS
+    const check = (client: Client) => examineOffsets(new Survey(client, waitMs), wallTime(), this.#scope)
+    return this.#collect(await this.#withClient(check))
+  }
+
   async balance(): Promise<string> {
     if (!this.#hasDisks || this.#quorum === null) throw new CheckSkipped('needs the checks of the disks and the quorum')
     const { down, partitions } = this.#overviewFor('ottla cluster balance --dry-run')
@@ -506,8 +577,9 @@ class Examination {
     return `looked for hanging transactions in ${checked}${this.#scope}`
   }
 
-  tiering(): Promise<string> {
-    return this.#examineWith(client => examineTiering(client, this.#options, this.#scope))
+  async tiering(): Promise<string> {
+    if (isTieringOff(this.#options)) return 'off'
+    return await this.#examineWith(client => examineTiering(client, this.#options, this.#scope))
   }
 
   backups(): Promise<string> {
@@ -519,19 +591,27 @@ class Examination {
   }
 
   async groups(): Promise<string> {
-    if (this.#overview === null) throw new CheckSkipped('needs the check of the partitions')
     // A consumer that waits for the cluster, or cannot commit, is not to blame.
-    if (this.#partitions.some(one => one.leader === null || isBlocked(one)))
-      throw new CheckSkipped('needs all partitions')
+    this.#expectAllPartitions()
     const watchMs = Math.min(this.#visit.stepMs * WATCH_STEPS, WATCH_MS_MAX)
     return await this.#examineWith(client => examineGroups(client, this.#visit.wallTime(), watchMs, this.#scope))
   }
 
   async #examineWith(check: (client: Client) => Promise<Examined>): Promise<string> {
     this.#expectAllBrokers()
-    const { detail, findings } = await this.#withClient(check)
+    return this.#collect(await this.#withClient(check))
+  }
+
+  #collect({ detail, findings, notes = [] }: Examined): string {
     this.findings.push(...findings)
+    this.notes.push(...notes)
     return detail
+  }
+
+  #expectAllPartitions(): void {
+    if (this.#overview === null) throw new CheckSkipped('needs the check of the partitions')
+    if (this.#partitions.some(one => one.leader === null || isBlocked(one)))
+      throw new CheckSkipped('needs all partitions')
   }
 
   #expectAllBrokers(): void {

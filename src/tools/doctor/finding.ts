@@ -1,4 +1,5 @@
 import type { Location } from '../../planner/goal.js'
+import type { Note } from './claims.js'
 
 /** The ids of all findings. Users' scripts rely on them, and docs/operate/doctor.md explains each. */
 export const FINDING_IDS = [
@@ -37,6 +38,12 @@ export const FINDING_IDS = [
   'leftover-throttle',
   'hanging-transaction',
   'stuck-consumer',
+  'unread-records-deleted',
+  'offset-beyond-end',
+  'not-authorized',
+  'topic-config',
+  'quota-low',
+  'requests-refused',
   'replication-factor',
   'min-isr',
   'broker-options',
@@ -56,6 +63,7 @@ export const FINDING_IDS = [
   'replica-damaged',
   'records-damaged',
   'records-lost',
+  'brokers-wiped',
   'replica-repaired',
   'clock-skew',
   'store-missing',
@@ -130,6 +138,8 @@ export interface Finding extends Observation {
   readonly asOneOfSeveral?: string
   /** The partitions in which consumers cannot get past some offset. */
   readonly stopsReadsOf?: readonly string[]
+  /** What the finding means for the claims of the first line, beyond what summary.ts concludes from its id. */
+  readonly notes?: readonly Note[]
   /** The place in the manual, if it is not that of the id. */
   readonly runbook?: string | null
   /** A partition of the open transaction that the finding is about. */
@@ -155,7 +165,7 @@ export interface Cause extends Pick<Finding, 'id' | 'severity' | 'problem' | 'bl
 export interface Summary {
   /** The first line of the report. */
   readonly text: string
-  /** True if all partitions accept writes with acks=all from this client. */
+  /** True if all topics that this client may see accept its writes with acks=all. */
   readonly canWrite: boolean | null
   readonly canRead: boolean | null
   readonly isDataAtRisk: boolean | null
@@ -186,6 +196,8 @@ export interface CheckResult {
 
 const TITLES: Readonly<Record<string, string>> = {
   options: 'configs',
+  access: 'writes and reads',
+  offsets: 'committed offsets',
   copies: 'mirrors and restores',
   groups: 'consumer groups',
 }
@@ -199,6 +211,7 @@ export function titleOfCheck(name: string): string {
 export interface Examined {
   readonly detail: string
   readonly findings: readonly Finding[]
+  readonly notes?: readonly Note[]
 }
 
 export interface DoctorReport {

@@ -173,6 +173,7 @@ const PAGES: Partial<Record<Incident, string>> = {
   'node-login-failed': 'docs/operate/tls.md#if-a-node-is-locked-out',
   uncleanable: 'docs/operate/disks.md#uncleanable-partitions',
   'records-lost': 'docs/operate/corruption.md#if-no-replica-has-the-records',
+  'brokers-wiped': 'docs/reference/recovery.md#wiped-brokers',
   'records-set-aside': 'docs/operate/corruption.md#recover-records-that-were-set-aside',
   'stray-logs': 'docs/operate/corruption.md#recover-records-that-were-set-aside',
   'open-directory': 'docs/operate/file-permissions.md#close-an-open-directory',

@@ -23,7 +23,7 @@ import { type BrokerLink, connect } from './connect.js'
 import { type Finding, firstFew, newWarning, sentenceStart, subjectsOfNode } from './finding.js'
 
 /** How long to wait for a broker that is known to be sick. A few full timeouts would use up the examination's time. */
-const SICK_WAIT_MS: Millis = 1000
+export const SICK_WAIT_MS: Millis = 1000
 
 /** Awaits the response of a demoted broker. Resolves with null if it fails or is late. */
 export function awaitSickBroker<T>(response: Promise<T>): Promise<T | null> {

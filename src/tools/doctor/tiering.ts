@@ -17,6 +17,10 @@ const ENABLE = 'remote.log.storage.system.enable'
 const METADATA_REPLICAS = 3
 const METADATA_OPTIONS = { 'cleanup.policy': 'delete', 'retention.ms': '-1', 'retention.bytes': '-1' }
 
+export function isTieringOff(brokers: ReadonlyMap<number, ConfigMap>): boolean {
+  return brokers.size > 0 && [...brokers.values()].every(options => options.get(ENABLE) !== 'true')
+}
+
 /** Checks tiered storage. `brokers` has the readable options of the brokers, by node id. */
 export async function examineTiering(
   client: Client,
@@ -24,7 +28,6 @@ export async function examineTiering(
   scope: string,
 ): Promise<Examined> {
   const without = [...brokers].filter(([, options]) => options.get(ENABLE) !== 'true').map(([id]) => id)
-  if (brokers.size > 0 && without.length === brokers.size) return { detail: 'off', findings: [] }
   const topics = await findTopics(client, null)
   const tiered = await tieredTopics(client, topics)
   const partitions = await readPartitions(client, topics, tiered)

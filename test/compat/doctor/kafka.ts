@@ -61,7 +61,7 @@ async function checkListeners(context: SuiteContext, at: Listeners, tls: Propert
       expectFindings(report)
       assert.deepEqual(
         report.checks.map(({ status }) => status),
-        Array(14).fill('ok').with(4, 'skipped'),
+        Array(16).fill('ok').with(4, 'skipped'),
       )
     }, 60_000),
   )

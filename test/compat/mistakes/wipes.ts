@@ -33,6 +33,10 @@ async function expectGroupReads(site: Site, topic: string, values: readonly stri
   assert.deepEqual(read.split('\n').slice(0, -1).sort(), values.toSorted())
 }
 
+async function diagnose(site: Site): Promise<string> {
+  return JSON.parse(await site.ottla('doctor --json')).summary.text
+}
+
 function unmount(site: Site, brokers: readonly number[]): void {
   for (const id of brokers) renameSync(site.node(id).data, `${site.node(id).data}-volume`)
 }
@@ -48,6 +52,7 @@ function mount(site: Site, brokers: readonly number[]): void {
 async function expectNewBeginning(site: Site, brokers: readonly number[]): Promise<string[]> {
   await logged(site.node(1), WIPED)
   await site.waitForIsr(brokers.length)
+  assert.match(await diagnose(site), /^All brokers started without their data .* Data is at risk: /)
   const values = await site.produce('orders', 200, 'new')
   await expectGroupReads(site, 'orders', values)
   return values
@@ -75,6 +80,7 @@ export const wipeScenarios: readonly Scenario[] = [
       mount(site, [2])
       await site.start(2)
       await site.expectRecords('orders', old)
+      assert.doesNotMatch(await diagnose(site), /without their data/)
     },
   },
   {

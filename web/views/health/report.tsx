@@ -82,7 +82,8 @@ export function Findings({ ok, summary, causes, checks, findings, runbooks }: Re
   const skipped = checks.filter(({ status }) => status === 'skipped').length
   const runbook = Object.entries(runbooks).find(([path]) => anchorOf(path) === opened)?.[1]
   const explained = causes.filter(cause => cause.runbook !== null && anchorOf(cause.runbook) === opened)
-  const tone = !ok || summary.isDataAtRisk ? 'bad' : causes.length > 0 ? 'warning' : 'good'
+  const isRefused = summary.canWrite === false || summary.canRead === false
+  const tone = !ok || summary.isDataAtRisk ? 'bad' : causes.length > 0 ? 'warning' : isRefused ? 'info' : 'good'
   return (
     <>
       <Notice tone={tone} title={summary.text}>

@@ -23,7 +23,7 @@ test('a healthy cluster passes every check', async context => {
   expectFindings(report)
   assert.deepEqual(
     report.checks.map(({ status }) => status),
-    Array(14).fill('ok'),
+    Array(16).fill('ok'),
   )
   assert.doesNotMatch(reportText(report), /you may see|options|copies/)
   assert.match(reportText(report), /looked for hanging transactions in \d+ partition/)
@@ -39,9 +39,9 @@ test('the doctor sends only requests that read', async context => {
   const { port } = await startBrokerFor(context, { options: { 'advertised.listeners': `PLAINTEXT://${address}` } })
   const direct = `127.0.0.1:${port}`
   expectFindings(await diagnose(address))
-  // Metadata, ListGroups, ApiVersions, DescribeConfigs, DescribeLogDirs, ListPartitionReassignments, DescribeQuorum and
-  // DescribeCluster
-  assert.deepEqual(keys, new Set([3, 16, 18, 32, 35, 46, 55, 60]))
+  // Metadata, ListGroups, ApiVersions, DescribeConfigs, DescribeLogDirs, ListPartitionReassignments,
+  // DescribeClientQuotas, DescribeQuorum and DescribeCluster
+  assert.deepEqual(keys, new Set([3, 16, 18, 32, 35, 46, 48, 55, 60]))
   assert.equal((await diagnose(address)).checks[3]!.detail, '0 partitions in 0 topics')
 })
 
@@ -52,7 +52,16 @@ test('a user without permissions gets skipped checks, and no findings', async co
   const skipped = report.checks.filter(({ status }) => status === 'skipped').map(({ name }) => name)
   assert.deepEqual(skipped, ['disks', 'integrity', 'options', 'quorum', 'clock', 'balance'])
   const qualified = report.checks.filter(({ detail }) => detail.endsWith(' that you may see')).map(({ name }) => name)
-  assert.deepEqual(qualified, ['partitions', 'transactions', 'tiering', 'backups', 'copies', 'groups'])
+  assert.deepEqual(qualified, [
+    'partitions',
+    'access',
+    'offsets',
+    'transactions',
+    'tiering',
+    'backups',
+    'copies',
+    'groups',
+  ])
 })
 
 test('a request without a response fails only its own check', async context => {

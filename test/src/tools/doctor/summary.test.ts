@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { groupByCause } from '#src/tools/doctor/causes.js'
+import { doubt } from '#src/tools/doctor/claims.js'
 import { type Finding, newError, newWarning } from '#src/tools/doctor/finding.js'
 import { type PartitionState, withoutDead } from '#src/tools/doctor/partitions.js'
 import { type ClusterState, summarize } from '#src/tools/doctor/summary.js'
@@ -23,6 +24,9 @@ const HEALTHY: ClusterState = {
   demoted: undefined,
   voters: votersOf([1, 2, 3]),
   isRestricted: false,
+  hasAcls: false,
+  topics: ['orders'],
+  notes: [],
 }
 const ADVICE = { problem: 'Something is wrong. It has details.', fix: 'Fix it.' }
 
@@ -81,6 +85,7 @@ test('a client that cannot reach a leader is told so, although the data is safe'
 for (const [name, changes, findings] of [
   ['a restricted user', { isRestricted: true }, []],
   ['an unreadable quorum', { voters: null }, []],
+  ['a failed request for the login reports', { notes: doubt(['stop'], 'no response') }, []],
   ['a check that did not finish', {}, [newError('incomplete', ADVICE)]],
 ] as const) {
   test(`${name} gets no promise that a node may stop`, () => {
@@ -95,12 +100,31 @@ test('what the doctor could not see is unknown, not safe', () => {
 })
 
 test('without the partitions, only an error proves that clients cannot use the cluster', () => {
-  const after = (finding: Finding) => summarize(null, groupByCause([finding]).causes, [finding])
+  const after = (finding: Finding) => summarize('unreachable', groupByCause([finding]).causes, [finding])
   const [slow, refused] = [after(newError('incomplete', ADVICE)), after(newError('connection-refused', ADVICE))]
   assert.match(slow.text, /^Something is wrong\. The doctor cannot tell whether clients can write and read/)
   assert.match(refused.text, /^Something is wrong\. Clients cannot use the cluster from here\./)
   assert.deepEqual([slow.canWrite, refused.canWrite], [null, false])
 })
+
+test('a failed disk does not prove that clients cannot use a cluster whose partitions are unknown', () => {
+  const findings = [newError('disk-offline', ADVICE), newError('incomplete', ADVICE)]
+  const { text, canWrite } = summarize('unknown', groupByCause(findings).causes, findings)
+  assert.match(text, /The doctor cannot tell whether clients can write and read/)
+  assert.equal(canWrite, null)
+})
+
+test('a check that has not run leaves its claim open', () => {
+  const { canWrite, canRead } = summaryOf({ topics: null })
+  assert.deepEqual({ canWrite, canRead }, { canWrite: null, canRead: null })
+  assert.equal(summaryOf({ notes: doubt(['data'], 'it was skipped') }).isDataAtRisk, null)
+})
+
+for (const id of ['replica-damaged', 'stray-logs', 'open-listener', 'remote-unreadable', 'backup-old'] as const) {
+  test(`${id} does not stand beside the claim that no data is at risk`, () => {
+    assert.equal(summaryOf({}, newWarning(id, ADVICE)).isDataAtRisk, null)
+  })
+}
 
 test('a finding is a consequence only if all that it depends on is explained', () => {
   const down = newWarning('broker-down', { ...ADVICE, explains: ['replicas on 3'] })
@@ -112,8 +136,5 @@ test('a finding is a consequence only if all that it depends on is explained', (
 
 test('the first line begins with the worst cause, and counts the others', () => {
   const error = newError('hanging-transaction', { ...ADVICE, problem: 'It hangs at 1.5. More.' })
-  assert.match(
-    summaryOf({}, newWarning('unbalanced', ADVICE), error).text,
-    /^It hangs at 1\.5\. Some .* 1 more problem\.$/,
-  )
+  assert.match(summaryOf({}, newWarning('unbalanced', ADVICE), error).text, /^It hangs at 1\.5\. .* 1 more problem\.$/)
 })
