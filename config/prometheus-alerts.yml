@@ -1,4 +1,8 @@
 # Alert rules for Prometheus: docs/operate/monitoring.md. Use one job per cluster, with "ottla" in its name.
+#
+# increase() misses an event that comes before a counter's first scrape or in a gap. The rules for rare events therefore
+# also compare the counter with its last value before the window, unless the process is younger than the window. If
+# there is no such value, they compare it with 0, unless the process is over two hours old and only Prometheus is new.
 groups:
   - name: ottla
     rules:
@@ -13,6 +17,37 @@ groups:
             Read the end of the node's log and start it again. If it runs, check http.listener, http.token and the
             network. Do not stop another node until this one is back.
 
+      # A Pending pod has no address, so it has no `up` series at all.
+      - alert: OttlaClusterMissing
+        expr: >-
+          group by (job) (last_over_time(up{job=~".*ottla.*"}[1d])) unless on (job) up{job=~".*ottla.*"}
+          or absent_over_time(up{job=~".*ottla.*"}[1d])
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            Prometheus finds no node of {{ or $labels.job "any Ottla cluster" }}.
+          description: >-
+            On Kubernetes, `kubectl describe pod` says why a pod is Pending. If the nodes run, check the service
+            discovery of Prometheus. If you have removed or renamed the cluster, silence this alert for a day.
+
+      # A broker is fenced, and the cluster has more brokers than targets. Dedicated controllers do not count.
+      - alert: OttlaNodeMissing
+        expr: >-
+          max by (job) ((kafka_controller_kafkacontroller_fencedbrokercount > 0) +
+          kafka_controller_kafkacontroller_activebrokercount and on (job, instance)
+          kafka_controller_kafkacontroller_activecontrollercount == 1)
+          > sum by (job) (0 * kafka_controller_kafkacontroller_activecontrollercount unless on (job, instance)
+          kafka_server_replicamanager_underreplicatedpartitions or on (job, instance) 0 * up{job=~".*ottla.*"} + 1)
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            A broker of {{ $labels.job }} is down, and Prometheus has no target for it.
+          description: >-
+            On Kubernetes, `kubectl describe pod` says why a pod is Pending. Do not stop another node until this one is
+            back. If it is gone for good, run `ottla cluster remove` with its id.
+
       - alert: OttlaNodeNotReady
         expr: ottla_ready == 0
         for: 5m
@@ -24,8 +59,12 @@ groups:
             http://{{ $labels.instance }}/readyz gives the reason. Let a node finish loading its logs: a restart begins
             the recovery again.
 
+      # Controllers that are gone or still starting report nothing. Ready brokers with Kafka's controllers are left out.
       - alert: OttlaNoActiveController
-        expr: sum by (job) (kafka_controller_kafkacontroller_activecontrollercount) == 0
+        expr: >-
+          (group by (job) (last_over_time(kafka_controller_kafkacontroller_activecontrollercount[1d]))
+          and on (job) up == 1 or max by (job) (ottla_ready) == 0)
+          unless on (job) kafka_controller_kafkacontroller_activecontrollercount == 1
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -99,7 +138,13 @@ groups:
             follower.replication.throttled.rate.
 
       - alert: OttlaUncleanLeaderElection
-        expr: sum by (job) (increase(kafka_controller_controllerstats_uncleanleaderelections_total[15m])) > 0
+        expr: >-
+          count by (job) (increase(kafka_controller_controllerstats_uncleanleaderelections_total[15m]) > 0 or
+          (kafka_controller_controllerstats_uncleanleaderelections_total > 0) != (
+          last_over_time(kafka_controller_controllerstats_uncleanleaderelections_total[1d] offset 15m)
+          unless on (job, instance) time() - process_start_time_seconds < 15 * 60
+          or 0 * kafka_controller_controllerstats_uncleanleaderelections_total
+          unless on (job, instance) time() - process_start_time_seconds > 7200))
         labels: { severity: warning }
         annotations:
           summary: >-
@@ -121,7 +166,13 @@ groups:
             Then delete them there, which ends this alert.
 
       - alert: OttlaSetAsideRecordsDeleted
-        expr: increase(ottla_set_aside_given_up_total[1h]) > 0
+        expr: >-
+          increase(ottla_set_aside_given_up_total[60m]) > 0 or
+          (ottla_set_aside_given_up_total > 0) != (
+          last_over_time(ottla_set_aside_given_up_total[1d] offset 60m)
+          unless on (job, instance) time() - process_start_time_seconds < 60 * 60
+          or 0 * ottla_set_aside_given_up_total
+          unless on (job, instance) time() - process_start_time_seconds > 7200)
         labels: { severity: warning }
         annotations:
           summary: >-
@@ -151,11 +202,14 @@ groups:
           description: >-
             Run "ottla doctor", which names the partitions. A repair needs another replica, and room for a segment.
 
-      # The second part counts the repairs that a node has made at its start, before the first scrape.
       - alert: OttlaReplicaRepaired
         expr: >-
-          increase(ottla_replica_repairs_total[1h]) > 0
-          or (ottla_replica_repairs_total > 0 and time() - process_start_time_seconds < 3600)
+          increase(ottla_replica_repairs_total[60m]) > 0 or
+          (ottla_replica_repairs_total > 0) != (
+          last_over_time(ottla_replica_repairs_total[1d] offset 60m)
+          unless on (job, instance) time() - process_start_time_seconds < 60 * 60
+          or 0 * ottla_replica_repairs_total
+          unless on (job, instance) time() - process_start_time_seconds > 7200)
         labels: { severity: warning }
         annotations:
           summary: >-
@@ -186,12 +240,18 @@ groups:
             The node's log names the directory and the error. Free, repair or replace the disk, then restart the node.
 
       - alert: OttlaLogDirectoryStalled
-        expr: ottla_log_directory_state == 2 or increase(ottla_log_directory_stalls_total[5m]) > 0
+        expr: >-
+          ottla_log_directory_state == 2 or increase(ottla_log_directory_stalls_total[5m]) > 0 or
+          (ottla_log_directory_stalls_total > 0) != (
+          last_over_time(ottla_log_directory_stalls_total[1d] offset 5m)
+          unless on (job, instance) time() - process_start_time_seconds < 5 * 60
+          or 0 * ottla_log_directory_stalls_total
+          unless on (job, instance) time() - process_start_time_seconds > 7200)
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: >-
-            {{ $labels.directory }} on {{ $labels.instance }} is stalled, or was in the last five minutes.
+            {{ $labels.directory }} on {{ $labels.instance }} is stalled, or was recently.
           description: >-
             Check the volume and the kernel log of the machine. Other brokers take over the partitions that have another
             in-sync replica, and hand them back when the disk has recovered. A restart does not help.

@@ -184,10 +184,10 @@ seed:
   existingSecret: ""
 
 serviceMonitor:
-  # Needs the Prometheus Operator.
+  # Needs the Prometheus Operator. Also adds a PrometheusRule for missing pods, if the cluster has that kind.
   enabled: false
   interval: 30s
-  # The labels by which Prometheus selects it.
+  # The labels by which Prometheus selects both.
   labels: {}
 
 shutdown:

@@ -19,6 +19,8 @@ export interface Release {
   readonly values?: object
   /** The version of Kubernetes. */
   readonly version?: string
+  /** The custom resources that the cluster has, as `GROUP/VERSION/KIND`. */
+  readonly kinds?: readonly string[]
 }
 
 export class Helm {
@@ -42,8 +44,9 @@ export class Helm {
     return outputOf(`helm ${args.join(' ')}`, await this.run(args, values))
   }
 
-  async render({ name = 'k', chart = CHART, values, version = '1.34.0' }: Release): Promise<Manifest[]> {
-    const text = await this.succeed(['template', name, chart, '--kube-version', version, '--values', '-'], values)
+  async render({ name = 'k', chart = CHART, values, version = '1.34.0', kinds = [] }: Release): Promise<Manifest[]> {
+    const cluster = ['--kube-version', version, ...kinds.flatMap(kind => ['--api-versions', kind])]
+    const text = await this.succeed(['template', name, chart, ...cluster, '--values', '-'], values)
     // Kubernetes reads YAML 1.1, in which words such as `no` are booleans.
     return parseAllDocuments(text, { version: '1.1' }).flatMap(document => {
       if (document.errors.length > 0) throw document.errors[0]

@@ -250,8 +250,6 @@ async function uncleanElection({ prometheus, nodes }: Setup): Promise<void> {
     await eventually(async () => assert.equal(await produce(two.address, 'risky', batchOf(1)), ErrorCode.NONE))
     await two.stop()
     await startAll([three])
-    // Prometheus must know the counter of a new process before it can see an increase.
-    await prometheus.query(`ottla_ready{node_id="3"} == 1 and timestamp(ottla_ready) > ${Date.now() / 1000}`)
     const request = { electionType: 1, topicPartitions: [{ topic: 'risky', partitions: [0] }] }
     await eventually(async () => {
       const { replicaElectionResults } = await askAddress(one.address, ElectLeaders, request)

@@ -13,6 +13,7 @@ import { stageStandby } from '../../support/standby.js'
 import { markAt, TIERED } from '../../support/tiered-topic.js'
 import { succeeds, systemPackages } from '../cache.js'
 import { alertChecks, type Setup } from './alerts.js'
+import { replayChartRule } from './chart-rule.js'
 import { checkDashboard } from './dashboard.js'
 import { manualChecks } from './manual.js'
 import { checkMovingPartitions } from './moving-partitions.js'
@@ -23,7 +24,7 @@ import { replayRules } from './replayed-rules.js'
 export const suite = defineSuite({
   about: `Lets Prometheus scrape three nodes. Runs each query of the dashboard and each example of
 docs/operate/monitoring.md, and causes and repairs the problem of each alert. Needs root, to mount a small and a
-slow disk, and to install Debian's prometheus.`,
+slow disk, and to install Debian's prometheus. Helm comes from conda-forge.`,
   flags: { match: MATCH },
   install: () =>
     systemPackages(
@@ -65,9 +66,12 @@ async function runChecks(context: SuiteContext, setup: Setup): Promise<void> {
     await commandsFor({ bootstrapServers: one.address }).ok('topics delete mirrored __ottla_mirror.east --yes')
   })
   let replayed: readonly string[] = []
-  await check(context, 'alerts that take hours fire in time, and only then', async () => {
+  await check(context, 'alerts that take hours or lack series fire in time, and only then', async () => {
     replayed = await replayRules(temporaryFolder(context, 'rules'))
   })
+  await check(context, 'the rule of the Helm chart fires while pods are Pending', () =>
+    replayChartRule(temporaryFolder(context, 'chart')),
+  )
   await alertChecks(context, setup)
   await check(context, 'the rules are valid, and each has fired and resolved', async () => {
     await runOrThrow('promtool', ['check', 'rules', RULES])

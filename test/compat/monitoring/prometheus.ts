@@ -29,10 +29,9 @@ export class Prometheus {
   readonly #address: string
 
   constructor(folder: string, port: number, nodes: Nodes) {
-    const rules = readFileSync(RULES, 'utf8').replace(
-      /(?<=for: |\[)(\d+)m\b/g,
-      (_, minutes) => `${minutes * MINUTE_MS}ms`,
-    )
+    const rules = readFileSync(RULES, 'utf8')
+      .replace(/(?<=for: |offset |\[)(\d+)m\b/g, (_, minutes) => `${minutes * MINUTE_MS}ms`)
+      .replace(/(?<=\d \* )60\b/g, `${MINUTE_MS / 1000}`)
     const config = examples('yaml')[1]!
       .replaceAll('15s', `${MINUTE_MS}ms`)
       .replace(/node-(\d):9404/g, (_, id) => nodes[id - 1]!.instance)

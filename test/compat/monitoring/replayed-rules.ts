@@ -1,19 +1,7 @@
 /** Gives promtool the series of problems that take hours or days, and checks when their alerts fire. */
-import { writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
-import { runOrThrow } from '../../harness/process.js'
+import { MISSING_SERIES } from './missing-series.js'
 import { RULES } from './prometheus.js'
-
-interface Story {
-  readonly name: string
-  readonly alert: string
-  /** The time between two values, and between two evaluations. */
-  readonly interval: string
-  /** In promtool's notation: `1+2x10` is 1 and ten steps of 2, and `_` is a missing value. */
-  readonly series: Readonly<Record<string, string>>
-  /** Whether the alert fires at these times. */
-  readonly fires: Readonly<Record<string, boolean>>
-}
+import { replay, type Story } from './story.js'
 
 const LAG = 'ottla_remote_copy_lag_seconds{job="ottla",instance="leader"}'
 const BACKLOG = 'ottla_log_directory_upload_backlog_bytes{job="ottla",instance="follower",directory="/data"}'
@@ -31,6 +19,7 @@ const MISSING = 'OttlaScheduledBackupMissing'
 const FILLS = 'OttlaUploadBacklogFillsDisk'
 
 const STORIES: readonly Story[] = [
+  ...MISSING_SERIES,
   {
     name: 'a broker is demoted briefly, and later again and again, while a cut-off controller has stale metadata',
     alert: 'OttlaBrokerDemoted',
@@ -214,20 +203,6 @@ const STORIES: readonly Story[] = [
 
 /** Resolves with the names of the alerts that have fired. */
 export async function replayRules(folder: string): Promise<string[]> {
-  for (const { name, alert, interval, series, fires } of STORIES) {
-    const test = {
-      name,
-      interval,
-      input_series: Object.entries(series).map(([series, values]) => ({ series, values })),
-      promql_expr_test: Object.entries(fires).map(([time, isFiring]) => ({
-        expr: `count(ALERTS{alertname="${alert}",alertstate="firing"}) or vector(0)`,
-        eval_time: time,
-        exp_samples: [{ labels: '{}', value: Number(isFiring) }],
-      })),
-    }
-    const file = join(folder, 'test.yml')
-    writeFileSync(file, JSON.stringify({ rule_files: [resolve(RULES)], evaluation_interval: interval, tests: [test] }))
-    await runOrThrow('promtool', ['test', 'rules', file])
-  }
+  for (const story of STORIES) await replay(story, RULES, folder)
   return STORIES.filter(({ fires }) => Object.values(fires).includes(true)).map(({ alert }) => alert)
 }
