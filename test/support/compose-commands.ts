@@ -18,7 +18,7 @@ export function composeCommands(port: number, root = ''): readonly ComposeComman
   const versions = /^\S+:\d+ \(id: 1 rack: null isFenced: false\) -> \(\n\tProduce\(0\): 0 to (\d+) \[usable: \1\],\n/
   const described = new RegExp(
     '^Topic: orders\tTopicId: [\\w-]{22}\tPartitionCount: 2\tReplicationFactor: 1\tConfigs: .*policy=compact,delete.*\n' +
-      '(\tTopic: orders\tPartition: [01]\tLeader: 1\tReplicas: 1\tIsr: 1\n){2}$',
+      '(\tTopic: orders\tPartition: [01]\tLeader: 1\tReplicas: 1\tIsr: 1\tElr: \tLastKnownElr: \n){2}$',
   )
   const rows: readonly (readonly [string, number, RegExp])[] = [
     [`nc -z localhost ${port} || exit -1`, 0, /^$/],

@@ -14,6 +14,8 @@ export interface GroupView {
   /** The members. In a classic group, their assignments are known only in the state Stable. */
   readonly members: readonly {
     readonly memberId: string
+    /** The `group.instance.id` of a static member. */
+    readonly instanceId?: string | null
     readonly clientId: string
     readonly clientHost: string
     readonly assignment: Assignment
@@ -52,7 +54,11 @@ function classicView(group: ResponseOutputOf<typeof DescribeGroups>['groups'][nu
   return {
     type: 'classic',
     state: group.groupState,
-    members: group.members.map(each => ({ ...each, assignment: isConsumer ? decoded(each.memberAssignment) : [] })),
+    members: group.members.map(each => ({
+      ...each,
+      instanceId: each.groupInstanceId,
+      assignment: isConsumer ? decoded(each.memberAssignment) : [],
+    })),
     subscribed: readSubscribedTopics(isConsumer ? group.members.map(each => each.memberMetadata) : []) ?? new Set(),
   }
 }

@@ -1,8 +1,10 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { DescribeTopicPartitions } from '#protocol/messages/describe-topic-partitions.js'
 import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
+import type { ResponseOutputOf } from '#protocol/schema.js'
 import { batches } from '../../base/lists.js'
 import type { Client } from '../client.js'
-import type { ApiOutcome } from '../failure.js'
+import { type ApiOutcome, checked, fallback } from '../failure.js'
 import { byTopic, nameOf, type PartitionInfo, type TopicPartition } from '../partitions.js'
 
 /** The errors of the partitions whose election has failed, by partition name. */
@@ -40,4 +42,34 @@ export async function runElection(
     }
   }
   return failures
+}
+
+export interface EligibleLeaders {
+  /** The eligible leader replicas (ELR): they have left the ISR, but have all committed records. */
+  readonly elr: readonly number[]
+  readonly lastKnownElr: readonly number[]
+}
+
+type Described = ResponseOutputOf<typeof DescribeTopicPartitions>
+
+/** Reads the ELR of the topics' partitions, keyed by partition name. Before Kafka 3.8, the result is empty. */
+export async function readEligibleLeaders(client: Client, names: readonly string[]) {
+  const found = new Map<string, EligibleLeaders>()
+  // A request without names would describe all topics.
+  if (names.length === 0) return found
+  const topics = names.map(name => ({ name }))
+  let cursor: Described['nextCursor'] = null
+  do {
+    const response: Described | null = await client
+      .toAny(DescribeTopicPartitions, { topics, cursor })
+      .catch(fallback(null, ErrorCode.UNSUPPORTED_VERSION))
+    for (const topic of response?.topics ?? []) {
+      for (const one of checked(topic, `topic '${topic.name}'`).partitions) {
+        const name = nameOf({ topic: topic.name!, partition: one.partitionIndex })
+        found.set(name, { elr: one.eligibleLeaderReplicas ?? [], lastKnownElr: one.lastKnownElr ?? [] })
+      }
+    }
+    cursor = response?.nextCursor ?? null
+  } while (cursor !== null)
+  return found
 }

@@ -5,17 +5,15 @@
  */
 
 import { ErrorCode } from '#protocol/errors.js'
-import { DescribeTopicPartitions } from '#protocol/messages/describe-topic-partitions.js'
 import { LAST_EPOCH_TAG } from '#protocol/ottla/last-epoch-tag.js'
-import type { ResponseOutputOf } from '#protocol/schema.js'
 import { allFinished } from '../../base/concurrency.js'
 import { ascending, batches, groupBy, unique } from '../../base/lists.js'
 import { poll } from '../../base/retry.js'
 import type { Client } from '../client.js'
-import { type ApiOutcome, checked, hasCode } from '../failure.js'
+import type { ApiOutcome } from '../failure.js'
 import { LATEST, type ListedOffset, listFromReplica } from '../leader-requests.js'
 import { nameOf, type PartitionInfo, type TopicPartition } from '../partitions.js'
-import { type ElectionErrors, runElection } from './elections.js'
+import { type ElectionErrors, readEligibleLeaders, runElection } from './elections.js'
 import { moving, reassign } from './reassignments.js'
 import type { Survey } from './survey.js'
 
@@ -56,7 +54,7 @@ export async function examineLeaderless(survey: Survey, partitions: readonly Par
     replicas.filter(node => up.has(node)).map(node => ({ topic, partition, node })),
   )
   const [ends, newest] = [await lookUp(survey, replicas, LATEST), await lookUp(survey, replicas, MAX_TIMESTAMP)]
-  const eligible = await eligibleReplicas(client, names)
+  const eligible = await readEligibleLeaders(client, names)
   // A replica that the metadata lists as offline can still be elected if it answers ListOffsets. Its broker has then
   // re-created it on another disk.
   const exists = (one: TopicPartition & { node: number }) =>
@@ -74,7 +72,9 @@ export async function examineLeaderless(survey: Survey, partitions: readonly Par
         LAST_EPOCH_TAG.read(ends.get(`${node} ${name}`)) ?? newest.get(`${node} ${name}`)?.leaderEpoch ?? null,
     }))
     const isAway = (node: number) => !up.has(node) || offline.get(name)?.includes(node) === true
-    const complete = ascending(unique([...isr, ...(eligible.get(name) ?? [])]).filter(isAway))
+    const { elr = [], lastKnownElr = [] } = eligible.get(name) ?? {}
+    const candidates = (elr.length > 0 ? elr : lastKnownElr).filter(node => node >= 0)
+    const complete = ascending(unique([...isr, ...candidates]).filter(isAway))
     return { topic, partition, replicas, survivors: mostCompleteFirst(survivors), complete }
   })
 }
@@ -105,34 +105,6 @@ async function lookUp(survey: Survey, replicas: readonly (TopicPartition & { nod
       }
     }),
   )
-  return found
-}
-
-/** Reads each partition's eligible leader replicas (ELR), or the last known ELR if empty. Needs Kafka 3.8. */
-async function eligibleReplicas(client: Client, names: readonly string[]): Promise<Map<string, readonly number[]>> {
-  const found = new Map<string, readonly number[]>()
-  let cursor: { topicName: string; partitionIndex: number } | null = null
-  try {
-    do {
-      const request = { topics: names.map(name => ({ name })), cursor }
-      const response: ResponseOutputOf<typeof DescribeTopicPartitions> = await client.toAny(
-        DescribeTopicPartitions,
-        request,
-      )
-      for (const topic of response.topics) {
-        for (const one of checked(topic, `topic '${topic.name}'`).partitions) {
-          const nodes = one.eligibleLeaderReplicas?.length ? one.eligibleLeaderReplicas : (one.lastKnownElr ?? [])
-          found.set(
-            nameOf({ topic: topic.name!, partition: one.partitionIndex }),
-            nodes.filter(node => node >= 0),
-          )
-        }
-      }
-      cursor = response.nextCursor
-    } while (cursor !== null)
-  } catch (error) {
-    if (!hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) throw error
-  }
   return found
 }
 

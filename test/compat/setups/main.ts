@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { check, temporaryFolder } from '../../harness/checks.js'
 import { toggle } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
+import { descriptionsPart } from './descriptions.js'
 import { jaasPart } from './jaas.js'
 import { oauthPart } from './oauth.js'
 import type { Outcome, Part } from './part.js'
@@ -15,6 +16,7 @@ const PARTS: Readonly<Record<string, Part>> = {
   oauth: oauthPart,
   sasl: saslMessagesPart,
   tools: toolsPart,
+  descriptions: descriptionsPart,
 }
 
 export const suite = defineSuite({

@@ -1,7 +1,7 @@
 /** The tools that ask about the cluster as a whole. */
 import { ApiVersions } from '#protocol/messages/api-versions.js'
 import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
-import { apiOf } from '#protocol/messages/index.js'
+import { APIS, apiOf } from '#protocol/messages/index.js'
 import { sortedBy } from '../../../base/lists.js'
 import { poll } from '../../../base/retry.js'
 import { moving } from '../../../kafka-client/admin/reassignments.js'
@@ -37,12 +37,17 @@ async function versionsOf(client: Client, broker: ClusterMetadata['brokers'][num
   const title = printable(`${addressText(broker)} (id: ${broker.nodeId} rack: ${broker.rack} isFenced: false)`)
   try {
     const { apiKeys } = checked(await client.toBroker(broker.nodeId, ApiVersions, VERSIONS_REQUEST), title)
-    const lines = apiKeys.map(({ apiKey, minVersion, maxVersion }) => {
+    const served = apiKeys.map(({ apiKey, minVersion, maxVersion }) => {
       const api = apiOf(apiKey)
       const range = minVersion === maxVersion ? minVersion : `${minVersion} to ${maxVersion}`
       const usable = api === undefined ? '' : ` [usable: ${Math.min(maxVersion, api.versions.to)}]`
-      return `\t${api?.name ?? 'UNKNOWN'}(${apiKey}): ${range}${usable}`
+      return [apiKey, `${range}${usable}`] as const
     })
+    const expected = APIS.filter(({ listeners }) => listeners.includes('broker'))
+    const texts = new Map([...expected.map(({ key }) => [key, 'UNSUPPORTED'] as const), ...served])
+    const lines = sortedBy([...texts], ([key]) => key).map(
+      ([key, text]) => `\t${apiOf(key)?.name ?? 'UNKNOWN'}(${key}): ${text}`,
+    )
     return `${title} -> (\n${lines.join(',\n')}\n)`
   } catch (error) {
     return `${title} -> ERROR: ${printable((error as Error).message)}`

@@ -70,14 +70,18 @@ function describe(args: ToolArguments): ToolTask {
       const group = await findConsumerGroup(client, name)
       // As with Kafka's tool, the status is 0 even if the group does not exist.
       if (group === null) return ['', printable(`Error: Group ${name} not found.`)]
-      if (group.state === 'Empty') {
-        for (const line of ['', `Consumer group '${name}' has no active members.`]) terminal.note(line)
-      }
-      lines.push(['', ...(await VIEWS[view](client, group))])
+      for (const line of noteOn(group)) terminal.note(line)
+      const table = await VIEWS[view](client, group)
+      if (table.length > 0) lines.push(['', ...table])
     }
     return lines.flat()
   }
   return { run }
+}
+
+function noteOn({ name, state }: Group): string[] {
+  if (state === 'Empty') return ['', `Consumer group '${name}' has no active members.`]
+  return state === 'Stable' ? [] : ['', `Warning: Consumer group '${name}' is rebalancing.`]
 }
 
 async function findConsumerGroup(client: Client, name: string): Promise<Group | null> {
@@ -112,17 +116,19 @@ async function offsetLines(client: Client, { name, members }: Group): Promise<st
     const lag = offset === undefined || end === undefined ? undefined : end - offset
     return [name, one.topic, one.partition, offset, end, lag, ...memberCells('member' in one ? one.member : undefined)]
   })
-  const idle = members.filter(({ assignment }) => assignment.every(one => one.partitions.length === 0))
-  const idleRows = idle.map(member => [name, '-', '-', '-', '-', '-', ...memberCells(member)])
+  if (rows.length === 0) return []
   const titles = 'GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID HOST CLIENT-ID'.split(' ')
-  return aligned([titles, ...rows, ...idleRows], [15, 15, 10, 15, 15, 15, 15, 15]).map(line => line.trimEnd())
+  return aligned([titles, ...rows], [15, 15, 10, 15, 15, 15, 15, 15]).map(line => line.trimEnd())
 }
 
 async function memberLines(_: Client, { name, members }: Group): Promise<string[]> {
-  const rows = members.map(({ memberId, clientHost, clientId, assignment }) => {
-    return [name, memberId, clientHost, clientId, sum(assignment.map(({ partitions }) => partitions.length))]
+  const ifStatic = <T>(cell: T) => (members.some(({ instanceId }) => instanceId) ? [cell] : [])
+  const rows = members.map(({ memberId, instanceId, clientHost, clientId, assignment }) => {
+    const count = sum(assignment.map(({ partitions }) => partitions.length))
+    return [name, memberId, ...ifStatic(instanceId ?? ''), clientHost, clientId, count]
   })
-  return aligned([['GROUP', 'CONSUMER-ID', 'HOST', 'CLIENT-ID', '#PARTITIONS'], ...rows], [15, 15, 15, 15, 16])
+  const titles = ['GROUP', 'CONSUMER-ID', ...ifStatic('GROUP-INSTANCE-ID'), 'HOST', 'CLIENT-ID', '#PARTITIONS']
+  return aligned([titles, ...rows], [15, 15, ...ifStatic(17), 15, 15, 16])
 }
 
 async function stateLines(client: Client, { name, assignor, state, members }: Group): Promise<string[]> {

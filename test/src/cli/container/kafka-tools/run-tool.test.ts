@@ -23,7 +23,7 @@ after(() => kafka.close())
 /** Runs `kafka-LINE`, and returns what it prints. */
 async function outputOf(line: string, status = 0): Promise<string> {
   const [name, ...words] = line.split(' ')
-  const [stdin, output] = [new PassThrough(), new PassThrough({ highWaterMark: 1 << 20 })]
+  const [stdin, output] = [new PassThrough(), new PassThrough({ highWaterMark: 1 << 20, encoding: 'utf8' })]
   const all = ['--bootstrap-server', kafka.bootstrapServers, ...words]
   const found = await runTool(`kafka-${name}`, all, { stdin, stdout: output, stderr: output })
   const text = String(output.read() ?? '')
