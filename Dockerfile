@@ -5,7 +5,7 @@
 #
 # NODE_IMAGE: any Debian or Ubuntu image with Node.js 20.19, 22.12 or newer and npm. The final image gets only the programs it
 # needs from there, and the libraries they load, so it is little more than Node.js itself.
-ARG NODE_IMAGE=node:24-bookworm-slim
+ARG NODE_IMAGE=node:26-trixie-slim
 
 FROM ${NODE_IMAGE} AS build
 WORKDIR /opt/ottla
@@ -61,7 +61,8 @@ WORKDIR /home/ottla
 EXPOSE 9092
 VOLUME ["/etc/kafka/secrets", "/mnt/shared/config", "/var/lib/kafka/data"]
 STOPSIGNAL SIGTERM
-HEALTHCHECK --interval=10s --timeout=10s --start-period=60s --retries=3 CMD ["ottla", "health"]
+# The start period covers the recovery of the logs, because Compose gives up on an unhealthy node, and Swarm replaces it.
+HEALTHCHECK --interval=10s --timeout=10s --start-period=10m --retries=3 CMD ["ottla", "health"]
 # The entry point replaces itself with Node.js, so that process 1 receives SIGTERM and shuts the node down.
 ENTRYPOINT ["entrypoint"]
 CMD ["docker-start"]

@@ -14,10 +14,8 @@
 
 x-image: &image
   image: ottla
-  build:
-    context: .
-    args:
-      NODE_IMAGE: ${NODE_IMAGE:-node:24-bookworm-slim}
+  # node-1 builds the image. A registry's image of that name would not be ours.
+  pull_policy: never
 
 x-node: &node
   <<: *image
@@ -31,7 +29,9 @@ x-node: &node
     interval: 5s
     timeout: 10s
     retries: 6
-    start_period: 30s
+    # `up --wait` fails as soon as a node is unhealthy, so this must cover the recovery of its logs. It ends with the
+    # first successful check.
+    start_period: 10m
 
 x-options: &options
   CLUSTER_ID: ${CLUSTER_ID:-eS0PFeKVQqyUm5wZqnI2Ug}
@@ -109,6 +109,11 @@ services:
 
   node-1:
     <<: *node
+    # Only one service builds, because parallel builds of one tag can fail with "already exists".
+    build:
+      context: .
+      args:
+        NODE_IMAGE: ${NODE_IMAGE:-node:26-trixie-slim}
     environment:
       <<: *options
       KAFKA_NODE_ID: 1

@@ -15,10 +15,8 @@
 
 x-node: &node
   image: ottla
-  build:
-    context: .
-    args:
-      NODE_IMAGE: ${NODE_IMAGE:-node:24-bookworm-slim}
+  # node-1 builds the image. A registry's image of that name would not be ours.
+  pull_policy: never
   restart: unless-stopped
   stop_grace_period: 30s
   healthcheck:
@@ -26,7 +24,9 @@ x-node: &node
     interval: 5s
     timeout: 10s
     retries: 6
-    start_period: 30s
+    # `up --wait` fails as soon as a node is unhealthy, so this must cover the recovery of its logs. It ends with the
+    # first successful check.
+    start_period: 10m
 
 x-options: &options
   # The same for all nodes: the cluster id and the KRaft voters.
@@ -44,6 +44,11 @@ x-options: &options
 services:
   node-1:
     <<: *node
+    # Only one service builds, because parallel builds of one tag can fail with "already exists".
+    build:
+      context: .
+      args:
+        NODE_IMAGE: ${NODE_IMAGE:-node:26-trixie-slim}
     environment:
       <<: *options
       KAFKA_NODE_ID: 1

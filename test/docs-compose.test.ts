@@ -1,4 +1,4 @@
-/** Checks whom the Compose files and the manual's `docker run` commands let in. The suite `docker` runs them. */
+/** Checks the Compose files and the manual's `docker run` commands without Docker. The suite `docker` runs them. */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,6 +7,9 @@ import { readComposeServices } from './support/system/compose-file.js'
 
 const SECURE = 'docker-compose.secure.yml'
 const EXAMPLE = 'examples/compose/compose.yaml'
+const GUIDE = readFileSync('docs/operate/docker.md', 'utf8')
+/** How long the guide's `roll` waits for a node. */
+const WAIT_MINUTES = Number(/--wait-timeout (\d+)/.exec(GUIDE)![1]) / 60
 const SECRETS = { ADMIN_PASSWORD: 'a', NODE_PASSWORD: 'b', TOKEN_SECRET: 'c' }
 
 /** Returns the published addresses of a file, and those that its nodes advertise to clients outside of its network. */
@@ -31,6 +34,32 @@ for (const file of ['docker-compose.yml', SECURE, EXAMPLE]) {
     const opened = published.filter(address => !address.startsWith('127.0.0.1:'))
     for (const address of advertised) assert.match(address, /^192\.0\.2\.1:\d+$/)
     assert.deepEqual(opened, advertised)
+  })
+
+  test(`${file} never pulls an image that has our name`, () => {
+    for (const [name, service] of Object.entries(readComposeServices(file, SECRETS))) {
+      assert.equal(service.pull_policy, 'never', name)
+    }
+  })
+
+  test(`no node of ${file} becomes unhealthy while \`up --wait\` waits for its recovery`, () => {
+    const nodes = Object.values(readComposeServices(file, SECRETS)).filter(({ ports }) => ports)
+    for (const { healthcheck } of nodes) assert.equal(healthcheck.start_period, `${WAIT_MINUTES}m`)
+  })
+}
+
+test('the health check of the image allows the same time for a recovery', () => {
+  assert.match(readFileSync('Dockerfile', 'utf8'), new RegExp(`^HEALTHCHECK .*--start-period=${WAIT_MINUTES}m `, 'm'))
+})
+
+for (const file of ['docker-compose.yml', SECURE]) {
+  test(`in ${file}, only the service that the guide names builds the image, from the Dockerfile's base`, () => {
+    const NODE_IMAGE = /^ARG NODE_IMAGE=(\S+)/m.exec(readFileSync('Dockerfile', 'utf8'))![1]
+    const services = Object.entries(readComposeServices(file, SECRETS))
+    assert.deepEqual(
+      services.flatMap(([name, { build }]) => (build === undefined ? [] : [{ name, build }])),
+      [{ name: /docker compose build (\S+) &&/.exec(GUIDE)![1], build: { context: '.', args: { NODE_IMAGE } } }],
+    )
   })
 }
 

@@ -31,6 +31,7 @@ services:
       test: [CMD, ottla, health]
       interval: 2s
       retries: 15
+      start_period: 10m
 
 volumes:
   data:

@@ -33,8 +33,10 @@ export class Checkout {
     this.#context = context
     this.#name = name
     const project = `ottla-${name}-${process.pid}`
-    this.#env = { ...docker.env, COMPOSE_PROJECT_NAME: project, NODE_IMAGE: base, DOCKER_BUILDKIT: '0' }
+    this.#env = { ...docker.env, COMPOSE_PROJECT_NAME: project, NODE_IMAGE: base }
+    // Docker's own Compose builds with BuildKit. The plugin would refuse conda-forge's buildx, which has no version.
     if (plugin === null) return
+    this.#env.DOCKER_BUILDKIT = '0'
     const config = temporaryFolder(context, 'docker-config')
     mkdirSync(join(config, 'cli-plugins'))
     symlinkSync(plugin, join(config, 'cli-plugins', 'docker-compose'))

@@ -7,6 +7,7 @@ import { eventually } from '../../support/wait.js'
 import { attachToBroker, projectDirectory } from '../broker.js'
 import type { StartedCluster } from '../cluster/started.js'
 import type { Docker } from './daemon.js'
+import { IMAGE } from './images.js'
 
 const SERVICES = ['node-1', 'node-2', 'node-3']
 const HEALTHY_TIMEOUT_MS = 120_000
@@ -23,7 +24,8 @@ export interface ComposedCluster extends StartedCluster {
 export async function startComposed(context: SuiteContext, docker: Docker, base?: string): Promise<ComposedCluster> {
   const project = `ottla-compat-${process.pid}`
   const file = join(projectDirectory, 'docker-compose.yml')
-  const env = { NODE_IMAGE: base, DOCKER_BUILDKIT: '0', COMPOSE_DOCKER_CLI_BUILD: '0' }
+  // The plugin builds with BuildKit. Debian's older docker-compose must not call `docker build`, which may lack buildx.
+  const env = { NODE_IMAGE: base, COMPOSE_DOCKER_CLI_BUILD: '0' }
   const compose = (...args: string[]) => docker.compose(['-p', project, '-f', file, ...args], { env })
   // Find the container by its labels. That is much faster than starting Compose, which may be a Python program.
   const inspect = async (service: string, format: string) => {
@@ -56,7 +58,11 @@ export async function startComposed(context: SuiteContext, docker: Docker, base?
     await saveLogs('compose')
     await compose('down', '-v', '--remove-orphans')
   })
-  if (base !== undefined) await compose('build')
+  if (base !== undefined) {
+    // Like a new user, run the README's command without an image of that name.
+    await docker.docker(['image', 'rm', '--no-prune', IMAGE])
+    await compose('up', '-d', '--build')
+  }
   await startAll()
 
   const networks = await inspect(SERVICES[0]!, '{{json .NetworkSettings.Networks}}')

@@ -8,15 +8,16 @@ import { eventually } from '../../support/wait.js'
 import type { Docker } from './daemon.js'
 import { IMAGE } from './images.js'
 
-/** Node.js itself takes about 100 MB. */
-const IMAGE_MB_MAX = 160
+/** What the image may have besides Node.js, whose size depends on its version. */
+const OWN_MB_MAX = 50
 const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
 
 /** Starts single containers with different variables, files and commands. */
 export async function containerChecks(context: SuiteContext, docker: Docker): Promise<void> {
-  await check(context, `the image is smaller than ${IMAGE_MB_MAX} MB and does not run as root`, async () => {
+  await check(context, `the image adds less than ${OWN_MB_MAX} MB to Node.js and does not run as root`, async () => {
     const size = Number(await docker.docker(['image', 'inspect', '-f', '{{.Size}}', IMAGE])) / 1e6
-    assert.ok(size < IMAGE_MB_MAX, `${size} MB`)
+    const node = Number(await docker.docker(['run', '--rm', IMAGE, 'node', '-p', 'fs.statSync(process.execPath).size']))
+    assert.ok(size - node / 1e6 < OWN_MB_MAX, `${size} MB, of which Node.js has ${node / 1e6}`)
     const ids = await docker.docker([
       'run',
       '--rm',

@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { runOrThrow } from '../../harness/process.js'
 import { projectDirectory } from '../broker.js'
-import { succeeds, systemPackages } from '../cache.js'
+import { debootstrap } from '../image/debootstrap.js'
 import type { Docker } from './daemon.js'
 
 const CERTIFICATES = '/etc/ssl/certs/ca-certificates.crt'
@@ -38,21 +38,20 @@ export async function baseImage(docker: Docker, mayPull: boolean): Promise<strin
   const wanted = nodeImage()
   if ((await docker.tryDocker(['image', 'inspect', wanted])).code === 0) return wanted
   if (mayPull && (await docker.tryDocker(['pull', wanted], { timeoutMs: PULL_TIMEOUT_MS })).code === 0) return wanted
-  const local = `ottla-local-node:${process.versions.node}`
-  if ((await docker.tryDocker(['image', 'inspect', local])).code !== 0) await makeImage(docker, local)
+  const release = /-([a-z]+)-slim$/.exec(wanted)?.[1] ?? 'stable'
+  const local = `ottla-local-node:${process.versions.node}-${release}`
+  if ((await docker.tryDocker(['image', 'inspect', local])).code !== 0) await makeImage(docker, local, release)
   process.stdout.write(`${wanted} was not pulled: building from ${local}, made on this machine\n`)
   return local
 }
 
-/** Makes an image of Debian with debootstrap and adds this machine's Node.js and npm. */
-async function makeImage(docker: Docker, name: string): Promise<void> {
-  await systemPackages([{ packages: ['debootstrap'], present: () => succeeds('debootstrap', ['--version']) }])
+/** Makes an image of a Debian release with debootstrap and adds this machine's Node.js and npm. */
+async function makeImage(docker: Docker, name: string, release: string): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'ottla-base-'))
   try {
     const root = join(folder, 'root')
     process.stdout.write(`make ${name} with debootstrap\n`)
-    const release = /^VERSION_CODENAME=(\w+)$/m.exec(readFileSync('/etc/os-release', 'utf8'))?.[1] ?? 'stable'
-    await runOrThrow('debootstrap', ['--variant=minbase', release, root], { timeoutMs: 900_000 })
+    await debootstrap(release, root)
     copyFileSync(process.execPath, join(root, 'usr/local/bin/node'))
     const npm = realpathSync((await runOrThrow('sh', ['-c', 'command -v npm'])).stdout.trim())
     cpSync(dirname(dirname(npm)), join(root, 'usr/local/lib/node_modules/npm'), { recursive: true })

@@ -26,6 +26,8 @@ const TOPICS = ['upgrade-kafkajs', 'upgrade-kcat']
 const PAUSE_MS_MAX = 15_000
 /** The page's advice for a failure of node 2. */
 const FAILED_NODE_FIRST = 'roll 2 1 3'
+/** Stands in for a recovery of the logs that takes longer than all retries of the health check. */
+const SLOW_NODE = { 'node-3': { command: ['bash', '-c', 'sleep 90; exec /etc/kafka/docker/run'] } }
 
 type Blocks = ReturnType<typeof readBlocks>
 
@@ -90,8 +92,8 @@ async function underClients(context: SuiteContext, checkout: Checkout, blocks: B
     await expectNoRestart(checkout, `${functions}${upgrade.trimEnd()} && docker compose up -d`)
     return expectState([NEW, NEW, NEW])
   })
-  await step(context, `the rollback returns to ${OLD}`, async () => {
-    await checkout.run(functions + rollBack)
+  await step(context, `the rollback returns to ${OLD}, and waits for a node that starts slowly`, async () => {
+    await withOverride(checkout, SLOW_NODE, () => checkout.run(functions + rollBack))
     return expectState([OLD, OLD, OLD])
   })
   await step(context, 'the upgrade stops at a node that does not start', async () => {
@@ -124,11 +126,17 @@ async function upgradeWithMissingNode(checkout: Checkout, script: string): Promi
 
 /** Runs the script while node 2 has an invalid config. */
 async function upgradeWithBrokenNode(checkout: Checkout, script: string): Promise<void> {
+  await withOverride(checkout, { 'node-2': { environment: { KAFKA_NUM_PARTITIONS: 'many' } } }, async () => {
+    const upgrading = checkout.start(script)
+    assert.equal(await upgrading.ended(SCRIPT_TIMEOUT_MS), 1, upgrading.lastLines())
+    assert.match(upgrading.output(), /node-2\S* (is unhealthy|exited)/, 'a node that exits must not use up the timeout')
+  })
+}
+
+async function withOverride(checkout: Checkout, services: object, body: () => Promise<void>): Promise<void> {
   const override = join(checkout.folder, 'docker-compose.override.yml')
-  writeFileSync(override, 'services: { node-2: { environment: { KAFKA_NUM_PARTITIONS: many } } }\n')
-  const upgrading = checkout.start(script)
-  assert.equal(await upgrading.ended(SCRIPT_TIMEOUT_MS), 1, upgrading.lastLines())
-  rmSync(override)
+  writeFileSync(override, JSON.stringify({ services }))
+  await body().finally(() => rmSync(override))
 }
 
 /** Covers what differs for the secured cluster: the check authenticates, the CA is kept, and its key leaves the nodes. */

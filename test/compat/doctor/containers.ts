@@ -9,6 +9,7 @@ import { diagnose, expectFindings, type Properties } from '../../src/cli/doctor/
 import { eventually } from '../../support/wait.js'
 import { projectDirectory } from '../broker.js'
 import { type Docker, startDocker } from '../docker/daemon.js'
+import { LIBRARY_INDEX } from '../image/assemble.js'
 
 /** Of the image, the network and the broker's container. */
 const NAME = `ottla-doctor-${process.pid}`
@@ -28,7 +29,7 @@ export async function containerChecks(context: SuiteContext): Promise<void> {
   // The image contains only the shared libraries that this Node.js needs, so building it takes a second.
   const archive = join(temporaryFolder(context, 'doctor'), 'root.tar')
   const libraries = (await runOrThrow('ldd', [process.execPath])).stdout.match(/\/\S+/g)!
-  await runOrThrow('tar', ['-chf', archive, ...libraries])
+  await runOrThrow('tar', ['-chf', archive, LIBRARY_INDEX, ...libraries])
   await docker.docker(['import', archive, NAME])
   context.defer(() => docker.tryDocker(['image', 'rm', NAME]))
   await docker.docker(['network', 'create', NAME])

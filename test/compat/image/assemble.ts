@@ -8,6 +8,9 @@ import { newNode } from '../cache.js'
 /** The settings of an image, with the names of the OCI image specification. */
 export type ImageConfig = Record<string, unknown>
 
+/** Unlike a base image, this machine may have libraries in folders where the loader finds them only by this file. */
+export const LIBRARY_INDEX = '/etc/ld.so.cache'
+
 /** Runs $STEP in the file system $BASE. The mounts keep the paths of the build stage, the image and Node.js. */
 const IN_BASE = `
   for path in "$PWD" "$IMAGE" "$NODE_FOLDER"; do mkdir -p "$BASE$path"; mount --bind "$path" "$BASE$path"; done
@@ -33,8 +36,10 @@ export async function assembleImage(root: string, base?: string, project = proje
   await runOrThrow(node, [join(project, 'dist/src/cli/make-code-cache.js'), 'dist/bundle'], options)
   await runOrThrow(node, [join(project, 'dist/src/cli/packaging/make-image-sbom.js')], options)
   const step = assemble.slice('RUN '.length).replaceAll(/ \/image\b/g, ' "$IMAGE"')
-  if (base === undefined) await runOrThrow('sh', ['-c', step], options)
-  else {
+  if (base === undefined) {
+    await runOrThrow('sh', ['-c', step], options)
+    cpSync(LIBRARY_INDEX, join(root, LIBRARY_INDEX))
+  } else {
     const env = { ...options.env, BASE: base, NODE_FOLDER: dirname(node), STEP: step }
     await runOrThrow('unshare', ['--mount', 'sh', '-ec', IN_BASE], { cwd: stage, env })
   }

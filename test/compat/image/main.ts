@@ -7,6 +7,7 @@ import { defineSuite } from '../../harness/suite.js'
 import { installed, succeeds, systemPackages } from '../cache.js'
 import { assembleImage } from './assemble.js'
 import { imageChecks, type RunInImage } from './checks.js'
+import { DEBOOTSTRAP_FLAGS, debootstrap } from './debootstrap.js'
 
 /** Debian 11 has glibc 2.31, which loads its code for name lookups from separate libraries. */
 const OLD_RELEASE = 'bullseye'
@@ -29,14 +30,8 @@ const ENTER = `
 export const suite = defineSuite({
   about: 'Assembles the file system of the image and tests it under chroot, also with an old glibc. It needs root.',
   async run(parent) {
-    await systemPackages([
-      { packages: ['debootstrap'], present: () => succeeds('debootstrap', ['--version']) },
-      { packages: ['iproute2'], present: () => succeeds('ip', ['-V']) },
-    ])
-    const oldBase = await installed('debian', OLD_RELEASE, async path => {
-      const command = ['debootstrap', '--variant=minbase', OLD_RELEASE, path]
-      await runOrThrow('unshare', ['--mount', ...command], { timeoutMs: 900_000 })
-    })
+    await systemPackages([{ packages: ['iproute2'], present: () => succeeds('ip', ['-V']) }])
+    const oldBase = await installed('debian', [OLD_RELEASE, DEBOOTSTRAP_FLAGS], path => debootstrap(OLD_RELEASE, path))
     for (const base of [undefined, oldBase]) {
       console.log(`base: ${base === undefined ? 'this machine' : OLD_RELEASE}`)
       await part(parent, '', async context =>

@@ -2,10 +2,13 @@ import { readFileSync } from 'node:fs'
 import { parse } from 'yaml'
 
 export interface ComposeService {
+  readonly image: string
+  readonly build?: object
+  readonly pull_policy?: string
   readonly ports?: readonly string[]
   readonly environment: Readonly<Record<string, string | number>>
   readonly volumes: readonly string[]
-  readonly healthcheck: { readonly test: readonly string[] }
+  readonly healthcheck: { readonly test: readonly string[]; readonly start_period?: string }
 }
 
 /** Reads the services of a Compose file. Like Compose, it fills in variables, and throws if a required one is missing. */
