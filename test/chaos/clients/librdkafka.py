@@ -373,11 +373,10 @@ class Processor:
 
     def start(self):
         """A new producer, which fences the previous one."""
-        producer = Client(
-            lambda client: Producer(
-                settings("processor", transactional_id=PROCESSING, transaction_timeout_ms=5000, stats_cb=client.heard)
-            )
-        )
+        # While librdkafka waits for a group coordinator that it has dropped, it looks for the new one only when another
+        # connection changes its state (librdkafka issue 5511). Closing idle connections causes such changes.
+        own = {"transactional_id": PROCESSING, "transaction_timeout_ms": 5000, "connections_max_idle_ms": 3000}
+        producer = Client(lambda client: Producer(settings("processor", stats_cb=client.heard, **own)))
         producer.handle.init_transactions(10)
         return producer
 
