@@ -166,7 +166,7 @@ async function examineIdentifiers(client: Client, { properties, reached, isAdmin
     const isHidden = results.some(({ errorCode }) => errorCode === ErrorCode.GROUP_AUTHORIZATION_FAILED)
     if (isHidden || (found !== undefined && lacks(found.authorizedOperations, AclOperation.READ)))
       findings.push(lacksAcl('Consumers cannot join', 'read', 'group', group))
-    else if (found === undefined) notes.push(...limit('read', `its ACL for the group ${group} is not checked`))
+    else if (found === undefined) notes.push(...doubt(['read'], `no coordinator answers for the group ${group}`))
   } else if (!isAdministrator) notes.push(...limit('read', 'its ACLs for groups are not checked without a group.id'))
 
   if (transactionalId && reached.length > 0) {

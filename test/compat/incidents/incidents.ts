@@ -138,6 +138,7 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
       writeFileSync(disk, '')
       return async () => {
         rmSync(disk)
+        renameSync(`${disk}-failed`, disk)
         await restart(site, 3)
       }
     },

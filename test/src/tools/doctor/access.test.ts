@@ -58,7 +58,8 @@ test("the ACLs of the client's group and transactional id are checked, and no to
   ])
   const allowed = await diagnose(bootstrapServers, { ...ALICE, 'group.id': 'billing' })
   expectFindings(allowed)
-  assert.deepEqual(claimsOf(allowed), { canWrite: true, canRead: true })
+  assert.deepEqual(claimsOf(allowed), { canWrite: true, canRead: null })
+  assert.match(allowed.summary.text, /no coordinator answers for the group billing/)
   for (const property of ['group.id', 'transactional.id']) {
     const report = await diagnose(bootstrapServers, { ...ALICE, [property]: 'other' })
     expectFindings(report, 'error not-authorized')
