@@ -484,11 +484,11 @@ function rewrittenByHugeJob(bytes: Buffer, changes: Partial<AppendPolicy>): Buff
 heapTest('a huge batch gets the compression of its topic in little memory', () => {
   const value = Buffer.alloc(100_000, 'text')
   const sent = Array.from({ length: 400 }, (_, index) => ({ timestamp: now + index, key: null, value }))
-  const bytes = buildBatch({ records: sent, compression: 'gzip' })
+  const bytes = buildBatch({ records: sent, compression: 'lz4' })
   const before = liveMemory().arrayBuffers
-  const stored = rewrittenByHugeJob(bytes, { compression: 'zstd' }) as Buffer
+  const stored = rewrittenByHugeJob(bytes, { compression: 'gzip' }) as Buffer
   assert.ok(process.memoryUsage().arrayBuffers - before < 16 * 1024 * 1024)
-  assert.equal(describeBatch(stored, 0).compressionType, 'zstd')
+  assert.equal(describeBatch(stored, 0).compressionType, 'gzip')
   assert.deepEqual([...readRecords(stored, 0)], [...readRecords(bytes, 0)])
   assert.equal(rewrittenByHugeJob(bytes, { compression: 'snappy' }), 'MESSAGE_TOO_LARGE')
 })

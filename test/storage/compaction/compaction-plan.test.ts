@@ -113,6 +113,23 @@ test('a log without max.compaction.lag.ms is left alone until it gets that confi
   assert.deepEqual(left(log), ['c=1', 'b=2'])
 })
 
+test('without max.compaction.lag.ms, min.compaction.lag.ms waits for future timestamps, as in Kafka', async () => {
+  const config = { maxCompactionLagMs: Infinity, minCompactionLagMs: 1, minCleanableDirtyRatio: 0 }
+  const made = erased(config, { timestamp: startMs + YEAR_MS })
+  made.log.roll(startMs)
+  assert.equal(await cleaning(made)(LAG_MS), 0)
+})
+
+test('the cleaner does not read an idle log again to find its tombstones', async () => {
+  const made = erased()
+  let bytesRead = 0
+  const roundsAt = cleaning(made, { pace: async bytes => void (bytesRead += bytes) })
+  await roundsAt(LAG_MS)
+  bytesRead = 0
+  await roundsAt(2 * LAG_MS)
+  assert.equal(bytesRead, 0)
+})
+
 test('max.compaction.lag.ms does not roll a log that is not compacted', async () => {
   const made = erased({ cleanupPolicy: { delete: true, compact: false } })
   assert.equal(await cleaning(made)(YEAR_MS), 0)
