@@ -11,6 +11,7 @@ import {
   Progress,
   setParams,
 } from '../../ui/index.js'
+import { ShortList } from '../shared/short-list.js'
 import type { Feed } from './feed.js'
 import { filterProblemOf } from './filter-field.js'
 import { typedParams } from './filters.js'
@@ -116,12 +117,12 @@ function Nothing({ feed }: { feed: Feed }) {
 }
 
 function Warnings({ page: { unavailable, heldBack, searchProblem, undecided } }: { page: ScanStep }) {
-  const reasons = unavailable.slice(0, LISTED_MAX).map(({ partition, reason }) => `Partition ${partition}: ${reason}`)
+  const reasons = unavailable.map(({ partition, reason }) => `Partition ${partition}: ${reason}`)
   return (
     <>
       {unavailable.length > 0 && (
         <Notice tone="warning" title={`The messages of ${formatCount(unavailable.length, 'partition')} are missing`}>
-          {reasons.join('\n')}
+          <ShortList of={reasons} shownMax={LISTED_MAX} separator={'\n'} />
         </Notice>
       )}
       {searchProblem && (

@@ -62,7 +62,8 @@ export function ProduceDialog({ topic, source, onSent, onClose }: ProduceProps) 
   const [original] = useState(() => source && originalOf(source))
   const [allEdits, setEdits] = useState<Edits>({})
   const [isEditing, setEditing] = useState(source === undefined)
-  const [target, setTarget] = useState(topic)
+  const [typedTarget, setTarget] = useState(topic)
+  const target = typedTarget.trim()
   const [chosenPartition, setPartition] = useState<string | null>(null)
   const exists = target === topic || topics.data?.includes(target)
   const formats = useData<TopicFormats>(exists ? url('/api/messages/formats', { topic: target }) : null)
@@ -109,7 +110,7 @@ export function ProduceDialog({ topic, source, onSent, onClose }: ProduceProps) 
       {isInternal && <InternalWarning topic={target} />}
       {source && (
         <>
-          <TextField label="Topic" required suggestions={topics.data ?? []} value={target} onChange={setTarget} />
+          <TextField label="Topic" required suggestions={topics.data ?? []} value={typedTarget} onChange={setTarget} />
           <EditFirst isPossible={source.isComplete} value={isEditing} onChange={setEditing} />
         </>
       )}

@@ -57,7 +57,12 @@ export function PlanView({ of: preview }: { of: TaskPreview }) {
           <summary>
             The plan changes {formatCount(moveCount, 'partition')} and copies {formatBytes(copiedBytes)}.
           </summary>
-          {moves.length < moveCount && <p class="hint">The list shows the first {formatNumber(moves.length)} moves.</p>}
+          {moves.length < moveCount && (
+            <p class="hint">
+              The list shows the first {formatNumber(moves.length)} moves. The commands list all with{' '}
+              <code>--dry-run --json</code>.
+            </p>
+          )}
           <Table label="Moves" prefix="moves" pageSize={8} rows={moves} rowKey={partitionName} columns={MOVE_COLUMNS} />
         </details>
       )}

@@ -14,8 +14,14 @@ import {
   useData,
   visibleName,
 } from '../../ui/index.js'
+import { ShortList } from '../shared/short-list.js'
 
 export const NO_CLIENT_ID = '(no client id)'
+
+function listColumn(title: string, key: 'users' | 'addresses' | 'software'): Column<ConnectedClient> {
+  const cell = (row: ConnectedClient) => <ShortList of={row[key]} shownMax={5} />
+  return { title, hasNames: true, isOptional: true, value: row => row[key].join(', ') || null, cell }
+}
 
 const COLUMNS: readonly Column<ConnectedClient>[] = [
   {
@@ -24,9 +30,9 @@ const COLUMNS: readonly Column<ConnectedClient>[] = [
     value: row => row.clientId,
     cell: row => <a href={links.timeline(row.clientId)}>{visibleName(row.clientId) || NO_CLIENT_ID}</a>,
   },
-  { title: 'User', hasNames: true, value: row => row.users.join(', '), isOptional: true },
-  { title: 'Address', hasNames: true, value: row => row.addresses.join(', '), isOptional: true },
-  { title: 'Software', hasNames: true, value: row => row.software.join(', ') || null, isOptional: true },
+  listColumn('User', 'users'),
+  listColumn('Address', 'addresses'),
+  listColumn('Software', 'software'),
   { title: 'Connections', value: row => row.connections, isNumeric: true },
 ]
 

@@ -88,7 +88,7 @@ function subjects({ topics, groups }: TimelineEntry) {
           {name || '""'}
         </a>
       ))}
-      {count > first.length && <span class="muted">and {formatNumber(count - first.length)} more</span>}
+      {count > first.length && <span class="muted">and {formatNumber(count - first.length)} not recorded</span>}
     </>
   )
   if (topics.count + groups.count === 0) return NONE

@@ -13,8 +13,6 @@ import { type ConsoleContext, type ConsoleRoute, route } from '../../route.js'
 import { expectOnCluster } from '../permissions.js'
 import type { ClientList, ConnectedClient, Timeline } from './types.js'
 
-const DISTINCT_MAX = 5
-
 export function timelineRoutes(): ConsoleRoute[] {
   const byServer = new WeakMap<object, Timelines>()
   const timelinesOf = ({ server, image, ports: { logger } }: NodeParts, nodeId: number): Timelines => {
@@ -68,7 +66,7 @@ function isNode(clientId: string): boolean {
 
 function describe(clientId: string, connections: readonly ServerConnection[]): ConnectedClient {
   const distinct = (read: (connection: ServerConnection) => string | null) =>
-    [...new Set(connections.flatMap(connection => read(connection) ?? []))].slice(0, DISTINCT_MAX).map(shortened)
+    [...new Set(connections.flatMap(connection => read(connection) ?? []))].map(shortened)
   return {
     clientId,
     connections: connections.length,
