@@ -18,6 +18,8 @@ export interface BufferSource {
   /** Returns a buffer of at least `bytes`. */
   take(bytes: number): Buffer
   give(buffer: Buffer): void
+  /** Returns true if the caller may keep `bytes` instead of copying them. It must then `give` them back. */
+  share?(bytes: Uint8Array): boolean
 }
 
 /** The current I/O load of a directory. Times are monotonic ms; each `...Since` is Infinity while idle. */

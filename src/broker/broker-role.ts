@@ -287,7 +287,7 @@ export class BrokerRole {
 
   /** Opens tiered storage, or returns null if it is off. Call this before the first metadata is published. */
   openTiering(): Promise<void> | null {
-    const { dynamic, ports, ownProduce, forwarder, pool, budget } = this.#parts
+    const { dynamic, ports, ownProduce, forwarder, pool, budget, directories } = this.#parts
     return this.#tiering.open({
       config: () => dynamic.current,
       image: this.#image,
@@ -297,6 +297,7 @@ export class BrokerRole {
       topicMaker: this.#topicMaker,
       pool,
       budget,
+      directories,
       confirmMetadata: () => forwarder.confirm(forwarder.deadline()),
     })
   }

@@ -24,7 +24,7 @@ import type { AuditLog } from '../request/audit/audit-log.js'
 import { RequestAudit } from '../request/audit/request-audit.js'
 import type { RequestContext } from '../request/request-context.js'
 import { BufferPool } from '../runtime/buffer-pool.js'
-import { MemoryBudget } from '../runtime/memory-budget.js'
+import { cushionBytesOf, MemoryBudget } from '../runtime/memory-budget.js'
 import { Turn } from '../runtime/turn.js'
 import type { Authorizer } from '../security/acl/authorizer.js'
 import { createAuthorizer } from '../security/acl/standard-authorizer.js'
@@ -92,7 +92,7 @@ export class Node {
   readonly #quotas: ClientQuotas
   readonly #rates: ConnectionRates
   readonly #turn = new Turn()
-  readonly #pool = new BufferPool()
+  readonly #pool: BufferPool
   readonly #budget: MemoryBudget
   /** Whether the listeners serve clients. */
   #isOpen = false
@@ -115,6 +115,7 @@ export class Node {
     this.#audit = audit
     this.#fail = fail
     this.#budget = new MemoryBudget(ports.flightBytesMax)
+    this.#pool = new BufferPool(cushionBytesOf(ports.flightBytesMax))
 
     expectNoTieredLogs(config, ports.disk)
     this.#directories = openDirectories(config, ports, this.#pool, (directory, error) =>

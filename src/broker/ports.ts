@@ -57,4 +57,6 @@ export interface BrokerPorts {
   readonly requestBytesMax: number
   /** The memory limit for all group and transaction state. */
   readonly groupBytesMax: number
+  /** How many producers all logs together remember. */
+  readonly producersMax: number
 }

@@ -83,6 +83,8 @@ export interface Channel extends WorkSource {
    * the memory limit for requests. Returns null if the request is in the shared receive buffer, which cannot be kept.
    */
   keepBuffer?(buffer: Buffer): (() => void) | null
+  /** Notes that a response holds memory for which large requests may wait, until the returned function is called. */
+  holdReservation?(): () => void
   /** Lends a pooled buffer of at least `bytes`. After `release`, it is freed when staged records have been written. */
   borrowBuffer?(bytes: number): { readonly buffer: Buffer; readonly release: () => void }
   /** Set by Produce if the client's requests have many partitions. The connection then reads into a larger buffer. */

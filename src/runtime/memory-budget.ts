@@ -1,10 +1,24 @@
+import { RequestBuffers } from './request-buffers.js'
+
 export interface MemoryWaiter {
   /** Tells the waiter to retry, because memory may be free. Called synchronously from `give` and `pass`. */
   onMemory(): void
 }
 
+const MIB = 1024 * 1024
 /** The share of memory that is off limits to fetch responses, so that slow consumers never block other clients. */
 const SPARE_SHARE = 1 / 4
+/** Ordinary and large requests may each buffer this fraction of the memory budget, in addition to that budget. */
+const REQUEST_BUFFERS_SHARE = 1 / 2
+const HUGE_SHARE = 1 / 4
+
+/**
+ * Returns how much the buffer pool may keep, and how much may wait to be written. Both come on top of the budget. A
+ * node with 256 MiB needs most of its memory for Node.js and one large request, so its share is smaller.
+ */
+export function cushionBytesOf(budgetBytes: number): number {
+  return Math.max(4 * MIB, (budgetBytes - 48 * MIB) / 2)
+}
 
 /**
  * Limits the memory of all requests and responses in progress. `tryTake` fails at the limit, and the caller can then
@@ -16,6 +30,9 @@ const SPARE_SHARE = 1 / 4
  */
 export class MemoryBudget {
   readonly bytesMax: number
+  readonly buffers: RequestBuffers
+  /** A fetch gets its first batch whatever its size. One above this size takes turns with large requests. */
+  readonly hugeBytes: number
   readonly #consumersMax: number
   #used = 0
   /** The bytes that each waiter needs, in the order of arrival. */
@@ -26,6 +43,8 @@ export class MemoryBudget {
   constructor(bytesMax: number) {
     if (!(bytesMax > 0)) throw new RangeError(`not a number of bytes: ${bytesMax}`)
     this.bytesMax = bytesMax
+    this.buffers = new RequestBuffers(bytesMax * REQUEST_BUFFERS_SHARE)
+    this.hugeBytes = bytesMax * HUGE_SHARE
     this.#consumersMax = bytesMax * (1 - SPARE_SHARE)
   }
 

@@ -49,8 +49,8 @@ export class PartialFrame {
     // client could hold more memory than its request size limit allows.
     const frame = this.#connection.gate === null ? pool.take(bytes) : Buffer.allocUnsafeSlow(bytes)
     if (!budget.tryTake(frame.length)) {
-      pool.give(frame)
       budget.wait(this.#connection, frame.length)
+      pool.give(frame)
       return false
     }
     this.buffer = frame
@@ -68,8 +68,7 @@ export class PartialFrame {
     const frame = pool.take(size)
     if (first !== null) {
       first.copy(frame, 0, 0, this.filled)
-      pool.give(first)
-      budget.give(first.length)
+      pool.giveCharged(first, budget)
     }
     this.buffer = frame
     this.#isWhole = true
@@ -118,10 +117,8 @@ export class PartialFrame {
   /** Drops the incomplete request and frees its memory. */
   release(): void {
     const { budget, buffers, pool } = this.#host
-    if (this.buffer !== null) {
-      pool.give(this.buffer)
-      if (!this.#isWhole) budget.give(this.buffer.length)
-    }
+    if (this.buffer !== null && this.#isWhole) pool.give(this.buffer)
+    else if (this.buffer !== null) pool.giveCharged(this.buffer, budget)
     if (this.requestBytes > 0) buffers.give(this.requestBytes)
     this.requestBytes = 0
     this.buffer = null

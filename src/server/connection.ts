@@ -7,6 +7,7 @@ import type { ClientConnection } from '../request/request-context.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
 import type { Clock, Connection, ConnectionHandler, Millis, Timer } from '../runtime/ports.js'
+import type { BufferWaiter, RequestBuffers } from '../runtime/request-buffers.js'
 import type { Turn } from '../runtime/turn.js'
 import type { Throttle } from '../security/quota/throttle.js'
 import { anonymousSession, type Session } from '../security/session.js'
@@ -14,7 +15,6 @@ import { ConnectionActivity } from './connection-activity.js'
 import { HeldInput, PartialFrame } from './connection-input.js'
 import type { Gate } from './gate.js'
 import { otherProtocol } from './other-protocol.js'
-import type { BufferWaiter, RequestBuffers } from './request-buffers.js'
 import { type QueuedRequests, ResponseQueue } from './response-queue.js'
 
 /** Limits of one connection. Sizes in bytes. */
@@ -160,6 +160,8 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
   #isYielding = false
   /** True once no more requests are accepted; `#paused` then stays true. Earlier requests still get their responses. */
   #refused = false
+  /** How many responses hold memory of `RequestBuffers`. */
+  #reservations = 0
   /** True once a follower has sent a Fetch on this connection. */
   #isFollower = false
   /** True once the TLS handshake has completed. */
@@ -205,6 +207,11 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     const buffer = this.#host.pool.take(bytes)
     this.#host.budget.take(buffer.length)
     return { buffer, release: () => this.#host.releaseAfterWrites(buffer, 0) }
+  }
+
+  holdReservation(): () => void {
+    this.#reservations++
+    return () => void this.#reservations--
   }
 
   yieldReading(): (() => void) | null {
@@ -274,9 +281,9 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     return (this.#partial.buffer?.length ?? 0) + this.#held.buffer.length + unread
   }
 
-  /** Whether the current request holds memory of `RequestBuffers`, for which other connections may wait. */
+  /** Whether a request or response holds memory of `RequestBuffers`, for which other connections may wait. */
   get holdsRequestBuffer(): boolean {
-    return this.#partial.requestBytes > 0
+    return this.#partial.requestBytes > 0 || this.#reservations > 0
   }
 
   /** Registers `forget` to be called once when the connection closes. Returns a function that unregisters it. */

@@ -221,8 +221,7 @@ export class ResponseQueue implements Responses {
   }
 
   #releaseOut(out: Buffer): void {
-    this.#pool.give(out)
-    this.#budget.give(out.length)
+    this.#pool.giveCharged(out, this.#budget)
   }
 
   /** Lets later requests start before this deferred request is answered, and releases the memory charged to it. */

@@ -3,6 +3,7 @@ import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
 import { OnceLog } from '../runtime/once-log.js'
 import type { Clock, Connection, Listener, Logger, Millis, Network, Timer } from '../runtime/ports.js'
+import type { RequestBuffers } from '../runtime/request-buffers.js'
 import type { Turn } from '../runtime/turn.js'
 import type { ConnectionRates } from '../security/quota/connection-rates.js'
 import {
@@ -21,7 +22,6 @@ import {
 } from './connection-counts.js'
 import { Gate, type ListenerSecurity } from './gate.js'
 import { RateLimitedLog } from './rate-limited-log.js'
-import { RequestBuffers } from './request-buffers.js'
 
 export interface ServerLimits extends ConnectionLimits, ConnectionCountLimits {
   /** `connections.max.idle.ms`; Infinity for never. */
@@ -86,8 +86,6 @@ const SWEEP_MS_MAX = 5000
 const SWEEP_MS_MIN = 50
 /** Under memory pressure, a connection that holds memory is closed after this long without progress. */
 const STALLED_MS = 10_000
-/** Ordinary and large requests may each buffer this fraction of the memory budget, in addition to that budget. */
-const REQUEST_BUFFERS_SHARE = 1 / 2
 /** The maximum number of log lines per second about refused connections. */
 const REFUSALS_PER_SECOND = 5
 
@@ -137,7 +135,7 @@ export class Server implements ConnectionHost {
     this.turn = options.turn
     this.pool = options.pool
     this.budget = options.budget
-    this.buffers = new RequestBuffers(options.budget.bytesMax * REQUEST_BUFFERS_SHARE)
+    this.buffers = options.budget.buffers
     this.buffers.queuedBytesMax = options.limits.queuedBytesMax
     this.frames = options.frames
     this.#limits = options.limits
@@ -381,9 +379,8 @@ export class Server implements ConnectionHost {
     for (let i = 0; i < written.length; i++) {
       const frame = written[i]!
       const requestBytes = bytes[i]!
-      this.pool.give(frame)
-      if (requestBytes > 0) this.buffers.give(requestBytes)
-      else this.budget.give(frame.length)
+      if (requestBytes === 0) this.pool.giveCharged(frame, this.budget)
+      else this.pool.giveCharged(frame, this.buffers, requestBytes)
     }
   }
 

@@ -374,8 +374,7 @@ export class ShareFetchOperation implements ShareWaiter, Parkable {
   }
 
   #release(buffer: Buffer): void {
-    this.#options.pool.give(buffer)
-    this.#options.budget.give(buffer.length)
+    this.#options.pool.giveCharged(buffer, this.#options.budget)
   }
 
   /** Releases the acquired records when the response is not going to contain them. */

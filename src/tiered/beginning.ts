@@ -15,6 +15,7 @@ import type { RunBatchJob } from '#protocol/records/jobs.js'
 import { parseEpochCheckpoint } from '#storage/checkpoints/checkpoint.js'
 import { type EpochEntry, EpochHistory } from '#storage/log/epoch-history.js'
 import type { LocalBeginning } from '#storage/log/tiering-types.js'
+import type { ProducerLimit } from '#storage/producers/producer-limit.js'
 import { ProducerState } from '#storage/producers/producer-state.js'
 import { decodeSnapshot, encodeSnapshot } from '#storage/producers/snapshot.js'
 import { Limiter } from '#storage/queue/limiter.js'
@@ -33,6 +34,7 @@ const REPLAY_BYTES = 1024 * 1024
 
 export interface BeginningParts extends Pick<Tier, 'store' | 'catalog' | 'count'> {
   readonly runJob: RunBatchJob
+  readonly producerLimit: ProducerLimit
 }
 
 interface Replica {
@@ -102,7 +104,7 @@ export class Beginnings {
     const { leaderEpochs, producerSnapshot } = await readIndexes(store, segment)
     const name = keysOf(segment).indexes
     const end = segment.endOffset + 1
-    const producers = decodeSnapshot(producerSnapshot, end)
+    const producers = decodeSnapshot(producerSnapshot, end, this.#parts.producerLimit.countMax)
     if (producers === null) throw damaged(name, 'its producer snapshot cannot be read')
     const history = new EpochHistory(parseEpochCheckpoint(`The leader epochs in ${name}`, leaderEpochs))
     history.truncateEnd(end)
@@ -121,6 +123,7 @@ export class Beginnings {
       else if (isWithin(earlier, lineage)) producers = (await this.#stateBehind(earlier)).producers
       else replayed.unshift(earlier)
     }
+    this.#parts.producerLimit.holdApart(producers)
     for (const [index, segment] of replayed.entries()) {
       await this.#replay(segment, producers, replayed[index + 1]?.startOffset ?? logEndOffset)
     }

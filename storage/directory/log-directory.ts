@@ -27,6 +27,7 @@ import type { CreateLogOptions, RecoveryReport } from '../log/log-types.js'
 import type { ResumePoint } from '../log/resume-point.js'
 import { LogError } from '../log-error.js'
 import { type MetaProperties, readMetaProperties, writeMetaProperties } from '../meta-properties.js'
+import { ProducerLimit } from '../producers/producer-limit.js'
 import { QueuedIo } from '../queue/queued-io.js'
 import type { Removals } from '../removals.js'
 import { type SetAsideCause, setAsideName } from '../set-aside/entry.js'
@@ -49,12 +50,15 @@ export interface LogDirectoryOptions {
   /** A log saves its state for crash recovery (a ResumePoint) whenever it has grown by this much. Default: 1 MiB. */
   readonly resumeStepBytes?: number | undefined
   readonly journal?: JournalOptions
+  /** Default: a limit of this directory's own, in which the producers' timestamps decide. */
+  readonly producerLimit?: ProducerLimit
   /** The I/O mode and its clocks (ms). If this is omitted, or the disk has no `threads`, all I/O is inline. */
   readonly io?: {
     readonly mode: IoMode
     readonly now: () => number
     readonly wallTime: () => number
     readonly buffers?: BufferSource
+    readonly queueBytesMax?: number
   }
 }
 
@@ -71,6 +75,7 @@ export interface LoadReport {
 export const lockName = '.lock'
 /** Kafka keeps the indexes of tiered storage in this folder. */
 const remoteIndexCacheName = 'remote-log-index-cache'
+const PRODUCERS_MAX = 200_000
 /** How many logs are closed at the same time. */
 const CLOSING_MAX = 16
 const SHARED_CLOSING_MAX = 1000
@@ -178,6 +183,7 @@ export class LogDirectory {
       io: this.io,
       system: options.disk,
       journal: options.journal ?? {},
+      producerLimit: options.producerLimit ?? new ProducerLimit({ countMax: PRODUCERS_MAX, wallTime: () => Infinity }),
       failure,
       path: options.path,
       onFailure: error => {

@@ -3,7 +3,7 @@ import type { LogState } from '../log/log-state.js'
 import { snapshotAt } from '../log/producers/producer-loader.js'
 import { replayInto } from '../log/producers/replay.js'
 import { ProducerState } from '../producers/producer-state.js'
-import { decodeSnapshot, encodeSnapshot } from '../producers/snapshot.js'
+import { decodeSnapshot } from '../producers/snapshot.js'
 import type { AbortedTransaction } from '../segment/aborted-index.js'
 import { NO_DAMAGE } from '../segment/damage.js'
 import { scanHeaders } from '../segment/header-scan.js'
@@ -24,6 +24,7 @@ export async function rebuildDerived(log: PartitionLog, first: Segment): Promise
   let segment = isFromStart ? state.segments[0]! : first
   const producers = isFromStart ? new ProducerState(segment.baseOffset) : await loadProducers(state, segment)
   if (producers === null) return false
+  state.environment.producerLimit.holdApart(producers)
 
   for (;;) {
     const reading = new SegmentReading(state, segment)
@@ -44,7 +45,7 @@ async function loadProducers(state: LogState, segment: Segment): Promise<Produce
   const isCut = state.watchCuts()
   const isOver = (): boolean => isCut() || segment.isRemoved
   const snapshot = await new SegmentReading(state, segment).attempt(() => snapshotAt(state, segment.baseOffset, isOver))
-  return snapshot && decodeSnapshot(snapshot, segment.baseOffset)
+  return snapshot && decodeSnapshot(snapshot, segment.baseOffset, state.environment.producerLimit.countMax)
 }
 
 /**
@@ -89,9 +90,7 @@ async function updateSnapshot(reading: SegmentReading, producers: ProducerState)
     const replayedFrom = Math.max(state.hasRemotePart ? 0 : state.localStartOffset, state.integrity.gapsEnd)
     if (agrees(stored, producers, replayedFrom)) return true
   }
-  state.environment.guarded(`repairing ${state.place.path}`, () =>
-    state.snapshots.add(offset, encodeSnapshot(producers)),
-  )
+  state.environment.guarded(`repairing ${state.place.path}`, () => state.snapshots.store(offset, producers))
   return false
 }
 

@@ -95,11 +95,11 @@ async function isLossSelfContained({ state }: PartitionLog, segment: Segment): P
   const reading = new SegmentReading(state, segment)
   const isOver = state.watchCuts()
   const snapshot = await reading.attempt(() => snapshotAt(state, segment.baseOffset, isOver))
-  const producers = snapshot && decodeSnapshot(snapshot, segment.baseOffset)
+  const producers = snapshot && decodeSnapshot(snapshot, segment.baseOffset, 0)
   if (producers === null) return false
 
   // If the headers go on into the damaged part, that part may have valid batches.
-  const replay = replayInto(producers, segment)
+  const replay = replayInto(state.environment.producerLimit.holdApart(producers), segment)
   const visit: Visit = batch => batch.position >= first.position || replay(batch)
   const size = isGone(segment) ? 0 : (first.cutAt ?? segment.size)
   const left = { file: segment.file, size, truncations: 0, isRemoved: false }

@@ -82,7 +82,7 @@ export class LostMarkers {
     const { state, segment } = this.#reading
     if (!this.#hasReadSnapshot) {
       const snapshot = await this.#reading.attempt(() => snapshotAt(state, segment.baseOffset, state.watchCuts(), true))
-      for (const entry of (snapshot && decodeSnapshot(snapshot, segment.baseOffset))?.entries() ?? []) {
+      for (const entry of (snapshot && decodeSnapshot(snapshot, segment.baseOffset, 0))?.entries() ?? []) {
         if (entry.transactionStart < 0 || this.#transactions.has(entry.producerId)) continue
         this.#transactions.set(entry.producerId, { producerEpoch: entry.epoch, timestamp: entry.lastTimestamp })
       }

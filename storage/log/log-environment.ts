@@ -5,6 +5,7 @@ import { type Disk, isDiskError, isMissing } from '../disk.js'
 import { Journal, type JournalOptions } from '../journal/journal.js'
 import { JournalFile } from '../journal/journal-file.js'
 import { LogError } from '../log-error.js'
+import type { ProducerLimit } from '../producers/producer-limit.js'
 import { Limiter } from '../queue/limiter.js'
 import { Removals } from '../removals.js'
 import { DamageError } from '../segment/damage.js'
@@ -18,6 +19,7 @@ export interface LogEnvironmentOptions {
   /** The underlying disk, which bypasses the write queue. */
   readonly system: Disk
   readonly journal: JournalOptions
+  readonly producerLimit: ProducerLimit
   /** The log directory. */
   readonly path: string
   /** The error with which the directory starts offline, if it could not be opened. */
@@ -71,6 +73,8 @@ export class LogEnvironment {
   readonly removals = new Removals(this)
   readonly setAside: SetAsideStore
   readonly journal: Journal
+  /** All directories of a node share it. */
+  readonly producerLimit: ProducerLimit
   /** Limits background syncs to two logs at a time, so that they do not slow down syncs that clients wait for. */
   readonly backgroundSyncs = new Limiter(2)
   /** Called when a log gets a deadline for its next sync (`flush.ms`), or when that deadline may have changed. */
@@ -105,6 +109,7 @@ export class LogEnvironment {
     this.io = options.io
     this.disk = options.io.disk
     this.path = options.path
+    this.producerLimit = options.producerLimit
     this.setAside = new SetAsideStore(options.io, options.path)
     const file = new JournalFile(options.system, options.io, options.path)
     this.journal = new Journal(file, options.journal, cause => this.fail('writing the journal', cause))

@@ -76,6 +76,8 @@ export class LogState {
   readonly lowestRetention = { ms: Infinity, bytes: Infinity }
   /** Since the process started, retention has deleted the records below this offset without setting any aside. */
   expiredBelow = 0
+  /** The high watermark, as far as the log has been told of it. */
+  #committedEnd = 0
   #config: LogConfig
   /** The segments in ascending order. There is always at least one, and only the last segment changes its size. */
   #segments: Segment[] = []
@@ -89,7 +91,7 @@ export class LogState {
   #wasTiered: boolean
   /** The producer state, which includes staged batches. Null before its first use and after a truncation. */
   #producers: ProducerState | null = null
-  /** The running scan that rebuilds the epochs or the producer state. At most one runs at a time. */
+  /** The running scan for the epochs or for producers. At most one runs at a time. */
   #scanning: Promise<void> | null = null
   readonly #plainPath: string
 
@@ -205,6 +207,7 @@ export class LogState {
   /** Closes all files without syncing. A closed log is never opened again. */
   close(): void {
     this.#isClosed = true
+    this.environment.producerLimit.release(this)
     for (const segment of this.#segments) segment.close()
   }
 
@@ -261,6 +264,7 @@ export class LogState {
   /** Increments the truncation count, and lowers the cleaner's checkpoint to `offset` if it is higher. */
   noteTruncation(offset: number): void {
     this.#truncations++
+    this.#committedEnd = Math.min(this.#committedEnd, offset)
     this.rewrites++
     const { io, cleanerOffsets } = this.environment
     if (this.hasPlainName) io.holdUpOnly(this.place.path, () => cleanerOffsets.lower(this.name, offset))
@@ -322,9 +326,10 @@ export class LogState {
   get producers(): ProducerState {
     if (this.#producers !== null) return this.#producers
     const load = () => loadProducerState(this, this.logEndOffset)
-    this.#producers = this.environment.reading(this.place.path, load)
-    if (this.#producers.isPartial) markUnindexed(this, this.logEndOffset)
-    return this.#producers
+    const producers = this.environment.reading(this.place.path, load)
+    this.producers = producers
+    if (producers.isPartial) markUnindexed(this, this.logEndOffset)
+    return producers
   }
 
   get areProducersLoaded(): boolean {
@@ -333,11 +338,21 @@ export class LogState {
 
   set producers(state: ProducerState) {
     this.#producers = state
+    state.forgetCommitted(this.#committedEnd)
+    const { producerLimit } = this.environment
+    if (state.evictedBelow > 0 || this.integrity.evictedBelow > 0) state.assumeEvicted(producerLimit.wallTime())
+    if (!this.#isClosed) producerLimit.hold(this, state)
+  }
+
+  noteHighWatermark(offset: number): void {
+    this.#committedEnd = offset
+    this.#producers?.forgetCommitted(offset)
   }
 
   /** Discards the producer state in memory. It is loaded again when needed. */
   forgetProducers(): void {
     this.#producers = null
+    this.environment.producerLimit.release(this)
   }
 
   /** Loads the producer state at `endOffset`, to rebuild the transaction indexes from there while the log is opened. */

@@ -13,6 +13,8 @@ export interface AppendOptions extends ProducerChecks {
   readonly nowMs: number
   /** Skips the `max.message.bytes` check. Needed for a large group's assignment, which cannot be split. */
   readonly isUnlimited?: boolean
+  /** Whether replicated batches were just produced. Otherwise they are a backlog, whose producers may be long gone. */
+  readonly isFresh?: boolean
 }
 
 /** The result of an append. The log reuses the object, so it is valid until the next append. */

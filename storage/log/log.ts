@@ -25,6 +25,7 @@ import type {
   TimestampOffset,
 } from './log-types.js'
 import { Preparer } from './preparer.js'
+import { findOriginal } from './producers/find-original.js'
 import { LogReader, outOfRange } from './reader.js'
 import type { IntegrityView } from './record/record.js'
 import { type ResumePoint, takeResumePoint } from './resume-point.js'
@@ -134,6 +135,11 @@ export class PartitionLog {
    */
   prepare(): Promise<void> | null {
     return this.#preparer.prepare()
+  }
+
+  /** Like `prepare`, for a client's batch that may be the retry of an evicted producer. It needs a whole header. */
+  prepareRetry(buffer: Buffer, at: number, nowMs: number): Promise<void> | null {
+    return findOriginal(this.state, buffer, at, nowMs)
   }
 
   /** Like `prepare`, but loads only the leader epochs. */
@@ -625,6 +631,11 @@ export class PartitionLog {
   lastStableOffset(highWatermark: number): number {
     const unstable = this.state.producers.firstUnstableOffset(highWatermark)
     return Math.min(highWatermark, Math.max(unstable, this.state.logStartOffset))
+  }
+
+  /** Frees what the log needs only for `lastStableOffset` at a lower high watermark. */
+  noteHighWatermark(offset: number): void {
+    this.state.noteHighWatermark(offset)
   }
 
   /** Caches the header of the batch at the start of `bytes`, so that locating that batch needs no disk read. */

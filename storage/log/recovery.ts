@@ -352,6 +352,7 @@ export class LogRecovery {
     segment.indexes.times.file.truncate(segment.indexes.times.countValid(endOffset))
     segment.indexes.setTimestamps(...point.maxTimestamp, 0)
     this.#producers = ProducerState.restore(point.producers, endOffset)
+    state.environment.producerLimit.hold(state, this.#producers)
 
     // The epoch file can be trusted only below the recovery point. The resume point supplies the later epochs.
     const syncedEnd = Math.min(this.#recoveryPoint, endOffset)

@@ -3,6 +3,8 @@ import { NO_SEQUENCE } from '#protocol/records/batch.js'
 /** How many recent batches are kept per producer to detect duplicates. It matches the in-flight limit. */
 const BATCHES_MAX = 5
 const COLUMNS = 4
+const NO_BATCHES: number[] = []
+const LATER_ROWS = new Array<number>((BATCHES_MAX - 1) * COLUMNS).fill(0)
 
 /** One producer's state in a log: its producer epoch, recent batches and open transaction. */
 export class ProducerEntry {
@@ -13,8 +15,13 @@ export class ProducerEntry {
   lastTimestamp = -1
   /** The first offset of the open transaction, -1 if none is open. */
   transactionStart = -1
-  /** A ring buffer with four numbers per batch: last sequence, last offset, offset delta and timestamp. */
-  readonly #batches = new Float64Array(BATCHES_MAX * COLUMNS)
+  /** When the producer last wrote, in seconds since 1970. It decides which producer is evicted first. */
+  usedAt = 0
+  /**
+   * A ring buffer with four numbers per batch: last sequence, last offset, offset delta and timestamp. It has only one
+   * row until the second batch, because short-lived producers are the most numerous.
+   */
+  #batches = NO_BATCHES
   #count = 0
   #newest = 0
 
@@ -44,7 +51,9 @@ export class ProducerEntry {
 
   addBatch(epoch: number, lastSequence: number, lastOffset: number, offsetDelta: number, timestamp: number): void {
     this.#setEpoch(epoch)
-    this.#newest = (this.#newest + 1) % BATCHES_MAX
+    if (this.#batches === NO_BATCHES) this.#batches = [lastSequence, lastOffset, offsetDelta, timestamp]
+    else if (this.#batches.length === COLUMNS && this.#count > 0) this.#batches = this.#batches.concat(LATER_ROWS)
+    this.#newest = this.#count === 0 ? 0 : (this.#newest + 1) % BATCHES_MAX
     if (this.#count < BATCHES_MAX) this.#count++
     const row = this.#newest * COLUMNS
     this.#batches[row] = lastSequence
@@ -76,19 +85,18 @@ export class ProducerEntry {
     const [id, epoch, coordinatorEpoch, timestamp, transactionStart, ...rows] = numbers
     const entry = new ProducerEntry(id!)
     entry.epoch = epoch!
+    for (let at = 0; at < rows.length; at += COLUMNS)
+      entry.addBatch(epoch!, rows[at]!, rows[at + 1]!, rows[at + 2]!, rows[at + 3]!)
     entry.coordinatorEpoch = coordinatorEpoch!
     entry.lastTimestamp = timestamp!
     entry.transactionStart = transactionStart!
-    entry.#batches.set(rows)
-    entry.#count = rows.length / COLUMNS
-    entry.#newest = Math.max(0, entry.#count - 1)
     return entry
   }
 
   /** Copies the recent batches from `other`, if `other` ends with the same batch and remembers more of them. */
   adoptBatches(other: ProducerEntry): void {
     if (other.epoch !== this.epoch || other.#count <= this.#count || other.lastOffset !== this.lastOffset) return
-    this.#batches.set(other.#batches)
+    this.#batches = other.#batches.slice()
     this.#count = other.#count
     this.#newest = other.#newest
   }

@@ -2,7 +2,9 @@ import * as batch from '#protocol/records/batch.js'
 import { coordinatorEpochOf, readControlMarker } from '#protocol/records/control.js'
 import { LogError } from '../log-error.js'
 import type { AbortedTransaction } from '../segment/aborted-index.js'
+import { EvictedBatches } from './evicted-batches.js'
 import { ProducerEntry } from './producer-entry.js'
+import type { ProducerLimit } from './producer-limit.js'
 import { type VerificationGuard, VerificationGuards, type VerificationRequest } from './verification-guards.js'
 
 /** The origin of a batch. It decides who assigns offsets and how producers are checked. */
@@ -38,10 +40,7 @@ export interface ActiveProducer {
   readonly currentTransactionStartOffset: number
 }
 
-/** How many producers a log remembers. Beyond that, it forgets the oldest one without an open transaction. */
-const PRODUCERS_MAX = 200_000
-
-/** How many ended transactions a log remembers. */
+/** How many ended transactions a log remembers while it does not know that their markers are committed. */
 const DECIDED_MAX = 8192
 
 /** A transaction that a marker has ended. */
@@ -57,6 +56,7 @@ interface DecidedTransaction {
 export interface DumpedProducers {
   readonly entries: readonly (readonly number[])[]
   readonly decided: readonly (readonly [firstOffset: number, markerOffset: number])[]
+  readonly evictedBelow?: number
 }
 
 /**
@@ -72,13 +72,13 @@ export class ProducerState {
   duplicateBaseOffset = -1
   duplicateLastOffset = -1
   duplicateTimestamp = -1
-  readonly #entries = new Map<number, ProducerEntry>()
-  /**
-   * Points at the next producer to evict. The iterator is reused, because a new one would have to skip all deleted
-   * entries. It exists only while the map is full, because an idle iterator keeps the map's outgrown hash tables, and
-   * the entries in them, from being garbage collected.
-   */
-  #oldest: Iterator<ProducerEntry> | null = null
+  /** The state may lack producers whose last batch is below this offset, because they were evicted. */
+  evictedBelow = 0
+  /** Null until a producer is evicted. */
+  evicted: EvictedBatches | null = null
+  /** The producers by id. Once the state has a limit, the one that has been idle longest comes first. */
+  #entries = new Map<number, ProducerEntry>()
+  #limit: ProducerLimit | null = null
   /** Maps the first offset of each open transaction to its producer id, in ascending order of the offsets. */
   readonly #open = new Map<number, number>()
   /** Ended transactions whose marker may be above the high watermark, in the order of the markers. */
@@ -104,7 +104,7 @@ export class ProducerState {
     return this.#entries.values()
   }
 
-  /** Adds a producer from a snapshot. Call `sortOpen` after all producers are added. */
+  /** Adds a producer from a snapshot. Call `sortOpen` after all are added, and only then give the state a limit. */
   load(entry: ProducerEntry): void {
     this.#entries.set(entry.producerId, entry)
     if (entry.transactionStart >= 0) this.#open.set(entry.transactionStart, entry.producerId)
@@ -120,15 +120,17 @@ export class ProducerState {
     return {
       entries: Array.from(this.#entries.values(), entry => entry.dump()),
       decided: this.#decided.map(({ firstOffset, markerOffset }) => [firstOffset, markerOffset]),
+      ...(this.evictedBelow > 0 && { evictedBelow: this.evictedBelow }),
     }
   }
 
   /** The reverse of `dump`. */
-  static restore({ entries, decided }: DumpedProducers, endOffset: number): ProducerState {
+  static restore({ entries, decided, evictedBelow = 0 }: DumpedProducers, endOffset: number): ProducerState {
     const state = new ProducerState(endOffset)
     for (const numbers of entries) state.load(ProducerEntry.restore(numbers))
     state.sortOpen()
     state.#decided = decided.map(([firstOffset, markerOffset]) => ({ firstOffset, markerOffset }))
+    state.evictedBelow = evictedBelow
     return state
   }
 
@@ -141,7 +143,8 @@ export class ProducerState {
    */
   findDuplicate(buffer: Uint8Array, position: number): boolean {
     const entry = this.#entries.get(batch.producerId(buffer, position))
-    if (entry === undefined || entry.epoch !== batch.producerEpoch(buffer, position)) return false
+    if (entry === undefined) return this.#findEvictedDuplicate(buffer, position)
+    if (entry.epoch !== batch.producerEpoch(buffer, position)) return false
     const first = batch.baseSequence(buffer, position)
     const slot = entry.slotOf(first, batch.lastSequence(buffer, position))
     if (slot < 0) return false
@@ -153,6 +156,15 @@ export class ProducerState {
     this.duplicateLastOffset = entry.lastOffsetAt(slot)
     this.duplicateBaseOffset = this.duplicateLastOffset - entry.offsetDeltaAt(slot)
     this.duplicateTimestamp = entry.timestampAt(slot)
+    return true
+  }
+
+  #findEvictedDuplicate(buffer: Uint8Array, position: number): boolean {
+    const original = this.evicted?.takeOriginal(buffer, position) ?? null
+    if (original === null) return false
+    this.duplicateBaseOffset = original.baseOffset
+    this.duplicateLastOffset = original.lastOffset
+    this.duplicateTimestamp = original.timestamp
     return true
   }
 
@@ -201,16 +213,18 @@ export class ProducerState {
 
   /**
    * Applies a batch whose offsets are assigned. For a marker, returns the transaction that the marker ends. If that
-   * transaction was aborted, the caller must add it to the transaction index.
+   * transaction was aborted, the caller must add it to the transaction index. Pass `nowMs` if the batch was just
+   * produced, and omit it for an old one.
    */
-  apply(buffer: Uint8Array, position: number): EndedTransaction | null {
+  apply(buffer: Uint8Array, position: number, nowMs?: number): EndedTransaction | null {
+    const timeMs = nowMs ?? this.#writtenAt(batch.maxTimestamp(buffer, position))
     const producerId = batch.producerId(buffer, position)
     const lastOffset = batch.lastOffset(buffer, position)
     this.endOffset = lastOffset + 1
-    if (batch.isControl(buffer, position)) return this.#applyMarker(producerId, buffer, position)
+    if (batch.isControl(buffer, position)) return this.#applyMarker(producerId, buffer, position, timeMs)
     const isTransactional = batch.isTransactional(buffer, position)
     if (isTransactional) this.#guards?.onBatch(producerId)
-    const entry = this.#entries.get(producerId) ?? this.#add(producerId)
+    const entry = this.#use(producerId, timeMs)
     entry.addBatch(
       batch.producerEpoch(buffer, position),
       batch.lastSequence(buffer, position),
@@ -225,12 +239,12 @@ export class ProducerState {
     return null
   }
 
-  #applyMarker(producerId: number, buffer: Uint8Array, position: number): EndedTransaction | null {
+  #applyMarker(producerId: number, buffer: Uint8Array, position: number, timeMs: number): EndedTransaction | null {
     this.#guards?.onMarker(producerId, batch.producerEpoch(buffer, position))
     // The marker may be null: compaction can empty a marker batch but keep it for its producer epoch.
     const marker = readControlMarker(buffer, position)
     if (marker === null || (marker.type !== 'COMMIT' && marker.type !== 'ABORT')) return null
-    const entry = this.#entries.get(producerId) ?? this.#add(producerId)
+    const entry = this.#use(producerId, timeMs)
     const firstOffset = entry.transactionStart
     const timestamp = batch.maxTimestamp(buffer, position)
     entry.endTransaction(batch.producerEpoch(buffer, position), coordinatorEpochOf(marker.value), timestamp)
@@ -275,21 +289,18 @@ export class ProducerState {
 
   /** Takes over the producers that only `other` knows, because their batches were deleted before this log began. */
   adoptEarlier(other: ProducerState): void {
-    for (const [producerId, entry] of other.#entries) {
-      if (!this.#entries.has(producerId) && entry.transactionStart < 0 && !this.isFull) this.load(entry)
-    }
+    const earlier = [...other.evictable()].filter(({ producerId }) => !this.#entries.has(producerId))
+    this.evictedBelow = Math.max(this.evictedBelow, other.evictedBelow)
+    if (earlier.length === 0) return
+    this.#entries = new Map([...earlier.map(entry => [entry.producerId, entry] as const), ...this.#entries])
+    if (this.#limit !== null) this.#limit.count += earlier.length
   }
 
   /** Continues a producer's sequence after its last batch, which the log has lost. Opens no transaction. */
   adoptLostBatch({ producerId, epoch, lastSequence, lastOffset, lastOffsetDelta, lastTimestamp }: ProducerEntry): void {
-    const entry = this.#entries.get(producerId) ?? this.#add(producerId)
+    const entry = this.#entries.get(producerId) ?? this.#use(producerId, this.#writtenAt(lastTimestamp))
     if (epoch >= entry.epoch && lastOffset > entry.lastOffset)
       entry.addBatch(epoch, lastSequence, lastOffset, lastOffsetDelta, lastTimestamp)
-  }
-
-  /** Whether the limit of producers is reached, so that each new producer evicts an old one. */
-  get isFull(): boolean {
-    return this.#entries.size >= PRODUCERS_MAX
   }
 
   get(producerId: number): ProducerEntry | undefined {
@@ -312,10 +323,7 @@ export class ProducerState {
     this.#guards?.expire(nowMs, expirationMs)
     const before = this.#entries.size
     for (const entry of this.#entries.values()) {
-      if (entry.transactionStart < 0 && nowMs - entry.lastTimestamp >= expirationMs) {
-        this.#entries.delete(entry.producerId)
-        this.#oldest = null
-      }
+      if (entry.transactionStart < 0 && nowMs - entry.lastTimestamp >= expirationMs) this.#remove(entry)
     }
     return before - this.#entries.size
   }
@@ -326,25 +334,75 @@ export class ProducerState {
     if (this.endOffset < logStartOffset) this.endOffset = logStartOffset
   }
 
-  #add(producerId: number): ProducerEntry {
-    if (this.isFull) this.#forgetOne()
-    const entry = new ProducerEntry(producerId)
+  /** Forgets the ended transactions whose markers are below the high watermark. They no longer hold consumers back. */
+  forgetCommitted(highWatermark: number): void {
+    const decided = this.#decided
+    if (decided.length === 0 || decided[0]!.markerOffset >= highWatermark) return
+    this.#decided = decided.filter(({ markerOffset }) => markerOffset >= highWatermark)
+  }
+
+  /**
+   * Counts the producers towards `limit`; only ProducerLimit calls this. A snapshot tells only by their timestamps when
+   * they were last used, and Kafka's snapshots have no order.
+   */
+  join(limit: ProducerLimit): void {
+    const isFirst = this.#limit === null
+    this.#limit = limit
+    limit.count += this.count
+    if (!isFirst || this.count === 0) return
+    const nowMs = limit.wallTime()
+    const entries = [...this.#entries.values()]
+    for (const entry of entries) entry.usedAt = toSeconds(Math.min(entry.lastTimestamp, nowMs))
+    this.#entries = new Map()
+    for (const entry of entries.sort((left, right) => left.usedAt - right.usedAt))
+      this.#entries.set(entry.producerId, entry)
+  }
+
+  /** Yields the producers without an open transaction, beginning with the one that has been idle longest. */
+  *evictable(): Generator<ProducerEntry, undefined> {
+    for (const entry of this.#entries.values()) if (entry.transactionStart < 0) yield entry
+  }
+
+  evict(entry: ProducerEntry): void {
+    this.#remove(entry)
+    this.evictedBelow = this.endOffset
+    this.evicted ??= new EvictedBatches()
+    this.evicted.add(entry)
+  }
+
+  /** Notes that the snapshot of this state lacked evicted producers, which may have written until `nowMs`. */
+  assumeEvicted(nowMs: number): void {
+    this.evicted ??= new EvictedBatches()
+    this.evicted.add({ producerId: Infinity, lastTimestamp: nowMs, usedAt: toSeconds(nowMs) })
+  }
+
+  #remove({ producerId }: ProducerEntry): void {
+    this.#entries.delete(producerId)
+    if (this.#limit !== null) this.#limit.count--
+  }
+
+  /** Finds or adds a producer that writes at `timeMs`. A busy producer moves to the end only once a second. */
+  #use(producerId: number, timeMs: number): ProducerEntry {
+    const usedAt = toSeconds(timeMs)
+    let entry = this.#entries.get(producerId)
+    if (entry === undefined) {
+      this.#limit?.admit()
+      entry = new ProducerEntry(producerId)
+    } else if (entry.usedAt === usedAt) return entry
+    else this.#entries.delete(producerId)
+    entry.usedAt = usedAt
     this.#entries.set(producerId, entry)
     return entry
   }
 
-  /** Removes the oldest producer without an open transaction, if there is one. */
-  #forgetOne(): void {
-    for (let rounds = 0; rounds < 2; rounds++) {
-      this.#oldest ??= this.#entries.values()
-      for (let next = this.#oldest.next(); next.done !== true; next = this.#oldest.next()) {
-        if (next.value.transactionStart >= 0) continue
-        this.#entries.delete(next.value.producerId)
-        return
-      }
-      this.#oldest = null
-    }
+  /** Estimates when a stored batch was written. A timestamp in the future must not keep its producer for ever. */
+  #writtenAt(timestamp: number): number {
+    return Math.min(timestamp, this.#limit?.wallTime() ?? Infinity)
   }
+}
+
+function toSeconds(timeMs: number): number {
+  return Math.floor(timeMs / 1000)
 }
 
 /** A transaction that a marker has ended. */

@@ -42,20 +42,26 @@ export function checksumOfSnapshot(buffer: Buffer): number {
   return readInt32(buffer, 2) >>> 0
 }
 
-/** Decodes the snapshot for `offset`. Returns null if it is damaged, or if it names a batch at or after that offset. */
-export function decodeSnapshot(buffer: Buffer, offset: number): ProducerState | null {
+/**
+ * Decodes the snapshot for `offset`. Returns null if it is damaged, or if it names a batch at or after that offset.
+ * Keeps only the `countMax` producers with the latest timestamps, and those with an open transaction.
+ */
+export function decodeSnapshot(buffer: Buffer, offset: number, countMax = Infinity): ProducerState | null {
   if (buffer.length < HEADER_BYTES || readInt16(buffer, 0) !== VERSION) return null
   if (checksumOfSnapshot(buffer) !== crc32c(buffer, CRC_START, buffer.length)) return null
   const count = readInt32(buffer, 6)
   if (count < 0 || HEADER_BYTES + count * ENTRY_BYTES !== buffer.length) return null
   const state = new ProducerState(offset)
+  const isEvicted = count > countMax ? findOldest(buffer, count, count - countMax) : null
+  if (isEvicted !== null) state.evictedBelow = offset
   for (let index = 0; index < count; index++) {
     const at = HEADER_BYTES + index * ENTRY_BYTES
-    const entry = new ProducerEntry(readInt64(buffer, at))
     const epoch = readInt16(buffer, at + 8)
     const lastOffset = readInt64(buffer, at + 14)
     const timestamp = readInt64(buffer, at + 26)
     if (lastOffset >= offset) return null
+    if (isEvicted?.(timestamp) === true && readInt64(buffer, at + 38) < 0) continue
+    const entry = new ProducerEntry(readInt64(buffer, at))
     entry.epoch = epoch
     if (lastOffset >= 0) {
       entry.addBatch(epoch, readInt32(buffer, at + 10), lastOffset, readInt32(buffer, at + 22), timestamp)
@@ -67,4 +73,14 @@ export function decodeSnapshot(buffer: Buffer, offset: number): ProducerState | 
   }
   state.sortOpen()
   return state
+}
+
+/** Returns a function that is true for the `oldestCount` lowest timestamps. Call it once for each entry. */
+function findOldest(buffer: Buffer, count: number, oldestCount: number): (timestamp: number) => boolean {
+  const timestamps = new Float64Array(count)
+  for (let index = 0; index < count; index++)
+    timestamps[index] = readInt64(buffer, HEADER_BYTES + index * ENTRY_BYTES + 26)
+  const last = timestamps.sort()[oldestCount - 1]!
+  let ties = oldestCount - timestamps.indexOf(last)
+  return timestamp => timestamp < last || (timestamp === last && ties-- > 0)
 }

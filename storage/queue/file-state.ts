@@ -203,10 +203,13 @@ export class FileState {
     this.stored.modifiedMs = Number.NaN
   }
 
-  /** Copies the chunks for the queue, because the caller reuses its buffers. */
+  /** Copies the chunks for the queue, because the caller reuses its buffers. A huge batch is shared instead. */
   #copyOf(chunks: readonly Uint8Array[]): Piece {
     const position = this.size
     const length = chunks.reduce((sum, chunk) => sum + chunk.length, 0)
+    const first = chunks[0] as Buffer
+    if (chunks.length === 1 && this.#context.buffers?.share?.(first) === true)
+      return { position, bytes: first, borrowed: first, length }
     const borrowed = length < BORROWED_BYTES_MIN ? null : (this.#context.buffers?.take(length) ?? null)
     const bytes = borrowed?.subarray(0, length) ?? Buffer.allocUnsafe(length)
     let at = 0

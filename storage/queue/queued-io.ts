@@ -26,6 +26,8 @@ export interface QueuedIoOptions {
   readonly now: () => number
   readonly wallTime: () => number
   readonly buffers?: BufferSource
+  /** Lowers the limit of the bytes that wait to be written. */
+  readonly queueBytesMax?: number
   /** Called when a queued operation fails. */
   readonly onFailure: (error: Error) => void
 }
@@ -92,7 +94,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     this.wallTime = options.wallTime
     this.#path = options.path
     this.#metadataPath = `${options.path}/${options.metadataFolder}`
-    this.queue = new WriteQueue(options.onFailure)
+    this.queue = new WriteQueue(options.onFailure, options.queueBytesMax)
     const data = this.#newShares(dataThreads)
     const [first, second] = [this.threads.groupWriter?.(), this.threads.groupWriter?.()]
     this.#data = first && second ? { ...data, groups: new AppendGroups(data.write, first, second) } : data

@@ -75,13 +75,15 @@ export class WriteQueue {
   /** The error that stopped the queue; null while the queue is running. */
   failure: Error | null = null
   readonly #onFailure: (error: Error) => void
+  readonly #bytesMax: number
   readonly #busy = new Set<FolderLane>()
   /** Resolves when the latest barrier has completed; null if no barrier is pending. */
   #barrier: Promise<void> | null = null
   /** Resolves when there is room again; null while the queue is not full. */
   #room: Deferred | null = null
 
-  constructor(onFailure: (error: Error) => void) {
+  constructor(onFailure: (error: Error) => void, bytesMax = Infinity) {
+    this.#bytesMax = Math.min(bytesMax, BYTES_MAX)
     this.#onFailure = onFailure
   }
 
@@ -268,7 +270,7 @@ export class WriteQueue {
     this.operations += operations
     this.bytes += bytes
     const operationsMax = OPERATIONS_MAX + OPERATIONS_PER_LANE * this.#busy.size
-    const fill = Math.max(this.operations / operationsMax, this.bytes / BYTES_MAX)
+    const fill = Math.max(this.operations / operationsMax, this.bytes / this.#bytesMax)
     if (fill >= 1) this.#room ??= newOutcome()
     else if (fill <= 0.5 && this.#room !== null) {
       this.#room.resolve()

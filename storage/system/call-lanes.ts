@@ -35,10 +35,11 @@ const WORKERS_PER_LANE = 2
  *
  * Calls may use a fixed share of the runtime's thread pool. When that share is full, calls are queued and the lanes are
  * served in turn. Hung calls keep their threads and can fill the whole share, so a lane that makes no progress gets a
- * worker thread. Each lane is limited to two workers, to bound memory use.
+ * worker thread. Each lane is limited to one or two workers, to bound memory use.
  */
 export class CallLanes<C extends PendingSystemCall> {
   readonly #host: LaneHost
+  readonly #workersPerLane: number
   /** The lanes that have waiting calls or calls running in workers, least recently served first. */
   readonly #lanes = new Map<string, CallLane<C>>()
   readonly #idle: CallWorker<C>[] = []
@@ -46,7 +47,8 @@ export class CallLanes<C extends PendingSystemCall> {
   #starting = 0
   #isCheckDue = false
 
-  constructor(host: LaneHost) {
+  constructor(host: LaneHost, workersPerLane = WORKERS_PER_LANE) {
+    this.#workersPerLane = workersPerLane
     this.#host = host
   }
 
@@ -107,7 +109,7 @@ export class CallLanes<C extends PendingSystemCall> {
       this.#runInPool(this.#take(lane))
     }
     while (this.#idle.length > 0) {
-      const lane = this.#next(WORKERS_PER_LANE)
+      const lane = this.#next(this.#workersPerLane)
       if (lane === null) return
       this.#runInWorker(lane)
     }
@@ -141,7 +143,7 @@ export class CallLanes<C extends PendingSystemCall> {
     let stuck = 0
     for (const lane of this.#lanes.values()) {
       if (lane.waiting.length === 0) continue
-      if (!lane.hasMoved && lane.inWorkers < WORKERS_PER_LANE) stuck++
+      if (!lane.hasMoved && lane.inWorkers < this.#workersPerLane) stuck++
       lane.hasMoved = false
       this.#checkLater()
     }

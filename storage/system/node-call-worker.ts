@@ -17,7 +17,7 @@ export interface WorkerEvents {
 
 interface Answer {
   readonly result?: unknown
-  readonly bytes?: Uint8Array
+  readonly carrier?: Uint8Array
   readonly error?: { readonly message: string }
 }
 
@@ -44,19 +44,14 @@ function answer(name, parameters) {
     scratch ??= new Uint8Array(${COPY_BYTES_MAX})
     return { result: fs.readSync(parameters[0], scratch, 0, Math.min(parameters[2], scratch.length), parameters[1]) }
   }
-  if (name === 'read' && parameters[1] === null) {
-    const bytes = new Uint8Array(parameters[3])
-    return { bytes, result: fs.readSync(parameters[0], bytes, 0, bytes.length, parameters[4]) }
-  }
   const result = fs[name + 'Sync'](...parameters)
   if (!name.includes('stat')) return { result }
   const { size, mtimeMs, mode, uid, gid, dev, ino, type, blocks, bavail, bsize, frsize } = result
   return { result: { size, mtimeMs, mode, uid, gid, dev, ino, type, blocks, bavail, bsize, frsize } }
 }
-parentPort.on('message', ([name, parameters]) => {
+parentPort.on('message', ([name, parameters, carrier]) => {
   try {
-    const answered = answer(name, parameters)
-    parentPort.postMessage(answered, answered.bytes ? [answered.bytes.buffer] : [])
+    parentPort.postMessage({ ...answer(name, parameters), carrier }, carrier ? [carrier.buffer] : [])
   } catch (error) {
     parentPort.postMessage({ error: { ...error, code: error.code, message: error.message } })
   }
@@ -72,6 +67,11 @@ export class NodeCallWorker implements CallWorker<NamedCall> {
   #state: 'starting' | 'ready' | 'ended' = 'starting'
   /** Whether the worker has completed a call since the last idle check. */
   #isUsed = false
+  /**
+   * Takes the data of reads and writes to the worker and back. With a new buffer for each call, every thread would
+   * collect tens of MiB of garbage.
+   */
+  #carrier: Uint8Array | undefined
 
   constructor(events: WorkerEvents) {
     this.#events = events
@@ -89,16 +89,22 @@ export class NodeCallWorker implements CallWorker<NamedCall> {
     this.#worker.ref()
     const [descriptor, data, ...rest] = call.parameters
     if (call.name === 'writev') {
-      const bytes = copyFirstBytes(data as readonly Uint8Array[])
-      this.#worker.postMessage([call.name, [descriptor, [bytes], ...rest]], [bytes.buffer as ArrayBuffer])
+      this.#postWithCarrier(call, carrier => [descriptor, [copyFirstBytes(data as Uint8Array[], carrier)], ...rest])
     } else if (call.name === 'read' && !((data as Uint8Array).buffer instanceof SharedArrayBuffer)) {
-      this.#worker.postMessage([call.name, [descriptor, null, 0, Math.min(rest[1] as number, COPY_BYTES_MAX), rest[2]]])
+      const length = Math.min(rest[1] as number, COPY_BYTES_MAX)
+      this.#postWithCarrier(call, carrier => [descriptor, carrier, 0, length, rest[2]])
     } else {
       this.#worker.postMessage([call.name, call.parameters])
     }
   }
 
-  #onAnswer({ result, bytes, error }: Answer): void {
+  #postWithCarrier({ name }: NamedCall, parametersWith: (carrier: Uint8Array) => unknown[]): void {
+    const carrier = this.#carrier ?? new Uint8Array(COPY_BYTES_MAX)
+    this.#carrier = undefined
+    this.#worker.postMessage([name, parametersWith(carrier), carrier], [carrier.buffer as ArrayBuffer])
+  }
+
+  #onAnswer({ result, carrier, error }: Answer): void {
     this.#worker.unref()
     this.#isUsed = true
     if (this.#running === null) {
@@ -110,7 +116,8 @@ export class NodeCallWorker implements CallWorker<NamedCall> {
     const { call, done } = this.#running
     this.#running = null
     const [, target, offset] = call.parameters as [number, Uint8Array, number]
-    if (bytes !== undefined) target.set(bytes.subarray(0, result as number), offset)
+    if (carrier !== undefined && call.name === 'read') target.set(carrier.subarray(0, result as number), offset)
+    this.#carrier ??= carrier
     done(false)
     call.settle(error && Object.assign(new Error(error.message), error), result)
   }
@@ -136,16 +143,14 @@ export class NodeCallWorker implements CallWorker<NamedCall> {
   }
 }
 
-function copyFirstBytes(chunks: readonly Uint8Array[]): Uint8Array {
-  const length = chunks.reduce((sum, chunk) => sum + chunk.length, 0)
-  const bytes = new Uint8Array(Math.min(length, COPY_BYTES_MAX))
+function copyFirstBytes(chunks: readonly Uint8Array[], bytes: Uint8Array): Uint8Array {
   let at = 0
   for (const chunk of chunks) {
     const part = chunk.subarray(0, bytes.length - at)
     bytes.set(part, at)
     at += part.length
   }
-  return bytes
+  return bytes.subarray(0, at)
 }
 
 type WaitAsync = (cell: Int32Array, index: number, value: number, ms: number) => { readonly value: Promise<string> }

@@ -74,7 +74,7 @@ export function offLoopFor(path: string): typeof offLoop {
 
 function enqueue<T>(name: keyof Calls, parameters: readonly unknown[], findLane: typeof laneOf): Promise<T> {
   return new Promise((resolve, reject) => {
-    lanes ??= new CallLanes({ poolShare: poolShares().files, later, startWorker })
+    lanes ??= new CallLanes({ poolShare: poolShares().files, later, startWorker }, isMemorySmall() ? 1 : undefined)
     lanes.run(new FileCall(name, parameters, resolve as (result: unknown) => void, reject), findLane)
   })
 }
@@ -154,6 +154,11 @@ function laneOf({ name, parameters: [file] }: Pick<FileCall, 'name' | 'parameter
   if (path === `${place}/${journalName}`) return path
   if (path.startsWith(metadataFolder, place.length)) place += metadataFolder
   return `${name === 'read' || name === 'prefetch' ? 'read' : name.endsWith('sync') ? 'sync' : 'other'} ${place}`
+}
+
+/** Whether the container is too small for two workers per lane. Each takes about 10 MiB. */
+function isMemorySmall(): boolean {
+  return (process.constrainedMemory?.() || Infinity) < 512 * 1024 * 1024
 }
 
 function later(check: () => void): void {

@@ -428,7 +428,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     copies: { question: 'Are copies of slow sources complete?', load: 'cpu' },
     memory: {
       question: 'Do default options fit into 512 MB of memory, also if a parent cgroup has the limit?',
-      long: ['', '--parent'],
+      long: ['', '--parent --only defaults'],
       load: 'alone',
     },
     closed: {

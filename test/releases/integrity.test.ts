@@ -90,6 +90,13 @@ test('a stored integrity record of a tiered log reveals the loss of the seal of 
   assert.deepEqual(log.epochEntries(), [[0, 12]])
 })
 
+test('a stored integrity record tells below which offset producers were evicted', async () => {
+  const json = SAMPLE.split('\n')[0]!.replace('"segments"', '"evictedBelow":8,"segments"')
+  const record = Buffer.from(`${json}\n${checksumText(Buffer.from(json))}\n`)
+  const { log } = await reopen(await filled(), disk => disk.writeFile(recordPath, record))
+  assert.equal(log.integrity.evictedBelow, 8)
+})
+
 test('a stored integrity record tells that a log has deleted keys', async () => {
   const json = SAMPLE.split('\n')[0]!.replace('"segments"', '"hasDeletedKeys":true,"segments"')
   const record = Buffer.from(`${json}\n${checksumText(Buffer.from(json))}\n`)

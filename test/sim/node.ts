@@ -503,6 +503,7 @@ export class SimNode {
       flightBytesMax: 64 * 1048576,
       requestBytesMax: 256 * 1048576,
       groupBytesMax: 64 * 1048576,
+      producersMax: 65_536,
     }
   }
 }

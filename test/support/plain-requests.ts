@@ -65,6 +65,11 @@ export async function createTopicAt(address: string, topic: NewTopic): Promise<v
 export async function createLedTopic(bootstrap: string, name: string, count: number): Promise<void> {
   const address = bootstrap.split(',')[0]!
   await createTopicAt(address, newTopic(name, count))
+  await untilLed(address, name)
+}
+
+/** Waits until a broker knows a leader for each partition of a topic. */
+export async function untilLed(address: string, name: string): Promise<void> {
   const isLed = ({ topics: [topic] }: MetadataResponse) =>
     topic!.partitions.length > 0 && topic!.partitions.every(one => succeeded(one) && one.leaderId >= 0)
   await until(() => askAddress(address, Metadata, { topics: [{ name }], allowAutoTopicCreation: false }), isLed, {

@@ -31,6 +31,7 @@ import { type LogDirectory, openLogDirectory } from '#storage/directory/log-dire
 import type { IoMode } from '#storage/directory-io.js'
 import type { Disk } from '#storage/disk.js'
 import { defaultLogConfig } from '#storage/log/log-config.js'
+import type { ProducerLimit } from '#storage/producers/producer-limit.js'
 import { brokerRecord, partitionRecord, UNASSIGNED } from './fixtures/metadata-records.js'
 
 /** A broker with only a server and replicas. The test writes its metadata. */
@@ -53,6 +54,7 @@ export interface ReplicaBrokerOptions {
   readonly config?: Partial<ReplicationConfig>
   readonly limits?: Partial<ServerLimits>
   readonly memoryBytesMax?: number
+  readonly producerLimit?: ProducerLimit
   /** Asks transaction coordinators. */
   readonly verifier?: PartitionVerifier
   readonly validationPool?: ValidationPool
@@ -215,10 +217,11 @@ export class ReplicaBroker {
   }
 
   #open(disk: Disk, path: string, i: number): LogDirectory {
-    const { clock, ioMode = 'inline' } = this.#options
+    const { clock, ioMode = 'inline', producerLimit } = this.#options
     const directory = openLogDirectory({
       disk,
       path,
+      ...(producerLimit && { producerLimit }),
       io: { mode: ioMode, now: () => clock.now(), wallTime: () => clock.wallTime() },
       onFailure: (failed, error) => this.replicas.onDirectoryFailure(failed, error),
     })

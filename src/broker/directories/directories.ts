@@ -6,12 +6,14 @@ import { type Disk, isDiskError } from '#storage/disk.js'
 import { remedyFor } from '#storage/file-errors.js'
 import { LogError } from '#storage/log-error.js'
 import { expectOwner, readMetaProperties, restoringClusterId } from '#storage/meta-properties.js'
+import { ProducerLimit } from '#storage/producers/producer-limit.js'
 import { type BrokerConfig, directoriesOf } from '../../config/broker-config.js'
 import { isReservedDirectoryId } from '../../metadata/directory-id.js'
 import { format } from '../../metadata/format/bootstrap.js'
 import { StorageFormatError } from '../../metadata/format/format-error.js'
 import { expectMounted } from '../../metadata/format/mount-points.js'
 import { buildFormatOptions, expectNeverRan, type FormatChoices } from '../../metadata/format/node-format.js'
+import { cushionBytesOf } from '../../runtime/memory-budget.js'
 import type { BrokerPorts } from '../ports.js'
 import { expectNoAbsentDisk } from './absent-disk.js'
 
@@ -23,6 +25,7 @@ export interface NodeDirectories {
   /** The directory of the metadata log; may be one of `data`. */
   readonly metadata: LogDirectory
   readonly all: readonly LogDirectory[]
+  readonly producerLimit: ProducerLimit
 }
 
 /**
@@ -47,7 +50,9 @@ export function openDirectories(
   const { disk, clock, logger } = ports
   const onRestored = (file: string, reason: string): void =>
     logger.warn({ file, reason }, 'a file is missing or damaged: rebuilding its content from the log')
-  const io = { mode, buffers, now: () => clock.now(), wallTime: () => clock.wallTime() }
+  const queueBytesMax = cushionBytesOf(ports.flightBytesMax) / Math.max(1, node.logDirs.length)
+  const io = { mode, buffers, queueBytesMax, now: () => clock.now(), wallTime: () => clock.wallTime() }
+  const producerLimit = createProducerLimit(ports)
 
   const opened: LogDirectory[] = []
   const offline = (path: string, error: Error): LogDirectory => {
@@ -67,6 +72,7 @@ export function openDirectories(
         disk,
         path,
         io,
+        producerLimit,
         resumeStepBytes: ports.resumeStepBytes,
         journal: { partBytes: ports.journalPartBytes, newSalt: () => ports.random.uuid() },
         onFailure: onLateFailure,
@@ -97,7 +103,22 @@ export function openDirectories(
   for (const { path, offline } of opened) {
     if (offline !== null) logger.error({ directory: path }, `starting with a log directory offline: ${offline.message}`)
   }
-  return { clusterId, data: node.logDirs.map(of), metadata: of(node.metadataLogDir), all: paths.map(of) }
+  return { clusterId, data: node.logDirs.map(of), metadata: of(node.metadataLogDir), all: paths.map(of), producerLimit }
+}
+
+/** Creates the limit of remembered producers, which logs its first eviction. */
+function createProducerLimit({ producersMax, clock, logger }: BrokerPorts): ProducerLimit {
+  let isLogged = false
+  const onEvicted = (idleMs: number): void => {
+    if (isLogged) return
+    isLogged = true
+    logger.warn(
+      { producersMax, idleSeconds: Math.round(idleMs / 1000) },
+      'the node remembers as many producers as its memory allows, so it now forgets those that were idle longest. ' +
+        'Reuse producers instead of creating one per message, or give the node more memory',
+    )
+  }
+  return new ProducerLimit({ countMax: producersMax, wallTime: () => clock.wallTime(), onEvicted })
 }
 
 /** Checks that an open directory belongs to this node, and gives it an id if it has none. */

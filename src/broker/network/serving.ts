@@ -42,7 +42,7 @@ export function withinMemory(config: BrokerConfig, { requestBytesMax, logger }: 
   const name = 'socket.request.max.bytes'
   const configured = config.get(name)
   if (configured <= requestBytesMax) return config
-  const text = `${name} is lowered from ${configured} to ${requestBytesMax}: half of the memory of this machine`
+  const text = `${name} is lowered from ${configured} to ${requestBytesMax}: a larger request would not fit into memory`
   logger.warn({}, text)
   return BrokerConfig.ofStatic(config.node, new Map([...config.staticConfig, [name, String(requestBytesMax)]]))
 }

@@ -9,6 +9,7 @@ import { Beginnings } from '../../tiered/beginning.js'
 import { RemoteReader } from '../../tiered/reading/remote-reader.js'
 import { TieredStorage } from '../../tiered/tasks/tiered-storage.js'
 import type { Tier } from '../../tiered/tier.js'
+import type { NodeDirectories } from '../directories/directories.js'
 import { type BrokerConnectionParts, connectBrokers } from '../network/broker-connections.js'
 
 export interface TieringParts extends BrokerConnectionParts {
@@ -17,6 +18,7 @@ export interface TieringParts extends BrokerConnectionParts {
   readonly topicMaker: TopicMaker
   readonly pool: BufferPool
   readonly budget: MemoryBudget
+  readonly directories: Pick<NodeDirectories, 'producerLimit'>
   readonly confirmMetadata: () => Promise<void>
 }
 
@@ -42,7 +44,8 @@ export async function openTiering(parts: TieringParts): Promise<RunningTiering> 
 
   const { catalog, counts, totals, count } = tasks
   const reader = new RemoteReader({ ...parts, store, catalog, count, clock, logger, runJob: replicas.runJob })
-  const beginnings = new Beginnings({ store, catalog, count, runJob: replicas.runJob })
+  const { producerLimit } = parts.directories
+  const beginnings = new Beginnings({ store, catalog, count, producerLimit, runJob: replicas.runJob })
 
   const tier: Tier = {
     store,

@@ -163,10 +163,16 @@ export class FetchHandler {
   }
 
   #respondOrPark(operation: FetchOperation, pass: FetchPass, isWoken: boolean, now: Millis): void {
-    const deadline = operation.deadlineAfter(pass, isWoken, now)
+    const { budget } = this.#options
+    let deadline = operation.deadlineAfter(pass, isWoken, now)
+    if (deadline > now || pass.overflowBytes <= budget.hugeBytes) operation.releaseReservation()
+    else deadline = operation.reserve(budget.buffers, pass.bytes, now)
     if (deadline > now) {
       operation.response ??= operation.channel.responses.defer('alone', operation.partitions.length * PARTITION_BYTES)
       if (operation.park(deadline)) return
+    }
+    if (operation.reservation?.isGranted === false) {
+      for (const asked of operation.partitions) if (asked.bytes > 0) withholdRecords(operation, asked)
     }
     operation.leaveLoads()
     this.#respond(operation, now)
@@ -472,8 +478,7 @@ export class FetchHandler {
   /** Drops a partition's records from the response after a page cache miss, damage or a disk failure. */
   #withdraw(operation: FetchOperation, asked: FetchPartition, error: unknown): void {
     if (error instanceof ColdRead) {
-      asked.bytes = 0
-      if (operation.parameters.isReadCommitted) asked.abortedTransactions = []
+      withholdRecords(operation, asked)
       startLoad(this.loads, asked, asked.topic!.hosted[asked.index]!, operation.parameters, true)
       return
     }
@@ -506,10 +511,14 @@ export class FetchHandler {
     loads: RecordLoad[] | null,
     buffers: readonly Buffer[],
   ): void {
+    const isHuge = operation.reservation !== null || loads?.some(load => load.reservation !== null) === true
+    const endHold = isHuge ? operation.channel.holdReservation?.() : undefined
     const release = (): void => {
       this.#release(response)
       for (const buffer of buffers) this.loads.free(buffer)
       if (loads !== null) for (const load of loads) this.loads.giveBack(load)
+      operation.releaseReservation()
+      endHold?.()
     }
     countTraffic(operation)
     this.#noteRefusals(operation)
@@ -547,6 +556,11 @@ function sendsFiles({ response, channel }: FetchOperation, partitions: readonly 
     partitions.some(({ bytes, isCommitted }) => bytes >= RANGE_BYTES_MIN && isCommitted) &&
     channel.responses.takesFiles?.(response) === true
   )
+}
+
+function withholdRecords({ parameters }: FetchOperation, asked: FetchPartition): void {
+  asked.bytes = 0
+  if (parameters.isReadCommitted) asked.abortedTransactions = []
 }
 
 function countTraffic({ partitions, parameters, outcome }: FetchOperation): void {

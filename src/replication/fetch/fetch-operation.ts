@@ -2,6 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import type { Channel, Response } from '../../request/raw-handler.js'
 import type { Parkable } from '../../runtime/parked.js'
 import type { Millis } from '../../runtime/ports.js'
+import type { RequestBuffers, Reservation } from '../../runtime/request-buffers.js'
 import { ColdWait } from './cold-wait.js'
 import type { FetchHandler } from './fetch-handler.js'
 import type { FetchPartition } from './fetch-partition.js'
@@ -17,6 +18,9 @@ export interface FetchOutcome {
   readonly errorCode: number
   readonly throttleMs: number
 }
+
+/** A huge response waits this long for memory. It is then sent without records, and the client asks again. */
+const RESERVATION_MS_MAX: Millis = 10_000
 
 let lastNumber = 0
 
@@ -41,6 +45,9 @@ export class FetchOperation implements Parkable, LoadWaiter {
   response: Response | null = null
   /** The response's partitions and fetch session. They are computed once and then cached here. */
   outcome: FetchOutcome | null = null
+  /** The memory of a huge response. Whoever ends the fetch releases it. */
+  reservation: Reservation | null = null
+  #reservedAt: Millis = 0
   readonly #handler: FetchHandler
   /**
    * Identifies the latest count of readable bytes (`#countAll`). Each partition stores in `countedBy` which count it
@@ -94,6 +101,23 @@ export class FetchOperation implements Parkable, LoadWaiter {
     this.#cold ??= new ColdWait(terms, this, this.#handler.loads, now)
     this.#cold.watch(pass)
     return this.#cold.deadline
+  }
+
+  /** Asks for the memory of a huge response. Returns the time until which to wait for it, which may have passed. */
+  reserve(buffers: RequestBuffers, bytes: number, now: Millis): Millis {
+    if (this.reservation === null) {
+      const wake = (): void => {
+        if (this.parkedAt !== -1) this.#finish(true)
+      }
+      this.reservation = buffers.reserve(bytes, () => this.#handler.clock.soon(wake))
+      this.#reservedAt = now
+    }
+    return this.reservation.isGranted ? now : this.#reservedAt + RESERVATION_MS_MAX
+  }
+
+  releaseReservation(): void {
+    this.reservation?.release()
+    this.reservation = null
   }
 
   /** Parks the fetch until it has records or `deadline` passes. Returns false if too many requests are parked. */
@@ -216,6 +240,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
   /** Drops the fetch because the client has closed the connection. */
   #abandon(): void {
     this.#leave()
+    this.releaseReservation()
     this.response?.sendNothing()
   }
 

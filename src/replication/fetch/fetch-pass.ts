@@ -60,6 +60,11 @@ export class FetchPass {
     this.#onUnexpected = onUnexpected
   }
 
+  /** By how much the records that are not in memory yet exceed the size limit. Only a first batch can do that. */
+  get overflowBytes(): number {
+    return this.bytes - this.loadedBytes - this.remoteBytes - this.#bytesMax
+  }
+
   /** Sets the result of one partition. See Kafka's Partition.fetchRecords. */
   read(asked: FetchPartition, partition: Partition, wantsRecords: boolean): void {
     asked.clearResult()

@@ -6,6 +6,7 @@ import { LogError } from '#storage/log-error.js'
 import type { AbortedTransaction } from '#storage/segment/aborted-index.js'
 import { completeSizeAt, lastOffsetAt } from '#storage/segment/any-batch.js'
 import type { Millis } from '../../runtime/ports.js'
+import type { Reservation } from '../../runtime/request-buffers.js'
 import type { Partition } from '../partition/partition.js'
 import type { RemoteRead } from '../partition/remote-log.js'
 import { endsBefore, type FetchParameters, isConsumer, readBound } from './fetch-reading.js'
@@ -49,6 +50,8 @@ export class RecordLoad {
   /** The buffer that holds the records, from position 0. The field `bytes` is their length. */
   buffer: Buffer | null = null
   bytes = 0
+  /** The memory of `buffer` if that is huge. Any other buffer is charged to the memory budget. */
+  reservation: Reservation | null = null
   /** Whether the records were brought into the page cache instead of `buffer`. */
   isPrefetched = false
   /** The reference count of `buffer`: one for the load's queue, and one for each response that is sending it. */
@@ -69,7 +72,7 @@ export class RecordLoad {
   }
 
   /** Prefetches the records, or reads them into a buffer from `allocate`, which the caller frees. Never rejects. */
-  async run(allocate: (bytes: number) => Buffer): Promise<void> {
+  async run(allocate: (bytes: number) => Buffer | Promise<Buffer>): Promise<void> {
     const { log } = this
     const location = this.#location
     try {
@@ -84,7 +87,9 @@ export class RecordLoad {
       this.isPrefetched = hasPrefetched && this.#hasBytes && (log.isCached(location) || (await log.prefetch(location)))
       if (!this.#isIntact) return
       if (!this.isPrefetched) {
-        this.buffer = allocate(location.length)
+        const buffer = allocate(location.length)
+        this.buffer = Buffer.isBuffer(buffer) ? buffer : await buffer
+        if (!this.#isIntact) return
         const read = await log.readIntoAsync(location, this.buffer, 0)
         if (read !== location.length) throw shortRead(read, location.length)
       }

@@ -114,7 +114,19 @@ export class RecordLoads {
     const { buffer } = load
     if (--load.owners > 0 || buffer === null) return
     load.buffer = null
-    this.free(buffer)
+    if (load.reservation === null) return this.free(buffer)
+    this.#options.pool.give(buffer)
+    load.reservation.release()
+  }
+
+  /** A huge batch waits for its turn. In the memory budget, it would hold back the very fetch that is to take it. */
+  #allocateFor(load: RecordLoad, bytes: number): Buffer | Promise<Buffer> {
+    const { pool, budget } = this.#options
+    if (bytes <= budget.hugeBytes) return this.allocate(bytes)
+    return new Promise<void>(resolve => {
+      load.reservation = budget.buffers.reserve(bytes, resolve)
+      if (load.reservation.isGranted) resolve()
+    }).then(() => pool.take(bytes))
   }
 
   /** Takes a buffer for records from the memory budget. The caller must `free` it. */
@@ -125,8 +137,7 @@ export class RecordLoads {
   }
 
   free(buffer: Buffer): void {
-    this.#options.pool.give(buffer)
-    this.#options.budget.give(buffer.length)
+    this.#options.pool.giveCharged(buffer, this.#options.budget)
   }
 
   /** Frees a finished load. */
@@ -161,7 +172,7 @@ export class RecordLoads {
       queue.queued.delete(load)
       queue.running.add(load)
       queue.bytes += load.request.bytesMax
-      void load.run(bytes => this.allocate(bytes)).then(() => this.#onDone(queue, load))
+      void load.run(bytes => this.#allocateFor(load, bytes)).then(() => this.#onDone(queue, load))
     }
   }
 

@@ -33,7 +33,7 @@ export function appendFetched(
     const gapsBelow = deletionNotes?.gapsEnd ?? (partition.isLeaderAccounting ? 0 : Infinity)
     const epochMin = fetchOffset > Math.max(log.logStartOffset, data.logStartOffset) ? log.epochOf(fetchOffset - 1) : -1
     const end = checkBatches(records, leaderEpoch, { fromOffset: fetchOffset, gapsBelow, epochMin })
-    const options = { leaderEpoch, nowMs, origin: 'replication' } as const
+    const options = { leaderEpoch, nowMs, origin: 'replication', isFresh: data.highWatermark <= fetchOffset } as const
     if (end > 0) {
       startWithinBatch(partition, records, data.logStartOffset, repair)
       adoptNotes(partition, deletionNotes, data.logStartOffset)

@@ -120,8 +120,10 @@ export class LeaderConnection implements ConnectionHandler, WatchedConnection {
     if (frame === null) return
     this.#frame = null
     this.#direct = null
+    // Do not stay charged for records in a write queue, or one stalled directory would stop all requests.
+    const { length } = frame
     this.#parts.pool.give(frame)
-    this.#parts.budget.give(frame.length)
+    this.#parts.budget.give(length)
   }
 
   #consume(buffer: Buffer, start: number, end: number): void {

@@ -142,6 +142,7 @@ export class Partition {
     // The high watermark is at least the local start offset, because only committed records are uploaded.
     const { localStartOffset, logEndOffset } = place.log
     this.#highWatermark = Math.min(Math.max(place.highWatermark, localStartOffset), logEndOffset)
+    this.log.noteHighWatermark(this.#highWatermark)
   }
 
   /** The replica's log. A directory move replaces it and the directory, so reread both after any await. */
@@ -629,6 +630,7 @@ export class Partition {
     if (highWatermark <= this.highWatermark) return
     expectOrderedOffsets(this.log, highWatermark, highWatermark)
     this.#highWatermark = highWatermark
+    this.log.noteHighWatermark(highWatermark)
     this.requestCheckpoint()
     this.waiting.commits.advance(highWatermark)
     this.waiting.confirmations?.advance(highWatermark)

@@ -36,6 +36,12 @@ const ADMIN_CLIENT = Buffer.from('__admin_client')
  */
 const METERED_PARTITIONS = 256
 
+/**
+ * The batches of a larger request are written one by one, so that they wait when the write queue is full. At the end of
+ * the turn, the queue would copy all of them.
+ */
+const GATHERED_BYTES_MAX = 4 * 1024 * 1024
+
 /** The arrays of an operation never shrink. If they have grown beyond this length, it is not kept as a spare. */
 const REUSED_PARTITIONS_MAX = 1024
 
@@ -399,7 +405,7 @@ export class ProduceOperation {
 
     try {
       if (acks === ACKS_NONE) partition.leader!.succession.onAcksNone()
-      if (this.#skips(raw, i, partition)) return
+      if (this.#skips(raw, i, partition, nowMs)) return
       const records = findings?.records.get(i)
       const checked = records !== undefined && records.policy === partition.appender.policy ? records.checked : null
       if (checked === null) pending.need = this.#findNeed(raw, i, partition)
@@ -418,6 +424,7 @@ export class ProduceOperation {
       )
 
       const end = info.lastOffset + 1
+      if (raw.end - raw.start > GATHERED_BYTES_MAX) partition.log.writeGathered()
       if (acks !== ACKS_ALL) partition.onAccepted(end)
       partition.topic.traffic.produces++
       pending.results.set(i, ErrorCode.NONE, info.baseOffset, info.logAppendTimeMs, info.logStartOffset)
@@ -434,13 +441,14 @@ export class ProduceOperation {
   }
 
   /** Skips the batch if its log is not ready, if writes are held, or if an earlier one of its partition was skipped. */
-  #skips(raw: RawRequest, i: number, partition: Partition): boolean {
+  #skips(raw: RawRequest, i: number, partition: Partition, nowMs: number): boolean {
     const pending = this.#pending
     if (pending.skipped?.has(partition) !== true) {
       const hasWaited = pending.timeoutAt !== null
       const preparing =
         partition.leader!.succession.hold ??
-        prepareAppend(partition.log, this.#options.roomLine, this.#request.recordsBytes[i]!, hasWaited)
+        prepareAppend(partition.log, this.#options.roomLine, this.#request.recordsBytes[i]!, hasWaited) ??
+        partition.log.prepareRetry(raw.buffer, this.#request.recordsAt[i]!, nowMs)
       if (preparing === null) return false
       pending.skipped ??= new DirectoryWait(this.#options, raw.channel)
       pending.skipped.add(partition, preparing)

@@ -8,16 +8,22 @@ const FLIGHT_SHARE = 1 / 4
 const FLIGHT_BYTES_MIN = 32 * MIB
 const FLIGHT_BYTES_MAX = 1024 * MIB
 const REQUEST_SHARE = 1 / 2
+const REQUEST_BYTES_MIN = 16 * MIB
+/** What a busy node needs beside its largest request. */
+const OWN_BYTES = 128 * MIB
 /** The share of a node's memory for the JavaScript heap. The rest is for requests in flight and Node.js itself. */
 export const HEAP_SHARE = 1 / 2
 /** The share of the heap limit for group and transaction state, which lives on the heap. */
 const GROUP_SHARE = 1 / 2
+/** A producer takes 250 to 400 bytes in each of its partitions, so producers get about a third of the heap. */
+const HEAP_BYTES_PER_PRODUCER = 1024
 
 /** The memory limits of a broker, in bytes. `BrokerPorts` describes each limit. */
 export interface MemoryShares {
   readonly flightBytesMax: number
   readonly requestBytesMax: number
   readonly groupBytesMax: number
+  readonly producersMax: number
 }
 
 /** Returns the memory by which Node.js has sized its heap. It ignores the limits of parent cgroups. */
@@ -72,7 +78,8 @@ export function memoryShares(): MemoryShares {
   const flight = memory * FLIGHT_SHARE
   return {
     flightBytesMax: Math.round(Math.min(Math.max(flight, FLIGHT_BYTES_MIN), FLIGHT_BYTES_MAX)),
-    requestBytesMax: Math.round(memory * REQUEST_SHARE),
+    requestBytesMax: Math.round(Math.max(REQUEST_BYTES_MIN, Math.min(memory * REQUEST_SHARE, memory - OWN_BYTES))),
     groupBytesMax: Math.round(usableHeap(memory) * GROUP_SHARE),
+    producersMax: Math.round(usableHeap(memory) / HEAP_BYTES_PER_PRODUCER),
   }
 }

@@ -30,6 +30,10 @@ export function reportNode(parts: NodeParts, report: ReportSeries): void {
   if (broker === null) return
   report('ottla_memory_bytes', broker.stateBudget.bytes, 'coordinators')
   report('ottla_memory_limit_bytes', broker.stateBudget.bytesMax, 'coordinators')
+  const { producerLimit } = parts.directories
+  report('ottla_producers', producerLimit.count)
+  report('ottla_producers_limit', producerLimit.countMax)
+  report('ottla_producers_evicted_total', producerLimit.evictedCount)
   report('kafka_server_kafkaserver_brokerstate', BROKER_STATES[broker.lifecycle.state])
   report('kafka_server_fetchsessioncache_numincrementalfetchsessions', broker.replicas.sessions.size)
   report('ottla_delayed_requests', broker.replicas.parking.size)

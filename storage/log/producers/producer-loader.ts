@@ -61,10 +61,8 @@ export async function snapshotAt(
     if ((await scanHeaders(segment, 0, replayBetween(state, segment, from, Infinity), isOver)) === -1) return null
   }
   if (isOver()) return null
-  const content = encodeSnapshot(state)
-  log.snapshots.add(offset, content)
   log.markModified()
-  return content
+  return log.snapshots.store(offset, state)
 }
 
 /** Applies the batches between the end of `state` and `endOffset`. */
@@ -232,9 +230,10 @@ function agrees(log: LogState, snapshot: ProducerState, known: ProducerState, fi
     if (lastOffset >= completeFrom && (entry?.lastOffset !== lastOffset || entry.lastSequence !== lastSequence))
       return false
   }
+  const evictedBelow = Math.max(snapshot.evictedBelow, log.integrity.evictedBelow)
   for (const { producerId, epoch, lastOffset, lastTimestamp } of known.entries()) {
     const entry = snapshot.get(producerId)
-    const mayBeGone = snapshot.isFull || (log.environment.lineage!.mayHaveExpired?.(lastTimestamp) ?? true)
+    const mayBeGone = lastOffset < evictedBelow || (log.environment.lineage!.mayHaveExpired?.(lastTimestamp) ?? true)
     // The snapshot may have no batch for this producer, because a marker with a later epoch clears its batches.
     const isKnown =
       entry === undefined ? mayBeGone : entry.lastOffset >= lastOffset || entry.lastOffset < 0 || entry.epoch > epoch

@@ -30,6 +30,10 @@ export function startReplay(log: LogState, snapshot: ProducerState | null): Prod
   // If an earlier compaction has passed the remote records, it has removed the aborted ones among them.
   const needsSnapshot = log.hasRemotePart && log.integrity.purgedBelow <= baseOffset
   producers.isPartial = needsSnapshot && (snapshot === null || snapshot.endOffset < baseOffset)
+  // Many logs may be loading at once, so their producers count towards the node's limit from the start.
+  const { producerLimit } = log.environment
+  if (log.areProducersLoaded) producerLimit.holdApart(producers)
+  else if (!log.isClosed) producerLimit.hold(log, producers)
   return producers
 }
 

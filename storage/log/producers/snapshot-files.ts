@@ -89,13 +89,13 @@ export class SnapshotFiles {
 
   /** Reads the newest usable snapshot that is not above `endOffset`. Removes damaged snapshots on the way. */
   load(endOffset: number): ProducerState | null {
-    const { disk } = this.#log.environment
+    const { disk, producerLimit } = this.#log.environment
     for (let index = this.#offsets.length - 1; index >= 0; index--) {
       const offset = this.#offsets[index]!
       if (offset > endOffset) continue
       const path = this.pathOf(offset)
       const content = readIfPresent(disk, path)
-      const state = content && decodeSnapshot(content, offset)
+      const state = content && decodeSnapshot(content, offset, producerLimit.countMax)
       const expected = this.#checksums.get(offset)
       if (state !== null && (expected === undefined || expected === checksumOfSnapshot(content!))) {
         this.#intact.add(offset)
@@ -130,7 +130,15 @@ export class SnapshotFiles {
   take(offset: number): void {
     const last = this.newest ?? this.#log.logStartOffset
     if (offset <= last || this.#log.producers.isPartial) return
-    this.add(offset, encodeSnapshot(this.#log.producers))
+    this.store(offset, this.#log.producers)
+  }
+
+  /** Like `add`, for the snapshot of `state`. Returns the content. */
+  store(offset: number, state: ProducerState): Buffer {
+    const content = encodeSnapshot(state)
+    this.#log.integrity.noteEvicted(state.evictedBelow)
+    this.add(offset, content)
+    return content
   }
 
   /** Writes or replaces the snapshot of `offset`. Does not sync it. */

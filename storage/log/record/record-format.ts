@@ -23,6 +23,7 @@ export interface RecordContent {
   readonly compactedBelow: number
   readonly gapsBelow: number
   readonly thinnedBelow?: number
+  readonly evictedBelow?: number
   readonly doubtedStart: number
   readonly hasDeletedKeys?: boolean
   /**

@@ -42,6 +42,8 @@ export class IntegrityRecord {
   compactedBelow = 0
   /** Below this offset, the log has copied batches from which another replica's compaction may have removed records. */
   thinnedBelow = 0
+  /** The producer snapshots may lack the producers of batches below this offset, because of the ProducerLimit. */
+  evictedBelow = 0
   /** Below this offset, the log may have offset gaps for other reasons than compaction, as a mirrored topic does. */
   gapsBelow = 0
   /**
@@ -191,6 +193,7 @@ export class IntegrityRecord {
   adopt(content: RecordContent): void {
     this.copyFacts(content)
     this.firstOffset = content.firstOffset
+    this.evictedBelow = content.evictedBelow ?? 0
     this.hasDeletedKeys = content.hasDeletedKeys === true
     this.#listed = baseOffsetsIn(content)
     this.#log.snapshots.adoptChecksums(content.snapshots ?? [])
@@ -243,6 +246,12 @@ export class IntegrityRecord {
     if (offset <= this.thinnedBelow) return false
     this.thinnedBelow = offset
     return true
+  }
+
+  noteEvicted(offset: number): void {
+    if (offset <= this.evictedBelow) return
+    this.evictedBelow = offset
+    this.noteChange()
   }
 
   noteCompacted(offset: number): void {
@@ -394,6 +403,7 @@ export class IntegrityRecord {
       doubtedStart,
       ...(this.hasDeletedKeys && { hasDeletedKeys: true }),
       ...(this.thinnedBelow > 0 && { thinnedBelow: this.thinnedBelow }),
+      ...(this.evictedBelow > 0 && { evictedBelow: this.evictedBelow }),
       ...(abortedCheckpoint.isStored && { hasAborted: true }),
       ...(this.#log.isTiered && this.#log.epochFile.wasSealed && { hasEpochSeal: true }),
       segments: segments.filter(isListed).map(toListed),
@@ -422,6 +432,7 @@ function isTrivial(content: RecordContent): boolean {
     content.segments.length + content.damaged.length + content.firstOffset === 0 &&
     content.doubtedStart < 0 &&
     content.hasAborted !== true &&
+    content.evictedBelow === undefined &&
     FACTS.every(fact => content[fact] === 0)
   )
 }

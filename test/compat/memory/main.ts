@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
-import { step, temporaryFolder } from '../../harness/checks.js'
+import { part, step, temporaryFolder } from '../../harness/checks.js'
 import { number, toggle } from '../../harness/flags.js'
 import type { TestNode } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
@@ -14,6 +14,8 @@ import { versions } from '../versions.js'
 import { commitOffsets, expectOffsets, fillWithOffsets, startSteadyClient } from './clients.js'
 import { compactLargeBatches } from './compaction.js'
 import { createMemoryGroup, type MemoryGroup } from './memory-group.js'
+import { checkManyProducers } from './producers.js'
+import { checkHugeBatches, checkLargeRequests } from './requests.js'
 
 const MB = 1048576
 const GROUPS = 2000
@@ -27,11 +29,21 @@ export const suite = defineSuite({
   about: `Starts a node with default options in a control group, as in a container, and sends it what the options allow:
 requests of 40 MB, and offsets of 2,000 groups with 200 partitions each, while another client produces and fetches.
 Then fills the heap of another node with offsets. Needs root.`,
+  parts: {
+    defaults: 'the checks above',
+    requests: 'requests of up to 90 MB to two nodes with 256 MiB',
+    batches: 'batches of up to 90 MB on two nodes with 384 MiB',
+    producers: 'short-lived producers on two nodes with 512 MiB',
+  },
   flags: {
     mb: number('the memory of the control group', 512),
     parent: toggle("put the limit on the parent of the node's control group, as a systemd slice does"),
   },
-  async run(context, { flags }) {
+  async run(context, { flags, parts }) {
+    if (parts.includes('requests')) await part(context, 'requests', checkLargeRequests)
+    if (parts.includes('batches')) await part(context, 'batches', checkHugeBatches)
+    if (parts.includes('producers')) await part(context, 'producers', checkManyProducers)
+    if (!parts.includes('defaults')) return
     const client = await kafkajsPackages()
     copyClient('kafkajs', client)
     const data = temporaryFolder(context, 'memory')

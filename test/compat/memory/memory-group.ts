@@ -26,12 +26,18 @@ export interface MemoryGroup {
   remove(): void
 }
 
+let groups = 0
+
 /** Makes the group, which needs root. With `isParent`, the processes are in a child group that has no limit itself. */
 export function createMemoryGroup(bytesMax: number, isParent: boolean): MemoryGroup {
   const version = VERSIONS.find(({ root, limit }) => existsSync(join(root, limit)) || root === ROOT)!
   // Version 1 allows a group below that of this process, whose limit then still applies.
   const own = /^\d+:memory:(.*)/m.exec(readFileSync('/proc/self/cgroup', 'utf8'))?.[1] ?? ''
-  const path = join(version.root, existsSync(join(version.root, own)) ? own : '', `ottla-memory-${process.pid}`)
+  const path = join(
+    version.root,
+    existsSync(join(version.root, own)) ? own : '',
+    `ottla-memory-${process.pid}-${++groups}`,
+  )
   const inner = isParent ? join(path, 'child') : path
   try {
     mkdirSync(inner, { recursive: true })

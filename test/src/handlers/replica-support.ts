@@ -11,6 +11,7 @@ import type { ValidationPool } from '#src/runtime/ports.js'
 import type { ServerLimits } from '#src/server/server.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { IoMode } from '#storage/directory-io.js'
+import type { ProducerLimit } from '#storage/producers/producer-limit.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { FakeNetwork } from '../../support/network/fake-network.js'
 import { keepingLogger } from '../../support/quiet-logger.js'
@@ -26,6 +27,7 @@ export interface BrokerSettingOptions {
   readonly config?: Partial<ReplicationConfig>
   readonly limits?: Partial<ServerLimits>
   readonly memoryBytesMax?: number
+  readonly producerLimit?: ProducerLimit
   readonly verifier?: PartitionVerifier
   readonly validationPool?: ValidationPool
   readonly disk?: SimDisk

@@ -4,6 +4,7 @@ import { Beginnings } from '#src/tiered/beginning.js'
 import { findSharedEnd } from '#src/tiered/metadata/lineage.js'
 import type { Catalog, RemoteSegment } from '#src/tiered/remote-segment.js'
 import { keysOf } from '#src/tiered/segment-objects.js'
+import { ProducerLimit } from '#storage/producers/producer-limit.js'
 import { decodeSnapshot } from '#storage/producers/snapshot.js'
 import { changeObject, compressSegment, markerOf, tieredSetting, transactionalBatch } from './reading/support.js'
 
@@ -34,7 +35,14 @@ async function remoteLog(t: TestContext) {
   }
   const counted: string[] = []
   const { runJob } = broker.replicas
-  const beginnings = new Beginnings({ store, catalog, runJob, count: (_, name) => void counted.push(name) })
+  const producerLimit = new ProducerLimit({ countMax: 1000, wallTime: () => Infinity })
+  const beginnings = new Beginnings({
+    store,
+    catalog,
+    runJob,
+    producerLimit,
+    count: (_, name) => void counted.push(name),
+  })
   const find = async (offset: number, epoch: number, epochEndOffset: number, logStartOffset = 0, isOver = false) => {
     const finding = beginnings.find(partition, { offset, epoch, epochEndOffset, logStartOffset }, () => isOver)
     // Jobs run on the clock of the test.

@@ -6,6 +6,7 @@ import { examineSegment } from '#storage/integrity/examine.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { LogConfig } from '#storage/log/log-config.js'
 import { type RecordContent, readRecord } from '#storage/log/record/record-format.js'
+import type { ProducerLimit } from '#storage/producers/producer-limit.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { folder } from '../log/support.js'
 import { batchOf, configOf, put, type Rig, startMs, topicId } from '../support.js'
@@ -16,15 +17,20 @@ export const corrupt = { name: 'LogError', code: 'CORRUPT_MESSAGE' }
 export interface Opening extends Partial<Lineage> {
   readonly config?: Partial<LogConfig>
   readonly mode?: DirectoryIo['mode']
+  readonly producerLimit?: ProducerLimit
 }
 
 /** Opens the log `events-0` in a directory that keeps integrity records. Every batch gets index entries. */
-export function open(disk = new SimDisk(), { config: changes, mode = 'inline', ...lineage }: Opening = {}): Rig {
+export function open(
+  disk = new SimDisk(),
+  { config: changes, mode = 'inline', producerLimit, ...lineage }: Opening = {},
+): Rig {
   const [failures, restored]: [Error[], string[]] = [[], []]
   const directory = openLogDirectory({
     disk,
     path: '/data',
     resumeStepBytes: 1,
+    ...(producerLimit && { producerLimit }),
     io: { mode, now: () => 0, wallTime: () => startMs },
     onFailure: (_, error) => failures.push(error),
     onRestored: path => restored.push(path),

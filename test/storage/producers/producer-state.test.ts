@@ -1,33 +1,13 @@
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
 import { buildBatch } from '#protocol/records/build.js'
+import { ProducerLimit } from '#storage/producers/producer-limit.js'
 import { ProducerState } from '#storage/producers/producer-state.js'
-import { heapTest, liveMemory } from '../../support/heap.js'
+import { heapBytes, heapTest, liveMemory } from '../../support/heap.js'
 
-const PRODUCERS_MAX = 200_000
-
-test('of too many producers those known longest are forgotten, but none with an open transaction', () => {
-  const state = new ProducerState(0)
-  const record = { timestamp: 1, key: null, value: Buffer.from('x') }
-  const producer = { producerEpoch: 0, baseSequence: 0 }
-  const plain = buildBatch({ records: [record], producerId: 0, ...producer })
-  const open = buildBatch({ records: [record], producerId: 0, isTransactional: true, ...producer })
-  const append = (batch: Buffer, producerId: number): void => {
-    batch.writeBigInt64BE(BigInt(state.endOffset), 0)
-    batch.writeBigInt64BE(BigInt(producerId), 43)
-    state.apply(batch, 0)
-  }
-  append(open, 1)
-  for (let id = 2; id <= PRODUCERS_MAX + 60_000; id++) append(plain, id)
-  // One that was forgotten is new when it comes back, and those that are kept can be read in their order.
-  append(plain, 2)
-  assert.equal(state.count, PRODUCERS_MAX)
-  const ids = Array.from(state.entries(), ({ producerId }) => producerId)
-  assert.deepEqual([ids[0], ids[1], ids.at(-2), ids.at(-1)], [1, 60_003, PRODUCERS_MAX + 60_000, 2])
-})
+const PRODUCERS_MAX = 20_000
 
 heapTest('expired producers leave nothing in the heap, also after the limit has evicted some', () => {
-  const state = new ProducerState(0)
+  const state = new ProducerLimit({ countMax: PRODUCERS_MAX, wallTime: () => 1 }).holdApart(new ProducerState(0))
   const records = [{ timestamp: 1, key: null, value: null }]
   const batch = buildBatch({ records, producerId: 0, producerEpoch: 0, baseSequence: 0 })
   let producerId = 0
@@ -44,5 +24,21 @@ heapTest('expired producers leave nothing in the heap, also after the limit has 
   for (const count of [10_000, 10_000, PRODUCERS_MAX + 1, 10_000]) {
     const grown = churn(count) - before
     assert.ok(grown < 100_000, `the heap has grown by ${grown} bytes after ${producerId} producers`)
+  }
+})
+
+heapTest('a producer takes less than 300 bytes, or 430 after its second batch', () => {
+  const count = 50_000
+  const state = new ProducerState(0)
+  const records = [{ timestamp: 1_700_000_000_000, key: null, value: null }]
+  const batch = buildBatch({ records, producerId: 0, producerEpoch: 0, baseSequence: 0 })
+  const before = heapBytes()
+  for (const bytesMax of [300, 430]) {
+    for (let producerId = 0; producerId < count; producerId++) {
+      batch.writeInt32BE(producerId, 47)
+      state.apply(batch, 0)
+    }
+    const bytes = (heapBytes() - before) / state.count
+    assert.ok(bytes < bytesMax, `${bytes} bytes`)
   }
 })

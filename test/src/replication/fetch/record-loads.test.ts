@@ -345,3 +345,18 @@ for (const prefetching of ['cached', 'evicted'] as const) {
     assert.equal(broker.budget.used, 0)
   })
 }
+
+test('a huge batch is loaded when large requests have freed their memory, and holds back no fetch', async () => {
+  const { broker, clock, client } = await restarted({ valueBytes: 900_000, memoryBytesMax: 1_000_000 })
+  const { buffers } = broker.budget
+  const request = buffers.reserve(600_000, () => {})
+  send(client, [['slow', 0, 0]], { maxWaitMs: 0 })
+  await clock.settle()
+  await clock.advance(30_000)
+  assert.deepEqual({ used: buffers.used, isShort: buffers.isShort }, { used: 600_000, isShort: true })
+  request.release()
+  await clock.settle()
+  assert.ok(buffers.used > 900_000 && broker.budget.leftForConsumers > 0)
+  await clock.advance(20_000)
+  assert.equal(buffers.used, 0)
+})

@@ -3,6 +3,13 @@ export interface BufferWaiter {
   onBuffer(): void
 }
 
+/** Memory for a huge batch that is read, or a place in the line for it. */
+export interface Reservation {
+  readonly isGranted: boolean
+  /** Gives up the memory or the place. Call this once. */
+  release(): void
+}
+
 interface SizeClass {
   readonly bytesMax: number
   used: number
@@ -54,6 +61,20 @@ export class RequestBuffers {
     }
     sizeClass.waiting.set(waiter, bytes)
     return false
+  }
+
+  /** Like `take`, for a huge batch. `onGranted` is called only if it had to wait. */
+  reserve(bytes: number, onGranted: () => void): Reservation {
+    const reservation = {
+      isGranted: false,
+      onBuffer: () => {
+        reservation.isGranted = true
+        onGranted()
+      },
+      release: () => (reservation.isGranted ? this.give(bytes) : this.forget(reservation)),
+    }
+    reservation.isGranted = this.take(reservation, bytes)
+    return reservation
   }
 
   /** Gives memory back. `bytes` must be the number that was passed to `take`. */

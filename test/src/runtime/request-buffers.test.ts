@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type BufferWaiter, RequestBuffers } from '#src/server/request-buffers.js'
+import { type BufferWaiter, RequestBuffers } from '#src/runtime/request-buffers.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
 
 class Waiter implements BufferWaiter {
