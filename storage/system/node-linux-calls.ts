@@ -9,7 +9,7 @@ import { noteFallback, requireTested } from '#protocol/records/native-package.js
  */
 
 /** The versions of `@koromix/koffi-linux-*` that may be loaded. */
-export const callPackageVersions: readonly string[] = ['3.3.6']
+export const callPackageVersions: readonly string[] = ['3.5.1']
 
 /** The system call number of preadv2 for each processor. Older versions of musl have no wrapper for it. */
 const preadv2Numbers: Readonly<Record<string, number>> = { x64: 327, arm64: 286 }
