@@ -125,7 +125,7 @@ class Broker:
     def configure_group(self, group: str, config: t.Config, timeout: t.Timeout = None) -> None:
         self._call("configureGroup", group=group, config=config, timeout=timeout)
 
-    def fault(self, **options: Unpack[t.FaultOptions]) -> "Fault":
+    def fault(self, **options: Unpack[t.FaultOptions]) -> Fault:
         return Fault(self, self._call("fault", **options)["id"])
 
     def partition(self, *sides: Sequence[int]) -> None:

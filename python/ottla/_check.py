@@ -102,6 +102,6 @@ def check(
         report = json.loads(stdout)
         report["scenarios"] = [decode(Scenario, scenario) for scenario in report["scenarios"]]
         report["findings"] = [decode(Finding, finding) for finding in report["findings"]]
-    except (ValueError, KeyError):
+    except ValueError, KeyError:
         raise OttlaError(f"ottla check ended with status {node.returncode}: {(stderr + stdout).strip()}") from None
     return decode(Report, report)

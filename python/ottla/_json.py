@@ -7,12 +7,11 @@ from collections.abc import Callable, Mapping
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from pathlib import Path, PurePath
-from typing import Any, TypeVar
+from typing import Any
 from uuid import UUID
 
 from ._types import Record
 
-T = TypeVar("T")
 # Tells the text of a schema from a path, by the same rule as the broker.
 SCHEMA_TEXT = re.compile(r'^\s*["\[]|[{;\n]')
 
@@ -50,7 +49,7 @@ def dump(arguments: Mapping[str, Any]) -> bytes:
     return json.dumps(arguments, default=to_json, allow_nan=False, ensure_ascii=False).encode()
 
 
-def decode(kind: Callable[..., T], given: Mapping[str, Any]) -> T:
+def decode[T](kind: Callable[..., T], given: Mapping[str, Any]) -> T:
     """Builds a result from the fields that its class declares."""
     return kind(**{name: given.get(to_camel_case(name)) for name in kind.__annotations__})
 

@@ -3,8 +3,6 @@
 pytest imports this module in every run, so it must load in old versions too. Those lack most of the annotated types.
 """
 
-from __future__ import annotations
-
 from collections.abc import Generator, Iterator, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
@@ -63,7 +61,7 @@ def _merge_markers(closest_first: list[pytest.Mark]) -> dict[str, Any]:
 
 # With `wrapper=True`, the import would fail before pluggy 1.1.
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Result[pytest.TestReport], None]:
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Result[pytest.TestReport]]:
     outcome = yield
     if outcome.excinfo:
         return
