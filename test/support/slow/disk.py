@@ -139,7 +139,8 @@ def create(cleanup, size_mib, throttle):
     for name in 'fuse', 'disk':
         os.mkdir(f'{folder}/{name}')
         cleanup.callback(os.rmdir, f'{folder}/{name}')
-    image = os.memfd_create('image')
+    # Some builds of Python lack os.memfd_create.
+    image = ctypes.CDLL(None).memfd_create(b'image', 0)
     os.ftruncate(image, size_mib << 20)
     eager = 'lazy_itable_init=0,lazy_journal_init=1'
     run('mkfs.ext4', '-q', '-m0', '-b4096', '-E', eager, f'/proc/self/fd/{image}', pass_fds=[image])
