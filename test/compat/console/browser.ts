@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import type { Browser } from 'playwright-core'
-import { systemPackages } from '../cache.js'
+import { succeeds, systemPackages } from '../cache.js'
 
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome']
 
@@ -9,7 +9,12 @@ const NAMES = ['chromium', 'chromium-browser', 'google-chrome']
 export async function startBrowser(): Promise<Browser> {
   const candidates = (process.env.PATH ?? '').split(delimiter).flatMap(folder => NAMES.map(name => join(folder, name)))
   const find = () => process.env.CHROMIUM || candidates.find(path => existsSync(path))
-  await systemPackages([{ packages: ['chromium', 'fonts-liberation'], present: async () => find() !== undefined }])
+  // The checks of the layout depend on the font.
+  const hasFont = async () => !existsSync('/etc/debian_version') || succeeds('dpkg', ['-s', 'fonts-liberation'])
+  await systemPackages([
+    { packages: ['chromium'], present: async () => find() !== undefined },
+    { packages: ['fonts-liberation'], present: hasFont },
+  ])
   const executablePath = find()
   if (executablePath === undefined) throw new Error('install Chromium (apt-get install chromium), or set CHROMIUM')
   const { chromium } = await import('playwright-core')
