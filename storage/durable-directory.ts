@@ -23,7 +23,7 @@ export function absolutePath(path: string, workingDirectory: string, paths: Path
  */
 export function makeDurableDirectory(disk: Disk, path: string): void {
   const parents: string[] = []
-  for (let at = path; at !== parentOf(at) && (at === path || !disk.exists(at)); ) {
+  for (let at = path; at !== parentOf(at) && (at === path || !disk.exists(at));) {
     at = parentOf(at)
     parents.push(at)
   }

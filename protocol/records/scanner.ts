@@ -69,7 +69,7 @@ export class RecordScanner {
   /** Reads the next piece. Throws INVALID_RECORD. */
   read(piece: Uint8Array): void {
     const end = piece.length
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       if (this.#skipped > 0) {
         const bytes = Math.min(this.#skipped, end - at)
         at += bytes

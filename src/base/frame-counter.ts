@@ -15,7 +15,7 @@ export class FrameCounter {
   }
 
   add(bytes: Uint8Array, start: number, end: number): void {
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       if (this.#sizeBytes < 4) {
         if (this.#sizeBytes++ === 0) this.begun++
         this.#remaining = this.#remaining * 256 + bytes[at++]!

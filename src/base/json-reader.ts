@@ -214,7 +214,7 @@ export class JsonReader<N> {
   }
 
   #peekAfterComments(): number {
-    for (let before = -1; before !== this.at; ) {
+    for (let before = -1; before !== this.at;) {
       before = this.at
       this.at = skip(/[ \n\r\t]*/y, this.#text, skip(COMMENT, this.#text, before))
     }

@@ -38,7 +38,7 @@ const CLOSING = '\n})'
 function readInto(target: Buffer, path: string): Buffer {
   const descriptor = openSync(path, 'r')
   try {
-    for (let at = 0; at < target.length; ) {
+    for (let at = 0; at < target.length;) {
       const bytes = readSync(descriptor, target, at, target.length - at, at)
       if (bytes === 0) throw new Error(`${path} changed while it was read`)
       at += bytes

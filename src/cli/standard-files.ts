@@ -52,7 +52,7 @@ export function rereadable(descriptor: number): () => Readable {
   }
 
   async function* chunks(): AsyncGenerator<Buffer> {
-    for (let position = start; ; ) {
+    for (let position = start; ;) {
       const buffer = Buffer.allocUnsafe(READ_BYTES)
       const { bytesRead } = await promisify(read)(descriptor, buffer, 0, READ_BYTES, position)
       if (bytesRead === 0) return

@@ -178,7 +178,7 @@ export class BrokerConfig {
     const broker = new Map(next.brokerConfig)
     const changes = [...undoChanges(cluster, this.clusterConfig), ...undoChanges(broker, this.brokerConfig)]
     const refused = new Map(changes.map(change => [change, '']))
-    for (let count = Infinity; refused.size < count; ) {
+    for (let count = Infinity; refused.size < count;) {
       count = refused.size
       for (const change of refused.keys()) {
         const { layer, name, before, after } = change

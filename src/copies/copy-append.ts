@@ -82,7 +82,7 @@ export class CopyAppend {
       throw apiError('OUT_OF_ORDER_SEQUENCE_NUMBER', message)
     }
     yield* checkCopiedBatches(records)
-    for (let at = skipBelow(records, 0, partition.log.logEndOffset); at < records.length; ) {
+    for (let at = skipBelow(records, 0, partition.log.logEndOffset); at < records.length;) {
       const end = findAppendEnd(records, at, partition.config)
       this.#anchorEpoch(baseOffset(records, at))
       this.#appendForeign(Buffer.from(records.buffer, records.byteOffset + at, end - at))

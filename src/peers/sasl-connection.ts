@@ -151,7 +151,7 @@ export class SaslConnection implements Connection {
     }
     const login = mechanism.begin(host, mechanisms)
     let lifetimeMs = 0
-    for (let authBytes = await login.step(null); authBytes !== null; ) {
+    for (let authBytes = await login.step(null); authBytes !== null;) {
       const response = await this.#call(SaslAuthenticate, { authBytes })
       if (response.errorCode !== ErrorCode.NONE) {
         throw new LoginRefusedError(response.errorMessage ?? errorName(response.errorCode))

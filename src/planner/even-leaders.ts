@@ -66,7 +66,7 @@ class LeaderCandidates {
     const list = this.#lists.get(from)?.get(to) ?? []
     let best: PlannedPartition | null = null
     let bestGain = -Infinity
-    for (let tried = 0; tried < samples && list.length > 0; ) {
+    for (let tried = 0; tried < samples && list.length > 0;) {
       const at = Math.floor(samplePosition(this.#samples++) * list.length)
       const partition = list[at]!
       if (partition.leader !== from) {

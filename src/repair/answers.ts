@@ -115,7 +115,7 @@ export function isComparable(
 
 async function digest({ log }: Partition, { fromOffset, toOffset }: Question): Promise<AnswerFields> {
   const answer = { kind: 'intact', nextOffset: fromOffset, digest: 0, offsetCount: 0 }
-  for (let bytes = 0; answer.nextOffset < toOffset && bytes < DIGESTED_BYTES_MAX; ) {
+  for (let bytes = 0; answer.nextOffset < toOffset && bytes < DIGESTED_BYTES_MAX;) {
     const read = await readIntact(log, answer.nextOffset, toOffset)
     if (read.kind !== 'intact') return read
     for (const at of batchPositions(read.batches)) {

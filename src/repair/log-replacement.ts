@@ -75,7 +75,7 @@ async function* readAll(
   range: Parameters<typeof readPiece>[3],
 ): AsyncGenerator<Piece> {
   assert.notEqual(source, parts.nodeId, 'the last copy is kept: a replica cannot vouch for itself')
-  for (let { fromOffset } = range; fromOffset < range.toOffset; ) {
+  for (let { fromOffset } = range; fromOffset < range.toOffset;) {
     const piece = await readPiece(parts, partition, source, { ...range, fromOffset })
     if (piece === null) throw new Obstacle('source', `node ${source} does not answer`)
     if (piece.kind !== 'intact' || piece.isDamaged || piece.nextOffset <= fromOffset) {

@@ -70,7 +70,7 @@ export class ReplicaRepair {
   async attempt(): Promise<void> {
     const { partition } = this
     try {
-      for (let task = this.#step({ type: 'attempt' }); task !== null; ) {
+      for (let task = this.#step({ type: 'attempt' }); task !== null;) {
         const obstacle = await this.remedies.run(task)
         task = this.#step({ type: 'ended', obstacle })
       }

@@ -163,7 +163,7 @@ export class SegmentPatch {
     let isComplete = true
     for (const { fromOffset, toOffset } of ranges) {
       collected.endOffset = fromOffset
-      for (let offset = fromOffset; offset < toOffset; ) {
+      for (let offset = fromOffset; offset < toOffset;) {
         const found = await this.#findPiece(offset, collected)
         if (found === 'whole log') return null
         if (typeof found === 'number') {

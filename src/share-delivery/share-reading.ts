@@ -94,7 +94,7 @@ export function trimToDemand(location: ReadLocation, share: SharePartition, dema
 /** Parses the checked batches in `buffer[0, length)`, which were read at `fetchOffset`. */
 export function parseBatches(buffer: Buffer, length: number, fetchOffset: number): ReadBatch[] {
   const batches: ReadBatch[] = []
-  for (let start = 0; start < length; ) {
+  for (let start = 0; start < length;) {
     const end = start + batch.sizeInBytes(buffer, start)
     const nextOffset = start === 0 ? fetchOffset : batches.at(-1)!.lastOffset + 1
     const firstOffset = batch.magic(buffer, start) === batch.CURRENT_MAGIC ? baseOffsetAt(buffer, start) : nextOffset

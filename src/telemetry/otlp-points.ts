@@ -29,14 +29,14 @@ export interface Point {
 
 /** Calls `onPoint` for each point in MetricsData. Throws ProtocolError for invalid bytes, possibly after some calls. */
 export function readPoints(bytes: Buffer, onPoint: (point: Point) => void): void {
-  for (const data = new ProtobufReader(bytes); data.find(DATA.resourceMetrics); ) {
+  for (const data = new ProtobufReader(bytes); data.find(DATA.resourceMetrics);) {
     const head = data.message()
     const resource = head.find(RESOURCE_METRICS.resource) ? readAttributes(head.message(), RESOURCE.attributes) : []
-    for (const scopes = data.message(); scopes.find(RESOURCE_METRICS.scopeMetrics); ) {
-      for (const metrics = scopes.message(); metrics.find(SCOPE_METRICS.metrics); ) {
+    for (const scopes = data.message(); scopes.find(RESOURCE_METRICS.scopeMetrics);) {
+      for (const metrics = scopes.message(); metrics.find(SCOPE_METRICS.metrics);) {
         const named = metrics.message()
         const name = named.find(METRIC.name) ? named.string() : ''
-        for (const metric = metrics.message(); metric.next(); ) {
+        for (const metric = metrics.message(); metric.next();) {
           if (metric.field === METRIC.gauge || metric.field === METRIC.sum) readSum(metric, name, resource, onPoint)
         }
       }
@@ -48,13 +48,13 @@ export function readPoints(bytes: Buffer, onPoint: (point: Point) => void): void
 function readSum(metric: ProtobufReader, name: string, resource: Attribute[], onPoint: (point: Point) => void): void {
   let isCounter = false
   let isDelta = false
-  for (const sum = metric.message(); sum.next(); ) {
+  for (const sum = metric.message(); sum.next();) {
     if (sum.field === SUM.temporality) isDelta = sum.integer() === DELTA
     if (sum.field === SUM.isMonotonic) isCounter = sum.integer() !== 0n
   }
-  for (const points = metric.message(); points.find(SUM.points); ) {
+  for (const points = metric.message(); points.find(SUM.points);) {
     let value = Number.NaN
-    for (const point = points.message(); point.next(); ) {
+    for (const point = points.message(); point.next();) {
       if (point.field === POINT.double) value = point.double()
       if (point.field === POINT.integer) value = Number(point.fixed64())
     }
@@ -74,7 +74,7 @@ function readAttributes(message: ProtobufReader, field: number): Attribute[] {
   while (message.find(field)) {
     let key = ''
     let value = ''
-    for (const attribute = message.message(); attribute.next(); ) {
+    for (const attribute = message.message(); attribute.next();) {
       if (attribute.field === ATTRIBUTE.key) key = attribute.string()
       if (attribute.field === ATTRIBUTE.value) value = attributeText(attribute.message())
     }

@@ -19,7 +19,7 @@ export function expectDispensable(
   const ids = new Set(doomed.map(({ id }) => id))
   for (const segment of doomed.filter(({ state }) => state === SegmentState.COPY_FINISHED)) {
     let offset = Math.max(segment.startOffset, lineage.logStartOffset)
-    for (const end = findSharedEnd(segment, lineage, offset); offset <= end; ) {
+    for (const end = findSharedEnd(segment, lineage, offset); offset <= end;) {
       const others = segments.finished.holding(offset).filter(({ id }) => !ids.has(id))
       const reached = Math.max(...others.map(other => findSharedEnd(other, lineage, offset)))
       if (reached < offset) {

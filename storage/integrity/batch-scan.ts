@@ -73,7 +73,7 @@ export class BatchScan {
   async run(visit: (batch: ScannedBatch) => boolean): Promise<boolean> {
     const { endPosition, gapsEnd = Infinity } = this.#range
     const batch = this.#batch
-    for (let position = this.#range.position; position < endPosition; ) {
+    for (let position = this.#range.position; position < endPosition;) {
       if (!this.#isBuffered(position, HEADER_BYTES_MAX)) await this.#fill(position, HEADER_BYTES_MAX)
       const size = this.#sizeAt(position)
       // After damage, we search byte by byte. Skip a header with impossible offsets without computing its checksum.

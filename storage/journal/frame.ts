@@ -112,7 +112,7 @@ export function judgeFrames(frames: readonly Frame[]): { readonly needed: Frame[
 
 /** Yields the entries of an intact frame. */
 export function* entriesOf({ entries }: Frame): Generator<{ key: string; position: number; bytes: Buffer }> {
-  for (let at = 0; at < entries.length; ) {
+  for (let at = 0; at < entries.length;) {
     const keyEnd = at + 2 + entries.readUInt16BE(at)
     const key = entries.toString('latin1', at + 2, keyEnd)
     at = keyEnd + 8 + entries.readUInt32BE(keyEnd + 4)

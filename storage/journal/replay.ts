@@ -132,7 +132,7 @@ function isTornCopy(found: Buffer, bytes: Buffer): boolean {
 /** Whether `bytes` would overwrite an intact batch that is not one of their own. */
 function hasOtherBatch(file: File, position: number, bytes: Buffer): boolean {
   // Begin at the start of the file. If another broker has compacted it, `position` may now be inside a batch.
-  for (let at = 0; at < position + bytes.length; ) {
+  for (let at = 0; at < position + bytes.length;) {
     const size = completeSizeAt(file.read(at, HEADER_BYTES_MAX), 0, file.size - at)
     if (size === 0 && at >= position) return false
     if (at + size > position) {

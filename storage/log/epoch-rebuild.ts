@@ -20,7 +20,7 @@ export function fitsBatches(log: LogState, history: EpochHistory): boolean {
   return [...starts.flatMap(([, start]) => [start - 1, start]), log.logEndOffset - 1].every(offset => {
     const segment = log.segments[log.segmentIndexOf(offset)]
     if (offset < log.localStartOffset || offset >= log.logEndOffset || segment?.needsRewrite !== false) return true
-    for (const cursor = segment.cursorAt(segment.positionBefore(offset)); cursor.next(); ) {
+    for (const cursor = segment.cursorAt(segment.positionBefore(offset)); cursor.next();) {
       const [last, epoch] = [lastOffsetAt(cursor.buffer, cursor.at), leaderEpochAt(cursor.buffer, cursor.at)]
       if (last >= offset) return last >= log.logEndOffset || epoch === history.epochOf(last)
     }

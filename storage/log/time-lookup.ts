@@ -107,7 +107,7 @@ async function findRecord(
   const { truncations } = segment
   const isStale = (): boolean => state.isClosed || segment.isRemoved || segment.truncations !== truncations
   let wantedBytes = READ_BYTES_MIN
-  for (let nextOffset = -1; !isStale() && position < Math.min(segment.size, endPosition); ) {
+  for (let nextOffset = -1; !isStale() && position < Math.min(segment.size, endPosition);) {
     const left = Math.min(segment.size, endPosition) - position
     const bytes = Buffer.allocUnsafe(Math.min(wantedBytes, left))
     const length = await segment.file.readIntoAsync(bytes, 0, bytes.length, position)

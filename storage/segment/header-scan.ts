@@ -49,7 +49,7 @@ export function* walkHeaders(
 ): Generator<void, Pick<HeaderCursor, 'position' | 'isDamaged'>, void> {
   const cursor = new HeaderCursor(Buffer.allocUnsafeSlow(Math.min(WALK_BYTES, segment.size)))
   cursor.start(segment.file, position, segment.size, offsetMin)
-  for (let yieldAt = position + YIELD_BYTES; cursor.next() && visit(cursor) !== false; ) {
+  for (let yieldAt = position + YIELD_BYTES; cursor.next() && visit(cursor) !== false;) {
     if (cursor.position < yieldAt) continue
     yieldAt = cursor.position + YIELD_BYTES
     yield

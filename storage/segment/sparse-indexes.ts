@@ -237,7 +237,7 @@ export class SparseIndexes {
   #isTimeEntryRight(slot: number): boolean {
     const offset = this.times.offsetAt(slot)
     const timestamp = this.times.timestampAt(slot)
-    for (const cursor = this.#segment.cursorAt(this.positionBefore(offset)); cursor.next(); ) {
+    for (const cursor = this.#segment.cursorAt(this.positionBefore(offset)); cursor.next();) {
       const lastOffset = lastOffsetAt(cursor.buffer, cursor.at)
       if (lastOffset >= offset) return lastOffset === offset && maxTimestampAt(cursor.buffer, cursor.at) === timestamp
     }
@@ -252,7 +252,7 @@ export class SparseIndexes {
     const { count, lastTimestamp } = this.times
     const cursor = this.#cursorByIndex(Infinity)
     if (cursor === null) return indexSuffix
-    for (const from = cursor.position; cursor.next(); ) {
+    for (const from = cursor.position; cursor.next();) {
       if (cursor.position - from > UNINDEXED_BYTES_MAX) return indexSuffix
       if (maxTimestampAt(cursor.buffer, cursor.at) > lastTimestamp) return timeIndexSuffix
     }

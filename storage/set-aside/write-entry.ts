@@ -130,7 +130,7 @@ function* copyFile(calls: FileCalls, from: string, to: string, position: number)
     const target = yield* done(calls.open(to, { create: true }))
     try {
       const buffer = Buffer.allocUnsafeSlow(Math.min(COPY_BYTES, source.size))
-      for (let at = position; at < source.size; ) {
+      for (let at = position; at < source.size;) {
         const count = yield* done(calls.read(source, buffer, at))
         if (count === 0) throw Object.assign(new Error(`EIO: ${from} ends at byte ${at}`), { code: 'EIO' })
         yield* done(calls.append(target, buffer.subarray(0, count)))

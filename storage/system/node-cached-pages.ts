@@ -154,7 +154,7 @@ export class CachedPages {
 
     this.beginDeviceRead()
     try {
-      for (let next = position; next < until; ) {
+      for (let next = position; next < until;) {
         const count = await offLoop('prefetch', descriptor, next, until - next)
         if (count === 0) return false
         next += count
@@ -275,7 +275,7 @@ function estimateCachedEnd(calls: LinuxCalls, descriptor: number, position: numb
   if (address < 0) return position
   const isKnown = calls.findResident(address, length, pages) === 0
   calls.unmap(address, length)
-  for (count = 0; isKnown && count * pageBytes < length && (pages[count]! & 1) === 1; ) count++
+  for (count = 0; isKnown && count * pageBytes < length && (pages[count]! & 1) === 1;) count++
   return start + count * pageBytes
 }
 

@@ -71,7 +71,7 @@ export async function writeOffLoop(
 ): Promise<number> {
   let length = 0
   for (const chunk of chunks) length += chunk.length
-  for (let done = 0; done < length; ) {
+  for (let done = 0; done < length;) {
     done += await offLoop('writev', descriptor, done === 0 ? chunks : withoutFirst(chunks, done), position + done)
   }
   return length

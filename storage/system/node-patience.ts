@@ -64,7 +64,7 @@ async function pause(ms: number): Promise<void> {
 /** Like `patiently`, for a synchronous call. */
 export function patientlyNow<T>(name: string, attempt: () => T): T {
   if (NEVER_REPEATED.has(name)) return attempt()
-  for (let waitedMs = 0; ; ) {
+  for (let waitedMs = 0; ;) {
     try {
       return attempt()
     } catch (error) {

@@ -139,7 +139,7 @@ export class WindowsDisk implements Disk {
 
   /** Runs an operation, and retries for up to `totalMs` if another program seems to have the file open. */
   #retryWhileBlocked<T>(run: () => T, totalMs = RETRY_MS_MAX): T {
-    for (let waitedMs = 0; ; ) {
+    for (let waitedMs = 0; ;) {
       try {
         return run()
       } catch (error) {

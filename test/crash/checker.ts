@@ -7,7 +7,7 @@ const FETCH_BYTES_MAX = 4 << 20
 /** Reads a whole partition. Returns the values by offset. */
 async function readPartition(peer: Peer, topic: string, partition: number): Promise<Map<number, string>> {
   const values = new Map<number, string>()
-  for (let next = 0; ; ) {
+  for (let next = 0; ;) {
     const data = await fetchUnlessAtEnd(peer, [topic, partition], next, FETCH_BYTES_MAX)
     if (data.errorCode !== 0) throw new Error(`Fetch at offset ${next} returned ${data.errorCode}`)
     const before = next

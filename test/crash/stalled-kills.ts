@@ -37,7 +37,7 @@ export class StalledKills {
     const start = acknowledged()
     await eventually(async () => assert.ok(acknowledged() > start, 'nothing is acknowledged'), FLOW_MS_MAX, 10)
     await this.disk.stall()
-    for (const deadline = performance.now() + STALL_MS_MAX; performance.now() < deadline; ) {
+    for (const deadline = performance.now() + STALL_MS_MAX; performance.now() < deadline;) {
       const before = acknowledged()
       await pause(SILENCE_MS)
       if (acknowledged() > before || (await this.disk.counts()).waiting === 0) continue

@@ -118,7 +118,7 @@ async function valuesOf(leader: string, partition: number): Promise<string[]> {
   assert.equal(errorCode, ErrorCode.NONE)
   const values: string[] = []
   const bytes = records ?? Buffer.alloc(0)
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const size = batchSizeAt(bytes, at, bytes.length)
     if (size === 0) return values
     for (const { value } of readRecords(bytes, at)) values.push(Buffer.from(value!).toString())

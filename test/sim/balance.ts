@@ -103,7 +103,7 @@ export class BalanceRun {
     }
     if (this.#plan.isBrief) return this.#until(client, findWork)
     // A node that has just ended may not be fenced yet, and a replica may not have reported its directory.
-    for (let starts = -1; starts !== this.#world.starts || (await findWork()) !== null; ) {
+    for (let starts = -1; starts !== this.#world.starts || (await findWork()) !== null;) {
       starts = this.#world.starts
       await this.#until(client, findWork)
       await client.clock.sleep(QUIET_MS)

@@ -405,7 +405,7 @@ class Phases {
     const startedAt = clock.now()
     const movesMs = throttledMovesMs(this.#world)
     // The time for all else counts from the end of the throttled moves.
-    for (let movedMs = 0; ; ) {
+    for (let movedMs = 0; ;) {
       const problem = this.#world.replicas.expectSameLogs() ?? (await this.#compareMetadata())
       if (problem === null) return
       if (problem.startsWith('moves complete')) movedMs = Math.min(movesMs, clock.now() - startedAt)

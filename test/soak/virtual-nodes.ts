@@ -39,7 +39,7 @@ async function step(): Promise<void> {
 }
 
 async function settle(): Promise<void> {
-  for (let quiet = 0; quiet < QUIET_STEPS; ) {
+  for (let quiet = 0; quiet < QUIET_STEPS;) {
     await step()
     quiet = process.getActiveResourcesInfo().some(name => name.includes('Req')) ? 0 : quiet + 1
   }

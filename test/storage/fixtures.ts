@@ -68,7 +68,7 @@ export function kafkaConfig(topic: string): LogConfig {
 /** The entries of a tar archive: name, and content unless it is a folder. */
 function untar(archive: Buffer): { name: string; content: Buffer | null }[] {
   const entries: { name: string; content: Buffer | null }[] = []
-  for (let at = 0; at + 512 <= archive.length && archive[at] !== 0; ) {
+  for (let at = 0; at + 512 <= archive.length && archive[at] !== 0;) {
     const text = (start: number, length: number) =>
       archive.toString('utf8', at + start, at + start + length).replace(/\0.*$/, '')
     const size = Number.parseInt(text(124, 12), 8)

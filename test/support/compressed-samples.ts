@@ -23,7 +23,7 @@ export interface Sample {
 export function mixedBytes(random: SeededRandom, length: number): Buffer {
   const bytes = Buffer.alloc(length)
   const alphabet = random.pick([4, 32, 256])
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const stop = Math.min(length, at + 1 + random.below(random.pick([8, 40, 40, 700])))
     const distance = random.below(3) === 0 ? 0 : Math.min(at, 1 + random.below(random.pick([3, 40, 3000, 70_000])))
     for (; at < stop; at++) bytes[at] = distance === 0 ? random.below(alphabet) : bytes[at - distance]!

@@ -139,7 +139,7 @@ export class TieredCluster {
   async read(name: string): Promise<{ values: string; epochs: string[] }> {
     const read = { values: '', epochs: [] as string[] }
     const end = await this.offsetOf(name, -1)
-    for (let fetchOffset = await this.offsetOf(name, -2), epoch = -1; fetchOffset < end; ) {
+    for (let fetchOffset = await this.offsetOf(name, -2), epoch = -1; fetchOffset < end;) {
       const topics = [{ topic: name, partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 1 << 20 }] }]
       const { records } = await this.#askLeader(name, async address => {
         return (await askAddress(address, Fetch, { maxWaitMs: 500, minBytes: 1, topics }, 12)).responses[0]!

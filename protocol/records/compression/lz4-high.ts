@@ -93,7 +93,7 @@ export function chooseMatches(
   chooseCheapest(size, effort.lengthSufficient, workspace)
   const { lengths, distances } = workspace
   let literalsStart = start
-  for (let at = 0; at < size; ) {
+  for (let at = 0; at < size;) {
     const length = lengths[at]!
     if (length === 0) {
       at++

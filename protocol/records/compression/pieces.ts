@@ -66,7 +66,7 @@ function* memberPieces(stream: ZlibStream, source: Uint8Array, start: number, ta
   let crc = 0
   let length = 0
   // zlib leaves room in the target only at the end of the DEFLATE data, or if the source is cut off before that.
-  for (let roomLeft = 0; roomLeft === 0; ) {
+  for (let roomLeft = 0; roomLeft === 0;) {
     stream._handle.writeSync(zlib.constants.Z_SYNC_FLUSH, source, at, source.length - at, target, 0, target.length)
     if (failure !== null) throw corrupt('gzip', failure)
     roomLeft = stream._writeState[0]!
@@ -124,7 +124,7 @@ function* nativeZstdPieces(source: Uint8Array): Generator<Uint8Array, void, void
   try {
     // The decoder would wait for the rest of an incomplete frame, so give it only whole ones.
     for (const { start, end } of zstdFrames(source)) {
-      for (let at = start, roomLeft = 0; roomLeft === 0; ) {
+      for (let at = start, roomLeft = 0; roomLeft === 0;) {
         stream._handle.writeSync(ZSTD_CONTINUE, source, at, end - at, target, 0, target.length)
         if (failure !== null) throw corrupt('zstd', failure)
         roomLeft = stream._writeState[0]!

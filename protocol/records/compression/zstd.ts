@@ -236,7 +236,7 @@ function walkFrame(source: Uint8Array, start: number): Frame {
   const reachBytes = isSingleSegment ? declared : window
   const blockMax = Math.min(reachBytes, BLOCK_BYTES_MAX)
   let bound = 0
-  for (let last = false; !last; ) {
+  for (let last = false; !last;) {
     const block = uintAt(source, at, 3)
     const type = (block >> 1) & 3
     const size = block >>> 3
@@ -332,7 +332,7 @@ function inflateFrame(source: Uint8Array, frame: Frame, room: number, bytesMax: 
 
 /** Yields the frames of `source`, except skippable ones. Throws CORRUPT_MESSAGE at an invalid or incomplete one. */
 export function* zstdFrames(source: Uint8Array): Generator<Frame, void, void> {
-  for (let at = 0; at < source.length; ) {
+  for (let at = 0; at < source.length;) {
     const frame = walkFrame(source, at)
     at = frame.end
     if (!frame.isSkippable) yield frame

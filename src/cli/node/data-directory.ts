@@ -7,8 +7,7 @@ import type { ConfigMap } from '../../config/layers.js'
 import { findLog } from '../../metadata/format/find-log.js'
 
 export type DirectoryChoice =
-  | { readonly ok: true; readonly path: string }
-  | { readonly ok: false; readonly lines: readonly string[] }
+  { readonly ok: true; readonly path: string } | { readonly ok: false; readonly lines: readonly string[] }
 
 /** A path that the image may use for its data, and the paths at which a volume for it can be mounted. */
 interface Place {

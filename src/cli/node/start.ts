@@ -183,7 +183,7 @@ export async function runBroker(
     const advice = choices.adviseOn?.(error)
     return { problem: advice ? `${messageOf(error)}. ${advice}` : messageOf(error) }
   }
-  for (let joinId: string | undefined; ; ) {
+  for (let joinId: string | undefined; ;) {
     const membership = new ClusterMembership(config, clusterId, ports.disk, logging.logger)
     let node: ProcessNode
     try {

@@ -22,8 +22,7 @@ export interface NewToken extends Pick<DelegationToken, 'owner' | 'requester' | 
 }
 
 export type CreatedToken =
-  | { readonly token: DelegationToken; readonly hmac: Buffer }
-  | { readonly errorCode: ErrorCode }
+  { readonly token: DelegationToken; readonly hmac: Buffer } | { readonly errorCode: ErrorCode }
 
 export interface TokenChange {
   readonly hmac: Uint8Array

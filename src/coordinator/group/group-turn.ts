@@ -16,9 +16,7 @@ import type { GroupRecord } from './records.js'
 export type GroupEffect = ShardEffect<GroupResponse, GroupRecord>
 
 export type GroupDue =
-  | ClassicDue
-  | { readonly type: 'expiry' }
-  | { readonly type: 'call'; readonly onDue: (turn: GroupTurn) => void }
+  ClassicDue | { readonly type: 'expiry' } | { readonly type: 'call'; readonly onDue: (turn: GroupTurn) => void }
 
 /**
  * Creates an alarm that calls `onDue`. The callback should capture ids instead of groups or members: a cleared alarm

@@ -76,7 +76,7 @@ export function assignTargets<Target>(turn: GroupTurn, group: AssignedGroup<Targ
 
 /** Runs one slice of the work. Returns its result, or null if the work is not complete yet. */
 function slice<T>(work: Work<T>): T | null {
-  for (let steps = 0; steps < SLICE_STEPS; ) {
+  for (let steps = 0; steps < SLICE_STEPS;) {
     const step = work.next()
     if (step.done === true) return step.value
     steps += step.value

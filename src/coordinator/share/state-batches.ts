@@ -42,7 +42,7 @@ function addRuns(runs: StateBatch[][], batches: readonly StateBatch[], startOffs
 function overlay(left: readonly StateBatch[], right: readonly StateBatch[]): StateBatch[] {
   const run: StateBatch[] = []
   let next = -Infinity
-  for (let leftIndex = 0, rightIndex = 0; leftIndex < left.length || rightIndex < right.length; ) {
+  for (let leftIndex = 0, rightIndex = 0; leftIndex < left.length || rightIndex < right.length;) {
     const a = left[leftIndex]
     const b = right[rightIndex]
     const aFirst = a === undefined ? Infinity : Math.max(next, a.firstOffset)

@@ -21,16 +21,7 @@ export type TransactionState = (typeof TRANSACTION_STATES)[number]
  * - written: all partitions have the marker.
  */
 export type TransactionEvent =
-  | 'initialize'
-  | 'add'
-  | 'commit'
-  | 'abort'
-  | 'commit2'
-  | 'abort2'
-  | 'recommit2'
-  | 'reabort2'
-  | 'timeout'
-  | 'written'
+  'initialize' | 'add' | 'commit' | 'abort' | 'commit2' | 'abort2' | 'recommit2' | 'reabort2' | 'timeout' | 'written'
 
 /** The result of an event: the next state, or an error code for the client if the state stays the same. */
 export type Transition = TransactionState | ErrorCode

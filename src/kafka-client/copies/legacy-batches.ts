@@ -18,7 +18,7 @@ const INFLATED_BYTES_MAX = 256 * 1024 * 1024
 export function upgradeLegacyBatches(records: Uint8Array): Uint8Array {
   const parts: Uint8Array[] = []
   let doneAt = 0
-  for (let at = 0; at < records.length; ) {
+  for (let at = 0; at < records.length;) {
     const size = batchSizeAt(records, at, records.length)
     if (size === 0) throw invalid('The last batch is incomplete')
     if (magic(records, at) !== CURRENT_MAGIC) {

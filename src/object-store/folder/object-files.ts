@@ -64,7 +64,7 @@ async function writeAll(
     const bytes = isBuffer ? content.subarray(position, position + length) : piece.subarray(0, length)
     calls.signal.throwIfAborted()
     if (!isBuffer) await content.read(position, bytes)
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       done += await calls.run('writev', descriptor, [bytes.subarray(done)], position + done)
     }
   }

@@ -107,7 +107,7 @@ class S3Store implements ObjectStore {
     signal: AbortSignal | undefined,
   ): AsyncIterable<T[]> {
     const whole = this.#whole(`${prefix}x`).slice(0, -1)
-    for (let next: Page<T>['next'] = { prefix: whole }; next !== null; ) {
+    for (let next: Page<T>['next'] = { prefix: whole }; next !== null;) {
       const query = next
       const page: Page<T> = await this.#run(`${prefix}*`, signal, own => lister(this.#client, query, own))
       // Skip keys that this store would refuse, such as the folder markers of other programs.

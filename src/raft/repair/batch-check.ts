@@ -23,12 +23,12 @@ export interface FileRange {
  */
 export function* checkBatches(size: number, visit: BatchVisitor): Generator<FileRange, string | null, Buffer> {
   let wanted = CHUNK_BYTES
-  for (let position = 0; position < size; ) {
+  for (let position = 0; position < size;) {
     const length = Math.min(wanted, size - position)
     const buffer = yield { position, length }
     if (buffer.length < length) return `it has lost the bytes from ${position + buffer.length} on`
     wanted = CHUNK_BYTES
-    for (let at = 0; at === 0 || at + batch.BATCH_HEADER_BYTES <= length; ) {
+    for (let at = 0; at === 0 || at + batch.BATCH_HEADER_BYTES <= length;) {
       const bytes = completeSizeAt(buffer, at, Math.min(size - position, BATCH_BYTES_MAX))
       if (bytes === 0) return `it has no complete batch at byte ${position}`
       if (at + bytes > length) {

@@ -150,7 +150,7 @@ export class FetchResponseWriter {
     const first = this.#chunk
     this.#writeHead(head)
     this.#writeCount(countTopics(partitions), flexible)
-    for (let i = 0; i < partitions.length; ) {
+    for (let i = 0; i < partitions.length;) {
       const end = endOfTopic(partitions, i)
       this.#writeTopicKey(partitions[i]!, version)
       this.#writeCount(end - i, flexible)
@@ -252,7 +252,7 @@ export class FetchResponseWriter {
       return
     }
     if (partition.bytes <= UNSPLIT_BYTES_MAX) this.#need(partition.bytes)
-    for (let from = 0; from < partition.bytes; ) {
+    for (let from = 0; from < partition.bytes;) {
       if (this.#at === this.#chunk.length) this.#need(1)
       const length = Math.min(partition.bytes - from, this.#chunk.length - this.#at)
       this.pieces.push({ partition, from, length, target: this.#chunk, at: this.#at })

@@ -60,7 +60,7 @@ export class WaitingRequests {
 
   /** Makes every waiting fetch check the partition. */
   wakeFetches(): void {
-    for (let fetch = this.#first; fetch !== null; ) {
+    for (let fetch = this.#first; fetch !== null;) {
       const next: WaitingFetch | null = fetch.nextWaiting
       fetch.onMoved()
       fetch = next

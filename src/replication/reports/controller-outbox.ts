@@ -43,8 +43,7 @@ export type ReportOutcome<T extends ReportTypes> =
   | { readonly type: 'refused'; readonly errorCode: number }
 
 export type OutboxEffect<T extends ReportTypes> =
-  | ReportOutcome<T>
-  | { readonly type: 'send'; readonly request: T['request'] }
+  ReportOutcome<T> | { readonly type: 'send'; readonly request: T['request'] }
 
 /**
  * Batches reports for the controller, at most one per partition, in order of arrival. One request is in flight at a

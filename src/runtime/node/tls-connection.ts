@@ -134,7 +134,7 @@ export class TlsConnection implements Connection {
     }
     this.#sliceBytes = 0
     socket.cork()
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       const bytes = this.#take(SLICE_BYTES - this.#sliceBytes)
       this.#sliceBytes += bytes.length
       isLast = this.#first === null || this.#sliceBytes === SLICE_BYTES

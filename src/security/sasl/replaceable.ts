@@ -51,7 +51,7 @@ export class Replaceable<T> {
 
   /** Resolves once the first attempt to open the mechanism with the newest options has succeeded or failed. */
   async settled(): Promise<void> {
-    for (let awaited: Promise<void> | null = null; this.#problem === null && awaited !== this.#attempt; ) {
+    for (let awaited: Promise<void> | null = null; this.#problem === null && awaited !== this.#attempt;) {
       awaited = this.#attempt
       await awaited
     }

@@ -9,7 +9,7 @@ const RULE = /^(?:DEFAULT|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?))\s*
 /** Parses ssl.principal.mapping.rules. The first rule that matches the whole name applies. */
 export function parsePrincipalRules(text: string): PrincipalRules {
   const rules: PrincipalRules[] = []
-  for (let rest = text.replace(/^[\s,]+/, ''); rest !== ''; ) {
+  for (let rest = text.replace(/^[\s,]+/, ''); rest !== '';) {
     try {
       const match = RULE.exec(rest)
       if (match === null) throw new Error('expected DEFAULT or RULE:pattern/replacement/, optionally with L or U')

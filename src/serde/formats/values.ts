@@ -27,16 +27,7 @@ export class Instant {
  * An unset Protobuf field is null, although the JSON omits it.
  */
 export type Value =
-  | null
-  | boolean
-  | string
-  | bigint
-  | number
-  | ExactDecimal
-  | Instant
-  | Uint8Array
-  | Value[]
-  | Map<string, Value>
+  null | boolean | string | bigint | number | ExactDecimal | Instant | Uint8Array | Value[] | Map<string, Value>
 
 export const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i
 

@@ -73,7 +73,7 @@ export class SourceFiles {
    */
   async *below(root: string, extension: string): AsyncIterable<JsonFile[]> {
     let entries = 0
-    for (let folders = [root]; folders.length > 0 && entries <= ENTRIES_MAX; ) {
+    for (let folders = [root]; folders.length > 0 && entries <= ENTRIES_MAX;) {
       const paths: string[] = []
       const next: string[] = []
       for (const folder of folders) {

@@ -37,7 +37,7 @@ export function remoteRegistry(
     // Reject the segments '.' and '..', which URL normalization would resolve to a different resource.
     if (/^[^?]*\/(\.|%2e){1,2}([/?]|$)/i.test(path)) throw new HttpError(400, 'A URL cannot have the name "." or "..".')
     const body = value === undefined ? null : JSON.stringify(value)
-    for (let attempts = method === 'GET' ? urls.length : 1; ; ) {
+    for (let attempts = method === 'GET' ? urls.length : 1; ;) {
       const index = current
       try {
         const url = new URL(urls[index] + path)

@@ -227,7 +227,7 @@ async function exchange(
 ): Promise<SaslLogin | null> {
   const server = mechanisms.begin(mechanism.name)
   const client = mechanism.begin()
-  for (let message = await client.step(null); message !== null; ) {
+  for (let message = await client.step(null); message !== null;) {
     const step = await server.step(message)
     if (step.kind === 'failure') {
       reasons.push(step.reason)

@@ -87,7 +87,7 @@ function mayBeSecret(name: string): boolean {
 /** The number of records in all whole batches. */
 function recordCount(batches: Uint8Array): number {
   let count = 0
-  for (let at = 0; at + BATCH_HEADER_BYTES <= batches.length; ) {
+  for (let at = 0; at + BATCH_HEADER_BYTES <= batches.length;) {
     const bytes = sizeInBytes(batches, at)
     if (bytes < BATCH_HEADER_BYTES || at + bytes > batches.length) break
     count += recordsCount(batches, at)

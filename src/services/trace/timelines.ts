@@ -116,7 +116,7 @@ export class Timelines {
 
 /** Completes the waiting requests whose responses are in `bytes`. Other responses are skipped. */
 function onResponses({ requests, stopObserving }: Waiting, bytes: Buffer): void {
-  for (let at = 0; at < bytes.length && requests.length > 0; ) {
+  for (let at = 0; at < bytes.length && requests.length > 0;) {
     const frame = bytes.subarray(at + FRAME_SIZE_BYTES, at + FRAME_SIZE_BYTES + bytes.readInt32BE(at))
     if (frame.length >= 4 && frame.readInt32BE(0) === requests[0]!.correlationId) requests.shift()!.complete(frame)
     at += FRAME_SIZE_BYTES + frame.length

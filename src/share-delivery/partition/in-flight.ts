@@ -157,7 +157,7 @@ export class InFlight {
   /** Calls `change` on each run that `isSelected` accepts, restricted to the part inside `range`. */
   update(range: InclusiveRange, isSelected: (run: RecordRun) => boolean, change: (run: RecordRun) => void): void {
     const lastOffset = Math.min(range.lastOffset, this.endOffset - 1)
-    for (let offset = Math.max(range.firstOffset, this.startOffset); offset <= lastOffset; ) {
+    for (let offset = Math.max(range.firstOffset, this.startOffset); offset <= lastOffset;) {
       let run = this.runs[this.indexOf(offset)]!
       if (run.nextState === null && isSelected(run)) {
         run = this.cut(offset, lastOffset)

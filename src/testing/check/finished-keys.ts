@@ -163,7 +163,7 @@ function additionsTo(list: NonNullable<CheckPlan['finished']>): FinishedKeys['ne
  */
 async function patiently<T>(query: () => T | Promise<T>, { signal, timeoutMs }: CheckPlan): Promise<T> {
   const startedAt = now()
-  for (let failedAt: Millis | undefined; ; ) {
+  for (let failedAt: Millis | undefined; ;) {
     try {
       return await query()
     } catch (error) {

@@ -163,7 +163,7 @@ export class Trial {
     const graceMs = Math.max(plan.graceMs, 3 * ledger.seen.fastestMs, this.savesRecords ? plan.timeoutMs / 2 : 0)
     const isQuiet = () =>
       this.examiner.readAt - Math.max(this.examiner.reportedAt, startedAt) > (isDone() ? QUIET_MS : graceMs)
-    for (let count = -1; count < ledger.seen.finishedCount; ) {
+    for (let count = -1; count < ledger.seen.finishedCount;) {
       count = ledger.seen.finishedCount
       if (await this.until('the last records', isQuiet, { timeoutMs: plan.timeoutMs + graceMs })) break
     }

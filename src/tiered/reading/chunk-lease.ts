@@ -90,7 +90,7 @@ export class ChunkLease {
   holdAhead(of: OpenSegment, start: number, end: number, readBytes: number): boolean {
     const cache = this.#cache
     if (this.#isClosed || cache.waiters.size > 0) return false
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const chunks = cache.plan(of, at, at + 1, readBytes)
       const cost = cache.costOf(chunks)
       if (cost > 0 && cache.pinnedBytes + cost > cache.bytesMax * AHEAD_SHARE) return false

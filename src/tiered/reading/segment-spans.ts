@@ -91,7 +91,7 @@ function countUpTo(epochs: readonly EpochEntry[], offset: number): number {
 /** Returns the first offset from `offset` on at which the segment ends, or its leader epoch differs from `own`. */
 function agreedEnd(segment: RemoteSegment, own: readonly EpochEntry[], offset: number): number {
   const { epochs, endOffset } = segment
-  for (let at = offset; at <= endOffset; ) {
+  for (let at = offset; at <= endOffset;) {
     const [inSegment, inOwn] = [countUpTo(epochs, at), countUpTo(own, at)]
     if (inSegment > 0 && inOwn > 0 && epochs[inSegment - 1]![0] !== own[inOwn - 1]![0]) return at
     at = Math.min(epochs[inSegment]?.[1] ?? Infinity, own[inOwn]?.[1] ?? Infinity)

@@ -100,7 +100,7 @@ export class LeaderTask {
 
   async #run(): Promise<void> {
     this.#isRunning = true
-    for (let hasMore = true; hasMore && this.isCurrent; ) {
+    for (let hasMore = true; hasMore && this.isCurrent;) {
       hasMore = false
       const unready = await this.#attempt('prepare tiered storage', () => this.#prepare())
       if (unready !== null) this.#copyFailure = unready

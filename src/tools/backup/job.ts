@@ -70,7 +70,7 @@ export class BackupJob {
         return await this.#backUp()
       } catch (error) {
         if (!(error instanceof StoreFailure) || error.kind !== 'full') throw error
-        for (let hasFreed = false; !hasFreed; ) {
+        for (let hasFreed = false; !hasFreed;) {
           const remedy = remedies.shift()
           if (remedy === undefined) throw new StoreFailure('full', `${error.message}. Add space, or keep fewer backups`)
           hasFreed = await remedy().catch(reason => {

@@ -125,7 +125,7 @@ async function converge(client: Client, planOf: MakePlanAsync, mover: Mover, opt
   const { signal, isOptional, onNote: note } = options
   let advancedAt = now()
   let budget: Budget | undefined
-  for (let plans = 0, partialPlans = 0; ; ) {
+  for (let plans = 0, partialPlans = 0; ;) {
     signal?.throwIfAborted()
     const layout = await readLayout(client)
     await mover.expectClaim()

@@ -129,7 +129,7 @@ export class MirrorSession {
     const { clock } = this.job
     const backOff = new BackOff(RETRIES)
     const loop = async () => {
-      for (let failingSince: number | null = null; !this.signal.aborted; ) {
+      for (let failingSince: number | null = null; !this.signal.aborted;) {
         try {
           await step()
           failingSince = null

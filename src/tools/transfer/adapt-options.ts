@@ -123,7 +123,7 @@ function accepted(
   if (problemOf(wanted) === null) return new Map(wanted)
   const options = new Map<string, string>()
   const problemWith = (name: string, value: string) => problemOf(new Map([...options, [name, value]]))
-  for (let before = -1; options.size > before; ) {
+  for (let before = -1; options.size > before;) {
     before = options.size
     for (const [name, value] of wanted) if (problemWith(name, value) === null) options.set(name, value)
   }

@@ -88,7 +88,7 @@ export class SchemasReader {
       this.#reset(partition.topicId, await this.#listOffset(partition, EARLIEST))
     const { log } = this
     const tryAgain = () => refusal({ errorCode: ErrorCode.OFFSET_NOT_AVAILABLE }, this.#subject)
-    for (let end = Infinity; log.offset < end; ) {
+    for (let end = Infinity; log.offset < end;) {
       if (log.inventory.bytes > MEBIBYTES_MAX * 2 ** 20) {
         throw new Failure(`${this.#subject} has more than ${MEBIBYTES_MAX} MiB of schemas.`)
       }

@@ -43,7 +43,7 @@ export class SchemasWriter {
    */
   async write(plan: () => readonly RegistryRecord[], origin: string | null): Promise<void> {
     let written: RegistryRecord | undefined
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       const sinceMs = this.#clock.now()
       isDone = await this.#client.retry(this.#signal).run(async () => {
         await this.reader.read()

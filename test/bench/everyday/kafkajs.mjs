@@ -25,7 +25,7 @@ async function produce(producer, rate, seconds) {
   const began = performance.now()
   const count = Math.round(rate * seconds)
   const dueAt = number => began + (1000 * number) / rate
-  for (let number = 0; number < count; ) {
+  for (let number = 0; number < count;) {
     const messages = []
     for (; number < count && dueAt(number) <= performance.now(); number++) {
       const value = Buffer.alloc(RECORD_BYTES, 'x')

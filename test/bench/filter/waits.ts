@@ -35,7 +35,7 @@ export async function measureWaits(node: BusyNode, filter: string, rounds: numbe
     return response.json()
   }
   const search = async (topic: string, request: object) => {
-    for (let step: Partial<ScanStep> = {}; step.ahead !== 0; ) {
+    for (let step: Partial<ScanStep> = {}; step.ahead !== 0;) {
       step = (await post(`messages/scan?topic=${topic}`, { ...request, cursor: step.to })) as ScanStep
     }
   }

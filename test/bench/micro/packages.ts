@@ -31,7 +31,7 @@ type Work = (records: Buffer) => unknown
 function readBatches(name: string): Buffer[] {
   const file = readFileSync(resolve(folder, name))
   const batches: Buffer[] = []
-  for (let at = 0; at < file.length; ) {
+  for (let at = 0; at < file.length;) {
     const end = at + LOG_OVERHEAD_BYTES + file.readInt32BE(at + 8)
     batches.push(file.subarray(at + BATCH_HEADER_BYTES, end))
     at = end
@@ -42,7 +42,7 @@ function readBatches(name: string): Buffer[] {
 /** Uses the package's fastest function, without the streams and allocations of its frame decoder. */
 function inflateLz4(frame: Buffer): Buffer {
   let length = 0
-  for (let at = LZ4_HEADER_BYTES; frame.readInt32LE(at) !== 0; ) {
+  for (let at = LZ4_HEADER_BYTES; frame.readInt32LE(at) !== 0;) {
     const header = frame.readInt32LE(at)
     const block = frame.subarray(at + 4, at + 4 + (header & 0x7fffffff))
     length += header < 0 ? block.copy(scratch, length) : lz4.decodeBlock(block, scratch.subarray(length))
@@ -53,7 +53,7 @@ function inflateLz4(frame: Buffer): Buffer {
 
 function inflateSnappy(stream: Buffer): Buffer {
   let length = 0
-  for (let at = XERIAL_HEADER_BYTES; at < stream.length; ) {
+  for (let at = XERIAL_HEADER_BYTES; at < stream.length;) {
     const block = stream.subarray(at + 4, at + 4 + stream.readInt32BE(at))
     length += snappy.uncompressSync(block).copy(scratch, length)
     at += 4 + block.length

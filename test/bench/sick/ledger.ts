@@ -89,7 +89,7 @@ async function findLeaders(peers: readonly Peer[], topic: string): Promise<Map<n
 async function readValues(leader: Peer, topic: string, partition: number, isCommitted: boolean): Promise<string[]> {
   const values: string[] = []
   const limits = { maxWaitMs: 0, maxBytes: 1 << 24, isolationLevel: isCommitted ? 1 : 0 }
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const response = await fetchPartition(leader, [topic, partition], offset, limits)
     assert.equal(response.errorCode, ErrorCode.NONE, `Fetch of ${topic}-${partition}: error ${response.errorCode}`)
     const bytes = Buffer.from(response.records ?? [])

@@ -28,7 +28,7 @@ export async function folderReads(bench: TieredBench): Promise<void> {
       }
       const broker = await startWithArchive(bench, kafka, 'folder/kafka', store)
       brokers.push(broker)
-      for (const until = performance.now() + WARM_MS; performance.now() < until; ) await readArchive(bench, broker)
+      for (const until = performance.now() + WARM_MS; performance.now() < until;) await readArchive(bench, broker)
     }
     for (const broker of turns(brokers, bench.rounds)) {
       await readArchive(bench, broker)

@@ -184,5 +184,5 @@ export function randomTable(random: SeededRandom): TableCase {
 
 /** The first `count` cases of as many histories as that takes. */
 export function* casesOf<T>(count: number, history: () => Iterable<T>): Generator<T> {
-  for (let left = count; left > 0; ) for (const input of history()) if (left-- > 0) yield input
+  for (let left = count; left > 0;) for (const input of history()) if (left-- > 0) yield input
 }

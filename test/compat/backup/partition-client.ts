@@ -68,7 +68,7 @@ export class PartitionClient {
 
   /** All batches of a partition from an offset on. */
   async *batches(topic: string, partition: number, from = 0): AsyncGenerator<Buffer> {
-    for (let next = from, before = -1; next > before; ) {
+    for (let next = from, before = -1; next > before;) {
       before = next
       const bytes = await this.fetch(topic, partition, next)
       for (const at of batchPositions(bytes)) {

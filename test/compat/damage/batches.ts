@@ -36,7 +36,7 @@ export function hasValidChecksum({ bytes }: Batch): boolean {
 /** Parses consecutive batches, and stops at the first bytes that do not form a complete batch. */
 export function parseBatches(content: Buffer): Batch[] {
   const batches: Batch[] = []
-  for (let position = 0; position + HEADER_BYTES <= content.length; ) {
+  for (let position = 0; position + HEADER_BYTES <= content.length;) {
     const size = 12 + content.readInt32BE(position + 8)
     if (size < HEADER_BYTES || position + size > content.length) break
     const bytes = content.subarray(position, position + size)

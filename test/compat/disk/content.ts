@@ -131,7 +131,7 @@ export async function assertContent(peer: Peer, written: readonly Written[], com
 
 async function readAll(peer: Peer, partition: number): Promise<Written> {
   const found: Written = new Map()
-  for (let next = 0; ; ) {
+  for (let next = 0; ;) {
     const fetch = () => fetchUnlessAtEnd(peer, [TOPIC, partition], next, FETCH_BYTES_MAX)
     const data = await retry(`Fetch at offset ${next}`, fetch)
     const before = next

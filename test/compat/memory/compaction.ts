@@ -45,7 +45,7 @@ async function compactBatches(port: number, compression: CompressionType, batche
 
   const countRecords = async (): Promise<number> => {
     let count = 0
-    for (let offset = 0; offset < RECORDS; ) {
+    for (let offset = 0; offset < RECORDS;) {
       const bytes = Buffer.from((await fetchUnlessAtEnd(peer, place, offset, 1)).records!)
       count += batch.recordsCount(bytes, 0)
       offset = batch.lastOffset(bytes, 0) + 1

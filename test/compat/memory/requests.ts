@@ -61,7 +61,7 @@ async function exchangeLargeRequests(port: number, topic: string, isWide: boolea
     const peer = await connectTo(port)
     for (let partition = 0; partition < (isWide ? MEGABYTES_MAX : 1); partition++) {
       const count = CONNECTIONS.flat().filter(size => size > partition).length
-      for (let offset = 0; offset < count; ) {
+      for (let offset = 0; offset < count;) {
         const { errorCode, records } = await fetchUnlessAtEnd(peer, [topic, partition], offset, 1)
         assert.equal(errorCode, 0)
         if (records?.length) offset++

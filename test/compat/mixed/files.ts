@@ -118,7 +118,7 @@ function checkpointed(directory: string, partition: string): number {
 function batchesIn(file: string): StoredBatch[] {
   const content = readFileSync(file)
   const batches: StoredBatch[] = []
-  for (let at = 0; at + BATCH_OVERHEAD <= content.length; ) {
+  for (let at = 0; at + BATCH_OVERHEAD <= content.length;) {
     const size = BATCH_OVERHEAD + content.readInt32BE(at + 8)
     if (size <= BATCH_OVERHEAD || at + size > content.length) throw new Error(`${file} is incomplete at byte ${at}`)
     const bytes = content.subarray(at, at + size)

@@ -30,7 +30,7 @@ export async function checkMovingPartitions(nodes: Nodes): Promise<void> {
     }
   }
   const watch = async () => {
-    for (const deadline = Date.now() + 3 * WAIT_MS; ; ) {
+    for (const deadline = Date.now() + 3 * WAIT_MS; ;) {
       const keys = await Promise.all(nodes.map(async node => [...(await scrape(node)).keys()]))
       const counts = (start: string) => keys.map(all => all.filter(key => key.startsWith(start)).length)
       const replicas = counts('kafka_log_log_size{topic="many-')

@@ -61,7 +61,7 @@ export class Ledger {
   /** Returns the values of all records by offset. */
   async read(): Promise<Map<number, string>> {
     const found = new Map<number, string>()
-    for (let next = 0; ; ) {
+    for (let next = 0; ;) {
       const { records, highWatermark } = await this.#client.until(`${this.name} at ${next}`, SETTLE_MS, () =>
         this.#fetch(next),
       )

@@ -76,7 +76,7 @@ export async function readKeys({ client }: SlowCluster, topic: string, partition
   client.forget()
   const peer = await client.leader(topic, partition)
   const keys: string[] = []
-  for (let end = Infinity; keys.length < end; ) {
+  for (let end = Infinity; keys.length < end;) {
     const topics = [{ topic, partitions: [{ partition, fetchOffset: keys.length, partitionMaxBytes: 8 << 20 }] }]
     const data = (await peer.send(Fetch, 11, { maxWaitMs: 500, minBytes: 1, topics })).responses[0]!.partitions[0]!
     assert.equal(data.errorCode, ErrorCode.NONE, `Fetch of ${topic}-${partition} returned ${data.errorCode}`)

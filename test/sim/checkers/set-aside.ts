@@ -74,7 +74,7 @@ export class SetAsideChecker {
     for (const [path, bytes] of listFiles(this.#world.nodes[nodeId - 1]!.disk)) {
       const folder = path.split('/').at(-2)!
       if (!path.endsWith('.log') || folder.split('.')[0] !== partition || /(\.part|-delete)$/.test(folder)) continue
-      for (let at = 0; at + batch.BATCH_HEADER_BYTES <= bytes.length; ) {
+      for (let at = 0; at + batch.BATCH_HEADER_BYTES <= bytes.length;) {
         const size = batch.sizeInBytes(bytes, at)
         // A fault may have damaged an earlier batch of the file.
         const isIntact = size >= batch.BATCH_HEADER_BYTES && at + size <= bytes.length && batch.hasValidCrc(bytes, at)

@@ -404,7 +404,7 @@ export async function readAll(
     if (end === null) return null
     const start = isWhole ? 0 : await listed(client, topic, partition, leader!, EARLIEST)
     if (start === null) return null
-    for (let next = start; ; ) {
+    for (let next = start; ;) {
       const answer = await client.ask(leader!, Fetch, FETCH_VERSION, {
         maxWaitMs: 0,
         minBytes: 0,

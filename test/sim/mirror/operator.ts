@@ -52,7 +52,7 @@ export class MirrorOperator {
     if (this.#random.below(5) > 0) await world.waitAtMost(2000, () => mirrors.status?.state === 'following')
     this.#faults.start()
     if (world.target.plan.directories.length > 1) void this.#moveReplicas()
-    for (const endMs = world.nowMs + world.target.plan.safetyMs; world.nowMs < endMs; ) {
+    for (const endMs = world.nowMs + world.target.plan.safetyMs; world.nowMs < endMs;) {
       await this.#pause(200, 1000, 2000)
       await this.#causeMishap(this.#random.pick(world.mirrorPlan.mishaps))
       await this.#deleteStoppedCopy()

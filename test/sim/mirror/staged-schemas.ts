@@ -46,7 +46,7 @@ export class Registries {
     const writer = await openSchemasWriter(target, REAL_TIME)
     const { reader } = writer
     const find = () => reader.log.content.versionsOf(wanted.subject)[0]
-    for (await reader.read(); find() === undefined; ) {
+    for (await reader.read(); find() === undefined;) {
       const { revision } = reader
       const { records } = await decide(reader.log.content, wanted)
       await writer.write(() => (reader.revision === revision ? records : []), null)

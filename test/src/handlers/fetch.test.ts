@@ -522,7 +522,7 @@ test('a consumer that fetches again at once gets records that were read ahead', 
     reads++
     return readInto(...args)
   }
-  for (let offset = 0; offset < 60; ) {
+  for (let offset = 0; offset < 60;) {
     const wanted = [{ offset, maxBytes: 40_000 }]
     reads = 0
     const [answer] = fetchFrom(quick, wanted)

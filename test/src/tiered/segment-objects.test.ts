@@ -18,7 +18,7 @@ function recordedBucket(): MemoryBucket {
   const bucket = new MemoryBucket()
   const text = (at: number, bytes: number) => tar.toString('latin1', at, at + bytes).replace(/\0.*/s, '')
   let longName: string | null = null
-  for (let at = 0; tar[at] !== 0; ) {
+  for (let at = 0; tar[at] !== 0;) {
     const size = Number.parseInt(text(at + 124, 12), 8)
     const key = /bucket\/(.*[^/])$/.exec(longName ?? text(at, 100))?.[1]
     longName = text(at + 156, 1) === 'L' ? text(at + TAR_BLOCK, size) : null

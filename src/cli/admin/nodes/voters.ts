@@ -89,7 +89,7 @@ export async function remove(session: AdminSession, _options: unknown, node: num
 /** Waits until the node has caught up with the metadata log, whether it is a voter or an observer. */
 async function untilCaughtUp(session: AdminSession, node: number, directoryId: string | undefined) {
   const { client, terminal } = session
-  for (let progress = -1; ; ) {
+  for (let progress = -1; ;) {
     let quorum!: WatchedQuorum
     let running: WatchedMember[] = []
     await poll(client.timeoutMs, POLL_MS, async () => {

@@ -26,7 +26,7 @@ export function* fileBatches(file: File, baseOffset: number, onDamage: (position
     return magic(chunk, at) === CURRENT_MAGIC && relative >= 0 && relative <= RELATIVE_OFFSET_MAX
   }
   let isSearching = false
-  for (let position = 0; position < file.size; ) {
+  for (let position = 0; position < file.size;) {
     let at = load(position, HEADER_BYTES_MAX)
     const size = completeSizeAt(chunk, at, file.size - position)
     const isCandidate = size > 0 && size <= BATCH_BYTES_MAX && (!isSearching || isPlausible(at))

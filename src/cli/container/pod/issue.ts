@@ -16,7 +16,7 @@ export async function issue(pod: Pod): Promise<number> {
   const keyStore = new KeyStore(pod, nodeIdOf(pod.settings(), process.env.POD_NAME), readPlacement(pod))
   const stopping = new AbortController()
   onSignals(['SIGTERM', 'SIGINT'], () => stopping.abort())
-  for (let logged = ''; !stopping.signal.aborted; ) {
+  for (let logged = ''; !stopping.signal.aborted;) {
     const line = refresh(keyStore)
     if (line !== logged) say(line)
     logged = line

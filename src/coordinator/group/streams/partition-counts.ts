@@ -87,7 +87,7 @@ function repartitionCounts(subtopologies: readonly Subtopology[], existing: Part
   // A subtopology is ready once the partition count of at least one input topic is known. Its sink topics then get the
   // largest partition count among its inputs.
   const progress = Uint8Array.from(subtopologies, each => (largestInput(each) > -Infinity ? READY : WAITING))
-  for (let index = progress.indexOf(READY); index >= 0; ) {
+  for (let index = progress.indexOf(READY); index >= 0;) {
     progress[index] = DONE
     const count = largestInput(subtopologies[index]!)
     for (const sink of subtopologies[index]!.repartitionSinkTopics) {

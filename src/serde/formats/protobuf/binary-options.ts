@@ -141,7 +141,7 @@ export class BinaryOptions {
       return chunks.map(data => ({ text: textOf(data), quoted: true }))
     }
     const values: Literal[] = []
-    for (const reader = new BinaryReader(Buffer.concat(chunks)); reader.pos < reader.len; ) {
+    for (const reader = new BinaryReader(Buffer.concat(chunks)); reader.pos < reader.len;) {
       this.#spend(1)
       values.push({ text: this.#readWord(reader, member), quoted: false })
     }

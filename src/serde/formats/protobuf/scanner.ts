@@ -108,7 +108,7 @@ export class Scanner {
 
   #skipSpaceAndComments(): void {
     const text = this.#text
-    for (let position = this.#end; ; ) {
+    for (let position = this.#end; ;) {
       SPACE.lastIndex = position
       SPACE.test(text)
       this.#start = SPACE.lastIndex

@@ -162,7 +162,7 @@ export class History {
       snapshot,
     ]
     const entriesOf = ({ rates, lags }: ActivitySnapshot) => rates.values.length + lags.values.length
-    for (let entries = sum(snapshots.map(entriesOf)); entries > entriesMax; ) entries -= entriesOf(snapshots.shift()!)
+    for (let entries = sum(snapshots.map(entriesOf)); entries > entriesMax;) entries -= entriesOf(snapshots.shift()!)
     this.#snapshots = snapshots
   }
 

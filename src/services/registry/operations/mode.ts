@@ -26,7 +26,7 @@ export async function updateMode(
   call.access.require('ALTER_CONFIGS', scope)
   // IMPORT needs cluster-level permission, because it lets users pick ids, which all subjects in a context share.
   if (mode === 'IMPORT') call.access.require('ALTER_CONFIGS', null)
-  for (let isDone = false; !isDone; ) {
+  for (let isDone = false; !isDone;) {
     isDone = await write(call, async call => {
       const clears = mode === 'IMPORT' && !force && modeOf(call.state, scope) !== 'IMPORT'
       const versions = clears ? await versionsToClear(call, scope) : []

@@ -74,7 +74,7 @@ export class TopicReader<S extends ReplayedState> {
     if (!isSameLeader(leader, this.leader)) await topic.offset(leader, 'end')
     else if (log === this.log && topic.localEnd(leader) === log.offset) return log
     if (log.topicId !== leader.topicId) log = await this.#beginLoad(leader)
-    for (let end = Infinity; log.offset < end; ) {
+    for (let end = Infinity; log.offset < end;) {
       const fetched = await topic.fetch(leader, log.offset, log.lastEpoch)
       if (fetched === null) {
         if (log === this.log) logger.error({ offset: log.offset }, 'the schemas topic was truncated: loading it again')

@@ -79,7 +79,7 @@ async function write(
   const positions = new Array<RecordPosition>(input.records.length)
   await mapConcurrently([...byPartition(input.records, topic.partitions.length)], async ([partition, records]) => {
     const leader = new PartitionRequests(operation, topic, partition)
-    for (let next = 0; next < records.length; ) {
+    for (let next = 0; next < records.length;) {
       const { batch, end } = batchFrom(records, next, producer, config, operation.wallTime)
       const append = async (): Promise<number> => {
         const result = await leader.append(batch)

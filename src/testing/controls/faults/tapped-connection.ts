@@ -176,7 +176,7 @@ export class TappedConnection implements ResponseOutput {
       chunks.length === 1 ? Buffer.from(first!.buffer, first!.byteOffset, first!.length) : Buffer.concat(chunks)
     const frames: Buffer[] = []
     let isChanged = false
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const frame = bytes.subarray(at, at + FRAME_SIZE_BYTES + bytes.readInt32BE(at))
       const sent = this.#onResponse(frame)
       if (sent !== null) frames.push(sent)

@@ -78,7 +78,7 @@ async function compactAll(node: NodeParts, partition: Partition, ages: LogAges, 
   const options = node.config()
   const pace = (): Promise<void> => nextTurn(node.ports.clock)
   // Compact in several passes if necessary: a pass ends early when the offset map is full.
-  for (let offset = log.logStartOffset; offset < endOffset && !log.isClosed; ) {
+  for (let offset = log.logStartOffset; offset < endOffset && !log.isClosed;) {
     const plan = planCompaction(log, offset, endOffset, Number.POSITIVE_INFINITY)
     if (plan.cleanableBytes === 0) return
     const map = new OffsetMap(

@@ -57,7 +57,7 @@ export class VirtualTime {
     const deadline = this.#real.now() + COORDINATORS_MS_MAX
     // Wait for coordinators that are still loading, so that their session timers start before the clock jumps.
     await this.#checkTimeouts(deadline)
-    for (let done = 0; done < ms; ) {
+    for (let done = 0; done < ms;) {
       const step = Math.min(ms - done, done < STEPPED_MS_MAX ? Math.max(done, FIRST_STEP_MS) : ms)
       this.clock.skip(step)
       done += step

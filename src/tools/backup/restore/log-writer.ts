@@ -60,7 +60,7 @@ export class RestoredLogWriter {
 
   /** Appends whole batches, dropping any that extend past the planned end offset. */
   write(batches: Buffer): void {
-    for (let at = 0; at < batches.length && lastOffsetAt(batches, at) < this.#planned.endOffset; ) {
+    for (let at = 0; at < batches.length && lastOffsetAt(batches, at) < this.#planned.endOffset;) {
       this.#begin(baseOffsetAt(batches, at))
       const end = this.#endOfAppend(batches, at)
       if (!hasNoRecords(batches, at)) this.#append(batches, at, end)

@@ -238,7 +238,7 @@ export class Copier {
     const { partitions, onProgress } = this.#parts
     const queue = new Set(led)
     let hasProgress = false
-    for (let next = this.#fetch(queue); next !== null; ) {
+    for (let next = this.#fetch(queue); next !== null;) {
       const { asked, sentMs, results, error } = await next
       partitions.signal.throwIfAborted()
       const taken: Taken[] = []

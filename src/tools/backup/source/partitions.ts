@@ -179,7 +179,7 @@ export class Partitions {
     visit: (led: readonly SavedLog[], fail: (log: SavedLog, error: unknown) => void) => Promise<boolean>,
   ): Promise<void> {
     let retry = this.client.retry(this.signal)
-    for (let pending = logs; ; ) {
+    for (let pending = logs; ;) {
       this.signal.throwIfAborted()
       const failures = new Map<SavedLog, Failure>()
       const fail = (log: SavedLog, error: unknown) => {

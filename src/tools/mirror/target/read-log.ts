@@ -31,7 +31,7 @@ export function batchFetcher(client: Client, id: TopicPartition, bytes: number, 
 /** Yields the records in `[from, to)`, one response at a time. They are valid only until the next step. */
 export async function* readLog(client: Client, id: TopicPartition, from: number, to: number, signal?: AbortSignal) {
   const fetch = batchFetcher(client, id, FETCH_BYTES, signal)
-  for (let offset = from; offset < to; ) {
+  for (let offset = from; offset < to;) {
     const bytes = await fetch(offset)
     const records: StoredRecord[] = []
     for (const at of batch.batchPositions(bytes)) {

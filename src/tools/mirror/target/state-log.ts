@@ -68,7 +68,7 @@ export class Journal {
    * rise meanwhile, because that frees their buffers.
    */
   async *read(client: Client, to: number, signal: AbortSignal): AsyncGenerator<StoredRecord[]> {
-    for (let from = this.neededOffset; from < to; ) {
+    for (let from = this.neededOffset; from < to;) {
       const kept = this.#kept.filter(batch => lastOffset(batch, 0) >= from)
       const gapEnd = kept.length === 0 ? to : Math.min(to, baseOffset(kept[0]!, 0))
       yield* readLog(client, this.id, from, gapEnd, signal)

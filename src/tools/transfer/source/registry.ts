@@ -59,7 +59,7 @@ export async function readRegistry(registry: RegistryAccess): Promise<RegistryRe
 async function listAliases(registry: RegistryAccess, prefix: string): Promise<string[] | null> {
   const aliasesBySubject = new Map<unknown, unknown>()
   // A registry may return fewer entries than requested, or ignore `offset`. So stop only when a page adds no subject.
-  for (let offset = 0, before = -1; aliasesBySubject.size > before; ) {
+  for (let offset = 0, before = -1; aliasesBySubject.size > before;) {
     before = aliasesBySubject.size
     const path = `/schemas?aliases=true&latestOnly=true&deleted=true${prefix}&offset=${offset}&limit=${PAGE_LENGTH}`
     const page = (await getList<object>(registry, path).catch(nullIfUnavailable)) ?? []

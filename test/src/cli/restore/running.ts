@@ -59,7 +59,7 @@ export async function startTarget() {
   const readLog = async (topic: string, partition = 0) => {
     const [start, end] = [await reader.offset(topic, partition, 'start'), await reader.offset(topic, partition, 'end')]
     const entries = [`from ${start}`]
-    for (let next = start; next < end; ) {
+    for (let next = start; next < end;) {
       const bytes = await reader.fetch(topic, partition, next)
       for (const at of batchPositions(bytes)) {
         assert.notEqual(recordsCount(bytes, at), 0)

@@ -54,7 +54,7 @@ class Consumer {
   /** Fetches `count` times from `offset` on. Returns which responses were read ahead. */
   async run(offset: number, maxBytes: number, count: number): Promise<boolean[]> {
     const found: boolean[] = []
-    for (let next = offset; found.length < count; ) {
+    for (let next = offset; found.length < count;) {
       const result = this.fetch(next, maxBytes)
       await this.clock.settle()
       found.push(result.wasAhead)

@@ -335,7 +335,7 @@ test('a busy event loop accepts the waiting connections in a few rounds, and the
   let rounds = 0
   for (; connections.length < clients.length; rounds++) {
     await new Promise(resolve => setImmediate(resolve))
-    for (const end = performance.now() + 10; performance.now() < end; );
+    for (const end = performance.now() + 10; performance.now() < end;);
   }
   assert.ok(rounds < 20, `${rounds} rounds`)
 

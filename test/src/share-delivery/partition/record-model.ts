@@ -75,7 +75,7 @@ export class RecordModel {
     const last = room > 0 ? log.at(-1)!.lastOffset : this.end - 1
     const half = Math.max(2, Math.ceil(limit / 2))
     const taken: ModelRecord[] = []
-    for (let offset = this.start; offset <= last && taken.length < wanted; ) {
+    for (let offset = this.start; offset <= last && taken.length < wanted;) {
       const batch = this.at(offset).batch ?? this.#newBatch(log, offset, last, wanted - taken.length, demand)
       const available = this.#of(batch).filter(record => record.offset >= offset && record.state === AVAILABLE)
       const isSuspect = available.some(({ count }) => count >= half)

@@ -226,7 +226,7 @@ test('a segment with very many aborted transactions gives each response its own'
   }
   fill(1, 300_000)
   await offload()
-  for (let offset = 0; offset < 3000; ) {
+  for (let offset = 0; offset < 3000;) {
     const { offsets, abortedTransactions } = (await fetch([[0, offset, 50_000]], COMMITTED)).parts[0]!
     const firstOffsets = abortedTransactions!.map(({ firstOffset }) => firstOffset).filter(first => first >= offset)
     assert.deepEqual(
@@ -342,7 +342,7 @@ test('random logs give the same batches, transactions and lookups after they hav
     const observe = async () => {
       const batches: string[] = []
       const limits = new SeededRandom(random.seed)
-      for (let offset = log.logStartOffset; offset < log.logEndOffset; ) {
+      for (let offset = log.logStartOffset; offset < log.logEndOffset;) {
         const [part] = (await fetch([[0, offset, limits.pick([1, 3000, 70_000, 1 << 20])]], COMMITTED)).parts
         assert.ok(part!.offsets.length > 0, `seed ${random.seed}: offset ${offset} gave ${part!.errorCode}`)
         offset = describeBatches(part!.records, part!.abortedTransactions!, batches)

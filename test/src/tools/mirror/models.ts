@@ -146,7 +146,7 @@ function handlersOf(model: Model): Record<string, (request: Message) => object> 
       return { topics: [{ errorCode: 0, topicId: model.topics.get(name)!.id }] }
     },
     CreatePartitions: ({ topics: [{ name, count }] }) => {
-      for (const { logs } = model.topics.get(name)!; logs.length < count; ) logs.push(new ModelLog())
+      for (const { logs } = model.topics.get(name)!; logs.length < count;) logs.push(new ModelLog())
       return {}
     },
     IncrementalAlterConfigs: ({ resources }) => {

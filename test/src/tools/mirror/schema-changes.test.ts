@@ -88,7 +88,7 @@ test('failovers, and clusters that mirror each other, neither repeat ids nor use
   const pair = [new RegistryState(), new RegistryState()] as const
   const used = new Set<number>()
   for (let round = 0; round < 5000; round++) {
-    for (let writes = 0; [follow(pair[0], pair[1]), follow(pair[1], pair[0])].includes(true); ) assert.ok(++writes < 4)
+    for (let writes = 0; [follow(pair[0], pair[1]), follow(pair[1], pair[0])].includes(true);) assert.ok(++writes < 4)
     for (const state of pair) {
       const id = nextIdOf(state)
       assert.ok(!used.has(id) && id < ID_MAX, `round ${round} hands out ${id}`)

@@ -61,7 +61,7 @@ export async function writeExport(plan: ExportPlan, tools: TaskContext & { looku
   const file = new ExportFile(request, codec, await compileSelection(request, codec), tools)
   file.cluster = await readClusterName(tools.client)
   for (const { bounds, from, to } of plan.ranges) {
-    for (let offset = from; offset < to; ) {
+    for (let offset = from; offset < to;) {
       const batches = await log.fetch(bounds, offset, FETCH_BYTES)
       expectAvailable(log)
       const isDeleted = batches === 'deleted'

@@ -112,8 +112,6 @@ export interface RetentionList {
 
 /** The latest schema of a topic's keys or values. 'hidden' means that the user may not read the subject. */
 export type TopicSchema =
-  | { readonly subject: string; readonly version: number; readonly type: string }
-  | 'none'
-  | 'hidden'
+  { readonly subject: string; readonly version: number; readonly type: string } | 'none' | 'hidden'
 
 export type TopicSchemas = Readonly<Record<'key' | 'value', TopicSchema>>

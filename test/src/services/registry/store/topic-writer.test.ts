@@ -147,7 +147,7 @@ test('a power failure at each I/O operation loses no acknowledged write, and lea
     return { records: [...records, ...add('b')(state).records], result }
   }
   let point = 0
-  for (let hasCrashed = true; hasCrashed; ) {
+  for (let hasCrashed = true; hasCrashed;) {
     const disk = new SimDisk()
     const broker = await startOn(disk)
     disk.failAt(++point, 'crash', seed + point)

@@ -9,7 +9,7 @@ test('a connection stays open only if each request has its whole response, howev
   const frame = (size: number) => Buffer.concat([Buffer.from([0, 0, size >> 8, size & 255]), random.bytes(size)])
   const frames = (count: number) => Buffer.concat(Array.from({ length: count }, () => frame(random.below(600))))
   const inPieces = (bytes: Buffer, take: (piece: Buffer) => void): void => {
-    for (let at = 0; at < bytes.length; ) take(bytes.subarray(at, (at += 1 + random.below(9))))
+    for (let at = 0; at < bytes.length;) take(bytes.subarray(at, (at += 1 + random.below(9))))
   }
   for (let round = 0; round < 300; round++) {
     const handlers: ConnectionHandler[] = []

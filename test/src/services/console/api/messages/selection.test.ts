@@ -46,7 +46,7 @@ test('over all pages, each message that the filter cannot judge is counted once'
   )
   for (const direction of ['older', 'newer'] as const) {
     let [found, undecided] = [0, 0]
-    for (let cursor: ScanRequest['cursor'], ahead = 1; ahead > 0; ) {
+    for (let cursor: ScanRequest['cursor'], ahead = 1; ahead > 0;) {
       const page = await step('mixed', { direction, cursor, limit: 2, filter: 'value.n >= 0' })
       found += page.messages.length
       undecided += page.undecided?.count ?? 0
