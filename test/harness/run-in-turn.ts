@@ -1,7 +1,7 @@
 /** Runs test files in one process, one after the other. support/shared-processes.ts writes the scripts that call it. */
 import asyncHooks, { type AsyncHook } from 'node:async_hooks'
 // Import the real timers, because the tests of the web console replace the global ones.
-import { setInterval, setTimeout } from 'node:timers'
+import { setImmediate, setInterval, setTimeout } from 'node:timers'
 import { pathToFileURL } from 'node:url'
 
 /** After an uncaught error or the last test, a process that has not ended within this time fails. */
@@ -57,7 +57,8 @@ export async function runInTurn(paths: readonly string[], graceMs = GRACE_MS): P
     tracking?.disable()
     await new Promise<void>(resolve => {
       // The nested hook is registered last, so it runs after all `after` hooks that the tests have added.
-      after(() => after(() => resolve()))
+      // Let node:test leave its loop over these hooks, or it would run those of the next file too.
+      after(() => after(() => void setImmediate(resolve)))
       startTests()
     })
     const added = process.getActiveResourcesInfo().filter(kind => !earlier.has(kind))
