@@ -43,7 +43,7 @@ export interface ClusterFolder {
 }
 
 /** A directory with only these entries, and those that systems leave, counts as empty. */
-const NO_DATA = [lockName, `${metaPropertiesName}.tmp`]
+const NO_DATA = [lockName, `${lockName}.owner`, `${metaPropertiesName}.tmp`]
 const RESTORED_FILES = [
   highWatermarkCheckpointName,
   logStartCheckpointName,

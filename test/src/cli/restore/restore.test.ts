@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { type TestContext, test } from 'node:test'
 import { Metadata } from '#protocol/messages/metadata.js'
@@ -121,6 +121,11 @@ test('a restore that has finished is a success, even if Ctrl-C came in its last 
   assert.equal(await restoreHere(source, flags, { stdin: new PassThrough(), stdout, stderr: new PassThrough() }), 0)
 })
 
+test('a restore ignores the file with which a process without the native package locks a directory', async () => {
+  const data = dirname(folder.file('locked/.lock.owner', ''))
+  await restore(['--data', data])
+})
+
 test('the overrides of a restore are kept for the start of one node, and of several', async () => {
   const override = { 'log.retention.ms': '-1', 'ssl.key.password': 'secret' }
   for (const [name, nodes] of Object.entries({ 'kept-alone': {}, 'kept-cluster': { nodes: '2' } })) {
@@ -130,7 +135,10 @@ test('the overrides of a restore are kept for the start of one node, and of seve
     assert.equal(await restoreHere(source, flags, stdio), 0)
     const { overrides } = JSON.parse(readFileSync(join(data, 'kept-configs.json'), 'utf8'))
     assert.equal(overrides['log.retention.ms'].value, '-1', name)
-    assert.match(String(stdio.stdout.read()), /To start: .* --override log.retention.ms=-1$/m)
+    assert.match(
+      String(stdio.stdout.read(stdio.stdout.readableLength)),
+      /To start: .* --override log.retention.ms=-1$/m,
+    )
   }
 })
 
