@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BATCH_HEADER_BYTES, stampCrc } from '#protocol/records/batch.js'
-import { compress, compressionTypes, loadCompression } from '#protocol/records/compression/compression.js'
+import { compress, compressionTypes } from '#protocol/records/compression/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { completeJob } from '#protocol/records/jobs.js'
 import { type AppendPolicy, type CheckedRecords, newValidatedBatch, validateBatch } from '#protocol/records/validate.js'
@@ -9,12 +9,13 @@ import { batchJobRunner } from '#src/replication/batch-jobs.js'
 import { buildAppendPolicy } from '#src/replication/partition/partition-config.js'
 import { createBatchThreads, processBatchThreads } from '#src/runtime/node/batch-threads.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
+import { prepareCodecs } from '#src/runtime/node/codecs.js'
 import { WorkBudget } from '#src/runtime/work-budget.js'
 import { defaultLogConfig } from '#storage/log/log-config.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { batchOf } from '../../handlers/replica-support.js'
 
-await loadCompression('zstd')
+prepareCodecs()
 
 const MIB = 1024 * 1024
 const defaults = { ...buildAppendPolicy({ ...defaultLogConfig, minInsyncReplicas: 1 }), isOnLoop: false }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { PassThrough } from 'node:stream'
+import { text } from 'node:stream/consumers'
 import { after, test } from 'node:test'
 import { createStatusPrinter } from '#src/cli/admin/mirror/run.js'
 import { resolveSource } from '#src/cli/admin/mirror/source.js'
@@ -81,8 +82,11 @@ test('a log gets a line for each state, and one a minute while the mirror is beh
       waitsFor: [],
     })
   restore()
-  assert.equal(String(stdio.stdout.read()), "Mirror 'm': first copy\nMirror 'm': first copy\nMirror 'm': following\n")
-  assert.match(String(stdio.stderr.read()), /^Mirror 'm' copies [ -~]+ \(profile ann\)\.\n$/)
+  assert.equal(
+    await text(stdio.stdout.end()),
+    "Mirror 'm': first copy\nMirror 'm': first copy\nMirror 'm': following\n",
+  )
+  assert.match(await text(stdio.stderr.end()), /^Mirror 'm' copies [ -~]+ \(profile ann\)\.\n$/)
 })
 
 test('a running mirror prints its problems under the same name as `mirror status`', async () => {
@@ -92,6 +96,6 @@ test('a running mirror prints its problems under the same name as `mirror status
   const lists = { partitions: [], waitsFor: [] }
   const problems = [{ kind: 'records-deleted', text: 'Lost.' }] as const
   createStatusPrinter(session, true)({ ...status, ...lists, state: 'following', problems })
-  const printed = JSON.parse(String(stdio.stdout.read()))
+  const printed = JSON.parse(await text(stdio.stdout.end()))
   assert.deepEqual(printed, { ...status, ...lists, state: 'following', problemDetails: problems })
 })
