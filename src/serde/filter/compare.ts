@@ -39,8 +39,10 @@ export function equal(left: Operand, right: Operand, scope: Scope): boolean | Un
   return order instanceof Unknown ? order : order === 0
 }
 
-/** Tests equality if `left` is a boolean, time, bytes, list or map. Returns undefined if no rule applies. */
+/** Tests equality if `left` is NaN, a boolean, time, bytes, list or map. Returns undefined if no rule applies. */
 function equalSpecially(left: Operand, right: Operand, scope: Scope): boolean | Unknown | undefined {
+  // NaN equals no number, but it equals the text that shows it.
+  if (right === 'NaN' && Number.isNaN(left)) return true
   if (typeof left === 'boolean') return right === 'true' || right === 'false' ? String(left) === right : undefined
   if (left instanceof Instant && typeof right === 'string') {
     return isDay(right) && scope.meaningOf(right) instanceof Instant ? TIME_IS_NO_DAY : undefined

@@ -16,6 +16,7 @@ import {
   url,
   useData,
   useParams,
+  visibleName,
 } from '../../ui/index.js'
 import { restoreFocus } from '../../ui/layout.js'
 import { TYPE_NAMES } from './code.js'
@@ -174,7 +175,7 @@ function Headers({ message: { headers, headerCount }, columns }: Pick<PartProps,
       <dl class="facts mono">
         {headers.map(({ name, value }, index) => (
           <div key={index}>
-            <dt>{name}</dt>
+            <dt>{visibleName(name) || <i class="muted">empty</i>}</dt>
             <dd class="code-line">
               <span>
                 {value?.text || <i class="muted">{value ? 'empty' : 'null'}</i>}

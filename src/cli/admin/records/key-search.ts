@@ -49,9 +49,9 @@ export class KeySearch {
     const cursors = (await listRanges(client, partitions)).map(range => ({ ...range, offset: range.start }))
     let count = 0
     try {
-      for await (const { partition, offset, key, headers: all } of readRanges(client, cursors)) {
+      for await (const { partition, offset, key, value, headers: all } of readRanges(client, cursors)) {
         if (++count % 10_000 === 0) terminal.progress(`Searched ${counted(count, 'record')}.`)
-        if (key === null) continue
+        if (key === null || value === null) continue
         const headers = all.filter(header => header.key === ID_HEADERS.key)
         const forms = this.#byBytes.get(latin1(key)) ?? (await this.#findDecoded(key, headers, partition, offset))
         if (forms === undefined) continue
@@ -66,7 +66,7 @@ export class KeySearch {
     }
   }
 
-  /** Returns where and how the topic has a key that was added. */
+  /** Returns where and how the topic has values for a key that was added. */
   find(key: Uint8Array): StoredKey[] {
     return [...this.#byBytes.get(latin1(key))!.values()]
   }

@@ -18,9 +18,10 @@ const RECORDS_PER_SEND = 1000
 
 export async function writeTombstones(run: Import, openInput: () => Readable): Promise<void> {
   const { session, options, topic, rules } = run
-  const warn = (message: string) => session.terminal.note(`Warning: ${message}.`)
   if (rules?.cleanupPolicy.compact === false) {
-    warn(`${topic.name} is not compacted, so a tombstone removes none of its records (docs/operate/erase.md)`)
+    session.terminal.note(
+      `Warning: ${topic.name} is not compacted, so a tombstone removes none of its records (docs/operate/erase.md).`,
+    )
   }
   const keys = await readKeys(run, openInput)
   const search = options.partition === undefined && options.partitioner === undefined ? new KeySearch(run.codec) : null
@@ -30,31 +31,36 @@ export async function writeTombstones(run: Import, openInput: () => Readable): P
   const choosePartition = createPartitionChooser(topic, options.partitioner)
   const added = (options.header ?? []).map(([name, value]) => ({ key: name, value: Buffer.from(value) }))
   const timestamp = Date.now()
-  let absent = 0
-  const tombstones = keys.flatMap(({ key, text }) => {
+  const tombstones = keys.flatMap(({ key }) => {
     const guess = { key, value: null, headers: added, timestamp }
-    const found = search?.find(key) ?? []
-    if (found.length > 0) return found.map(one => ({ ...guess, ...one, headers: [...one.headers, ...added] }))
-    const partition = options.partition ?? choosePartition(guess)
-    if (search !== null && ++absent <= NAMED_KEYS_MAX) {
-      warn(`${topic.name} has no record with the key ${printable(text)}, so its tombstone deletes nothing`)
-    }
-    return [{ ...guess, partition }]
+    if (search === null) return [{ ...guess, partition: options.partition ?? choosePartition(guess) }]
+    return search.find(key).map(one => ({ ...guess, ...one, headers: [...one.headers, ...added] }))
   })
-  if (absent > NAMED_KEYS_MAX) warn(`${topic.name} has no records with ${absent - NAMED_KEYS_MAX} more keys`)
 
   const result = { topic: topic.name, records: tombstones.length }
+  const summary = `${counted(tombstones.length, 'tombstone')} to ${topic.name}.`
   if (options.dryRun) {
-    const summary = `Dry run: would write ${counted(tombstones.length, 'tombstone')} to ${topic.name}.`
-    return session.show({ ...result, invalid: 0, dryRun: true }, [summary])
+    await session.show({ ...result, invalid: 0, dryRun: true }, [`Dry run: would write ${summary}`])
+  } else {
+    const producer = await Producer.open(session.client, topic, options.compression)
+    for (const [at, tombstone] of tombstones.entries()) {
+      producer.add(tombstone, tombstone.partition)
+      if (at % RECORDS_PER_SEND === RECORDS_PER_SEND - 1) await producer.send()
+    }
+    await producer.flush()
+    await session.show(result, [`Wrote ${summary}`])
   }
-  const producer = await Producer.open(session.client, topic, options.compression)
-  for (const [at, tombstone] of tombstones.entries()) {
-    producer.add(tombstone, tombstone.partition)
-    if (at % RECORDS_PER_SEND === RECORDS_PER_SEND - 1) await producer.send()
-  }
-  await producer.flush()
-  await session.show(result, [`Wrote ${counted(tombstones.length, 'tombstone')} to ${topic.name}.`])
+
+  // A key that was not found gets no tombstone. It would delete nothing, and later look like the proof of an erasure.
+  const absent = keys.filter(({ key }) => search?.find(key).length === 0).map(({ text }) => printable(text))
+  if (absent.length === 0) return
+  const more = absent.length > NAMED_KEYS_MAX ? ` and ${absent.length - NAMED_KEYS_MAX} more` : ''
+  const [noun, pronoun] = absent.length === 1 ? ['key', 'it'] : ['keys', 'them']
+  throw new Failure(
+    `${topic.name} has no value for the ${noun} ${absent.slice(0, NAMED_KEYS_MAX).join(', ')}${more}, so no ` +
+      `tombstone is written for ${pronoun}. Give a whole key as \`consume --verbose\` shows it, and add ` +
+      '--key-format hex if it is binary',
+  )
 }
 
 /** Reads and encodes all keys first, so that nothing is deleted if one of them is invalid. */

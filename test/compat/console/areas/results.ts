@@ -85,6 +85,15 @@ export async function checks({ check, ottla }: ConsoleSuite): Promise<void> {
     await seeValues(tab, ['new', 'old2', 'old1', 'old0'])
   })
 
+  await check('shows the spaces of a header name, and an empty name', async tab => {
+    await create('results-headers', [])
+    await ottla(['produce', 'results-headers', '--json'], '{"value":"v","headers":{" a ":"1","":"2"}}')
+    await tab.open('/messages?topic=results-headers&message=0-0')
+    const names = tab.page.getByRole('region', { name: 'Headers' }).getByRole('term')
+    await names.first().waitFor()
+    assert.deepEqual(await names.allTextContents(), ['\\u0020a\\u0020', 'empty'])
+  })
+
   await check('counts the matches of all pages so far', async tab => {
     await tab.open(`/messages?topic=results-many&filter=${encodeURIComponent(FILTER)}`)
     for (const count of [50, 100, 150]) {

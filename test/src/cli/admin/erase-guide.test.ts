@@ -1,9 +1,10 @@
 /** Runs the commands of docs/operate/erase.md, and searches all files for the erased bytes. */
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
+import { execFile, spawn } from 'node:child_process'
 import { copyFileSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { test } from 'node:test'
+import { promisify } from 'node:util'
 import { framed } from '#src/serde/framing.js'
 import { findSection } from '../../../support/markdown.js'
 import { startBrokerFor, startClusterFor } from '../../../support/system/started-nodes.js'
@@ -52,10 +53,11 @@ test('the guide erases a key from all logs, journals, set-aside records, backups
   })
   const standby = await startBrokerFor(t, { dataDirectory: join(root, 'standby'), options })
   const variables = { MAIN: main.bootstrapServers, STANDBY: standby.bootstrapServers, BACKUPS: join(root, 'backups') }
-  const { ok } = commandsFor(null, { OTTLA_REGISTRY: main.registryUrl! })
+  const env = { OTTLA_REGISTRY: main.registryUrl!, OTTLA_BOOTSTRAP_SERVER: variables.MAIN }
+  const { ok } = commandsFor(null, env)
   const follow = async (anchor: string, more = {}) => {
     const outputs: string[] = []
-    const values: Record<string, string> = { ...variables, ...more }
+    const values: Record<string, string> = { ...variables, ...env, ...more }
     for (const line of /```sh\n(.*?)\n```/s.exec(findSection(guide, anchor))![1]!.split('\n')) {
       const command = line.replace(/^ottla /, '').replace(/"\$(\w+)"/g, (_, name) => values[name]!)
       outputs.push(await ok(command.replace('lag.ms=1h', 'lag.ms=1s')))
@@ -105,4 +107,16 @@ test('the guide erases a key from all logs, journals, set-aside records, backups
   await eventually(async () => assert.deepEqual(findFiles('.', ERASED), []), 60_000)
   for (const folder of ['main', 'standby', 'backups']) assert.notDeepEqual(findFiles(folder, KEPT), [], folder)
   await ok(`backup verify ${variables.BACKUPS} --against ${variables.MAIN}`)
+})
+
+test('the guide notices if its copy of a topic lacks the records of other customers', async t => {
+  const broker = await startBrokerFor(t, { topics: { events: {}, 'events-new': {} } })
+  const { ok } = commandsFor(broker)
+  const block = /```sh\n(.*?)\n```/s.exec(findSection(guide, 'if-the-topic-is-not-compacted'))![1]!
+  const script = `ottla() { "$NODE" dist/bundle/main.cjs "$@"; }\n${block}`
+  const env = { PATH: process.env.PATH, NODE: process.execPath, MAIN: broker.bootstrapServers }
+  const copy = async () => (await promisify(execFile)('sh', ['-c', script], { env })).stdout.match(/^ *\d+$/gm)!
+  await ok('produce events --key-separator =', { input: '50=erased\n51=kept\n{"id":52}=dropped' })
+  const [all, erased, copied] = (await copy()).map(Number)
+  assert.deepEqual({ all, erased, copied }, { all: 3, erased: 1, copied: 1 })
 })

@@ -265,3 +265,10 @@ test('the examples of docs/reference/filters.md match its record', async () => {
   assert.ok(examples.length > 10)
   for (const source of examples) assert.equal((await compileFilter(source)).test(record, codecWith()), true, source)
 })
+
+test('NaN equals the text that shows it, but no number', () =>
+  expectTrue(
+    'value == "NaN" && value in [1, "NaN"] && value != value && value != 1.5 && offset != "NaN"',
+    { value: Buffer.from('7ff8000000000000', 'hex') },
+    codecWith({ value: { decoding: 'double' } }),
+  ))

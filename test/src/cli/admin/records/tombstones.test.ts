@@ -48,10 +48,23 @@ test('keys with a schema are not searched without their registry', async () => {
 test('each line is a key, and a key that the topic lacks is named', async () => {
   await create('list')
   await ok('produce list --key-separator = --partitioner crc32', { input: 'a=1\nb=2\nc=3\n' })
-  const { stdout, stderr } = await run('produce list --tombstone', { input: 'a\n\nc\r\nd\n' })
-  assert.equal(stdout, 'Wrote 3 tombstones to list.\n')
-  assert.equal(stderr, 'Warning: list has no record with the key d, so its tombstone deletes nothing.\n')
+  const input = 'a\n\nc\r\nd\n'
+  const { stdout } = await fails('produce list --tombstone', 1, /list has no value for the key d,/, { input })
+  assert.equal(stdout, 'Wrote 2 tombstones to list.\n')
   assert.equal(await ok('consume list --table'), '2\n')
+})
+
+test('a key that is stored in another form gets no tombstone, and fails until the form is named', async () => {
+  await create('binary')
+  await ok('produce binary -k cafe80 --key-format hex', { input: 'old' })
+  for (const flag of ['', ' --dry-run']) {
+    await fails(`produce binary -k cafe80 --tombstone${flag}`, 1, /no value for the key cafe80,.*--key-format hex/)
+  }
+  assert.equal(await ok('consume binary'), 'old\n')
+  await ok('produce binary -k cafe80 --tombstone -p 0')
+  await fails('produce binary -k cafe80 --tombstone', 1, /no value for the key cafe80,/)
+  await ok('produce binary -k cafe80 --tombstone --key-format hex')
+  assert.equal(await ok('consume binary --table'), '')
 })
 
 test('an invalid key in a list deletes nothing', async () => {
