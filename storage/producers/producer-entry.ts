@@ -42,6 +42,13 @@ export class ProducerEntry {
     return this.#count === 0 ? 0 : this.#batches[this.#newest * COLUMNS + 2]!
   }
 
+  /** The lowest timestamp of the recent batches. */
+  get timestampMin(): number {
+    let lowest = this.lastTimestamp
+    for (let slot = 0; slot < this.#count; slot++) lowest = Math.min(lowest, this.timestampAt(slot))
+    return lowest
+  }
+
   /** Whether the producer has sent earlier batches than the remembered ones, and might still resend them. */
   get lacksRecentBatches(): boolean {
     if (this.#count === 0 || this.#count === BATCHES_MAX) return false

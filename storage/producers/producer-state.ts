@@ -368,6 +368,7 @@ export class ProducerState {
     this.evictedBelow = this.endOffset
     this.evicted ??= new EvictedBatches()
     this.evicted.add(entry)
+    this.evicted.addToBlock(entry)
   }
 
   /** Notes that the snapshot of this state lacked evicted producers, which may have written until `nowMs`. */

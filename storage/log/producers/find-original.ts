@@ -1,5 +1,5 @@
 import * as batch from '#protocol/records/batch.js'
-import { identityOf, type Original } from '../../producers/evicted-batches.js'
+import { identityOf, type Original, type SearchRange } from '../../producers/evicted-batches.js'
 import { scanHeaders, type Visit } from '../../segment/header-scan.js'
 import type { Segment } from '../../segment/segment.js'
 import type { LogState } from '../log-state.js'
@@ -16,27 +16,30 @@ export function findOriginal(log: LogState, buffer: Buffer, at: number, nowMs: n
   const evicted = log.areProducersLoaded ? log.producers.evicted : null
   if (evicted === null || log.isClosed || log.environment.failure !== null) return null
   if (batch.magic(buffer, at) !== batch.CURRENT_MAGIC || batch.isTransactional(buffer, at)) return null
-  if (!log.producers.beginsProducer(buffer, at) || !evicted.needsSearch(buffer, at, nowMs)) return null
+  const ranges = log.producers.beginsProducer(buffer, at) ? evicted.rangesToSearch(buffer, at, nowMs) : []
+  if (ranges.length === 0) return null
 
   // Read the batch now. Its buffer is not valid during the search.
-  const wanted = {
-    identity: identityOf(buffer, at),
-    producerId: batch.producerId(buffer, at),
-    timestamp: batch.maxTimestamp(buffer, at),
-  }
+  const wanted = { identity: identityOf(buffer, at), producerId: batch.producerId(buffer, at) }
   return log.scanOnce(async () => {
-    const original = await log.environment.readingAsync(log.place.path, () => search(log, wanted))
+    let original: Original | null = null
+    for (const range of ranges) {
+      original ??= await log.environment.readingAsync(log.place.path, () => search(log, wanted, range))
+    }
     evicted.noteResult(wanted.identity, original)
   })
 }
 
 async function search(
   log: LogState,
-  { identity, producerId, timestamp }: { identity: string; producerId: number; timestamp: number },
+  { identity, producerId }: { identity: string; producerId: number },
+  range: SearchRange,
 ): Promise<Original | null> {
+  const { timestamp } = range
   let original: Original | null = null
   let left = SEARCHED_BATCHES_MAX
   const visit: Visit = ({ buffer, at }) => {
+    if (batch.baseOffset(buffer, at) > range.lastOffset) left = 0
     const isOfProducer = batch.magic(buffer, at) === batch.CURRENT_MAGIC && batch.producerId(buffer, at) === producerId
     if (!isOfProducer || identityOf(buffer, at) !== identity) return --left > 0
     const [baseOffset, lastOffset] = [batch.baseOffset(buffer, at), batch.lastOffset(buffer, at)]

@@ -200,10 +200,31 @@ test('the retries of an evicted producer are found in the log, and its next batc
   assert.deepEqual(await retry({ baseSequence: 4 }), { isSearched: false, baseOffset: 5, isDuplicate: false })
 })
 
+test('a retry with a new timestamp, as from kafkajs, is found too', async () => {
+  const { first } = twoLogs(1)
+  write(first, 5, 1)
+  first.roll(startMs)
+  write(first, 5, 2, { baseSequence: 1 })
+  write(first, 6, 3)
+  write(first, 7, 4)
+  for (const seconds of [3, 40]) {
+    for (const baseSequence of [0, 1]) {
+      const result = await produce(first, 5, seconds, { baseSequence })
+      assert.deepEqual(result, { isSearched: true, baseOffset: baseSequence, isDuplicate: true })
+    }
+  }
+})
+
+test('a new producer needs no search if another broker has given out higher ids', async () => {
+  const { first } = twoLogs(1)
+  for (const id of [5, 2000, 2001]) write(first, id, 1)
+  assert.equal((await produce(first, 6, 2)).isSearched, false)
+})
+
 test('a batch that cannot be the retry of an evicted producer is appended as new', async () => {
   const cases: Record<string, [producerId: number, seconds: number, spec: BatchSpec, isSearched: boolean]> = {
     'a higher id': [7, 3, { timestamp: at(1) }, false],
-    'a later timestamp': [5, 3, { baseSequence: 1 }, false],
+    'the next sequence': [5, 3, { baseSequence: 1 }, true],
     'after clients have given up': [4, 301, { timestamp: at(1) }, false],
     'a transaction': [4, 3, { timestamp: at(1), isTransactional: true }, false],
     'another producer': [4, 3, { timestamp: at(1) }, true],
