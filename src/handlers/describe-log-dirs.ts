@@ -81,9 +81,10 @@ export const describeLogDirs = handler(
     else requireCluster(permissions, DescribeLogDirs, 'DESCRIBE')
     if (scrub !== null) return { results: [], ...SCRUB_STATUS_TAG.write(repairs.status()) }
 
-    const measuring = replicas.directories
-      .filter(directory => directory.offline === null && watches?.stateOf(directory) !== 'stalled')
-      .flatMap(({ io }) => io.measureSpace() ?? [])
+    const working = replicas.directories.filter(one => one.offline === null && watches?.stateOf(one) !== 'stalled')
+    const measuring: Promise<unknown>[] = working.flatMap(({ io }) => io.measureSpace() ?? [])
+    // The doctor asks this question, and then asks for the known damage.
+    if (OPEN_QUESTION_TAG.isIn(request)) measuring.push(...working.map(one => repairs.scrubber.checkActiveFiles(one)))
     const open = OPEN_QUESTION_TAG.isIn(request) ? services.openDirectories?.find() : undefined
     if (measuring.length === 0 && open === undefined) return buildResponse(services, request)
     const measured = pauseUntil(clock, clock.now() + MEASURING_MS_MAX, Promise.all(measuring))

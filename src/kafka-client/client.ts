@@ -12,6 +12,8 @@ import { type ApiOutcome, checked, Failure, hasCode, refusal, Status } from './f
 import { inOrder, leaderless, type Topic } from './partitions.js'
 import { brokerTimeoutOf, type PartitionWithLeader, REQUEST_RETRIES, type Transport } from './transport.js'
 
+export const SECURITY_HINT = '. If the listener uses TLS or SASL, add --command-config FILE'
+
 export type ClusterMetadata = ResponseOutputOf<typeof Metadata>
 
 /** The DescribeCluster request that lists the controllers. */
@@ -133,7 +135,7 @@ export class Client implements Transport {
       const reason = reasons.join('; ')
       if (this.#routes.known !== null) throw new Failure(reason, Status.UNREACHABLE, ErrorCode.NETWORK_EXCEPTION)
       const mayNeedConfig = !this.isSecured && !reason.startsWith('cannot connect')
-      const hint = mayNeedConfig ? '. If the listener uses TLS or SASL, add --command-config FILE' : ''
+      const hint = mayNeedConfig ? SECURITY_HINT : ''
       throw new Failure(reason + hint, Status.UNREACHABLE)
     })
   }

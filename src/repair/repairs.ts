@@ -304,6 +304,7 @@ export class Repairs {
     this.#takeSuspects()
     const { clusterClock, quorum } = this.#options
     const damaged = [...this.#repairs.values()].flatMap(repair => repair.describe() ?? [])
+    damaged.push(...this.scrubber.describeShortFiles())
     const { damage = null, repairs = [], repairCount = 0 } = quorum?.scrubber ?? {}
     const inMetadata =
       damage === null ? [] : [{ ...METADATA_LOG, reason: damage, missing: [], unreachable: [], obstacle: '' }]

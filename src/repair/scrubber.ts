@@ -1,4 +1,5 @@
 import { AssertionError } from 'node:assert'
+import type { ScrubStatus } from '#protocol/ottla/scrub-tag.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { LogRepair } from '#storage/integrity/log-repair.js'
 import type { Pace } from '#storage/integrity/segment-reading.js'
@@ -57,6 +58,9 @@ export class Scrubber {
   #busyUntil: Millis = 0
   /** The log directories in which the current pass has had to skip a segment. */
   readonly #incomplete = new Set<LogDirectory>()
+  /** The log directories in which `checkActiveFiles` runs. */
+  readonly #measuring = new Set<LogDirectory>()
+  readonly #short = new WeakMap<Partition, Segment>()
   #isMetadataWanted = false
   #isClosed = false
 
@@ -96,6 +100,37 @@ export class Scrubber {
     }
     this.#isMetadataWanted ||= topic === null
     if (!isRunning) void this.#runRequested()
+  }
+
+  /**
+   * Looks for active segments that another program has deleted or truncated. Writes to their open files succeed, so
+   * nothing else would notice before the next pass. It starts no repair: if the folder is gone, that would take the log
+   * directory offline, while consumers can still save the records. Never rejects.
+   */
+  async checkActiveFiles(directory: LogDirectory): Promise<void> {
+    if (this.#measuring.has(directory)) return
+    this.#measuring.add(directory)
+    for (const partition of [...this.#parts.replicas.onlinePartitions()].filter(one => one.directory === directory)) {
+      const { log } = partition
+      const segment = await this.#guarded(() => (log.isClosed ? null : new LogRepair(log).findShortActive()))
+      if (segment) this.#short.set(partition, segment)
+      else this.#short.delete(partition)
+    }
+    this.#measuring.delete(directory)
+  }
+
+  /** Describes what `checkActiveFiles` has found, unless a repair has taken over. */
+  describeShortFiles(): ScrubStatus['damaged'] {
+    return [...this.#parts.replicas.onlinePartitions()].flatMap(partition => {
+      const segment = this.#short.get(partition)
+      if (segment === undefined || segment.isRemoved || segment.damage.length > 0 || partition.log.isClosed) return []
+      const reason = 'another program has deleted or truncated its newest .log file'
+      const obstacle =
+        'no scrub has examined it. Without another replica, first save the records that consumers can still read. ' +
+        'Then run `ottla cluster scrub`'
+      const place = { topic: partition.topic.name, partition: partition.index }
+      return { ...place, reason, obstacle, ranges: [], missing: [], unreachable: [] }
+    })
   }
 
   async #runRequested(): Promise<void> {
@@ -191,6 +226,7 @@ export class Scrubber {
     const { examiner, clock, logger, onDamage } = this.#parts
     const { log } = partition
     const { truncations } = log
+    if (this.#short.get(partition) === segment) this.#short.delete(partition)
     for (const range of await examiner.examine(log, segment, pace)) {
       const verdict = await compareRange(this.#parts, partition, range)
       if (segment.isRemoved || log.isClosed || this.#isClosed || truncations !== log.truncations) break

@@ -1,3 +1,4 @@
+import { done } from '../file-job.js'
 import { logSuffix } from '../file-names.js'
 import { expectOrderedBounds } from '../log/invariants.js'
 import type { PartitionLog } from '../log/log.js'
@@ -67,6 +68,17 @@ export class LogRepair {
     if (segment.damage.length > 0) return false
     const find = () => segment.find(offset, { position: 0, size: 0, baseOffset: 0 }, this.endOffsetOf(segment))
     return (await new SegmentReading(this.#state, segment).lookUp(find)) === null
+  }
+
+  /** Returns the active segment if another program has deleted or truncated its file. Changes nothing. */
+  async findShortActive(): Promise<Segment | null> {
+    const { environment, place, active } = this.#state
+    const [{ size }, { path }, { truncations }] = [active, place, this.#log]
+    if (size === 0) return null
+    await environment.io.whenWritten(path)
+    const file = await environment.io.runInBackground(calls => done(calls.stat(active.pathOf(logSuffix))))
+    const isUnchanged = !active.isRemoved && this.#state.place.path === path && this.#log.truncations === truncations
+    return isUnchanged && (file?.size ?? 0) < size ? active : null
   }
 
   /** Finds the gaps between segments. If a segment cannot be read, reports it as possibly damaged. */

@@ -147,13 +147,17 @@ export async function topicConfigs(client: Client, topics: readonly Topic[], nam
 }
 
 /** Like `topicConfigs`, but also includes options that have their default value. */
-export async function topicValues(client: Transport, topics: readonly Pick<Topic, 'name'>[], names: readonly string[]) {
+export async function topicValues(
+  client: Pick<Transport, 'toAny'>,
+  topics: readonly Pick<Topic, 'name'>[],
+  names: readonly string[],
+) {
   const all = await topicEntries(client, topics, names)
   return new Map(all.map(([topic, entries]) => [topic, new Map(entries.map(({ name, value }) => [name, value]))]))
 }
 
 async function topicEntries(
-  client: Transport,
+  client: Pick<Transport, 'toAny'>,
   topics: readonly Pick<Topic, 'name'>[],
   configurationKeys: readonly string[] | null,
 ) {

@@ -13,12 +13,12 @@ import { Metadata } from '#protocol/messages/metadata.js'
 import { allFinished } from '../../base/concurrency.js'
 import { batches, groupBy, unique } from '../../base/lists.js'
 import { poll } from '../../base/retry.js'
-import type { ConfigMap } from '../../config/layers.js'
+import { findAcls } from '../../kafka-client/admin/acls.js'
 import { type Client, topicOf } from '../../kafka-client/client.js'
-import { shellWord } from '../../kafka-client/failure.js'
+import { nullIfFailure, shellWord } from '../../kafka-client/failure.js'
 import { fetchFromLeader, LATEST, listFromLeader } from '../../kafka-client/leader-requests.js'
 import { byLeader, findTopics, nameOf, type PartitionInfo, type Topic } from '../../kafka-client/partitions.js'
-import { AclOperation } from '../../metadata/acl/acl-codes.js'
+import { AclOperation, AclResourceType, PermissionType } from '../../metadata/acl/acl-codes.js'
 import type { Millis } from '../../runtime/ports.js'
 import { abridged, counted } from '../../runtime/text.js'
 import { NOT_ASKED } from '../../security/acl/authorizer.js'
@@ -28,10 +28,6 @@ import { examineRefusals } from './refusals.js'
 import { examineLimits, type LimitFacts } from './topic-limits.js'
 
 export interface AccessFacts extends LimitFacts {
-  /** The properties of the client. */
-  readonly properties: ConfigMap
-  /** The brokers that the doctor has reached, and that are not sick. */
-  readonly reached: readonly number[]
   /** True if the cluster has an authorizer. */
   readonly hasAcls: boolean
   readonly isAdministrator: boolean
@@ -55,8 +51,9 @@ const PRODUCER_PROPERTIES = ['acks', 'enable.idempotence', 'linger.ms', 'transac
 
 export async function examineAccess(client: Client, facts: AccessFacts): Promise<ExaminedAccess> {
   const { hasAcls, isAdministrator, properties, reached } = facts
-  const [unused] = (await client.metadata(hasAcls && isAdministrator ? [UNUSED_TOPIC] : [])).topics
-  const mayMissTopics = !isAdministrator || unused?.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED
+  // This tells the client where the brokers are.
+  await client.metadata([])
+  const mayMissTopics = !isAdministrator || (hasAcls && (await hidesTopics(client)))
   const request = { topics: null, allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true }
   const described = (await client.toAny(Metadata, request)).topics
   const all = described.map(topicOf)
@@ -83,6 +80,15 @@ export async function examineAccess(client: Client, facts: AccessFacts): Promise
     findings.push(producerWithoutAcl(producerProperty, topics))
   const detail = `permissions, configs and leaders of ${counted(topics.length, 'topic')}`
   return { detail, findings, notes: [...notes, ...parts.flatMap(part => part.notes)], topics, mayMissTopics }
+}
+
+/** Asks for a topic that no ACL names, and for each name or prefix that a Deny ACL may hide. */
+async function hidesTopics(client: Client): Promise<boolean> {
+  const wanted = { resourceType: AclResourceType.TOPIC, permissionType: PermissionType.DENY }
+  const denials = await findAcls(client, wanted).catch(nullIfFailure)
+  if (denials === null) return true
+  const { topics } = await client.metadata(unique([UNUSED_TOPIC, ...denials.map(({ resourceName }) => resourceName)]))
+  return topics.some(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
 }
 
 function lacks(operations: number, operation: number): boolean {
@@ -154,7 +160,7 @@ async function probeLeader(client: Client, led: readonly PartitionInfo[], readab
  * Checks the permissions for the client's `group.id` and `transactional.id`. It asks all brokers, because
  * FindCoordinator would create an internal topic.
  */
-async function examineIdentifiers(client: Client, { properties, reached, isAdministrator }: AccessFacts) {
+async function examineIdentifiers(client: Client, { properties, reached }: AccessFacts) {
   const [group, transactionalId] = [properties.get('group.id'), properties.get('transactional.id')]
   const findings: Finding[] = []
   const notes: Note[] = []
@@ -167,14 +173,14 @@ async function examineIdentifiers(client: Client, { properties, reached, isAdmin
     if (isHidden || (found !== undefined && lacks(found.authorizedOperations, AclOperation.READ)))
       findings.push(lacksAcl('Consumers cannot join', 'read', 'group', group))
     else if (found === undefined) notes.push(...doubt(['read'], `no coordinator answers for the group ${group}`))
-  } else if (!isAdministrator) notes.push(...limit('read', 'its ACLs for groups are not checked without a group.id'))
+  } else notes.push(...limit('read', 'its ACLs for groups are not checked without a group.id'))
 
   if (transactionalId && reached.length > 0) {
     const request = { transactionalIds: [transactionalId] }
     const [state] = (await client.toBroker(reached[0]!, DescribeTransactions, request)).transactionStates
     if (state?.errorCode === ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
       findings.push(lacksAcl('Producers cannot use', 'write', 'transactional-id', transactionalId))
-    else notes.push(...limit('write', 'only a producer can test the Write ACL of a transactional id'))
+    else notes.push(...doubt(['write'], 'only a producer can test the Write ACL of a transactional id'))
   }
   return { findings, notes }
 }

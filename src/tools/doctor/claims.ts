@@ -12,6 +12,8 @@ export type Note =
       readonly kind: 'refused'
       readonly claim: 'write' | 'read'
       readonly topics: readonly string[]
+      /** Where in those topics, if not in all their partitions. */
+      readonly places?: readonly string[]
       readonly lacksAcl: boolean
     }
   /** A `doubt` says why the evidence for a claim is missing. A `limit` narrows a claim that holds. Both are clauses. */

@@ -1,6 +1,8 @@
 /** Finds client options that conflict with each other or with a broker's settings. */
 
+import { BATCH_HEADER_BYTES } from '#protocol/records/batch.js'
 import type { ConfigMap } from '../../config/layers.js'
+import { commaSeparated } from '../../config/values.js'
 import { type Finding, newError } from './finding.js'
 
 const PROTOCOL_FEATURES = new Map([
@@ -46,6 +48,17 @@ export function* clientOptionFindings(
       'all',
     )
   }
+  if (Number(client.get('max.request.size')) < BATCH_HEADER_BYTES)
+    yield conflict('Producers cannot send any record: max.request.size is too small.', 'max.request.size', 1_048_576)
+  const [assignor, offered] = [client.get('group.remote.assignor')?.trim(), broker.get('group.consumer.assignors')]
+  // The name of a class does not tell the name of its assignor.
+  const names = offered?.includes('.') ? [] : commaSeparated(offered)
+  if (assignor && names.length > 0 && !names.includes(assignor) && clientValue('group.protocol') === 'consumer')
+    yield conflict(
+      `Consumers cannot join groups: brokers have no assignor '${assignor}'.`,
+      'group.remote.assignor',
+      names[0]!,
+    )
   const protocol = clientValue('group.protocol') ?? ''
   const feature = PROTOCOL_FEATURES.get(protocol)
   if (feature !== undefined && !features.includes(feature)) {

@@ -13,7 +13,7 @@ import type { ConfigMap } from '../../config/layers.js'
 import { majorityOf } from '../../kafka-client/admin/quorum.js'
 import { BROKER_LOGINS_REQUEST, CONTROLLER_LOGINS_REQUEST } from '../../kafka-client/admin/registrations.js'
 import { Survey } from '../../kafka-client/admin/survey.js'
-import { Client } from '../../kafka-client/client.js'
+import { Client, SECURITY_HINT } from '../../kafka-client/client.js'
 import { identityOf, isOtherCluster } from '../../kafka-client/cluster-identity.js'
 import { Failure } from '../../kafka-client/failure.js'
 import { UnsupportedVersionError } from '../../peers/versioned-peer.js'
@@ -51,6 +51,7 @@ import {
 } from './finding.js'
 import { examineOffsets } from './group-offsets.js'
 import { protocolOf } from './handshake.js'
+import { interBrokerNotes } from './inter-broker.js'
 import { lockoutFindings, refusalFinding, unlistedVoterFindings } from './lockouts.js'
 import { examineControllerDirectories } from './open-directories.js'
 import { controllerOptions, hasAuthentication, mayAllowAnyone, openListenerFindings } from './open-listeners.js'
@@ -538,9 +539,13 @@ class Examination {
     const missing = unique(this.#overview.partitions.flatMap(({ isr }) => isr)).filter(id => !reached.includes(id))
     if (missing.length > 0)
       this.notes.push(...limit('write', `writes with acks=all may wait for ${nodesText(missing)}`))
+    const serving = this.#brokers.filter(({ nodeId }) => reached.includes(nodeId))
+    this.notes.push(...(await interBrokerNotes(serving, this.#visit)))
     const hasClockError = this.#quorum !== null && [...clockFindings(this.#quorum, this.#anyOptions())].some(isError)
+    const { mechanism, tls } = this.#visit.security
     const facts = {
       properties: this.#visit.options,
+      user: mechanism === null && tls === null ? 'ANONYMOUS' : mechanism?.user,
       reached,
       brokers: this.#options,
       ottlaBrokers: this.#ottlaBrokers,
@@ -640,7 +645,8 @@ class Examination {
       return await check(client)
     } catch (error) {
       // Skip the check if a request fails, as for a missing permission or API. Other checks report failed brokers.
-      throw error instanceof Failure ? new CheckSkipped(error.message) : error
+      // The advice on TLS and SASL is wrong here, because these settings have worked.
+      throw error instanceof Failure ? new CheckSkipped(error.message.replace(SECURITY_HINT, '')) : error
     } finally {
       signal.removeEventListener('abort', close)
       close()

@@ -88,14 +88,16 @@ function resetAdvice(group: string, { topic, partition }: Committed, position: s
   return `ottla groups reset-offsets ${shellWord(group)} --topic ${topic} --partition ${partition} --to ${position}`
 }
 
-function missedRecords({ group }: ListedGroup, deleted: Deletions, committed: readonly Committed[]): Finding {
+function missedRecords({ group, state }: ListedGroup, deleted: Deletions, committed: readonly Committed[]): Finding {
   const names = deleted.map(([name]) => name)
   const count = sum(deleted.map(([, count]) => count))
+  const retire = `If the group is no longer used, run \`ottla groups delete ${shellWord(group)}\`. `
   return newWarning('unread-records-deleted', {
     problem:
       `Up to ${count} records of ${abridged(names)} were deleted before group '${group}' read them. Its consumers ` +
       'continue where their auto.offset.reset says, so with latest they skip the remaining records too.',
     fix:
+      (state === 'Empty' ? retire : '') +
       "If the group needs them, restore a backup or produce them again, and raise the topic's retention. To continue " +
       "at the oldest remaining record, stop the group's consumers and run:",
     commands: firstFew(committed.filter(one => names.includes(nameOf(one)))).map(one =>

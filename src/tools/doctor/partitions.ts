@@ -152,7 +152,7 @@ function offlinePartitions(offline: readonly PartitionState[], overview: Replica
     }),
     dependsOn: replicasOn(missing),
     asConsequence: isFailover
-      ? `${problem} Replicas in sync take over within seconds, so run the doctor again.`
+      ? `${problem} Replicas in sync take over within seconds, so run the doctor again. If this lasts, the leader lacks the listener of this client.`
       : problem,
     runbook: runbookOf(isWiped ? 'voter-replaced' : 'broker-down'),
   })

@@ -137,6 +137,12 @@ export async function examineRefusals(
   const notes: Note[] = []
   for (const all of groupBy(reported, ({ isWrite, errorCode }) => `${isWrite} ${errorCode}`).values()) {
     const { isWrite, errorCode } = all[0]!
+    if (!isWrite && errorCode === ErrorCode.KAFKA_STORAGE_ERROR) {
+      // The doctor reads only the ends of a log, and the success of other reads says nothing about these records.
+      const failed = all.filter(({ ageMs }) => ageMs < LASTING_MS)
+      if (failed.length > 0)
+        notes.push(...doubt(['read', 'data'], `brokers have lately failed ${requestsText(failed)}`))
+    }
     const refusal = REFUSALS[errorName(errorCode)]
     if (refusal === undefined || !('findings' in refusal) || !refusal.findings.includes('requests-refused')) continue
     const claim = isWrite ? 'write' : 'read'
@@ -152,9 +158,10 @@ export async function examineRefusals(
     const unresolved = others.filter(({ hasSucceededSince }) => !hasSucceededSince)
     if (countOf(recent) >= LASTING_COUNT) findings.push(refusedRequests(claim, recent, refusal.reason))
     else if (unresolved.length > 0) {
-      const text = `brokers have lately refused ${requestsText(unresolved)}`
       // Another user's missing ACL says nothing about this one.
-      notes.push(...(errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED ? limit(claim, text) : doubt([claim], text)))
+      const isAcl = errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED
+      const text = `brokers have lately refused ${isAcl ? 'another user ' : ''}${requestsText(unresolved)}`
+      notes.push(...(isAcl ? limit(claim, text) : doubt([claim], text)))
     }
   }
   return { findings, notes }

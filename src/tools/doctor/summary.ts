@@ -34,7 +34,7 @@ const DATA_RISKS: Partial<Record<Finding['id'], string>> = {
   'records-lost': 'some records are lost',
   'records-set-aside': 'some records may exist only as a set-aside copy',
   'other-history': 'some nodes may have records that the running cluster lacks',
-  'unread-records-deleted': 'a group has missed records',
+  'unread-records-deleted': 'a group may have missed records',
   'offset-beyond-end': 'a group may skip records',
 }
 /** The findings beside which nobody can say that no data is at risk. */
@@ -79,6 +79,7 @@ const STOP_BLOCKERS: readonly Finding['id'][] = [
   'node-locked-out',
 ]
 const FIRST_SENTENCE = /^.*?\.(?= |$)/s
+const UNSURE = 'a problem in this report leaves that open'
 const NODES_NAMED_MAX = 8
 
 /** Summarizes a report. Without a state, the doctor has not reached a broker, or has not read the partitions. */
@@ -105,11 +106,10 @@ export function summarize(
   const [clients, data, stop] = [clientsOf(all, findings), dataOf(all, findings), stopOf(all, findings)]
   const isRefused = clients.canWrite === false || clients.canRead === false
   const isWhole = data.isDataAtRisk === false && (state.topics?.length === 0 || (clients.canWrite && clients.canRead))
-  const calm = isRefused
-    ? 'The nodes show no fault.'
-    : `No problems found${isWhole ? '' : ' in what could be checked'}.`
+  const noFault = data.isDataAtRisk === false ? 'The nodes show no fault.' : []
+  const calm = isRefused ? noFault : `No problems found${isWhole ? '' : ' in what could be checked'}.`
   const more = causes.length > 1 ? [`The report has ${counted(causes.length - 1, 'more problem')}.`] : []
-  const text = [headline ?? calm, clients.text, data.text, stop.text, ...more].join(' ')
+  const text = [headline ?? calm, clients.text, data.text, stop.text, ...more].flat().join(' ')
   return { ...clients, ...data, ...stop, text }
 }
 
@@ -148,7 +148,7 @@ function topicClaimsOf(state: ClusterState, findings: readonly Finding[]): Clien
   const who = hasAcls ? 'this user' : 'clients'
   const unsure = findings.find(({ id }) => CLIENT_DOUBTS.includes(id))
   const notes = [
-    ...(unsure === undefined ? [] : doubt(['write', 'read'], `the report has the finding ${unsure.id}`)),
+    ...(unsure === undefined ? [] : doubt(['write', 'read'], UNSURE)),
     ...state.notes,
     ...(topics === null ? doubt(['write', 'read'], 'the check of writes and reads has not run') : []),
     ...(topics?.length === 0
@@ -171,12 +171,13 @@ function topicClaimsOf(state: ClusterState, findings: readonly Finding[]): Clien
   const subject = able.length + unable.length > 0 ? `${who} ` : ''
   const known = subject + [able.join(' and '), rest].filter(part => part !== '').join(', but ')
 
+  const readReason = stuck.length > 0 ? undefined : read.reason
   const doubts =
-    write.reason === read.reason
+    write.reason === readReason
       ? [['write and read', write.reason]]
       : [
           ['write', write.reason],
-          ['read', read.reason],
+          ['read', readReason],
         ]
   const unknown = doubts.flatMap(([verbs, reason]) =>
     reason === undefined ? [] : `The doctor cannot tell whether ${who} can ${verbs}: ${reason}.`,
@@ -190,7 +191,7 @@ function judge(claim: 'write' | 'read', topics: readonly string[], notes: readon
   const verb = claim === 'write' ? 'write to' : 'read from'
   const refusals = notes.flatMap(note => (note.kind === 'refused' && note.claim === claim ? note : []))
   const unable = [...groupBy(refusals, ({ lacksAcl }) => lacksAcl)].map(([lacksAcl, same]) => {
-    const names = unique(same.flatMap(({ topics }) => topics))
+    const names = unique(same.flatMap(({ topics, places = topics }) => places))
     return `${lacksAcl ? 'has no ACL to' : 'cannot'} ${verb} ${abridged(names, 3)}`
   })
   const refused = new Set(refusals.flatMap(({ topics }) => topics))
@@ -220,7 +221,7 @@ function dataOf({ partitions, isRestricted, notes }: ClusterState, findings: rea
 
   const unsure = findings.find(({ id }) => id === 'incomplete' || DATA_DOUBTS.includes(id))
   const [reason] = [
-    ...(unsure === undefined ? [] : [`the report has the finding ${unsure.id}`]),
+    ...(unsure === undefined ? [] : [UNSURE]),
     ...(isRestricted ? ['this user may not see everything'] : []),
     ...textsOf(notes, 'doubt', 'data'),
   ]
@@ -231,7 +232,7 @@ function dataOf({ partitions, isRestricted, notes }: ClusterState, findings: rea
   const limits = [...(single > 0 ? [`${have(single)} only one replica`] : []), ...textsOf(notes, 'limit', 'data')]
   return {
     isDataAtRisk: false,
-    text: `No data is at risk${limits.length > 0 ? `, but ${limits.join(', and ')}` : ''}.`,
+    text: `No data is known to be at risk${limits.length > 0 ? `, but ${limits.join(', and ')}` : ''}.`,
   }
 }
 

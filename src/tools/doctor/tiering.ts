@@ -9,6 +9,7 @@ import type { Client } from '../../kafka-client/client.js'
 import { EARLIEST, LATEST } from '../../kafka-client/offsets.js'
 import { findTopics, nameOf, type Topic } from '../../kafka-client/partitions.js'
 import { abridged, counted } from '../../runtime/text.js'
+import { limit } from './claims.js'
 import { type Examined, type Finding, newWarning } from './finding.js'
 import { remoteReadFindings } from './remote-reads.js'
 import { localRetentionFindings, type TieredPartition, uploadFindings } from './uploads.js'
@@ -39,7 +40,9 @@ export async function examineTiering(
     ...localRetentionFindings(partitions),
     ...(metadata === undefined ? [] : await metadataFindings(client, metadata)),
   ]
-  return { detail: counted(tiered.size, 'tiered topic') + scope, findings }
+  const hasRemote = partitions.some(({ offsets }) => offsets !== null && offsets.start < offsets.localStart)
+  const notes = hasRemote ? limit('read', 'the object store is only sampled') : []
+  return { detail: counted(tiered.size, 'tiered topic') + scope, findings, notes }
 }
 
 async function readPartitions(

@@ -1,7 +1,8 @@
 /** Finds the topic configs, broker configs and quotas with which brokers refuse or hold back ordinary requests. */
 
 import { BATCH_HEADER_BYTES } from '#protocol/records/batch.js'
-import { groupBy } from '../../base/lists.js'
+import { allFinished } from '../../base/concurrency.js'
+import { groupBy, unique } from '../../base/lists.js'
 import { COPY_WRITER_OPTION } from '../../config/copy-writer.js'
 import type { ConfigMap } from '../../config/layers.js'
 import { parseRetentionLimit, topicValues } from '../../kafka-client/admin/configs.js'
@@ -9,13 +10,19 @@ import { toCopyState } from '../../kafka-client/admin/copy-states.js'
 import { allQuotas } from '../../kafka-client/admin/quotas.js'
 import type { Client } from '../../kafka-client/client.js'
 import { nullIfFailure } from '../../kafka-client/failure.js'
-import type { Topic } from '../../kafka-client/partitions.js'
+import { nameOf, type Topic } from '../../kafka-client/partitions.js'
 import type { Millis } from '../../runtime/ports.js'
 import { abridged } from '../../runtime/text.js'
 import { doubt, limit, type Note, refused } from './claims.js'
 import { type Finding, firstFew, newError, newWarning } from './finding.js'
 
 export interface LimitFacts {
+  /** The properties of the client. */
+  readonly properties: ConfigMap
+  /** The client's user, if its login tells the name. */
+  readonly user: string | undefined
+  /** The brokers that the doctor has reached, and that are not sick. */
+  readonly reached: readonly number[]
   /** The readable configs of the brokers, by node id. */
   readonly brokers: ReadonlyMap<number, ConfigMap>
   /** The brokers that are known to run Ottla. */
@@ -99,6 +106,40 @@ const OTHER_NAMES = [
   'unclean.leader.election.enable',
 ]
 
+/** A topic's config as one broker applies it. `places` names the partitions that it leads. */
+interface LedConfig {
+  readonly topic: Topic
+  readonly places: readonly string[]
+  readonly config: ReadonlyMap<string, string | null>
+}
+
+/** Asks each leader, because a topic inherits the configs of the broker. Any broker answers for the other partitions. */
+async function readConfigs(client: Client, topics: readonly Topic[], reached: readonly number[]): Promise<LedConfig[]> {
+  const names = [...RULES.map(({ name }) => name), ...OTHER_NAMES, COPY_WRITER_OPTION]
+  const parts = topics.flatMap(topic => {
+    const byNode = groupBy(topic.partitions, ({ leader }) => reached.find(id => id === leader))
+    return [...byNode].map(([node, led]) => ({ node, topic, places: led.map(nameOf) }))
+  })
+  const read = [...groupBy(parts, ({ node }) => node)].map(async ([node, led]) => {
+    const toAny: Client['toAny'] = (api, request) => client.toBroker(node!, api, request)
+    const configs = await topicValues(
+      node === undefined ? client : { toAny },
+      led.map(({ topic }) => topic),
+      names,
+    )
+    return led.map(one => ({ ...one, config: configs.get(one.topic.name) ?? new Map() }))
+  })
+  return (await allFinished(read)).flat()
+}
+
+/** Names the topics, or only their partitions if some leader has another config. */
+function placesOf(configs: readonly LedConfig[]): string[] {
+  return [...groupBy(configs, ({ topic }) => topic)].flatMap(([topic, same]) => {
+    const places = same.flatMap(({ places }) => places)
+    return places.length === topic.partitions.length ? topic.name : places
+  })
+}
+
 /** Examines the configs of all topics. Those of the `writable` ones must be known for a claim that writes work. */
 export async function examineLimits(
   client: Client,
@@ -106,13 +147,9 @@ export async function examineLimits(
   writable: ReadonlySet<string>,
   facts: LimitFacts,
 ) {
-  const configs = await topicValues(client, topics, [
-    ...RULES.map(({ name }) => name),
-    ...OTHER_NAMES,
-    COPY_WRITER_OPTION,
-  ])
+  const configs = await readConfigs(client, topics, facts.reached)
   const namesWith = (test: (config: ReadonlyMap<string, string | null>) => boolean) =>
-    [...configs].flatMap(([name, config]) => (test(config) ? name : []))
+    unique(configs.flatMap(({ topic, config }) => (test(config) ? topic.name : [])))
   const stateOf = (config: ReadonlyMap<string, string | null>) => toCopyState(config.get(COPY_WRITER_OPTION))?.state
   const halfRestored = namesWith(config => stateOf(config) === 'half-restored')
   const copies = namesWith(config => stateOf(config) !== undefined).filter(name => writable.has(name))
@@ -131,44 +168,55 @@ export async function examineLimits(
 
   const findings: Finding[] = []
   for (const rule of RULES) {
-    const hits = [...configs].flatMap(([topic, config]) => {
-      const value = config.get(rule.name)
-      const share = value == null ? null : rule.shareOf(value, config, facts)
-      return share === null ? [] : { topic, value: value!, share }
+    const hits = configs.flatMap(one => {
+      const value = one.config.get(rule.name)
+      const share = value == null ? null : rule.shareOf(value, one.config, facts)
+      return share === null ? [] : { ...one, value: value!, share }
     })
     for (const [share, same] of groupBy(hits, ({ share }) => share)) {
-      const names = same.map(({ topic }) => topic)
-      const text = `${rule.name}=${same[0]!.value} of ${names[0]}${names.length > 1 ? ' and other topics' : ''} refuses ${rule.effect}`
+      const names = placesOf(same)
+      const text = `${rule.name}=${same[0]!.value} of ${names[0]}${names.length > 1 ? ' and others' : ''} refuses ${rule.effect}`
       if (share === 'some') notes.push(...limit('write', text))
-      else findings.push(refusingConfig(rule, share, names, same[0]!.value))
+      else findings.push(refusingConfig(rule, share, same, same[0]!.value))
     }
   }
-  const quotas = await examineQuotas(client)
+  const quotas = await examineQuotas(client, facts)
   return { findings: [...findings, ...quotas.findings], notes: [...notes, ...quotas.notes], halfRestored }
 }
 
 function refusingConfig(
   { name, effect, condition }: Rule,
   share: 'all' | 'most',
-  topics: string[],
+  configs: readonly LedConfig[],
   value: string,
 ): Finding {
+  const [topics, places] = [unique(configs.map(({ topic }) => topic.name)), placesOf(configs)]
   const setting = `${name}=${value}${topics.length > 1 ? ` on ${topics[0]}` : ''}`
   const verb = share === 'all' ? 'refuse every write' : 'may refuse most writes'
   return (share === 'all' ? newError : newWarning)('topic-config', {
-    problem: `The brokers ${verb} to ${abridged(topics)}, because of ${setting}. ${condition ?? `That config refuses ${effect}.`}`,
-    fix: "Change the config. If the topic inherits it, change the brokers' default. To remove a topic's own value:",
+    problem: `The brokers ${verb} to ${abridged(places)}, because of ${setting}. ${condition ?? `That config refuses ${effect}.`}`,
+    fix: "Change the config. If the topic inherits it, change the default of its leaders. To remove a topic's own value:",
     commands: firstFew(topics).map(topic => `ottla configs unset --topic ${topic} ${name}`),
-    notes: share === 'all' ? refused('write', topics) : doubt(['write'], `${name} may refuse the records`),
+    notes:
+      share === 'all'
+        ? [{ kind: 'refused', claim: 'write', topics, places, lacksAcl: false }]
+        : doubt(['write'], `${name} may refuse the records`),
   })
 }
 
-/** Each row has a broker config, the values that do not fit the defaults of clients, and the effect. */
-const BROKER_LIMITS: readonly (readonly [string, (value: number) => boolean, 'write' | 'read', string])[] = [
+/** A broker config, the values that do not fit the defaults of clients, the claim that suffers, and the effect. */
+type BrokerLimit = readonly [string, (value: number) => boolean, 'write' | 'read', string]
+
+const BROKER_REFUSALS: readonly BrokerLimit[] = [
   ['socket.request.max.bytes', bytes => bytes < USUAL_BATCH_BYTES, 'write', 'refuses batches of the default size'],
+  ['max.connections.per.ip', count => count < 3, 'write', 'may refuse the connections of a client'],
+  ['max.connections.per.ip', count => count < 3, 'read', 'may refuse the connections of a client'],
   ['transaction.max.timeout.ms', ms => ms < 60_000, 'write', 'refuses transactions with the default timeout'],
   ['group.min.session.timeout.ms', ms => ms > 45_000, 'read', 'refuses consumers with the default session timeout'],
   ['group.max.session.timeout.ms', ms => ms < 45_000, 'read', 'refuses consumers with the default session timeout'],
+]
+const BROKER_LIMITS: readonly BrokerLimit[] = [
+  ['group.initial.rebalance.delay.ms', ms => ms > 30_000, 'read', 'makes new groups wait'],
   ['group.max.size', size => size < 10, 'read', 'allows only small groups'],
   ['group.consumer.max.size', size => size < 10, 'read', 'allows only small groups'],
   ['max.connections', count => count < 100, 'write', 'allows only a few clients'],
@@ -176,10 +224,12 @@ const BROKER_LIMITS: readonly (readonly [string, (value: number) => boolean, 'wr
 ]
 
 function brokerNotes(brokers: ReadonlyMap<number, ConfigMap>): Note[] {
-  return BROKER_LIMITS.flatMap(([name, isTight, claim, effect]) => {
-    const value = [...brokers.values()].map(options => Number(options.get(name))).find(isTight)
-    return value === undefined ? [] : limit(claim, `${name}=${value} ${effect}`)
-  })
+  const notesOf = (kind: 'doubt' | 'limit', rows: readonly BrokerLimit[]) =>
+    rows.flatMap(([name, isTight, claim, effect]) => {
+      const value = [...brokers.values()].map(options => Number(options.get(name))).find(isTight)
+      return value === undefined ? [] : { kind, claim, text: `${name}=${value} ${effect}` }
+    })
+  return [...notesOf('doubt', BROKER_REFUSALS), ...notesOf('limit', BROKER_LIMITS)]
 }
 
 /** For each quota: the value below which clients stall, and the value below which they are slow. */
@@ -187,29 +237,42 @@ const QUOTA_FLOORS: Readonly<Record<string, readonly [number, number]>> = {
   producer_byte_rate: [1000, USUAL_BATCH_BYTES],
   consumer_byte_rate: [1000, USUAL_BATCH_BYTES],
   request_percentage: [0.1, 1],
-  connection_creation_rate: [1, 2],
+  connection_creation_rate: [2, 2],
 }
 
-async function examineQuotas(client: Client) {
+async function examineQuotas(client: Client, { user, properties }: LimitFacts) {
   const quotas = await allQuotas(client).catch(nullIfFailure)
   if (quotas === null) return { findings: [], notes: limit('write', 'its quotas are not checked') }
+  const own = quotas.find(({ entity }) => user !== undefined && entity.user === user && entity['client-id'] == null)
+  const differs = (named: string | null | undefined, ours: string | undefined) =>
+    named != null && ours !== undefined && named !== ours
+  const mayApply = (entity: Readonly<Record<string, string | null>>, name: string) => {
+    // A quota that names the user replaces all that do not.
+    const isReplaced = entity.user == null && own?.values[name] !== undefined
+    return !isReplaced && !differs(entity.user, user) && !differs(entity['client-id'], properties.get('client.id'))
+  }
   const low = quotas.flatMap(({ entity, values }) => {
     const owner = Object.entries(entity).map(([type, name]) => `${type} ${name ?? '<default>'}`)
     return Object.entries(values).flatMap(([name, value]) => {
       const [stalls, slows] = QUOTA_FLOORS[name] ?? [0, 0]
-      return value < slows ? { name, text: `${name}=${value} of ${owner.join(' with ')}`, stalls: value < stalls } : []
+      const text = `${name}=${value} of ${owner.join(' with ')}`
+      return value < slows ? { name, text, ip: entity.ip, stalls: value < stalls && mayApply(entity, name) } : []
     })
   })
   const stalling = low.filter(({ stalls }) => stalls)
+  // The doctor does not know its own address, and such a quota often shuts out another one on purpose.
+  const certain = stalling.filter(({ ip }) => ip == null)
   const finding = newWarning('quota-low', {
-    problem: `A quota is so low that clients stall: ${abridged(stalling.map(({ text }) => text))}.`,
+    problem: `A quota is so low that it stalls any client to which it applies: ${abridged(certain.map(({ text }) => text))}.`,
     fix: 'Raise it with `ottla configs set`, or remove it with `ottla configs unset`. Byte rates are in bytes per second.',
   })
-  const notes = firstFew(low).flatMap(({ name, text, stalls }) => {
+  const notes = unique([...stalling, ...firstFew(low)]).flatMap(({ name, text, stalls }) => {
     const claims = (['write', 'read'] as const).filter(
       one => !name.startsWith(one === 'write' ? 'consumer' : 'producer'),
     )
-    return stalls ? doubt(claims, `the quota ${text} stalls requests`) : limit(claims[0]!, `the quota ${text} is low`)
+    return stalls
+      ? doubt(claims, `the quota ${text} may stall requests`)
+      : limit(claims[0]!, `the quota ${text} is low`)
   })
-  return { findings: stalling.length > 0 ? [finding] : [], notes }
+  return { findings: certain.length > 0 ? [finding] : [], notes }
 }

@@ -34,7 +34,7 @@ export interface Incident {
   begin(site: Site): Promise<Repair>
 }
 
-const WORKS = 'Clients can write and read\\. No data is at risk'
+const WORKS = 'Clients can write and read\\. No data is known to be at risk'
 const line = (...parts: string[]) => new RegExp(`^${parts.join('\\. ')}\\.$`)
 
 export const INCIDENTS: Readonly<Record<string, Incident>> = {
@@ -218,7 +218,7 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
     summary: line(
       'A transaction hangs in payments-0 at offset 2',
       'Clients can write, but consumers are blocked in payments-0',
-      'No data is at risk',
+      'No data is known to be at risk',
       'Any one node may be stopped',
     ),
     findings: ['hanging-transaction'],

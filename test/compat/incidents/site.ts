@@ -122,7 +122,10 @@ export class Site {
         causes.filter(({ id }) => id !== reminder),
         [],
       )
-      assert.match(summary.text, / Clients can write and read\. No data is at risk\. Any one node may be stopped\.$/)
+      assert.match(
+        summary.text,
+        / Clients can write and read\. No data is known to be at risk\. Any one node may be stopped\.$/,
+      )
     }
     await eventually(isHealthy, WAIT_MS, 500)
   }

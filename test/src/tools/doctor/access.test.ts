@@ -1,15 +1,17 @@
 /** The first line claims that writes and reads work only with evidence, and healthy users get no finding. */
 
 import assert from 'node:assert/strict'
+import { rmSync, truncateSync } from 'node:fs'
 import { type TestContext, test } from 'node:test'
 import { renderProperties } from '#src/config/properties.js'
 import type { startBroker } from '#src/index.js'
 import type { DoctorReport } from '#src/tools/doctor/finding.js'
 import { scratchFolder, writeInto } from '../../../support/system/scratch-folder.js'
-import { startBrokerFor } from '../../../support/system/started-nodes.js'
+import { startBrokerFor, startClusterFor } from '../../../support/system/started-nodes.js'
 import { startProducer } from '../../../support/transactional-producer.js'
+import { eventually } from '../../../support/wait.js'
 import { commandsFor } from '../../cli/admin/run.js'
-import { diagnose, expectFindings, login } from '../../cli/doctor/setups.js'
+import { diagnose, expectFindings, login, refusing } from '../../cli/doctor/setups.js'
 
 type Rules = NonNullable<NonNullable<Parameters<typeof startBroker>[0]>['acls']>
 
@@ -24,7 +26,10 @@ test('a healthy topic can be written and read, also if it is compacted', async c
   const kafka = await startBrokerFor(context, { topics: { table: { config: { 'cleanup.policy': 'compact' } } } })
   const report = await diagnose(kafka.bootstrapServers)
   expectFindings(report)
-  assert.match(report.summary.text, /^No problems found\. Clients can write and read\. No data is at risk, but 1 /)
+  assert.match(
+    report.summary.text,
+    /^No problems found\. Clients can write and read\. No data is known to be at risk, but 1 /,
+  )
 })
 
 test('an empty cluster has no problem, and no evidence that writes work', async context => {
@@ -39,7 +44,7 @@ test('a user without the Write ACL cannot write, which is a finding only for a p
   const report = await diagnose(bootstrapServers, ALICE)
   expectFindings(report)
   assert.deepEqual(claimsOf(report), { canWrite: false, canRead: true })
-  assert.match(report.summary.text, /^The nodes show no fault\. This user can read, but has no ACL to write to orders/)
+  assert.match(report.summary.text, /^This user can read, but has no ACL to write to orders/)
   expectFindings(await diagnose(bootstrapServers, { ...ALICE, acks: 'all' }), 'warning not-authorized')
 })
 
@@ -159,4 +164,132 @@ test('a quota of a few bytes is a finding, and an ordinary one is not', async co
   const report = await diagnose(kafka.bootstrapServers)
   expectFindings(report, 'warning quota-low')
   assert.deepEqual(claimsOf(report), { canWrite: null, canRead: true })
+})
+
+const ADMINISTRATOR: Rules = [{ user: 'alice', allow: 'all', topic: '*', group: '*', cluster: true }]
+
+test('an administrator gets no promise about groups, transactions or a hidden topic', async context => {
+  const { bootstrapServers } = await startBrokerFor(context, {
+    users: { alice: 'one' },
+    topics: ['orders', 'payments'],
+    acls: [...ADMINISTRATOR, { user: 'alice', deny: 'all', topic: 'payments' }],
+  })
+  const { summary } = await diagnose(bootstrapServers, ALICE)
+  assert.match(summary.text, /write and read the topics that it may see, but its ACLs for groups are not checked/)
+  assert.equal(summary.isDataAtRisk, null)
+})
+
+test("another user's Deny ACL and quota do not lower the claims of an administrator", async context => {
+  const kafka = await startWithAcls(context, [...ADMINISTRATOR, { user: 'bob', deny: 'all', topic: 'orders' }])
+  const file = writeInto(scratchFolder(context), 'alice.properties', renderProperties(Object.entries(ALICE), []))
+  for (const [user, rate] of Object.entries({ bob: 1, alice: 1_000_000, '<default>': 1 }))
+    await commandsFor(kafka).ok(`configs set --user ${user} producer_byte_rate=${rate} --command-config ${file}`)
+  const report = await diagnose(kafka.bootstrapServers, ALICE)
+  expectFindings(report)
+  assert.deepEqual([report.summary.canWrite, report.summary.isDataAtRisk], [true, false])
+})
+
+test('the permission to describe a transactional id is no evidence that writes work', async context => {
+  const kafka = await startWithAcls(context, [
+    ...ADMINISTRATOR,
+    { user: 'alice', allow: 'describe', transactionalId: 'tx' },
+  ])
+  const { summary } = await diagnose(kafka.bootstrapServers, { ...ALICE, 'transactional.id': 'tx' })
+  assert.equal(summary.canWrite, null)
+})
+
+test("another user's refused write is named as such", async context => {
+  const kafka = await startBrokerFor(context, {
+    users: { alice: 'one', bob: 'one' },
+    topics: ['orders'],
+    acls: [
+      ...ADMINISTRATOR,
+      { user: 'bob', allow: 'read', topic: 'orders' },
+      { user: 'bob', allow: 'write', topic: 'x' },
+    ],
+  })
+  const bob = renderProperties(Object.entries(ALICE), []).replace('alice', 'bob')
+  const file = writeInto(scratchFolder(context), 'bob.properties', bob)
+  await commandsFor(kafka).fails(`produce orders --command-config ${file}`, 1, /AUTHORIZATION/, { input: 'a\n' })
+  assert.match((await diagnose(kafka.bootstrapServers, ALICE)).summary.text, /refused another user 1 write to orders/)
+})
+
+test('a config of one leader that refuses every write is found through any broker', async context => {
+  const kafka = await startClusterFor(context, { brokers: 2 })
+  const addresses = kafka.bootstrapServers.split(',')
+  const { ok } = commandsFor(kafka)
+  await ok('topics create orders --partitions 2')
+  await ok('configs set --broker 2 message.max.bytes=10')
+  for (const address of addresses) {
+    await eventually(async () => {
+      const { ok, summary } = await diagnose(address)
+      assert.deepEqual({ ok, canWrite: summary.canWrite }, { ok: false, canWrite: false })
+      assert.match(summary.text, /can read, but cannot write to orders-\d\./)
+    })
+  }
+})
+
+for (const [name, value, canRead] of [
+  ['group.max.session.timeout.ms', 10_000, null],
+  ['group.initial.rebalance.delay.ms', 600_000, true],
+] as const) {
+  test(`${name}=${value} lowers the claim about reads`, async context => {
+    const kafka = await startBrokerFor(context, { topics: ['orders'], options: { [name]: value } })
+    const { summary } = await diagnose(kafka.bootstrapServers)
+    assert.equal(summary.canRead, canRead)
+    assert.ok(summary.text.includes(`${name}=${value}`), summary.text)
+  })
+}
+
+for (const [what, harm] of [
+  ['deleted', (folder: string) => rmSync(folder, { recursive: true })],
+  ['truncated', (folder: string) => truncateSync(`${folder}/${'0'.repeat(20)}.log`)],
+] as const) {
+  test(`a log that is ${what} under a running broker is found without a consumer`, async context => {
+    const dataDirectory = scratchFolder(context)
+    const kafka = await startBrokerFor(context, { dataDirectory, topics: ['orders'] })
+    await commandsFor(kafka).ok('produce orders', { input: 'a\n' })
+    expectFindings(await diagnose(kafka.bootstrapServers))
+    harm(`${dataDirectory}/orders-0`)
+    await eventually(async () => {
+      const report = await diagnose(kafka.bootstrapServers)
+      assert.match(expectFindings(report, 'warning replica-damaged').problem, /has deleted or truncated/)
+      assert.equal(report.summary.isDataAtRisk, null)
+    })
+  })
+}
+
+test('an inter-broker address that alone does not answer leaves writes and stops open', async context => {
+  const kafka = await startClusterFor(context, { brokers: 1, topics: ['orders'] })
+  const closed = await refusing(context)
+  for (const address of [closed, kafka.brokers[0]])
+    await kafka.addNode({
+      options: {
+        listeners: 'PLAINTEXT://127.0.0.1:0,INSIDE://127.0.0.1:0',
+        'listener.security.protocol.map': 'INSIDE:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT',
+        'advertised.listeners': `PLAINTEXT://127.0.0.1:0,INSIDE://${address}`,
+        'inter.broker.listener.name': 'INSIDE',
+      },
+    })
+  await eventually(async () => {
+    const { summary } = await diagnose(kafka.brokers[0]!)
+    assert.ok(summary.text.includes(`followers may not reach node 2 at ${closed}.`), summary.text)
+    assert.deepEqual([summary.canWrite, summary.safeToStop], [null, null])
+  })
+})
+
+test('client configs with which nothing can be sent or assigned are errors', async context => {
+  const { bootstrapServers } = await startBrokerFor(context, { topics: ['orders'] })
+  const assigning = (name: string) => ({ 'group.protocol': 'consumer', 'group.remote.assignor': name })
+  expectFindings(await diagnose(bootstrapServers, assigning('range')))
+  for (const properties of [assigning('nope'), { 'max.request.size': '10' }])
+    expectFindings(await diagnose(bootstrapServers, properties), 'error client-options')
+})
+
+test('a connection quota of one address leaves the claims open, and is no finding', async context => {
+  const kafka = await startBrokerFor(context, { topics: ['orders'] })
+  await commandsFor(kafka).ok('configs set --ip 192.0.2.1 connection_creation_rate=1')
+  const report = await diagnose(kafka.bootstrapServers)
+  expectFindings(report)
+  assert.deepEqual(claimsOf(report), { canWrite: null, canRead: null })
 })

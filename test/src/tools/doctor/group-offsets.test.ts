@@ -42,6 +42,13 @@ test('groups describe names deleted records, and does not count them as lag', as
   assert.deepEqual({ lag, deleted: partitions[0].deleted }, { lag: 20, deleted: 90 })
 })
 
+test('a group without members that has missed records may be deleted instead', async context => {
+  const { address, ok } = await startWithOffset(context, 'billing', 10)
+  const { fix } = expectFindings(await diagnose(address), 'warning unread-records-deleted')
+  await ok(`${/`ottla (.*?)`/.exec(fix)![1]} --yes`)
+  expectFindings(await diagnose(address))
+})
+
 test("a console consumer's group is no finding", async context => {
   expectFindings(await diagnose((await startWithOffset(context, 'console-consumer-4711', 10)).address))
 })

@@ -36,7 +36,7 @@ function summaryOf(changes: Partial<ClusterState>, ...findings: Finding[]) {
 
 test('a healthy cluster can spare any one node', () => {
   assert.deepEqual(summaryOf({}), {
-    text: 'No problems found. Clients can write and read. No data is at risk. Any one node may be stopped.',
+    text: 'No problems found. Clients can write and read. No data is known to be at risk. Any one node may be stopped.',
     canWrite: true,
     canRead: true,
     isDataAtRisk: false,
@@ -46,7 +46,10 @@ test('a healthy cluster can spare any one node', () => {
 
 test('a topic without replication is no risk, but its node cannot stop', () => {
   const { text, safeToStop } = summaryOf({ partitions: [{ ...ORDERS, replicas: [1], isr: [1] }] })
-  assert.match(text, /No data is at risk, but 1 partition has only one replica\. Stopping node 1 causes downtime\.$/)
+  assert.match(
+    text,
+    /No data is known to be at risk, but 1 partition has only one replica\. Stopping node 1 causes downtime\.$/,
+  )
   assert.deepEqual(safeToStop, [2, 3])
 })
 
@@ -79,7 +82,10 @@ test('without a controller, a dead follower blocks writes although min.insync.re
 })
 
 test('a client that cannot reach a leader is told so, although the data is safe', () => {
-  assert.match(summaryOf({ unreached: [1] }).text, /cannot write to or read from 1 partition\. No data is at risk/)
+  assert.match(
+    summaryOf({ unreached: [1] }).text,
+    /cannot write to or read from 1 partition\. No data is known to be at risk/,
+  )
 })
 
 for (const [name, changes, findings] of [
@@ -125,6 +131,12 @@ for (const id of ['replica-damaged', 'stray-logs', 'open-listener', 'remote-unre
     assert.equal(summaryOf({}, newWarning(id, ADVICE)).isDataAtRisk, null)
   })
 }
+
+test('blocked consumers leave no doubt about reads', () => {
+  const damage = newError('records-damaged', { ...ADVICE, stopsReadsOf: ['orders-0'] })
+  const { text } = summaryOf({ notes: doubt(['read'], 'brokers have refused a read') }, damage)
+  assert.match(text, /consumers are blocked in orders-0\. Data is at risk/)
+})
 
 test('a finding is a consequence only if all that it depends on is explained', () => {
   const down = newWarning('broker-down', { ...ADVICE, explains: ['replicas on 3'] })

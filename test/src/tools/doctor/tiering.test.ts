@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict'
+import { readdirSync, rmSync } from 'node:fs'
 import { test } from 'node:test'
+import { Fetch } from '#protocol/messages/fetch.js'
+import { askAddress } from '../../../support/cluster-client.js'
 import { startBrokerFor, startClusterFor } from '../../../support/system/started-nodes.js'
 import {
   breakStore,
@@ -98,4 +101,21 @@ test('remote reads that bring no records in time', async context => {
     const report = await diagnose(address, {}, { timeoutMs: 18_000 })
     assert.match(expectFindings(report, 'warning remote-unreadable').problem, /within 3000 ms: events-0 on node 1/)
   }, 60_000)
+})
+
+test("a consumer's failed read of a lost remote segment leaves the claims open", async context => {
+  const store = temporaryStore()
+  const kafka = await startBrokerFor(context, { options: storeOptions(store), topics: { events: { config: TIERED } } })
+  await fillUntilRemote(kafka.bootstrapServers, 'events')
+  const files = readdirSync(store, { recursive: true, encoding: 'utf8' })
+  rmSync(`${store}/${files.find(name => /0{19}6-.*\.log$/.test(name))}`)
+  assert.match((await diagnose(kafka.bootstrapServers)).summary.text, /but the object store is only sampled\./)
+
+  const partitions = [{ partition: 0, fetchOffset: 6, partitionMaxBytes: 1 }]
+  const request = { maxWaitMs: 100, minBytes: 1, topics: [{ topic: 'events', partitions }] }
+  await eventually(async () => {
+    await askAddress(kafka.bootstrapServers, Fetch, request, 12)
+    const { summary } = await diagnose(kafka.bootstrapServers)
+    assert.deepEqual([summary.canRead, summary.isDataAtRisk], [null, null])
+  })
 })
