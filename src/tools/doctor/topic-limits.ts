@@ -113,7 +113,7 @@ interface LedConfig {
   readonly config: ReadonlyMap<string, string | null>
 }
 
-/** Asks each leader, because a topic inherits the configs of the broker. Any broker answers for the other partitions. */
+/** Asks each leader, because a topic inherits the configs of the broker. Any broker answers for the rest. */
 async function readConfigs(client: Client, topics: readonly Topic[], reached: readonly number[]): Promise<LedConfig[]> {
   const names = [...RULES.map(({ name }) => name), ...OTHER_NAMES, COPY_WRITER_OPTION]
   const parts = topics.flatMap(topic => {
@@ -195,7 +195,7 @@ function refusingConfig(
   const verb = share === 'all' ? 'refuse every write' : 'may refuse most writes'
   return (share === 'all' ? newError : newWarning)('topic-config', {
     problem: `The brokers ${verb} to ${abridged(places)}, because of ${setting}. ${condition ?? `That config refuses ${effect}.`}`,
-    fix: "Change the config. If the topic inherits it, change the default of its leaders. To remove a topic's own value:",
+    fix: "Change the config. If the topic inherits it, change it on the leaders. To remove a topic's own value:",
     commands: firstFew(topics).map(topic => `ottla configs unset --topic ${topic} ${name}`),
     notes:
       share === 'all'
