@@ -81,7 +81,8 @@ export class BackupRun {
   readonly #writer: ObjectWriter
   readonly #partitions: Partitions
   readonly #snapshotter: SourceSnapshotter
-  readonly #erasure: ErasurePlan
+  /** It is planned during the first snapshot, when the topics' configs are known. */
+  #erasure: ErasurePlan = { topics: [], repacksAlways: false }
 
   constructor(parts: RunParts) {
     const { client, options, lease, report, start, from } = parts
@@ -92,11 +93,13 @@ export class BackupRun {
     this.#parts = parts
     this.#writer = writer
     this.#partitions = partitions
-    this.#erasure = planErasure(from.base, options.wallTime(), options.trustsObjects === true)
-    const { topics } = this.#erasure
-    const readSaved = (names: ReadonlySet<string>) =>
-      readBatches(lease.store, { ...from.base!, topics: topics.filter(({ name }) => names.has(name)) }, lease.signal)
-    const check = { topics: new Set(topics.map(({ name }) => name)), readSaved }
+    const check = () => {
+      this.#erasure = planErasure(from.base, partitions.topics, options.wallTime(), options.trustsObjects === true)
+      const { topics } = this.#erasure
+      const readSaved = (names: ReadonlySet<string>) =>
+        readBatches(lease.store, { ...from.base!, topics: topics.filter(({ name }) => names.has(name)) }, lease.signal)
+      return { topics: new Set(topics.map(({ name }) => name)), readSaved }
+    }
     this.#snapshotter = new SourceSnapshotter(copierParts, !options.without.includes('groups'), check)
   }
 

@@ -21,6 +21,7 @@ import { dataKey } from './format/keys.js'
 import type { BackupManifest } from './format/manifest.js'
 import { ahead, readChunks } from './format/read-batches.js'
 import type { Lease } from './lease.js'
+import type { SourceTopic } from './source/partitions.js'
 
 const SMALL_BYTES = 32 * 1024 * 1024
 const DAY_MS = 86_400_000
@@ -32,9 +33,18 @@ export interface ErasurePlan {
   readonly repacksAlways: boolean
 }
 
-/** Chooses what a backup checks. `isFrequent` is set for most backups of `--follow`, which check nothing small. */
-export function planErasure(base: BackupManifest | null, nowMs: number, isFrequent: boolean): ErasurePlan {
-  const compacted = base?.topics.filter(mayBeCompacted) ?? []
+/**
+ * Chooses what a backup checks, by the configs that the topics have now. `isFrequent` is set for most backups of
+ * `--follow`, which check nothing small.
+ */
+export function planErasure(
+  base: BackupManifest | null,
+  current: readonly SourceTopic[],
+  nowMs: number,
+  isFrequent: boolean,
+): ErasurePlan {
+  const configs = new Map(current.map(({ name, options, inherited }) => [name, { options, inherited }]))
+  const compacted = base?.topics.map(topic => ({ ...topic, ...configs.get(topic.name) })).filter(mayBeCompacted) ?? []
   const isSmall = (topics: readonly SavedTopic[]) =>
     sum(topics.flatMap(({ partitions }) => partitions.map(({ bytes }) => bytes))) <= SMALL_BYTES
   const topics = isSmall(compacted) ? compacted : compacted.filter(hasCompactionDeadline)
@@ -47,7 +57,8 @@ export function planErasure(base: BackupManifest | null, nowMs: number, isFreque
 export function findRepackedLogs(plan: ErasurePlan, saved: readonly SavedTopic[]): Set<string> {
   const logsOf = (topics: readonly SavedTopic[]) => topics.flatMap(({ partitions }) => partitions.map(({ log }) => log))
   const logs = new Set(logsOf(saved.filter(mayBeCompacted)))
-  return plan.repacksAlways || logsOf(plan.topics).some(log => !logs.has(log)) ? logs : new Set()
+  const checked = logsOf(plan.topics)
+  return new Set(plan.repacksAlways || checked.some(log => !logs.has(log)) ? [...logs, ...checked] : [])
 }
 
 export interface RepackerParts {
@@ -66,10 +77,20 @@ export class Repacker {
   #chunks: SavedChunk[] = []
   #buffers: Buffer[] = []
   #size = 0
+  /** The keys of the objects that have a chunk of one of the logs, whether it is needed or obsolete. */
+  readonly #keys = new Set<string>()
 
   constructor(parts: RepackerParts) {
     this.#parts = parts
     this.#number = parts.firstNumber
+  }
+
+  /**
+   * Call this with each object before its obsolete chunks are left out. A topic that was not always compacted shares
+   * objects with topics that are not, so the needed chunks alone do not show that an object has its records.
+   */
+  inspect({ key, chunks }: DataObject): void {
+    if (chunks.some(({ log }) => this.#parts.logs.has(log))) this.#keys.add(key)
   }
 
   /** Whether any of these objects must be repacked. Each must list only its needed chunks. */
@@ -105,7 +126,7 @@ export class Repacker {
   }
 
   #isPartlyObsolete(object: DataObject): boolean {
-    return bytesOf(object) < object.size && object.chunks.some(({ log }) => this.#parts.logs.has(log))
+    return bytesOf(object) < object.size && this.#keys.has(object.key)
   }
 
   /** Reads and verifies the chunks of an object that must be repacked. `buffers` is null for any other object. */

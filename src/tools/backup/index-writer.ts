@@ -40,11 +40,11 @@ export class IndexWriter {
 
   async write(previous: Index | null, added: readonly DataObject[], repacker?: Repacker): Promise<Index> {
     const index = previous?.index ?? []
-    const repacks = (await repacker?.hasWork(this.#listNeeded(index, added))) === true
+    const repacks = (await repacker?.hasWork(this.#listNeeded(index, added, repacker))) === true
     const isKept = !repacks && previous !== null && chunksIn(index) <= previous.indexChunksMax
     if (isKept) this.#pages = [...index]
     else if (!repacks) await this.#append(this.#walkIndex(index))
-    await this.#append(repacks ? repacker!.repack(this.#listNeeded(index, added)) : added)
+    await this.#append(repacks ? repacker!.repack(this.#listNeeded(index, added, repacker!)) : added)
     const indexChunksMax = isKept ? previous.indexChunksMax : 2 * chunksIn(this.#pages) + this.#pageChunks
     return { index: this.#pages, indexChunksMax }
   }
@@ -79,8 +79,14 @@ export class IndexWriter {
     if (objects.length > 0) yield objects
   }
 
-  async *#listNeeded(index: readonly IndexReference[], added: readonly DataObject[]): AsyncGenerator<DataObject> {
-    for (const all of [this.#walkIndex(index), added]) for await (const objects of this.#inPages(all)) yield* objects
+  async *#listNeeded(index: readonly IndexReference[], added: readonly DataObject[], repacker: Repacker) {
+    for (const all of [this.#walkIndex(index), added]) {
+      for await (const whole of all) {
+        repacker.inspect(whole)
+        const object = neededPart(whole, this.#startOffsets)
+        if (object !== null) yield object
+      }
+    }
   }
 
   #walkIndex(pages: readonly IndexReference[]): AsyncGenerator<DataObject> {

@@ -79,9 +79,9 @@ export class SourceSnapshotter {
   readonly #witnesses: TopicWitnesses
   readonly #savesGroups: boolean
   /** Null once the first attempt has made this check. */
-  #check: CompactionCheck | null
+  #check: (() => CompactionCheck) | null
 
-  constructor(parts: CopierParts, savesGroups: boolean, check: CompactionCheck | null = null) {
+  constructor(parts: CopierParts, savesGroups: boolean, check: (() => CompactionCheck) | null = null) {
     this.#check = check
     this.#parts = parts
     this.#copier = new Copier(parts)
@@ -166,7 +166,7 @@ export class SourceSnapshotter {
 
   async #checkCompaction(logs: readonly SavedLog[]): Promise<void> {
     if (this.#check === null) return
-    const { topics, readSaved } = this.#check
+    const { topics, readSaved } = this.#check()
     this.#check = null
     await this.#copier.dropCompacted(
       logs.filter(({ topic }) => topics.has(topic)),

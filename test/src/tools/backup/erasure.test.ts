@@ -87,6 +87,32 @@ test('a large table without max.compaction.lag.ms is neither read nor uploaded a
   assert(cluster.fetchedBytes < 1000 && addedBytes < 1000)
 })
 
+test('max.compaction.lag.ms counts in the first backup after it was set', async () => {
+  const { cluster, table, backUpAndPrune, hasSecret } = await setUp({ large: 'other' })
+  Object.assign(cluster.topics.get('table')!, { options: WITH_DEADLINE })
+  table.compact()
+  await backUpAndPrune()
+  assert(!hasSecret())
+})
+
+for (const backupsBetween of [0, 1]) {
+  test(`a topic that became compacted ${backupsBetween} backups ago leaves the objects of other topics`, async () => {
+    const { cluster, store, bucket, pruneAll } = modelBackups()
+    const table = cluster.create('table', 1)[0]!
+    for (const text of ['a=secret', 'a=', 'b=1']) table.write([text])
+    cluster.create('events', 1)[0]!.write(['x=1'])
+    await cluster.backUp(store)
+    Object.assign(cluster.topics.get('table')!, { options: COMPACTED })
+    if (backupsBetween > 0) await cluster.backUp(store)
+    table.compact()
+    cluster.nowMs += 1000
+    await cluster.backUp(store)
+    await pruneAll()
+    assert(![...bucket.objects.values()].some(({ bytes }) => bytes.includes('secret')))
+    assert.deepEqual(await savedRecords(store), { 'table-0': ['2:b=1'], 'events-0': ['0:x=1'] })
+  })
+}
+
 test('a large table with max.compaction.lag.ms is checked once a day', async () => {
   const { cluster, table, backUpAndPrune, hasSecret } = await setUp({ options: WITH_DEADLINE, large: 'table' })
   table.compact()
