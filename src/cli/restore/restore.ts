@@ -88,7 +88,7 @@ async function carryOut(restore: Restore, target: RestoreTarget, flags: RestoreF
   try {
     await restore.run(bytes => terminal.progress(`${sizeText((done += bytes))} of ${total}`))
   } catch (error) {
-    terminal.note('The restore has not finished, so no node starts with these directories. It can be run again.')
+    terminal.note('The restore has not finished, so no node starts with what it has written. It can be run again.')
     throw error
   }
   closed.save?.()
