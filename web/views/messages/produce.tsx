@@ -224,7 +224,13 @@ function Cautions({ problem, isTombstone }: { problem: string | undefined; isTom
           {problem}
         </Notice>
       )}
-      {isTombstone && <Notice tone="warning">A null value deletes its key from a compacted topic.</Notice>}
+      {isTombstone && (
+        <Notice tone="warning">
+          In a compacted topic, a null value deletes its key only from the partition that it is sent to. Producers such
+          as librdkafka choose other partitions than this dialog. To delete the key wherever it is, run{' '}
+          <code>ottla produce TOPIC --key KEY --tombstone</code>.
+        </Notice>
+      )}
     </>
   )
 }

@@ -94,6 +94,15 @@ export async function checks({ check, ottla }: ConsoleSuite): Promise<void> {
     assert.deepEqual(await names.allTextContents(), ['\\u0020a\\u0020', 'empty'])
   })
 
+  await check('says that a tombstone reaches only one partition', async tab => {
+    await tab.open('/messages?topic=results-many')
+    await tab.click('Produce')
+    await tab.fill({ Key: 'k', 'Value format': 'null' })
+    await tab.see('deletes its key only from the partition that it is sent to')
+    await tab.see('--tombstone')
+    await tab.audit('produce-tombstone')
+  })
+
   await check('counts the matches of all pages so far', async tab => {
     await tab.open(`/messages?topic=results-many&filter=${encodeURIComponent(FILTER)}`)
     for (const count of [50, 100, 150]) {
