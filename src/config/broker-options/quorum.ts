@@ -1,4 +1,4 @@
-import { atLeast, boolean, int, list, string } from '../option.js'
+import { atLeast, boolean, int, list, long, string } from '../option.js'
 
 export const quorumOptions = {
   'controller.quorum.voters': list('', 'Voters of a static controller quorum, as id@host:port.', {
@@ -47,7 +47,7 @@ export const quorumOptions = {
       "Kafka's timeouts apply; other values begin at 1000. Not in Kafka.",
     { rule: atLeast(0), mode: 'cluster-wide', internal: true },
   ),
-  'brokers.wiped.ms': string(
+  'brokers.wiped.ms': long(
     null,
     'When all brokers came back without their data. The active controller sets it, and `ottla doctor` reports it until you unset it. Not in Kafka.',
     { mode: 'cluster-wide', internal: true, dynamicOnly: true },
