@@ -166,6 +166,8 @@ function topicClaimsOf(state: ClusterState, findings: readonly Finding[]): Clien
   const limits = [
     ...(stuck.length > 0 ? [`consumers are blocked in ${abridged(stuck, 3)}`] : read.limits),
     ...write.limits,
+    // Brokers get their producer ids from the controller.
+    ...(voters === 'lost' && write.able.length > 0 ? ['new idempotent producers may not start'] : []),
   ]
   const rest = [...unable, ...limits].join(', and ')
   const subject = able.length + unable.length > 0 ? `${who} ` : ''
@@ -183,7 +185,7 @@ function topicClaimsOf(state: ClusterState, findings: readonly Finding[]): Clien
     reason === undefined ? [] : `The doctor cannot tell whether ${who} can ${verbs}: ${reason}.`,
   )
   const text = [...(known === '' ? [] : [`${sentenceStart(known)}.`]), ...unknown].join(' ')
-  return { canWrite: write.answer, canRead, text }
+  return { canWrite: voters === 'lost' ? write.answer && null : write.answer, canRead, text }
 }
 
 /** Weighs the notes on one claim. `able` and `unable` are predicates, and `reason` says why the rest is unknown. */
@@ -222,7 +224,7 @@ function dataOf({ partitions, isRestricted, notes }: ClusterState, findings: rea
   const unsure = findings.find(({ id }) => id === 'incomplete' || DATA_DOUBTS.includes(id))
   const [reason] = [
     ...(unsure === undefined ? [] : [UNSURE]),
-    ...(isRestricted ? ['this user may not see everything'] : []),
+    ...(isRestricted ? ['ACLs may hide topics, groups or configs from this user'] : []),
     ...textsOf(notes, 'doubt', 'data'),
   ]
   if (reason !== undefined)

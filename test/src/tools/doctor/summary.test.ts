@@ -101,6 +101,7 @@ for (const [name, changes, findings] of [
 
 test('what the doctor could not see is unknown, not safe', () => {
   assert.equal(summaryOf({ isRestricted: true }).isDataAtRisk, null)
+  assert.match(summaryOf({ isRestricted: true }).text, /at risk: ACLs may hide /)
   const { canWrite, canRead, isDataAtRisk } = summaryOf({}, newError('incomplete', ADVICE))
   assert.deepEqual([canWrite, canRead, isDataAtRisk], [null, null, null])
 })
@@ -131,6 +132,12 @@ for (const id of ['replica-damaged', 'stray-logs', 'open-listener', 'remote-unre
     assert.equal(summaryOf({}, newWarning(id, ADVICE)).isDataAtRisk, null)
   })
 }
+
+test('without a controller, there is no promise that a new producer can write', () => {
+  const { text, canWrite } = summaryOf({ voters: 'lost' }, newError('no-controller', ADVICE))
+  assert.match(text, /, and new idempotent producers may not start\./)
+  assert.equal(canWrite, null)
+})
 
 test('blocked consumers leave no doubt about reads', () => {
   const damage = newError('records-damaged', { ...ADVICE, stopsReadsOf: ['orders-0'] })
