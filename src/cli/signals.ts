@@ -1,3 +1,6 @@
+import { fstatSync } from 'node:fs'
+import { isatty } from 'node:tty'
+
 /** A signal that follows another within this time is ignored as a duplicate. */
 const SAME_SIGNAL_MS = 500
 
@@ -14,7 +17,9 @@ export const STOP_MESSAGE = 'shutdown'
  */
 export function onSignals(signals: readonly NodeJS.Signals[], take: (signal: string) => void): () => void {
   let lastMs = -Infinity
+  const ignoresHangUp = isDetached()
   const onSignal = (signal: string): void => {
+    if (signal === 'SIGHUP' && ignoresHangUp) return
     const nowMs = performance.now()
     if (nowMs - lastMs < SAME_SIGNAL_MS) return
     lastMs = nowMs
@@ -23,7 +28,9 @@ export function onSignals(signals: readonly NodeJS.Signals[], take: (signal: str
   const onMessage = (message: unknown): void => {
     if (message === STOP_MESSAGE) onSignal(STOP_MESSAGE)
   }
-  const all = process.platform === 'win32' ? [...signals, 'SIGBREAK'] : signals
+  const all = new Set(signals)
+  if (process.platform === 'win32') all.add('SIGBREAK')
+  if (ignoresHangUp) all.add('SIGHUP')
   for (const signal of all) process.on(signal, onSignal)
   if (process.channel !== undefined) {
     process.on('message', onMessage)
@@ -34,4 +41,14 @@ export function onSignals(signals: readonly NodeJS.Signals[], take: (signal: str
     for (const signal of all) process.off(signal, onSignal)
     process.off('message', onMessage)
   }
+}
+
+/**
+ * Whether the process seems to run under `nohup`: it has no terminal, and its output is a file or /dev/null. Node.js
+ * resets the ignored SIGHUP before our code runs, so that cannot tell us.
+ */
+function isDetached(): boolean {
+  if (process.platform === 'win32' || [0, 1, 2].some(isatty)) return false
+  const output = fstatSync(1)
+  return output.isFile() || output.isCharacterDevice()
 }

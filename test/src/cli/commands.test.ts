@@ -11,6 +11,7 @@ import { BUILT_OTTLA } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
 import { answers } from '../../support/spawned-broker.js'
 import { watchProcess } from '../../support/system/watched-process.js'
+import { eventually } from '../../support/wait.js'
 
 /** It is removed after all tests, when no node writes into it any more. */
 const folders = makeTemporaryDirectory()
@@ -126,6 +127,19 @@ test('closing the terminal stops a node cleanly, like SIGTERM', async context =>
   node.child.kill('SIGHUP')
   assert.equal(await node.ended, 0)
   assert.ok(!existsSync(data!))
+})
+
+test('a node without a terminal outlives a hang-up, as under nohup', async context => {
+  const path = join(folders.path, 'nohup.out')
+  const output = openSync(path, 'w')
+  const args = [BUILT_OTTLA, 'start', '--port', '0', '--ephemeral']
+  const node = watchProcess(context, spawn(process.execPath, args, { stdio: ['ignore', output, output] }))
+  closeSync(output)
+  await eventually(async () => assert.match(readFileSync(path, 'utf8'), /ready in/))
+  node.child.kill('SIGHUP')
+  node.child.kill('SIGTERM')
+  assert.equal(await node.ended, 0)
+  assert.match(readFileSync(path, 'utf8'), /SIGTERM: stopped/)
 })
 
 test('a node continues if it cannot write its log', { skip: !existsSync('/dev/full') }, async context => {

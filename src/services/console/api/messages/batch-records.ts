@@ -3,9 +3,10 @@ import { InvalidRecordError } from '#protocol/records/error.js'
 import { addLongs } from '#protocol/records/long.js'
 import { type BatchDescription, openRecords, readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { readRecord, recordCursor, recordHeaders, recordKey, recordValue } from '#protocol/records/record.js'
+import { availableMemory } from '../../../../runtime/node/memory.js'
 import type { MessageRow } from './types.js'
 
-const INFLATED_BYTES_MAX = 32 * 1024 * 1024
+const MIB = 1024 * 1024
 export const HEADERS_MAX = 10_000
 
 export interface Batch {
@@ -24,19 +25,27 @@ export interface BatchRecord extends Omit<StoredRecord, 'sequence'> {
   readonly headerCount: number
 }
 
+let memoryBytes: number | undefined
+
+/** A page of the largest batches takes about ten times their size, because garbage buffers are collected late. */
+function inflatedBytesMax(): number {
+  memoryBytes ??= availableMemory()
+  return (memoryBytes < 512 * MIB ? 4 : 32) * MIB
+}
+
 /** The records with offsets in [from, to). Throws InvalidRecordError. */
 export function* batchRecords(batch: Batch, from: number, to: number): Generator<BatchRecord> {
   const { topic, partition, bytes, header } = batch
   if (!header.isValid) throw new InvalidRecordError('CORRUPT_MESSAGE', 'The checksum is wrong')
   if (header.isControl || header.recordsCount === 0) return
   if (header.magic < CURRENT_MAGIC) {
-    for (const record of readRecords(bytes, header.position, INFLATED_BYTES_MAX)) {
+    for (const record of readRecords(bytes, header.position, inflatedBytesMax())) {
       if (record.offset >= from && record.offset < to) yield { ...record, topic, partition, headerCount: 0 }
     }
     return
   }
   const cursor = recordCursor(bytes, 0, 0)
-  openRecords(cursor, bytes, header.position, INFLATED_BYTES_MAX, false)
+  openRecords(cursor, bytes, header.position, inflatedBytesMax(), false)
   const baseTimeMs = exactBaseTimestamp(bytes, header.position)
   for (let index = 0; index < header.recordsCount!; index++) {
     readRecord(cursor)
