@@ -5,6 +5,7 @@ import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { LogError } from '#storage/log-error.js'
 import { inSlices } from '../../base/slices.js'
+import type { MemoryBudget } from '../../runtime/memory-budget.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import type { ReplicationConfig } from '../replication-config.js'
 import type { HostedReplicas } from './hosted-replicas.js'
@@ -47,15 +48,16 @@ export class BackgroundCleaner {
     this.#config = options.config
     this.#clock = options.clock
     this.#logger = options.logger
-    const { config } = options
+    const { config, budget } = options
+    // A growing map needs up to twice its size. A smaller map only takes more rounds.
+    const mapsBytes = () => Math.min(config.cleanerDedupeBytesMax, budget.bytesMax / 2)
     this.#workers = replicas.directories.map(directory => {
       const cleaner = new LogCleaner({
         directory,
         lastStableOffsetOf: log => this.#compactionEndOf(log),
         holdMsOf: log => this.#holdMsOf(log),
         isLeftDamaged: log => replicas.topics.byName(log.topic)?.hosted[log.partition]?.isLeftDamaged === true,
-        createMap: () =>
-          new OffsetMap(config.cleanerDedupeBytesMax / replicas.directories.length, config.cleanerLoadFactor),
+        createMap: () => new OffsetMap(mapsBytes() / replicas.directories.length, config.cleanerLoadFactor),
         pace: bytes => this.#pace(bytes),
         runJob: replicas.runJob,
       })
@@ -185,6 +187,7 @@ export class BackgroundCleaner {
 }
 
 export interface BackgroundCleanerOptions {
+  readonly budget: MemoryBudget
   readonly config: ReplicationConfig
   readonly clock: Clock
   readonly logger: Logger

@@ -6,6 +6,7 @@ import { buildBatch } from '#protocol/records/build.js'
 import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
 import type { ReplicationConfig } from '#src/replication/replication-config.js'
 import { diskFindings } from '#src/tools/doctor/disks.js'
+import { OffsetMap } from '#storage/compaction/offset-map.js'
 import { deferred } from '#storage/control-flow.js'
 import { batchOf, records as storedRecords } from '../../../storage/support.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
@@ -44,6 +45,18 @@ test('the background cleaner compacts logs that are dirty enough', async () => {
   assert.equal(recordsOf(setting, 'plain'), 60)
   assert.equal(produceTo(client, keyed('key', 'later'), { topic: 'compacted' }).baseOffset, 60)
   await broker.close()
+})
+
+test('a node with little memory compacts many keys in several rounds', async t => {
+  const put = t.mock.method(OffsetMap.prototype, 'put')
+  const setting = await settingWithTopic(1, { config: COMPACTED }, { memoryBytesMax: 50_000 })
+  const { broker, client, clock } = setting
+  for (let i = 0; i < 4000; i++) produceTo(client, keyed(`key ${i % 2000}`, 'value'))
+  broker.replicas.partitionOf('t', 0).log.roll(clock.wallTime())
+  broker.replicas.startHousekeeping()
+  await clock.advance(60_000)
+  assert.equal(recordsOf(setting, 't'), 2000)
+  assert.equal(new Set(put.mock.calls.map(call => call.this)).size, 5)
 })
 
 test('log.cleaner.enable=false disables compaction, and it never passes the high watermark', async () => {
