@@ -5,6 +5,7 @@ import { allFinished } from '../../base/concurrency.js'
 import { groupBy, unique } from '../../base/lists.js'
 import { COPY_WRITER_OPTION } from '../../config/copy-writer.js'
 import type { ConfigMap } from '../../config/layers.js'
+import { OFFSETS_TOPIC } from '../../controller/internal-topics.js'
 import { parseRetentionLimit, topicValues } from '../../kafka-client/admin/configs.js'
 import { toCopyState } from '../../kafka-client/admin/copy-states.js'
 import { allQuotas } from '../../kafka-client/admin/quotas.js'
@@ -176,8 +177,11 @@ export async function examineLimits(
     for (const [share, same] of groupBy(hits, ({ share }) => share)) {
       const names = placesOf(same)
       const text = `${rule.name}=${same[0]!.value} of ${names[0]}${names.length > 1 ? ' and others' : ''} refuses ${rule.effect}`
-      if (share === 'some') notes.push(...limit('write', text))
-      else findings.push(refusingConfig(rule, share, same, same[0]!.value))
+      if (share !== 'some') findings.push(refusingConfig(rule, share, same, same[0]!.value))
+      else notes.push(...limit('write', text))
+      // A coordinator cannot make its records smaller.
+      if (rule.shareOf === bySize && same.some(({ topic }) => topic.name === OFFSETS_TOPIC))
+        notes.push(...doubt(['read'], `${rule.name} of ${OFFSETS_TOPIC} may keep groups from forming`))
     }
   }
   const quotas = await examineQuotas(client, facts)

@@ -49,6 +49,12 @@ test('a group without members that has missed records may be deleted instead', a
   expectFindings(await diagnose(address))
 })
 
+test('a small batch limit of the offsets topic leaves the claim about reads open', async context => {
+  const { address, ok } = await startWithOffset(context, 'billing', 110)
+  await ok('configs set --topic __consumer_offsets max.message.bytes=300 --yes')
+  assert.match((await diagnose(address)).summary.text, /whether clients can read: .* may keep groups from forming/)
+})
+
 test("a console consumer's group is no finding", async context => {
   expectFindings(await diagnose((await startWithOffset(context, 'console-consumer-4711', 10)).address))
 })
