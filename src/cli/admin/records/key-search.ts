@@ -9,6 +9,9 @@ import { readRanges } from '../../../kafka-client/consumer.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import { listRanges } from '../../../kafka-client/offsets.js'
 import type { Topic } from '../../../kafka-client/partitions.js'
+import { isJson } from '../../../serde/files/json-parts.js'
+import { FormatError } from '../../../serde/formats/format.js'
+import { parseJson, printJson, sortedKeys } from '../../../serde/formats/json-text.js'
 import { ID_HEADERS } from '../../../serde/framing.js'
 import { bufferOf } from '../../../serde/plain.js'
 import type { RecordCodec } from '../../../serde/record-codec.js'
@@ -30,6 +33,8 @@ export class KeySearch {
   readonly #byBytes = new Map<string, Map<string, StoredKey>>()
   /** The same, by the key's decoded text. */
   readonly #byText = new Map<string, Map<string, StoredKey>>()
+  /** The id of the schema with which the wanted keys were encoded. */
+  #schemaId: number | undefined
 
   constructor(codec: RecordCodec) {
     this.#codec = codec
@@ -37,7 +42,8 @@ export class KeySearch {
 
   /** Adds an encoded key to search for. */
   async add(key: Uint8Array): Promise<void> {
-    const text = (await this.#decode(key, [])).text
+    const { text, schemaId } = await this.#decode(key, [])
+    this.#schemaId = schemaId
     const forms = this.#byText.get(text) ?? new Map()
     this.#byBytes.set(latin1(key), forms)
     this.#byText.set(text, forms)
@@ -72,25 +78,50 @@ export class KeySearch {
   }
 
   async #findDecoded(key: Uint8Array, headers: readonly RecordHeader[], partition: number, offset: number) {
-    const { text, problem } = await this.#decode(key, headers)
+    const { text, problem, format, schemaId, message } = await this.#decode(key, headers)
     // Binary keys may look as if they had a schema id. Only a likely id is a reason to stop.
     if (problem !== undefined && seemsToHaveSchema({ key, value: null, headers })) {
       const place = `${this.#codec.topic}-${partition}@${offset}`
       throw new Failure(`the key of ${place} cannot be decoded (${problem}). Check --registry or --key-format`)
     }
-    return this.#byText.get(text)
+    const forms = this.#byText.get(text)
+    if (forms !== undefined) return forms
+    // JSON serializers put a text in quotes.
+    if (!hasSchema(format)) return text.startsWith('"') && isJson(text) ? this.#byText.get(JSON.parse(text)) : undefined
+    if (this.#schemaId === undefined || schemaId === this.#schemaId || !text.startsWith('{')) return undefined
+
+    // A wanted key has the defaults of fields that an older schema lacks. Encode this key in the same way.
+    try {
+      return this.#byBytes.get(latin1(await this.#codec.encode({ format: 'schema', text, message }, 'key')))
+    } catch (error) {
+      if (error instanceof FormatError) return undefined
+      throw error
+    }
   }
 
-  /** Decodes a key to a text that does not depend on its schema id. A string of a schema loses its JSON quotes. */
+  /** Decodes a key to a text that depends neither on its schema id nor on the order of its fields. */
   async #decode(key: Uint8Array, headers: readonly RecordHeader[]) {
     const record = { key, value: null, headers }
     await this.#codec.load(record)
-    const { format, text, problem } = this.#codec.content(record, 'key')!
-    const hasSchema = /^[A-Z]/.test(format)
-    if (hasSchema && text.startsWith('"')) return { text: JSON.parse(text) as string, problem }
+    const content = this.#codec.content(record, 'key')!
+    const { format, text } = content
+    if (hasSchema(format) && text.startsWith('"')) return { ...content, text: JSON.parse(text) as string }
     // Binary keys are shown as hexadecimal, which must not match a key that is this text.
-    if (format === 'bytes') return { text: `\0${text}`, problem }
-    return { text: hasSchema || format === 'json' ? compact(text) : text, problem }
+    if (format === 'bytes') return { ...content, text: `\0${text}` }
+    return hasSchema(format) || format === 'json' ? { ...content, text: normalize(text) } : content
+  }
+}
+
+function hasSchema(format: string): boolean {
+  return /^[A-Z]/.test(format)
+}
+
+function normalize(json: string): string {
+  try {
+    return printJson(sortedKeys(parseJson(json)))
+  } catch (error) {
+    if (error instanceof FormatError) return compact(json)
+    throw error
   }
 }
 

@@ -9,6 +9,7 @@ const keySchema = (doc: string) => ({
 })
 const { kafka, registry: access } = await registryWith({
   'versions-key': keySchema('first'),
+  'grown-key': keySchema('first'),
   'strings-key': { schema: '"string"' },
   'avro-value': { schema: '"long"' },
 })
@@ -35,6 +36,31 @@ test('a tombstone has the bytes of the stored key, whatever its schema version o
   await ok('produce longs -k 50 --key-format long', { input: 'old' })
   await ok('produce longs -k 50 --tombstone')
   assert.equal(await ok('consume versions longs --table'), '')
+})
+
+test('a key of an older schema matches if the defaults of the new fields make it equal', async () => {
+  await create('grown')
+  const write = (key: string, value: string) => ok(`produce grown -k ${key} ${registry}`, { input: value })
+  const register = (...fields: object[]) => {
+    const schema = JSON.stringify({ type: 'record', name: 'K', fields: [{ name: 'id', type: 'long' }, ...fields] })
+    return callRegistry(access, 'POST', '/subjects/grown-key/versions', { schema })
+  }
+  await write('{"id":50}', 'old')
+  await register({ name: 'region', type: 'string', default: '' })
+  await write('{"id":50,"region":"eu"}', 'other region')
+  await register({ name: 'tenant', type: 'string', default: '' })
+  await write('{"id":50}', 'new')
+  await write('{"id":50,"tenant":"b"}', 'other tenant')
+  await ok(`produce grown -k {"id":50} --tombstone ${registry}`)
+  assert.deepEqual((await ok('consume grown --table')).trim().split('\n').sort(), ['other region', 'other tenant'])
+})
+
+test('JSON keys match in any order of fields, and a text matches its JSON string but not the reverse', async () => {
+  await create('json')
+  const input = ['{"id":50,"t":"a"}=1', '{"t":"a","id":50}=2', '50=3', '"50"=4', '51=kept', '"51"=6'].join('\n')
+  await ok('produce json --key-separator =', { input })
+  for (const key of ['{"id":50,"t":"a"}', '50', '"51"']) await ok(`produce json -k ${key} --tombstone`)
+  assert.equal(await ok('consume json --table'), 'kept\n')
 })
 
 test('keys with a schema are not searched without their registry', async () => {
