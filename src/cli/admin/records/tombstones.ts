@@ -8,6 +8,7 @@ import { inputOfBytes } from '../../../serde/files/lines.js'
 import type { PartInput } from '../../../serde/files/record-input.js'
 import { FormatError } from '../../../serde/formats/format.js'
 import { counted } from '../table.js'
+import { codecOf } from './codec-options.js'
 import { KeySearch } from './key-search.js'
 import type { Import } from './produce.js'
 
@@ -24,7 +25,9 @@ export async function writeTombstones(run: Import, openInput: () => Readable): P
     )
   }
   const keys = await readKeys(run, openInput)
-  const search = options.partition === undefined && options.partitioner === undefined ? new KeySearch(run.codec) : null
+  // Decode stored keys with their own schemas. A schema file would hide the fields that it lacks.
+  const codec = run.codec.choiceOf('key').schemaId === undefined ? run.codec : await codecOf(session, {}, topic.name)
+  const search = options.partition === undefined && options.partitioner === undefined ? new KeySearch(codec) : null
   for (const { key } of keys) await search?.add(key)
   await search?.run(session, topic)
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { callRegistry } from '#src/serde/registry/registry-calls.js'
 import { registryWith } from '../../../serde/files/topics.js'
+import { testFolder } from '../folder.js'
 import { commandsFor } from '../run.js'
 
 const keySchema = (doc: string) => ({
@@ -14,6 +15,7 @@ const { kafka, registry: access } = await registryWith({
   'avro-value': { schema: '"long"' },
 })
 const { run, ok, fails } = commandsFor(kafka)
+const { file } = testFolder()
 const registry = `--registry ${kafka.registryUrl}`
 const create = (name: string) => ok(`topics create ${name} --partitions 5 -c cleanup.policy=compact`)
 
@@ -53,6 +55,18 @@ test('a key of an older schema matches if the defaults of the new fields make it
   await write('{"id":50,"tenant":"b"}', 'other tenant')
   await ok(`produce grown -k {"id":50} --tombstone ${registry}`)
   assert.deepEqual((await ok('consume grown --table')).trim().split('\n').sort(), ['other region', 'other tenant'])
+
+  // A schema file names the version of the given key. It must not hide the fields in which other keys differ.
+  const fields = [
+    { name: 'id', type: 'long' },
+    { name: 'region', type: 'string', default: '' },
+  ]
+  const older = file('older.avsc', { type: 'record', name: 'K', fields })
+  await ok(
+    `produce grown -k {"id":50} --tombstone --key-schema ${file('first.avsc', keySchema('first').schema)} ${registry}`,
+  )
+  await ok(`produce grown -k {"id":50,"region":"eu"} --tombstone --key-schema ${older} ${registry}`)
+  assert.equal(await ok('consume grown --table'), 'other tenant\n')
 })
 
 test('JSON keys match in any order of fields, and a text matches its JSON string but not the reverse', async () => {
