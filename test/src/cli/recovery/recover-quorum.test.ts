@@ -24,7 +24,7 @@ async function recover(node: ClusterNode, options: Partial<RecoverOptions> = {})
   const output = new PassThrough()
   const stdio = { stdin: new PassThrough(), stdout: output, stderr: output }
   const status = await recoverQuorum(file, { override, ...options }, stdio)
-  return `${output.read()}status ${status}`
+  return `${output.read(output.readableLength)}status ${status}`
 }
 
 test('a survivor becomes the only voter, with the metadata of a broker that knows more', async context => {

@@ -174,9 +174,9 @@ heapTest('the throttle of a connection keeps no slab of the buffer pool', () => 
   const before = liveMemory().arrayBuffers
   const throttles = Array.from({ length: 100 }, () => {
     // Use up the current slab of Node's buffer pool, as other code would, so that each connection gets a new slab.
-    for (let piece = 0; piece < 3; piece++) Buffer.allocUnsafe(4000)
+    for (let piece = 0; piece < 3; piece++) Buffer.allocUnsafe(Buffer.poolSize / 2 - 100)
     return new Throttle(quotas, { clientId: 'client' } as QuotaClient, { mute() {} }, new VirtualClock())
   })
   const kept = liveMemory().arrayBuffers - before
-  assert.ok(kept < 50_000, `${throttles.length} throttles keep ${kept} bytes`)
+  assert.ok(kept < 6 * Buffer.poolSize, `${throttles.length} throttles keep ${kept} bytes`)
 })
