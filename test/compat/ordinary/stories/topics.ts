@@ -9,6 +9,12 @@ import { QUICK_CLEANUP, type Story } from '../story.js'
 import { PARTITIONS, TOPIC } from '../traffic.js'
 import { MIB_SEGMENTS, messagesOf, RECORDS_PER_MIB, writeMib } from './messages.js'
 
+/**
+ * librdkafka may commit its position in the old topic after the new one exists, and then commits no lower offset. The
+ * doctor is right to report that offset, because a restarted consumer would begin there.
+ */
+const STALE_COMMIT = /^doctor: offset-beyond-end: Group 'librdkafka'/
+
 async function recreateTopic(day: Day): Promise<void> {
   const [topic] = await getTopics(day.admin, [TOPIC])
   await deleteTopic(day.admin, TOPIC, topic!.id)
@@ -27,12 +33,19 @@ async function throttle(day: Day, topic: string, bytesPerSecond: number | null):
 }
 
 export const TOPIC_STORIES: readonly Story[] = [
-  { name: 'recreate-topic', about: 'a topic is deleted and created again', nodes: 1, run: recreateTopic },
+  {
+    name: 'recreate-topic',
+    about: 'a topic is deleted and created again',
+    nodes: 1,
+    trueAlarms: STALE_COMMIT,
+    run: recreateTopic,
+  },
   {
     name: 'recreate-topic-three-tls',
     about: 'a topic on three nodes with TLS is deleted and created again',
     nodes: 3,
     tls: true,
+    trueAlarms: STALE_COMMIT,
     run: recreateTopic,
   },
   {
