@@ -187,8 +187,8 @@ async function examineIdentifiers(client: Client, { properties, reached }: Acces
 
 function lacksAcl(effect: string, operation: 'read' | 'write', type: string, name: string): Finding {
   return newError('not-authorized', {
-    problem: `${effect} the ${type.replace('-', ' ')} '${name}', because this user lacks the ACL to ${operation} it.`,
-    fix: `As an administrator, run \`ottla acls create --principal USER --operation ${operation} --${type} ${shellWord(name)}\`.`,
+    problem: `${effect} the ${type.replace('-', ' ')} '${name}', because this user may not describe or ${operation} it.`,
+    fix: `As an administrator, delete any ACL that denies that, and run \`ottla acls create --principal USER --operation ${operation} --${type} ${shellWord(name)}\`.`,
   })
 }
 

@@ -5,6 +5,7 @@ import type { ConfigMap } from '../../config/layers.js'
 import { commaSeparated } from '../../config/values.js'
 import { type Finding, newError } from './finding.js'
 
+const PROTOCOLS = 'group.coordinator.rebalance.protocols'
 const PROTOCOL_FEATURES = new Map([
   ['consumer', 'group.version'],
   ['streams', 'streams.version'],
@@ -61,9 +62,12 @@ export function* clientOptionFindings(
     )
   const protocol = clientValue('group.protocol') ?? ''
   const feature = PROTOCOL_FEATURES.get(protocol)
+  const enabled = broker.get(PROTOCOLS)?.toLowerCase()
   if (feature !== undefined && !features.includes(feature)) {
     const problem = `group.protocol=${protocol} needs ${feature} 1, which the cluster lacks (see 'ottla features').`
     yield conflict(problem, 'group.protocol', 'classic')
+  } else if (feature !== undefined && enabled !== undefined && !commaSeparated(enabled).includes(protocol)) {
+    yield conflict(`group.protocol=${protocol} is not in the broker's ${PROTOCOLS}.`, 'group.protocol', 'classic')
   }
 }
 

@@ -1,6 +1,7 @@
 /** The first line of a report: can clients write and read, is data at risk, and may another node be stopped? */
 
 import { groupBy, unique } from '../../base/lists.js'
+import { OFFSETS_TOPIC } from '../../controller/internal-topics.js'
 import { findRisk, quorumRisks } from '../../kafka-client/admin/stop-risks.js'
 import { abridged, counted } from '../../runtime/text.js'
 import { doubt, type Note, textsOf } from './claims.js'
@@ -147,7 +148,12 @@ function topicClaimsOf(state: ClusterState, findings: readonly Finding[]): Clien
   const { topics, hasAcls, isRestricted, voters } = state
   const who = hasAcls ? 'this user' : 'clients'
   const unsure = findings.find(({ id }) => CLIENT_DOUBTS.includes(id))
+  const mayRefuseTopics = voters === 'lost' || findings.some(({ id }) => id === 'unfinished-drain')
+  const mayRefuseGroups = mayRefuseTopics && !state.partitions.some(({ topic }) => topic === OFFSETS_TOPIC)
   const notes = [
+    ...(mayRefuseGroups
+      ? doubt(['read'], `groups need ${OFFSETS_TOPIC}, which the cluster may be unable to create`)
+      : []),
     ...(unsure === undefined ? [] : doubt(['write', 'read'], UNSURE)),
     ...state.notes,
     ...(topics === null ? doubt(['write', 'read'], 'the check of writes and reads has not run') : []),

@@ -216,6 +216,7 @@ const BROKER_REFUSALS: readonly BrokerLimit[] = [
   ['max.connections.per.ip', count => count < 3, 'write', 'may refuse the connections of a client'],
   ['max.connections.per.ip', count => count < 3, 'read', 'may refuse the connections of a client'],
   ['transaction.max.timeout.ms', ms => ms < 60_000, 'write', 'refuses transactions with the default timeout'],
+  ['offset.metadata.max.bytes', bytes => bytes < 0, 'read', 'refuses all commits'],
   ['group.min.session.timeout.ms', ms => ms > 45_000, 'read', 'refuses consumers with the default session timeout'],
   ['group.max.session.timeout.ms', ms => ms < 45_000, 'read', 'refuses consumers with the default session timeout'],
 ]

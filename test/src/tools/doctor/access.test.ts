@@ -231,6 +231,7 @@ test('a config of one leader that refuses every write is found through any broke
 
 for (const [name, value, canRead] of [
   ['group.max.session.timeout.ms', 10_000, null],
+  ['offset.metadata.max.bytes', -1, null],
   ['group.initial.rebalance.delay.ms', 600_000, true],
 ] as const) {
   test(`${name}=${value} lowers the claim about reads`, async context => {
@@ -284,6 +285,18 @@ test('client configs with which nothing can be sent or assigned are errors', asy
   expectFindings(await diagnose(bootstrapServers, assigning('range')))
   for (const properties of [assigning('nope'), { 'max.request.size': '10' }])
     expectFindings(await diagnose(bootstrapServers, properties), 'error client-options')
+})
+
+test('a group protocol that the brokers have turned off is an error', async context => {
+  const options = { 'group.coordinator.rebalance.protocols': 'classic' }
+  const { bootstrapServers } = await startBrokerFor(context, { topics: ['orders'], options })
+  expectFindings(await diagnose(bootstrapServers, { 'group.protocol': 'consumer' }), 'error client-options')
+})
+
+test('reads are in doubt if the first group could not create its offsets topic', async context => {
+  const kafka = await startBrokerFor(context, { topics: ['orders'] })
+  await commandsFor(kafka).ok('configs set --broker 1 cordoned.log.dirs=*')
+  await eventually(async () => assert.equal((await diagnose(kafka.bootstrapServers)).summary.canRead, null))
 })
 
 test('a connection quota of one address leaves the claims open, and is no finding', async context => {
