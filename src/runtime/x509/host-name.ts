@@ -26,12 +26,8 @@ export function addressBytes(host: string): Buffer | null {
 export function coversHost(certificate: Certificate, host: string): boolean {
   const name = host.replace(/^\[(.*)\]$/, '$1').replace(/\.$/, '')
   const address = addressBytes(name)
-  // If one SAN is malformed, Java ignores them all and checks the common name. To be as strict, require that match too.
-  if (
-    isMalformed(certificate, EXTENSION.alternativeNames) &&
-    (address !== null || !matches(name, commonNameOf(certificate)))
-  )
-    return false
+  // If one SAN is malformed, Java 25 accepts the certificate for no host.
+  if (isMalformed(certificate, EXTENSION.alternativeNames)) return false
   if (address === null) return hostNamesOf(certificate).some(pattern => matches(name, pattern))
   return alternativeNames(certificate, NAME.ip).some(bytes => bytes.equals(address))
 }
