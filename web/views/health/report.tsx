@@ -62,6 +62,8 @@ const NEXT_PAGES: readonly { readonly label: string; readonly href: string; read
 
 const TITLES: Readonly<Record<string, string>> = {
   options: 'Configs',
+  access: 'Writes and reads',
+  offsets: 'Committed offsets',
   copies: 'Mirrors and restores',
   groups: 'Consumer groups',
 }

@@ -16,6 +16,8 @@ export async function checks({ check, isKafka }: ConsoleSuite): Promise<void> {
       ['Configs'],
       ['Quorum', 'Passed'],
       ['Clock'],
+      ['Writes and reads', 'Passed'],
+      ['Committed offsets', 'Passed'],
       ['Balance'],
       ['Transactions'],
       ['Tiering', 'Passed', 'off'],
