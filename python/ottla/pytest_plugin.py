@@ -3,6 +3,8 @@
 pytest imports this module in every run, so it must load in old versions too. Those lack most of the annotated types.
 """
 
+from __future__ import annotations
+
 from collections.abc import Generator, Iterator, Mapping
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
