@@ -17,7 +17,7 @@ export const versions = {
   nodeForWindows: '22.24.0',
   bun: '1.5.0',
   deno: '2.9.10',
-  testcontainersNode: '12.2.4',
+  testcontainersNode: '12.2.0',
   testcontainersJava: '2.0.5',
   confluentKafka: '2.16.2',
   /** These versions differ in how they treat a topic that is created again. They have no wheels for Python 3.15. */

@@ -34,6 +34,7 @@ const V8_FLAGS = [
   '--expose-gc',
   '--no-concurrent-array-buffer-sweeping',
   '--no-opt',
+  '--no-maglev',
   '--no-sparkplug',
   '--no-lazy-feedback-allocation',
   '--no-flush-bytecode',

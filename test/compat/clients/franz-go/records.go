@@ -183,7 +183,8 @@ func checkRecords() {
 		send(s, records)
 		from := func(offset kgo.Offset, count int) []string {
 			partitions := map[string]map[int32]kgo.Offset{topic: {0: offset}}
-			return values(startMember(s, kgo.ConsumePartitions(partitions)).atLeast(count))
+			reset := kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())
+			return values(startMember(s, kgo.ConsumePartitions(partitions), reset).atLeast(count))
 		}
 		same(from(kgo.NewOffset().At(7), 3), texts(7, 10))
 		same(from(kgo.NewOffset().AtEnd().Relative(-4), 4), texts(6, 10))
