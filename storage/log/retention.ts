@@ -1,4 +1,4 @@
-import { deletedSuffix } from '../file-names.js'
+import { deletedSuffix, metadataTopic } from '../file-names.js'
 import type { Segment } from '../segment/segment.js'
 import type { Appender } from './appender.js'
 import { setSegmentsAside } from './dropped-records.js'
@@ -127,8 +127,10 @@ export function planRetention(state: LogState, nowMs: number, highWatermark: num
 
   environment.reading(state.place.path, () => {
     // Unlike Kafka, also roll and delete an active segment whose records were all deleted on purpose. An idle log would
-    // otherwise keep their bytes until they expire, which may be never.
-    const isAllDeleted = state.logEndOffset <= Math.min(state.logStartOffset, state.integrity.deletedBelow)
+    // otherwise keep their bytes until they expire, which may be never. The metadata log keeps that segment, because
+    // its batches may be the only evidence of the quorum's history.
+    const deletedBelow = state.topic === metadataTopic ? -1 : state.integrity.deletedBelow
+    const isAllDeleted = state.logEndOffset <= Math.min(state.logStartOffset, deletedBelow)
     sweep('log start offset', (_, next) => (next ? next.baseOffset <= state.logStartOffset : isAllDeleted))
     plan.doubted = segments.slice(0, plan.count).filter(segment => isDoubted(state, segment, bytesLeft, nowMs))
 
