@@ -64,7 +64,7 @@ async function checkDialogs({ check, registryUrl }: ConsoleSuite): Promise<void>
       await tab.click('Add user')
       await expectInView(tab.dialog.getByRole('button', { name: 'Save' }))
       await tab.fill({ Name: 'view-user', Password: 'one', 'Password again': 'other' })
-      await tab.page.keyboard.press('Enter')
+      await tab.click('Save')
       await expectInView(tab.dialog.getByRole('alert'))
       await tab.audit('low-window')
     },
