@@ -108,16 +108,19 @@ async function soak(nodes: SoakNodes, plan: ReturnType<typeof planOf>): Promise<
   await run(warmUpRounds, 'warm-up ')
   let problems = findGrowth(await run(rounds - warmUpRounds), isVirtual)
   // Code that runs for the first time grows the heap once, which looks like a leak in a short run. So measure again:
-  // only a real leak keeps growing.
-  if (problems.length > 0 && isVirtual) problems = findGrowth(await run(rounds - warmUpRounds), isVirtual)
-  assert.ok(problems.length === 0, `${problems.join(', ')} (seed ${seed})`)
+  // only a real leak keeps the same measure growing.
+  if (problems.length > 0 && isVirtual) {
+    const suspects = problems.map(({ name }) => name)
+    problems = findGrowth(await run(rounds - warmUpRounds), isVirtual).filter(({ name }) => suspects.includes(name))
+  }
+  assert.ok(problems.length === 0, `${problems.map(({ text }) => text).join(', ')} (seed ${seed})`)
 }
 
 /**
  * Prints the growth of each measure next to its limit,
  * and returns a message for each measure that exceeds its limit.
  */
-function findGrowth(samples: readonly Sample[], isVirtual: boolean): string[] {
+function findGrowth(samples: readonly Sample[], isVirtual: boolean) {
   const growthOf = (name: keyof Sample) => growthPerRound(samples.map(sample => sample[name]))
   const limitOf = (name: keyof Sample) => {
     const { perRound, noise } = tolerances(isVirtual)[name] ?? { perRound: Infinity, noise: 0 }
@@ -127,7 +130,7 @@ function findGrowth(samples: readonly Sample[], isVirtual: boolean): string[] {
   printRow('per round', COLUMNS.map(growthOf).map(rounded))
   printRow('limit', COLUMNS.map(limitOf).map(rounded))
   const grown = COLUMNS.filter(name => !(growthOf(name) <= limitOf(name)))
-  return grown.map(name => `${name} grows by ${Math.round(growthOf(name))} in each round`)
+  return grown.map(name => ({ name, text: `${name} grows by ${Math.round(growthOf(name))} in each round` }))
 }
 
 await defineSuite({

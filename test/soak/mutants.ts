@@ -6,7 +6,7 @@ const MUTANTS: readonly (Edit & { readonly name: string; readonly grows: string 
     name: 'an idle iterator keeps expired producers',
     grows: 'heap',
     file: 'storage/producers/producer-state.js',
-    find: '#entries = new Map();',
+    find: '    #entries = new Map();',
     put: '#entries = new Map(); #idle = this.#entries.values();',
   },
   {

@@ -17,6 +17,9 @@ export interface Holdings {
   readonly cpuMs: number
 }
 
+// Node.js 26 has slabs of 64 KiB. A few of those are more than the variation that the suite allows.
+Buffer.poolSize = 8192
+
 process.on('message', (message: Question | object) => {
   if (!('snapshot' in message)) return
   // Collect twice, because objects that weak callbacks release in the first collection are freed only in the second.
