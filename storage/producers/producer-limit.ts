@@ -28,7 +28,8 @@ interface Candidate {
  * evicted, even if that exceeds the limit.
  *
  * An evicted producer gets no error, because after UNKNOWN_PRODUCER_ID clients either fail or resend the batch in a new
- * epoch. Its next batch may have any sequence, as after an expiry. EvictedBatches still recognizes its retries.
+ * epoch. Its next batch may have any sequence, as after an expiry. EvictedBatches recognizes a retry while the
+ * original is recent and in a local segment.
  */
 export class ProducerLimit {
   readonly countMax: number
