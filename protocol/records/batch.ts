@@ -24,7 +24,7 @@ export const BATCH_HEADER_BYTES = 61
 /** The smallest valid `batchLength` in any format. It is that of a magic 0 message with no key or value. */
 const BATCH_LENGTH_MIN = 14
 /** The first byte that the checksum of a v2 batch covers. */
-const ATTRIBUTES_AT = 21
+export const ATTRIBUTES_AT = 21
 
 export const CURRENT_MAGIC = 2
 export const NO_TIMESTAMP = -1

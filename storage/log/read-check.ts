@@ -1,4 +1,5 @@
-import { HEADER_UP_TO_MAGIC_BYTES, stamp } from '#protocol/records/batch.js'
+import { HEADER_UP_TO_MAGIC_BYTES, sizeInBytes, stamp } from '#protocol/records/batch.js'
+import { checkJointly, jointCheckArea } from '#protocol/records/joint-check.js'
 import { logSuffix } from '../file-names.js'
 import { baseOffsetAt, completeSizeAt, isIntactAt, lastOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
 import { DamageError } from '../segment/damage.js'
@@ -6,10 +7,39 @@ import type { Segment } from '../segment/segment.js'
 import type { LogState } from './log-state.js'
 import type { ReadLocation } from './log-types.js'
 
+/** A joint check needs a copy of the bytes, which pays only for several batches. */
+const JOINT_BATCHES_MIN = 4
+
+/** The batches at the start of a location that may be served. */
+export interface ServableBatches {
+  readonly bytes: number
+  /** The offset after them. */
+  readonly nextOffset: number
+}
+
 /**
  * Checks the bytes of a location, which were read into `buffer` at `start`, before they are served. Returns the size of
  * the intact batches at their beginning. Reports any damage for repair, and throws DamageError if the first batch is
  * damaged. May throw ColdRead if the leader epochs are not loaded.
+ */
+export function findIntactBatches(
+  state: LogState,
+  location: ReadLocation,
+  buffer: Buffer,
+  start: number,
+): ServableBatches {
+  const { length } = location
+  const area = sizeInBytes(buffer, start) * JOINT_BATCHES_MIN <= length ? jointCheckArea(length) : null
+  if (area !== null) {
+    const batches = checkBatches(state, location, buffer, start, false)
+    buffer.copy(area, 0, start, start + batches.bytes)
+    if (checkJointly(batches.bytes) !== null) return batches
+  }
+  return checkBatches(state, location, buffer, start, true)
+}
+
+/**
+ * Like `findIntactBatches`, one batch after the other. Without `checksCrc`, the caller must verify the checksums.
  *
  * A batch that is cut off at the end does not count. Its checksum cannot be verified, and some clients, such as
  * kafka-go, would deliver its complete records.
@@ -19,7 +49,13 @@ import type { ReadLocation } from './log-types.js'
  * one. Where the log may have gaps, a raised base offset looks like a gap. So a batch after a gap counts only once the
  * next header or the end of the segment has confirmed it.
  */
-export function countIntactBytes(state: LogState, location: ReadLocation, buffer: Buffer, start: number): number {
+export function checkBatches(
+  state: LogState,
+  location: ReadLocation,
+  buffer: Buffer,
+  start: number,
+  checksCrc: boolean,
+): ServableBatches {
   const segment = location.segment!
   const endOffset = state.endOffsetOf(segment)
   const { gapsEnd } = state.integrity
@@ -30,6 +66,7 @@ export function countIntactBytes(state: LogState, location: ReadLocation, buffer
   let epoch = -1
   let epochEndOffset = -1
   let confirmedEnd = start
+  let confirmedOffset = nextOffset
   let problem: string | null = null
   let at = start
   while (end - at >= HEADER_UP_TO_MAGIC_BYTES) {
@@ -39,10 +76,11 @@ export function countIntactBytes(state: LogState, location: ReadLocation, buffer
       break
     }
     confirmedEnd = at
+    confirmedOffset = nextOffset
 
     const size = completeSizeAt(buffer, at, segmentEnd - at)
     if (at > start && size > end - at) break
-    if (size === 0 || size > end - at || !isIntactAt(buffer, at)) {
+    if (size === 0 || size > end - at || (checksCrc && !isIntactAt(buffer, at))) {
       problem = 'a batch does not match its length or its checksum'
       break
     }
@@ -68,17 +106,19 @@ export function countIntactBytes(state: LogState, location: ReadLocation, buffer
     }
 
     at += size
-    if (firstOffset === nextOffset || lastOffset + 1 === endOffset || at === segmentEnd) confirmedEnd = at
+    if (firstOffset === nextOffset || lastOffset + 1 === endOffset || at === segmentEnd) {
+      confirmedEnd = at
+      confirmedOffset = lastOffset + 1
+    }
     nextOffset = lastOffset + 1
   }
 
-  if (problem === null && confirmedEnd > start) return confirmedEnd - start
-  const path = segment.pathOf(logSuffix)
   if (confirmedEnd === start) {
-    throw new DamageError(path, `is damaged at byte ${location.position}: ${problem ?? 'a batch is incomplete'}`)
+    const reason = problem ?? 'a batch is incomplete'
+    throw new DamageError(segment.pathOf(logSuffix), `is damaged at byte ${location.position}: ${reason}`)
   }
-  state.environment.suspect(path)
-  return confirmedEnd - start
+  if (problem !== null) state.environment.suspect(segment.pathOf(logSuffix))
+  return { bytes: confirmedEnd - start, nextOffset: confirmedOffset }
 }
 
 /** Whether an examination has found that the batch is right except for its leader epoch, and may be served. */

@@ -1,3 +1,4 @@
+import { checkJointly, jointCheckArea } from '#protocol/records/joint-check.js'
 import { ColdRead } from '../directory-io.js'
 import { type File, isMissing } from '../disk.js'
 import { logSuffix } from '../file-names.js'
@@ -6,8 +7,8 @@ import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, lastOffsetAt } from '..
 import type { FoundBatch, Segment } from '../segment/segment.js'
 import type { Appender } from './appender.js'
 import type { LogState } from './log-state.js'
-import type { ReadLocation, ReadResult } from './log-types.js'
-import { countIntactBytes } from './read-check.js'
+import type { CheckedSlice, ReadLocation, ReadResult } from './log-types.js'
+import { checkBatches, findIntactBatches, type ServableBatches } from './read-check.js'
 
 /** A batch usually begins within this distance after its index entry. */
 const INDEX_SLACK_BYTES = 32 * 1024
@@ -125,7 +126,14 @@ export class LogReader {
    * Caches the position and offsets of a batch, so that locating it needs no disk read. Ignores a header that does not
    * have the location's first offset, because it may be damaged.
    */
-  rememberBatch({ segment, position, firstBatchOffset: baseOffset }: ReadLocation, bytes: Buffer): void {
+  rememberBatch(
+    {
+      segment,
+      position,
+      firstBatchOffset: baseOffset,
+    }: Pick<ReadLocation, 'segment' | 'position' | 'firstBatchOffset'>,
+    bytes: Buffer,
+  ): void {
     if (segment === null || bytes.length < HEADER_BYTES_MAX || baseOffsetAt(bytes, 0) !== baseOffset) return
     const size = completeSizeAt(bytes, 0, segment.size - position)
     if (size === 0) return
@@ -205,9 +213,31 @@ export class LogReader {
   }
 
   countIntactBytes(location: ReadLocation, buffer: Buffer, at: number): number {
+    return this.#check(location, buffer, at, () => findIntactBatches(this.#state, location, buffer, at))
+  }
+
+  checkInFile(location: ReadLocation): CheckedSlice | null {
+    // In a segment with known damage, the check may correct bytes before they are served.
+    const area = location.segment!.damage.length === 0 ? jointCheckArea(location.length) : null
+    if (area === null || this.readInto(location, area, 0) < location.length) return null
+    const length = this.#check(location, area, 0, () => checkBatches(this.#state, location, area, 0, false))
+    const fingerprint = checkJointly(length)
+    if (fingerprint !== null) return { length, fingerprint }
+    this.#known = null
+    return null
+  }
+
+  /** Returns the size of the batches that `check` accepts. Remembers the next batch, where the reader will continue. */
+  #check(location: ReadLocation, buffer: Buffer, at: number, check: () => ServableBatches): number {
     if (isOutdated(location)) throw outdatedError(this.#state)
     try {
-      return countIntactBytes(this.#state, location, buffer, at)
+      const { bytes, nextOffset } = check()
+      const { segment, position, length } = location
+      if (bytes < length) {
+        const next = { segment, position: position + bytes, firstBatchOffset: nextOffset }
+        this.rememberBatch(next, buffer.subarray(at + bytes, at + length))
+      }
+      return bytes
     } catch (error) {
       // The remembered batch may come from the damaged header, and the next read of the disk may be right.
       this.#known = null

@@ -17,7 +17,7 @@ import {
 import { knownDamage, type Segment } from '../segment/segment.js'
 import type { LogState } from './log-state.js'
 import type { TimestampOffset } from './log-types.js'
-import { countIntactBytes } from './read-check.js'
+import { findIntactBatches } from './read-check.js'
 
 const ATTEMPTS_MAX = 3
 /** The first read is small, because the index points close to the record. Each further read doubles in size. */
@@ -124,7 +124,7 @@ async function findRecord(
       if (isStale()) return 0
       const firstBatchOffset = baseOffsetAt(bytes, 0)
       if (firstBatchOffset !== nextOffset) requireBatchAt(state, segment, position, firstBatchOffset)
-      return countIntactBytes(state, { segment, truncations, position, length, firstBatchOffset }, bytes, 0)
+      return findIntactBatches(state, { segment, truncations, position, length, firstBatchOffset }, bytes, 0).bytes
     }
     const intactBytes = await state.environment.io.read(check)
     if (intactBytes === 0) return null

@@ -21,9 +21,9 @@ import { runCrc } from './crc-tables.js'
  * The module's memory, by address. The first (`far`) and second (`near`) pass each fold in place in their own area.
  * The bytes that are left for the tables go to "the end":
  *
- *   0         512                    11.4 KiB                       41.5 KiB
- *   | the end | near: zeros, then    | far: zeros or the previous   |
- *   |         | up to 10 KiB of data | chunk, then 24 KiB of data   |
+ *   0         512                    11.4 KiB                       41.5 KiB   64 KiB
+ *   | the end | near: zeros, then    | far: zeros or the previous   | zeros    | the work area: a caller's data, which
+ *   |         | up to 10 KiB of data | chunk, then 24 KiB of data   |          | the first pass folds without a copy
  */
 
 interface Level {
@@ -40,8 +40,8 @@ interface Level {
 
 const near: Level = { taps: [154, 177, 183, 258, 290], reach: 304, dataAt: 1024 }
 const far: Level = { taps: [767, 2524, 5275], reach: 5280, dataAt: 17600 }
+const farInWorkArea: Level = { ...far, dataAt: 64 * 1024 }
 
-const MEMORY_BYTES = 64 * 1024
 const END_AT = 0
 const STEP_BYTES = 64
 /** The chunk size for the first (`far`) folding pass, chosen so that the working set fits in the L1 cache. */
@@ -86,21 +86,32 @@ function buildTail(level: Level): WasmFunction {
 type Fold = (at: number, end: number) => void
 type Tail = (at: number, to: number, toEnd: number) => void
 
-/** Updates a CRC register with `buffer[start, end)`, like `runCrc`. */
-export type CrcRunner = (register: number, buffer: Uint8Array, start: number, end: number) => number
+export interface FoldedCrc {
+  /** Updates a CRC register with `buffer[start, end)`, like `runCrc`. */
+  run(register: number, buffer: Uint8Array, start: number, end: number): number
+  readonly workArea: Buffer
+  /** Like `run` with the register 0, for the first `length` bytes of the work area. It overwrites them. */
+  runInWorkArea(length: number): number
+}
 
 const wholeSteps = (bytes: number) => bytes - (bytes % STEP_BYTES)
 
-/** Compiles the WebAssembly CRC-32C, which uses `tables` for the final bytes. Throws if SIMD is unavailable. */
-export function makeFoldedCrc(tables: Int32Array): CrcRunner {
+/**
+ * Compiles the WebAssembly CRC-32C, which uses `tables` for the final bytes. Throws if SIMD is unavailable. The work
+ * area takes memory only as far as it is used.
+ */
+export function makeFoldedCrc(tables: Int32Array, workAreaBytes: number): FoldedCrc {
   const functions = {
     foldNear: buildFold(near),
     tailNear: buildTail(near),
     foldFar: buildFold(far),
     tailFar: buildTail(far),
   }
-  const { memory, foldNear, tailNear, foldFar, tailFar } = instantiate(functions, MEMORY_BYTES)
+  // The last step of a pass may reach a little beyond its input.
+  const memoryBytes = farInWorkArea.dataAt + workAreaBytes + STEP_BYTES
+  const { memory, foldNear, tailNear, foldFar, tailFar } = instantiate(functions, memoryBytes)
   const bytes = new Uint8Array(memory.buffer)
+  const workArea = Buffer.from(memory.buffer, farInWorkArea.dataAt, workAreaBytes)
 
   /** Folds `length` bytes into a shorter input with the same checksum, stored at `to`. Returns the new length. */
   const reduce = (level: Level, fold: Fold, tail: Tail, length: number, to: number): number => {
@@ -119,7 +130,7 @@ export function makeFoldedCrc(tables: Int32Array): CrcRunner {
     for (let byte = 0; byte < 4; byte++) bytes[to + byte] = bytes[to + byte]! ^ (register >>> (8 * byte))
   }
 
-  return (register, buffer, start, end) => {
+  const run: FoldedCrc['run'] = (register, buffer, start, end) => {
     if (end - start < TABLE_BYTES_MAX) return runCrc(tables, register, buffer, start, end)
     if (end - start <= NEAR_BYTES_MAX) {
       put(register, buffer, start, end, near.dataAt)
@@ -141,4 +152,11 @@ export function makeFoldedCrc(tables: Int32Array): CrcRunner {
     put(before, buffer, at, end, dataAt)
     return finish(reduce(far, foldFar, tailFar, end - at, near.dataAt))
   }
+
+  const runInWorkArea = (length: number): number =>
+    length <= NEAR_BYTES_MAX
+      ? run(0, workArea, 0, length)
+      : finish(reduce(farInWorkArea, foldFar, tailFar, length, near.dataAt))
+
+  return { run, workArea, runInWorkArea }
 }

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module'
 import { noteFallback, requireTested } from '../native-package.js'
 import { makeCrcTables, runCrc } from './crc-tables.js'
-import { makeFoldedCrc } from './crc32c-wasm.js'
+import { type FoldedCrc, makeFoldedCrc } from './crc32c-wasm.js'
 
 /** Computes the CRC-32C of `buffer[start, end)` as an unsigned 32 bit number. */
 export type Crc32c = (buffer: Uint8Array, start: number, end: number) => number
@@ -12,6 +12,9 @@ const tables = makeCrcTables(0x82f63b78)
 const NATIVE_BYTES_MIN = 256
 /** From this size on, WebAssembly is faster than native code (test/bench/micro/crc32c.ts). */
 const FOLDED_BYTES_MIN = 4096
+
+/** Four times the bytes that default clients fetch from one partition. */
+const WORK_AREA_BYTES = 4 * 1024 * 1024
 
 const byTables: Crc32c = (buffer, start, end) => ~runCrc(tables, -1, buffer, start, end) >>> 0
 
@@ -45,8 +48,10 @@ function makeNative(): Crc32c {
   return (buffer, start, end) => compute(start === 0 && end === buffer.length ? buffer : buffer.subarray(start, end))
 }
 
+let folded: FoldedCrc | undefined
+
 function makeWasm(): Crc32c {
-  const run = makeFoldedCrc(tables)
+  const { run } = (folded ??= makeFoldedCrc(tables, WORK_AREA_BYTES))
   return (buffer, start, end) => ~run(-1, buffer, start, end) >>> 0
 }
 
@@ -70,6 +75,15 @@ let forLarge: Crc32c | undefined
 export function crc32c(buffer: Uint8Array, start: number, end: number): number {
   if (end - start < NATIVE_BYTES_MIN) return byTables(buffer, start, end)
   if (end - start < FOLDED_BYTES_MIN && native !== null) return native(buffer, start, end)
-  forLarge ??= tryToMake(makeWasm, 'WebAssembly') ?? native ?? byTables
-  return forLarge(buffer, start, end)
+  return (forLarge ?? chooseForLarge())(buffer, start, end)
+}
+
+function chooseForLarge(): Crc32c {
+  return (forLarge ??= tryToMake(makeWasm, 'WebAssembly') ?? native ?? byTables)
+}
+
+/** Returns the WebAssembly CRC-32C, for callers that put their bytes into its work area; null if it is unavailable. */
+export function loadFoldedCrc(): FoldedCrc | null {
+  chooseForLarge()
+  return folded ?? null
 }
