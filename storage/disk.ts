@@ -164,8 +164,8 @@ export interface File {
    */
   prefetch?(position: number, length: number): Promise<boolean>
   /**
-   * Returns the position from which to `prefetch`, so that a sequential reader that has reached `position` need not wait
-   * for the device. Returns -1 if no prefetch is due.
+   * Returns the position from which to `prefetch`, so that a sequential reader that has reached `position` need not
+   * wait for the device. Returns -1 if no prefetch is due.
    */
   findReadAhead?(position: number): number
   /** Advises the operating system to evict these bytes from the page cache. They must be synced already. */

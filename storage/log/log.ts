@@ -363,8 +363,8 @@ export class PartitionLog {
   }
 
   /**
-   * Like `readInto` and `countIntactBytes`, but keeps no copy, so that the caller can send the file's own bytes. Returns
-   * null if the caller must read and check a copy instead: the slice is large, has an old format, or is damaged.
+   * Like `readInto` and `countIntactBytes`, but keeps no copy, so that the caller can send the file's own bytes.
+   * Returns null if the caller must read and check a copy instead: the slice is large, damaged or of an old format.
    */
   checkInFile(location: ReadLocation): CheckedSlice | null {
     return this.#reader.checkInFile(location)

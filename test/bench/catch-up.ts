@@ -53,12 +53,12 @@ function catchUp(name: string, cachedMib: number): Work {
 
 /**
  * Returns a workload that fetches the same batches repeatedly, like several groups at one offset or a consumer that
- * retries. All these batches are in the first 256 KiB of their segment files.
+ * retries.
  */
-function refetch(name: string, cachedMib: number): Work {
-  const args = ['refetch', '--fetch-max', String(16 * 1024)]
+function refetch(kib: number, name: string, cachedMib: number): Work {
+  const args = ['refetch', '--fetch-max', String(kib * 1024)]
   return {
-    name: `the same 16 KiB of each partition, ${name}`,
+    name: `the same ${kib} KiB of each partition, ${name}`,
     topic: TOPIC,
     args,
     figures: [requestsPerCpu],
@@ -75,6 +75,7 @@ export const CATCH_UP_WORKS: readonly Work[] = [
   catchUp('all cached', Number.POSITIVE_INFINITY),
   catchUp('first 4 MiB cached', 4),
   catchUp('nothing cached', 0),
-  refetch('all cached', Number.POSITIVE_INFINITY),
-  refetch('first 256 KiB cached', 0.25),
+  refetch(256, 'all cached', Number.POSITIVE_INFINITY),
+  refetch(16, 'all cached', Number.POSITIVE_INFINITY),
+  refetch(16, 'first 256 KiB cached', 0.25),
 ]

@@ -12,13 +12,20 @@ import { BATCH_BYTES, corrupt, examineAll, filled, flip, open, reopen, suspectsO
 
 /** Reads like a consumer, from `offset` to the log end or the first error. */
 function consume(log: PartitionLog, offset: number, maxBytes: number): Buffer[] {
+  const copied = consumeBy(log, offset, maxBytes, false)
+  assert.deepEqual(consumeBy(log, offset, maxBytes, true), copied, 'the file serves the same batches as a copy')
+  return copied
+}
+
+function consumeBy(log: PartitionLog, offset: number, maxBytes: number, sendsFile: boolean): Buffer[] {
   const batches: Buffer[] = []
   const location = readLocation()
   try {
     while (log.locate(offset, maxBytes, log.logEndOffset, true, location)) {
       const buffer = Buffer.alloc(location.length)
       log.readInto(location, buffer, 0)
-      batches.push(...splitByLength(buffer.subarray(0, log.countIntactBytes(location, buffer, 0))))
+      const inFile = sendsFile ? log.checkInFile(location) : null
+      batches.push(...splitByLength(buffer.subarray(0, inFile?.length ?? log.countIntactBytes(location, buffer, 0))))
       offset = lastOffsetAt(batches.at(-1)!, 0) + 1
     }
   } catch (error) {
