@@ -5,14 +5,13 @@ import { METRICS } from '#src/services/metrics/catalog.js'
 
 const PAGE = 'docs/reference/metrics.md'
 
-test('the manual lists every metric; UPDATE=1 writes the table', () => {
-  const rows = Object.entries(METRICS).map(
-    ([name, { labels, help }]) => `| \`${name}\` | ${labels.join(', ')} | ${help} |\n`,
-  )
-  const table = `| Metric | Labels | Meaning |\n|---|---|---|\n${rows.join('')}`
-  const expected = readFileSync(PAGE, 'utf8').replace(/(?<=<!-- metrics -->\n).*(?=<!-- \/metrics)/s, table)
+test('the manual lists every metric; UPDATE=1 writes the list', () => {
+  const list = Object.entries(METRICS)
+    .map(([name, { labels, help }]) => `- \`${name}${labels.length > 0 ? `{${labels.join(',')}}` : ''}\`: ${help}\n`)
+    .join('')
+  const expected = readFileSync(PAGE, 'utf8').replace(/(?<=<!-- metrics -->\n).*(?=<!-- \/metrics)/s, list)
   if (process.env.UPDATE === '1') writeFileSync(PAGE, expected)
-  assert.ok(readFileSync(PAGE, 'utf8').includes(table))
+  assert.ok(readFileSync(PAGE, 'utf8').includes(list))
 })
 
 test('alerts and dashboard use only metrics that exist, and the manual lists every alert', () => {
