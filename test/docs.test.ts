@@ -105,6 +105,14 @@ test('pages for users name no test suites and no commits', () => {
   assert.deepEqual(findAll(forUsers, pattern), [], 'Move it to docs/internals/, or name the version.')
 })
 
+const MANUAL_WORDS_MAX = 82_000
+
+test('the README and the manual have at most 82,000 words', () => {
+  const manual = pages.filter(path => path === 'README.md' || /^docs\/(?!internals\/)/.test(path))
+  const words = manual.flatMap(path => textOf(path).match(/\S+/g) ?? []).length
+  assert.ok(words <= MANUAL_WORDS_MAX, `They have ${words}. Cut what another page, --help or a message already says.`)
+})
+
 /** Matches commands that would download the package `ottla` from npm or PyPI if it is not installed. */
 const BY_NAME =
   /\b(npx|bunx|pnpx|uvx|dlx|pipx run|(npm|pnpm|yarn|bun|pip3?|pipx|uv|poetry) (i|install|add|exec|x))(\.cmd)?["')\], +]+(-[\w=-]*["', ]+)*ottla(?![\w./-]*[\w/-])/g
