@@ -43,6 +43,7 @@ export interface Setting {
   readonly runInSeconds: number
   /** Values of `log.dir.io.mode` that a single broker of this version is measured with, besides its default. */
   readonly modes: readonly string[]
+  readonly syncs: boolean
   report(row: Row, pair: Pair): void
 }
 
@@ -65,8 +66,11 @@ console.log(performance.now() - startedAt)
 await broker.stop()`
 const STARTS = 6
 const IDLE_MS = 3000
-/** Only Kafka needs the long delay. Without it the log reuses its memory at once, and the run-in can be short. */
-const OPTIONS = { ...LOG_OPTIONS, 'log.segment.delete.delay.ms': '100' }
+
+function optionsOf({ syncs }: Setting): Record<string, string> {
+  // Only Kafka needs the long delay. Without it the log reuses its memory at once, and the run-in can be short.
+  return { ...LOG_OPTIONS, 'log.segment.delete.delay.ms': '100', ...(syncs ? DEFAULT_SYNCS : {}) }
+}
 
 function listSides({ folder, earlierMain }: Setting, modes: readonly string[] = []): Side[] {
   return [null, null, ...modes].map((mode, index) => {
@@ -130,7 +134,7 @@ async function timeEmbedded({ main }: Side): Promise<number> {
 /** One broker, acks=1. */
 export function brokerGroup(setting: Setting, works: readonly Work[]): Group {
   return loadGroup(setting, listSides(setting, setting.modes), works, ({ kind, directory, mode }) =>
-    start(kind, directory, mode === null ? OPTIONS : { ...OPTIONS, 'log.dir.io.mode': mode }),
+    start(kind, directory, { ...optionsOf(setting), ...(mode === null ? {} : { 'log.dir.io.mode': mode }) }),
   )
 }
 
@@ -138,7 +142,7 @@ export function brokerGroup(setting: Setting, works: readonly Work[]): Group {
 export function clusterGroup(setting: Setting): Group {
   const works = CLUSTER_WORKS.filter(work => work.args[0] !== 'latency' && !work.args.includes('--mib-rate'))
   return loadGroup(setting, listSides(setting), works, async ({ kind, directory, main }) => {
-    const cluster = startNodes(kind.name, directory, OPTIONS, main)
+    const cluster = startNodes(kind.name, directory, optionsOf(setting), main)
     await prepareTopics(kind.name, works)
     return cluster
   })

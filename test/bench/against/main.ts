@@ -19,6 +19,7 @@ const FLAGS = {
   seconds: number('the length of a measurement'),
   minutes: number('rows near the limit get more rounds until these minutes are over'),
   quick: toggle('the main rows of one broker, without Java; all rounds of a row use the same processes'),
+  syncs: toggle('let both versions sync their writes, as they do by default'),
   modes: text('A,B', 'also measure one broker of this version with these values of log.dir.io.mode'),
   only: ONLY,
   except: EXCEPT,
@@ -80,6 +81,7 @@ export async function compareWithCommit(args: readonly string[]): Promise<void> 
     earlierMain: earlier.main,
     seconds,
     modes,
+    syncs: values.syncs,
     report: (row, pair) => console.log(results.add(row, pair)),
   }
   const brokerGroups = pace.works.map(works => brokerGroup(setting, works))

@@ -32,7 +32,7 @@ const FLAGS = {
   seconds: positive('the length of a fault', 20),
   warm: number('seconds of healthy traffic before the fault', 2),
   after: number('seconds to go on after healing', 8),
-  'after-max': number('seconds to go on after healing while a client is still stuck', 20),
+  'after-max': number('seconds to go on after healing while a client is still stuck', 120),
   build: text('DIR', 'run the Ottla that is built or installed in DIR'),
   kafka: toggle('run Apache Kafka instead of Ottla'),
   nodes: positive('the number of combined nodes', 3),

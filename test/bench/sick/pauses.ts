@@ -7,7 +7,9 @@ export interface Pause {
   readonly track: string
   readonly from: number
   readonly ms: number
-  /** True if the pause had not ended at the end of the measured period. */
+  /** True if the pause ended only after the measured period. */
+  readonly isLate: boolean
+  /** True if the pause had not ended when it was measured. */
   readonly isOpen: boolean
 }
 
@@ -45,17 +47,17 @@ export class PauseMeter {
     return [...this.#activities.values()].every(tracks => [...tracks.values()].every(one => one.waitingSince >= time))
   }
 
-  /** Returns the longest pause of each activity. Only the part of a pause between `start` and `end` counts. */
-  longest(start: number, end: number, includes = (_track: string) => true): Record<string, Pause> {
+  /** Returns each activity's longest pause that began before `end`. It counts from `start` to its own end, or `now`. */
+  longest(start: number, end: number, now: number, includes = (_track: string) => true): Record<string, Pause> {
     const pauses: Record<string, Pause> = {}
     for (const [activity, tracks] of this.#activities) {
-      let longest: Pause = { track: '', from: start, ms: 0, isOpen: false }
+      let longest: Pause = { track: '', from: start, ms: 0, isLate: false, isOpen: false }
       for (const [track, { gaps, waitingSince }] of tracks) {
         if (!includes(track)) continue
         for (const [since, to] of [...gaps, [waitingSince, Infinity] as const]) {
           const from = Math.max(since, start)
-          const ms = Math.min(to, end) - from
-          if (ms > longest.ms) longest = { track, from, ms, isOpen: to > end }
+          const ms = Math.min(to, now) - from
+          if (from < end && ms > longest.ms) longest = { track, from, ms, isLate: to > end, isOpen: to > now }
         }
       }
       pauses[activity] = longest

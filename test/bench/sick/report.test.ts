@@ -4,7 +4,7 @@ import { ACTIVITIES } from './clients.js'
 import type { Outcome } from './plan.js'
 import { formatWorstCases } from './report.js'
 
-const pause = (ms: number, isOpen = false) => ({ track: '', from: 0, ms, isOpen })
+const pause = (ms: number, isOpen = false) => ({ track: '', from: 0, ms, isLate: isOpen, isOpen })
 
 function trial({ ledMs = 1000, commit = pause(100), afterMs = 100, leaders = 0, lost = 0, duplicates = {} }): Outcome {
   const during = Object.fromEntries(ACTIVITIES.map(activity => [`kafkajs ${activity}`, pause(5000)]))

@@ -4,16 +4,17 @@ import type { Pause } from './pauses.js'
 import type { Outcome } from './plan.js'
 
 export const LEGEND =
-  'The figures are the longest pause in seconds. ">" marks a pause that lasted until the end of the fault or of the ' +
-  'trial. The probe has one column for the partitions that the sick node only follows, and one for those that it ' +
+  'The figures are the longest pause in seconds. "*" marks a client that was still waiting when the fault ended, ' +
+  'and ">" one that was still waiting when the trial ended. ' +
+  'The probe has one column for the partitions that the sick node only follows, and one for those that it ' +
   'leads. Each library has four figures: producer / consumers / offset commits / transactions. "After healing" has ' +
   'the longest pause of each client from then on. "Changes" counts leaders / ISRs / controller elections'
 
 /** Clients wait between their requests, so a shorter pause at the end of a period does not mean that they are stuck. */
 const STUCK_MS_MIN = 1000
 
-function formatPause({ ms, isOpen }: Pick<Pause, 'ms' | 'isOpen'>): string {
-  return `${isOpen && ms >= STUCK_MS_MIN ? '>' : ''}${(ms / 1000).toFixed(1)}`
+function formatPause(pause: Pause): string {
+  return formatLongest([pause])
 }
 
 export function headerOf(libraries: readonly string[]): Cells {
@@ -75,10 +76,12 @@ export function formatWorstCases(
   )
 }
 
-/** A shorter pause that had not ended might have become the longest, so it also earns the mark. */
+/** A shorter pause also earns its mark: a longer fault or trial might have made it the longest. */
 function formatLongest(pauses: readonly Pause[]): string {
-  const isOpen = pauses.some(pause => pause.isOpen && pause.ms >= STUCK_MS_MIN)
-  return formatPause({ ms: Math.max(...pauses.map(({ ms }) => ms)), isOpen })
+  const long = pauses.filter(({ ms }) => ms >= STUCK_MS_MIN)
+  const seconds = (Math.max(...pauses.map(({ ms }) => ms)) / 1000).toFixed(1)
+  if (long.some(({ isOpen }) => isOpen)) return `>${seconds}`
+  return long.some(({ isLate }) => isLate) ? `${seconds}*` : seconds
 }
 
 /** Lists the fault, the longest pauses and optionally the metadata changes in UTC, to compare them with the logs. */

@@ -22,7 +22,8 @@ async function warmUp(plan: Plan, cluster: Cluster, { meter }: Workload): Promis
   const recently = Date.now() - 500
   await until(() => meter.hasProgressed(recently), Boolean, { what: 'progress before the fault', pause: 50 })
 
-  const longestMs = Math.max(...Object.values(meter.longest(startedAt, Date.now())).map(({ ms }) => ms))
+  const now = Date.now()
+  const longestMs = Math.max(...Object.values(meter.longest(startedAt, now, now)).map(({ ms }) => ms))
   if (longestMs <= HEALTHY_PAUSE_MS_MAX) return []
   return [`a client paused for ${(longestMs / 1000).toFixed(1)} s before the fault, so the machine may be too busy`]
 }
@@ -47,12 +48,13 @@ async function measure(plan: Plan, fault: Fault, cluster: Cluster): Promise<Outc
   const healedAt = startedAt + plan.faultMs
   await pause(plan.afterMs)
   while (!isFlowing() && Date.now() < healedAt + plan.afterMsMax) await pause(100)
-  const during = workload.meter.longest(startedAt, healedAt)
-  const after = workload.meter.longest(healedAt, Date.now())
+  const now = Date.now()
+  const during = workload.meter.longest(startedAt, healedAt, now)
+  const after = workload.meter.longest(healedAt, now, now)
   const isLed = (track: string) => placePartition(cluster, Number(track.split('-').at(-1)))[0] === victim
   const probe = {
-    led: workload.meter.longest(startedAt, healedAt, isLed).probe!,
-    followed: workload.meter.longest(startedAt, healedAt, track => !isLed(track)).probe!,
+    led: workload.meter.longest(startedAt, healedAt, now, isLed).probe!,
+    followed: workload.meter.longest(startedAt, healedAt, now, track => !isLed(track)).probe!,
   }
   for (const { name, isRunning } of [...cluster.nodes.values(), ...workload.programs]) {
     if (!isRunning) notes.push(`**${name} has exited**`)
