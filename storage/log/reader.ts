@@ -34,13 +34,19 @@ interface KnownBatch extends Readonly<FoundBatch> {
   readonly lastOffset: number
 }
 
+function hasOffset(known: KnownBatch | null, segment: Segment, offset: number): boolean {
+  if (known?.segment !== segment || known.truncations !== segment.truncations) return false
+  return offset >= known.baseOffset && offset <= known.lastOffset
+}
+
 /** Finds and reads slices of a log. */
 export class LogReader {
   readonly #state: LogState
   readonly #appender: Appender
   readonly #found: FoundBatch = { position: 0, size: 0, baseOffset: 0 }
-  /** The batch that a reader will probably ask for next. */
-  #known: KnownBatch | null = null
+  /** The batches that readers will probably ask for: the last located one, and the one after the last read. */
+  #located: KnownBatch | null = null
+  #following: KnownBatch | null = null
 
   constructor(state: LogState, appender: Appender) {
     this.#state = state
@@ -106,7 +112,7 @@ export class LogReader {
     if (followsGap && baseOffset > this.#state.integrity.gapsEnd) throw segment.damaged(position)
     // Remember an old batch: a fetch that has to wait for the disk locates it several times.
     if (segment.size - position > maxBytes) {
-      this.#known = { segment, truncations: segment.truncations, position, size, baseOffset, lastOffset: offset }
+      this.#located = { segment, truncations: segment.truncations, position, size, baseOffset, lastOffset: offset }
     }
     const damage =
       segment.damage.length === 0 ? undefined : segment.damage.find(next => next.position > position && !next.isServed)
@@ -138,7 +144,7 @@ export class LogReader {
     const size = completeSizeAt(bytes, 0, segment.size - position)
     if (size === 0) return
     const { truncations } = segment
-    this.#known = { segment, truncations, position, size, baseOffset, lastOffset: lastOffsetAt(bytes, 0) }
+    this.#following = { segment, truncations, position, size, baseOffset, lastOffset: lastOffsetAt(bytes, 0) }
   }
 
   /** Finds the first batch whose last offset is at least `offset`. */
@@ -148,7 +154,7 @@ export class LogReader {
     return segment.find(offset, into, this.#state.endOffsetOf(segment))
   }
 
-  /** Looks for the batch of `offset` among the recent batches and the remembered one, without checking its header. */
+  /** Looks for the batch of `offset` among the recent batches and the known ones, without checking its header. */
   #findInMemory(segment: Segment, offset: number, into: FoundBatch): boolean {
     if (segment === this.#state.active) {
       const { recent } = this.#appender
@@ -178,9 +184,14 @@ export class LogReader {
   }
 
   #knownBatch(segment: Segment, offset: number): KnownBatch | null {
-    const known = this.#known
-    if (known?.segment !== segment || known.truncations !== segment.truncations) return null
-    return offset >= known.baseOffset && offset <= known.lastOffset ? known : null
+    if (hasOffset(this.#following, segment, offset)) return this.#following
+    return hasOffset(this.#located, segment, offset) ? this.#located : null
+  }
+
+  /** A known batch may come from a damaged header, and the next read of the disk may be right. */
+  #forgetBatches(): void {
+    this.#located = null
+    this.#following = null
   }
 
   /** Returns the file position where the batches below the offset `limit` end. Overwrites `#found`. */
@@ -223,7 +234,7 @@ export class LogReader {
     const length = this.#check(location, area, 0, () => checkBatches(this.#state, location, area, 0, false))
     const fingerprint = checkJointly(length)
     if (fingerprint !== null) return { length, fingerprint }
-    this.#known = null
+    this.#forgetBatches()
     return null
   }
 
@@ -239,8 +250,7 @@ export class LogReader {
       }
       return bytes
     } catch (error) {
-      // The remembered batch may come from the damaged header, and the next read of the disk may be right.
-      this.#known = null
+      this.#forgetBatches()
       throw this.#failed(error, location.segment)
     }
   }
