@@ -14,6 +14,7 @@
  * npm run bench -- testing [options]     measures what tests wait for, beside Apache Kafka
  * npm run bench -- registry [options]    measures the schema registry with 100,000 schemas
  * npm run bench -- filter [options]      compares a filter over Avro records with a Python consumer
+ * npm run bench -- commands [options]    compares the CPU time of `produce` and `consume` with kcat
  * npm run bench -- planner [options]     measures plans for 100 nodes and 100,000 partitions
  * npm run bench -- scaling [options]     measures one node with 10,000 and 100,000 partitions
  * npm run bench -- auto-balance [options] measures the heartbeats of a controller while it balances
@@ -44,6 +45,7 @@ import { rollingBench } from './many-producers.js'
 import { mirrorBench } from './mirror/main.js'
 import { brokerBench } from './one-broker.js'
 import { plannerBench } from './planner.js'
+import { commandsBench } from './produce-consume.js'
 import { productionBench } from './production/main.js'
 import { registryBench } from './registry.js'
 import { remoteSegmentsBench } from './remote-segments.js'
@@ -73,6 +75,7 @@ const BENCHMARKS: Readonly<Record<string, (args: readonly string[]) => Promise<v
   scaling: scalingBench,
   registry: registryBench,
   filter: filterBench,
+  commands: commandsBench,
   planner: plannerBench,
   'auto-balance': autoBalanceBench,
   tiered: tieredBench,
