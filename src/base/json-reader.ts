@@ -24,6 +24,12 @@ const EXPONENT = /[eE][+-]?\d+/y
 const STRING_PART = /(?:[ !#-[\]-\uffff]+|\\["\\/bfnrt]|\\u[\da-fA-F]{4}){1,1000}/y
 /** Up to this many plain characters, a loop is faster than a regular expression. */
 const SHORT_STRING_LENGTH_MAX = 64
+/**
+ * The names of recent texts, in the order of their appearance. Records mostly repeat the names of the previous one, and
+ * a string that is used again need not be created and hashed. A name may keep its text alive, so that must be short.
+ */
+const recentNames = new Array<string>(64).fill('')
+const RECENT_TEXT_LENGTH_MAX = 8192
 /** What people and other languages write, as it begins at the place of a mistake. */
 const HABITS = [
   [/\/[/*]|#/y, 'comments'],
@@ -71,6 +77,7 @@ export class JsonReader<N> {
   readonly #uniqueKeys: boolean
   readonly #onItem: OnItem | undefined
   #onlyChecks: boolean
+  #names = 0
 
   constructor(text: string, rules: JsonRules<N>) {
     this.at = codeAt(text, 0) === 0xfeff ? 1 : 0
@@ -86,6 +93,25 @@ export class JsonReader<N> {
     const value = this.#value(0)
     if (value === undefined || this.#peek() === -1 || this.#rules.trailingText) return value
     return this.#expected('the end of the text')
+  }
+
+  /** Checks an object, and returns the text of each member. A repeated name is a problem only in this object itself. */
+  readMembers(): Map<string, string> | undefined {
+    if (!this.#take(OPEN_OBJECT)) return this.#expected('an object')
+    const members = new Map<string, string>()
+    if (this.#peek() !== CLOSE_OBJECT) {
+      do {
+        const name = this.#peek() === QUOTE ? this.#name() : this.#expected('a name in double quotes')
+        if (name === undefined) return undefined
+        if (!this.#take(COLON)) return this.#expected('a colon')
+        this.#peek()
+        const [start, size] = [this.at, members.size]
+        if (this.#value(1) === undefined) return undefined
+        if (members.set(name, this.#text.slice(start, this.at)).size === size) return this.#repeated(name)
+      } while (this.#take(COMMA))
+    }
+    if (!this.#take(CLOSE_OBJECT)) return this.#expected('a comma or }')
+    return this.#peek() === -1 ? members : this.#expected('the end of the text')
   }
 
   #value(depth: number): JsonTree<N> | undefined {
@@ -109,12 +135,11 @@ export class JsonReader<N> {
     do {
       if (this.#peek() !== QUOTE) return this.#expected('a name in double quotes')
       const start = this.at
-      const name = this.#string(members !== null || this.#onItem !== undefined)
+      const name = members !== null || this.#onItem !== undefined ? this.#name() : this.#string(false)
       if (name === undefined) return undefined
       if (this.#uniqueKeys && members!.has(name!)) {
         this.at = start
-        this.repeatedName = name!
-        return this.#fail('repeated', 'this name appears twice')
+        return this.#repeated(name!)
       }
       if (!this.#take(COLON)) return this.#expected('a colon')
       const isSkipped = fields !== undefined && !isAmong(name!, fields)
@@ -151,6 +176,26 @@ export class JsonReader<N> {
     if (!this.#text.startsWith(word, this.at)) return this.#expected('a value')
     this.at += word.length
     return value
+  }
+
+  #name(): string | undefined {
+    const text = this.#text
+    const start = this.at + 1
+    const slot = this.#names++ % recentNames.length
+    const recent = recentNames[slot]!
+    const end = start + recent.length
+    if (codeAt(text, end) === QUOTE) {
+      let at = start
+      while (at < end && text.charCodeAt(at) === recent.charCodeAt(at - start)) at++
+      if (at === end) {
+        this.at = end + 1
+        return recent
+      }
+    }
+    const name = this.#string(true) as string | undefined
+    const hasNoEscapes = name?.length === this.at - start - 1
+    if (hasNoEscapes && text.length <= RECENT_TEXT_LENGTH_MAX) recentNames[slot] = name
+    return name
   }
 
   #string(isKept: boolean): string | null | undefined {
@@ -232,6 +277,11 @@ export class JsonReader<N> {
     if (this.#rules.comments && text[this.at] === '/') return this.#fail('syntax', 'expected a closed comment')
     const habit = HABITS.find(([pattern]) => skip(pattern, text, this.at) > this.at)
     return this.#fail('syntax', habit ? `expected ${what} (JSON allows no ${habit[1]})` : `expected ${what}`)
+  }
+
+  #repeated(name: string): undefined {
+    this.repeatedName = name
+    return this.#fail('repeated', 'this name appears twice')
   }
 
   #fail(kind: typeof this.kind, problem: string): undefined {

@@ -8,6 +8,8 @@ const OPEN = 0x7b
 const CLOSE = 0x7d
 /** The ASCII case bit. Setting it maps square brackets to braces. */
 const CASE_BIT = 0x20
+const SURROGATE_MIN = 0xd800
+const SHORT_TEXT_LENGTH_MAX = 40
 const PIECES_PER_JOIN = 4096
 
 /** The offset after the string that begins at `start`. It is beyond the text if the string is not closed. */
@@ -71,6 +73,16 @@ export function splitItems(json: string): string[] {
     }
   }
   return items
+}
+
+/** Like `JSON.stringify`, but faster for the short texts that most fields have. */
+export function quote(text: string): string {
+  if (text.length > SHORT_TEXT_LENGTH_MAX) return JSON.stringify(text)
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at)
+    if (code < SPACE || code === QUOTE || code === BACKSLASH || code >= SURROGATE_MIN) return JSON.stringify(text)
+  }
+  return `"${text}"`
 }
 
 /** Returns the content of a valid JSON string. */

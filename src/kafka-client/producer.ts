@@ -3,7 +3,7 @@ import { ErrorCode, isRetriable } from '#protocol/errors.js'
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import { incrementSequence } from '#protocol/records/batch.js'
 import { buildBatch, type NewRecord } from '#protocol/records/build.js'
-import { type CompressionType, loadCompression } from '#protocol/records/compression/compression.js'
+import { asBuffer, type CompressionType, loadCompression } from '#protocol/records/compression/compression.js'
 import { allFinished } from '../base/concurrency.js'
 import { sum } from '../base/lists.js'
 import { checked, refusal } from './failure.js'
@@ -191,9 +191,10 @@ export type PartitionChooser = (record: NewRecord) => number
 /** Chooses partitions by key hash. Keyless records stick to one partition until they fill a batch. */
 export function createPartitionChooser(topic: Topic, partitioner: PartitionerName = 'murmur2'): PartitionChooser {
   const { length } = topic.partitions
+  const { choose } = PARTITIONERS[partitioner]
   let keylessBytes = randomInt(length) * BATCH_BYTES
   return record => {
-    if (record.key !== null) return PARTITIONERS[partitioner].choose(Buffer.from(record.key), length)
+    if (record.key !== null) return choose(asBuffer(record.key), length)
     keylessBytes += bytesOf(record)
     return Math.floor(keylessBytes / BATCH_BYTES) % length
   }

@@ -136,7 +136,7 @@ function jsonValue(text: string, fields?: ReadonlySet<string>): Value | Undecoda
 
 /** Encodes text in a format without a schema. Throws FormatError if the text does not fit the format. */
 export function plainBytes(text: string, format: PlainFormat): Buffer {
-  if (isNumberFormat(format)) return numberBytes(text, format)
+  if (format !== 'text' && isNumberFormat(format)) return numberBytes(text, format)
   if (format === 'bytes' || format === 'hex' || format === 'base64') {
     return parseBinary(text.replace(/\s+/g, ''), format === 'base64' ? format : 'hex')
   }

@@ -42,6 +42,10 @@ export interface CodecOptions {
   readonly trustsFiles?: boolean
 }
 
+/** Encodes JSON with a schema that has been looked up. Throws FormatError. */
+export type SchemaEncoder = (json: string, message?: string) => Uint8Array
+type SchemaChoice = Pick<ContentInput, 'subject' | 'schemaId'>
+
 /** A payload without its id prefix, and the schema that decodes it. */
 interface Payload {
   readonly schema: ParsedSchema
@@ -163,7 +167,7 @@ export class RecordCodec {
     const { schema, subject } = this.#choices[part]
     if (schema !== undefined) return schema
     try {
-      return (await this.#writer({ format: 'schema', text: '' }, part)).schema
+      return (await this.#writer({}, part)).schema
     } catch (error) {
       if (error instanceof HttpError && error.status === 404 && subject === undefined) return null
       throw error
@@ -222,22 +226,25 @@ export class RecordCodec {
 
   /** Encodes a key or value. Rejects with FormatError for invalid input, and with HttpError if a lookup fails. */
   async encode(input: ContentInput, part: Part): Promise<Uint8Array> {
-    const { format, text, schemaId = this.#choices[part].schemaId } = input
-    if (format !== 'schema') return plainBytes(text, format)
+    if (input.format !== 'schema') return plainBytes(input.text, input.format)
+    return (await this.encoderOf(input, part))(input.text, input.message)
+  }
+
+  /** Looks up the schema that `encode` would use for the input, so that many records need only one promise. */
+  async encoderOf(input: SchemaChoice, part: Part): Promise<SchemaEncoder> {
     const choice = this.#choices[part]
-    const json = text.replace(/^\ufeff/, '')
-    const message = input.message ?? choice.message
-    if (choice.schema === undefined) {
-      const { id, schema } = await this.#writer(input, part)
-      return framed(id, schema.encode(json, message))
+    const { id, schema } =
+      choice.schema === undefined
+        ? await this.#writer(input, part)
+        : { id: input.schemaId ?? choice.schemaId, schema: choice.schema }
+    return (text, message = choice.message) => {
+      const payload = schema.encode(text[0] === '\ufeff' ? text.slice(1) : text, message)
+      return id === undefined ? payload.subarray(schema.indexesOf?.(message).length ?? 0) : framed(id, payload)
     }
-    const payload = choice.schema.encode(json, message)
-    if (schemaId !== undefined) return framed(schemaId, payload)
-    return payload.subarray(choice.schema.indexesOf?.(message).length ?? 0)
   }
 
   /** Looks up the schema for writing. The result is cached, so all records of an import use the same version. */
-  #writer({ subject: given, schemaId }: ContentInput, part: Part) {
+  #writer({ subject: given, schemaId }: SchemaChoice, part: Part) {
     const subject = given ?? this.subjectOf(part)
     return entryOf(this.#writers, `${schemaId}/${subject}`, () =>
       schemaId === undefined

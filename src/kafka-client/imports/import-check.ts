@@ -59,9 +59,8 @@ export class ImportCheck {
    * from the past. A stream of new records is an ordinary producer, whose records are meant to displace each other.
    */
   explainLoss(record: IncomingRecord, partition: number, nowMs: number, isStored: boolean): string | null {
-    const { topic, rules, remedies } = this.#target
+    const { topic, rules } = this.#target
     if (rules?.cleanupPolicy.delete === false) return null
-    const accept = `To let them expire, use ${remedies.allowExpiry}`
     const retentionMs = rules?.retentionMs ?? DEFAULT_RETENTION_MS
     const timestamp = rules?.messageTimestampType === 'LogAppendTime' ? null : record.timestamp
     if (timestamp !== null && timestamp >= 0 && retentionMs >= 0 && nowMs - timestamp > retentionMs) {
@@ -70,12 +69,13 @@ export class ImportCheck {
           ? `so retention may delete such records at once. ${describeUnknown(topic)}`
           : `but ${topic} has ${describeRetention(retentionMs)}, so retention would delete such records at once. ` +
             'To keep their times, raise retention.ms first'
-      return `the timestamp is ${describeTime(timestamp)}, ${cause}. ${this.#timeRemedy}. ${accept}`
+      return `the timestamp is ${describeTime(timestamp)}, ${cause}. ${this.#timeRemedy}. ${this.#expiryRemedy}`
     }
     if (rules === null || rules.retentionBytes < 0 || !isStored) return null
     const bytes = (this.#storedBytes.get(partition) ?? 0) + recordBytes(record)
     this.#storedBytes.set(partition, bytes)
-    return bytes > rules.retentionBytes ? `${this.#describeExcess(partition, rules.retentionBytes)}. ${accept}` : null
+    if (bytes <= rules.retentionBytes) return null
+    return `${this.#describeExcess(partition, rules.retentionBytes)}. ${this.#expiryRemedy}`
   }
 
   /** Checks a record that goes to `partition`. */
@@ -96,6 +96,10 @@ export class ImportCheck {
 
   get #timeRemedy(): string {
     return `To give records the current time, use ${this.#target.remedies.newTimestamps}`
+  }
+
+  get #expiryRemedy(): string {
+    return `To let them expire, use ${this.#target.remedies.allowExpiry}`
   }
 
   #checkTime(timestamp: number, nowMs: number): void {

@@ -1,4 +1,5 @@
 /** Converts CSV cells to JSON. The type of a column comes from the schema, or is inferred from the first rows. */
+import { quote } from '../../base/json-scanner.js'
 import { shown } from '../../base/place.js'
 import { keepsDigits } from '../formats/exact-values.js'
 import { type FieldType, FormatError } from '../formats/format.js'
@@ -16,9 +17,6 @@ export type CellReader = (cell: Cell) => string | undefined
 const DIGITS_MAX = 15
 /** No program prints a double with more characters by default. */
 const FLOAT_LENGTH_MAX = 40
-const SIMPLE_INTEGER = /^-?(0|[1-9]\d{0,14})$/
-/** A number that is valid JSON as it is, if the decimal mark is the point. It has at most 15 digits. */
-const SIMPLE_DECIMAL = /^-?(0|[1-9]\d{0,8})\.\d{1,6}$/
 const BOOLEAN = /^(true|false)$/i
 const TRUE = /^(true|t|yes|1|wahr|vrai)$/i
 const FALSE = /^(false|f|no|0|falsch|faux)$/i
@@ -31,9 +29,18 @@ const ID_WITH_EXPONENT = /^-?\d+[eE]\d|E\+0?1[5-9]$/
 
 export const NUMERIC: readonly unknown[] = ['integer', 'decimal', 'float']
 
-/** The fast path for most numbers, which need no conversion. */
+/** The fast path for most numbers: those that are valid JSON as they are, without an exponent or too many digits. */
 function isSimpleNumber(cell: string, mark: DecimalMark | undefined): boolean {
-  return SIMPLE_INTEGER.test(cell) || (mark === '.' && SIMPLE_DECIMAL.test(cell))
+  const start = cell[0] === '-' ? 1 : 0
+  let point = cell.length
+  for (let at = start; at < cell.length; at++) {
+    const code = cell.charCodeAt(at)
+    if (code === 0x2e && mark === '.' && point === cell.length) point = at
+    else if (code < 0x30 || code > 0x39) return false
+  }
+  const [whole, fraction] = [point - start, cell.length - point - 1]
+  if (whole === 0 || (whole > 1 && cell[start] === '0')) return false
+  return fraction < 0 ? whole <= DIGITS_MAX : whole <= 9 && fraction >= 1 && fraction <= 6
 }
 
 /** Whether the cell can become a JSON number without losing anything. 007, +49, 1e5 and long ids cannot. */
@@ -117,7 +124,7 @@ export function untypedReader(
     } else if (sample.length === 0 && !isNoted && cell !== '' && (looksNumeric(cell) || BOOLEAN.test(cell))) {
       noteOnce(`is read as text, because its first rows are empty; ${shown(cell)} stays text too`)
     }
-    return JSON.stringify(given)
+    return quote(given)
   }
 }
 
@@ -133,7 +140,7 @@ export function typedReader(type: FieldType, mark: DecimalMark | undefined, samp
     const cell = given.trim()
     if (kind === 'text') {
       refuseRounded(cell)
-      return JSON.stringify(given)
+      return quote(given)
     }
     if (given === '' && (kind === 'bytes' || kind === 'text-union')) return '""'
     if (cell === '') return isNullable ? 'null' : undefined
@@ -145,7 +152,7 @@ export function typedReader(type: FieldType, mark: DecimalMark | undefined, samp
     if (kind === 'boolean') return TRUE.test(cell) ? 'true' : FALSE.test(cell) ? 'false' : JSON.stringify(cell)
     if (kind !== 'float') refuseRounded(cell)
     if (isStructure) return JSON.stringify(given)
-    if (kind === 'symbol') return JSON.stringify(cell)
+    if (kind === 'symbol') return quote(cell)
     if (kind === 'float' && NAN.test(cell)) return '"NaN"'
     if (kind === 'float' && INFINITY.test(cell)) return cell[0] === '-' ? '"-Infinity"' : '"Infinity"'
     const number = parseNumber(cell, mark)

@@ -11,9 +11,9 @@ import { areNumbers, type CellReader, NUMERIC, typedReader, untypedReader } from
 import { type DateColumn, type DateOptions, DateReader } from './csv-dates.js'
 import { type DecimalMark, provenMark, refuseRounded } from './csv-numbers.js'
 import type { Cell } from './csv-splitter.js'
-import type { Note } from './entries.js'
+import type { InputEntry, Note } from './entries.js'
 import { isJson } from './json-parts.js'
-import { inField, type PartInput, parseColumnTime, type RecordInput } from './record-input.js'
+import { errorIn, inField, NO_HEADERS, type PartInput, parseColumnTime, type RecordInput } from './record-input.js'
 
 export interface ColumnOptions extends DateOptions {
   /** The columns to import. The key and the timestamp may come from others. */
@@ -61,6 +61,10 @@ interface Notation {
 
 type Row = readonly Cell[]
 
+export interface RowReader extends Pick<InputEntry, 'isPlainData'> {
+  read(cells: Row): RecordInput
+}
+
 /**
  * Matches a dot that is punctuation, not the separator of a nested field: a dot between digits, beside a space or in
  * brackets, as in `PM2.5` and `Avg. price`.
@@ -80,7 +84,7 @@ export function refuseColumnOptions(options: ColumnOptions): void {
 }
 
 /** Creates a row-to-record converter. An invalid header, or later an invalid row, throws FormatError. */
-export function rowReader(table: Table, given: ColumnOptions): (cells: Row) => RecordInput {
+export function rowReader(table: Table, given: ColumnOptions): RowReader {
   const { names } = table
   const options = withHeaderNames(given, table)
   const { keyColumn, timestampColumn, textColumns = [] } = options
@@ -127,18 +131,21 @@ export function rowReader(table: Table, given: ColumnOptions): (cells: Row) => R
   const readTime = (cell: string) => parseColumnTime(dates.read(cell, 'record-time'))
   const number = (cells: Row, index: number | undefined, read: (cell: string) => number) =>
     index === undefined || !cells[index]?.trim() ? undefined : inField(names[index]!, () => read(cells[index]!.trim()))
-  return given => {
+  const headersOf = (cells: Row) =>
+    headers
+      .filter(({ index }) => cells[index] !== null)
+      .map(({ index, steps }) => ({ key: steps[0]!, value: Buffer.from(cells[index]!) }))
+  const read = (given: Row) => {
     const cells = plain(given)
     return {
       key: key(cells),
       value: value(cells),
-      headers: headers
-        .filter(({ index }) => cells[index] !== null)
-        .map(({ index, steps }) => ({ key: steps[0]!, value: Buffer.from(cells[index]!) })),
+      headers: headers.length === 0 ? NO_HEADERS : headersOf(cells),
       timestamp: number(cells, time, readTime),
       partition: number(cells, partition, cellPartition),
     }
   }
+  return { read, isPlainData: time === undefined && headers.length === 0 }
 }
 
 function cellReader(
@@ -312,24 +319,29 @@ function objectBuilder(
   isNullable: (steps: readonly string[]) => boolean,
 ): (cells: Row) => string {
   const members = [...groupBy(columns, ({ steps }) => steps[depth]!)].map(([step, group]) => {
-    const label = `${JSON.stringify(step)}:`
     const leaf = group.find(({ steps }) => steps.length === depth + 1)
-    if (leaf === undefined) return { label, build: objectBuilder(group, depth + 1, readerOf, isNullable) }
-    if (group.length > 1) {
+    if (leaf !== undefined && group.length > 1) {
       throw new FormatError(`the column ${shown(group[1]!.name)} and another one both fill the field ${shown(step)}`)
     }
-    const read = readerOf(leaf)
-    return { label, build: (cells: Row) => inField(leaf.name, () => read(cells[leaf.index] ?? null)) }
+    // `join` makes flat strings, which are copied faster than the results of `+`.
+    const [first, later] = ['{', ','].map(start => [start, JSON.stringify(step), ':'].join(''))
+    const build = leaf ? undefined : objectBuilder(group, depth + 1, readerOf, isNullable)
+    return { first: first!, later: later!, leaf, read: leaf && readerOf(leaf), build }
   })
   const mayBeNull = depth > 0 && isNullable(columns[0]!.steps.slice(0, depth))
+  const isNull = (cells: Row) => columns.every(({ index }) => cells[index] === null)
   return cells => {
-    if (mayBeNull && columns.every(({ index }) => cells[index] === null)) return 'null'
+    if (mayBeNull && isNull(cells)) return 'null'
     let text = ''
-    for (const { label, build } of members) {
-      const json = build(cells)
-      if (json !== undefined) text += (text && ',') + label + json
+    for (const { first, later, leaf, read, build } of members) {
+      try {
+        const json = leaf ? read!(cells[leaf.index] ?? null) : build!(cells)
+        if (json !== undefined) text = (text === '' ? first : text + later) + json
+      } catch (error) {
+        throw leaf ? errorIn(leaf.name, error) : error
+      }
     }
-    return `{${text}}`
+    return text === '' ? '{}' : `${text}}`
   }
 }
 

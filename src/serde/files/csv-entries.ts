@@ -1,9 +1,9 @@
 /** Reads CSV input with a header row: either an Ottla export or an arbitrary table. */
 import { listed, shown } from '../../base/place.js'
 import { FormatError } from '../formats/format.js'
-import { type ColumnOptions, OTHER_HEADER, refuseColumnOptions, rowReader } from './csv-columns.js'
+import { type ColumnOptions, OTHER_HEADER, type RowReader, refuseColumnOptions, rowReader } from './csv-columns.js'
 import { type CsvLayout, detectLayout, isBlank, type LayoutOptions, quotesEmptyText } from './csv-layout.js'
-import { type Cell, type CsvRow, CsvSplitter, splitCells } from './csv-splitter.js'
+import { type Cell, CsvSplitter, splitCells } from './csv-splitter.js'
 import { RECORD_COLUMNS } from './csv-writer.js'
 import { utf8Text } from './encodings.js'
 import {
@@ -14,6 +14,8 @@ import {
   type InputEntry,
   type Note,
   Pending,
+  type Piece,
+  PieceEntry,
   TOO_LARGE,
 } from './entries.js'
 import { isExportedCsv, parseExportedRow } from './exported-csv.js'
@@ -80,7 +82,7 @@ class CsvReader {
   readonly #names: readonly string[]
   /** Whether a space follows each delimiter, as in "a, b". */
   readonly #isSpaced: boolean
-  readonly #recordOf: (cells: readonly Cell[]) => RecordInput
+  readonly #rows: RowReader
   readonly #note: Note
   readonly #isExport: boolean
   /** Whether `""` is empty text. Otherwise it is a missing value, like an empty cell without quotes. */
@@ -124,7 +126,7 @@ class CsvReader {
       refuseColumnOptions(options)
       const added = names.filter((name, at) => name !== '' && !RECORD_COLUMNS.includes(smallNames[at]!))
       if (added.length > 0) options.note(`these columns are no part of an export, and are ignored: ${listed(added)}`)
-      this.#recordOf = cells => parseExportedRow(smallNames, cells)
+      this.#rows = { read: cells => parseExportedRow(smallNames, cells) }
     } else {
       const mayMatter = width === 1 || options.schemaOf('value').schema !== null
       if (mayMatter && !nullCells && !this.#hasEmptyText && hasQuotedEmpty) {
@@ -132,17 +134,18 @@ class CsvReader {
       }
       const data = rows.filter(row => !this.#isBlank(row))
       const sample = data.map(({ cells }) => this.#trimmed(cells)).filter(cells => !this.#isHeader(cells))
-      this.#recordOf = rowReader({ delimiter, names, rows: sample }, options)
+      this.#rows = rowReader({ delimiter, names, rows: sample }, options)
     }
   }
 
-  entriesOf(rows: readonly CsvRow[]): InputEntry[] {
+  entriesOf(rows: readonly Piece[]): InputEntry[] {
+    const read = (row: Piece) => this.#read(row)
     return rows
       .filter(row => row.line > this.#headerLine && !this.#isBlank(row))
-      .map(row => ({ line: row.line, lastLine: row.lastLine, read: () => this.#read(row) }))
+      .map(row => new PieceEntry(row, read, this.#rows.isPlainData))
   }
 
-  #isBlank({ bytes }: CsvRow): boolean {
+  #isBlank({ bytes }: Piece): boolean {
     if (this.#isFenced && bytes.length === FENCE.length && bytes.toString() === FENCE) return true
     if (this.#keepsNullRows) return bytes.length === 0 && this.#names.length > 1
     // Fast path: a row with an ASCII letter or digit is not blank.
@@ -156,11 +159,11 @@ class CsvReader {
     return this.#names.length > 1 && this.#names.every((name, at) => (cells[at] ?? '').trim() === name)
   }
 
-  #read(row: CsvRow): RecordInput {
+  #read(row: Piece): RecordInput {
     const names = this.#names
     const cells = this.#cellsOf(row)
     if (this.#isHeader(cells)) throw new FormatError('the header appears again')
-    if (cells.length < names.length || cells.slice(names.length).some(cell => cell?.trim())) {
+    if (cells.length < names.length || cells.some((cell, at) => at >= names.length && cell?.trim())) {
       const own = cells.length === 1 ? '1 cell' : `${cells.length} cells`
       const counts = `the row has ${own}, but the header on line ${this.#headerLine} has ${names.length}`
       const isWide = cells.length > names.length
@@ -174,14 +177,14 @@ class CsvReader {
       const problem = `column ${unnamed + 1} has no name in the header on line ${this.#headerLine}`
       throw new FormatError(`${problem}. ${advice}${this.#isExport ? '' : '. --columns chooses the columns to import'}`)
     }
-    if (!this.#hasTotals && TOTAL.test(cells[0] ?? '') && cells.some(cell => !cell)) {
+    if (!this.#hasTotals && cells.some(cell => !cell) && TOTAL.test(cells[0] ?? '')) {
       this.#hasTotals = true
       this.#note(`line ${row.line} looks like a row of totals, but is read as a record too`)
     }
-    return this.#recordOf(this.#hasEmptyText || !cells.includes('') ? cells : cells.map(cell => cell || null))
+    return this.#rows.read(this.#hasEmptyText || !cells.includes('') ? cells : cells.map(cell => cell || null))
   }
 
-  #cellsOf({ bytes }: CsvRow): readonly Cell[] {
+  #cellsOf({ bytes }: Piece): readonly Cell[] {
     const cells = splitCells(utf8Text(bytes), this.#delimiter)
     if (typeof cells === 'string') throw new FormatError(cells)
     return this.#trimmed(cells)

@@ -1,7 +1,8 @@
 /** Finds the delimiter and the header of a CSV file from its beginning. */
 import { groupBy } from '../../base/lists.js'
 import { FormatError } from '../formats/format.js'
-import { type Cell, type CsvRow, CsvSplitter, splitCells } from './csv-splitter.js'
+import { type Cell, CsvSplitter, splitCells } from './csv-splitter.js'
+import type { Piece } from './entries.js'
 
 const DELIMITERS = [',', ';', '\t', '|']
 /** Matches a first line such as `sep=;`, with which Excel declares the delimiter. */
@@ -12,7 +13,7 @@ export interface LayoutOptions {
   readonly headerLine?: number | undefined
 }
 
-export interface SampleRow extends CsvRow {
+export interface SampleRow extends Piece {
   /** The cells of the row, or an empty list if its quotes are invalid. */
   readonly cells: readonly Cell[]
 }
@@ -38,7 +39,8 @@ export function detectLayout(sample: Buffer, isWhole: boolean, options: LayoutOp
       .filter(({ line }) => line >= firstLine)
       .map(row => {
         const cells = splitCells(row.bytes.toString(), delimiter)
-        return { ...row, cells: typeof cells === 'string' ? [] : cells }
+        // Keep a copy of the cells, for the reason that `Piece` gives.
+        return { ...row, cells: typeof cells === 'string' ? [] : cells.slice() }
       })
     const rows = all.filter(({ cells }) => cells.length === 0 || !isBlank(cells))
     const at = options.headerLine === undefined ? headerIndex(rows) : 0

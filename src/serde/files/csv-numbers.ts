@@ -44,7 +44,7 @@ export function parseNumber(cell: string, mark: DecimalMark | undefined): string
 
 /** Throws FormatError if the cell looks like a long id that a spreadsheet has rounded. */
 export function refuseRounded(cell: string): void {
-  if (ROUNDED.test(cell)) {
+  if (cell[cell.length - 3] === '+' && ROUNDED.test(cell)) {
     throw new FormatError(`${cell} seems to be a long number that a spreadsheet has rounded; save the column as text`)
   }
 }

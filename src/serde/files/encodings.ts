@@ -12,8 +12,9 @@ export const NAME_THE_ENCODING = 'name its encoding, as in --encoding windows-12
 
 /** Decodes UTF-8. Throws FormatError if the bytes are invalid. */
 export function utf8Text(bytes: Buffer): string {
-  if (!isUtf8(bytes)) throw new FormatError(`the input is not UTF-8; ${NAME_THE_ENCODING}`)
-  return bytes.toString()
+  const text = bytes.toString()
+  if (!text.includes('\ufffd') || isUtf8(bytes)) return text
+  throw new FormatError(`the input is not UTF-8; ${NAME_THE_ENCODING}`)
 }
 
 /**

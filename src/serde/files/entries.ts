@@ -13,8 +13,51 @@ export type Note = (message: string) => void
 export interface InputEntry {
   readonly line: number
   readonly lastLine: number
+  /** True if no record of this input can have a timestamp of its own, or bytes that already have a schema id. */
+  readonly isPlainData?: boolean
   /** Parses the record. Throws FormatError if it is invalid. */
   read(): RecordInput
+}
+
+/**
+ * The text of one record, which may be invalid.
+ *
+ * What is made for each record is a class, not an object literal. If V8 sees that the objects of a literal live for a
+ * while, as those of a sample do, it allocates all later ones as long-lived. That triples the time of the collector.
+ */
+export class Piece {
+  readonly bytes: Buffer
+  readonly line: number
+  readonly lastLine: number
+  /** Whether the piece is an item of a JSON list. */
+  readonly isInList: boolean
+
+  constructor(bytes: Buffer, line: number, lastLine: number, isInList = false) {
+    this.bytes = bytes
+    this.line = line
+    this.lastLine = lastLine
+    this.isInList = isInList
+  }
+}
+
+export class PieceEntry implements InputEntry {
+  readonly line: number
+  readonly lastLine: number
+  readonly isPlainData: boolean
+  readonly #piece: Piece
+  readonly #read: (piece: Piece) => RecordInput
+
+  constructor(piece: Piece, read: (piece: Piece) => RecordInput, isPlainData = false) {
+    this.line = piece.line
+    this.lastLine = piece.lastLine
+    this.isPlainData = isPlainData
+    this.#piece = piece
+    this.#read = read
+  }
+
+  read(): RecordInput {
+    return this.#read(this.#piece)
+  }
 }
 
 /** A stream of entries, with one list for each chunk of input. */

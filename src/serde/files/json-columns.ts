@@ -4,29 +4,46 @@ import { FormatError, unlessInvalid } from '../formats/format.js'
 import { describeMissing, findName, hasField } from './column-names.js'
 import type { ColumnOptions } from './csv-columns.js'
 import { joinObject, splitObject } from './json-parts.js'
-import { inField, parseColumnTime, type RecordInput, type TextInput } from './record-input.js'
+import {
+  inField,
+  NO_HEADERS,
+  type PartInput,
+  parseColumnTime,
+  type RecordInput,
+  type TextInput,
+} from './record-input.js'
 
 /**
- * Builds a record whose value is the valid JSON in `text`. Throws FormatError if the value lacks the field that
- * `keyColumn` or `timestampColumn` names.
+ * Builds the record of a `value` whose text is the valid JSON in `text`. Pass its `members` if they are known. Throws
+ * FormatError if the value lacks the field that `keyColumn` or `timestampColumn` names.
  */
-export function recordWithColumns(text: string, options: ColumnOptions): RecordInput {
-  const chosen = [options.keyColumn, options.timestampColumn]
-  if (text[0] !== '{') throw new FormatError('--key-column and --timestamp-column need a JSON object')
-  const members = splitObject(text)
-  const [key, time] = chosen.map(name => (name === undefined ? null : findField(members, name)))
-  const timestamp = time ? inField(options.timestampColumn!, () => parseColumnTime(time.text)) : undefined
+export function recordWithColumns(
+  text: string,
+  value: PartInput,
+  options: ColumnOptions,
+  members = splitColumns(text),
+): RecordInput {
+  const { keyColumn, timestampColumn } = options
+  const key = keyColumn === undefined ? null : findField(members, keyColumn)
+  const time = timestampColumn === undefined ? null : findField(members, timestampColumn)
+  const timestamp = time ? inField(timestampColumn!, () => parseColumnTime(time.text)) : undefined
+  const { schema, message } = options.schemaOf('value')
+  if (schema === null) return { key, value, headers: NO_HEADERS, timestamp }
 
   // The fields that supply the record's key and timestamp normally stay in the value too. We remove them only if the
   // value's schema lacks these fields, and the value cannot be encoded with them.
-  const { schema, message } = options.schemaOf('value')
-  const lacking = chosen.map(name => {
-    const member = name && schema && memberName(members, name)
+  const lacking = [keyColumn, timestampColumn].map(name => {
+    const member = name && memberName(members, name)
     return member && !hasField(schema, member, message, [...members.keys()]) && member
   })
-  const isRefused = schema !== null && lacking.some(Boolean) && !unlessInvalid(() => schema.encode(text, message))
-  const value = isRefused ? joinObject([...members].filter(([name]) => !lacking.includes(name))) : text
-  return { key: key ?? null, value: { kind: 'json', text: value }, headers: [], timestamp }
+  const isRefused = lacking.some(Boolean) && !unlessInvalid(() => schema.encode(text, message))
+  const rest = isRefused ? joinObject([...members].filter(([name]) => !lacking.includes(name))) : text
+  return { key, value: { kind: 'json', text: rest }, headers: NO_HEADERS, timestamp }
+}
+
+function splitColumns(text: string): ReadonlyMap<string, string> {
+  if (text[0] !== '{') throw new FormatError('--key-column and --timestamp-column need a JSON object')
+  return splitObject(text)
 }
 
 function memberName(members: ReadonlyMap<string, string>, name: string): string | undefined {

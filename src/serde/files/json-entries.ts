@@ -4,6 +4,7 @@ import { JsonReader } from '../../base/json-reader.js'
 import { compact } from '../../base/json-scanner.js'
 import { DEPTH_MAX } from '../formats/budget.js'
 import { FormatError, unlessInvalid } from '../formats/format.js'
+import type { Part } from '../types.js'
 import { type ColumnOptions, refuseColumnOptions } from './csv-columns.js'
 import { utf8Text } from './encodings.js'
 import {
@@ -13,14 +14,16 @@ import {
   type Entries,
   type InputEntry,
   type Note,
+  type Piece,
+  PieceEntry,
   TOO_LARGE,
 } from './entries.js'
 import { recordWithColumns } from './json-columns.js'
 import { isJson, splitObject } from './json-parts.js'
 import { isExportedRecord, parseRecord } from './json-record.js'
-import { type JsonPiece, JsonSplitter, type OpensLists } from './json-splitter.js'
+import { JsonSplitter, type OpensLists } from './json-splitter.js'
 import { doubtAboutValue, isOfRpk } from './other-dumps.js'
-import type { RecordInput } from './record-input.js'
+import { NO_HEADERS, type RecordInput } from './record-input.js'
 
 export interface JsonOptions extends ColumnOptions {
   readonly format: 'json' | 'jsonl' | 'records'
@@ -28,12 +31,13 @@ export interface JsonOptions extends ColumnOptions {
   readonly isChosen?: boolean
   /** The encoding, if the user has named one. */
   readonly encoding?: string | undefined
+  readonly isVerbatim: (part: Part) => boolean
 }
 
 const LIST_OPEN = 0x5b
+const READER_RULES = { depthMax: DEPTH_MAX }
 const SPLIT_LIST = 'For a record of each item, use --format json'
 const ONLY_A_LIST = `the file is one JSON list, not JSON Lines. ${SPLIT_LIST}. For one record, use --format jsonl`
-const NO_HEADERS: RecordInput['headers'] = []
 /** rpk prints this escape for each byte that is not UTF-8. It prints a real U+FFFD without an escape. */
 const LOST_BYTE = /(?<!\\)(?:\\\\)*\\ufffd/
 
@@ -45,18 +49,22 @@ export async function* jsonEntries(input: Chunks, options: JsonOptions): Entries
     if (!noted.has(message)) options.note(message)
     noted.add(message)
   }
-  const entryOf = (piece: JsonPiece): InputEntry => {
+  const readWhole = (piece: Piece) => readRecord(piece, options.encoding, noteOnce)
+  const readValue = valueReader(options)
+  // A key that is a string may have a schema id, as in the output of kcat.
+  const hasPlainKeys = options.keyColumn === undefined || options.schemaOf('key').schema === null
+  const hasPlainValues = options.timestampColumn === undefined && hasPlainKeys
+  const entryOf = (piece: Piece): InputEntry => {
     hasRecords ??= isExport(piece, options.note)
     if (hasRecords) refuseColumnOptions(options)
-    const read = hasRecords ? () => readRecord(piece, options.encoding, noteOnce) : () => valueIn(piece, options)
-    return { line: piece.line, lastLine: piece.lastLine, read }
+    return new PieceEntry(piece, hasRecords ? readWhole : readValue, hasRecords === false && hasPlainValues)
   }
   // A list is a valid line. But if it is all that a .jsonl file has, the user may have meant its items. So a first
   // value that is a list is held back until another value follows, unless the schema asks for lists.
   const { schema, message } = options.schemaOf('value')
   const expectsLists = schema?.fieldNames.length === 0 && schema.fieldType([], message)?.kind === 'structure'
-  let held: JsonPiece[] | null = options.format === 'jsonl' && !options.isChosen && !expectsLists ? [] : null
-  const release = (pieces: JsonPiece[]) => {
+  let held: Piece[] | null = options.format === 'jsonl' && !options.isChosen && !expectsLists ? [] : null
+  const release = (pieces: Piece[]) => {
     if (held === null) return pieces.map(entryOf)
     const all = held.concat(pieces)
     held = all.length <= 1 && all.every(({ bytes, isInList }) => bytes[0] === LIST_OPEN && !isInList) ? all : null
@@ -86,7 +94,7 @@ function chooseLists(options: JsonOptions): OpensLists {
 }
 
 /** Detects an export from the input's first value. Returns undefined for invalid JSON; then the next one is tried. */
-function isExport({ bytes, isInList }: JsonPiece, note: Note): boolean | undefined {
+function isExport({ bytes, isInList }: Piece, note: Note): boolean | undefined {
   const text = bytes.toString()
   if (!isJson(text)) return undefined
   const members = text[0] === '{' ? unlessInvalid(() => splitObject(text)) : undefined
@@ -104,20 +112,30 @@ function isExport({ bytes, isInList }: JsonPiece, note: Note): boolean | undefin
   return false
 }
 
-function valueIn(piece: JsonPiece, options: JsonOptions): RecordInput {
-  // Keep a single-line, top-level value unchanged. Strip the white space from multi-line values and list items.
-  const isLine = piece.line === piece.lastLine && !piece.isInList
+function valueReader(options: JsonOptions): (piece: Piece) => RecordInput {
   const hasColumns = (options.keyColumn ?? options.timestampColumn) !== undefined
-  const text = utf8Text(piece.bytes)
-  // A schema parses the value to encode it, so a line with a whole object need not be parsed here too.
-  const isParsedLater = isLine && !hasColumns && text.endsWith('}') && options.schemaOf('value').schema !== null
-  if (!isParsedLater) checked(text, piece)
-  const value = isLine ? text : compact(text)
-  if (hasColumns) return recordWithColumns(value, options)
-  return { key: null, value: { kind: 'json', text: value }, headers: NO_HEADERS }
+  const hasSchema = options.schemaOf('value').schema !== null
+  const isVerbatim = options.isVerbatim('value')
+  return piece => {
+    // Keep a single-line, top-level value unchanged. Strip the white space from multi-line values and list items.
+    const isLine = piece.line === piece.lastLine && !piece.isInList
+    const text = utf8Text(piece.bytes)
+    const members = hasColumns && isLine ? membersOf(text) : undefined
+    // A schema parses the value to encode it, so a line with a whole object need not be parsed here too.
+    const isParsedLater = isLine && !hasColumns && hasSchema && text.endsWith('}')
+    if (!isParsedLater && members === undefined) checked(text, piece)
+    const json = isLine ? text : compact(text)
+    const value = isLine && isVerbatim ? piece.bytes : ({ kind: 'json', text: json } as const)
+    return hasColumns ? recordWithColumns(json, value, options, members) : { key: null, value, headers: NO_HEADERS }
+  }
 }
 
-function readRecord(piece: JsonPiece, encoding: string | undefined, note: Note): RecordInput {
+/** Checks and splits an object in one pass. For any problem, it returns undefined and leaves the message to others. */
+function membersOf(text: string): Map<string, string> | undefined {
+  return new JsonReader(text, READER_RULES).readMembers()
+}
+
+function readRecord(piece: Piece, encoding: string | undefined, note: Note): RecordInput {
   const { bytes } = piece
   const isOfKcat = (text: string) => text[0] === '{' && splitObject(text).has('payload')
   if (!isUtf8(bytes)) {
@@ -144,9 +162,9 @@ function readRecord(piece: JsonPiece, encoding: string | undefined, note: Note):
 }
 
 /** Returns valid JSON, or throws FormatError with the place of the mistake. JSON.parse would quote the text instead. */
-function checked(text: string, { line }: JsonPiece): string {
+function checked(text: string, { line }: Piece): string {
   if (isJson(text)) return text
-  const reader = new JsonReader(text, { depthMax: DEPTH_MAX })
+  const reader = new JsonReader(text, READER_RULES)
   reader.read()
   const lines = text.slice(0, Math.min(reader.at, text.trimEnd().length)).split(/\r\n?|\n/)
   const column = lines.at(-1)!.length + 1

@@ -10,7 +10,7 @@ import type { Note } from './entries.js'
 import { splitObject } from './json-parts.js'
 import { refuseRoundedNumbers } from './long-numbers.js'
 import { doubtAboutRecord, fromRpk, isOfRpk } from './other-dumps.js'
-import { inField, type Marks, type PartInput, parseTime, type RecordInput } from './record-input.js'
+import { inField, type Marks, NO_HEADERS, type PartInput, parseTime, type RecordInput } from './record-input.js'
 
 /** The fields of a record, each as JSON text. */
 type Members = ReadonlyMap<string, string>
@@ -36,7 +36,6 @@ const KCAT_FIELDS = new Map([
 const FORMATS = ['schema', ...PLAIN_FORMATS] as const
 const CHOOSE_JSONL = 'To write each JSON object as the value of a record, choose the format jsonl'
 const INT32_MAX = 2 ** 31 - 1
-const NO_HEADERS: readonly Header[] = []
 
 /** Whether an object has the fields of a record printed by `consume --json`, `kcat -J` or `rpk topic consume`. */
 export function isExportedRecord(members: Members): boolean {

@@ -1,4 +1,4 @@
-import { Pending } from './entries.js'
+import { Pending, Piece } from './entries.js'
 
 const LF = 0x0a
 const CR = 0x0d
@@ -14,16 +14,13 @@ const CLOSE = 0x7d
 /** Bytes ignored between values: white space, byte-order marks (from concatenated files), and DOS's final Ctrl-Z. */
 const BETWEEN_VALUES = new Set([SPACE, 0x09, LF, CR, 0xef, 0xbb, 0xbf, 0x1a])
 
+/** For `#skipInside`: 1 for a quote, 2 for a byte that needs a closer look, and 0 for all others. */
+const STOPS = Uint8Array.from({ length: 256 }, (_, byte) =>
+  byte === QUOTE ? 1 : [LF, CR, BACKSLASH, OPEN, CLOSE, LIST_OPEN, LIST_CLOSE].includes(byte) ? 2 : 0,
+)
+
 /** Whether each item of a top-level list is a separate value. With 'if-first', the input must begin with a list. */
 export type OpensLists = 'always' | 'if-first' | 'never'
-
-/** The text of one value. It may be invalid. */
-export interface JsonPiece {
-  readonly bytes: Buffer
-  readonly line: number
-  readonly lastLine: number
-  readonly isInList: boolean
-}
 
 /**
  * Splits a stream into JSON values: JSON Lines, multi-line values, and the items of arbitrarily large lists. It tracks
@@ -54,12 +51,13 @@ export class JsonSplitter {
     this.#opensLists = opensLists
   }
 
-  push(chunk: Buffer): JsonPiece[] {
-    const pieces: JsonPiece[] = []
+  push(chunk: Buffer): Piece[] {
+    const pieces: Piece[] = []
     let start = 0
     for (let at = 0; at < chunk.length; at++) {
+      if ((this.#depth > 0 || this.#isInString) && !this.#isEscaped) at = this.#skipInside(chunk, at)
+      if (at === chunk.length) break
       const byte = chunk[at]!
-      if (this.#isInString && byte > QUOTE && byte !== BACKSLASH && !this.#isEscaped) continue
       const previous = at === 0 ? this.#previous : chunk[at - 1]!
       if (this.firstLine !== 0 && this.#endsBefore(byte, previous)) pieces.push(this.#piece(chunk.subarray(start, at)))
       if (byte === CR || (byte === LF && previous !== CR)) this.line++
@@ -75,8 +73,30 @@ export class JsonSplitter {
   }
 
   /** Ends the input and returns the last value. An unclosed list's last value is dropped, as it may be truncated. */
-  end(): JsonPiece[] {
+  end(): Piece[] {
     return this.firstLine === 0 || this.isInList ? [] : [this.#piece(Buffer.alloc(0))]
+  }
+
+  /** Skips the bytes that cannot end the value or change its depth, and returns the offset of the next one. */
+  #skipInside(chunk: Buffer, start: number): number {
+    // Outside of brackets, a comma after a string may end the value. So stop at the quote there.
+    const stopMin = this.#depth > 0 ? 2 : 1
+    const { length } = chunk
+    let quotes = this.#isInString ? 1 : 0
+    let at = start
+    for (; at < length; at++) {
+      const stop = STOPS[chunk[at]!]!
+      if (stop >= stopMin) break
+      quotes ^= stop
+    }
+
+    let last = at - 1
+    while (last >= start && chunk[last]! <= SPACE) last--
+    if (last < start) return at
+    this.#isInString = quotes === 1
+    this.#token = quotes === 1 ? QUOTE : chunk[last]!
+    this.#lastLine = this.line
+    return at
   }
 
   #begins(byte: number): boolean {
@@ -117,12 +137,12 @@ export class JsonSplitter {
     return false
   }
 
-  #piece(last: Buffer): JsonPiece {
+  #piece(last: Buffer): Piece {
     const line = this.firstLine
     this.firstLine = 0
     this.#depth = 0
     this.#isInString = false
     this.#isEscaped = false
-    return { bytes: this.pending.take(last), line, lastLine: Math.max(line, this.#lastLine), isInList: this.isInList }
+    return new Piece(this.pending.take(last), line, Math.max(line, this.#lastLine), this.isInList)
   }
 }

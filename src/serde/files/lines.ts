@@ -7,7 +7,7 @@ import { brokenEntry, type Chunks, ENTRY_BYTES_MAX, type Entries, type Note, Pen
 import { isJson, splitObject } from './json-parts.js'
 import { isExportedRecord } from './json-record.js'
 import { doubtAboutValue } from './other-dumps.js'
-import type { PartInput, RecordInput } from './record-input.js'
+import { NO_HEADERS, type PartInput, type RecordInput } from './record-input.js'
 
 const LF = 0x0a
 const CR = 0x0d
@@ -16,7 +16,6 @@ const CR_ONLY_BYTES = 1024 * 1024
 const CSV_HEADER = /^"?\p{L}[\p{L}\d_.-]*"?(?:([,;\t])"?\p{L}[\p{L}\d_. -]*"?)+$/u
 const CONSOLE_CONSUMER = /^((CreateTime|LogAppendTime|Partition|Offset):\d+|NO_TIMESTAMP|NO_HEADERS)\t/
 const HEADER_LENGTH_MAX = 4096
-const NO_HEADERS: RecordInput['headers'] = []
 
 export interface LineOptions {
   readonly keySeparator?: string | undefined

@@ -2,7 +2,7 @@ import { HttpError } from '../../base/http.js'
 import { FormatError, type ParsedSchema } from '../formats/format.js'
 import { ID_HEADERS, readSchemaId, type SchemaId } from '../framing.js'
 import { plainBytes } from '../plain.js'
-import type { RecordCodec } from '../record-codec.js'
+import type { PartChoice, RecordCodec, SchemaEncoder } from '../record-codec.js'
 import type { Part, PlainFormat, RecordBytes } from '../types.js'
 import { hasEscapedBytes } from './database-cells.js'
 import { isJson, isSameJson } from './json-parts.js'
@@ -10,8 +10,7 @@ import type { PartInput, RecordInput, TextInput } from './record-input.js'
 import { decodesTo, hashSchema, idHeaderOf, storedBytes } from './stored-schema.js'
 
 const MOVED_IDS_MAX = 1000
-const PARTS = ['key', 'value'] as const
-const BINARY_FORMATS: readonly unknown[] = ['bytes', 'hex', 'base64']
+const BINARY_FORMATS: readonly PlainFormat[] = ['bytes', 'hex', 'base64']
 const WITHOUT_ID = {
   key: "keys are written without a schema id, which Confluent's deserializers need",
   value: "values are written without a schema id, which Confluent's deserializers need",
@@ -20,6 +19,24 @@ const ESCAPED_BYTES =
   'a string for Avro bytes has \\x, which is written as these two characters. ' +
   'If it is a blob of DuckDB or PostgreSQL, export CSV, or write it as {"hex": "00ff"}'
 const CONTAINER_START = /^\s*[[{]/
+
+/** What the user's options and the registry say about the keys, or about the values. */
+interface PartRules {
+  readonly part: Part
+  readonly choice: PartChoice
+  /** The schemaless format that the user has chosen. */
+  readonly format: PlainFormat | undefined
+  /** The schema for input that names neither a schema nor a format. */
+  readonly schema: ParsedSchema | null
+  /** Whether all input is encoded with the subject's latest version. */
+  readonly isForced: boolean
+  readonly isVerbatim: boolean
+  /** Encodes with `schema`. It is looked up for the first record that needs it. */
+  encoder: SchemaEncoder | undefined
+}
+
+/** Only a lookup in the registry needs a promise. One for each record would double the time of an import. */
+type Encoded<T> = T | Promise<T>
 
 /**
  * Encodes a file's records for one topic. The first item that applies decides how a key or value is written:
@@ -33,95 +50,89 @@ const CONTAINER_START = /^\s*[[{]/
  */
 export class RecordEncoder {
   readonly #codec: RecordCodec
-  readonly #defaults: Readonly<Record<Part, ParsedSchema | null>>
+  readonly #rules: Readonly<Record<Part, PartRules>>
   readonly #warn: (message: string) => void
   readonly #warned = new Set<string>()
   readonly #checkedSchemas = new WeakSet<ParsedSchema>()
   /** Maps an exported schema, keyed by `part/hash`, to its id in the target registry. */
   readonly #movedIds = new Map<string, Promise<number | undefined>>()
 
-  private constructor(codec: RecordCodec, defaults: Record<Part, ParsedSchema | null>, warn: (text: string) => void) {
+  private constructor(codec: RecordCodec, rules: Record<Part, PartRules>, warn: (text: string) => void) {
     this.#codec = codec
-    this.#defaults = defaults
+    this.#rules = rules
     this.#warn = warn
   }
 
   /** Looks up the topic's schemas and creates an encoder. Rejects with HttpError if the lookup fails. */
   static async open(codec: RecordCodec, warn: (message: string) => void = () => {}): Promise<RecordEncoder> {
-    const schemaOf = async (part: Part) => {
-      if (chosenFormat(codec, part) !== undefined) return null
-      const schema = await codec.schemaOf(part)
-      const { decoding, message } = codec.choiceOf(part)
-      if (schema !== null || (decoding !== 'schema' && message === undefined)) return schema
-      throw new FormatError(`the registry has no subject ${codec.subjectOf(part)}`)
-    }
-    return new RecordEncoder(codec, { key: await schemaOf('key'), value: await schemaOf('value') }, warn)
+    const rules = { key: await readRules(codec, 'key'), value: await readRules(codec, 'value') }
+    return new RecordEncoder(codec, rules, warn)
   }
 
   /** The schema for input that names neither a schema nor a format. */
   schemaOf(part: Part): ParsedSchema | null {
-    return this.#defaults[part]
+    return this.#rules[part].schema
   }
 
   /** Whether input is written unchanged when it specifies no schema or format. */
   isVerbatim(part: Part): boolean {
-    return this.#defaults[part] === null && (chosenFormat(this.#codec, part) ?? 'text') === 'text'
+    return this.#rules[part].isVerbatim
   }
 
-  /** Encodes a record. Returns no promise if nothing needs encoding. Rejects with FormatError for invalid input. */
-  encode(input: RecordInput): RecordBytes | Promise<RecordBytes> {
-    const { key, value, headers } = input
-    const isKeyDone = key === null || (key instanceof Uint8Array && this.isVerbatim('key'))
-    const isValueDone = value === null || (value instanceof Uint8Array && this.isVerbatim('value'))
-    return isKeyDone && isValueDone ? { key, value, headers } : this.#encodeParts(input)
+  /** Encodes a record. Throws FormatError for invalid input, or rejects with it. */
+  encode(input: RecordInput): Encoded<RecordBytes> {
+    const headers = this.#withoutOldId(input.headers, input.key, this.#rules.key)
+    const key = this.#encodePart(input.key, this.#rules.key, headers)
+    if (key instanceof Promise) return key.then(key => this.#withValue(key, input.value, headers))
+    return this.#withValue(key, input.value, headers)
   }
 
-  async #encodeParts(input: RecordInput): Promise<RecordBytes> {
-    const record = { key: null as Uint8Array | null, value: null as Uint8Array | null, headers: input.headers }
-    for (const part of PARTS) {
-      if (input[part] === null) continue
-      // Remove the header with the old schema id, because a deserializer would prefer it to the new id.
-      if (this.#isForced(part)) record.headers = record.headers.filter(({ key }) => key !== ID_HEADERS[part])
-      try {
-        const bytes = this.#encode(input[part], part, idHeaderOf(record.headers, part))
-        record[part] = bytes instanceof Uint8Array ? bytes : await bytes
-      } catch (error) {
-        if (!(error instanceof FormatError || error instanceof HttpError)) throw error
-        // Drop "line 1" from the message, because the caller adds the line number in the file.
-        throw new FormatError(`${part}: ${error.message.replace(/^(Invalid JSON at )line 1, column/, '$1character')}`)
-      }
+  #withValue(key: Uint8Array | null, input: PartInput, given: RecordBytes['headers']): Encoded<RecordBytes> {
+    const headers = this.#withoutOldId(given, input, this.#rules.value)
+    const value = this.#encodePart(input, this.#rules.value, headers)
+    return value instanceof Promise ? value.then(value => ({ key, value, headers })) : { key, value, headers }
+  }
+
+  /** Removes the header with the old schema id, because a deserializer would prefer it to the new id. */
+  #withoutOldId(headers: RecordBytes['headers'], input: PartInput, { part, isForced }: PartRules) {
+    return isForced && input !== null ? headers.filter(({ key }) => key !== ID_HEADERS[part]) : headers
+  }
+
+  #encodePart(input: PartInput, rules: PartRules, headers: RecordBytes['headers']): Encoded<Uint8Array | null> {
+    if (input === null) return null
+    if (input instanceof Uint8Array && rules.isVerbatim) return input
+    try {
+      const bytes = this.#encode(input, rules, headers.length === 0 ? undefined : idHeaderOf(headers, rules.part))
+      return bytes instanceof Promise ? bytes.catch(error => failIn(rules.part, error)) : bytes
+    } catch (error) {
+      return failIn(rules.part, error)
     }
-    return record
   }
 
-  #isForced(part: Part): boolean {
-    const { subject, decoding, schema } = this.#codec.choiceOf(part)
-    return subject !== undefined || (decoding === 'schema' && schema === undefined)
-  }
-
-  #encode(input: NonNullable<PartInput>, part: Part, header: Uint8Array | undefined): Uint8Array | Promise<Uint8Array> {
-    if (input instanceof Uint8Array) return this.#unchanged(input, part)
+  #encode(input: NonNullable<PartInput>, rules: PartRules, header: Uint8Array | undefined): Encoded<Uint8Array> {
+    if (input instanceof Uint8Array) return this.#unchanged(input, rules)
     const { kind, text, format } = input
-    if (BINARY_FORMATS.includes(format)) return this.#unchanged(plainBytes(text, format as PlainFormat), part)
+    const own = format === 'schema' ? undefined : format
+    if (own !== undefined && BINARY_FORMATS.includes(own)) return this.#unchanged(plainBytes(text, own), rules)
     const namesSchema = format === 'schema' || (input.schemaId ?? input.subject ?? input.message) !== undefined
-    const chosen = chosenFormat(this.#codec, part)
+    const chosen = rules.format
     // A string with a schema id (a leading zero byte, or a header) is already encoded, as in kcat's output.
     const isPayload = kind === 'string' && !namesSchema && !format && (text[0] === '\0' || header !== undefined)
-    if (isPayload && chosen === undefined) return this.#unchanged(plainBytes(text, 'text'), part)
-    if (this.#isForced(part)) return this.#withDefault(input, part)
-    if (format !== undefined && format !== 'schema') return plain(input, format)
+    if (isPayload && chosen === undefined) return this.#unchanged(plainBytes(text, 'text'), rules)
+    if (rules.isForced) return this.#withDefault(input, rules)
+    if (own !== undefined) return plain(input, own)
     if (chosen !== undefined) return plain(namesSchema ? { kind, text } : input, chosen)
-    const hasDefault = this.#defaults[part] !== null
-    if (namesSchema || (hasDefault && header !== undefined)) return this.#withOwnSchema(input, part, header)
-    return hasDefault ? this.#withDefault(input, part) : plain(input, 'text')
+    const hasDefault = rules.schema !== null
+    if (namesSchema || (hasDefault && header !== undefined)) return this.#withOwnSchema(input, rules.part, header)
+    return hasDefault ? this.#withDefault(input, rules) : plain(input, 'text')
   }
 
-  #unchanged(bytes: Uint8Array, part: Part): Uint8Array {
-    if (this.#isForced(part)) {
+  #unchanged(bytes: Uint8Array, { part, schema, isForced }: PartRules): Uint8Array {
+    if (isForced) {
       const subject = this.#codec.subjectOf(part)
       throw new FormatError(`the input has only its bytes, which cannot be encoded with the subject ${subject}`)
     }
-    if (this.#defaults[part] !== null) {
+    if (schema !== null) {
       this.#warnOnce(
         `${part}s that the input has only as bytes are written unchanged, with any schema id that they have`,
       )
@@ -140,30 +151,41 @@ export class RecordEncoder {
     for (const warning of schema.warnings?.() ?? []) this.#warnOnce(warning)
   }
 
-  async #withDefault(input: TextInput, part: Part): Promise<Uint8Array> {
-    this.#warnOfSchema(this.#defaults[part])
-    const codec = this.#codec
-    const message = codec.choiceOf(part).message ?? input.message
-    const encode = (text: string) => codec.encode({ format: 'schema', text, message }, part)
-    const { schema, schemaId } = codec.choiceOf(part)
-    if (schema !== undefined && schemaId === undefined) this.#warnOnce(WITHOUT_ID[part])
+  async #openEncoder(rules: PartRules): Promise<void> {
+    const { part, choice, schema } = rules
+    this.#warnOfSchema(schema)
+    if (choice.schema !== undefined && choice.schemaId === undefined) this.#warnOnce(WITHOUT_ID[part])
+    rules.encoder = await this.#codec.encoderOf({}, part)
+  }
+
+  #withDefault(input: TextInput, rules: PartRules): Encoded<Uint8Array> {
+    const { part, schema, encoder: encode } = rules
+    if (encode === undefined) return this.#openEncoder(rules).then(() => this.#withDefault(input, rules))
+    const message = rules.choice.message ?? input.message
     const { kind, text } = input
     const isString = kind === 'string' && (input.schemaId !== undefined || input.format === 'schema')
-    const isContainer = !isString && CONTAINER_START.test(text) && (kind === 'text' || isJson(text))
     // Treat input that starts with `{` or `[` as JSON, unless the schema expects a plain string.
-    if (kind === 'json' || (isContainer && this.#defaults[part]?.fieldType([], message)?.kind !== 'text')) {
-      if (!this.#warned.has(ESCAPED_BYTES) && hasEscapedBytes(this.#defaults[part], text)) this.#warnOnce(ESCAPED_BYTES)
-      return encode(text)
+    const isWhole =
+      kind === 'json' ||
+      (!isString &&
+        CONTAINER_START.test(text) &&
+        (kind === 'text' || isJson(text)) &&
+        schema?.fieldType([], message)?.kind !== 'text')
+    if (isWhole) {
+      if (!this.#warned.has(ESCAPED_BYTES) && hasEscapedBytes(schema, text)) this.#warnOnce(ESCAPED_BYTES)
+      return encode(text, message)
     }
+
+    // Try both readings: the input `42` is a number for the schema "long", but a string for the schema "string".
+    const hasTwoReadings = !isString && isJson(text)
+    const quoted = JSON.stringify(text)
+    const [first, second] = hasTwoReadings && kind === 'text' ? [text, quoted] : [quoted, text]
     try {
-      // Try both readings: the input `42` is a number for the schema "long", but a string for the schema "string".
-      if (!isString && isJson(text)) {
-        const [first, second] = kind === 'text' ? [text, JSON.stringify(text)] : [JSON.stringify(text), text]
-        return await encode(first).catch(error => encode(second).catch(() => Promise.reject(error)))
-      }
-      return await encode(JSON.stringify(text))
+      return encode(first, message)
     } catch (error) {
-      if (!(error instanceof FormatError) || this.#isForced(part)) throw error
+      const bytes = hasTwoReadings ? unlessInvalid(() => encode(second, message)) : undefined
+      if (bytes !== undefined) return bytes
+      if (!(error instanceof FormatError) || rules.isForced) throw error
       if (kind === 'text' && text === 'null' && part === 'value') {
         throw new FormatError(`${error.message}. A tombstone needs a JSON record, as \`consume --json\` prints it`)
       }
@@ -241,9 +263,23 @@ export class RecordEncoder {
   }
 }
 
-function chosenFormat(codec: RecordCodec, part: Part): PlainFormat | undefined {
-  const decoding = codec.decodingOf(part)
-  return decoding === 'auto' || decoding === 'schema' ? undefined : decoding
+async function readRules(codec: RecordCodec, part: Part): Promise<PartRules> {
+  const [choice, decoding] = [codec.choiceOf(part), codec.decodingOf(part)]
+  const format = decoding === 'auto' || decoding === 'schema' ? undefined : decoding
+  const schema = format === undefined ? await codec.schemaOf(part) : null
+  if (format === undefined && schema === null && (decoding === 'schema' || choice.message !== undefined)) {
+    throw new FormatError(`the registry has no subject ${codec.subjectOf(part)}`)
+  }
+  const isForced = choice.subject !== undefined || (decoding === 'schema' && choice.schema === undefined)
+  const isVerbatim = schema === null && (format ?? 'text') === 'text'
+  return { part, choice, format, schema, isForced, isVerbatim, encoder: undefined }
+}
+
+/** Throws the error again. If it is about the input, its message then names the part. */
+function failIn(part: Part, error: unknown): never {
+  if (!(error instanceof FormatError || error instanceof HttpError)) throw error
+  // Drop "line 1" from the message, because the caller adds the line number in the file.
+  throw new FormatError(`${part}: ${error.message.replace(/^(Invalid JSON at )line 1, column/, '$1character')}`)
 }
 
 function plain({ kind, text, format: own, original }: TextInput, format: PlainFormat): Uint8Array {

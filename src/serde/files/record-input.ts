@@ -33,13 +33,19 @@ export interface RecordInput {
   readonly schemaCluster?: string | undefined
 }
 
+export const NO_HEADERS: RecordInput['headers'] = []
+
 /** Runs `work`, and prefixes the message of any FormatError with the field or column name. */
 export function inField<T>(name: string, work: () => T): T {
   try {
     return work()
   } catch (error) {
-    throw error instanceof FormatError ? new FormatError(`${name}: ${error.message}`) : error
+    throw errorIn(name, error)
   }
+}
+
+export function errorIn(name: string, error: unknown): unknown {
+  return error instanceof FormatError ? new FormatError(`${name}: ${error.message}`) : error
 }
 
 /** The smallest accepted timestamp (March 1973). Smaller numbers are probably seconds or spreadsheet days. */

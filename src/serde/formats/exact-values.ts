@@ -40,6 +40,7 @@ type FloatKind = 'float' | 'double'
  * serializer. An integer must stay exact, because it is often an id. Underflow to zero and overflow are errors.
  */
 export function floatProblem(number: JsonNumber, kind: FloatKind): string | undefined {
+  if (kind === 'double' && FITS_DOUBLE.test(number.text)) return undefined
   const stored = storedAs(kind, number)
   if (!Number.isFinite(stored)) return `the number is too large for a ${kind}`
   if (stored !== 0 && PLAIN_FRACTION.test(number.text)) return undefined

@@ -24,7 +24,7 @@ export interface PrintOptions {
 }
 
 const WRITE_BYTES = 64 * 1024
-const NEWLINE = Buffer.from('\n')
+const LINE_FEED = 0x0a
 const NULL = Buffer.from('null')
 
 /**
@@ -41,7 +41,7 @@ export class RecordPrinter implements RecordOutput {
   readonly #csv: CsvWriter | undefined
   #unseenColumns: readonly FieldPath[]
   #problem: string | undefined
-  #parts: Uint8Array[] = []
+  #buffer = Buffer.alloc(0)
   #bytes = 0
   #hasFailed = false
 
@@ -57,7 +57,7 @@ export class RecordPrinter implements RecordOutput {
     }
     this.#csv = options.csv ? new CsvWriter(options.columns) : undefined
     const isFile = !this.#isTerminal && !terminal.isPiped
-    if (this.#csv && !isContinued) this.#push(Buffer.from(`${isFile ? '\ufeff' : ''}${this.#csv.header}\n`))
+    if (this.#csv && !isContinued) this.#push(`${isFile ? '\ufeff' : ''}${this.#csv.header}\n`)
   }
 
   get isFull(): boolean {
@@ -70,28 +70,26 @@ export class RecordPrinter implements RecordOutput {
   }
 
   add(record: PlacedRecord, codec: RecordCodec | null, isStrict = false): string | undefined {
-    const [partCount, bytes] = [this.#parts.length, this.#bytes]
+    const bytes = this.#bytes
     const { json, verbose, raw, keySeparator } = this.#options
     this.#problem = undefined
     if (keySeparator !== undefined) {
       this.#pushPart(record, codec, 'key')
-      this.#push(Buffer.from(keySeparator))
+      this.#push(keySeparator)
     }
-    if (json || this.#csv) this.#push(Buffer.from(this.#exported(record, codec)))
-    else if (verbose) this.#push(Buffer.from(this.#verboseLine(record, codec)))
+    if (json || this.#csv) this.#push(this.#exported(record, codec))
+    else if (verbose) this.#push(this.#verboseLine(record, codec))
     else if (!raw) this.#pushPart(record, codec, 'value')
-    else if (record.value !== null) this.#push(this.#isTerminal ? Buffer.from(escaped(record.value)) : record.value)
-    if (!raw) this.#push(NEWLINE)
-    if (isStrict && this.#problem !== undefined) {
-      this.#parts.length = partCount
-      this.#bytes = bytes
-    }
+    else if (record.value !== null) this.#push(this.#isTerminal ? escaped(record.value) : record.value)
+    if (!raw) this.#reserve(1)[this.#bytes++] = LINE_FEED
+    if (isStrict && this.#problem !== undefined) this.#bytes = bytes
     return this.#problem
   }
 
   flush(): Promise<void> {
-    const bytes = Buffer.concat(this.#parts)
-    this.#parts = []
+    const bytes = this.#buffer.subarray(0, this.#bytes)
+    // The terminal may keep the bytes, so later records go behind them.
+    this.#buffer = this.#buffer.subarray(this.#bytes)
     this.#bytes = 0
     return this.#terminal.write(bytes).catch(error => {
       this.#hasFailed = true
@@ -133,10 +131,10 @@ export class RecordPrinter implements RecordOutput {
 
   #pushPart(record: PlacedRecord, codec: RecordCodec | null, part: Part): void {
     if (codec === null) {
-      this.#push(this.#isTerminal ? Buffer.from(readable(record[part])) : (record[part] ?? NULL))
+      this.#push(this.#isTerminal ? readable(record[part]) : (record[part] ?? NULL))
     } else {
       const text = this.#decoded(record, codec, part)
-      this.#push(Buffer.from(this.#isTerminal ? printable(text) : text))
+      this.#push(this.#isTerminal ? printable(text) : text)
     }
   }
 
@@ -146,10 +144,25 @@ export class RecordPrinter implements RecordOutput {
     return content?.text ?? 'null'
   }
 
-  #push(bytes: Uint8Array): void {
-    // Copy the bytes, because a small view would keep its whole decompressed batch in memory.
-    if (bytes.length > 0) this.#parts.push(bytes === NEWLINE ? bytes : Buffer.from(bytes))
-    this.#bytes += bytes.length
+  #push(data: Uint8Array | string): void {
+    if (typeof data === 'string') {
+      // One UTF-16 unit needs at most three bytes.
+      const buffer = this.#reserve(data.length > WRITE_BYTES ? Buffer.byteLength(data) : 3 * data.length)
+      this.#bytes += buffer.write(data, this.#bytes)
+    } else {
+      this.#reserve(data.length).set(data, this.#bytes)
+      this.#bytes += data.length
+    }
+  }
+
+  /** Returns the buffer, with room for `size` more bytes. */
+  #reserve(size: number): Buffer {
+    if (this.#bytes + size > this.#buffer.length) {
+      const larger = Buffer.allocUnsafe(this.#bytes + size + 4 * WRITE_BYTES)
+      this.#buffer.copy(larger, 0, 0, this.#bytes)
+      this.#buffer = larger
+    }
+    return this.#buffer
   }
 }
 

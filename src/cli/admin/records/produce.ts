@@ -70,6 +70,8 @@ interface Sink {
   add(record: ImportedRecord, partition: number): void
   /** Handles an invalid record. It may throw to end the import. */
   refuse(message: string, error: FormatError): void
+  /** Whether to stop at plain data, because the sink looks only for what such data cannot have. */
+  readonly skipsPlainData?: boolean
   /** Called after each chunk of the input. */
   pause(): Promise<void> | void
 }
@@ -123,8 +125,7 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
   const isRedirected = file === '-' && typeof fd === 'number' && isStoredFile(fd)
   const isFile = file === '-' ? isRedirected : statSync(file, { throwIfNoEntry: false })?.isFile() === true
   const mayExpire = rules?.cleanupPolicy.delete !== false && !options.allowExpiry
-  const hasLimit =
-    format !== 'lines' || (rules !== null && rules.retentionBytes >= 0 && rules.retentionBytes < Infinity)
+  const hasLimit = format !== 'lines' || limitsSize(rules)
   const isReadTwice = isFile && mayExpire && hasLimit && !options.dryRun && !options.raw
   const storedBeforeMs = isFile ? Infinity : Date.now()
   const run = {
@@ -145,6 +146,10 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
   if (options.tombstone) return writeTombstones(run, () => inputOf(run))
   if (isReadTwice) await expectNoLoss({ ...run, warnings: new ImportCheck(target, () => {}) })
   await (options.dryRun ? check(run) : write(run))
+}
+
+function limitsSize(rules: TopicRules | null): boolean {
+  return rules !== null && rules.retentionBytes >= 0 && rules.retentionBytes < Infinity
 }
 
 function checkTombstoneFlags({ key, file }: ProduceOptions, format: InputFormat): void {
@@ -179,7 +184,7 @@ async function expectNoLoss(run: Import): Promise<void> {
   }
   const trial = { ...run, progress, choosePartition, reading: { ...reading, note: () => {} } }
   try {
-    await copy(trial, input, { add: () => {}, refuse, pause: () => {} })
+    await copy(trial, input, { add: () => {}, refuse, pause: () => {}, skipsPlainData: !limitsSize(run.rules) })
   } catch (error) {
     // The import itself stops at the same invalid record, and tells how to continue.
     if (!(error instanceof FormatError)) throw error
@@ -265,9 +270,11 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
   // command, so it does not suggest that this topic should have a schema.
   let expectsSchema = typeof options.registry === 'string' && !options.valueFormat && encoder.isVerbatim('value')
   let mayMeanDeletion = key !== null && run.rules?.cleanupPolicy.compact === true
-  const hasSubject = PARTS.some(part => subjectApplies(run, part))
+  const checkedParts = PARTS.filter(part => run.cluster !== null && subjectApplies(run, part))
+  const subjects = checkedParts.map(part => ({ part, ids: new Set<number>() }))
   for await (const entries of options.raw ? rawEntries(input, encoder) : readEntries(input, run.reading)) {
     for (const entry of entries) {
+      if (sink.skipsPlainData && entry.isPlainData) return
       try {
         if (!progress.enter(entry)) continue
         const given = entry.read()
@@ -280,8 +287,10 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
         const headers = given.headers.length === 0 ? added : given.headers.concat(added)
         const encoding = encoder.encode({ key: key ?? given.key, value: given.value, headers })
         const encoded = encoding instanceof Promise ? await encoding : encoding
-        if (hasSubject && run.cluster !== null && given.schemaCluster === undefined)
-          await expectOwnIds(run, given, encoded)
+        for (const { part, ids } of given.schemaCluster === undefined ? subjects : []) {
+          const id = undecodedId(given, encoded, part)
+          if (id !== undefined && !ids.has(id) && (await expectOwnId(run, id, part))) ids.add(id)
+        }
         if (mayMeanDeletion && encoded.value?.length === 0) {
           mayMeanDeletion = false
           run.reading.note(`an empty value does not delete its key. ${TOMBSTONE_HINT}`)
@@ -310,21 +319,24 @@ function subjectApplies({ codec, encoder }: Import, part: Part): boolean {
   return encoder.schemaOf(part) !== null && codec.choiceOf(part).schema === undefined
 }
 
+/** Returns the schema id of a key or value whose input has not named a schema. */
+function undecodedId(given: RecordInput, { key, value, headers }: RecordBytes, part: Part): number | undefined {
+  const input = given[part]
+  const isUndecoded = isUnmarked(input) || (input as TextInput | null)?.format === 'base64'
+  const id = isUndecoded && guessSchemaId({ key, value, headers, timestamp: given.timestamp ?? 0 }, part)
+  return typeof id === 'number' ? id : undefined
+}
+
 /**
- * Refuses undecoded bytes with a schema id that belongs to another subject. For a file that does not name its cluster,
- * such as the output of kcat, that is the only sign of a foreign id. Throws FormatError.
+ * Refuses a schema id that belongs to another subject. For a file that does not name its cluster, such as the output
+ * of kcat, that is the only sign of a foreign id. Returns whether the topic's subject has the id. Throws FormatError.
  */
-async function expectOwnIds(run: Import, given: RecordInput, encoded: RecordBytes): Promise<void> {
-  for (const part of PARTS) {
-    const input = given[part]
-    const isUndecoded = isUnmarked(input) || (input as TextInput | null)?.format === 'base64'
-    const id = isUndecoded && guessSchemaId({ ...encoded, timestamp: given.timestamp ?? 0 }, part)
-    if (typeof id !== 'number' || !subjectApplies(run, part) || (await run.codec.ownIds(part)).includes(id)) continue
-    // An id that the registry lacks may be binary data. Nobody reads it with a wrong schema.
-    if ((await run.codec.schemaById(id, part).catch(() => null)) === null) continue
-    const fact = `the ${part} has the schema id ${id}, which is no version of ${run.codec.subjectOf(part)}`
-    throw refuseLoss(`${fact}. Export it with --registry, or add --allow-unknown-schemas if the id is right`, 4)
-  }
+async function expectOwnId({ codec }: Import, id: number, part: Part): Promise<boolean> {
+  if ((await codec.ownIds(part)).includes(id)) return true
+  // An id that the registry lacks may be binary data. Nobody reads it with a wrong schema.
+  if ((await codec.schemaById(id, part).catch(() => null)) === null) return false
+  const fact = `the ${part} has the schema id ${id}, which is no version of ${codec.subjectOf(part)}`
+  throw refuseLoss(`${fact}. Export it with --registry, or add --allow-unknown-schemas if the id is right`, 4)
 }
 
 /** Gives an encoded record its partition and time, checks it, and passes it to the sink. Throws FormatError. */

@@ -143,8 +143,11 @@ class AvroEncoder {
   #record({ type, members }: AvroLayout, value: JsonMap): Mismatch | undefined {
     const { fields, fullName } = type as RecordType
     this.#budget.spend(value.size)
+    let at = 0
     for (const name of value.keys()) {
-      if (!fields.has(name)) return { path: `/${name}`, problem: `${fullName} has no such field` }
+      if (name !== members[at++]?.name && !fields.has(name)) {
+        return { path: `/${name}`, problem: `${fullName} has no such field` }
+      }
     }
     for (const { name, layout } of members) {
       const member = value.get(name)
@@ -297,8 +300,15 @@ function bigDecimal(value: Json): Buffer | string | undefined {
 
 /** Parses an integer, accepting only plain digits: 1.23457E+18 may be a rounded id, and 1.000 may mean 1000. */
 function parseInteger(text: string): Long | undefined {
-  if (!/^[+-]?\d{1,30}$/.test(text)) return undefined
-  return text.length < 16 ? Number(text) : BigInt(text)
+  const start = text[0] === '-' || text[0] === '+' ? 1 : 0
+  if (text.length === start || text.length > start + 30) return undefined
+  let magnitude = 0
+  for (let at = start; at < text.length; at++) {
+    const digit = text.charCodeAt(at) - 0x30
+    if (digit < 0 || digit > 9) return undefined
+    magnitude = 10 * magnitude + digit
+  }
+  return text.length >= 16 ? BigInt(text) : text[0] === '-' ? -magnitude : magnitude
 }
 
 function fits(count: Long, bits: 32 | 64): boolean {

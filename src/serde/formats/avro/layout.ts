@@ -7,6 +7,8 @@ export interface AvroMember {
   readonly name: string
   /** The JSON-quoted name, followed by a colon. */
   readonly key: string
+  /** The same after a comma. */
+  readonly laterKey: string
   readonly layout: AvroLayout
 }
 
@@ -40,6 +42,7 @@ export class AvroLayout {
     this.#members ??= membersOf(this.type).map(({ name, type }) => ({
       name,
       key: `${JSON.stringify(name)}:`,
+      laterKey: [',', JSON.stringify(name), ':'].join(''),
       layout: this.#known.get(type) ?? new AvroLayout(type, this.#known),
     }))
     return this.#members

@@ -1,5 +1,6 @@
 /** The two results of decoding: JSON text for people, and typed values for filters. */
 import { isUtf8 } from 'node:buffer'
+import { quote } from '../../../base/json-scanner.js'
 import { type ExactDecimal, Instant, type Value } from '../values.js'
 import { decimalText } from './decimals.js'
 import { type Long, type TimeType, timeText } from './times.js'
@@ -8,6 +9,8 @@ interface Member {
   readonly name: string
   /** The JSON-quoted name, followed by a colon. */
   readonly key: string
+  /** The same after a comma. */
+  readonly laterKey: string
 }
 
 export interface ValueOutput<T> {
@@ -34,7 +37,7 @@ export const JSON_OUTPUT: ValueOutput<string> = {
   constant: value => `${value}`,
   integer: value => `${value}`,
   float: value => (Object.is(value, -0) ? '-0' : Number.isFinite(value) ? `${value}` : `"${value}"`),
-  string: text => JSON.stringify(text),
+  string: quote,
   word: text => `"${text}"`,
   invalidUuid: text => `{"text":${JSON.stringify(text)}}`,
   bytes(bytes, mayBeText) {
@@ -61,7 +64,8 @@ export const JSON_OUTPUT: ValueOutput<string> = {
   record(members, values) {
     let text = '{'
     for (let index = 0; index < members.length; index++) {
-      text += `${index === 0 ? '' : ','}${members[index]!.key}${values[index]}`
+      text += index === 0 ? members[0]!.key : members[index]!.laterKey
+      text += values[index]
     }
     return `${text}}`
   },

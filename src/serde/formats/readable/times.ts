@@ -15,7 +15,8 @@ const DAY_MIN = -719_528
 const DAY_MAX = 2_932_896
 const POWERS = [1, 10, 100, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9]
 const UNITS = ['seconds', 'milliseconds', 'microseconds', 'nanoseconds']
-const TWO_DIGITS = Array.from({ length: 100 }, (_, number) => String(number).padStart(2, '0'))
+const DASH = 0x2d
+const COLON = 0x3a
 const DAYS_BEFORE_MONTH = [0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334, 365]
 
 const CLOCK = /(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?/.source
@@ -154,12 +155,34 @@ function dateText(days: number): string | undefined {
   let month = 1 + Math.floor((days - firstDayOf(year, 1)) / 31)
   if (firstDayOf(year, month + 1) <= days) month++
   const day = days - firstDayOf(year, month) + 1
-  return `${TWO_DIGITS[Math.floor(year / 100)]}${TWO_DIGITS[year % 100]}-${TWO_DIGITS[month]}-${TWO_DIGITS[day]}`
+  const century = Math.floor(year / 100)
+  const yearText = String.fromCharCode(tens(century), ones(century), tens(year), ones(year))
+  return yearText + String.fromCharCode(DASH, tens(month), ones(month), DASH, tens(day), ones(day))
 }
 
-function clockText(seconds: number): string {
-  const minutes = Math.floor(seconds / 60)
-  return `${TWO_DIGITS[Math.floor(minutes / 60)]}:${TWO_DIGITS[minutes % 60]}:${TWO_DIGITS[seconds % 60]}`
+function clockText(time: number): string {
+  const hour = Math.floor(time / 3600)
+  const minute = Math.floor(time / 60) % 60
+  const second = time % 60
+  return String.fromCharCode(
+    tens(hour),
+    ones(hour),
+    COLON,
+    tens(minute),
+    ones(minute),
+    COLON,
+    tens(second),
+    ones(second),
+  )
+}
+
+/** Returns the character code of a number's last digit. Joining strings of digits would take twice as long. */
+function ones(number: number): number {
+  return 0x30 + ((number | 0) % 10)
+}
+
+function tens(number: number): number {
+  return ones(number / 10)
 }
 
 /** Formats the fraction of a second with 0, 3, 6 or 9 digits, as Java and Protobuf's JSON do. */
