@@ -1,8 +1,9 @@
-import { type ErrorCode, isAlias, isMap, isScalar, isSeq, type ParsedNode, parseDocument, type YAMLMap } from 'yaml'
+import { type ErrorCode, isAlias, isMap, isScalar, isSeq, type ParsedNode, type YAMLMap } from 'yaml'
 import { DEPTH_MAX, DocumentError, type ParsedDocument } from '../../../base/document.js'
 import { kindOf, type Path, Place } from '../../../base/place.js'
 import { JSON_NUMBER, RawJson } from '../data/json-input.js'
 import { digitsOf } from '../schemas/js-values.js'
+import { parseNodes } from './yaml-nodes.js'
 
 /** The size limit after expanding YAML aliases. A value's size is its length plus the overhead VALUE_SIZE. */
 const EXPANDED_SIZE_MAX = 64 * 1024 * 1024
@@ -36,9 +37,7 @@ export type ScalarForm = 'text' | 'content' | 'exact' | 'value'
 
 /** Parses YAML. `formOf` says how to read the scalar at each path. Throws DocumentError. */
 export function parseYaml(text: string, formOf: (path: Path) => ScalarForm): ParsedDocument {
-  // Turn `uniqueKeys` off, because that check takes quadratic time. `YamlValues` finds repeated names instead.
-  const options = { schema: 'core', resolveKnownTags: false, merge: false, uniqueKeys: false, prettyErrors: false }
-  const { contents, errors, warnings } = parseDocument(text, options)
+  const { contents, errors, warnings } = parseNodes(text)
   const problem = errors[0] ?? warnings[0]
   if (problem !== undefined) {
     const [pasted, advice] = PASTED.find(([pattern]) => pattern.test(text)) ?? []
