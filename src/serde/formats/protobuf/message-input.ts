@@ -42,15 +42,21 @@ export class MessageInput {
   members(type: MessageType, json: Json): MessageData {
     if (!(json instanceof Map)) this.fail(`expected an object with the fields of ${type.name}`)
     const message = messageWith(type)
-    const seen = new Map<MessageField | string, string>()
+    // The name under which each field was given, by its index, and the same for each oneof.
+    const given = new Array<string | undefined>(type.fields.length)
+    let oneofs: Map<string, string> | undefined
     for (const [name, member] of json) {
       this.#path.push(name)
       const field = type.byName.get(name)
       if (field !== undefined) {
         const isSet = member !== null || (field.kind === 'single' && holdsNull(field))
-        for (const place of isSet && field.oneof !== undefined ? [field, field.oneof] : [field]) {
-          if (seen.has(place)) this.fail(conflict(place, seen.get(place)!))
-          seen.set(place, name)
+        if (given[field.index] !== undefined) this.fail(`the field is also given as "${given[field.index]}"`)
+        given[field.index] = name
+        if (isSet && field.oneof !== undefined) {
+          oneofs ??= new Map()
+          const other = oneofs.get(field.oneof)
+          if (other !== undefined) this.fail(`only one field of the oneof ${field.oneof} may be set, and "${other}" is`)
+          oneofs.set(field.oneof, name)
         }
         if (isSet) message.values[field.index] = this.field(field, type, member)
       } else if (name === UNKNOWN_FIELDS) message.unknown = this.#unknown(type, member)
@@ -142,12 +148,6 @@ export class MessageInput {
 /** Whether this field can store JSON null as a value. For most fields, null means "not set". */
 function holdsNull(field: MessageField): boolean {
   return field.enumType?.isNull ?? field.message?.typeName === FREE_VALUE
-}
-
-function conflict(place: MessageField | string, other: string): string {
-  return typeof place === 'string'
-    ? `only one field of the oneof ${place} may be set, and "${other}" is`
-    : `the field is also given as "${other}"`
 }
 
 function fieldsOf({ name, fields }: MessageType): string {

@@ -15,6 +15,7 @@
  */
 
 import { BinaryWriter } from '@bufbuild/protobuf/wire'
+import { entryOf } from '../../../base/lists.js'
 import type { AllowedTexts, PathStep } from '../allowed-texts.js'
 import { type DecodedPayload, type FieldType, FormatError, unlessInvalid } from '../format.js'
 import { parseJson } from '../json-text.js'
@@ -47,6 +48,7 @@ export class Payloads {
   /** Whether the indexes of some message begin with a byte that could be a tag. */
   #hasDeepTypes = false
   /** The types of other schemas whose payloads this one has been found to read. */
+  readonly #indexBytes = new Map<string, Uint8Array>()
   readonly #readable = new WeakSet<MessageType>()
   /** The types, built on first use. A failure is cached too, so that it is not repeated for each record. */
   #types: MessageTypes | Error | undefined
@@ -78,20 +80,23 @@ export class Payloads {
     const own = this.#fullName(this.#indexes.has(name) ? name : name.slice(name.lastIndexOf('.') + 1))
     if (!this.#readable.has(written.type)) expectReadable(this.#type(own), written.type)
     this.#readable.add(written.type)
-    return Buffer.concat([this.indexesOf(own), writeMessage(written)])
+    return writeMessage(written, this.indexesOf(own))
   }
 
   indexesOf(message?: string): Uint8Array {
-    const indexes = this.#indexes.get(this.#fullName(message))!
-    const writer = new BinaryWriter()
-    for (const number of indexes.join() === '0' ? [0] : [indexes.length, ...indexes]) writer.sint32(number)
-    return writer.finish()
+    const name = this.#fullName(message)
+    return entryOf(this.#indexBytes, name, () => {
+      const indexes = this.#indexes.get(name)!
+      const writer = new BinaryWriter()
+      for (const number of indexes.join() === '0' ? [0] : [indexes.length, ...indexes]) writer.sint32(number)
+      return writer.finish()
+    })
   }
 
   encode(text: string, message?: string): Uint8Array {
     const type = this.#type(this.#fullName(message))
     const content = new MessageInput(valueBudget()).message(type, parseJson(text, { uniqueKeys: true }))
-    return Buffer.concat([this.indexesOf(type.name), writeMessage(content)])
+    return writeMessage(content, this.indexesOf(type.name))
   }
 
   template(message?: string): string {

@@ -12,11 +12,19 @@ const DOUBLE_NAN = 0x7ff8n << 48n
 /** Maps each scalar type to the BinaryWriter method of the same name. */
 const WRITE_METHODS = new Map([...SCALARS].map(([name, type]) => [type, BinaryWriter.prototype[name as 'int32']]))
 
-export function writeMessage(message: MessageData): Buffer {
-  const writer = new BinaryWriter()
+const NO_BYTES = new Uint8Array(0)
+const KEPT_BYTES_MAX = 4096
+/** The writer of the last small message. Allocating a new one takes longer than writing such a message. */
+let spareWriter: BinaryWriter | undefined
+
+/** Returns `prefix`, followed by the message. */
+export function writeMessage(message: MessageData, prefix: Uint8Array = NO_BYTES): Buffer {
+  const writer = spareWriter ?? new BinaryWriter()
+  spareWriter = undefined
   writeFields(writer, message)
   const bytes = writer.finish()
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  if (bytes.length <= KEPT_BYTES_MAX) spareWriter = writer
+  return Buffer.concat([prefix, bytes])
 }
 
 /** Writes all fields. Unknown fields are merged in by number, as a writer with the newer schema would do. */
