@@ -63,6 +63,8 @@ export function batchFrom(
     room -= recordBytes(records[end]!) + DELTA_BYTES_MAX
     if (room < 0 && end > start) break
   }
-  const stamped = records.slice(start, end).map(record => ({ ...record, timestamp: record.timestamp ?? nowMs }))
+  const stamped = records
+    .slice(start, end)
+    .map(({ key, value, headers, timestamp }) => ({ key, value, headers, timestamp: timestamp ?? nowMs }))
   return { batch: buildBatch({ ...producer, baseSequence: start, records: stamped }), end }
 }

@@ -4,6 +4,7 @@ import {
   copyOfBytes,
   EMPTIED,
   exactTextOf,
+  isSimpleJson,
   type JsonPieces,
   jsonOfPieces,
   LEFT_OUT,
@@ -33,8 +34,8 @@ export interface PendingRecord {
 
 export interface PendingContent {
   readonly json: JsonPieces
-  /** The bytes to write if no format or schema applies. If the content cannot be written that way, the error. */
-  readonly plain: Buffer | TypeError
+  /** The text to write if no format or schema applies. If the content cannot be written that way, the error. */
+  readonly plain: string | TypeError
 }
 
 export interface TopicRecords {
@@ -83,12 +84,17 @@ function pendingOf(record: Readonly<Record<string, unknown>>, others: readonly s
     if (content === undefined) return undefined
     // Add a placeholder, so that the codec can refuse a conflict such as `value` together with `valueBase64`.
     fields.set(name, 'null')
-    if (content === null || ArrayBuffer.isView(content) || kindOf(content).endsWith('ArrayBuffer')) return undefined
+    if (content === null) return undefined
+    if (isSimpleJson(content)) {
+      const text = JSON.stringify(content)
+      return { json: [text], plain: typeof content === 'string' ? content : text }
+    }
+    if (ArrayBuffer.isView(content) || kindOf(content).endsWith('ArrayBuffer')) return undefined
     const json = jsonOf(name)
     // A record with an offset comes from an export. Keep the exact digits of its JSON, even in a YAML file.
-    if (fields.has('offset') && typeof content !== 'string') return { json, plain: Buffer.from(jsonOfPieces(json)) }
+    if (fields.has('offset')) return { json, plain: jsonOfPieces(json) }
     try {
-      return { json, plain: bytesOf(content, place.at(name))! }
+      return { json, plain: asJson(place.at(name), () => plainJsonOf(content)) }
     } catch (error) {
       return { json, plain: error as TypeError }
     }
@@ -112,6 +118,7 @@ function bytesOf(content: unknown, place: Place): Buffer | null {
 }
 
 function plainJsonOf(content: unknown): string {
+  if (isSimpleJson(content)) return JSON.stringify(content)
   const kind = kindOf(content)
   if (EMPTIED.test(kind) || LEFT_OUT.test(kind)) throw new TypeError(`it is of type ${kind}`)
   if (kind === 'Number' && !Number.isFinite(content)) throw new TypeError(`it is ${content}`)

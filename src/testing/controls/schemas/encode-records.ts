@@ -3,7 +3,7 @@ import { yieldToOthers } from '../../../base/concurrency.js'
 import type { Place } from '../../../base/place.js'
 import { buildRecord } from '../../../serde/files/json-record.js'
 import { RecordEncoder } from '../../../serde/files/record-encoder.js'
-import type { PartInput, RecordInput, TextInput } from '../../../serde/files/record-input.js'
+import type { TextInput } from '../../../serde/files/record-input.js'
 import { idHeaderOf } from '../../../serde/files/stored-schema.js'
 import { FormatError } from '../../../serde/formats/format.js'
 import { framed, prefixBytesOf } from '../../../serde/framing.js'
@@ -88,34 +88,38 @@ class PendingEncoder {
     this.#plan = plan
   }
 
-  async encode({ pending, ...record }: InputRecord): Promise<InputRecord> {
+  async encode({ index, key, value, headers, partition, timestamp, pending }: InputRecord): Promise<InputRecord> {
     const members = new Map(pending!.fields)
     for (const part of PARTS) if (pending![part]) members.set(part, jsonOfPieces(pending![part].json))
     const read = buildRecord(members, 'To write this object as the value, wrap it: { value: { ... } }')
-    const encoded = { key: record.key, value: record.value, headers: [...record.headers, ...read.headers] }
+    const all = read.headers.length === 0 ? headers : headers.concat(read.headers)
+    const record = { index, key, value, headers: all, partition, timestamp: read.timestamp ?? timestamp }
     for (const part of PARTS) {
-      const input = read[part]
-      if (input instanceof Uint8Array) encoded[part] = bufferOf(input)
-      else if (input !== null) Object.assign(encoded, await this.#encode(input, pending![part]!, part, encoded.headers))
-      // A null `input` despite pending content means that the object's `toJSON` returned null. Write it as plain JSON.
-      else if (pending![part]) encoded[part] = plainOf(pending![part])
+      const [input, content] = [read[part], pending![part]]
+      if (input instanceof Uint8Array) record[part] = bufferOf(input)
+      else if (content !== undefined) {
+        // A null `input` despite pending content means that the object's `toJSON` returned null. Write it as plain JSON.
+        const encoded = input && (await this.#encode(input, content, part, record.headers))
+        record[part] = encoded ? bufferOf(encoded[part]!) : plainOf(content)
+        record.headers = encoded?.headers ?? record.headers
+      }
     }
-    return { ...record, ...encoded, timestamp: read.timestamp ?? record.timestamp }
+    return record
   }
 
+  /** Encodes one part, as a record without the other. Returns null if no format or schema applies. */
   async #encode(given: TextInput, content: PendingContent, part: Part, headers: RecordBytes['headers']) {
     // Pass scalars as text and let the schema decide, because in YAML 42 may be meant as a number or as a string.
-    const kind = given.kind === 'json' && !/^[[{]/.test(given.text) ? 'text' : given.kind
-    const { input, choice } = this.#plan({ ...given, kind }, part, idHeaderOf(headers, part) !== undefined)
-    if (choice === null) return { [part]: plainOf(content) }
+    const isScalar = given.kind === 'json' && !/^[[{]/.test(given.text)
+    const hasIdHeader = idHeaderOf(headers, part) !== undefined
+    const { input, choice } = this.#plan(isScalar ? { ...given, kind: 'text' } : given, part, hasIdHeader)
+    if (choice === null) return null
     const { codec, encoder } = this.#encoders[part].get(choice) ?? (await this.#open(part, choice))
-    if (choice.decoding === 'auto' && !isMarked(input) && encoder.isVerbatim(part)) return { [part]: plainOf(content) }
+    if (choice.decoding === 'auto' && !isMarked(input) && encoder.isVerbatim(part)) return null
     const hasBytes = content.json.length > 1 && (input.format ?? 'schema') === 'schema'
     const isAvro = hasBytes && (await this.#schemaOf(input, part, codec, encoder))?.type === 'AVRO'
-    const own: PartInput = isAvro ? { ...input, text: jsonOfPieces(content.json, 'hex') } : input
-    const alone: RecordInput = { key: null, value: null, headers, [part]: own }
-    const result = await encoder.encode(alone)
-    return { [part]: bufferOf(result[part]!), headers: result.headers }
+    const own = isAvro ? { ...input, text: jsonOfPieces(content.json, 'hex') } : input
+    return encoder.encode({ key: part === 'key' ? own : null, value: part === 'value' ? own : null, headers })
   }
 
   async #open(part: Part, choice: PartChoice): Promise<PartEncoder> {
@@ -144,6 +148,6 @@ interface PartEncoder {
 const AS_TEXT: PartChoice = { decoding: 'text' }
 
 function plainOf({ plain }: PendingContent): Buffer {
-  if (plain instanceof Error) throw plain
-  return plain
+  if (typeof plain !== 'string') throw plain
+  return Buffer.from(plain)
 }

@@ -14,7 +14,7 @@ import type { ScalarForm } from './yaml-document.js'
 
 const MIB = 1024 * 1024
 const SEED_BYTES_MAX = 64 * MIB
-/** The size limit for YAML seeds. It is low because parsing takes over 100 times the file's size in memory. */
+/** The size limit for YAML seeds. It is low because parsing takes five times as long as for JSON, and much memory. */
 const YAML_LENGTH_MAX = 4 * MIB
 /** The maximum length of a name. It stays below the 32767 bytes that a string in a Kafka request can hold. */
 const NAME_BYTES_MAX = 32_000
