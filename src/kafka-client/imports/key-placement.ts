@@ -1,3 +1,4 @@
+import { asBuffer } from '#protocol/records/compression/compression.js'
 import { fnv1a, PARTITIONER_NAMES, PARTITIONERS, type PartitionerName } from '../partitioners.js'
 
 /** Keys prove a partitioner if the odds that they fit it by chance are at most 1 in this number. */
@@ -37,7 +38,7 @@ export class KeyPlacement {
     // librdkafka sends an empty key to a random partition, like a missing one.
     if (!key?.length || count === 1 || this.#fitting.length === 0) return null
     this.#hasEvidence ||= count ** this.#keys.add(fnv1a(key)).size >= PROOF_ODDS
-    const bytes = Buffer.from(key.buffer, key.byteOffset, key.length)
+    const bytes = asBuffer(key)
     this.#fitting = this.#fitting.filter(name => PARTITIONERS[name].choose(bytes, count) === partition)
     if (this.#fitting[0] === this.#usual) return null
     const { client, choose } = PARTITIONERS[this.#usual]

@@ -18,17 +18,19 @@ export function isExportedCsv(names: readonly string[]): boolean {
 
 /** Parses one row of an export. Throws FormatError if it is invalid. */
 export function parseExportedRow(names: readonly string[], cells: readonly Cell[]): RecordInput {
-  const texts = new Map(
-    RECORD_COLUMNS.map(name => [name, inField(name, () => unescapeCell(cells[names.indexOf(name)] ?? ''))]),
-  )
+  const texts = RECORD_COLUMNS.map(name => inField(name, () => unescapeCell(cells[names.indexOf(name)] ?? '')))
+  const textOf = (name: string) => texts[RECORD_COLUMNS.indexOf(name)] ?? null
   const object = (name: string) => {
-    const json = texts.get(name) ?? '{}'
-    if (json[0] !== '{' || !isJson(json)) throw new FormatError(`${name}: expected a JSON object`)
-    return json
+    const json = textOf(name)
+    if (json === null || (json[0] === '{' && isJson(json))) return json
+    throw new FormatError(`${name}: expected a JSON object`)
   }
-  const members = splitObject(object('encoding')).set('headers', object('headers'))
-  for (const name of ['key', 'value']) members.set(name, JSON.stringify(texts.get(name) ?? null))
-  const [partition, timestamp] = [texts.get('partition'), texts.get('timestamp')]
+  const members = splitObject(object('encoding') ?? '')
+  const headers = object('headers')
+  if (headers === null) members.delete('headers')
+  else members.set('headers', headers)
+  for (const name of ['key', 'value']) members.set(name, JSON.stringify(textOf(name)))
+  const [partition, timestamp] = [textOf('partition'), textOf('timestamp')]
   if (partition) members.set('partition', partition)
   if (timestamp) members.set('timestamp', JSON.stringify(timestamp))
   const record = buildRecord(members)

@@ -142,8 +142,10 @@ function readRecord(piece: Piece, encoding: string | undefined, note: Note): Rec
     const text = bytes.toString('latin1')
     if (isJson(text) && isOfKcat(text)) return parseRecord(text, note, true)
   }
-  const text = checked(utf8Text(bytes), piece)
-  if (encoding !== undefined) return parseRecord(text, note)
+  const text = utf8Text(bytes)
+  const members = membersOf(text)
+  if (members === undefined) checked(text, piece)
+  if (encoding !== undefined) return parseRecord(text, note, false, members)
   const seemsDamaged = text.includes('\ufffd') && text.includes('\\u000')
   if (seemsDamaged && isOfKcat(text)) {
     throw new FormatError(
@@ -158,7 +160,7 @@ function readRecord(piece: Piece, encoding: string | undefined, note: Note): Rec
         'Export the topic with `ottla consume --json`, or add --encoding utf-8 if the record is right',
     )
   }
-  return parseRecord(text, note)
+  return parseRecord(text, note, false, members)
 }
 
 /** Returns valid JSON, or throws FormatError with the place of the mistake. JSON.parse would quote the text instead. */

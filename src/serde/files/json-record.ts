@@ -10,7 +10,7 @@ import type { Note } from './entries.js'
 import { splitObject } from './json-parts.js'
 import { refuseRoundedNumbers } from './long-numbers.js'
 import { doubtAboutRecord, fromRpk, isOfRpk } from './other-dumps.js'
-import { inField, type Marks, NO_HEADERS, type PartInput, parseTime, type RecordInput } from './record-input.js'
+import { inField, NO_HEADERS, type PartInput, parseTime, type RecordInput } from './record-input.js'
 
 /** The fields of a record, each as JSON text. */
 type Members = ReadonlyMap<string, string>
@@ -18,10 +18,13 @@ type Header = RecordBytes['headers'][number]
 
 const MAIN_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp']
 const IN_EACH_RECORD = ['key', 'value', 'partition', 'timestamp']
-const MARKS = ['Format', 'Subject', 'SchemaId', 'SchemaHash', 'Message', 'Original', 'Digits']
+const MARKS = ['Format', 'Subject', 'SchemaId', 'SchemaHash', 'Message', 'Original', 'Digits'] as const
+/** The names of each part's optional fields. They are made once, because a new string is slow to look up. */
+const FIELDS_OF = { key: fieldsOf('key'), value: fieldsOf('value') }
+const PART_FIELDS = new Set(['Base64', ...MARKS].flatMap(suffix => [`key${suffix}`, `value${suffix}`]))
 const FIELDS = new Set([
   ...MAIN_FIELDS,
-  ...['Base64', ...MARKS].flatMap(suffix => [`key${suffix}`, `value${suffix}`]),
+  ...PART_FIELDS,
   ...['headersBase64', 'headerOrder', 'topic', 'offset', 'schemaCluster'],
 ])
 /** Maps kcat's field names to ours, or to null if an import ignores the field. */
@@ -37,6 +40,11 @@ const FORMATS = ['schema', ...PLAIN_FORMATS] as const
 const CHOOSE_JSONL = 'To write each JSON object as the value of a record, choose the format jsonl'
 const INT32_MAX = 2 ** 31 - 1
 
+function fieldsOf(part: Part) {
+  const names = ['Base64', ...MARKS].map(suffix => [suffix, part + suffix])
+  return Object.fromEntries(names) as Readonly<Record<'Base64' | (typeof MARKS)[number], string>>
+}
+
 /** Whether an object has the fields of a record printed by `consume --json`, `kcat -J` or `rpk topic consume`. */
 export function isExportedRecord(members: Members): boolean {
   const isKnown = (name: string) => FIELDS.has(name) || KCAT_FIELDS.has(name)
@@ -45,16 +53,24 @@ export function isExportedRecord(members: Members): boolean {
 
 /**
  * Parses a record from valid JSON. Throws FormatError. kcat prints binary data unescaped, so a line may not be UTF-8.
- * The caller then decodes the line as Latin-1 and sets `isLatin1`.
+ * The caller then decodes the line as Latin-1 and sets `isLatin1`. It passes the `members` if it has them already.
  */
-export function parseRecord(json: string, note: Note = () => {}, isLatin1 = false): RecordInput {
-  if (!/^\s*\{/.test(json)) throw new FormatError('a record must be a JSON object such as {"key":"a","value":"b"}')
-  const members = splitObject(json)
+export function parseRecord(
+  json: string,
+  note: Note = () => {},
+  isLatin1 = false,
+  members: Members = splitRecord(json),
+): RecordInput {
   if (members.has('payload')) return buildRecord(fromKcat(members, isLatin1))
   const record = buildRecord(isOfRpk(members) ? fromRpk(members) : members)
   const doubt = doubtAboutRecord(members)
   if (doubt !== undefined) note(doubt)
   return record
+}
+
+function splitRecord(json: string): Members {
+  if (!/^\s*\{/.test(json)) throw new FormatError('a record must be a JSON object such as {"key":"a","value":"b"}')
+  return splitObject(json)
 }
 
 /**
@@ -72,19 +88,20 @@ export function buildRecord(given: Members, remedy = CHOOSE_JSONL): RecordInput 
       const hint = suggestion(name, FIELDS) || `; a record has ${listed(MAIN_FIELDS)}`
       throw new FormatError(`${shown(name)}: unknown name${hint}`)
     }
-    hasMarks ||= /^(key|value)./.test(name)
+    hasMarks ||= PART_FIELDS.has(name)
   }
   if (!members.has('value') && !members.has('valueBase64')) {
     throw new FormatError('a record needs a value; null is a tombstone')
   }
-  return {
+  const record = {
     key: readPart(members, 'key', hasMarks),
     value: readPart(members, 'value', hasMarks),
     headers: readHeaders(members),
     partition: field(members, 'partition', readInteger),
     timestamp: field(members, 'timestamp', json => parseTime(json[0] === '"' ? unquote(json) : `${Number(json)}`)),
-    ...(members.get('schemaCluster')?.[0] === '"' && { schemaCluster: unquote(members.get('schemaCluster')!) }),
   }
+  const cluster = members.get('schemaCluster')
+  return cluster?.[0] === '"' ? { ...record, schemaCluster: unquote(cluster) } : record
 }
 
 /** Drops optional fields that are null. Tools such as pandas add them if any other record has the field. */
@@ -134,32 +151,32 @@ function latin1Bytes(text: string): Buffer {
 
 function readPart(members: Members, part: Part, hasMarks: boolean): PartInput {
   const json = members.get(part)
-  if (hasMarks && members.has(`${part}Base64`)) {
+  const names = FIELDS_OF[part]
+  if (hasMarks && members.has(names.Base64)) {
     const other = ['', ...MARKS].find(suffix => members.has(part + suffix))
     if (other !== undefined) throw new FormatError(`${part}${other} and ${part}Base64 cannot be combined`)
-    return field(members, `${part}Base64`, readBase64)!
+    return field(members, names.Base64, readBase64)!
   }
   if (json === undefined || json === 'null') return null
-  const marks = hasMarks ? readMarks(members, part) : undefined
-  if (json[0] === '"') return { kind: 'string', text: unquote(json), ...marks }
-  if (hasMarks) field(members, `${part}Digits`, digits => refuseRoundedNumbers(json, readTexts(digits)))
-  return { kind: 'json', text: compact(json), ...marks }
-}
+  const [kind, text] = json[0] === '"' ? (['string', unquote(json)] as const) : (['json', compact(json)] as const)
+  if (!hasMarks) return { kind, text }
 
-function readMarks(members: Members, part: Part): Marks {
-  const marks = {
-    format: field(members, `${part}Format`, readFormat),
-    subject: field(members, `${part}Subject`, readName),
-    schemaId: field(members, `${part}SchemaId`, readInteger),
-    schemaHash: field(members, `${part}SchemaHash`, readName),
-    message: field(members, `${part}Message`, readName),
-    original: field(members, `${part}Original`, readBase64) ?? undefined,
+  const input = {
+    kind,
+    text,
+    format: field(members, names.Format, readFormat),
+    subject: field(members, names.Subject, readName),
+    schemaId: field(members, names.SchemaId, readInteger),
+    schemaHash: field(members, names.SchemaHash, readName),
+    message: field(members, names.Message, readName),
+    original: field(members, names.Original, readBase64) ?? undefined,
   }
-  const { format = 'schema', subject, schemaId, message } = marks
+  const { format = 'schema', subject, schemaId, message } = input
   if (format !== 'schema' && (subject ?? schemaId ?? message) !== undefined) {
     throw new FormatError(`${part}Format: ${format} cannot be combined with a subject, a schema id or a message`)
   }
-  return marks
+  if (kind === 'json') field(members, names.Digits, digits => refuseRoundedNumbers(json, readTexts(digits)))
+  return input
 }
 
 function readHeaders(members: Members): readonly Header[] {
@@ -229,7 +246,7 @@ function field<T>(members: Members, name: string, read: (json: string) => T): T 
 }
 
 function readInteger(json: string): number {
-  const number = Number(json.replace(/^"(\d+)"$/, '$1'))
+  const number = Number(json[0] === '"' ? json.replace(/^"(\d+)"$/, '$1') : json)
   if (Number.isInteger(number) && number >= 0 && number <= INT32_MAX) return number
   throw new FormatError(`expected an integer from 0 to ${INT32_MAX}`)
 }

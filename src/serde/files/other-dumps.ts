@@ -15,7 +15,9 @@ const LIST_OF_OBJECTS = /^\[\s*\{/
  * In any other record, a missing value is a mistake, and must not become a tombstone.
  */
 export function isOfRpk(members: Members): boolean {
-  return members.has('offset') && RPK_FIELDS.test([...members.keys()].join())
+  // Most other records already differ in their second field.
+  const [, second] = members.keys()
+  return second !== 'partition' && members.has('offset') && RPK_FIELDS.test([...members.keys()].join())
 }
 
 /** Converts the fields of rpk to ours. rpk omits the value of a tombstone, and prints -1 for a missing timestamp. */

@@ -1,5 +1,5 @@
 import { HttpError } from '../../base/http.js'
-import { FormatError, type ParsedSchema } from '../formats/format.js'
+import { FormatError, type ParsedSchema, unlessInvalid } from '../formats/format.js'
 import { ID_HEADERS, readSchemaId, type SchemaId } from '../framing.js'
 import { plainBytes } from '../plain.js'
 import type { PartChoice, RecordCodec, SchemaEncoder } from '../record-codec.js'
@@ -7,7 +7,7 @@ import type { Part, PlainFormat, RecordBytes } from '../types.js'
 import { hasEscapedBytes } from './database-cells.js'
 import { isJson, isSameJson } from './json-parts.js'
 import type { PartInput, RecordInput, TextInput } from './record-input.js'
-import { decodesTo, hashSchema, idHeaderOf, storedBytes } from './stored-schema.js'
+import { decodesTo, hashSchema, idHeaderOf, type StoredSchema, storedBytes } from './stored-schema.js'
 
 const MOVED_IDS_MAX = 1000
 const BINARY_FORMATS: readonly PlainFormat[] = ['bytes', 'hex', 'base64']
@@ -33,7 +33,11 @@ interface PartRules {
   readonly isVerbatim: boolean
   /** Encodes with `schema`. It is looked up for the first record that needs it. */
   encoder: SchemaEncoder | undefined
+  /** What the schema ids of exported records have turned out to mean here. */
+  readonly exportedIds: Map<number, FoundSchema & { readonly schemaHash: string | undefined }>
 }
+
+type FoundSchema = Pick<StoredSchema, 'schema' | 'schemaId'>
 
 /** Only a lookup in the registry needs a promise. One for each record would double the time of an import. */
 type Encoded<T> = T | Promise<T>
@@ -123,7 +127,7 @@ export class RecordEncoder {
     if (own !== undefined) return plain(input, own)
     if (chosen !== undefined) return plain(namesSchema ? { kind, text } : input, chosen)
     const hasDefault = rules.schema !== null
-    if (namesSchema || (hasDefault && header !== undefined)) return this.#withOwnSchema(input, rules.part, header)
+    if (namesSchema || (hasDefault && header !== undefined)) return this.#withOwnSchema(input, rules, header)
     return hasDefault ? this.#withDefault(input, rules) : plain(input, 'text')
   }
 
@@ -193,18 +197,35 @@ export class RecordEncoder {
     }
   }
 
-  async #withOwnSchema(input: TextInput, part: Part, header: Uint8Array | undefined): Promise<Uint8Array> {
-    const codec = this.#codec
-    const { schemaHash, subject, original } = input
-    const schemaId = input.schemaId === undefined ? undefined : await this.#idHere(input.schemaId, schemaHash, part)
+  #withOwnSchema(input: TextInput, rules: PartRules, header: Uint8Array | undefined): Encoded<Uint8Array> {
+    const { subject, original } = input
     const json = input.kind === 'string' ? JSON.stringify(input.text) : input.text
-    const message = codec.choiceOf(part).message ?? input.message
+    const message = rules.choice.message ?? input.message
+    const encode = (found: FoundSchema | undefined) => {
+      if (found === undefined) return this.#codec.encode({ format: 'schema', text: json, subject, message }, rules.part)
+      const stored = { schema: found.schema, message, schemaId: found.schemaId, header }
+      return original !== undefined && decodesTo(stored, original, json) ? original : storedBytes(stored, json)
+    }
+    const known = header === undefined ? rules.exportedIds.get(input.schemaId ?? -1) : undefined
+    if (known !== undefined && known.schemaHash === input.schemaHash) return encode(known)
+    return this.#findOwnSchema(input, rules, header).then(encode)
+  }
+
+  /** Finds the schema that the input or its header names by an id, or else the user's file. */
+  async #findOwnSchema(
+    input: TextInput,
+    rules: PartRules,
+    header: Uint8Array | undefined,
+  ): Promise<FoundSchema | undefined> {
+    const { part, choice, exportedIds } = rules
+    const { schemaHash, subject } = input
+    const schemaId = input.schemaId === undefined ? undefined : await this.#idHere(input.schemaId, schemaHash, part)
     const id = schemaId ?? (header && readSchemaId(header)!)
     if (header !== undefined && (schemaId ?? subject) !== undefined) {
       throw new FormatError(`the header ${ID_HEADERS[part]} names a schema too`)
     }
-    const schema = codec.choiceOf(part).schema ?? (id === undefined ? undefined : await this.#schemaById(id, part))
-    if (schema === undefined) return codec.encode({ format: 'schema', text: json, subject, message }, part)
+    const schema = choice.schema ?? (id === undefined ? undefined : await this.#schemaById(id, part))
+    if (schema === undefined) return undefined
     if (id !== undefined && schemaHash !== undefined && schemaHash !== hashSchema(schema)) {
       throw new FormatError(
         `schema ${id} was another schema when this record was exported. ${this.#adviceFor(part)}, ` +
@@ -212,8 +233,9 @@ export class RecordEncoder {
       )
     }
     this.#warnOfSchema(schema)
-    const stored = { schema, message, schemaId, header }
-    return original !== undefined && decodesTo(stored, original, json) ? original : storedBytes(stored, json)
+    const found = { schema, schemaId, schemaHash }
+    if (input.schemaId !== undefined && exportedIds.size < MOVED_IDS_MAX) exportedIds.set(input.schemaId, found)
+    return found
   }
 
   async #schemaById(id: SchemaId, part: Part): Promise<ParsedSchema> {
@@ -272,7 +294,7 @@ async function readRules(codec: RecordCodec, part: Part): Promise<PartRules> {
   }
   const isForced = choice.subject !== undefined || (decoding === 'schema' && choice.schema === undefined)
   const isVerbatim = schema === null && (format ?? 'text') === 'text'
-  return { part, choice, format, schema, isForced, isVerbatim, encoder: undefined }
+  return { part, choice, format, schema, isForced, isVerbatim, encoder: undefined, exportedIds: new Map() }
 }
 
 /** Throws the error again. If it is about the input, its message then names the part. */
