@@ -2,7 +2,14 @@ import { murmur2 } from '../../base/hashes.js'
 import { dateOf } from '../../runtime/node/real-time.js'
 import { fnv1a, type PartitionerName } from '../partitioners.js'
 import { KeyPlacement } from './key-placement.js'
-import { describeRetention, findRefusal, type IncomingRecord, recordBytes, type TopicRules } from './topic-rules.js'
+import {
+  describeRetention,
+  findRefusal,
+  type IncomingRecord,
+  limitsSize,
+  recordBytes,
+  type TopicRules,
+} from './topic-rules.js'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
@@ -71,7 +78,7 @@ export class ImportCheck {
             'To keep their times, raise retention.ms first'
       return `the timestamp is ${describeTime(timestamp)}, ${cause}. ${this.#timeRemedy}. ${this.#expiryRemedy}`
     }
-    if (rules === null || rules.retentionBytes < 0 || !isStored) return null
+    if (rules === null || !limitsSize(rules) || !isStored) return null
     const bytes = (this.#storedBytes.get(partition) ?? 0) + recordBytes(record)
     this.#storedBytes.set(partition, bytes)
     if (bytes <= rules.retentionBytes) return null
@@ -85,7 +92,7 @@ export class ImportCheck {
     if (refusal !== null) this.#warn('refusal', () => refusal)
     else if (record.timestamp !== null) this.#checkTime(record.timestamp, nowMs)
     if (record.partition !== null) this.#warnOfMisfit(this.#placement.add(record.key, partition))
-    if (rules?.cleanupPolicy.delete) this.#checkSize(record, partition, rules.retentionBytes)
+    if (rules?.cleanupPolicy.delete && limitsSize(rules)) this.#checkSize(record, partition, rules.retentionBytes)
     if (rules?.cleanupPolicy.compact) this.#checkRepeat(record, partition)
   }
 
@@ -120,7 +127,6 @@ export class ImportCheck {
   }
 
   #checkSize(record: IncomingRecord, partition: number, limit: number): void {
-    if (limit < 0 || limit === Infinity) return
     const bytes = (this.#bytesByPartition.get(partition) ?? 0) + recordBytes(record)
     this.#bytesByPartition.set(partition, bytes)
     if (bytes > limit) this.#warn('size', () => this.#describeExcess(partition, limit))

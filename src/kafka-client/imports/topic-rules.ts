@@ -35,6 +35,10 @@ export function findRefusal({ key, timestamp }: IncomingRecord, rules: TopicRule
   return isOld ? 'the timestamp is earlier than message.timestamp.before.max.ms allows' : null
 }
 
+export function limitsSize({ retentionBytes }: TopicRules): boolean {
+  return retentionBytes >= 0 && retentionBytes < Infinity
+}
+
 /** Says which size limit the record exceeds if it is not compressed. Returns null if it fits. */
 export function findExcess(record: IncomingRecord, rules: TopicRules): string | null {
   const bytes = BATCH_HEADER_BYTES + recordBytes(record)

@@ -61,7 +61,7 @@ export function areNumbers(cells: readonly string[]): boolean {
   const isNumber = (cell: string) =>
     (hasFraction || /^[\u2212-]?\d+([.,]\d+)?(e.+)?$/i.test(cell)) &&
     (isPlainNumber(cell, '.') || isPlainNumber(cell, ','))
-  return cells.length > 0 && cells.every(isNumber)
+  return cells.length > 0 && cells.every(cell => isSimpleNumber(cell, '.') || isNumber(cell))
 }
 
 /** Whether a person would take the cell for a number, as with nan, $5 and 12%. */

@@ -299,12 +299,11 @@ function inferDecimalMark(
   const numeric = fields
     .filter(({ name }) => !textColumns.includes(name))
     .filter(column => (column.type ? NUMERIC.includes(column.type.kind) : areNumbers(sampleOf(column))))
-  const proofs = numeric.flatMap(column => sampleOf(column).map(cell => ({ column, cell, mark: provenMark(cell) })))
-  const first = proofs.find(({ mark }) => mark !== undefined)
-  if (first === undefined) {
-    return delimiter === ',' && !proofs.some(({ cell }) => cell.includes(',')) ? '.' : undefined
-  }
-  if (first.mark === '.' || delimiter === ';' || first.column.type !== undefined) return first.mark
+  const cells = numeric.flatMap(column => sampleOf(column).map(cell => ({ column, cell })))
+  const first = cells.find(({ cell }) => provenMark(cell) !== undefined)
+  if (first === undefined) return delimiter === ',' && !cells.some(({ cell }) => cell.includes(',')) ? '.' : undefined
+  const mark = provenMark(first.cell)
+  if (mark === '.' || delimiter === ';' || first.column.type !== undefined) return mark
   throw new FormatError(
     `${first.cell} in the column ${shown(first.column.name)} may be a number or text; ` +
       'add --decimal-mark comma, or name the column with --text-columns',

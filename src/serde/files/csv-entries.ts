@@ -149,7 +149,10 @@ class CsvReader {
     if (this.#isFenced && bytes.length === FENCE.length && bytes.toString() === FENCE) return true
     if (this.#keepsNullRows) return bytes.length === 0 && this.#names.length > 1
     // Fast path: a row with an ASCII letter or digit is not blank.
-    if (bytes.some(byte => (byte >= 0x30 && byte <= 0x39) || (byte >= 0x41 && byte <= 0x7a))) return false
+    for (let at = 0; at < bytes.length; at++) {
+      const byte = bytes[at]!
+      if ((byte >= 0x30 && byte <= 0x39) || (byte >= 0x41 && byte <= 0x7a)) return false
+    }
     const cells = splitCells(bytes.toString(), this.#delimiter)
     if (typeof cells === 'string' || !isBlank(cells)) return false
     return !this.#hasEmptyText || cells.length < this.#names.length || !cells.includes('')

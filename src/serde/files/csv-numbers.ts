@@ -22,6 +22,7 @@ export function numberWith(mark: DecimalMark, cell: string): string | undefined 
 
 /** Returns the decimal mark of a cell if it is unambiguous, as in 12,50 but not in 1,250. */
 export function provenMark(cell: string): DecimalMark | undefined {
+  if (!/[.,]/.test(cell)) return undefined
   const marks = (['.', ','] as const).filter(mark => numberWith(mark, cell) !== undefined)
   return marks.length === 1 && cell.includes(marks[0]!) ? marks[0] : undefined
 }

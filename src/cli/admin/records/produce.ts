@@ -5,7 +5,7 @@ import { readClusterName } from '../../../kafka-client/cluster-identity.js'
 import { Failure, missing, usage } from '../../../kafka-client/failure.js'
 import { ImportCheck } from '../../../kafka-client/imports/import-check.js'
 import { readTopicRules } from '../../../kafka-client/imports/read-rules.js'
-import { findExcess, type TopicRules } from '../../../kafka-client/imports/topic-rules.js'
+import { findExcess, limitsSize, type TopicRules } from '../../../kafka-client/imports/topic-rules.js'
 import type { PartitionerName } from '../../../kafka-client/partitioners.js'
 import { findTopics, partitionOf, type Topic, topicNames } from '../../../kafka-client/partitions.js'
 import { createPartitionChooser, type PartitionChooser, Producer } from '../../../kafka-client/producer.js'
@@ -125,7 +125,7 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
   const isRedirected = file === '-' && typeof fd === 'number' && isStoredFile(fd)
   const isFile = file === '-' ? isRedirected : statSync(file, { throwIfNoEntry: false })?.isFile() === true
   const mayExpire = rules?.cleanupPolicy.delete !== false && !options.allowExpiry
-  const hasLimit = format !== 'lines' || limitsSize(rules)
+  const hasLimit = format !== 'lines' || (rules !== null && limitsSize(rules))
   const isReadTwice = isFile && mayExpire && hasLimit && !options.dryRun && !options.raw
   const storedBeforeMs = isFile ? Infinity : Date.now()
   const run = {
@@ -146,10 +146,6 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
   if (options.tombstone) return writeTombstones(run, () => inputOf(run))
   if (isReadTwice) await expectNoLoss({ ...run, warnings: new ImportCheck(target, () => {}) })
   await (options.dryRun ? check(run) : write(run))
-}
-
-function limitsSize(rules: TopicRules | null): boolean {
-  return rules !== null && rules.retentionBytes >= 0 && rules.retentionBytes < Infinity
 }
 
 function checkTombstoneFlags({ key, file }: ProduceOptions, format: InputFormat): void {
@@ -175,7 +171,7 @@ export async function findTarget(session: AdminSession, name: string): Promise<T
 
 /** Reads a file once without writing, so that it is refused as a whole. A stream can only stop at such a record. */
 async function expectNoLoss(run: Import): Promise<void> {
-  const { options, topic, reading } = run
+  const { options, topic, rules, reading } = run
   const progress = new ImportProgress(options.startLine)
   const choosePartition = createPartitionChooser(topic, options.partitioner)
   const input = inputOf(run)
@@ -184,7 +180,12 @@ async function expectNoLoss(run: Import): Promise<void> {
   }
   const trial = { ...run, progress, choosePartition, reading: { ...reading, note: () => {} } }
   try {
-    await copy(trial, input, { add: () => {}, refuse, pause: () => {}, skipsPlainData: !limitsSize(run.rules) })
+    await copy(trial, input, {
+      add: () => {},
+      refuse,
+      pause: () => {},
+      skipsPlainData: rules === null || !limitsSize(rules),
+    })
   } catch (error) {
     // The import itself stops at the same invalid record, and tells how to continue.
     if (!(error instanceof FormatError)) throw error

@@ -157,11 +157,14 @@ class AvroDecoder<T> {
         return this.#binary(layout, layout.size ?? wire.int())
       case 'enum':
         return output.word(this.#budget.text(this.#symbol(layout.type as EnumType)))
-      case 'record':
-        return this.#budget.nested(() => this.#record(layout))
       default:
-        return this.#budget.nested(() => this.#collection(layout))
+        return this.#container(layout)
     }
+  }
+
+  /** This is a method of its own, because a closure would make each call of `#value` allocate its variables. */
+  #container(layout: AvroLayout): T {
+    return this.#budget.nested(() => (layout.kind === 'record' ? this.#record(layout) : this.#collection(layout)))
   }
 
   #union(union: AvroLayout): T {

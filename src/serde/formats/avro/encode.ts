@@ -130,12 +130,20 @@ class AvroEncoder {
         return this.#binary(layout, value, layout.kind === 'bytes')
       case 'enum':
         return this.#symbol(layout.type as EnumType, value)
+      default:
+        return this.#container(layout, value)
+    }
+  }
+
+  /** This is a method of its own, because a closure would make each call of `#value` allocate its variables. */
+  #container(layout: AvroLayout, value: Json): Mismatch | undefined {
+    switch (layout.kind) {
       case 'record':
         if (value instanceof Map) return this.#budget.nested(() => this.#record(layout, value))
         return layout.logical === undefined || this.#isStrict ? expected('an object') : this.#variableDecimal(value)
       case 'array':
         return Array.isArray(value) ? this.#budget.nested(() => this.#block(layout, value)) : expected('an array')
-      case 'map':
+      default:
         return value instanceof Map ? this.#budget.nested(() => this.#block(layout, value)) : expected('an object')
     }
   }
@@ -143,11 +151,8 @@ class AvroEncoder {
   #record({ type, members }: AvroLayout, value: JsonMap): Mismatch | undefined {
     const { fields, fullName } = type as RecordType
     this.#budget.spend(value.size)
-    let at = 0
     for (const name of value.keys()) {
-      if (name !== members[at++]?.name && !fields.has(name)) {
-        return { path: `/${name}`, problem: `${fullName} has no such field` }
-      }
+      if (!fields.has(name)) return { path: `/${name}`, problem: `${fullName} has no such field` }
     }
     for (const { name, layout } of members) {
       const member = value.get(name)

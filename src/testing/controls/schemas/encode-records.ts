@@ -98,7 +98,7 @@ class PendingEncoder {
       const [input, content] = [read[part], pending![part]]
       if (input instanceof Uint8Array) record[part] = bufferOf(input)
       else if (content !== undefined) {
-        // A null `input` despite pending content means that the object's `toJSON` returned null. Write it as plain JSON.
+        // `input` is null if the object's `toJSON` has returned null. Write that as plain JSON.
         const encoded = input && (await this.#encode(input, content, part, record.headers))
         record[part] = encoded ? bufferOf(encoded[part]!) : plainOf(content)
         record.headers = encoded?.headers ?? record.headers
