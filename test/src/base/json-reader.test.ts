@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { JsonReader } from '#src/base/json-reader.js'
+import { isJson } from '#src/serde/files/json-parts.js'
+import { randomFor } from '../../support/random.js'
 
 const RULES = { number: (text: string, start: number, end: number) => Number(text.slice(start, end)), depthMax: 10 }
 
@@ -35,5 +37,27 @@ test('a problem names what other languages allow', () => {
   ] as const) {
     const reader = new JsonReader(text, RULES)
     assert.deepEqual([reader.read(), reader.problem], [undefined, problem])
+  }
+})
+
+const NAMES = ['', 'a', 'ab', 'b', 'a"', 'a\\', 'a\n', 'ä', 'a rather long name']
+const VALUES = ['1', '-0.5e3', 'null', '"a"', '"\\"}"', '[1, {"a": 1, "a": 2}]', '{}']
+
+test('objects have their own names and members, whatever was read before them', context => {
+  const random = randomFor(context)
+  const space = () => random.pick(['', '', ' '])
+  for (let round = 0; round < 5000; round++) {
+    const members = Array.from({ length: random.below(4) }, () => [random.pick(NAMES), random.pick(VALUES)] as const)
+    const texts = members.map(([name, json]) => ['', JSON.stringify(name), ':', json, ''].map(one => one + space()))
+    const valid = `{${texts.map(pieces => pieces.join(''))}}${space()}`
+    const isUnique = new Map(members).size === members.length
+    assert.deepEqual(new JsonReader(valid, { depthMax: 10 }).readMembers(), isUnique ? new Map(members) : undefined)
+    const names = [...(new JsonReader(valid, RULES).read() as Map<string, unknown>).keys()]
+    assert.deepEqual(names, [...new Map(members).keys()])
+
+    const at = random.below(valid.length)
+    const edited = valid.slice(0, at) + random.pick(['', ...'"\\,:}\n']) + valid.slice(at + 1)
+    assert.equal(new JsonReader(edited, RULES).read() !== undefined, isJson(edited), edited)
+    if (!isJson(edited)) assert.equal(new JsonReader(edited, { depthMax: 10 }).readMembers(), undefined, edited)
   }
 })

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { compact, countOutsideStrings } from '#src/base/json-scanner.js'
+import { compact, countOutsideStrings, quote } from '#src/base/json-scanner.js'
+import { randomFor } from '../../support/random.js'
 
 test('white space and punctuation count only outside strings, also in a text of many pieces', () => {
   const items = Array.from({ length: 10_000 }, (_, index) => `${index}", \\`)
@@ -9,4 +10,13 @@ test('white space and punctuation count only outside strings, also in a text of 
   assert.equal(compact(json), JSON.stringify(items))
   assert.equal(countOutsideStrings(json, isComma), 9999)
   assert.equal(countOutsideStrings(json, isComma, 5), 6)
+})
+
+test('random texts are quoted as JSON.stringify does it', context => {
+  const random = randomFor(context)
+  const odd = ['"', '\\', '\0', '\x1f', ' ', '\x7f', 'ä', '\ud7ff', '\ud800', '\udfff', '😀']
+  for (let round = 0; round < 2000; round++) {
+    const text = 'x'.repeat(random.below(45)) + random.pick(odd) + random.pick(['', 'x', ...odd])
+    assert.equal(quote(text), JSON.stringify(text))
+  }
 })

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { randomFor } from '../../../support/random.js'
 import { read } from './read.js'
 import { importCases } from './spreadsheets.js'
 
@@ -48,4 +49,24 @@ test('a cell after the sample that does not get its type is noted once', async (
   const sample = (cell: string) => `${'x'.repeat(100_000)}\t${cell}\n`.repeat(3)
   assert.match((await column('1.5 2', sample(''))).notes, /^the column a .* first rows are empty; 1.5 stays text too$/)
   assert.match((await column('yes no', sample('true'))).notes, /^the column a has booleans, but yes stays text.*$/)
+})
+
+test('a random cell in a column of numbers keeps its value, or stays text', async context => {
+  const random = randomFor(context)
+  const digits = () => Array.from({ length: random.below(18) }, () => random.below(10)).join('')
+  const cells = Array.from({ length: 3000 }, () => {
+    return (
+      `${random.pick(['', '', '-', '+'])}${digits()}${random.pick(['', '.', '.', '/', ':', '..'])}${digits()}` || '0'
+    )
+  })
+  // The first rows fill the sample, so that the column has numbers.
+  const sample = `${'x'.repeat(1000)}\t1.5\n`.repeat(300)
+  const { values } = await read(`n\ta\n${sample}x\t${cells.join('\nx\t')}`, { format: 'csv' })
+  for (const [at, cell] of cells.entries()) {
+    const json = values[300 + at]!.slice('{"n":"x","a":'.length, -1)
+    const isNumber = /^-?(0|[1-9]\d*)(\.\d+)?$/.test(cell)
+    if (isNumber && cell.replace(/\D/g, '').length <= 15) assert.equal(json, cell)
+    else if (!isNumber || !cell.includes('.')) assert.equal(json, `"${cell}"`)
+    else assert.ok([cell, `"${cell}"`].includes(json), json)
+  }
 })

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
+import { randomFor } from '../../../../support/random.js'
 import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { startProducer } from '../../../../support/transactional-producer.js'
 import { commandsFor, numbered } from '../run.js'
@@ -122,5 +123,15 @@ test('terminals get no control characters', async () => {
   assert.equal(await ok('consume wild', { isTTY: true }), '\\u001b[2J\n\\xff\\x9b\n')
   for (const form of ['-v', '--json', '--raw', '--key-separator :']) {
     assert.match(await ok(`consume wild ${form}`, { isTTY: true }), /^[ -~\n]+$/)
+  }
+})
+
+test('records of random sizes are printed whole, as bytes and as text', async context => {
+  const random = randomFor(context)
+  const text = () => random.pick(['a', 'ä', '€', '😀']).repeat(random.below(random.pick([10, 3000, 100_000])))
+  const values = Array.from({ length: 40 }, text)
+  await kafka.produce('sizes', values)
+  for (const flags of ['', ' --value-format text']) {
+    assert.ok((await ok(`consume sizes${flags}`)) === `${values.join('\n')}\n`, flags)
   }
 })

@@ -39,3 +39,14 @@ test('a seed refuses a foreign schema id only if it has schemas', async () => {
   await assert.rejects(startBroker({ schemas: { 'pay-value': V2 }, records }), /records.pay\[0\]: .*another cluster/)
   await (await startBroker({ records })).close()
 })
+
+test('a file is refused as a whole if a later key in its JSON has the id of another subject', async t => {
+  const kafka = await startBroker({
+    schemas: { 'other-value': '"int"', 'keyed-key': '"string"' },
+    topics: { keyed: {} },
+  })
+  t.after(() => kafka.close())
+  const file = writeInto(scratchFolder(t), 'keys.jsonl', '{"id":"a"}\n{"id":"\\u0000\\u0000\\u0000\\u0000\\u0001b"}\n')
+  const line = `produce keyed --file ${file} --key-column id --registry ${kafka.registryUrl}`
+  await commandsFor(kafka).fails(line, 4, /nothing was written. line 2: the key has the schema id 1/)
+})

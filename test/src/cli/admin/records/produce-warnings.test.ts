@@ -50,6 +50,18 @@ test('a file with a record that retention would delete is refused before anythin
   assert.equal(await ok('consume untouched'), '')
 })
 
+test('a file of plain values is refused as a whole too, for a column of times or for its size', async () => {
+  const files = [
+    testFile('times.csv', `at,n\n${START},1\n${OLD},2\n`),
+    testFile('times.jsonl', `{"at":${START}}\n{"at":${OLD}}\n`),
+  ]
+  for (const file of files) {
+    await fails(`produce untouched --file ${file} --timestamp-column at`, 1, /nothing was written.*retention.ms/)
+  }
+  const large = testFile('large.csv', `text\n${`${'x'.repeat(600)}\n`.repeat(2)}`)
+  await fails(`produce small -p 2 --file ${large}`, 1, /nothing was written.*retention.bytes/)
+})
+
 test('a stream stops before its first expired record, and tells how to continue', async () => {
   const input = lines({ value: 'new' }, { timestamp: OLD }, {})
   const { stderr } = await fails('produce streamed --json', 1, EXPIRED, input)

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { randomFor } from '../../../../support/random.js'
 import { avro, record, refused } from '../examples.js'
 
 test('defaults fill missing fields, and a value without a wrapper takes the first branch that suits', () => {
@@ -232,4 +233,21 @@ test('a number in quotes in a schema is named as the cause', () => {
       refused(() => schema.encode(json), new RegExp(`/price: .*"${name}" must be a number without quotes`))
   }
   refused(() => avro({ ...fixedMoney, size: '6' }), /write "size" as a number without quotes/)
+})
+
+test('random digits give their exact integer if the type holds it, and are refused otherwise', context => {
+  const random = randomFor(context)
+  const schemas = [32, 64].map(bits => ({ bits, schema: avro(bits === 32 ? 'int' : 'long') }))
+  for (let round = 0; round < 3000; round++) {
+    const digits = Array.from({ length: 1 + random.below(20) }, () => random.below(10)).join('')
+    const text = random.pick(['', '-', '+']) + digits
+    const { bits, schema } = random.pick(schemas)
+    const exact = BigInt(text)
+    for (const json of [`"${text}"`, `${exact}`]) {
+      if (BigInt.asIntN(bits, exact) === exact) assert.equal(schema.decode(schema.encode(json)).json, `${exact}`)
+      else refused(() => schema.encode(json), /a whole number from/)
+    }
+    const at = random.below(text.length + 1)
+    refused(() => schema.encode(`"${text.slice(0, at)}${random.pick([...'/:. '])}${text.slice(at)}"`), /a whole number/)
+  }
 })
