@@ -2,7 +2,14 @@ import { murmur2 } from '../../base/hashes.js'
 import { dateOf } from '../../runtime/node/real-time.js'
 import { fnv1a, type PartitionerName } from '../partitioners.js'
 import { KeyPlacement } from './key-placement.js'
-import { describeRetention, findRefusal, type IncomingRecord, recordBytes, type TopicRules } from './topic-rules.js'
+import {
+  describeRetention,
+  findRefusal,
+  type IncomingRecord,
+  limitsSize,
+  recordBytes,
+  type TopicRules,
+} from './topic-rules.js'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
@@ -59,9 +66,8 @@ export class ImportCheck {
    * from the past. A stream of new records is an ordinary producer, whose records are meant to displace each other.
    */
   explainLoss(record: IncomingRecord, partition: number, nowMs: number, isStored: boolean): string | null {
-    const { topic, rules, remedies } = this.#target
+    const { topic, rules } = this.#target
     if (rules?.cleanupPolicy.delete === false) return null
-    const accept = `To let them expire, use ${remedies.allowExpiry}`
     const retentionMs = rules?.retentionMs ?? DEFAULT_RETENTION_MS
     const timestamp = rules?.messageTimestampType === 'LogAppendTime' ? null : record.timestamp
     if (timestamp !== null && timestamp >= 0 && retentionMs >= 0 && nowMs - timestamp > retentionMs) {
@@ -70,12 +76,13 @@ export class ImportCheck {
           ? `so retention may delete such records at once. ${describeUnknown(topic)}`
           : `but ${topic} has ${describeRetention(retentionMs)}, so retention would delete such records at once. ` +
             'To keep their times, raise retention.ms first'
-      return `the timestamp is ${describeTime(timestamp)}, ${cause}. ${this.#timeRemedy}. ${accept}`
+      return `the timestamp is ${describeTime(timestamp)}, ${cause}. ${this.#timeRemedy}. ${this.#expiryRemedy}`
     }
-    if (rules === null || rules.retentionBytes < 0 || !isStored) return null
+    if (rules === null || !limitsSize(rules) || !isStored) return null
     const bytes = (this.#storedBytes.get(partition) ?? 0) + recordBytes(record)
     this.#storedBytes.set(partition, bytes)
-    return bytes > rules.retentionBytes ? `${this.#describeExcess(partition, rules.retentionBytes)}. ${accept}` : null
+    if (bytes <= rules.retentionBytes) return null
+    return `${this.#describeExcess(partition, rules.retentionBytes)}. ${this.#expiryRemedy}`
   }
 
   /** Checks a record that goes to `partition`. */
@@ -85,7 +92,7 @@ export class ImportCheck {
     if (refusal !== null) this.#warn('refusal', () => refusal)
     else if (record.timestamp !== null) this.#checkTime(record.timestamp, nowMs)
     if (record.partition !== null) this.#warnOfMisfit(this.#placement.add(record.key, partition))
-    if (rules?.cleanupPolicy.delete) this.#checkSize(record, partition, rules.retentionBytes)
+    if (rules?.cleanupPolicy.delete && limitsSize(rules)) this.#checkSize(record, partition, rules.retentionBytes)
     if (rules?.cleanupPolicy.compact) this.#checkRepeat(record, partition)
   }
 
@@ -96,6 +103,10 @@ export class ImportCheck {
 
   get #timeRemedy(): string {
     return `To give records the current time, use ${this.#target.remedies.newTimestamps}`
+  }
+
+  get #expiryRemedy(): string {
+    return `To let them expire, use ${this.#target.remedies.allowExpiry}`
   }
 
   #checkTime(timestamp: number, nowMs: number): void {
@@ -116,7 +127,6 @@ export class ImportCheck {
   }
 
   #checkSize(record: IncomingRecord, partition: number, limit: number): void {
-    if (limit < 0 || limit === Infinity) return
     const bytes = (this.#bytesByPartition.get(partition) ?? 0) + recordBytes(record)
     this.#bytesByPartition.set(partition, bytes)
     if (bytes > limit) this.#warn('size', () => this.#describeExcess(partition, limit))

@@ -22,6 +22,7 @@ export function numberWith(mark: DecimalMark, cell: string): string | undefined 
 
 /** Returns the decimal mark of a cell if it is unambiguous, as in 12,50 but not in 1,250. */
 export function provenMark(cell: string): DecimalMark | undefined {
+  if (!/[.,]/.test(cell)) return undefined
   const marks = (['.', ','] as const).filter(mark => numberWith(mark, cell) !== undefined)
   return marks.length === 1 && cell.includes(marks[0]!) ? marks[0] : undefined
 }
@@ -44,7 +45,7 @@ export function parseNumber(cell: string, mark: DecimalMark | undefined): string
 
 /** Throws FormatError if the cell looks like a long id that a spreadsheet has rounded. */
 export function refuseRounded(cell: string): void {
-  if (ROUNDED.test(cell)) {
+  if (cell[cell.length - 3] === '+' && ROUNDED.test(cell)) {
     throw new FormatError(`${cell} seems to be a long number that a spreadsheet has rounded; save the column as text`)
   }
 }

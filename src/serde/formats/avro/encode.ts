@@ -130,12 +130,20 @@ class AvroEncoder {
         return this.#binary(layout, value, layout.kind === 'bytes')
       case 'enum':
         return this.#symbol(layout.type as EnumType, value)
+      default:
+        return this.#container(layout, value)
+    }
+  }
+
+  /** This is a method of its own, because a closure would make each call of `#value` allocate its variables. */
+  #container(layout: AvroLayout, value: Json): Mismatch | undefined {
+    switch (layout.kind) {
       case 'record':
         if (value instanceof Map) return this.#budget.nested(() => this.#record(layout, value))
         return layout.logical === undefined || this.#isStrict ? expected('an object') : this.#variableDecimal(value)
       case 'array':
         return Array.isArray(value) ? this.#budget.nested(() => this.#block(layout, value)) : expected('an array')
-      case 'map':
+      default:
         return value instanceof Map ? this.#budget.nested(() => this.#block(layout, value)) : expected('an object')
     }
   }
@@ -297,8 +305,15 @@ function bigDecimal(value: Json): Buffer | string | undefined {
 
 /** Parses an integer, accepting only plain digits: 1.23457E+18 may be a rounded id, and 1.000 may mean 1000. */
 function parseInteger(text: string): Long | undefined {
-  if (!/^[+-]?\d{1,30}$/.test(text)) return undefined
-  return text.length < 16 ? Number(text) : BigInt(text)
+  const start = text[0] === '-' || text[0] === '+' ? 1 : 0
+  if (text.length === start || text.length > start + 30) return undefined
+  let magnitude = 0
+  for (let at = start; at < text.length; at++) {
+    const digit = text.charCodeAt(at) - 0x30
+    if (digit < 0 || digit > 9) return undefined
+    magnitude = 10 * magnitude + digit
+  }
+  return text.length >= 16 ? BigInt(text) : text[0] === '-' ? -magnitude : magnitude
 }
 
 function fits(count: Long, bits: 32 | 64): boolean {
