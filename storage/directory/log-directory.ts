@@ -183,7 +183,7 @@ export class LogDirectory {
       io: this.io,
       system: options.disk,
       journal: options.journal ?? {},
-      producerLimit: options.producerLimit ?? new ProducerLimit({ countMax: PRODUCERS_MAX, wallTime: () => Infinity }),
+      producerLimit: options.producerLimit ?? new ProducerLimit({ countMax: PRODUCERS_MAX, now: () => 0 }),
       failure,
       path: options.path,
       onFailure: error => {

@@ -13,6 +13,7 @@ import type { VerificationGuard } from '#storage/producers/verification-guards.j
 import { expectNewOffsets } from '../invariants.js'
 import { apiError } from '../replication-error.js'
 import { ConditionalAppends, isConditional } from './conditional-append.js'
+import { OVERTAKING_VERSION_MIN } from './first-sequences.js'
 import type { Partition, PartitionHost } from './partition.js'
 import { buildAppendPolicy } from './partition-config.js'
 
@@ -119,6 +120,7 @@ export class LeaderAppender {
     checked: CheckedRecords | null = null,
     guard: VerificationGuard | null = null,
     summary: RecordSummary | null = null,
+    apiVersion = Infinity,
   ): AppendInfo {
     const leader = this.#partition.leader
     if (leader === null) throw apiError('NOT_LEADER_OR_FOLLOWER')
@@ -134,7 +136,9 @@ export class LeaderAppender {
     if (isConditional(producerIdAt(buffer, start))) this.#admit(buffer, start)
     const { log, topic, index } = this.#partition
     const { firstSequences } = this.#host
-    if (firstSequences.size > 0 && log.beginsProducer(buffer, start)) firstSequences.admit(topic, index, buffer, start)
+    const mayOvertake = apiVersion >= OVERTAKING_VERSION_MIN && log.hasEvictedProducers
+    if ((firstSequences.size > 0 || mayOvertake) && log.beginsProducer(buffer, start))
+      firstSequences.admit(topic, index, buffer, start, mayOvertake)
 
     const options = this.#options
     options.leaderEpoch = this.#partition.leaderEpoch
