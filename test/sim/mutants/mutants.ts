@@ -80,6 +80,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'if (nowMs >= this.#retriesEndMs ||',
     put: 'if (true ||',
     nodes: 3,
+    seed: 29,
     evictions: true,
   },
   {

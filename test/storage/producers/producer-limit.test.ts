@@ -270,6 +270,31 @@ test('the producers of copied batches cause no refusal when they are evicted', (
   assert.equal(write(first, 5, 2).baseOffset, 2)
 })
 
+test('the retry of an earlier batch is refused, even if the last batch has a much older timestamp', () => {
+  const { first, producerLimit } = twoLogs(1)
+  replicate(first, 5, LATER)
+  replicate(first, 5, LATER, { baseSequence: 1, timestamp: 1 })
+  replicate(first, 6, LATER)
+  producerLimit.countMax = 10
+  assert.throws(() => write(first, 5, LATER), REFUSED)
+})
+
+test("a known producer gets Kafka's error for a gap, although the node is full", () => {
+  const { first } = twoLogs(1)
+  write(first, 1, 1)
+  write(first, 2, LATER)
+  assert.throws(() => write(first, 2, LATER, { baseSequence: 5 }), { code: 'OUT_OF_ORDER_SEQUENCE_NUMBER' })
+})
+
+test('a temporary state is cut down to the limit, even if none of its producers is idle', () => {
+  const { producerLimit } = limitOf(2)
+  const state = new ProducerState(0)
+  for (const id of [0, 1, 2, 3])
+    state.apply(batchOf({ producerId: id, producerEpoch: 0, baseSequence: 0, baseOffset: id, timestamp: at(0) }), 0)
+  producerLimit.holdApart(state)
+  assert.deepEqual({ own: state.count, node: producerLimit.count }, { own: 2, node: 0 })
+})
+
 /** Each ends the process, and returns the disk that the next one finds. */
 const STOPS: Record<string, (made: Rig) => Promise<SimDisk>> = {
   'a shutdown': async ({ directory, disk }) => {
