@@ -53,9 +53,13 @@ export function spread(hash: number): number {
 }
 
 function inSlotOrder<T>(items: readonly T[], slotOf: (item: T) => number, latestFirst: boolean): T[] {
-  const placed = items.map((item, index) => ({ item, slot: slotOf(item), index }))
-  placed.sort((a, b) => a.slot - b.slot || (latestFirst ? b.index - a.index : a.index - b.index))
-  return placed.map(({ item }) => item)
+  const ranked = latestFirst ? [...items].reverse() : items
+  // Each key holds a slot and a rank within it. A typed array sorts several times faster than a comparison function.
+  const { length } = items
+  const keys = new Float64Array(length)
+  for (let rank = 0; rank < length; rank++) keys[rank] = slotOf(ranked[rank]!) * length + rank
+  keys.sort()
+  return ranked.map((_, position) => ranked[keys[position]! % length]!)
 }
 
 /** The number of slots of a HashMap after `size` items were added. */

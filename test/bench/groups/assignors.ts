@@ -14,6 +14,7 @@ import {
 } from '../../compat/assignors/cases.js'
 import { startKafkaAssignors } from '../../compat/assignors/kafka-assignors.js'
 import { SeededRandom } from '../../support/random.js'
+import { turns } from '../alternate.js'
 import { printRows, type Row, row } from '../table.js'
 
 const MEMBERS = 10_000
@@ -73,24 +74,27 @@ function taskSteps(random: SeededRandom): Steps {
   }
 }
 
+function timeOttla(input: Case): number {
+  const start = performance.now()
+  resultOf(input)
+  return performance.now() - start
+}
+
 export async function assignorRows(rounds: number, withKafka: boolean): Promise<Row[]> {
   const kafka = withKafka ? await startKafkaAssignors('java', ['-Xms1G', '-Xmx1G']) : null
+  const sides = new Map<string, (input: Case) => number | Promise<number>>([['Ottla', timeOttla]])
+  if (kafka !== null) sides.set('Kafka', kafka.timeLatest)
   const rows: Row[] = []
   try {
     for (const [work, stepsOf] of Object.entries(WORKS)) {
       for (const [name, input] of Object.entries(stepsOf(new SeededRandom(1)))) {
-        let result: unknown
-        const timesMs = times(WARM_RUNS + rounds, () => {
-          const start = performance.now()
-          result = resultOf(input)
-          return performance.now() - start
-        })
-        const values = new Map([['Ottla', timesMs.slice(WARM_RUNS)]])
         if (kafka !== null) {
-          const theirs = await kafka.ask(input, WARM_RUNS + rounds)
-          assert.ok(toJson(result) === JSON.stringify(theirs.result), `${work}, ${name}: the results differ`)
-          values.set('Kafka', theirs.timesMs!.slice(WARM_RUNS))
+          const theirs = await kafka.ask(input)
+          assert.ok(toJson(resultOf(input)) === JSON.stringify(theirs.result), `${work}, ${name}: the results differ`)
         }
+        const values = new Map([...sides.keys()].map(side => [side, [] as number[]]))
+        for (const [side, time] of turns([...sides], WARM_RUNS + rounds)) values.get(side)!.push(await time(input))
+        for (const timesMs of values.values()) timesMs.splice(0, WARM_RUNS)
         rows.push(...printRows([row(work, { name, unit: 'ms' }, values)]))
       }
     }

@@ -39,13 +39,17 @@ public class Assign {
         public boolean isEmpty() { return byId.isEmpty(); }
     }
 
+    /** Assigns the latest group. An empty request asks how many milliseconds that takes. */
+    static Supplier<List<CoordinatorRecord>> latest;
+
     public static void main(String[] args) throws IOException {
         var json = new ObjectMapper();
         var input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         var output = new PrintStream(System.out, true, StandardCharsets.UTF_8);
         for (String line; (line = input.readLine()) != null; ) {
             JsonNode request = json.readTree(line);
-            output.println(json.writeValueAsString(request.has("operations") ? hashMap(request) : assign(request)));
+            output.println(json.writeValueAsString(
+                request.isEmpty() ? timeLatest() : request.has("operations") ? hashMap(request) : assign(request)));
         }
     }
 
@@ -64,19 +68,20 @@ public class Assign {
 
     static Object assign(JsonNode request) {
         String assignor = request.get("assignor").asText();
-        var build = assignor.equals("sticky") ? tasks(request.get("group")) : partitions(assignor, request.get("group"));
-        var timesMs = new ArrayList<Double>();
-        List<CoordinatorRecord> records = List.of();
+        latest = assignor.equals("sticky") ? tasks(request.get("group")) : partitions(assignor, request.get("group"));
+        List<CoordinatorRecord> records;
         try {
-            while (timesMs.size() < request.path("runs").asInt(1)) {
-                long start = System.nanoTime();
-                records = build.get();
-                timesMs.add((System.nanoTime() - start) / 1e6);
-            }
+            records = latest.get();
         } catch (RuntimeException error) {
             return Map.of("error", error.toString());
         }
-        return Map.of("result", list(records.subList(0, records.size() - 1), Assign::describe), "timesMs", timesMs);
+        return Map.of("result", list(records.subList(0, records.size() - 1), Assign::describe));
+    }
+
+    static Object timeLatest() {
+        long start = System.nanoTime();
+        latest.get();
+        return (System.nanoTime() - start) / 1e6;
     }
 
     static Supplier<List<CoordinatorRecord>> partitions(String assignor, JsonNode group) {

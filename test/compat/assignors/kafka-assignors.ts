@@ -8,12 +8,13 @@ export interface KafkaResponse {
   readonly result?: unknown
   /** The exception, if the assignor has thrown one. */
   readonly error?: string
-  readonly timesMs?: readonly number[]
 }
 
 export interface KafkaAssignors {
   /** Calls may overlap. */
-  ask(input: Case, runs?: number): Promise<KafkaResponse>
+  ask(input: Case): Promise<KafkaResponse>
+  /** Assigns the group of the latest `ask` again, and returns the time in ms. */
+  timeLatest(): Promise<number>
   stop(): void
 }
 
@@ -24,13 +25,15 @@ export async function startKafkaAssignors(command: string, javaFlags: readonly s
   const lines = createInterface({ input: java.stdout })[Symbol.asyncIterator]()
   // If Java ends, `ask` reports it.
   java.stdin.on('error', () => {})
+  const call = async <T>(request: object): Promise<T> => {
+    java.stdin.write(`${toJson(request)}\n`)
+    const line = await lines.next()
+    if (line.done) throw new Error('Assign.java has ended')
+    return JSON.parse(line.value) as T
+  }
   return {
-    async ask(input, runs = 1) {
-      java.stdin.write(`${toJson({ ...input, runs })}\n`)
-      const line = await lines.next()
-      if (line.done) throw new Error('Assign.java has ended')
-      return JSON.parse(line.value) as KafkaResponse
-    },
+    ask: call<KafkaResponse>,
+    timeLatest: () => call<number>({}),
     stop: () => void java.kill(),
   }
 }

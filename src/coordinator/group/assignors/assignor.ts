@@ -102,3 +102,15 @@ export function sameAssignment(a: Assignment, b: Assignment): boolean {
  * much work as adding one partition to a target.
  */
 export type Work<T> = Generator<number, T, void>
+
+/** A `yield` costs as much as a few steps, so `inBatches` collects this many for each. */
+const BATCH_STEPS = 100
+
+/** Calls `visit` for each item. It returns the number of steps that it has made. */
+export function* inBatches<T>(items: readonly T[], visit: (item: T, index: number) => number): Work<void> {
+  for (let index = 0; index < items.length;) {
+    let steps = 0
+    for (; steps < BATCH_STEPS && index < items.length; index++) steps += visit(items[index]!, index)
+    yield steps
+  }
+}

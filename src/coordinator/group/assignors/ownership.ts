@@ -1,6 +1,6 @@
 /** The single owner of each partition in a consumer group. Members are known by their index. */
-import { countSteps, type Work } from './assignor.js'
-import type { TargetDraft } from './draft.js'
+import { inBatches, type Work } from './assignor.js'
+import type { TargetDrafts } from './drafts.js'
 import { type SubscribedTopic, subscribes } from './subscriptions.js'
 
 export const NO_OWNER = -1
@@ -10,7 +10,7 @@ export interface OwnedTopic extends SubscribedTopic {
 }
 
 export interface Ownership {
-  readonly drafts: readonly TargetDraft[]
+  readonly drafts: TargetDrafts
   /** The subscribed topics, by topic id. */
   readonly topics: ReadonlyMap<string, OwnedTopic>
   /** The number of partitions of each member. */
@@ -22,35 +22,46 @@ export interface Ownership {
  * subscribe to. It also loses partitions that do not exist or already have an owner: a group that migrated from the
  * classic protocol has targets that a client computed, and those may be invalid.
  */
-export function* keepEarlierOwners(
-  drafts: readonly TargetDraft[],
-  subscribed: Iterable<SubscribedTopic>,
-): Work<Ownership> {
+export function* keepEarlierOwners(drafts: TargetDrafts, subscribed: Iterable<SubscribedTopic>): Work<Ownership> {
   const topics = new Map<string, OwnedTopic>()
-  for (const topic of subscribed) {
-    topics.set(topic.id, { ...topic, owners: new Int32Array(topic.partitionCount).fill(NO_OWNER) })
+  for (const { name, id, hash, partitionCount, subscribers } of subscribed) {
+    const owners = new Int32Array(partitionCount).fill(NO_OWNER)
+    topics.set(id, { name, id, hash, partitionCount, subscribers, owners })
     yield 2
   }
 
-  const loads = new Int32Array(drafts.length)
-  for (const [member, draft] of drafts.entries()) {
-    for (const [id, partitions] of draft.member.assignment) {
-      const topic = topics.get(id)
-      if (topic === undefined || (topic.subscribers.length < drafts.length && !subscribes(draft.member, topic.name))) {
-        draft.removeTopic(id)
-        continue
-      }
-      for (const partition of partitions) {
-        if (topic.owners[partition] === NO_OWNER) {
-          topic.owners[partition] = member
-          loads[member]!++
-        } else {
-          draft.remove(id, partition)
-        }
+  const ownership = { drafts, topics, loads: new Int32Array(drafts.members.length) }
+  yield* inBatches(drafts.members, (_, member) => keepPartitions(ownership, member) / 4)
+  return ownership
+}
+
+/** Returns the number of topics and partitions that it has looked at. */
+function keepPartitions({ drafts, topics, loads }: Ownership, member: number): number {
+  const subscriber = drafts.members[member]!
+  let steps = 1
+  for (const [id, partitions] of subscriber.assignment) {
+    steps += 1 + partitions.size
+    const topic = topics.get(id)
+    if (topic === undefined || (topic.subscribers.length < loads.length && !subscribes(subscriber, topic.name))) {
+      drafts.removeTopic(member, id)
+      continue
+    }
+    for (const partition of partitions) {
+      if (topic.owners[partition] === NO_OWNER) {
+        topic.owners[partition] = member
+        loads[member]!++
+      } else {
+        drafts.remove(member, id, partition)
       }
     }
-    yield countSteps(draft.member.assignment) / 4
   }
+  return steps
+}
 
-  return { drafts, topics, loads }
+export function unownedOf({ owners }: OwnedTopic): number[] {
+  const partitions: number[] = []
+  for (let partition = 0; partition < owners.length; partition++) {
+    if (owners[partition] === NO_OWNER) partitions.push(partition)
+  }
+  return partitions
 }

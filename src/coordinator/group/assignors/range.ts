@@ -11,37 +11,41 @@ import {
   sameAssignment,
   type Work,
 } from './assignor.js'
-import { orderedMembers, orderedNames } from './input-order.js'
-import { buildTable, capacityFor, STRINGS, UUIDS } from './java/hash-table.js'
-import { type SubscribedTopic, subscribedTopics } from './subscriptions.js'
+import { existingTopics, type HashedTopic, orderedMembers, orderedNames, TOPICS } from './input-order.js'
+import { buildTable, capacityFor, STRINGS } from './java/hash-table.js'
+import { subscribedTopics } from './subscriptions.js'
+
+interface DividedTopic extends HashedTopic {
+  readonly partitionCount: number
+  /** The first partition that has no owner yet. */
+  next: number
+  subscribersLeft: number
+}
 
 export function* assignRange(group: AssignorGroup): Work<GroupAssignment> {
   const members = yield* orderedMembers(group)
-  const result = new Map(members.map(member => [member.memberId, member.assignment]))
+  const result = new Map<string, Assignment>()
+  for (const { memberId, assignment } of members) result.set(memberId, assignment)
   if (members.length === 0) return result
   yield members.length
   members.sort(staticFirst)
   yield members.length
-  const topics = yield* subscribedTopics(group, members)
-  const topicsOf = (names: string[]) => names.map(name => topics.get(name)).filter(topic => topic !== undefined)
-  const targets = members.map(() => new Map<string, Set<number>>())
-  for (const topic of group.homogeneous ? topicsOf(orderedNames(members[0]!)) : topics.values()) {
-    yield* divide(topic, targets)
+
+  const topics = new Map<string, DividedTopic>()
+  for (const { name, id, hash, partitionCount, subscribers } of (yield* subscribedTopics(group, members)).values()) {
+    topics.set(name, { id, hash, partitionCount, next: 0, subscribersLeft: subscribers.length })
   }
 
-  const inRecordOrder = (target: Assignment, member: AssignorMember): Assignment => {
-    if (target.size <= 1) return target
-    if (group.homogeneous) return hashed(target, target.keys(), topics.size)
-    const names = orderedNames(member)
-    const ids = topicsOf(names)
-      .map(topic => topic.id)
-      .filter(id => target.has(id))
-    return hashed(target, ids, names.length)
-  }
-  for (const [index, member] of members.entries()) {
-    const target = targets[index]!
-    if (!sameAssignment(target, member.assignment)) result.set(member.memberId, inRecordOrder(target, member))
-    yield countSteps(target) + (group.homogeneous ? 0 : member.topicNames.size + (member.regexTopicNames?.size ?? 0))
+  // These are the topics of the current member that still have free partitions.
+  let open = existingTopics(topics, orderedNames(members[0]!))
+  for (const member of members) {
+    const names = group.homogeneous ? undefined : orderedNames(member)
+    if (names !== undefined) open = existingTopics(topics, names)
+    open = open.filter(topic => topic.next < topic.partitionCount)
+    const capacity = capacityFor(names?.length ?? topics.size)
+    const target = takeRanges(open.length <= 1 ? open : buildTable<DividedTopic>(TOPICS, open, capacity).keys())
+    if (!sameAssignment(target, member.assignment)) result.set(member.memberId, target)
+    yield countSteps(target) + (names?.length ?? 0)
   }
   return result
 }
@@ -54,21 +58,20 @@ function staticFirst(a: AssignorMember, b: AssignorMember): number {
   )
 }
 
-function* divide(
-  { id, partitionCount, subscribers }: SubscribedTopic,
-  targets: Map<string, Set<number>>[],
-): Work<void> {
-  for (let position = 0, next = 0; next < partitionCount; position++) {
-    const end = next + Math.ceil((partitionCount - next) / (subscribers.length - position))
-    const partitions = new Set<number>()
-    while (next < end) partitions.add(next++)
-    targets[subscribers[position]!]!.set(id, partitions)
-    yield 1 + partitions.size / 4
+/** Takes the next subscriber's partitions of each topic. Topics that are divided alike share one set. */
+function takeRanges(topics: readonly DividedTopic[]): Assignment {
+  const target = new Map<string, ReadonlySet<number>>()
+  let range: Set<number> | undefined
+  let rangeStart = 0
+  for (const topic of topics) {
+    const count = Math.ceil((topic.partitionCount - topic.next) / topic.subscribersLeft--)
+    if (range?.size !== count || rangeStart !== topic.next) {
+      rangeStart = topic.next
+      range = new Set()
+      while (range.size < count) range.add(rangeStart + range.size)
+    }
+    topic.next += count
+    target.set(topic.id, range)
   }
-}
-
-function hashed(target: Assignment, topicIds: Iterable<string>, expectedSize: number): Assignment {
-  const ordered = new Map<string, ReadonlySet<number>>()
-  for (const id of buildTable(UUIDS, topicIds, capacityFor(expectedSize)).keys()) ordered.set(id, target.get(id)!)
-  return ordered
+  return target
 }

@@ -1,10 +1,11 @@
 /** Spreads a set of partitions evenly over members of a share group. Members are identified by their index. */
 
 import { entryOf } from '../../../base/lists.js'
-import type { Work } from './assignor.js'
-import type { TargetDraft } from './draft.js'
+import { inBatches, type Work } from './assignor.js'
+import type { TargetDrafts } from './drafts.js'
 import { storedPartitions } from './input-order.js'
 import { buildTable, capacityFor, HashTable, INTEGERS, type KeyType, STRINGS } from './java/hash-table.js'
+import { NO_OWNER } from './ownership.js'
 
 export interface PoolTopic {
   readonly id: string
@@ -17,8 +18,21 @@ export interface PoolTopic {
 interface Partition {
   readonly topic: PoolTopic
   readonly index: number
-  /** The members that keep this partition from their earlier target. */
+  /** The first member that has this partition in its earlier target, or `NO_OWNER`. */
+  firstHolder: number
+  /** The members that keep this partition. Most partitions have only `firstHolder`, so `holdersOf` builds this table. */
   holders: HashTable<number> | undefined
+}
+
+/** What one member has of the pool. */
+interface Share {
+  readonly member: number
+  /** How many partitions the member is below its quota. Negative if it has too many. */
+  missing: number
+  /** The partitions of its earlier target. */
+  readonly held: Partition[]
+  /** The partition that it was dealt last. */
+  latest: Partition | undefined
 }
 
 const PARTITIONS: KeyType<Partition> = {
@@ -27,108 +41,120 @@ const PARTITIONS: KeyType<Partition> = {
 }
 
 export class SharedPool {
-  readonly #drafts: readonly TargetDraft[]
+  readonly #drafts: TargetDrafts
   readonly #membersPerPartition: number
-  readonly #topics = new Map<PoolTopic, Map<number, Partition>>()
+  /** The partitions of each topic, by index. */
+  readonly #topics = new Map<PoolTopic, (Partition | undefined)[]>()
   readonly #partitions: HashTable<Partition>
   readonly #holders: HashTable<number>
-  readonly #held = new Map<number, Partition[]>()
-  /** How many partitions each member is below its quota. Negative if it has too many. */
-  readonly #missing = new Map<number, number>()
+  readonly #shares = new Map<number, Share>()
 
-  constructor(topics: readonly PoolTopic[], subscribers: readonly number[], drafts: readonly TargetDraft[]) {
+  constructor(topics: readonly PoolTopic[], subscribers: readonly number[], drafts: TargetDrafts) {
     const partitionCount = topics.reduce((sum, topic) => sum + topic.partitions.length, 0)
     this.#drafts = drafts
     this.#membersPerPartition = partitionCount === 0 ? 0 : Math.ceil(subscribers.length / partitionCount)
     this.#partitions = new HashTable(PARTITIONS, capacityFor(partitionCount + 1))
     this.#holders = new HashTable(INTEGERS, capacityFor(subscribers.length + 1))
-    for (const topic of topics) this.#topics.set(topic, new Map())
+    for (const topic of topics) this.#topics.set(topic, new Array(topic.partitions.length))
     // Do not simplify this calculation: the quotas must have the same rounding errors as Kafka's.
     const average = (this.#membersPerPartition * partitionCount) / subscribers.length
     subscribers.forEach((member, position) => {
-      this.#missing.set(member, Math.ceil(average * (position + 1)) - Math.ceil(average * position))
+      this.#shareOf(member).missing = Math.ceil(average * (position + 1)) - Math.ceil(average * position)
     })
   }
 
-  /** Lets a member keep its previously assigned partitions of `topic`. `balance` takes away any excess later. */
-  *keep(member: number, topic: PoolTopic): Work<void> {
-    const earlier = this.#drafts[member]!.member.assignment.get(topic.id)!
-    const held = entryOf(this.#held, member, (): Partition[] => [])
-    this.#addMissing(member, -earlier.size)
+  /**
+   * Lets a member keep its previously assigned partitions of `topic`, and returns the number of steps. `balance` takes
+   * away any excess later.
+   */
+  keep(member: number, topic: PoolTopic): number {
+    const earlier = this.#drafts.members[member]!.assignment.get(topic.id)!
+    const share = this.#shareOf(member)
+    share.missing -= earlier.size
     for (const index of storedPartitions(earlier)) {
       const partition = this.#include(topic, index)
-      partition.holders ??= new HashTable(INTEGERS)
-      partition.holders.add(member)
+      if (partition.firstHolder === NO_OWNER) partition.firstHolder = member
+      else holdersOf(partition).add(member)
       this.#holders.addFirst(member)
-      held.push(partition)
-      yield 3
+      share.held.push(partition)
     }
+    return 2 * earlier.size
   }
 
   *balance(): Work<void> {
-    yield this.#missing.size / 2
+    yield this.#shares.size / 2
     for (const member of this.#holders.keys()) {
-      const excess = -this.#missing.get(member)!
-      if (excess <= 0) continue
-      const held = buildTable(PARTITIONS, this.#held.get(member)!).keys()
-      for (const partition of held.slice(0, excess)) {
-        this.#revoke(member, partition)
-        yield 1
-      }
-      yield 3 * held.length
+      const { missing, held } = this.#shareOf(member)
+      if (missing >= 0) continue
+      for (const partition of buildTable(PARTITIONS, held).keys().slice(0, -missing)) this.#revoke(member, partition)
+      yield 2 * held.length
     }
-    for (const partition of this.#partitions.keys()) {
-      const excess = partition.holders!.size - this.#membersPerPartition
-      if (excess > 0) for (const member of partition.holders!.keys().slice(0, excess)) this.#revoke(member, partition)
-      yield excess > 0 ? 2 * excess : 0.25
-    }
+    yield* inBatches(this.#partitions.keys(), partition => {
+      const excess = countHolders(partition) - this.#membersPerPartition
+      if (excess <= 0) return 0.25
+      for (const member of holdersOf(partition).keys().slice(0, excess)) this.#revoke(member, partition)
+      return 2 * excess
+    })
     for (const topic of this.#topics.keys()) {
-      for (const index of topic.partitions) {
+      yield* inBatches(topic.partitions, index => {
         this.#include(topic, index)
-        yield 1
-      }
+        return 1
+      })
     }
     yield* this.#deal()
   }
 
   /** Assigns partitions round-robin to the members below their quota, until a whole round assigns nothing. */
   *#deal(): Work<void> {
-    let round = [...this.#missing.keys()].filter(member => this.#missing.get(member)! > 0)
+    let round = [...this.#shares.values()].filter(share => share.missing > 0)
     let position = 0
     let dealt = false
-    for (const { topic, index, holders } of this.#partitions.keys()) {
-      let vacancies = this.#membersPerPartition - (holders?.size ?? 0)
-      while (vacancies > 0) {
+    yield* inBatches(this.#partitions.keys(), partition => {
+      let steps = 0.25
+      let vacancies = this.#membersPerPartition - countHolders(partition)
+      while (vacancies > 0 && round.length > 0) {
         if (position === round.length) {
-          round = round.filter(member => this.#missing.get(member)! > 0)
-          if (!dealt || round.length === 0) return
+          round = dealt ? round.filter(share => share.missing > 0) : []
           position = 0
           dealt = false
+          continue
         }
-        const member = round[position++]!
-        if (holders?.has(member)) continue
+        const share = round[position++]!
+        if (partition.firstHolder !== NO_OWNER && holdersOf(partition).has(share.member)) continue
+        this.#drafts.add(share.member, partition.topic.id, partition.index)
         // The member may already have got this partition in an earlier round. Kafka still decrements `vacancies` then.
-        if (this.#drafts[member]!.add(topic.id, index)) this.#addMissing(member, -1)
+        if (share.latest !== partition) share.missing--
+        share.latest = partition
         vacancies--
         dealt = true
-        yield 3
+        steps += 2
       }
-    }
+      return steps
+    })
   }
 
   #include(topic: PoolTopic, index: number): Partition {
-    const partition = entryOf(this.#topics.get(topic)!, index, () => ({ topic, index, holders: undefined }))
+    const partitions = this.#topics.get(topic)!
+    const partition = (partitions[index] ??= { topic, index, firstHolder: NO_OWNER, holders: undefined })
     this.#partitions.addFirst(partition)
     return partition
   }
 
-  #revoke(member: number, { topic, index, holders }: Partition): void {
-    holders!.delete(member)
-    this.#drafts[member]!.removeKeepingTopic(topic.id, index)
-    this.#addMissing(member, 1)
+  #revoke(member: number, partition: Partition): void {
+    holdersOf(partition).delete(member)
+    this.#drafts.removeKeepingTopic(member, partition.topic.id, partition.index)
+    this.#shareOf(member).missing++
   }
 
-  #addMissing(member: number, count: number): void {
-    this.#missing.set(member, (this.#missing.get(member) ?? 0) + count)
+  #shareOf(member: number): Share {
+    return entryOf(this.#shares, member, () => ({ member, missing: 0, held: [], latest: undefined }))
   }
+}
+
+function holdersOf(partition: Partition): HashTable<number> {
+  return (partition.holders ??= buildTable(INTEGERS, [partition.firstHolder]))
+}
+
+function countHolders({ holders, firstHolder }: Partition): number {
+  return holders?.size ?? (firstHolder === NO_OWNER ? 0 : 1)
 }

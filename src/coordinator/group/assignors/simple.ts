@@ -2,9 +2,8 @@
  * The `simple` assignor of share groups. If there are more members than partitions, several members share a partition.
  * If all members have the same subscription, all partitions are balanced together; otherwise each topic separately.
  */
-import { uuidHash } from '../../../base/java-order.js'
 import type { AssignorTopic, GroupAssignment, ShareAssignorGroup, Work } from './assignor.js'
-import { finishAll, TargetDraft } from './draft.js'
+import { TargetDrafts } from './drafts.js'
 import { existingTopics, orderedMembers, orderedNames, storedTopicIds, TOPICS } from './input-order.js'
 import { HashTable } from './java/hash-table.js'
 import { type PoolTopic, SharedPool } from './shared-pool.js'
@@ -13,11 +12,11 @@ import { type SubscribedTopic, subscribedTopics } from './subscriptions.js'
 export function* assignSimple(group: ShareAssignorGroup): Work<GroupAssignment> {
   const members = yield* orderedMembers(group)
   if (members.length === 0) return new Map()
-  const drafts = members.map(member => new TargetDraft(member))
+  const drafts = new TargetDrafts(members)
   const topics = yield* subscribedTopics(group, members)
-  if (group.homogeneous || topics.size === 0) yield* shareAllTopics(group, drafts)
+  if (group.homogeneous || topics.size === 0) yield* shareAllTopics(group, drafts, topics)
   else yield* shareEachTopic(group, drafts, topics)
-  return yield* finishAll(drafts)
+  return yield* drafts.finish()
 }
 
 function poolTopic(group: ShareAssignorGroup, { id, partitionCount }: AssignorTopic, baseHash: number): PoolTopic {
@@ -29,18 +28,22 @@ function poolTopic(group: ShareAssignorGroup, { id, partitionCount }: AssignorTo
   return { id, partitions, baseHash }
 }
 
-function* shareAllTopics(group: ShareAssignorGroup, drafts: readonly TargetDraft[]): Work<void> {
+function* shareAllTopics(
+  group: ShareAssignorGroup,
+  drafts: TargetDrafts,
+  subscribed: ReadonlyMap<string, SubscribedTopic>,
+): Work<void> {
   const topics = new Map<string, PoolTopic>()
-  for (const topic of existingTopics(group, orderedNames(drafts[0]!.member))) {
-    topics.set(topic.id, poolTopic(group, topic, Math.imul(31, uuidHash(topic.id))))
+  for (const topic of existingTopics(subscribed, orderedNames(drafts.members[0]!))) {
+    topics.set(topic.id, poolTopic(group, topic, Math.imul(31, topic.hash)))
     yield 1 + topic.partitionCount / 8
   }
-  const pool = new SharedPool([...topics.values()], [...drafts.keys()], drafts)
-  for (const [member, draft] of drafts.entries()) {
-    for (const id of storedTopicIds(draft.member.assignment)) {
+  const pool = new SharedPool([...topics.values()], [...drafts.members.keys()], drafts)
+  for (const [member, { assignment }] of drafts.members.entries()) {
+    for (const id of storedTopicIds(assignment)) {
       const topic = topics.get(id)
-      if (topic === undefined) draft.removeTopic(id)
-      else yield* pool.keep(member, topic)
+      if (topic === undefined) drafts.removeTopic(member, id)
+      else yield pool.keep(member, topic)
     }
   }
   yield* pool.balance()
@@ -52,7 +55,7 @@ function* shareAllTopics(group: ShareAssignorGroup, drafts: readonly TargetDraft
  */
 function* shareEachTopic(
   group: ShareAssignorGroup,
-  drafts: readonly TargetDraft[],
+  drafts: TargetDrafts,
   topics: ReadonlyMap<string, SubscribedTopic>,
 ): Work<void> {
   const holders = new Map<string, number[]>()
@@ -62,7 +65,7 @@ function* shareEachTopic(
     firstSubscribers.add(subscribers[0]!)
   }
   const order = new HashTable<SubscribedTopic>(TOPICS)
-  for (const [index, { member }] of drafts.entries()) {
+  for (const [index, member] of drafts.members.entries()) {
     for (const id of member.assignment.keys()) holders.get(id)?.push(index)
     yield member.assignment.size / 4
     if (!firstSubscribers.has(index)) continue
@@ -72,7 +75,7 @@ function* shareEachTopic(
   for (const subscribed of order.keys()) {
     const topic = poolTopic(group, subscribed, 0)
     const pool = new SharedPool([topic], subscribed.subscribers, drafts)
-    for (const member of holders.get(topic.id)!) yield* pool.keep(member, topic)
+    for (const member of holders.get(topic.id)!) yield pool.keep(member, topic)
     yield* pool.balance()
   }
 }

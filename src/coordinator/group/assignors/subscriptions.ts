@@ -1,9 +1,11 @@
 /** Finds the subscribers of each topic. Members are identified by their index. */
 
+import { uuidHash } from '../../../base/java-order.js'
 import { entryOf } from '../../../base/lists.js'
 import type { AssignorGroup, AssignorMember, AssignorTopic, Work } from './assignor.js'
+import type { HashedTopic } from './input-order.js'
 
-export interface SubscribedTopic extends AssignorTopic {
+export interface SubscribedTopic extends AssignorTopic, HashedTopic {
   readonly name: string
   /** The indexes of the subscribing members, in ascending order. */
   readonly subscribers: readonly number[]
@@ -31,7 +33,8 @@ export function* subscribedTopics(
   for (const [name, subscribers] of subscribersByName) {
     const topic = group.topic(name)
     if (topic === undefined) continue
-    topics.set(name, { name, id: topic.id, partitionCount: topic.partitionCount, subscribers: all ?? subscribers })
+    const { id, partitionCount } = topic
+    topics.set(name, { name, id, hash: uuidHash(id), partitionCount, subscribers: all ?? subscribers })
     yield 1
   }
   return topics

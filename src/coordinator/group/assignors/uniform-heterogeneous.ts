@@ -4,9 +4,9 @@
  */
 import { compareUuids } from '../../../base/java-order.js'
 import { groupBy } from '../../../base/lists.js'
-import type { Work } from './assignor.js'
+import { inBatches, type Work } from './assignor.js'
 import { capacityFor } from './java/hash-table.js'
-import { NO_OWNER, type OwnedTopic, type Ownership } from './ownership.js'
+import { NO_OWNER, type OwnedTopic, type Ownership, unownedOf } from './ownership.js'
 
 const ROUNDS_MAX = 16
 
@@ -19,14 +19,14 @@ export function* balanceByTopic(ownership: Ownership): Work<void> {
       compareUuids(a.id, b.id),
   )
   for (const topic of topics) {
-    if (!topic.owners.includes(NO_OWNER)) continue
+    const unowned = unownedOf(topic)
+    if (unowned.length === 0) continue
     const receivers = new Receivers(sortedByLoad(topic.subscribers, ownership.loads), ownership.loads)
     yield topic.subscribers.length / 8
-    for (let partition = 0; partition < topic.owners.length; partition++) {
-      if (topic.owners[partition] !== NO_OWNER) continue
+    yield* inBatches(unowned, partition => {
       move(ownership, topic, partition, receivers.next())
-      yield 2
-    }
+      return 1
+    })
   }
   const shared = topics.filter(topic => topic.subscribers.length > 1)
   let settled = 0
@@ -48,10 +48,10 @@ function sortedByLoad(members: readonly number[], loads: Int32Array): number[] {
 function move({ drafts, loads }: Ownership, topic: OwnedTopic, partition: number, receiver: number): void {
   const owner = topic.owners[partition]!
   if (owner !== NO_OWNER) {
-    drafts[owner]!.remove(topic.id, partition)
+    drafts.remove(owner, topic.id, partition)
     loads[owner]!--
   }
-  drafts[receiver]!.add(topic.id, partition, capacityFor(Math.ceil(topic.partitionCount / topic.subscribers.length)))
+  drafts.add(receiver, topic.id, partition, capacityFor(Math.ceil(topic.partitionCount / topic.subscribers.length)))
   loads[receiver]!++
   topic.owners[partition] = receiver
 }

@@ -15,7 +15,7 @@ export const INTEGERS: KeyType<number> = { hash: key => key, compare: (a, b) => 
 export const STRINGS: KeyType<string> = { hash: javaHash, compare: (a, b) => (a < b ? -1 : Number(a > b)) }
 export const UUIDS: KeyType<string> = { hash: uuidHash, compare: compareUuids }
 
-const DEFAULT_CAPACITY = 16
+export const DEFAULT_CAPACITY = 16
 const LOAD_FACTOR = 0.75
 /** A slot with more entries than this becomes a tree. A table below `TREE_CAPACITY_MIN` is enlarged instead. */
 const LIST_LENGTH_MAX = 8
@@ -67,9 +67,9 @@ export class HashTable<K> {
   }
 
   keys(): K[] {
-    const keys: K[] = []
-    for (let slot = 0; keys.length < this.#size; slot++) {
-      for (let entry = this.#slots[slot]; entry !== undefined; entry = entry.next) keys.push(entry.key)
+    const keys = new Array<K>(this.#size)
+    for (let slot = 0, count = 0; count < keys.length; slot++) {
+      for (let entry = this.#slots[slot]; entry !== undefined; entry = entry.next) keys[count++] = entry.key
     }
     return keys
   }
