@@ -24,12 +24,12 @@ const PROBLEMS: Readonly<Record<string, string>> = {
 }
 
 /**
- * Whether a connection with this descriptor must be dropped, so that clients cannot keep the logs from opening files.
- * The system always assigns the lowest free number, so a high one shows that few are left.
+ * Connections with this descriptor or a higher one must be dropped, so that clients cannot keep the logs from opening
+ * files. The system always assigns the lowest free number, so a high one shows that few are left.
  */
-export function isReservedForFiles(descriptor: number): boolean {
+export function firstReservedDescriptor(): number {
   const limit = readLimit('open files')
-  return descriptor >= limit - Math.min(RESERVED_MAX, limit / 8)
+  return limit - Math.min(RESERVED_MAX, limit / 8)
 }
 
 /**
@@ -75,7 +75,7 @@ function findShortage(): string {
   try {
     const descriptor = openSync(devNull, 'r')
     closeSync(descriptor)
-    return isReservedForFiles(descriptor) ? 'EMFILE' : ''
+    return descriptor >= firstReservedDescriptor() ? 'EMFILE' : ''
   } catch (error) {
     return codeOf(error)
   }

@@ -1,4 +1,4 @@
-import { closeSync, writeSync } from 'node:fs'
+import { writeSync } from 'node:fs'
 import net from 'node:net'
 import { bufferGuard } from '#protocol/buffer-guard.js'
 import { loadLinuxCalls } from '#storage/system/node-linux-calls.js'
@@ -15,10 +15,11 @@ import type {
 } from '../ports.js'
 import { acceptBacklog } from './accept-backlog.js'
 import { BusyPoll, RequestPace } from './busy-poll.js'
-import { isReservedForFiles, watchDescriptors } from './descriptor-watch.js'
+import { firstReservedDescriptor, watchDescriptors } from './descriptor-watch.js'
 import { descriptorOf, FileSender } from './file-sender.js'
 import { listenOn } from './listen.js'
 import { connectionLookup, lookUpAllAddresses } from './name-lookups.js'
+import { readInto } from './read-into.js'
 import { now, soon, startTimer } from './real-time.js'
 import { resetSocket } from './reset-socket.js'
 
@@ -26,9 +27,8 @@ import { resetSocket } from './reset-socket.js'
  * TCP connections of Node.js.
  *
  * All connections read into one shared buffer. That is safe because a socket reads and calls back in one synchronous
- * step. A server cannot set the `onread` option of accepted sockets, so each gets a second Socket around the same
- * handle. If the handle does not support that, the connection uses the 'data' event, which allocates 64 KiB for every
- * read.
+ * step. If the runtime cannot read into a given buffer, the connection uses the 'data' event, which allocates 64 KiB
+ * for every read.
  */
 const RECEIVE_BYTES = 256 * 1024
 
@@ -71,7 +71,7 @@ interface Shared {
   readonly now: () => Millis
 }
 
-type Handle = { useUserBuffer?: unknown; readonly writeQueueSize?: number }
+type Handle = { readonly writeQueueSize?: number }
 type OnRead = { buffer: () => Buffer; callback: (length: number) => boolean }
 
 export function createNodeNetwork(options: NodeNetworkOptions = {}): Network {
@@ -83,38 +83,38 @@ export function createNodeNetwork(options: NodeNetworkOptions = {}): Network {
     now: options.now ?? now,
   }
   // Disable the shared buffer on Deno, whose TLS layer cannot read from a socket that uses it.
-  const rewrap = options.sharedBuffer ?? process.versions.deno === undefined
+  const sharesBuffer = options.sharedBuffer ?? process.versions.deno === undefined
   return {
-    listen: (listen, onConnection) => startListener(listen, shared, rewrap, onConnection),
+    listen: (listen, onConnection) => startListener(listen, shared, sharesBuffer, onConnection),
     connect: connect =>
       connect.tls === undefined ? openConnection(connect, shared) : openTlsConnection(connect, connect.tls, shared),
     addressOf,
-    loadTls: async () => (await import('./tls.js')).createTlsEngine(NodeConnection.socketOf, rewrap),
+    loadTls: async () => (await import('./tls.js')).createTlsEngine(NodeConnection.socketOf, sharesBuffer),
   }
 }
 
 async function startListener(
   options: ListenOptions,
   shared: Shared,
-  rewrap: boolean,
+  sharesBuffer: boolean,
   onConnection: (connection: Connection) => void,
 ): Promise<Listener> {
   // Accepted connections take the port of the listener, which saves a system call for each.
   let localPort: number | undefined
   const isLocalhost = options.host.toLowerCase() === 'localhost'
-  const accept = (connection: NodeConnection): void => {
+  const reservedFrom = firstReservedDescriptor()
+  const accept = (socket: net.Socket): void => {
+    if (descriptorOf(socket) >= reservedFrom) return void socket.destroy()
+    const onRead = (length: number): boolean => connection.received(length)
+    const usesData = !sharesBuffer || !readInto(socket, shared.buffer, onRead, (): Buffer => connection.aim())
+    const connection = new NodeConnection(socket, shared, usesData, localPort)
     // Kafka binds only 127.0.0.1 for this name, so that is the address in people's ACLs, quotas and limits.
     if (isLocalhost && connection.remoteAddress.includes(':')) connection.remoteAddress = '127.0.0.1'
     onConnection(connection)
   }
   const createServer = (): net.Server => {
-    const server = net.createServer({ pauseOnConnect: true, noDelay: true, keepAlive: true }, socket => {
-      if (isReservedForFiles(descriptorOf(socket))) return void socket.destroy()
-      const wrapped = rewrap ? wrap(socket, shared, localPort) : null
-      accept(wrapped ?? new NodeConnection(socket, shared, true))
-    })
-    if (rewrap)
-      acceptBacklog(server, fd => (isReservedForFiles(fd) ? closeSync(fd) : accept(adopt({ fd }, shared, localPort))))
+    const server = net.createServer({ pauseOnConnect: true, noDelay: true, keepAlive: true }, accept)
+    if (sharesBuffer) acceptBacklog(server, descriptor => accept(socketOfAccepted(descriptor)))
     return shared.keepAlive ? server : server.unref()
   }
 
@@ -224,29 +224,9 @@ export function plainAddress(address: string): string {
     : address
 }
 
-/** Wraps the handle of an accepted socket in a new Socket that reads into our buffers; null if unsupported. */
-function wrap(accepted: net.Socket, shared: Shared, localPort?: number): NodeConnection | null {
-  const owner = accepted as unknown as { _handle: Handle | null }
-  const handle = owner._handle
-  if (handle === null || typeof handle !== 'object' || typeof handle.useUserBuffer !== 'function') return null
-  owner._handle = null
-  const connection = adopt({ handle }, shared, localPort)
-  // Destroy the original socket too, or the server would keep counting it as an open connection.
-  NodeConnection.socketOf(connection).on('close', () => accepted.destroy())
-  return connection
-}
-
-/** Creates the connection of an accepted handle or descriptor. */
-function adopt(source: { handle: Handle } | { fd: number }, shared: Shared, localPort?: number): NodeConnection {
-  let connection: NodeConnection | null = null
-  const onread: OnRead = {
-    buffer: () => connection?.aim() ?? shared.buffer,
-    callback: length => connection!.received(length),
-  }
-  const socket = new net.Socket({ onread, pauseOnCreate: true, ...source } as unknown as net.SocketConstructorOpts)
-  if ('fd' in source) socket.setNoDelay(true).setKeepAlive(true)
-  connection = new NodeConnection(socket, shared, false, localPort)
-  return connection
+/** Creates a socket with the options that the listeners give to theirs. */
+function socketOfAccepted(fd: number): net.Socket {
+  return new net.Socket({ fd, pauseOnCreate: true } as net.SocketConstructorOpts).setNoDelay(true).setKeepAlive(true)
 }
 
 /** Copying a few small responses into one is cheaper than passing them through the stream of Node.js. */

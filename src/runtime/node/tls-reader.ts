@@ -1,6 +1,7 @@
 import type { TLSSocket } from 'node:tls'
 import { bufferGuard } from '#protocol/buffer-guard.js'
 import type { ConnectionHandler } from '../ports.js'
+import { readInto } from './read-into.js'
 import { soon } from './real-time.js'
 
 /** The maximum plaintext size of one TLS record. */
@@ -149,17 +150,4 @@ export class TlsReader {
     this.#socket.resume()
     if (this.#onFinished !== null) soon(() => this.#finish())
   }
-}
-
-/** Emulates the option `onread` for a TLS socket, through Node.js internals. Returns false if they are missing. */
-function readInto(socket: TLSSocket, buffer: Buffer, onRead: (length: number) => void): boolean {
-  const symbols = Object.getOwnPropertySymbols(socket)
-  const bufferKey = symbols.find(({ description }) => description === 'kBuffer')
-  const callbackKey = symbols.find(({ description }) => description === 'kBufferCb')
-  const inner = socket as unknown as Record<symbol, unknown> & { _handle?: { useUserBuffer?(buffer: Buffer): void } }
-  if (bufferKey === undefined || callbackKey === undefined || inner._handle?.useUserBuffer === undefined) return false
-  inner[bufferKey] = buffer
-  inner[callbackKey] = onRead
-  inner._handle.useUserBuffer(buffer)
-  return true
 }

@@ -4,7 +4,7 @@ import type { AddressInfo, Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { HttpError } from '../../base/http.js'
 import { MemoryBudget } from '../../runtime/memory-budget.js'
-import { isReservedForFiles, watchDescriptors } from '../../runtime/node/descriptor-watch.js'
+import { firstReservedDescriptor, watchDescriptors } from '../../runtime/node/descriptor-watch.js'
 import { descriptorOf } from '../../runtime/node/file-sender.js'
 import { listenOn } from '../../runtime/node/listen.js'
 import { plainAddress } from '../../runtime/node/network.js'
@@ -58,7 +58,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     server.maxConnections = CONNECTIONS_MAX
     server.timeout = IDLE_MS
     server.on('connection', socket => sockets.add(socket.unref().once('close', () => sockets.delete(socket))))
-    server.on('connection', socket => isReservedForFiles(descriptorOf(socket)) && socket.destroy())
+    server.on('connection', socket => descriptorOf(socket) >= firstReservedDescriptor() && socket.destroy())
     return server
   }
   const servers = await listenOn(create, { host, port: options.port, exclusive: true })
