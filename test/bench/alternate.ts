@@ -29,8 +29,10 @@ export function describeTiming({ rounds, seconds, warmSeconds }: Timing): string
 /** The works share the time. Kafka's compiler needs about half a minute of load; other brokers get a quarter. */
 export async function warmUp({ load, warmSeconds }: Timing, broker: Measurable, works: readonly Work[]): Promise<void> {
   for (const work of works) {
-    // A work that measures itself in passes makes few requests, so V8 needs the full time too.
-    const seconds = warmSeconds / works.length / (broker.kind.name === 'Kafka' || work.measure !== undefined ? 1 : 4)
+    // A work that measures itself in passes makes few requests, so V8 needs the full time too. So does one that
+    // connects: V8 optimizes code that runs once per connection only after about 25,000 of them.
+    const isSlowToWarm = broker.kind.name === 'Kafka' || work.measure !== undefined || work.args[0] === 'connect'
+    const seconds = warmSeconds / works.length / (isSlowToWarm ? 1 : 4)
     await work.prepare?.(load, broker)
     if (seconds > 0) await measure(load, broker, work, seconds, 0)
   }

@@ -117,7 +117,7 @@ async function kafkaRows(setting: Setting, kinds: readonly Kind[], works: readon
     const broker = await start(kind, join(folder, kind.name), secureOptions(kind.port, folder))
     brokers.set(kind.name, broker)
     await administer(broker, createUser)
-    await fill(load, broker, 'fill', FILL_MIB)
+    if (works.some(({ topic }) => topic === 'fill')) await fill(load, broker, 'fill', FILL_MIB)
   }
   return await measureListeners(setting, brokers, works)
 }
