@@ -13,7 +13,7 @@ import type { Work } from './assignors/assignor.js'
 import { type GroupTurn, groupAlarm, write } from './group-turn.js'
 import type { GroupRecord } from './records.js'
 
-/** How many steps of `Work` an assignor does before it pauses: about ten milliseconds' worth. */
+/** How many steps of `Work` an assignor does before it pauses: a few milliseconds' worth. */
 const SLICE_STEPS = 20_000
 /** How long the assignor pauses to let other requests run. With 0 it would resume ahead of those requests. */
 const PAUSE_MS: Millis = 1

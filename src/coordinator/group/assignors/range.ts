@@ -45,7 +45,7 @@ export function* assignRange(group: AssignorGroup): Work<GroupAssignment> {
     const capacity = capacityFor(names?.length ?? topics.size)
     const target = takeRanges(open.length <= 1 ? open : buildTable<DividedTopic>(TOPICS, open, capacity).keys())
     if (!sameAssignment(target, member.assignment)) result.set(member.memberId, target)
-    yield countSteps(target) + (names?.length ?? 0)
+    yield 2 * countSteps(target) + (names?.length ?? 0)
   }
   return result
 }
