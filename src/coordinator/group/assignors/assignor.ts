@@ -89,11 +89,13 @@ export function countSteps(assignment: Assignment): number {
 export function sameAssignment(a: Assignment, b: Assignment): boolean {
   if (a === b) return true
   if (a.size !== b.size) return false
-  for (const [id, partitions] of a) {
-    const others = b.get(id)
-    if (others?.size !== partitions.size) return false
-    for (const partition of partitions) if (!others.has(partition)) return false
-  }
+  for (const [id, partitions] of a) if (!samePartitions(partitions, b.get(id))) return false
+  return true
+}
+
+export function samePartitions(a: ReadonlySet<number>, b: ReadonlySet<number> | undefined): boolean {
+  if (b?.size !== a.size) return false
+  for (const partition of a) if (!b.has(partition)) return false
   return true
 }
 

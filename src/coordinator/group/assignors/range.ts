@@ -8,7 +8,8 @@ import {
   type AssignorMember,
   countSteps,
   type GroupAssignment,
-  sameAssignment,
+  inBatches,
+  samePartitions,
   type Work,
 } from './assignor.js'
 import { existingTopics, type HashedTopic, orderedMembers, orderedNames, TOPICS } from './input-order.js'
@@ -36,17 +37,16 @@ export function* assignRange(group: AssignorGroup): Work<GroupAssignment> {
     topics.set(name, { id, hash, partitionCount, next: 0, subscribersLeft: subscribers.length })
   }
 
-  // These are the topics of the current member that still have free partitions.
-  let open = existingTopics(topics, orderedNames(members[0]!))
-  for (const member of members) {
-    const names = group.homogeneous ? undefined : orderedNames(member)
-    if (names !== undefined) open = existingTopics(topics, names)
-    open = open.filter(topic => topic.next < topic.partitionCount)
-    const capacity = capacityFor(names?.length ?? topics.size)
-    const target = takeRanges(open.length <= 1 ? open : buildTable<DividedTopic>(TOPICS, open, capacity).keys())
-    if (!sameAssignment(target, member.assignment)) result.set(member.memberId, target)
-    yield 2 * countSteps(target) + (names?.length ?? 0)
-  }
+  let names = orderedNames(members[0]!)
+  let open = openTopics(topics, names, topics.size)
+  yield* inBatches(members, member => {
+    if (!group.homogeneous) names = orderedNames(member)
+    const isOutdated = !group.homogeneous || !open.every(isOpen)
+    if (isOutdated) open = openTopics(topics, names, group.homogeneous ? topics.size : names.length)
+    const target = takeRanges(open, member.assignment)
+    if (target !== member.assignment) result.set(member.memberId, target)
+    return 2 * countSteps(target) + (isOutdated ? names.length : 0)
+  })
   return result
 }
 
@@ -58,12 +58,22 @@ function staticFirst(a: AssignorMember, b: AssignorMember): number {
   )
 }
 
-/** Takes the next subscriber's partitions of each topic. Topics that are divided alike share one set. */
-function takeRanges(topics: readonly DividedTopic[]): Assignment {
-  const target = new Map<string, ReadonlySet<number>>()
+function isOpen(topic: DividedTopic): boolean {
+  return topic.next < topic.partitionCount
+}
+
+/** Lists the named topics that still have free partitions, in the order of a target that is sized for `size` topics. */
+function openTopics(topics: ReadonlyMap<string, DividedTopic>, names: readonly string[], size: number): DividedTopic[] {
+  const open = existingTopics(topics, names).filter(isOpen)
+  return open.length <= 1 ? open : buildTable<DividedTopic>(TOPICS, open, capacityFor(size)).keys()
+}
+
+/** Takes the next subscriber's partitions of each topic. Returns `earlier` if it has just those. */
+function takeRanges(topics: readonly DividedTopic[], earlier: Assignment): Assignment {
+  // Topics that are divided alike share one set.
   let range: Set<number> | undefined
   let rangeStart = 0
-  for (const topic of topics) {
+  const ranges = topics.map(topic => {
     const count = Math.ceil((topic.partitionCount - topic.next) / topic.subscribersLeft--)
     if (range?.size !== count || rangeStart !== topic.next) {
       rangeStart = topic.next
@@ -71,7 +81,12 @@ function takeRanges(topics: readonly DividedTopic[]): Assignment {
       while (range.size < count) range.add(rangeStart + range.size)
     }
     topic.next += count
-    target.set(topic.id, range)
-  }
+    return range
+  })
+
+  if (earlier.size === topics.length && topics.every(({ id }, at) => samePartitions(ranges[at]!, earlier.get(id))))
+    return earlier
+  const target = new Map<string, ReadonlySet<number>>()
+  for (let at = 0; at < topics.length; at++) target.set(topics[at]!.id, ranges[at]!)
   return target
 }
