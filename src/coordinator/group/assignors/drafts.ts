@@ -117,7 +117,8 @@ export class TargetDrafts {
       const topic = this.#topics[edits[at + TOPIC]!]!
       const operation = edits[at + OPERATION]!
       if (operation >= 0) {
-        topics.addFirst(topic)
+        if (topic.partitions === undefined) topics.addFirst(topic)
+        else topics.growIfFull()
         topic.partitions ??= new HashTable(INTEGERS, operation)
         topic.partitions.add(edits[at + PARTITION]!)
         continue

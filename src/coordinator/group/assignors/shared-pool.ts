@@ -20,7 +20,7 @@ interface Partition {
   readonly index: number
   /** The first member that has this partition in its earlier target, or `NO_OWNER`. */
   firstHolder: number
-  /** The members that keep this partition. Most partitions have only `firstHolder`, so `holdersOf` builds this table. */
+  /** The members that keep this partition. Most partitions have one at most, so `holdersOf` builds it on demand. */
   holders: HashTable<number> | undefined
 }
 
@@ -135,9 +135,13 @@ export class SharedPool {
 
   #include(topic: PoolTopic, index: number): Partition {
     const partitions = this.#topics.get(topic)!
-    const partition = (partitions[index] ??= { topic, index, firstHolder: NO_OWNER, holders: undefined })
-    this.#partitions.addFirst(partition)
-    return partition
+    if (partitions[index] === undefined) {
+      partitions[index] = { topic, index, firstHolder: NO_OWNER, holders: undefined }
+      this.#partitions.addFirst(partitions[index])
+    } else {
+      this.#partitions.growIfFull()
+    }
+    return partitions[index]
   }
 
   #revoke(member: number, partition: Partition): void {

@@ -77,14 +77,19 @@ export class HashTable<K> {
   /** Adds a key like Java's `put`: appends it to its slot, then grows the table if needed. True if the key is new. */
   add(key: K): boolean {
     const added = this.#insert(key, false)
-    if (added && this.#size > this.#slots.length * LOAD_FACTOR) this.#grow()
+    if (added) this.growIfFull()
     return added
   }
 
   /** Adds a key like Java's `computeIfAbsent`: grows the table if needed, then prepends the key to its slot. */
   addFirst(key: K): void {
-    if (this.#size > this.#slots.length * LOAD_FACTOR) this.#grow()
+    this.growIfFull()
     this.#insert(key, true)
+  }
+
+  /** This is all that `addFirst` does with a key that the table has already. */
+  growIfFull(): void {
+    if (this.#size > this.#slots.length * LOAD_FACTOR) this.#grow()
   }
 
   delete(key: K): void {
