@@ -89,11 +89,13 @@ export function countSteps(assignment: Assignment): number {
 export function sameAssignment(a: Assignment, b: Assignment): boolean {
   if (a === b) return true
   if (a.size !== b.size) return false
-  for (const [id, partitions] of a) {
-    const others = b.get(id)
-    if (others?.size !== partitions.size) return false
-    for (const partition of partitions) if (!others.has(partition)) return false
-  }
+  for (const [id, partitions] of a) if (!samePartitions(partitions, b.get(id))) return false
+  return true
+}
+
+export function samePartitions(a: ReadonlySet<number>, b: ReadonlySet<number> | undefined): boolean {
+  if (b?.size !== a.size) return false
+  for (const partition of a) if (!b.has(partition)) return false
   return true
 }
 
@@ -102,3 +104,15 @@ export function sameAssignment(a: Assignment, b: Assignment): boolean {
  * much work as adding one partition to a target.
  */
 export type Work<T> = Generator<number, T, void>
+
+/** A `yield` costs as much as a few steps, so `inBatches` collects this many for each. */
+const BATCH_STEPS = 100
+
+/** Calls `visit` for each item. It returns the number of steps that it has made. */
+export function* inBatches<T>(items: readonly T[], visit: (item: T, index: number) => number): Work<void> {
+  for (let index = 0; index < items.length;) {
+    let steps = 0
+    for (; steps < BATCH_STEPS && index < items.length; index++) steps += visit(items[index]!, index)
+    yield steps
+  }
+}

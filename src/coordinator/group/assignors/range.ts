@@ -8,41 +8,45 @@ import {
   type AssignorMember,
   countSteps,
   type GroupAssignment,
-  sameAssignment,
+  inBatches,
+  samePartitions,
   type Work,
 } from './assignor.js'
-import { orderedMembers, orderedNames } from './input-order.js'
-import { buildTable, capacityFor, STRINGS, UUIDS } from './java/hash-table.js'
-import { type SubscribedTopic, subscribedTopics } from './subscriptions.js'
+import { existingTopics, type HashedTopic, orderedMembers, orderedNames, TOPICS } from './input-order.js'
+import { buildTable, capacityFor, STRINGS } from './java/hash-table.js'
+import { subscribedTopics } from './subscriptions.js'
+
+interface DividedTopic extends HashedTopic {
+  readonly partitionCount: number
+  /** The first partition that has no owner yet. */
+  next: number
+  subscribersLeft: number
+}
 
 export function* assignRange(group: AssignorGroup): Work<GroupAssignment> {
   const members = yield* orderedMembers(group)
-  const result = new Map(members.map(member => [member.memberId, member.assignment]))
+  const result = new Map<string, Assignment>()
+  for (const { memberId, assignment } of members) result.set(memberId, assignment)
   if (members.length === 0) return result
   yield members.length
   members.sort(staticFirst)
   yield members.length
-  const topics = yield* subscribedTopics(group, members)
-  const topicsOf = (names: string[]) => names.map(name => topics.get(name)).filter(topic => topic !== undefined)
-  const targets = members.map(() => new Map<string, Set<number>>())
-  for (const topic of group.homogeneous ? topicsOf(orderedNames(members[0]!)) : topics.values()) {
-    yield* divide(topic, targets)
+
+  const topics = new Map<string, DividedTopic>()
+  for (const { name, id, hash, partitionCount, subscribers } of (yield* subscribedTopics(group, members)).values()) {
+    topics.set(name, { id, hash, partitionCount, next: 0, subscribersLeft: subscribers.length })
   }
 
-  const inRecordOrder = (target: Assignment, member: AssignorMember): Assignment => {
-    if (target.size <= 1) return target
-    if (group.homogeneous) return hashed(target, target.keys(), topics.size)
-    const names = orderedNames(member)
-    const ids = topicsOf(names)
-      .map(topic => topic.id)
-      .filter(id => target.has(id))
-    return hashed(target, ids, names.length)
-  }
-  for (const [index, member] of members.entries()) {
-    const target = targets[index]!
-    if (!sameAssignment(target, member.assignment)) result.set(member.memberId, inRecordOrder(target, member))
-    yield countSteps(target) + (group.homogeneous ? 0 : member.topicNames.size + (member.regexTopicNames?.size ?? 0))
-  }
+  let names = orderedNames(members[0]!)
+  let open = openTopics(topics, names, topics.size)
+  yield* inBatches(members, member => {
+    if (!group.homogeneous) names = orderedNames(member)
+    const isOutdated = !group.homogeneous || !open.every(isOpen)
+    if (isOutdated) open = openTopics(topics, names, group.homogeneous ? topics.size : names.length)
+    const target = takeRanges(open, member.assignment)
+    if (target !== member.assignment) result.set(member.memberId, target)
+    return 2 * countSteps(target) + (isOutdated ? names.length : 0)
+  })
   return result
 }
 
@@ -54,21 +58,35 @@ function staticFirst(a: AssignorMember, b: AssignorMember): number {
   )
 }
 
-function* divide(
-  { id, partitionCount, subscribers }: SubscribedTopic,
-  targets: Map<string, Set<number>>[],
-): Work<void> {
-  for (let position = 0, next = 0; next < partitionCount; position++) {
-    const end = next + Math.ceil((partitionCount - next) / (subscribers.length - position))
-    const partitions = new Set<number>()
-    while (next < end) partitions.add(next++)
-    targets[subscribers[position]!]!.set(id, partitions)
-    yield 1 + partitions.size / 4
-  }
+function isOpen(topic: DividedTopic): boolean {
+  return topic.next < topic.partitionCount
 }
 
-function hashed(target: Assignment, topicIds: Iterable<string>, expectedSize: number): Assignment {
-  const ordered = new Map<string, ReadonlySet<number>>()
-  for (const id of buildTable(UUIDS, topicIds, capacityFor(expectedSize)).keys()) ordered.set(id, target.get(id)!)
-  return ordered
+/** Lists the named topics that still have free partitions, in the order of a target that is sized for `size` topics. */
+function openTopics(topics: ReadonlyMap<string, DividedTopic>, names: readonly string[], size: number): DividedTopic[] {
+  const open = existingTopics(topics, names).filter(isOpen)
+  return open.length <= 1 ? open : buildTable<DividedTopic>(TOPICS, open, capacityFor(size)).keys()
+}
+
+/** Takes the next subscriber's partitions of each topic. Returns `earlier` if it has just those. */
+function takeRanges(topics: readonly DividedTopic[], earlier: Assignment): Assignment {
+  // Topics that are divided alike share one set.
+  let range: Set<number> | undefined
+  let rangeStart = 0
+  const ranges = topics.map(topic => {
+    const count = Math.ceil((topic.partitionCount - topic.next) / topic.subscribersLeft--)
+    if (range?.size !== count || rangeStart !== topic.next) {
+      rangeStart = topic.next
+      range = new Set()
+      while (range.size < count) range.add(rangeStart + range.size)
+    }
+    topic.next += count
+    return range
+  })
+
+  if (earlier.size === topics.length && topics.every(({ id }, at) => samePartitions(ranges[at]!, earlier.get(id))))
+    return earlier
+  const target = new Map<string, ReadonlySet<number>>()
+  for (let at = 0; at < topics.length; at++) target.set(topics[at]!.id, ranges[at]!)
+  return target
 }

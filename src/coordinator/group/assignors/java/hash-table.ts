@@ -15,7 +15,7 @@ export const INTEGERS: KeyType<number> = { hash: key => key, compare: (a, b) => 
 export const STRINGS: KeyType<string> = { hash: javaHash, compare: (a, b) => (a < b ? -1 : Number(a > b)) }
 export const UUIDS: KeyType<string> = { hash: uuidHash, compare: compareUuids }
 
-const DEFAULT_CAPACITY = 16
+export const DEFAULT_CAPACITY = 16
 const LOAD_FACTOR = 0.75
 /** A slot with more entries than this becomes a tree. A table below `TREE_CAPACITY_MIN` is enlarged instead. */
 const LIST_LENGTH_MAX = 8
@@ -67,9 +67,9 @@ export class HashTable<K> {
   }
 
   keys(): K[] {
-    const keys: K[] = []
-    for (let slot = 0; keys.length < this.#size; slot++) {
-      for (let entry = this.#slots[slot]; entry !== undefined; entry = entry.next) keys.push(entry.key)
+    const keys = new Array<K>(this.#size)
+    for (let slot = 0, count = 0; count < keys.length; slot++) {
+      for (let entry = this.#slots[slot]; entry !== undefined; entry = entry.next) keys[count++] = entry.key
     }
     return keys
   }
@@ -77,14 +77,19 @@ export class HashTable<K> {
   /** Adds a key like Java's `put`: appends it to its slot, then grows the table if needed. True if the key is new. */
   add(key: K): boolean {
     const added = this.#insert(key, false)
-    if (added && this.#size > this.#slots.length * LOAD_FACTOR) this.#grow()
+    if (added) this.growIfFull()
     return added
   }
 
   /** Adds a key like Java's `computeIfAbsent`: grows the table if needed, then prepends the key to its slot. */
   addFirst(key: K): void {
-    if (this.#size > this.#slots.length * LOAD_FACTOR) this.#grow()
+    this.growIfFull()
     this.#insert(key, true)
+  }
+
+  /** This is all that `addFirst` does with a key that the table has already. */
+  growIfFull(): void {
+    if (this.#size > this.#slots.length * LOAD_FACTOR) this.#grow()
   }
 
   delete(key: K): void {
