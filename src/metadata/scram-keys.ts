@@ -1,4 +1,4 @@
-import { createHmac, hash } from 'node:crypto'
+import { createHash, createHmac } from 'node:crypto'
 
 /** A variant of SCRAM (RFC 5802). */
 export interface ScramMechanism {
@@ -25,14 +25,14 @@ export interface ScramKeys {
   readonly serverKey: Buffer
 }
 
-export function scramKeys(mechanism: ScramMechanism, saltedPassword: Uint8Array): ScramKeys {
-  const hmac = (text: string): Buffer => createHmac(mechanism.hash, saltedPassword).update(text).digest()
+export function scramKeys({ hash }: ScramMechanism, saltedPassword: Uint8Array): ScramKeys {
+  const hmac = (text: string): Buffer => createHmac(hash, saltedPassword).update(text).digest()
   const clientKey = hmac('Client Key')
-  return { clientKey, storedKey: hash(mechanism.hash, clientKey, 'buffer'), serverKey: hmac('Server Key') }
+  return { clientKey, storedKey: createHash(hash).update(clientKey).digest(), serverKey: hmac('Server Key') }
 }
 
 /** Derives a salt that looks like those of Kafka's tools: 130 bits in base 36. */
 export function textSalt(seed: Uint8Array | string): Buffer {
-  const bits = BigInt(`0x${hash('sha256', seed)}`)
+  const bits = BigInt(`0x${createHash('sha256').update(seed).digest('hex')}`)
   return Buffer.from(BigInt.asUintN(130, bits).toString(36), 'latin1')
 }

@@ -1,9 +1,10 @@
+import { createHash } from 'node:crypto'
 import type { ScramMechanism } from '../../../metadata/scram-keys.js'
 import { failure, malformedFirstMessage, otherAuthorizationId, quoted } from '../login-steps.js'
 import type { LoginStep, ServerLogin } from '../mechanism.js'
 import type { Account, ScramAccounts } from './accounts.js'
 import { type ClientFirst, parseClientFinal, parseClientFirst } from './messages.js'
-import { isSameSecret, mask, newNonce, signature, storedKeyOf } from './proof.js'
+import { isSameSecret, mask, newNonce, signature } from './proof.js'
 
 interface Challenged {
   readonly first: ClientFirst
@@ -50,7 +51,7 @@ export class ScramLogin implements ServerLogin {
     const transcript = `${first.bare},${challenge},${final.withoutProof}`
     const verify = ({ keys, refusal, principal, expiresAt, findRevocation }: Account): LoginStep => {
       const clientKey = mask(mechanism, keys.storedKey, transcript, final.proof)
-      const isProven = isSameSecret(storedKeyOf(mechanism, clientKey), keys.storedKey)
+      const isProven = isSameSecret(createHash(mechanism.hash).update(clientKey).digest(), keys.storedKey)
       if (!isProven || refusal !== null) {
         const wrong = first.isToken ? 'wrong HMAC for delegation token' : 'wrong password for user'
         return failure(`${refusal ?? wrong} ${quoted(first.user)}`)

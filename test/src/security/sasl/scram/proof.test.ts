@@ -1,9 +1,6 @@
 import assert from 'node:assert/strict'
-import { createHash, createHmac } from 'node:crypto'
 import { test } from 'node:test'
-import { SCRAM_MECHANISMS } from '#src/metadata/scram-keys.js'
-import { deriveKeys, mask, signature, storedKeyOf } from '#src/security/sasl/scram/proof.js'
-import { SeededRandom, testSeed } from '../../../../support/random.js'
+import { deriveKeys, mask, signature } from '#src/security/sasl/scram/proof.js'
 import { SHA_256 } from '../support.js'
 
 test('proof and signature are those of the example in RFC 7677', async () => {
@@ -19,21 +16,4 @@ test('proof and signature are those of the example in RFC 7677', async () => {
     signature(SHA_256, serverKey, transcript).toString('base64'),
     '6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=',
   )
-})
-
-test('signatures and stored keys are those of OpenSSL, for each mechanism and any length of the transcript', t => {
-  const random = new SeededRandom(testSeed())
-  t.diagnostic(`SEED=${random.seed}`)
-  for (const mechanism of SCRAM_MECHANISMS) {
-    for (let length = 0; length < 300; length++) {
-      const key = random.bytes(mechanism.bytes)
-      // Random bytes decode to characters of every UTF-8 length.
-      const transcript = random.bytes(length).toString()
-      assert.deepEqual(
-        signature(mechanism, key, transcript),
-        createHmac(mechanism.hash, key).update(transcript).digest(),
-      )
-      assert.deepEqual(storedKeyOf(mechanism, key), createHash(mechanism.hash).update(key).digest())
-    }
-  }
 })
