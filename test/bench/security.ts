@@ -163,7 +163,8 @@ async function measureListeners(
     for (const [name, { kind, cpuSeconds }] of brokers) {
       listeners.set(name, { kind: { name: kind.name, port: kind.port + offset }, cpuSeconds })
     }
-    for (const listener of listeners.values()) await warmUp(setting, listener, [work])
+    // Ottla warms up last. While it idled through Kafka's warm-up, V8 would discard the code that it has optimized.
+    for (const listener of [...listeners.values()].reverse()) await warmUp(setting, listener, [work])
     rows.push(...(await alternate(setting, listeners, [work])))
   }
   return rows
