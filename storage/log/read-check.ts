@@ -18,9 +18,9 @@ export interface ServableBatches {
 }
 
 /**
- * Checks the bytes of a location, which were read into `buffer` at `start`, before they are served. Returns the size of
- * the intact batches at their beginning. Reports any damage for repair, and throws DamageError if the first batch is
- * damaged. May throw ColdRead if the leader epochs are not loaded.
+ * Checks the bytes of a location, which were read into `buffer` at `start`, before they are served. Returns the intact
+ * batches at their beginning. Reports any damage for repair, and throws DamageError if the first batch is damaged.
+ * May throw ColdRead if the leader epochs are not loaded.
  */
 export function findIntactBatches(
   state: LogState,

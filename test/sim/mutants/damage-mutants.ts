@@ -102,7 +102,7 @@ export const DAMAGE_MUTANTS: readonly Mutant[] = [
     nodes: 1,
     sync: true,
     file: 'storage/log/read-check.js',
-    find: ' || !isIntactAt(buffer, at)',
+    find: ' || (checksCrc && !isIntactAt(buffer, at))',
     put: '',
     breaks: 'no damaged batch is served',
   },
