@@ -82,7 +82,7 @@ export async function backupBench(args: readonly string[]): Promise<void> {
     (of('speed', ours) / of('speed', theirs)).toFixed(2),
   ])
   const header = ['Work', 'MiB/s', 'CPU', 'Peak memory', 'Beside', 'MiB/s', 'CPU', 'Ratio']
-  publish('backup', formatCells(header, rows), `${describeRounds(rounds)} with ${mib} MiB`)
+  publish(null, formatCells(header, rows), `${describeRounds(rounds)} with ${mib} MiB`)
 }
 
 async function fill(address: string, mib: number, batchKib: number): Promise<void> {

@@ -18,6 +18,16 @@ export interface PublishOptions {
   readonly subject?: string | undefined
 }
 
+/** What the tables say about syncs, by their markers. The brokers of all other tables do not sync. */
+const SYNCS: Readonly<Record<string, string>> = {
+  start: 'with default configs',
+  'synced-cloud': 'both brokers sync',
+  'synced-clients': 'both brokers sync',
+  'synced-replicas': 'both brokers sync',
+  'synced-local': 'only Ottla syncs',
+  assignors: 'without a broker',
+}
+
 /** Measures a row of cells such as '1,046 MiB' in several rounds, and returns the median cell of each column. */
 export async function medianCells(rounds: number, measure: () => Promise<Cells>): Promise<Cells> {
   const rows: Cells[] = []
@@ -43,7 +53,8 @@ export function publish(marker: string | null, table: string, method: string, op
   const command = ['npm run', basename(dirname(script)), '--', ...words].join(' ')
   const platform = `Node.js ${node}, ${machine}`
   const subject = options.subject ?? `Ottla ${JSON.parse(readFileSync('package.json', 'utf8')).version}`
-  const withFooter = (body: string, note: string) => `${body}\n\n${subject}. ${note}.\n\`${command}\``
+  const syncs = marker === null ? '' : `, ${SYNCS[marker] ?? 'without syncs'}`
+  const withFooter = (body: string, note: string) => `${body}\n\n${subject}${syncs}. ${note}.\n\`${command}\``
   console.log(`\n${withFooter(table, `${method}; ${platform}`)}\n`)
   if (marker === null || !args.includes('--write')) return
   if (options.isComplete === false) return console.error(`The table "${marker}" is incomplete, so it was not written.`)

@@ -43,7 +43,7 @@ export function plannerBench(args: readonly string[]): void {
   })
   const cluster = `${nodes} nodes, ${partitions.toLocaleString('en')} partitions`
   const header = [cluster, 'Time', 'Replicas copied', 'Replicas differ by', 'Leaders differ by', 'Bytes differ by']
-  publish('planner', formatCells(header, rows), describeRounds(rounds))
+  publish(null, formatCells(header, rows), describeRounds(rounds))
 }
 
 function casesOf(nodes: number, partitions: number) {

@@ -105,7 +105,7 @@ export async function commandsBench(args: readonly string[]): Promise<void> {
     const ratio = median(ours.map((seconds, round) => seconds / theirs[round]!))
     return [job, `${median(ours).toFixed(2)} s`, `${median(theirs).toFixed(2)} s`, ratio.toFixed(1)]
   })
-  const method = `${describeRounds(rounds)} with ${count.toLocaleString('en')} records; the broker does not sync`
+  const method = `${describeRounds(rounds)} with ${count.toLocaleString('en')} records`
   publish('commands', formatCells(['Job', "Ottla's CPU", "kcat's CPU", 'Ottla / kcat'], rows), method)
   await node.end()
 }

@@ -71,7 +71,7 @@ export async function registryBench(args: readonly string[]): Promise<void> {
   await measure('register a new version', index => register(subjectOf(idOf(index)), count + 1 + index))
   await measure('list all subjects', () => registryJson(`${url}/subjects`), 100)
   add('memory after these requests', `${node.program.residentMib().toFixed(0)} MiB`)
-  publish('registry', formatCells(['Work', 'Result'], rows), 'One request at a time')
+  publish(null, formatCells(['Work', 'Result'], rows), 'One request at a time')
   await node.end()
 }
 

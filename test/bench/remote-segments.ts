@@ -65,7 +65,7 @@ export async function remoteSegmentsBench(args: readonly string[]): Promise<void
       return [Number(count).toLocaleString('en'), `${of('readyMs')} ms`, `${of('loadedMs')} ms`, `${of('heapMib')} MiB`]
     })
     const header = ['Remote segments', 'Serves local records after', 'Serves remote records after', 'Heap']
-    publish('remote-segments', formatCells(header, rows), describeRounds(rounds))
+    publish(null, formatCells(header, rows), describeRounds(rounds))
   } finally {
     await directory.remove()
   }

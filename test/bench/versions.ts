@@ -42,5 +42,5 @@ export async function versionsBench(args: readonly string[]): Promise<void> {
     ...[...brokers.keys()].map(version => (values.get(version)! / values.get(versions.node)!).toFixed(2)),
   ])
   const method = `${describeRounds(timing.rounds)} of ${timing.seconds} s`
-  publish('versions', formatCells(['Work per CPU second', ...brokers.keys()], rows), method)
+  publish(null, formatCells(['Work per CPU second', ...brokers.keys()], rows), method)
 }

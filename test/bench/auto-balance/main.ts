@@ -70,7 +70,7 @@ export async function autoBalanceBench(args: readonly string[]): Promise<void> {
   }
   const header = ['Balancing', 'Round', 'Longest pause', 'In CPU time', 'Heartbeats: median', 'p99', 'Slowest']
   const method = `${describeRounds(rounds)} with ${brokers} brokers and ${partitions.toLocaleString('en')} partitions`
-  publish('auto-balance', formatCells(header, summarize(windows)), method)
+  publish(null, formatCells(header, summarize(windows)), method)
   process.exit()
 }
 

@@ -103,11 +103,7 @@ export async function clusterBench(args: readonly string[]): Promise<void> {
   publishRows('cluster', rows, describeTiming(options), hasAllWorks)
   if (options.hasFloor) console.log(formatTable(rows, 'Ottla', 'C'))
   publishRows('failover', await gapRows(folder, options), method)
-  if (options.isWanted('partitions')) {
-    const partitions = await partitionRows(folder, options)
-    const hasBoth = partitions.every(({ values }) => values.size === NAMES.length)
-    publishRows('cluster-partitions', partitions, method, hasBoth)
-  }
+  if (options.isWanted('partitions')) publishRows(null, await partitionRows(folder, options), method)
 }
 
 async function startRows(folder: string, { names, rounds, isWanted }: Options): Promise<Row[]> {

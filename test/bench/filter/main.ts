@@ -92,7 +92,7 @@ export async function filterBench(args: readonly string[]): Promise<void> {
     rows.push(...(await compare(factor * count, rounds, factor * matches, { Ottla: ottla('more-payments') })))
   }
   const header = ['Records found', 'Program', 'Time', 'CPU', 'Peak memory', "Time / Ottla's"]
-  publish('filter', formatCells(header, rows), describeRounds(rounds))
+  publish(null, formatCells(header, rows), describeRounds(rounds))
   await node.end()
 }
 

@@ -51,7 +51,7 @@ export async function measureCopies(plan: CopyPlan): Promise<void> {
   const theirs = plan.other?.name ?? THEIRS
   for (const work of WORKS) rows.push(...printRows(await compare(plan, work), OURS, theirs))
   const method = `${describeRounds(plan.rounds)} of ${plan.mib} MiB, after ${plan.warmSeconds} s of warm-up for each`
-  publish('mirror-copy', formatTable(rows, OURS, theirs), method, { isComplete: plan.other === null })
+  publish(null, formatTable(rows, OURS, theirs), method)
 }
 
 async function compare(plan: CopyPlan, work: CopyWork): Promise<Row[]> {

@@ -51,11 +51,7 @@ export async function measureLag(load: string, seconds: number, isLight: boolean
     ])
   }
   const header = ['Load', 'MiB/s', 'Lag, p50', 'p99', 'Highest', 'Slowest sync', 'Share of a core', 'Peak memory']
-  publish(
-    isLight ? 'mirror-light-lag' : 'mirror-lag',
-    formatCells(header, rows),
-    `A sample every ${INTERVAL_MS} ms for ${seconds} s`,
-  )
+  publish(null, formatCells(header, rows), `A sample every ${INTERVAL_MS} ms for ${seconds} s`)
 }
 
 /** Appends and syncs one byte again and again, to tell a stall of the disk from one of the mirror. */

@@ -13,11 +13,7 @@ const FOLLOWING_SECONDS = 15
 
 export async function measureMove(load: string, gib: number, rounds: number): Promise<void> {
   const header = ['Data', 'First copy', 'Its CPU time', 'Peak memory', 'Pause of producers']
-  publish(
-    'mirror-move',
-    formatCells(header, [await medianCells(rounds, () => move(load, gib))]),
-    describeRounds(rounds),
-  )
+  publish(null, formatCells(header, [await medianCells(rounds, () => move(load, gib))]), describeRounds(rounds))
 }
 
 async function move(load: string, gib: number): Promise<Cells> {

@@ -111,7 +111,7 @@ export async function sickBench(args: readonly string[]): Promise<void> {
   }
 
   const table = `${formatCells(headerOf(libraries), rows)}\n\n${notes.join('\n')}`.trimEnd()
-  const marker = `sick${flags.harmless ? '-harmless' : ''}${flags.kafka ? '-kafka' : ''}`
+  const marker = flags.harmless ? null : `sick${flags.kafka ? '-kafka' : ''}`
   console.log(`\n${LEGEND}.`)
   const hasAllOutcomes = [...outcomes.values()].flat().length === rows.length
   publish(marker, table, `${flags.nodes} nodes, faults of ${flags.seconds} s`, {

@@ -66,7 +66,7 @@ export async function produceLatency(bench: TieredBench): Promise<void> {
       .join(' / ')
   const rows = Object.keys(CONSUMERS).map(work => [work, ...['calm', 'local', 'busy'].map(name => cell(work, name))])
   const header = ['Latency of the producer, p50 / p99 in ms', 'Alone', 'Local reads', 'Remote reads and uploads']
-  publish('tiered-produce', formatCells(header, rows), `${describeRounds(bench.rounds)} of ${SECONDS} s`)
+  publish(null, formatCells(header, rows), `${describeRounds(bench.rounds)} of ${SECONDS} s`)
 }
 
 async function produceTiered(bench: TieredBench, broker: Running, pace: readonly string[]) {

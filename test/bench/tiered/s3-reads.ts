@@ -44,7 +44,7 @@ export async function s3Reads(bench: TieredBench): Promise<void> {
     'Ottla',
     'curl',
   )
-  publish('tiered-s3', table, `${describeRounds(bench.rounds)} with ${bench.mib} MiB`)
+  publish(null, table, `${describeRounds(bench.rounds)} with ${bench.mib} MiB`)
 }
 
 function withVariables(kind: Kind, variables: Readonly<Record<string, string>>): Kind {

@@ -74,5 +74,5 @@ export async function volumeBench(args: readonly string[]): Promise<void> {
   } finally {
     for (const node of nodes) await node.stop('SIGKILL')
   }
-  publish('volume', formatTable(rows, largeName, smallName), describeRounds(rounds), { isComplete: values.only === '' })
+  publish(null, formatTable(rows, largeName, smallName), describeRounds(rounds))
 }

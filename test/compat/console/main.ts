@@ -21,7 +21,6 @@ export const suite = defineSuite({
     pictures: text('DIR', 'save each audited view in both themes and on a phone'),
     screenshots: toggle('write the pictures of docs/use/console.md instead of testing'),
     measure: toggle('print sizes and times instead of testing'),
-    write: toggle('with --measure, put them into test/bench/RESULTS.md'),
   },
   async run(parent, { flags, parts }) {
     const instead = (['measure', 'screenshots'] as const).filter(name => flags[name])

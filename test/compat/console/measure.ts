@@ -1,4 +1,4 @@
-/** `--measure`: the figures of test/bench/RESULTS.md. Each run has a new tab with an empty cache. */
+/** `--measure`: prints sizes and times. Each run has a new tab with an empty cache. */
 import assert from 'node:assert/strict'
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
@@ -71,5 +71,5 @@ export async function checks({ check, client, ottla }: ConsoleSuite): Promise<vo
     return (await shownAt(tab, 't19876')) - since
   })
   const method = `${describeRounds(RUNS)}; all views together are ${Math.round(bytes / 1000)} kB compressed`
-  publish('console', formatCells(['Work', 'Time', 'Slowest'], rows), method)
+  publish(null, formatCells(['Work', 'Time', 'Slowest'], rows), method)
 }

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { temporaryFolder } from '../../harness/checks.js'
-import { toggle, UsageError } from '../../harness/flags.js'
+import { UsageError } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
 import { runSteps } from '../../install/steps.js'
 import { addConfluentClient, CONFLUENT_CLIENT } from './confluent-client.js'
@@ -28,13 +28,12 @@ export const suite = defineSuite({
 \`confluent\`: the recipe for Confluent's client, which is compiled at the first run; or
 \`workers\`: many test files in parallel.`,
   operands: '[PART]...',
-  flags: { write: toggle('put the table of the workers into test/bench/RESULTS.md') },
-  async run(context, { flags, operands }) {
+  async run(context, { operands }) {
     const unknown = operands.find(part => !PARTS.includes(part))
     if (unknown !== undefined) throw new UsageError(`unknown part ${unknown}; there are ${PARTS.join(', ')}`)
     const createProject = await installPackage(temporaryFolder(context, 'manual'))
     const stepsOf = async (part: string) => {
-      if (part === 'workers') return [workersStep(createProject, flags.write)]
+      if (part === 'workers') return [workersStep(createProject)]
       const project = createProject(basename(part, '.md'))
       if (part === 'confluent') await addConfluentClient(project)
       const page = part === 'confluent' ? 'docs/testing/schemas.md' : part

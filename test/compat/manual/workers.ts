@@ -17,7 +17,6 @@ const REUSED = ['--no-isolate', '--execArgv=--expose-gc']
 
 interface Run {
   readonly name: string
-  readonly hasBroker: boolean
   readonly files: number
   readonly flags: readonly string[]
 }
@@ -32,25 +31,22 @@ interface Report {
 }
 
 const RUNS: readonly Run[] = [
-  { name: 'a process per file (default)', hasBroker: true, files: 200, flags: [] },
-  { name: 'the same without a broker', hasBroker: false, files: 16, flags: [] },
+  { name: 'a process per file (default)', files: 200, flags: [] },
   {
     name: 'reused processes (`--no-isolate`), garbage collected after each file',
-    hasBroker: true,
     files: 200,
     flags: REUSED,
   },
-  { name: 'the same without a broker', hasBroker: false, files: 200, flags: REUSED },
 ]
 
-/** Runs many test files in parallel, with a broker each. For the table of the page, also without. */
-export function workersStep(createProject: (name: string) => Project, shouldWrite: boolean): Step {
+/** Runs many test files in parallel, with a broker each. */
+export function workersStep(createProject: (name: string) => Project): Step {
   const run = async () => {
     const rows = [
       '| Workers | Files | Time | Peak resident memory of a worker | Without shared program code |',
       '|---|---|---|---|---|',
     ]
-    for (const [index, one] of RUNS.filter(({ hasBroker }) => hasBroker || shouldWrite).entries()) {
+    for (const [index, one] of RUNS.entries()) {
       const startedAt = Date.now()
       const reports = await runFiles(createProject(`workers-${index}`), one)
       const seconds = Math.round((Date.now() - startedAt) / 1000)
@@ -63,16 +59,16 @@ export function workersStep(createProject: (name: string) => Project, shouldWrit
         assert.ok(growth < GROWTH_MB_MAX, 'closed brokers stay in memory')
       }
     }
-    publish('workers', rows.join('\n'), 'The highest values of all workers', { nodeVersion: versions.node })
+    publish(null, rows.join('\n'), 'The highest values of all workers', { nodeVersion: versions.node })
   }
   return { name: `test files in ${WORKERS} workers of Vitest`, run }
 }
 
-async function runFiles({ folder, run }: Project, { hasBroker, files, flags }: Run): Promise<Report[]> {
+async function runFiles({ folder, run }: Project, { files, flags }: Run): Promise<Report[]> {
   const temporary = join(folder, 'temporary')
   mkdirSync(temporary)
   copyFileSync(join(TEMPLATES, 'report.mjs'), join(folder, 'report.mjs'))
-  const template = join(TEMPLATES, hasBroker ? 'with-broker.mjs' : 'without-broker.mjs')
+  const template = join(TEMPLATES, 'with-broker.mjs')
   for (let file = 0; file < files; file++) copyFileSync(template, join(folder, `${file}.test.mjs`))
   await run(['npx', 'vitest', 'run', '--pool=forks', `--maxWorkers=${WORKERS}`, ...flags], { TMPDIR: temporary })
   assert.deepEqual(

@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { formatCells } from '../../bench/cells.js'
-import { publish } from '../../bench/page.js'
 import { check } from '../../harness/checks.js'
-import { choice, number, text, texts, toggle, UsageError } from '../../harness/flags.js'
+import { choice, number, text, texts, UsageError } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
 import { IO_MODES } from '../../support/disks/io-modes.js'
 import { projectDirectory } from '../broker.js'
@@ -47,36 +45,22 @@ Needs an idle machine with Linux and a C compiler. The cases with a slow disk al
     program: text('FOLDER', 'test another built checkout, such as a release'),
     entry: text('FILE', 'the script in its dist/bundle: main.cjs or main.js', 'main.cjs'),
     override: texts('NAME=VALUE', 'set an option of the nodes'),
-    write: toggle('put the times into test/bench/RESULTS.md'),
   },
   async run(context, { flags, parts }) {
     if (!/^[1-9]\d*$/.test(String(flags.runs ?? 1))) throw new UsageError('--runs must be 1 or more')
     const entry = join(resolve(flags.program ?? projectDirectory), 'dist', 'bundle', flags.entry)
     if (!existsSync(entry)) throw new UsageError(`${entry} does not exist: run npm run build`)
     const subject = { entry, mode: flags.mode ?? null, overrides: flags.override }
-    const rows: string[][] = []
-    let passed = 0
     for (const name of parts) {
       const one = CASES.find(one => one.name === name)!
-      const report = new Report(name)
-      await check(context, `${name}: ${one.about}`, async () => {
-        const table = await runCase(one, subject, flags.runs ?? one.runs, report)
-        passed++
-        return table
-      })
-      rows.push([one.about, report.describeTimes()])
+      await check(context, `${name}: ${one.about}`, () => runCase(one, subject, flags.runs ?? one.runs))
     }
-    if (!flags.write) return
-    const table = formatCells(['Case', 'Times in ms'], rows)
-    publish('slow', table, 'The lowest and the highest value of all runs', {
-      isComplete: passed === parts.length,
-      subject: flags.program && 'Another build of Ottla',
-    })
   },
 })
 
 /** Runs one case `runs` times, and returns a table of the results. */
-async function runCase(one: Case, subject: Subject, runs: number, report: Report): Promise<string> {
+async function runCase(one: Case, subject: Subject, runs: number): Promise<string> {
+  const report = new Report(one.name)
   await one.run(subject, runs, report)
   const missed = report.runs.filter(run => run.misses.length > 0).length
   const isAdaptive = (subject.mode ?? 'adaptive') === 'adaptive'

@@ -54,16 +54,6 @@ export class Report {
     }
   }
 
-  /** The range of each figure that is a time. */
-  describeTimes(): string {
-    const times = new Map<string, number[]>()
-    for (const [name, value] of this.runs.flatMap(run => [...run.figures])) {
-      if (name.endsWith(' ms') && typeof value === 'number') times.set(name, [...(times.get(name) ?? []), value])
-    }
-    const range = (values: number[]) => [...new Set([Math.min(...values), Math.max(...values)])].join(' to ')
-    return [...times].map(([name, values]) => `${name.replace(/ ms$/, '')}: ${range(values)}`).join('; ')
-  }
-
   table(): string[] {
     const names = [...new Set(this.runs.flatMap(run => [...run.figures.keys()]))]
     const rows = [
