@@ -2,7 +2,6 @@ import { checkJointly, jointCheckArea } from '#protocol/records/joint-check.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { LogFileRange } from '#storage/log/log-range.js'
 import type { CheckedSlice, ReadLocation } from '#storage/log/log-types.js'
-import { LogError } from '#storage/log-error.js'
 import type { Clock, FileRange, Millis } from '../../runtime/ports.js'
 import type { FetchPartition } from './fetch-partition.js'
 import { FRESH_MS } from './fresh-records.js'
@@ -84,7 +83,7 @@ class CheckedRange implements FileRange {
     const bytes = await this.#range.read(0, this.length)
     bytes.copy(jointCheckArea(this.length)!)
     if (checkJointly(this.length) === this.#fingerprint) return bytes.subarray(from)
-    throw new LogError('KAFKA_STORAGE_ERROR', 'the records have changed on the disk since they were checked')
+    throw new Error('the records have changed on the disk since they were checked')
   }
 
   requireIntact(): void {
