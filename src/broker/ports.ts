@@ -1,5 +1,4 @@
 import type { Disk } from '#storage/disk.js'
-import type { ProducerLimit } from '#storage/producers/producer-limit.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import type { SystemProperties } from '../config/system-properties.js'
 import type { FormerTopics } from '../controller/command.js'
@@ -60,6 +59,4 @@ export interface BrokerPorts {
   readonly groupBytesMax: number
   /** How many producers all logs together remember. */
   readonly producersMax: number
-  /** Replaces the limit that `producersMax` describes. Only the simulator sets it. */
-  readonly producerLimit?: ProducerLimit
 }

@@ -93,10 +93,10 @@ export class Beginnings {
     const { logStartOffset } = target
     const end = segment.endOffset + 1
     const isShared = end <= target.epochEndOffset && (epochs.at(-1)?.[0] ?? target.epoch) === target.epoch
-    if (isShared) return { offset: end, logStartOffset, epochs, ...toSnapshot(producers, end) }
+    if (isShared) return { offset: end, logStartOffset, epochs, producerSnapshot: encodeSnapshot(producers) }
     const { offset } = target
     const replayed = await this.#producersWithin(segment, { epochs, logStartOffset, logEndOffset: offset })
-    return { offset, logStartOffset, epochs, ...toSnapshot(replayed, offset) }
+    return { offset, logStartOffset, epochs, producerSnapshot: encodeSnapshot(replayed) }
   }
 
   async #stateBehind(segment: RemoteSegment): Promise<{ epochs: EpochEntry[]; producers: ProducerState }> {
@@ -163,10 +163,4 @@ export class Beginnings {
 function isWithin({ endOffset, epochs }: RemoteSegment, lineage: Lineage): boolean {
   const lastEpoch = (entries: readonly EpochEntry[]) => entries.findLast(([, start]) => start <= endOffset)?.[0]
   return endOffset < lineage.logEndOffset && lastEpoch(epochs) === lastEpoch(lineage.epochs)
-}
-
-/** Nothing in an uploaded snapshot tells whether its leader has evicted idle producers, so we assume that it has. */
-function toSnapshot(producers: ProducerState, offset: number): Pick<LocalBeginning, 'producerSnapshot' | 'evictions'> {
-  const evictions = { evictedBelow: offset, evictedEarly: producers.evictedEarly }
-  return { producerSnapshot: encodeSnapshot(producers), evictions }
 }

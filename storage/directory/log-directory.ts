@@ -183,7 +183,7 @@ export class LogDirectory {
       io: this.io,
       system: options.disk,
       journal: options.journal ?? {},
-      producerLimit: options.producerLimit ?? new ProducerLimit({ countMax: PRODUCERS_MAX, now: () => 0 }),
+      producerLimit: options.producerLimit ?? new ProducerLimit({ countMax: PRODUCERS_MAX, wallTime: () => Infinity }),
       failure,
       path: options.path,
       onFailure: error => {

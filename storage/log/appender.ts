@@ -216,7 +216,7 @@ export class Appender {
     for (let at = start; at < end; at += batch.sizeInBytes(buffer, at)) {
       batch.stamp(buffer, at, offset, options.leaderEpoch)
       offset += batch.lastOffsetDelta(buffer, at) + 1
-      this.#note(buffer, at, start, true)
+      this.#note(buffer, at, start, options.nowMs)
     }
 
     this.#add(buffer, start, end, offset, options.nowMs)
@@ -247,7 +247,7 @@ export class Appender {
     const firstOffset = baseOffsetAt(buffer, start)
     this.#rollIfDue(at - start, maxTimestamp, next - 1, firstOffset, options.nowMs)
     for (let position = start; position < at; position += batch.sizeInBytes(buffer, position)) {
-      this.#note(buffer, position, start, options.isFresh === true)
+      this.#note(buffer, position, start, options.isFresh === true ? options.nowMs : undefined)
     }
     this.#add(buffer, start, at, next, options.nowMs)
     return this.#fillInfo(firstOffset, at - start, count, maxTimestamp, options.nowMs)
@@ -255,9 +255,9 @@ export class Appender {
 
   /**
    * Adds the batch at `buffer[at]` to the leader epochs, indexes and producer state. The append begins at `start`.
-   * `isFresh` is false for an old batch.
+   * `producedMs` is undefined for an old batch.
    */
-  #note(buffer: Buffer, at: number, start: number, isFresh: boolean): void {
+  #note(buffer: Buffer, at: number, start: number, producedMs: number | undefined): void {
     const state = this.#state
     const segment = state.active
     const first = baseOffsetAt(buffer, at)
@@ -270,7 +270,7 @@ export class Appender {
     segment.noteAppended(buffer, at, position, size)
     this.recent.add(first, last, position)
     if (batch.magic(buffer, at) !== batch.CURRENT_MAGIC || !batch.hasProducerId(buffer, at)) return
-    const ended = state.producers.apply(buffer, at, isFresh)
+    const ended = state.producers.apply(buffer, at, producedMs)
     if (ended?.isAborted === true) this.#aborted.push(ended)
   }
 

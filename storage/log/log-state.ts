@@ -1,5 +1,5 @@
 import { LogError } from '../log-error.js'
-import type { Evictions, ProducerState } from '../producers/producer-state.js'
+import type { ProducerState } from '../producers/producer-state.js'
 import type { LogPlace, Segment } from '../segment/segment.js'
 import { AbortedCheckpoint } from './aborted-checkpoint.js'
 import { EpochFile } from './epoch-file.js'
@@ -339,14 +339,9 @@ export class LogState {
   set producers(state: ProducerState) {
     this.#producers = state
     state.forgetCommitted(this.#committedEnd)
-    if (!this.#isClosed) this.environment.producerLimit.hold(this, state)
-    state.adoptEvictions(this.integrity)
-  }
-
-  /** Notes the evictions of another log, from which this one has its producers. */
-  noteEvictions(evictions: Evictions): void {
-    this.integrity.noteEvictions(evictions)
-    this.#producers?.adoptEvictions(evictions)
+    const { producerLimit } = this.environment
+    if (state.evictedBelow > 0 || this.integrity.evictedBelow > 0) state.assumeEvicted(producerLimit.wallTime())
+    if (!this.#isClosed) producerLimit.hold(this, state)
   }
 
   noteHighWatermark(offset: number): void {

@@ -26,6 +26,7 @@ import type {
   TimestampOffset,
 } from './log-types.js'
 import { Preparer } from './preparer.js'
+import { findOriginal } from './producers/find-original.js'
 import { LogReader, outOfRange } from './reader.js'
 import type { IntegrityView } from './record/record.js'
 import { type ResumePoint, takeResumePoint } from './resume-point.js'
@@ -135,6 +136,11 @@ export class PartitionLog {
    */
   prepare(): Promise<void> | null {
     return this.#preparer.prepare()
+  }
+
+  /** Like `prepare`, for a client's batch that may be the retry of an evicted producer. It needs a whole header. */
+  prepareRetry(buffer: Buffer, at: number, nowMs: number): Promise<void> | null {
+    return findOriginal(this.state, buffer, at, nowMs)
   }
 
   /** Like `prepare`, but loads only the leader epochs. */
@@ -676,16 +682,6 @@ export class PartitionLog {
     return this.state.producers.beginsProducer(buffer, position)
   }
 
-  /** Whether an unknown producer may be one that the log has evicted. */
-  get hasEvictedProducers(): boolean {
-    return this.state.producers.evictedBelow > 0
-  }
-
-  /** Whether the producer snapshots may lack a producer that can still retry a batch. */
-  get hasEarlyEvictions(): boolean {
-    return this.state.integrity.earlyBounds !== null
-  }
-
   activeProducers(): readonly ActiveProducer[] {
     return this.state.producers.activeProducers()
   }
@@ -711,7 +707,6 @@ export class PartitionLog {
       this.state.producers.adoptEarlier(other.state.producers)
       this.state.markModified()
     }
-    this.state.noteEvictions(other.state.integrity)
     this.noteUploaded(other.highestRemoteOffset)
     this.state.integrity.copyFacts(other.state.integrity)
   }

@@ -132,8 +132,7 @@ export async function readLocalBeginning(state: LogState): Promise<LocalBeginnin
   const offset = segment.baseOffset
   const producerSnapshot = await source.snapshotAt(offset)
   const epochs = await source.lookUp(() => state.epochs.entries())
-  const logStartOffset = Math.min(state.logStartOffset, offset)
-  return { offset, logStartOffset, epochs, producerSnapshot, evictions: state.integrity }
+  return { offset, logStartOffset: Math.min(state.logStartOffset, offset), epochs, producerSnapshot }
 }
 
 /** Rejects with LogError if damage forbids the upload of a segment. If its damage is accepted, resolves with a plan. */

@@ -1,4 +1,3 @@
-import type { Evictions } from '../producers/producer-state.js'
 import type { EpochEntry } from './epoch-history.js'
 
 /*
@@ -52,8 +51,6 @@ export interface LocalBeginning {
   readonly epochs: readonly EpochEntry[]
   /** The producer state at `offset`, in the snapshot file format. */
   readonly producerSnapshot: Buffer
-  /** The producers that this snapshot may lack. */
-  readonly evictions?: Evictions
 }
 
 /** A closed segment with its indexes, ready to be copied to the object store. */

@@ -158,7 +158,6 @@ export function truncateFullyAndStartAt(
   const { epochs } = state
 
   state.environment.guarded(`truncating ${state.place.path}`, () => {
-    if (history?.evictions !== undefined) state.integrity.noteEvictions(history.evictions)
     lowerCheckpoints(state, syncer, offset)
     expectReadyToTruncate(state, offset, appender.bytes)
     state.integrity.noteTruncation(0, offset)

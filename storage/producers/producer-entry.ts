@@ -15,7 +15,7 @@ export class ProducerEntry {
   lastTimestamp = -1
   /** The first offset of the open transaction, -1 if none is open. */
   transactionStart = -1
-  /** When the producer last wrote, in seconds by the clock of the ProducerLimit. */
+  /** When the producer last wrote, in seconds since 1970. It decides which producer is evicted first. */
   usedAt = 0
   /**
    * A ring buffer with four numbers per batch: last sequence, last offset, offset delta and timestamp. It has only one
@@ -42,11 +42,11 @@ export class ProducerEntry {
     return this.#count === 0 ? 0 : this.#batches[this.#newest * COLUMNS + 2]!
   }
 
-  /** The highest timestamp of the recent batches. */
-  get timestampMax(): number {
-    let highest = this.lastTimestamp
-    for (let slot = 0; slot < this.#count; slot++) highest = Math.max(highest, this.timestampAt(slot))
-    return highest
+  /** The lowest timestamp of the recent batches. */
+  get timestampMin(): number {
+    let lowest = this.lastTimestamp
+    for (let slot = 0; slot < this.#count; slot++) lowest = Math.min(lowest, this.timestampAt(slot))
+    return lowest
   }
 
   /** Whether the producer has sent earlier batches than the remembered ones, and might still resend them. */

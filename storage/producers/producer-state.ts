@@ -2,7 +2,7 @@ import * as batch from '#protocol/records/batch.js'
 import { coordinatorEpochOf, readControlMarker } from '#protocol/records/control.js'
 import { LogError } from '../log-error.js'
 import type { AbortedTransaction } from '../segment/aborted-index.js'
-import { EarlyEvictions, type EvictedBounds } from './early-evictions.js'
+import { EvictedBatches } from './evicted-batches.js'
 import { ProducerEntry } from './producer-entry.js'
 import type { ProducerLimit } from './producer-limit.js'
 import { type VerificationGuard, VerificationGuards, type VerificationRequest } from './verification-guards.js'
@@ -57,7 +57,6 @@ export interface DumpedProducers {
   readonly entries: readonly (readonly number[])[]
   readonly decided: readonly (readonly [firstOffset: number, markerOffset: number])[]
   readonly evictedBelow?: number
-  readonly evictedEarly?: EvictedBounds
 }
 
 /**
@@ -75,14 +74,11 @@ export class ProducerState {
   duplicateTimestamp = -1
   /** The state may lack producers whose last batch is below this offset, because they were evicted. */
   evictedBelow = 0
-  readonly evictedEarly = new EarlyEvictions()
+  /** Null until a producer is evicted. */
+  evicted: EvictedBatches | null = null
   /** The producers by id. Once the state has a limit, the one that has been idle longest comes first. */
   #entries = new Map<number, ProducerEntry>()
   #limit: ProducerLimit | null = null
-  /** When the state last took a producer from a snapshot or from an old batch, whose time it can only estimate. */
-  #estimatedAtMs = -Infinity
-  /** The highest timestamp that has served as such an estimate. */
-  #estimateMs = -Infinity
   /** Maps the first offset of each open transaction to its producer id, in ascending order of the offsets. */
   readonly #open = new Map<number, number>()
   /** Ended transactions whose marker may be above the high watermark, in the order of the markers. */
@@ -96,10 +92,6 @@ export class ProducerState {
 
   get count(): number {
     return this.#entries.size
-  }
-
-  get openCount(): number {
-    return this.#open.size
   }
 
   /** Whether any known producer has an open transaction, or has ended one. */
@@ -125,24 +117,20 @@ export class ProducerState {
   }
 
   dump(): DumpedProducers {
-    const evictedEarly = this.evictedEarly.boundsAt(this.#now())
     return {
       entries: Array.from(this.#entries.values(), entry => entry.dump()),
       decided: this.#decided.map(({ firstOffset, markerOffset }) => [firstOffset, markerOffset]),
       ...(this.evictedBelow > 0 && { evictedBelow: this.evictedBelow }),
-      ...(evictedEarly !== null && { evictedEarly }),
     }
   }
 
   /** The reverse of `dump`. */
-  static restore(dumped: DumpedProducers, endOffset: number): ProducerState {
-    const { entries, decided, evictedBelow = 0, evictedEarly } = dumped
+  static restore({ entries, decided, evictedBelow = 0 }: DumpedProducers, endOffset: number): ProducerState {
     const state = new ProducerState(endOffset)
     for (const numbers of entries) state.load(ProducerEntry.restore(numbers))
     state.sortOpen()
     state.#decided = decided.map(([firstOffset, markerOffset]) => ({ firstOffset, markerOffset }))
     state.evictedBelow = evictedBelow
-    if (evictedEarly !== undefined) state.evictedEarly.add(evictedEarly)
     return state
   }
 
@@ -155,7 +143,8 @@ export class ProducerState {
    */
   findDuplicate(buffer: Uint8Array, position: number): boolean {
     const entry = this.#entries.get(batch.producerId(buffer, position))
-    if (entry === undefined || entry.epoch !== batch.producerEpoch(buffer, position)) return false
+    if (entry === undefined) return this.#findEvictedDuplicate(buffer, position)
+    if (entry.epoch !== batch.producerEpoch(buffer, position)) return false
     const first = batch.baseSequence(buffer, position)
     const slot = entry.slotOf(first, batch.lastSequence(buffer, position))
     if (slot < 0) return false
@@ -170,6 +159,15 @@ export class ProducerState {
     return true
   }
 
+  #findEvictedDuplicate(buffer: Uint8Array, position: number): boolean {
+    const original = this.evicted?.takeOriginal(buffer, position) ?? null
+    if (original === null) return false
+    this.duplicateBaseOffset = original.baseOffset
+    this.duplicateLastOffset = original.lastOffset
+    this.duplicateTimestamp = original.timestamp
+    return true
+  }
+
   /** Whether the batch has an unknown producer, and `check` would accept its sequence. */
   beginsProducer(buffer: Uint8Array, position: number): boolean {
     const producerId = batch.producerId(buffer, position)
@@ -180,7 +178,7 @@ export class ProducerState {
 
   /**
    * Checks a batch against the state of its producer. Throws LogError: INVALID_PRODUCER_EPOCH,
-   * OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_TXN_STATE, TRANSACTION_COORDINATOR_FENCED, NOT_ENOUGH_REPLICAS.
+   * OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_TXN_STATE, TRANSACTION_COORDINATOR_FENCED.
    */
   check(buffer: Uint8Array, position: number, options: ProducerChecks): void {
     const producerId = batch.producerId(buffer, position)
@@ -193,28 +191,7 @@ export class ProducerState {
     if (batch.isTransactional(buffer, position)) checkTransaction(entry, guard, buffer, position, options)
     if (entry !== undefined) checkEpoch(entry, batch.producerEpoch(buffer, position))
     if (guard !== undefined && options.origin === 'client') checkVerifiedSequence(entry, guard, buffer, position)
-    if (options.origin === 'client' && (entry === undefined || this.evictedBelow > 0))
-      this.#checkLimit(entry, buffer, position)
     if (entry !== undefined) checkData(entry, buffer, position, options.origin)
-  }
-
-  /**
-   * Refuses a batch that may be the retry of an evicted one, or whose new producer finds no room. All clients retry
-   * after NOT_ENOUGH_REPLICAS, and keep their sequences.
-   *
-   * A known producer can lack batches too, if it was evicted and has then written again. OUT_OF_ORDER_SEQUENCE_NUMBER
-   * would make it send the retried batch in a new epoch, which is a duplicate.
-   */
-  #checkLimit(entry: ProducerEntry | undefined, buffer: Uint8Array, position: number): void {
-    const limit = this.#limit
-    if (limit === null) return
-    const sequence = batch.baseSequence(buffer, position)
-    if (entry !== undefined && isNext(entry, batch.producerEpoch(buffer, position), sequence)) return
-    const mayBeRetry = this.evictedEarly.mayBeRetry(buffer, position, limit.now(), limit.retryMs)
-    if (!mayBeRetry && (entry !== undefined || limit.makeRoom(sequence > 0))) return
-    limit.refusedCount++
-    const reason = mayBeRetry ? 'may have been evicted with this batch' : 'is new, and the node has too many producers'
-    throw new LogError('NOT_ENOUGH_REPLICAS', `Producer ${batch.producerId(buffer, position)} ${reason}`)
   }
 
   /**
@@ -236,11 +213,11 @@ export class ProducerState {
 
   /**
    * Applies a batch whose offsets are assigned. For a marker, returns the transaction that the marker ends. If that
-   * transaction was aborted, the caller must add it to the transaction index. `isFresh` says that the batch was
-   * just produced.
+   * transaction was aborted, the caller must add it to the transaction index. Pass `nowMs` if the batch was just
+   * produced, and omit it for an old one.
    */
-  apply(buffer: Uint8Array, position: number, isFresh = false): EndedTransaction | null {
-    const timeMs = isFresh ? this.#now() : this.#estimate(batch.maxTimestamp(buffer, position))
+  apply(buffer: Uint8Array, position: number, nowMs?: number): EndedTransaction | null {
+    const timeMs = nowMs ?? this.#writtenAt(batch.maxTimestamp(buffer, position))
     const producerId = batch.producerId(buffer, position)
     const lastOffset = batch.lastOffset(buffer, position)
     this.endOffset = lastOffset + 1
@@ -313,21 +290,15 @@ export class ProducerState {
   /** Takes over the producers that only `other` knows, because their batches were deleted before this log began. */
   adoptEarlier(other: ProducerState): void {
     const earlier = [...other.evictable()].filter(({ producerId }) => !this.#entries.has(producerId))
-    this.adoptEvictions(other)
+    this.evictedBelow = Math.max(this.evictedBelow, other.evictedBelow)
     if (earlier.length === 0) return
     this.#entries = new Map([...earlier.map(entry => [entry.producerId, entry] as const), ...this.#entries])
-    this.#estimatedAtMs = Math.max(this.#estimatedAtMs, other.#estimatedAtMs)
     if (this.#limit !== null) this.#limit.count += earlier.length
-  }
-
-  adoptEvictions(other: Evictions): void {
-    this.evictedBelow = Math.max(this.evictedBelow, other.evictedBelow)
-    this.evictedEarly.adopt(other.evictedEarly, this.#now())
   }
 
   /** Continues a producer's sequence after its last batch, which the log has lost. Opens no transaction. */
   adoptLostBatch({ producerId, epoch, lastSequence, lastOffset, lastOffsetDelta, lastTimestamp }: ProducerEntry): void {
-    const entry = this.#entries.get(producerId) ?? this.#use(producerId, this.#estimate(lastTimestamp))
+    const entry = this.#entries.get(producerId) ?? this.#use(producerId, this.#writtenAt(lastTimestamp))
     if (epoch >= entry.epoch && lastOffset > entry.lastOffset)
       entry.addBatch(epoch, lastSequence, lastOffset, lastOffsetDelta, lastTimestamp)
   }
@@ -378,14 +349,10 @@ export class ProducerState {
     const isFirst = this.#limit === null
     this.#limit = limit
     limit.count += this.count
-    this.evictedEarly.endBy(limit.now() + limit.retryMs)
     if (!isFirst || this.count === 0) return
+    const nowMs = limit.wallTime()
     const entries = [...this.#entries.values()]
-    for (const entry of entries.toSorted((left, right) => left.lastOffset - right.lastOffset)) {
-      entry.usedAt = toSeconds(this.#estimate(entry.lastTimestamp))
-      // A producer without a batch has no known place in the log, so its time says nothing about the next one's.
-      if (entry.lastOffset < 0) this.#estimateMs = -Infinity
-    }
+    for (const entry of entries) entry.usedAt = toSeconds(Math.min(entry.lastTimestamp, nowMs))
     this.#entries = new Map()
     for (const entry of entries.sort((left, right) => left.usedAt - right.usedAt))
       this.#entries.set(entry.producerId, entry)
@@ -396,22 +363,18 @@ export class ProducerState {
     for (const entry of this.#entries.values()) if (entry.transactionStart < 0) yield entry
   }
 
-  /**
-   * Like `evictable`, for the producers that have not written after `beforeMs`. If that is only an estimate, stops at
-   * `sparedCount` producers.
-   */
-  *idle(beforeMs: number, sparedCount: number): Generator<ProducerEntry, undefined> {
-    for (const entry of this.evictable()) {
-      if (entry.usedAt * 1000 > beforeMs || (this.#estimatedAtMs > beforeMs && this.count <= sparedCount)) return
-      yield entry
-    }
-  }
-
   evict(entry: ProducerEntry): void {
     this.#remove(entry)
     this.evictedBelow = this.endOffset
-    const retriesEndMs = Math.max(entry.usedAt * 1000, this.#estimatedAtMs) + this.#limit!.retryMs
-    if (retriesEndMs > this.#now()) this.evictedEarly.add([entry.producerId, entry.timestampMax], retriesEndMs)
+    this.evicted ??= new EvictedBatches()
+    this.evicted.add(entry)
+    this.evicted.addToBlock(entry)
+  }
+
+  /** Notes that the snapshot of this state lacked evicted producers, which may have written until `nowMs`. */
+  assumeEvicted(nowMs: number): void {
+    this.evicted ??= new EvictedBatches()
+    this.evicted.add({ producerId: Infinity, lastTimestamp: nowMs, usedAt: toSeconds(nowMs) })
   }
 
   #remove({ producerId }: ProducerEntry): void {
@@ -424,7 +387,7 @@ export class ProducerState {
     const usedAt = toSeconds(timeMs)
     let entry = this.#entries.get(producerId)
     if (entry === undefined) {
-      this.#limit?.admit(this)
+      this.#limit?.admit()
       entry = new ProducerEntry(producerId)
     } else if (entry.usedAt === usedAt) return entry
     else this.#entries.delete(producerId)
@@ -433,30 +396,15 @@ export class ProducerState {
     return entry
   }
 
-  /**
-   * Estimates when a stored batch was written: at its timestamp, but not before an earlier batch of the log. A
-   * timestamp in the future must not keep its producer for ever.
-   */
-  #estimate(timestamp: number): number {
-    if (this.#limit === null) return timestamp
-    const nowMs = this.#limit.now()
-    this.#estimatedAtMs = nowMs
-    if (timestamp > nowMs) return nowMs
-    this.#estimateMs = Math.max(this.#estimateMs, timestamp)
-    return this.#estimateMs
-  }
-
-  #now(): number {
-    return this.#limit?.now() ?? 0
+  /** Estimates when a stored batch was written. A timestamp in the future must not keep its producer for ever. */
+  #writtenAt(timestamp: number): number {
+    return Math.min(timestamp, this.#limit?.wallTime() ?? Infinity)
   }
 }
 
 function toSeconds(timeMs: number): number {
   return Math.floor(timeMs / 1000)
 }
-
-/** What a log knows of the producers that it has evicted. */
-export type Evictions = Pick<ProducerState, 'evictedBelow' | 'evictedEarly'>
 
 /** A transaction that a marker has ended. */
 export interface EndedTransaction extends AbortedTransaction {
@@ -529,18 +477,15 @@ function checkData(entry: ProducerEntry, buffer: Uint8Array, position: number, o
  * after 2^31 - 1, and in a new producer epoch. An unknown producer may use any sequence.
  */
 function checkSequence(entry: ProducerEntry, epoch: number, firstSequence: number): void {
-  if (isNext(entry, epoch, firstSequence)) return
+  if (entry.epoch === batch.NO_PRODUCER_EPOCH) return
   if (epoch !== entry.epoch) {
+    if (firstSequence === 0) return
     const text = `Invalid sequence number for new epoch ${epoch} of producer ${entry.producerId}: ${firstSequence}`
     throw new LogError('OUT_OF_ORDER_SEQUENCE_NUMBER', `${text}, current epoch ${entry.epoch}`)
   }
+  if (firstSequence === batch.incrementSequence(entry.lastSequence, 1)) return
   const text = `Out of order sequence number for producer ${entry.producerId}: ${firstSequence} (incoming)`
   throw new LogError('OUT_OF_ORDER_SEQUENCE_NUMBER', `${text}, ${entry.lastSequence} (current end)`)
-}
-
-function isNext(entry: ProducerEntry, epoch: number, firstSequence: number): boolean {
-  if (entry.epoch === batch.NO_PRODUCER_EPOCH) return true
-  return firstSequence === (epoch === entry.epoch ? batch.incrementSequence(entry.lastSequence, 1) : 0)
 }
 
 /**

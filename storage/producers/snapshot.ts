@@ -60,10 +60,7 @@ export function decodeSnapshot(buffer: Buffer, offset: number, countMax = Infini
     const lastOffset = readInt64(buffer, at + 14)
     const timestamp = readInt64(buffer, at + 26)
     if (lastOffset >= offset) return null
-    if (isEvicted?.(timestamp) === true && readInt64(buffer, at + 38) < 0) {
-      state.evictedEarly.add([readInt64(buffer, at), timestamp])
-      continue
-    }
+    if (isEvicted?.(timestamp) === true && readInt64(buffer, at + 38) < 0) continue
     const entry = new ProducerEntry(readInt64(buffer, at))
     entry.epoch = epoch
     if (lastOffset >= 0) {

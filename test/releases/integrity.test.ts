@@ -97,16 +97,6 @@ test('a stored integrity record tells below which offset producers were evicted'
   assert.equal(log.integrity.evictedBelow, 8)
 })
 
-test('a stored integrity record tells which producers were evicted early', async () => {
-  const json = SAMPLE.split('\n')[0]!.replace(
-    '"segments"',
-    '"evictedBelow":8,"evictedEarly":[5,1700000000007],"segments"',
-  )
-  const record = Buffer.from(`${json}\n${checksumText(Buffer.from(json))}\n`)
-  const { log } = await reopen(await filled(), disk => disk.writeFile(recordPath, record))
-  assert.deepEqual(log.state.integrity.earlyBounds, [5, 1700000000007])
-})
-
 test('a stored integrity record tells that a log has deleted keys', async () => {
   const json = SAMPLE.split('\n')[0]!.replace('"segments"', '"hasDeletedKeys":true,"segments"')
   const record = Buffer.from(`${json}\n${checksumText(Buffer.from(json))}\n`)

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { checksumText } from '#storage/checkpoints/seal.js'
 import { runToEnd } from '#storage/control-flow.js'
 import { open } from '../storage/integrity/support.js'
 import { put } from '../storage/support.js'
@@ -27,15 +26,4 @@ test('a stored resume-checkpoint spares the check of its batches, and restores t
     const again = open(killed, { pageCacheId: 'boot', wasKilled: true })
     assert.deepEqual([again.report.recoveries, again.log.logEndOffset, again.log.lastStableOffset(1)], [[], 1, 0])
   }
-})
-
-test('a stored resume-checkpoint tells which producers were evicted early', () => {
-  const { log, disk } = open(new SimDisk(), { pageCacheId: 'boot' })
-  put(log, ['open'], { producerId: 1, producerEpoch: 0, baseSequence: 0, isTransactional: true })
-  const evictions = '"decided":[],"evictedBelow":1,"evictedEarly":[5,1700000000000]'
-  const lines = CURRENT.replace('"decided":[]', evictions).replace('ddec756a\n', '')
-  const killed = disk.killed()
-  killed.writeFile('/data/resume-checkpoint', Buffer.from(`${lines}${checksumText(Buffer.from(lines))}\n`))
-  const again = open(killed, { pageCacheId: 'boot', wasKilled: true })
-  assert.deepEqual(again.log.state.producers.evictedEarly.boundsAt(0), [5, 1700000000000])
 })

@@ -43,8 +43,6 @@ export const WANTED: readonly string[] = [
   'append failed after a stall',
   'batch sent before it was written',
   'slow lookup',
-  'producer evicted',
-  'producer refused',
   'replica handed over',
   'drill: data directory stalled',
   'drill: metadata log stalled',

@@ -26,7 +26,6 @@ interface ChosenRun extends Omit<Wanted, 'isSmall'> {
   readonly sick: string | null
   readonly moves: boolean | null
   readonly threads: boolean | null
-  readonly evictions: boolean | null
 }
 
 /** Wraps a flag so that its value is null if the flag is omitted. The seed then decides the value. */
@@ -55,7 +54,6 @@ const FLAGS = {
   demotion: yesOrNo('whether sick brokers are demoted; with --sick, they always are'),
   sync: yesOrNo('whether nodes sync each write before they acknowledge it'),
   threads: yesOrNo('whether nodes validate batches on threads; with --sick, they never do'),
-  evictions: yesOrNo('whether nodes remember only a few producers while faults happen'),
   mistake: drawn(text('NAME', "the operator's mistake, or no"), String),
   sick: drawn(choice(['yes', ...CONDITION_NAMES], 'keep one node or link sick, and demand progress'), String),
   moves: yesOrNo('whether leaders move in every planned way, instead of faults; by default, they do not'),
@@ -80,8 +78,7 @@ await runSimulator<typeof FLAGS, ChosenRun>({
   runOf: (seed, { nodes, faults, dirs, io, sync, ...flags }) => {
     const { transactions, groups, drill, balance, tiered, damage, mistake, sick, demotion, threads } = flags
     const features = { transactions, groups, drill, balance, tiered, damage, mistake, sick, demotion, threads }
-    const { moves, evictions } = flags
-    return { seed, nodes, faults, directories: dirs, io: io ?? 'mixed', sync, moves, evictions, ...features }
+    return { seed, nodes, faults, directories: dirs, io: io ?? 'mixed', sync, moves: flags.moves, ...features }
   },
   flagsOf: ({ seed: _seed, directories, groups, io, ...same }, flags) => ({
     ...same,

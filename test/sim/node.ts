@@ -21,7 +21,6 @@ import { withLookups } from './names.js'
 import { SimStore } from './object-store.js'
 import { SimPageCache } from './page-cache.js'
 import { type MachineClock, machineClock, ProcessGone, SimClock, SimProcess, simRandom } from './process.js'
-import { PRODUCERS_MAX, SimProducerLimit } from './producer-limit.js'
 import { PREFIX } from './tiered-plan.js'
 import { SimValidationPool } from './validation-pool.js'
 import type { World } from './world.js'
@@ -54,8 +53,6 @@ export type NodeState = 'off' | 'starting' | 'up' | 'stopping'
 
 /** A machine with a disk that can run a broker. */
 export class SimNode {
-  /** The limit of the current process, in a run with few producers. */
-  producerLimit: SimProducerLimit | null = null
   readonly id: number
   readonly hostName: string
   readonly clock: MachineClock
@@ -487,8 +484,6 @@ export class SimNode {
     const world = this.#world
     const clock = new SimClock(world.scheduler, process, this.clock)
     const network = world.network.port(this.hostName, process)
-    const hasFewProducers = world.plan.hasFewProducers === true
-    this.producerLimit = hasFewProducers ? new SimProducerLimit(world, clock, this.#random) : null
     return {
       // SASL requires an HTTP client, but only OAuth calls it, so a stub is enough.
       web: { request: () => Promise.reject(new Error('the simulator has no web')), pause: async () => {} },
@@ -508,8 +503,7 @@ export class SimNode {
       flightBytesMax: 64 * 1048576,
       requestBytesMax: 256 * 1048576,
       groupBytesMax: 64 * 1048576,
-      producersMax: PRODUCERS_MAX,
-      ...(this.producerLimit !== null && { producerLimit: this.producerLimit.limit }),
+      producersMax: 65_536,
     }
   }
 }

@@ -75,8 +75,6 @@ export interface Plan {
   readonly damage: DamagePlan | null
   /** Whether the nodes validate batches on simulated threads. */
   readonly hasValidationPool?: boolean
-  /** Whether the nodes remember only a few producers while the faults last. See producer-limit.ts. */
-  readonly hasFewProducers?: boolean
   /** An administrator changes topics, configurations and replicas. */
   readonly hasAdmin: boolean
   /** How long faults are injected, ms. */

@@ -67,8 +67,6 @@ export interface RunOptions {
   readonly sync?: boolean | null
   /** Whether the nodes validate batches on simulated threads. By default, four of five seeds do. */
   readonly threads?: boolean | null
-  /** Whether the nodes remember only a few producers. By default, they do in a ninth of the seeds without tiering. */
-  readonly evictions?: boolean | null
   /** The name of the operator's mistake, or 'no'. By default, most seeds draw one. */
   readonly mistake?: string | null
   /** Makes this a run with one lasting fault or with hiccups: the name of one, or 'yes' to let the seed choose. */
@@ -115,7 +113,6 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
     ...drawn,
     safetyMs: options.safetyMs ?? safetyMs,
     hasValidationPool: options.threads ?? seed % 5 !== 0,
-    hasFewProducers: options.evictions ?? (seed % 9 === 8 && drawn.tiered === null),
   }
   // Nodes load it at first use, which would take real time.
   if (plan.assignedGroups !== null) await import('re2js')
@@ -205,7 +202,6 @@ class Phases {
       await director.clock.sleep(plan.safetyMs)
       faults.heal()
       world.isHealed = true
-      for (const node of world.nodes) node.producerLimit?.lift()
       world.note('sim', 'the faults have ended')
       // Clients cannot make progress if the damage needs a person. So such a run ends before their time is up.
       world.scheduler.after(LIVENESS_MS - 5000, null, 'boundary', () => {

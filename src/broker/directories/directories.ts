@@ -52,7 +52,7 @@ export function openDirectories(
     logger.warn({ file, reason }, 'a file is missing or damaged: rebuilding its content from the log')
   const queueBytesMax = cushionBytesOf(ports.flightBytesMax) / Math.max(1, node.logDirs.length)
   const io = { mode, buffers, queueBytesMax, now: () => clock.now(), wallTime: () => clock.wallTime() }
-  const producerLimit = ports.producerLimit ?? createProducerLimit(ports)
+  const producerLimit = createProducerLimit(ports)
 
   const opened: LogDirectory[] = []
   const offline = (path: string, error: Error): LogDirectory => {
@@ -106,24 +106,19 @@ export function openDirectories(
   return { clusterId, data: node.logDirs.map(of), metadata: of(node.metadataLogDir), all: paths.map(of), producerLimit }
 }
 
-const AT_PRODUCER_LIMIT = {
-  evicted: 'the node remembers as many producers as its memory allows, so it now forgets those that were idle longest',
-  refused:
-    'the node has no memory for more producers, so new ones must retry until others have been idle for 10 minutes',
-}
-
-/** Creates the limit of remembered producers, which logs its first eviction and its first refusal. */
+/** Creates the limit of remembered producers, which logs its first eviction. */
 function createProducerLimit({ producersMax, clock, logger }: BrokerPorts): ProducerLimit {
-  const logged = new Set<string>()
-  const onFull = (action: keyof typeof AT_PRODUCER_LIMIT): void => {
-    if (logged.has(action)) return
-    logged.add(action)
-    const advice = 'Reuse producers instead of creating one per message, or give the node more memory'
-    logger.warn({ producersMax }, `${AT_PRODUCER_LIMIT[action]}. ${advice}`)
+  let isLogged = false
+  const onEvicted = (idleMs: number): void => {
+    if (isLogged) return
+    isLogged = true
+    logger.warn(
+      { producersMax, idleSeconds: Math.round(idleMs / 1000) },
+      'the node remembers as many producers as its memory allows, so it now forgets those that were idle longest. ' +
+        'Reuse producers instead of creating one per message, or give the node more memory',
+    )
   }
-  // A jump of the wall clock must not make active producers look idle.
-  const startMs = clock.wallTime() - clock.now()
-  return new ProducerLimit({ countMax: producersMax, now: () => startMs + clock.now(), onFull })
+  return new ProducerLimit({ countMax: producersMax, wallTime: () => clock.wallTime(), onEvicted })
 }
 
 /** Checks that an open directory belongs to this node, and gives it an id if it has none. */

@@ -193,8 +193,6 @@ export class LeaderTask {
         // Upload nothing while this replica may have lost its first segments. Uploads only move forward, so those
         // segments would never be uploaded after their repair.
         if (first === undefined || this.#log.integrity.isStartDoubted) return null
-        // A replica that starts from the uploaded producer snapshot would store the retry of an evicted producer again.
-        if (this.#log.hasEarlyEvictions) return null
         return first.nextOffset <= this.#partition.lastStableOffset ? first : null
       })
       if (next === null) return false

@@ -51,10 +51,7 @@ export async function snapshotAt(
 ): Promise<Buffer | null> {
   const start = await log.environment.io.read(() => (isOver() ? null : loadSnapshot(log, offset)))
   if (isOver()) return null
-  if (start?.endOffset === offset) {
-    log.integrity.noteEvictions(start)
-    return encodeSnapshot(start)
-  }
+  if (start?.endOffset === offset) return encodeSnapshot(start)
   const state = startReplay(log, start)
   if (state.isPartial) return null
   const from = state.endOffset

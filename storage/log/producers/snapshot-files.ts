@@ -136,7 +136,7 @@ export class SnapshotFiles {
   /** Like `add`, for the snapshot of `state`. Returns the content. */
   store(offset: number, state: ProducerState): Buffer {
     const content = encodeSnapshot(state)
-    this.#log.integrity.noteEvictions(state)
+    this.#log.integrity.noteEvicted(state.evictedBelow)
     this.add(offset, content)
     return content
   }

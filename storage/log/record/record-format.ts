@@ -2,7 +2,6 @@
 
 import { checksumText } from '../../checkpoints/seal.js'
 import { type Disk, readIfPresent } from '../../disk.js'
-import type { EvictedBounds } from '../../producers/early-evictions.js'
 
 export const integrityName = 'integrity-checkpoint'
 
@@ -25,7 +24,6 @@ export interface RecordContent {
   readonly gapsBelow: number
   readonly thinnedBelow?: number
   readonly evictedBelow?: number
-  readonly evictedEarly?: EvictedBounds
   readonly doubtedStart: number
   readonly hasDeletedKeys?: boolean
   /**

@@ -1,6 +1,4 @@
 import { metadataTopic } from '../../file-names.js'
-import { EarlyEvictions, type EvictedBounds } from '../../producers/early-evictions.js'
-import type { Evictions } from '../../producers/producer-state.js'
 import type { Segment } from '../../segment/segment.js'
 import type { LogState } from '../log-state.js'
 import { formatRecord, integrityName, type ListedSegment, type RecordContent } from './record-format.js'
@@ -46,7 +44,6 @@ export class IntegrityRecord {
   thinnedBelow = 0
   /** The producer snapshots may lack the producers of batches below this offset, because of the ProducerLimit. */
   evictedBelow = 0
-  readonly evictedEarly = new EarlyEvictions()
   /** Below this offset, the log may have offset gaps for other reasons than compaction, as a mirrored topic does. */
   gapsBelow = 0
   /**
@@ -197,9 +194,6 @@ export class IntegrityRecord {
     this.copyFacts(content)
     this.firstOffset = content.firstOffset
     this.evictedBelow = content.evictedBelow ?? 0
-    const { producerLimit } = this.#log.environment
-    if (content.evictedEarly !== undefined)
-      this.evictedEarly.add(content.evictedEarly, producerLimit.now() + producerLimit.retryMs)
     this.hasDeletedKeys = content.hasDeletedKeys === true
     this.#listed = baseOffsetsIn(content)
     this.#log.snapshots.adoptChecksums(content.snapshots ?? [])
@@ -254,22 +248,10 @@ export class IntegrityRecord {
     return true
   }
 
-  get earlyBounds(): EvictedBounds | null {
-    return this.evictedEarly.boundsAt(this.#log.environment.producerLimit.now())
-  }
-
-  /**
-   * Call this before writing a snapshot that lacks evicted producers. It stores the file if a start with that snapshot
-   * would otherwise accept a batch that it must refuse.
-   */
-  noteEvictions({ evictedBelow, evictedEarly }: Evictions): void {
-    const { producerLimit } = this.#log.environment
-    const before = `${this.evictedBelow > 0} ${this.earlyBounds}`
-    if (evictedBelow > this.evictedBelow) this.noteChange()
-    this.evictedBelow = Math.max(this.evictedBelow, evictedBelow)
-    this.evictedEarly.adopt(evictedEarly, producerLimit.now())
-    this.evictedEarly.endBy(producerLimit.now() + producerLimit.retryMs)
-    if (before !== `${this.evictedBelow > 0} ${this.earlyBounds}`) this.store()
+  noteEvicted(offset: number): void {
+    if (offset <= this.evictedBelow) return
+    this.evictedBelow = offset
+    this.noteChange()
   }
 
   noteCompacted(offset: number): void {
@@ -410,7 +392,6 @@ export class IntegrityRecord {
     const isListed = ({ baseOffset }: Segment, index: number): boolean =>
       !isHeld(baseOffset) && (segments[index + 1]?.baseOffset ?? Infinity) <= syncedEnd
     const snapshots = this.#log.snapshots.listChecksums(syncedEnd)
-    const evictedEarly = this.earlyBounds
     return {
       lineage: environment.lineage!.id,
       log: `${topic}-${partition}`,
@@ -423,7 +404,6 @@ export class IntegrityRecord {
       ...(this.hasDeletedKeys && { hasDeletedKeys: true }),
       ...(this.thinnedBelow > 0 && { thinnedBelow: this.thinnedBelow }),
       ...(this.evictedBelow > 0 && { evictedBelow: this.evictedBelow }),
-      ...(evictedEarly !== null && { evictedEarly }),
       ...(abortedCheckpoint.isStored && { hasAborted: true }),
       ...(this.#log.isTiered && this.#log.epochFile.wasSealed && { hasEpochSeal: true }),
       segments: segments.filter(isListed).map(toListed),

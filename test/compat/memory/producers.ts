@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { ErrorCode } from '#protocol/errors.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { SuiteContext } from '../../harness/checks.js'
@@ -19,19 +18,18 @@ export async function checkManyProducers(context: SuiteContext): Promise<void> {
   const flood = { topic: 'flooded', partitions: 20, activeTopic: 'active', count: 50_000 }
   await createFollowedTopic(nodes, flood.topic, flood.partitions)
   await createFollowedTopic(nodes, flood.activeTopic, 1)
-  let last = { producerId: -1, baseOffset: -1 }
   await measuredStep(context, nodes, `${flood.count} producers write to ${flood.partitions} partitions`, async () => {
-    last = await floodWithProducers(leader.port, flood)
-    assert.ok(last.baseOffset > 10_000, `only ${last.baseOffset} producers were accepted`)
-    assert.match(nodes.map(({ node }) => node.output).join(), /no memory for more producers/)
+    await floodWithProducers(leader.port, flood)
+    for (const { node } of nodes) assert.equal(node.output.match(/forgets those that were idle longest/g)?.length, 1)
   })
 
+  const last = firstBatchOf(flood.count + 1)
+  await produceFirstBatch(leader.port, flood.topic, last)
   await measuredStep(context, nodes, 'after a crash, the retry of the last producer is recognized', async () => {
     await leader.kill()
     await leader.start()
-    const records = firstBatchOf(last.producerId)
-    const retry = () => Promise.any(nodes.map(({ node }) => produceFirstBatch(node.port, flood.topic, records)))
-    assert.equal(await eventually(retry, 120_000), last.baseOffset)
+    const retry = () => Promise.any(nodes.map(({ node }) => produceFirstBatch(node.port, flood.topic, last)))
+    assert.equal(await eventually(retry, 120_000), flood.count)
   })
 }
 
@@ -51,31 +49,25 @@ async function produceFirstBatch(port: number, topic: string, records: Buffer): 
 
 /**
  * Lets `count` idempotent producers write one batch each to every partition of `topic`. Meanwhile, one producer keeps
- * writing to `activeTopic`, and its retries must be recognized. A full node refuses new producers. Returns the last
- * producer that partition 0 has accepted.
+ * writing to `activeTopic`, and its retries must be recognized.
  */
 async function floodWithProducers(
   port: number,
   { topic, partitions, activeTopic, count }: { topic: string; partitions: number; activeTopic: string; count: number },
-): Promise<{ producerId: number; baseOffset: number }> {
+): Promise<void> {
   const peers = await Promise.all(Array.from({ length: CONNECTIONS }, () => connectTo(port)))
   let started = 0
-  let last = { producerId: -1, baseOffset: -1 }
   for (let sequence = 0; started < count; sequence++) {
     const produceActive = () => produceBatch(peers[0]!, [activeTopic, 0], firstBatchOf(ACTIVE_PRODUCER_ID, sequence))
     await produceActive()
     const end = Math.min(count, started + RETRY_STEP)
     const work = peers.map(async peer => {
       while (started < end) {
-        const producerId = ++started
-        const records = firstBatchOf(producerId)
+        const records = firstBatchOf(++started)
         const partitionData = Array.from({ length: partitions }, (_, index) => ({ index, records }))
         const request = { transactionalId: null, acks: -1, timeoutMs: 60_000 }
         const { responses } = await peer.send(Produce, 9, { ...request, topicData: [{ name: topic, partitionData }] })
-        for (const { index, errorCode, baseOffset } of responses[0]!.partitionResponses) {
-          if (errorCode !== ErrorCode.NONE) assert.equal(errorCode, ErrorCode.NOT_ENOUGH_REPLICAS)
-          else if (index === 0 && baseOffset > last.baseOffset) last = { producerId, baseOffset }
-        }
+        assert.ok(responses[0]!.partitionResponses.every(({ errorCode }) => errorCode === 0))
       }
     })
     await Promise.all(work).catch(cause => assert.fail(`failed after ${started} producers: ${cause}`))
@@ -83,5 +75,4 @@ async function floodWithProducers(
     assert.deepEqual({ errorCode, baseOffset }, { errorCode: 0, baseOffset: sequence }, 'a retry is not written again')
   }
   for (const peer of peers) peer.close()
-  return last
 }

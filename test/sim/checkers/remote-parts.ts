@@ -13,7 +13,7 @@ const MAX_TIMESTAMP = -3
  * it may become the leader. Call when it is in sync. Returns what it lacks, or null. Rejects with PeerError.
  */
 export async function findForgotten(
-  { logs, damage, plan }: World,
+  { logs, damage }: World,
   client: ClusterClient,
   node: SimNode,
   { name, topic, partition, deletedEnd }: PartitionHistory,
@@ -35,8 +35,6 @@ export async function findForgotten(
     // tiered records, which only snapshots list. Other replicas may forget them too, because they download their
     // snapshots from tiered storage.
     if (damage.hasDamagedSnapshot(name)) continue
-    // `--evictions` leaves no room for all producers.
-    if (plan.hasFewProducers) continue
     if (producerId < 0 || activeProducers.some(each => each.producerId === producerId)) continue
     return `node ${node.id} does not know producer ${producerId}, who wrote offset ${baseOffset} of ${name}`
   }

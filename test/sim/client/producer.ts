@@ -6,7 +6,6 @@ import type { CompressionType } from '#protocol/records/compression/compression.
 import { PeerError } from '#src/peers/peer.js'
 import type { Millis } from '#src/runtime/ports.js'
 import type { PartitionHistory, SentRecord } from '../checkers/history.js'
-import { DELIVERY_TIMEOUT_MS } from '../producer-limit.js'
 import type { World } from '../world.js'
 import type { ClusterClient } from './cluster-client.js'
 import { isPassing, unexpected } from './errors.js'
@@ -30,7 +29,6 @@ interface Batch {
   readonly bytes: Buffer
   /** The number of broker starts when the batch was first sent. */
   readonly starts: number
-  readonly createdAt: Millis
   /** The batch was sent before, and its result is unknown. */
   isInDoubt: boolean
 }
@@ -133,8 +131,6 @@ export class SimProducer {
     const leader = await client.leaderOf(topic, partition, isOver)
     if (leader === null) return
     if (!isIdempotent) this.#unacknowledged = []
-    const waitedMs = client.clock.now() - (this.#unacknowledged[0]?.createdAt ?? Infinity)
-    if (this.#world.plan.hasFewProducers && waitedMs > DELIVERY_TIMEOUT_MS) return this.#startAgain()
     const window = 1 + client.random.below(inFlightMax)
     while (fills && this.#unacknowledged.length < window) this.#unacknowledged.push(this.#makeBatch())
     const batches = this.#unacknowledged.slice(0, Math.max(1, window))
@@ -182,7 +178,7 @@ export class SimProducer {
         value: Buffer.from(value + padding),
       })),
     })
-    return { records, sequence, bytes, starts: this.#world.starts, createdAt: clock.now(), isInDoubt: false }
+    return { records, sequence, bytes, starts: this.#world.starts, isInDoubt: false }
   }
 
   #request(batch: Batch) {
@@ -261,13 +257,9 @@ export class SimProducer {
     if (!isIdempotent || !isLost || (this.#history.disasters === 0 && !isForgotten && !isOvertaken)) {
       throw unexpected(`Produce of ${batch.records[0]!.value} to ${this.#history.name}`, code)
     }
-    this.#startAgain()
-    return false
-  }
-
-  /** Starts again as a new producer, without the pending batches. */
-  #startAgain(): void {
+    // Start again as a new producer, without the pending batches.
     this.#producerId = -1
     this.#newWriter()
+    return false
   }
 }

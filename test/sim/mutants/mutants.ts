@@ -34,8 +34,6 @@ export interface Mutant extends Edit {
   readonly damage?: boolean
   /** Whether the nodes validate batches on threads. Default: false. */
   readonly threads?: boolean
-  /** Whether the nodes remember only a few producers. Default: false. */
-  readonly evictions?: boolean
   /** Whether the nodes sync each write. Default: false, which saves time. */
   readonly sync?: boolean
   /** The operator's mistake; none by default. */
@@ -73,15 +71,6 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'if (state.logEndOffset >= lowest)',
     put: 'if (true)',
     nodes: 3,
-  },
-  {
-    name: 'accepts the retry of an evicted producer',
-    file: 'storage/producers/early-evictions.js',
-    find: 'if (nowMs >= this.#retriesEndMs ||',
-    put: 'if (true ||',
-    nodes: 3,
-    seed: 29,
-    evictions: true,
   },
   {
     name: 'lets consumers read uncommitted records',
@@ -368,7 +357,6 @@ export const CLUSTER_MUTANTS = MUTANTS.map((mutant): SimMutant => {
   const features = ['--balance', mutant.balance ? 'yes' : 'no', '--tiered', mutant.tiered ? 'yes' : 'no']
   features.push('--damage', mutant.damage ? 'several' : 'no', '--demotion', 'no')
   features.push('--threads', mutant.threads ? 'yes' : 'no', '--sync', mutant.sync ? 'yes' : 'no')
-  features.push('--evictions', mutant.evictions ? 'yes' : 'no')
   const cluster = [...many, '--groups', groups, '--io', io, ...features, '--mistake', mutant.mistake ?? 'no', ...focus]
   return {
     name,

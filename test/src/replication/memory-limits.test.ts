@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { errorName } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { ProducerLimit } from '#storage/producers/producer-limit.js'
@@ -9,47 +8,16 @@ import { StallingDisk } from '../../support/disks/stalling-disk.js'
 import { VirtualClock } from '../../support/virtual-clock.js'
 import { batchOf, produceRequest, produceTo, settingWithTopic } from '../handlers/replica-support.js'
 
-/** A broker that remembers one producer. */
-async function withOneProducer() {
+test('a Produce request with the retry of an evicted producer gets the offset of the original', async () => {
   const clock = new VirtualClock()
-  const producerLimit = new ProducerLimit({ countMax: 1, now: () => clock.wallTime(), retryMs: 5000 })
+  const producerLimit = new ProducerLimit({ countMax: 1, wallTime: () => clock.wallTime() })
   const { client, partition } = await settingWithTopic(1, {}, { clock, producerLimit })
-  const send = (producerId: number, baseSequence: number) =>
-    errorName(produceTo(client, batchOf(['x'], { producerId, producerEpoch: 0, baseSequence })).errorCode)
-  assert.equal(send(1, 0), 'NONE')
-  return { clock, client, partition, send }
-}
-
-test('a new producer must retry while the broker is full, and its batches keep their order', async () => {
-  const { clock, partition, send } = await withOneProducer()
-  assert.deepEqual([send(2, 0), send(1, 0), partition.log.logEndOffset], ['NOT_ENOUGH_REPLICAS', 'NONE', 1])
-  await clock.advance(5000)
-  assert.deepEqual([send(2, 1), send(2, 0), send(2, 1)], ['NOT_LEADER_OR_FOLLOWER', 'NONE', 'NONE'])
-})
-
-test("an evicted producer's batch cannot overtake one that it has sent to another broker", async () => {
-  const { clock, send } = await withOneProducer()
-  await clock.advance(5000)
-  assert.equal(send(2, 0), 'NONE')
-  await clock.advance(5000)
-  assert.deepEqual([send(1, 2), send(1, 1), send(1, 2)], ['NOT_LEADER_OR_FOLLOWER', 'NONE', 'NONE'])
-})
-
-test('an evicted producer continues after one retry', async () => {
-  const { clock, send } = await withOneProducer()
-  await clock.advance(5000)
-  assert.equal(send(2, 0), 'NONE')
-  await clock.advance(5000)
-  assert.deepEqual([send(1, 1), send(1, 1)], ['NOT_LEADER_OR_FOLLOWER', 'NONE'])
-})
-
-test('an evicted producer continues at once with the Produce version of kafkajs', async () => {
-  const { clock, client, send } = await withOneProducer()
-  await clock.advance(5000)
-  assert.equal(send(2, 0), 'NONE')
-  await clock.advance(5000)
-  client.send(Produce, 7, produceRequest(batchOf(['x'], { producerId: 1, producerEpoch: 0, baseSequence: 1 })))
-  assert.equal(client.receive(Produce, 7).responses[0]!.partitionResponses[0]!.errorCode, 0)
+  const firstBatchOf = (producerId: number) => batchOf(['x'], { producerId, producerEpoch: 0, baseSequence: 0 })
+  for (const producerId of [1, 2, 3]) produceTo(client, firstBatchOf(producerId))
+  client.send(Produce, 9, produceRequest(firstBatchOf(2)))
+  await clock.settle()
+  const { errorCode, baseOffset } = client.receive(Produce, 9).responses[0]!.partitionResponses[0]!
+  assert.deepEqual({ errorCode, baseOffset, end: partition.log.logEndOffset }, { errorCode: 0, baseOffset: 1, end: 3 })
 })
 
 test('a partition frees its ended transactions as the high watermark passes them', async () => {

@@ -35,7 +35,7 @@ async function remoteLog(t: TestContext) {
   }
   const counted: string[] = []
   const { runJob } = broker.replicas
-  const producerLimit = new ProducerLimit({ countMax: 1000, now: () => 0 })
+  const producerLimit = new ProducerLimit({ countMax: 1000, wallTime: () => Infinity })
   const beginnings = new Beginnings({
     store,
     catalog,
@@ -48,7 +48,6 @@ async function remoteLog(t: TestContext) {
     // Jobs run on the clock of the test.
     const [found] = await Promise.all([finding, clock.settle()])
     if (found === null) return null
-    assert.equal(found.evictions!.evictedBelow, found.offset, 'the leader may have evicted producers')
     const producers = decodeSnapshot(found.producerSnapshot, found.offset)!.activeProducers()
     const open = producers.filter(each => each.currentTransactionStartOffset >= 0).map(each => each.producerId)
     const epochs = found.epochs.filter(([, start]) => start < found.offset).map(entry => entry.join('@'))

@@ -1,34 +1,27 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { runToEnd } from '#storage/control-flow.js'
 import type { PartitionLog } from '#storage/log/log.js'
+import type { AppendOptions } from '#storage/log/log-types.js'
 import { ProducerLimit } from '#storage/producers/producer-limit.js'
 import { ProducerState } from '#storage/producers/producer-state.js'
 import { decodeSnapshot, encodeSnapshot } from '#storage/producers/snapshot.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
-import { type Opening, open, recover, reopen, stored, suspectsOf } from '../integrity/support.js'
+import { open, recover, reopen, suspectsOf } from '../integrity/support.js'
 import { inTransaction } from '../log/support.js'
 import { append, type BatchSpec, batchOf, marker, type Rig, startMs, topicId } from '../support.js'
 
 const at = (seconds: number) => startMs + seconds * 1000
-const RETRY_SECONDS = 600
-/** By this time, the producers that have written in the first minutes are idle. */
-const LATER = 1000
-const REFUSED = { name: 'LogError', code: 'NOT_ENOUGH_REPLICAS' }
+const NOW = 1000
 
-/** The time of all limits, in seconds. Each write sets it. */
-let nowSeconds = 0
-
-function limitOf(countMax: number, seconds = 0) {
-  nowSeconds = seconds
-  const actions: string[] = []
-  const onFull = (action: string) => void actions.push(action)
-  return { producerLimit: new ProducerLimit({ countMax, now: () => at(nowSeconds), onFull }), actions }
+function limitOf(countMax: number) {
+  const idleTimes: number[] = []
+  const producerLimit = new ProducerLimit({ countMax, wallTime: () => at(NOW), onEvicted: ms => idleTimes.push(ms) })
+  return { producerLimit, idleTimes }
 }
 
-function twoLogs(countMax: number, opening: Opening = {}) {
+function twoLogs(countMax: number) {
   const limit = limitOf(countMax)
-  const made = open(new SimDisk(), { producerLimit: limit.producerLimit, ...opening })
+  const made = open(new SimDisk(), { producerLimit: limit.producerLimit })
   return { ...limit, made, first: made.log, second: secondLogOf(made) }
 }
 
@@ -38,99 +31,74 @@ function secondLogOf({ directory, log }: Rig): PartitionLog {
 
 /** Appends a batch of the producer at a time in seconds, which is also its timestamp. */
 function write(log: PartitionLog, producerId: number, seconds: number, spec: BatchSpec = {}) {
-  nowSeconds = seconds
   const batch = batchOf({ producerId, producerEpoch: 0, baseSequence: 0, timestamp: at(seconds), ...spec })
   return append(log, batch, { nowMs: at(seconds) })
-}
-
-/** Like `write`, on a follower. */
-function replicate(log: PartitionLog, producerId: number, seconds: number, spec: BatchSpec = {}, isFresh = true) {
-  nowSeconds = seconds
-  const place = { baseOffset: log.logEndOffset, partitionLeaderEpoch: 0 }
-  const batch = batchOf({ producerId, producerEpoch: 0, baseSequence: 0, timestamp: at(seconds), ...place, ...spec })
-  append(log, batch, { origin: 'replication', nowMs: at(seconds), isFresh })
 }
 
 const idsOf = (log: PartitionLog) => log.activeProducers().map(({ producerId }) => producerId)
 
 test('the producers that were idle longest are evicted, in whichever log they are', () => {
-  const { first, second, producerLimit, actions } = twoLogs(4)
+  const { first, second, producerLimit, idleTimes } = twoLogs(4)
   write(first, 1, 1)
   write(second, 2, 2)
   write(first, 3, 3)
   write(second, 4, 4)
   write(first, 1, 5, { baseSequence: 1 })
-  assert.deepEqual(actions, [])
-  write(first, 6, LATER)
+  assert.deepEqual(idleTimes, [])
+  write(first, 6, 6)
   assert.deepEqual({ first: idsOf(first), second: idsOf(second) }, { first: [3, 1, 6], second: [4] })
-  write(second, 7, LATER)
+  write(second, 7, 7)
   assert.deepEqual({ first: idsOf(first), second: idsOf(second) }, { first: [1, 6], second: [4, 7] })
   assert.deepEqual({ count: producerLimit.count, evicted: producerLimit.evictedCount }, { count: 4, evicted: 2 })
-  assert.deepEqual(actions, ['evicted', 'evicted'])
+  assert.deepEqual(idleTimes, [998_000, 997_000])
 })
 
 test('one round evicts the oldest producers of several logs', () => {
   const { first, second } = twoLogs(256)
-  for (let id = 0; id < 224; id++) write(id === 1 || id === 4 ? second : first, id, id)
-  write(first, 224, LATER)
+  for (let id = 0; id < 257; id++) write(id === 1 || id === 4 ? second : first, id, id)
   assert.deepEqual({ first: idsOf(first)[0], second: idsOf(second) }, { first: 5, second: [4] })
 })
 
-test('a new producer is refused until another one is idle, so that retries are recognized', () => {
-  const { first, second, producerLimit, actions } = twoLogs(1)
-  write(first, 1, 1, { timestamp: 1 })
-  assert.throws(() => write(second, 2, RETRY_SECONDS), REFUSED)
-  assert.equal(write(first, 1, RETRY_SECONDS, { timestamp: 1 }).isDuplicate, true)
-  assert.deepEqual({ actions, refused: producerLimit.refusedCount }, { actions: ['refused'], refused: 1 })
-  assert.equal(write(second, 2, RETRY_SECONDS + 1).baseOffset, 0)
-})
-
-test('short-lived producers are never refused if they come slowly enough', () => {
-  const { first, producerLimit } = twoLogs(64)
-  for (let id = 0; id < 1000; id++) write(first, id, 12 * id)
-  assert.equal(producerLimit.count, 56)
-})
-
-test('a flood spares an active producer, even if its timestamps are old', () => {
+test('a flood in one log spares an active producer of another, even if its timestamps are old', () => {
   const { first, second } = twoLogs(10)
   for (let step = 0; step < 20; step++) {
     const spec = { baseSequence: step, timestamp: 1 }
-    write(second, 0, 400 * step, spec)
-    for (let id = 1; id <= 4; id++) write(first, 4 * step + id, 400 * step + 1)
-    assert.equal(write(second, 0, 400 * step + 2, spec).isDuplicate, true)
+    write(second, 0, 2 * step, spec)
+    for (let id = 1; id <= 4; id++) write(first, 4 * step + id, 2 * step + 1)
+    assert.equal(write(second, 0, 2 * step + 1, spec).isDuplicate, true)
   }
 })
 
-test('an evicted producer continues with its next sequence while new ones are refused, but only up to the limit', () => {
-  const { first, second } = twoLogs(8)
-  for (const id of [1, 2]) write(first, id, 1)
-  for (let id = 10; id < 17; id++) write(second, id, LATER)
-  assert.throws(() => write(second, 17, LATER), REFUSED)
-  assert.equal(write(first, 1, LATER, { baseSequence: 1 }).baseOffset, 2)
-  assert.throws(() => write(first, 2, LATER, { baseSequence: 1 }), REFUSED)
+test('an evicted producer continues with its next sequence', () => {
+  const { first, second } = twoLogs(1)
+  write(first, 1, 1)
+  write(second, 2, 2)
+  assert.equal(write(first, 1, 3, { baseSequence: 1 }).baseOffset, 1)
 })
 
 test('a producer with an open transaction is evicted only after its marker', () => {
   const { first, second } = twoLogs(2)
-  for (const id of [1, 2, 3]) replicate(first, id, id, inTransaction(id))
-  assert.throws(() => write(second, 4, LATER), REFUSED)
+  for (const id of [1, 2, 3]) write(first, id, id, inTransaction(id))
   assert.deepEqual({ ids: idsOf(first), stable: first.lastStableOffset(3) }, { ids: [1, 2, 3], stable: 0 })
   marker(first, 'ABORT', 1)
   marker(first, 'COMMIT', 2)
-  write(second, 5, 2 * LATER)
+  for (const id of [4, 5]) write(second, id, id)
   assert.deepEqual({ first: idsOf(first), second: idsOf(second) }, { first: [3], second: [5] })
   assert.equal(first.abortedTransactions(0, 5).length, 1)
 })
 
-test('a follower displaces no active producer of another log, and its backlog does not lock out new ones', () => {
-  const { first, second } = twoLogs(6)
-  write(first, 1, LATER)
-  for (let id = 10; id < 20; id++) replicate(second, id, LATER, { timestamp: at(0) }, false)
-  write(first, 2, LATER)
-  assert.deepEqual({ first: idsOf(first), second: idsOf(second) }, { first: [1, 2], second: [16, 17, 18, 19] })
-  for (let id = 20; id < 30; id++) replicate(second, id, LATER, { timestamp: at(0) })
-  assert.deepEqual({ first: idsOf(first), second: idsOf(second) }, { first: [1, 2], second: [26, 27, 28, 29] })
-  assert.throws(() => write(first, 3, LATER + 1), REFUSED)
+test("a follower's backlog displaces no active producer, but fresh batches count as activity", () => {
+  const { first, second } = twoLogs(3)
+  const replicate = (producerId: number, options: Partial<AppendOptions>) => {
+    const place = { baseOffset: second.logEndOffset, partitionLeaderEpoch: 0 }
+    const batch = batchOf({ producerId, producerEpoch: 0, baseSequence: 0, timestamp: at(0), ...place })
+    append(second, batch, { origin: 'replication', nowMs: at(100), ...options })
+  }
+  write(first, 1, 50)
+  for (let id = 10; id < 20; id++) replicate(id, {})
+  assert.deepEqual({ first: idsOf(first), second: idsOf(second) }, { first: [1], second: [18, 19] })
+  for (let id = 20; id < 23; id++) replicate(id, { isFresh: true })
+  assert.deepEqual({ first: idsOf(first), second: idsOf(second) }, { first: [], second: [20, 21, 22] })
 })
 
 test('expired producers, and those of a truncated or deleted log, no longer count', () => {
@@ -151,7 +119,7 @@ for (const [name, restart] of Object.entries({ 'a shutdown': reopen, 'a crash': 
     const { made, first, second } = twoLogs(100)
     write(first, 0, 0, inTransaction(0))
     for (let id = 1; id <= 40; id++) write(id % 2 === 0 ? first : second, id, id)
-    const { producerLimit } = limitOf(5, LATER)
+    const { producerLimit } = limitOf(5)
     const again = await restart(made, undefined, { producerLimit })
     const logs = [again.log, secondLogOf(again)]
     for (const log of logs) log.loadHistory()
@@ -165,7 +133,7 @@ for (const [name, restart] of Object.entries({ 'a shutdown': reopen, 'a crash': 
 
 test('a snapshot that lacks evicted producers does not count as damaged', async () => {
   const { made, first } = twoLogs(2)
-  for (const id of [1, 2, 3, 4]) replicate(first, id, id)
+  for (const id of [1, 2, 3, 4]) write(first, id, id)
   const again = await reopen(made, undefined, { mayHaveExpired: () => false })
   assert.equal(write(again.log, 4, 4).isDuplicate, true)
   assert.deepEqual({ restored: again.restored, suspects: suspectsOf(again) }, { restored: [], suspects: [] })
@@ -191,24 +159,8 @@ test('a timestamp in the future does not protect a loaded producer', () => {
   write(first, 1, 1, { timestamp: at(1_000_000) })
   first.forgetProducers()
   first.loadHistory()
-  for (const id of [2, 3]) write(second, id, LATER + id)
+  for (const id of [2, 3]) write(second, id, NOW + id)
   assert.deepEqual({ first: idsOf(first), second: idsOf(second) }, { first: [], second: [2, 3] })
-})
-
-test('a loaded producer counts as active if an earlier batch is recent, or if its log has few producers', () => {
-  const { first, second } = twoLogs(6)
-  for (const id of [1, 2, 3]) write(first, id, 1)
-  write(first, 4, LATER)
-  write(first, 5, LATER, { timestamp: 1 })
-  write(second, 6, LATER, { timestamp: 1 })
-  for (const log of [first, second]) {
-    log.roll(startMs)
-    log.forgetProducers()
-    log.loadHistory()
-  }
-  for (const id of [7, 8, 9]) write(first, id, LATER)
-  assert.throws(() => write(first, 10, LATER), REFUSED)
-  assert.deepEqual({ first: idsOf(first), second: idsOf(second) }, { first: [4, 5, 7, 8, 9], second: [6] })
 })
 
 test('a log keeps only the ended transactions whose markers are not committed yet', () => {
@@ -224,150 +176,76 @@ test('a log keeps only the ended transactions whose markers are not committed ye
   assert.deepEqual(kept(), { decided: [[4, 5]], stable: 4 })
 })
 
-/** A follower that had to evict producer 5 a second after its two batches. The limit then has room again. */
-function afterEarlyEviction(opening: Opening = {}) {
-  const logs = twoLogs(1, opening)
-  replicate(logs.first, 5, 1)
-  replicate(logs.first, 5, 1, { baseSequence: 1 })
-  logs.first.roll(startMs)
-  replicate(logs.first, 6, 2)
-  logs.producerLimit.countMax = 10
-  return logs
+/** Writes like a Produce request, which first lets the log search. Returns whether there was a search. */
+async function produce(log: PartitionLog, producerId: number, seconds: number, spec: BatchSpec = {}) {
+  const batch = batchOf({ producerId, producerEpoch: 0, baseSequence: 0, timestamp: at(seconds), ...spec })
+  const search = log.prepareRetry(batch, 0, at(seconds))
+  await search
+  assert.equal(log.prepareRetry(batch, 0, at(seconds)), null, 'one search is enough')
+  const { baseOffset, isDuplicate } = append(log, batch, { nowMs: at(seconds) })
+  return { isSearched: search !== null, baseOffset, isDuplicate }
 }
 
-test('the retry of a producer that a follower has evicted is refused, with its old or with a new timestamp', () => {
-  const { first } = afterEarlyEviction()
-  assert.throws(() => write(first, 5, 30, { timestamp: at(1) }), REFUSED)
-  assert.throws(() => write(first, 5, RETRY_SECONDS, { baseSequence: 1 }), REFUSED)
-  assert.throws(() => write(first, 5, 30, { timestamp: at(3000) }), REFUSED)
-  assert.equal(write(first, 5, RETRY_SECONDS + 1, { baseSequence: 2 }).baseOffset, 3)
-})
-
-test('a producer with a higher id than the evicted ones is not refused', () => {
-  const { first } = afterEarlyEviction()
-  assert.equal(write(first, 7, 3, { timestamp: at(1) }).baseOffset, 3)
-})
-
-test('a producer that was evicted between two batches must wait with the retry of the first, but not with the next', () => {
-  const { first } = afterEarlyEviction()
-  replicate(first, 5, 3, { baseSequence: 2 })
-  assert.throws(() => write(first, 5, 4, { baseSequence: 1 }), REFUSED)
-  assert.equal(write(first, 5, 4, { baseSequence: 3 }).baseOffset, 4)
-})
-
-test('a producer that looks idle only by its timestamps gets no duplicate, and one that is idle needs no pause', () => {
-  const { first, producerLimit } = twoLogs(1)
-  for (const id of [4, 5, 6]) replicate(first, id, LATER, { timestamp: at(1) }, false)
-  producerLimit.countMax = 10
-  assert.throws(() => write(first, 5, LATER + 1, { timestamp: at(1) }), REFUSED)
-  assert.equal(write(first, 4, LATER + 1, { baseSequence: 1 }).baseOffset, 3)
-})
-
-test('the producers of copied batches cause no refusal when they are evicted', () => {
-  const { first, producerLimit } = twoLogs(1)
-  for (const id of [1, 2]) replicate(first, 2 ** 44 + id, 1)
-  producerLimit.countMax = 10
-  assert.equal(write(first, 5, 2).baseOffset, 2)
-})
-
-test('the retry of an earlier batch is refused, even if the last batch has a much older timestamp', () => {
-  const { first, producerLimit } = twoLogs(1)
-  replicate(first, 5, LATER)
-  replicate(first, 5, LATER, { baseSequence: 1, timestamp: 1 })
-  replicate(first, 6, LATER)
-  producerLimit.countMax = 10
-  assert.throws(() => write(first, 5, LATER), REFUSED)
-})
-
-test("a known producer gets Kafka's error for a gap, although the node is full", () => {
+test('the retries of an evicted producer are found in the log, and its next batch is appended', async () => {
   const { first } = twoLogs(1)
-  write(first, 1, 1)
-  write(first, 2, LATER)
-  assert.throws(() => write(first, 2, LATER, { baseSequence: 5 }), { code: 'OUT_OF_ORDER_SEQUENCE_NUMBER' })
-})
-
-test('a temporary state is cut down to the limit, even if none of its producers is idle', () => {
-  const { producerLimit } = limitOf(2)
-  const state = new ProducerState(0)
-  for (const id of [0, 1, 2, 3])
-    state.apply(batchOf({ producerId: id, producerEpoch: 0, baseSequence: 0, baseOffset: id, timestamp: at(0) }), 0)
-  producerLimit.holdApart(state)
-  assert.deepEqual({ own: state.count, node: producerLimit.count }, { own: 2, node: 0 })
-})
-
-/** Each ends the process, and returns the disk that the next one finds. */
-const STOPS: Record<string, (made: Rig) => Promise<SimDisk>> = {
-  'a shutdown': async ({ directory, disk }) => {
-    await directory.close(7, log => log.logEndOffset)
-    return disk
-  },
-  'a kill just after a roll': async ({ log, disk }) => {
-    log.roll(startMs)
-    return disk.killed()
-  },
-  'a kill after a resume point': async ({ directory, disk }) => {
-    runToEnd(directory.checkpointResumePoints())
-    await new Promise(resolve => setImmediate(resolve))
-    return disk.killed()
-  },
-}
-
-for (const [name, stop] of Object.entries(STOPS)) {
-  test(`after ${name}, the retry of an evicted producer is refused for one more period, whatever the time`, async () => {
-    const disk = await stop(afterEarlyEviction({ pageCacheId: 'boot' }).made)
-    const { producerLimit } = limitOf(10, 10 * LATER)
-    const { log } = open(disk, { producerLimit, pageCacheId: 'boot', wasKilled: name !== 'a shutdown' })
-    log.loadHistory()
-    const retry = { baseSequence: 1, timestamp: at(1) }
-    assert.throws(() => write(log, 5, 10 * LATER + RETRY_SECONDS - 1, retry), REFUSED)
-    assert.equal(write(log, 5, 10 * LATER + RETRY_SECONDS, { ...retry, baseSequence: 2 }).baseOffset, 3)
-  })
-}
-
-test('a node that restarts with less memory refuses the retries of the producers that it leaves out', async () => {
-  const { made, first } = twoLogs(10)
-  for (const id of [1, 2, 3]) {
-    write(first, id, id)
-    // The producers of deleted records are only in the snapshot.
-    first.roll(startMs)
-    first.advanceStart(id)
-    first.deleteOldSegments(startMs, id)
-  }
-  const { producerLimit } = limitOf(1, 4)
-  const { log } = await reopen(made, undefined, { producerLimit })
-  log.loadHistory()
-  producerLimit.countMax = 10
-  assert.throws(() => write(log, 2, 5), REFUSED)
-})
-
-test('the integrity record names early evictions only while a retry can arrive', () => {
-  const { made, first } = afterEarlyEviction()
+  write(first, 5, 1)
   first.roll(startMs)
-  assert.deepEqual(stored(made.disk).evictedEarly, [5, at(1)])
-  write(first, 7, LATER)
-  first.state.integrity.store()
-  assert.deepEqual([stored(made.disk).evictedEarly, first.hasEarlyEvictions], [undefined, false])
+  write(first, 5, 1, { baseSequence: 1, values: ['a', 'b'] })
+  write(first, 6, 2)
+  const retry = (spec: BatchSpec) => produce(first, 5, 30, { timestamp: at(1), ...spec })
+  assert.deepEqual(await retry({}), { isSearched: true, baseOffset: 0, isDuplicate: true })
+  const second = await retry({ baseSequence: 1, values: ['a', 'b'] })
+  assert.deepEqual(second, { isSearched: true, baseOffset: 1, isDuplicate: true })
+  assert.deepEqual(await retry({ baseSequence: 3 }), { isSearched: true, baseOffset: 4, isDuplicate: false })
+  assert.deepEqual(await retry({ baseSequence: 4 }), { isSearched: false, baseOffset: 5, isDuplicate: false })
 })
 
-test('a copy of the log takes over its early evictions', async () => {
-  const ways: Record<string, (from: PartitionLog, to: PartitionLog) => unknown> = {
-    'from memory': (from, to) => to.takeOver(from),
-    'from the integrity record': (from, to) => {
-      from.roll(startMs)
-      from.forgetProducers()
-      to.loadHistory()
-      to.takeOver(from)
-    },
-    'with its beginning': async (from, to) => {
-      from.roll(startMs)
-      from.advanceStart(3)
-      from.deleteOldSegments(startMs, 3)
-      to.restartAt(await from.localBeginning())
-    },
+test('a retry with a new timestamp, as from kafkajs, is found too', async () => {
+  const { first } = twoLogs(1)
+  write(first, 5, 1)
+  first.roll(startMs)
+  write(first, 5, 2, { baseSequence: 1 })
+  write(first, 6, 3)
+  write(first, 7, 4)
+  for (const seconds of [3, 40]) {
+    for (const baseSequence of [0, 1]) {
+      const result = await produce(first, 5, seconds, { baseSequence })
+      assert.deepEqual(result, { isSearched: true, baseOffset: baseSequence, isDuplicate: true })
+    }
   }
-  for (const [name, copy] of Object.entries(ways)) {
-    const { first, second } = afterEarlyEviction()
-    await copy(first, second)
-    assert.throws(() => write(second, 5, 3), REFUSED, name)
+})
+
+test('a new producer needs no search if another broker has given out higher ids', async () => {
+  const { first } = twoLogs(1)
+  for (const id of [5, 2000, 2001]) write(first, id, 1)
+  assert.equal((await produce(first, 6, 2)).isSearched, false)
+})
+
+test('a batch that cannot be the retry of an evicted producer is appended as new', async () => {
+  const cases: Record<string, [producerId: number, seconds: number, spec: BatchSpec, isSearched: boolean]> = {
+    'a higher id': [7, 3, { timestamp: at(1) }, false],
+    'the next sequence': [5, 3, { baseSequence: 1 }, true],
+    'after clients have given up': [4, 301, { timestamp: at(1) }, false],
+    'a transaction': [4, 3, { timestamp: at(1), isTransactional: true }, false],
+    'another producer': [4, 3, { timestamp: at(1) }, true],
+    'another epoch': [5, 3, { timestamp: at(1), producerEpoch: 1 }, true],
   }
+  for (const [name, [producerId, seconds, spec, isSearched]] of Object.entries(cases)) {
+    const { first } = twoLogs(1)
+    write(first, 5, 1)
+    write(first, 6, 2)
+    const result = await produce(first, producerId, seconds, spec)
+    assert.deepEqual(result, { isSearched, baseOffset: 2, isDuplicate: false }, name)
+  }
+})
+
+test('after a restart, the retry of a producer that the snapshot lacks is found too', async () => {
+  const { made, first } = twoLogs(1)
+  write(first, 5, 1)
+  first.roll(startMs)
+  write(first, 6, 2)
+  const { log } = await reopen(made, undefined, { producerLimit: limitOf(10).producerLimit })
+  log.loadHistory()
+  const result = await produce(log, 5, NOW + 1, { timestamp: at(1) })
+  assert.deepEqual(result, { isSearched: true, baseOffset: 0, isDuplicate: true })
 })

@@ -23,17 +23,6 @@ test('closed segments are copied, and then deleted locally without moving the lo
   assert.equal(node.messages('warn'), '')
 })
 
-test('no segment is copied while its snapshot may lack a producer that still retries', async t => {
-  const node = await TieredNode.start(t)
-  const { evictedEarly } = node.partition.log.state.integrity
-  evictedEarly.add([5, 1])
-  await node.fill(1)
-  await waitFor('many runs', () => node.tier.statusOf(node.partition)!.copyLagMs > 200)
-  assert.deepEqual(node.storedOffsets, [])
-  evictedEarly.endBy(0)
-  await node.moved()
-})
-
 test('while the store is down, records stay local, the lag shows, and the metadata does not fill up', async t => {
   const node = await TieredNode.start(t)
   node.bucket.before = down
