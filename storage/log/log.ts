@@ -682,6 +682,11 @@ export class PartitionLog {
     return this.state.producers.beginsProducer(buffer, position)
   }
 
+  /** Whether an unknown producer may be one that the log has evicted. */
+  get hasEvictedProducers(): boolean {
+    return this.state.producers.evictedBelow > 0
+  }
+
   activeProducers(): readonly ActiveProducer[] {
     return this.state.producers.activeProducers()
   }

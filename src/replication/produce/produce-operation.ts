@@ -421,6 +421,7 @@ export class ProduceOperation {
         checked,
         guard,
         findings?.summaries[i],
+        raw.apiVersion,
       )
 
       const end = info.lastOffset + 1

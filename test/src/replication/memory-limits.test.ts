@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { errorName } from '#protocol/errors.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { ProducerLimit } from '#storage/producers/producer-limit.js'
@@ -18,6 +19,35 @@ test('a Produce request with the retry of an evicted producer gets the offset of
   await clock.settle()
   const { errorCode, baseOffset } = client.receive(Produce, 9).responses[0]!.partitionResponses[0]!
   assert.deepEqual({ errorCode, baseOffset, end: partition.log.logEndOffset }, { errorCode: 0, baseOffset: 1, end: 3 })
+})
+
+/** Returns a function that sends a batch of producer 1, which the broker has evicted after its sequence 0. */
+async function withEvictedProducer() {
+  const clock = new VirtualClock()
+  const producerLimit = new ProducerLimit({ countMax: 1, wallTime: () => clock.wallTime() })
+  const { client } = await settingWithTopic(1, {}, { clock, producerLimit })
+  const batchAt = (producerId: number, baseSequence: number) => batchOf(['x'], { producerId, producerEpoch: 0, baseSequence })
+  for (const producerId of [1, 2]) produceTo(client, batchAt(producerId, 0))
+  return async (baseSequence: number, version = 9) => {
+    client.send(Produce, version, produceRequest(batchAt(1, baseSequence)))
+    await clock.settle()
+    return errorName(client.receive(Produce, version).responses[0]!.partitionResponses[0]!.errorCode)
+  }
+}
+
+test("an evicted producer's batch cannot overtake one that it has sent to another broker", async () => {
+  const send = await withEvictedProducer()
+  assert.deepEqual([await send(2), await send(1), await send(2)], ['NOT_LEADER_OR_FOLLOWER', 'NONE', 'NONE'])
+})
+
+test('an evicted producer continues after one retry', async () => {
+  const send = await withEvictedProducer()
+  assert.deepEqual([await send(1), await send(1)], ['NOT_LEADER_OR_FOLLOWER', 'NONE'])
+})
+
+test('an evicted producer continues at once with the Produce version of kafkajs', async () => {
+  const send = await withEvictedProducer()
+  assert.equal(await send(1, 7), 'NONE')
 })
 
 test('a partition frees its ended transactions as the high watermark passes them', async () => {
