@@ -72,7 +72,6 @@ export interface FileRange {
   send(socket: number, from: number): number
   /** Returns a copy of the requested bytes, or null if the read would block. */
   readCached(from: number, length: number): Buffer | null
-  /** Returns a copy of the requested bytes, which further bytes of the range may follow. */
   read(from: number, length: number): Promise<Buffer>
   requireIntact(): void
 }

@@ -12,9 +12,8 @@ export class LogFileRange {
   readonly #log: PartitionLog
   readonly #location: Readonly<ReadLocation>
 
-  /** With `length`, the range has only the first bytes of the location. */
-  constructor(log: PartitionLog, location: ReadLocation, length = location.length) {
-    this.length = length
+  constructor(log: PartitionLog, location: ReadLocation) {
+    this.length = location.length
     this.#log = log
     this.#location = { ...location }
   }
@@ -28,11 +27,12 @@ export class LogFileRange {
     return segment!.file.sendCached?.(socket, position + from, this.length - from) ?? 0
   }
 
-  /** Reads part of the range into `target`. Returns null if the bytes are not in the page cache. */
-  readCached(from: number, length: number, target: Buffer = Buffer.allocUnsafe(length)): Buffer | null {
+  /** Reads part of the range into a new buffer. Returns null if the bytes are not in the page cache. */
+  readCached(from: number, length: number): Buffer | null {
     this.requireIntact()
     const { segment, position } = this.#location
     if (segment!.isRemoved) return null
+    const target = Buffer.allocUnsafe(length)
     return segment!.file.readCached?.(target, 0, length, position + from) === length ? target : null
   }
 

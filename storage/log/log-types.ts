@@ -112,10 +112,3 @@ export interface CreateLogOptions {
    */
   readonly keepsLostOffsets?: boolean
 }
-
-/** The whole, intact batches at the start of a located slice. */
-export interface CheckedSlice {
-  readonly length: number
-  /** The result of `checkJointly`, by which a later read can be compared with the checked one. */
-  readonly fingerprint: number
-}

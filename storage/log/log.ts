@@ -18,7 +18,6 @@ import type { LogState } from './log-state.js'
 import type {
   AppendInfo,
   AppendOptions,
-  CheckedSlice,
   DeletedSegment,
   EpochEnd,
   ReadLocation,
@@ -360,14 +359,6 @@ export class PartitionLog {
    */
   countIntactBytes(location: ReadLocation, buffer: Buffer, at: number): number {
     return this.#reader.countIntactBytes(location, buffer, at)
-  }
-
-  /**
-   * Like `readInto` and `countIntactBytes`, but keeps no copy, so that the caller can send the file's own bytes.
-   * Returns null if the caller must read and check a copy instead: the slice is large, damaged or of an old format.
-   */
-  checkInFile(location: ReadLocation): CheckedSlice | null {
-    return this.#reader.checkInFile(location)
   }
 
   /** Copies a slice that was just located, if it is the last write and still in memory. Returns whether it did. */

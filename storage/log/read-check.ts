@@ -1,14 +1,11 @@
-import { HEADER_UP_TO_MAGIC_BYTES, sizeInBytes, stamp } from '#protocol/records/batch.js'
-import { checkJointly, jointCheckArea } from '#protocol/records/joint-check.js'
+import { HEADER_UP_TO_MAGIC_BYTES, stamp } from '#protocol/records/batch.js'
+import { haveValidCrcs } from '#protocol/records/joint-check.js'
 import { logSuffix } from '../file-names.js'
 import { baseOffsetAt, completeSizeAt, isIntactAt, lastOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
 import { DamageError } from '../segment/damage.js'
 import type { Segment } from '../segment/segment.js'
 import type { LogState } from './log-state.js'
 import type { ReadLocation } from './log-types.js'
-
-/** A joint check needs a copy of the bytes, which pays only for several batches. */
-const JOINT_BATCHES_MIN = 4
 
 /** The batches at the start of a location that may be served. */
 export interface ServableBatches {
@@ -28,13 +25,9 @@ export function findIntactBatches(
   buffer: Buffer,
   start: number,
 ): ServableBatches {
-  const { length } = location
-  const area = sizeInBytes(buffer, start) * JOINT_BATCHES_MIN <= length ? jointCheckArea(length) : null
-  if (area !== null) {
-    const batches = checkBatches(state, location, buffer, start, false)
-    buffer.copy(area, 0, start, start + batches.bytes)
-    if (checkJointly(batches.bytes) !== null) return batches
-  }
+  const batches = checkBatches(state, location, buffer, start, false)
+  if (haveValidCrcs(buffer, start, start + batches.bytes)) return batches
+  // Find the damaged batch, or check batches of an old format.
   return checkBatches(state, location, buffer, start, true)
 }
 
@@ -49,7 +42,7 @@ export function findIntactBatches(
  * one. Where the log may have gaps, a raised base offset looks like a gap. So a batch after a gap counts only once the
  * next header or the end of the segment has confirmed it.
  */
-export function checkBatches(
+function checkBatches(
   state: LogState,
   location: ReadLocation,
   buffer: Buffer,

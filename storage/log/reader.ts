@@ -1,4 +1,3 @@
-import { checkJointly, jointCheckArea } from '#protocol/records/joint-check.js'
 import { ColdRead } from '../directory-io.js'
 import { type File, isMissing } from '../disk.js'
 import { logSuffix } from '../file-names.js'
@@ -7,8 +6,8 @@ import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, lastOffsetAt } from '..
 import type { FoundBatch, Segment } from '../segment/segment.js'
 import type { Appender } from './appender.js'
 import type { LogState } from './log-state.js'
-import type { CheckedSlice, ReadLocation, ReadResult } from './log-types.js'
-import { checkBatches, findIntactBatches, type ServableBatches } from './read-check.js'
+import type { ReadLocation, ReadResult } from './log-types.js'
+import { findIntactBatches } from './read-check.js'
 
 /** A batch usually begins within this distance after its index entry. */
 const INDEX_SLACK_BYTES = 32 * 1024
@@ -132,14 +131,8 @@ export class LogReader {
    * Caches the position and offsets of a batch, so that locating it needs no disk read. Ignores a header that does not
    * have the location's first offset, because it may be damaged.
    */
-  rememberBatch(
-    {
-      segment,
-      position,
-      firstBatchOffset: baseOffset,
-    }: Pick<ReadLocation, 'segment' | 'position' | 'firstBatchOffset'>,
-    bytes: Buffer,
-  ): void {
+  rememberBatch(location: Pick<ReadLocation, 'segment' | 'position' | 'firstBatchOffset'>, bytes: Buffer): void {
+    const { segment, position, firstBatchOffset: baseOffset } = location
     if (segment === null || bytes.length < HEADER_BYTES_MAX || baseOffsetAt(bytes, 0) !== baseOffset) return
     const size = completeSizeAt(bytes, 0, segment.size - position)
     if (size === 0) return
@@ -188,12 +181,6 @@ export class LogReader {
     return hasOffset(this.#located, segment, offset) ? this.#located : null
   }
 
-  /** A known batch may come from a damaged header, and the next read of the disk may be right. */
-  #forgetBatches(): void {
-    this.#located = null
-    this.#following = null
-  }
-
   /** Returns the file position where the batches below the offset `limit` end. Overwrites `#found`. */
   #endPosition(index: number, limit: number): number {
     const { segments, logEndOffset } = this.#state
@@ -224,33 +211,20 @@ export class LogReader {
   }
 
   countIntactBytes(location: ReadLocation, buffer: Buffer, at: number): number {
-    return this.#check(location, buffer, at, () => findIntactBatches(this.#state, location, buffer, at))
-  }
-
-  checkInFile(location: ReadLocation): CheckedSlice | null {
-    // In a segment with known damage, the check may correct bytes before they are served.
-    const area = location.segment!.damage.length === 0 ? jointCheckArea(location.length) : null
-    if (area === null || this.readInto(location, area, 0) < location.length) return null
-    const length = this.#check(location, area, 0, () => checkBatches(this.#state, location, area, 0, false))
-    const fingerprint = checkJointly(length)
-    if (fingerprint !== null) return { length, fingerprint }
-    this.#forgetBatches()
-    return null
-  }
-
-  /** Returns the size of the batches that `check` accepts. Remembers the next batch, where the reader will continue. */
-  #check(location: ReadLocation, buffer: Buffer, at: number, check: () => ServableBatches): number {
     if (isOutdated(location)) throw outdatedError(this.#state)
     try {
-      const { bytes, nextOffset } = check()
+      const { bytes, nextOffset } = findIntactBatches(this.#state, location, buffer, at)
       const { segment, position, length } = location
+      // The reader will continue with the batch that is cut off.
       if (bytes < length) {
         const next = { segment, position: position + bytes, firstBatchOffset: nextOffset }
         this.rememberBatch(next, buffer.subarray(at + bytes, at + length))
       }
       return bytes
     } catch (error) {
-      this.#forgetBatches()
+      // A known batch may come from the damaged header, and the next read of the disk may be right.
+      this.#located = null
+      this.#following = null
       throw this.#failed(error, location.segment)
     }
   }

@@ -42,8 +42,12 @@ const near: Level = { taps: [154, 177, 183, 258, 290], reach: 304, dataAt: 1024 
 const far: Level = { taps: [767, 2524, 5275], reach: 5280, dataAt: 17600 }
 const farInWorkArea: Level = { ...far, dataAt: 64 * 1024 }
 
+/** The work area and its input fit into the L2 cache. */
+const WORK_AREA_BYTES = 128 * 1024
 const END_AT = 0
 const STEP_BYTES = 64
+/** The last step of a pass may reach a little beyond its input. */
+const MEMORY_BYTES = farInWorkArea.dataAt + WORK_AREA_BYTES + STEP_BYTES
 /** The chunk size for the first (`far`) folding pass, chosen so that the working set fits in the L1 cache. */
 const CHUNK_BYTES = 24 * 1024
 /** Inputs up to this size skip the first (`far`) folding pass, because the `near` pass alone is faster. */
@@ -96,22 +100,17 @@ export interface FoldedCrc {
 
 const wholeSteps = (bytes: number) => bytes - (bytes % STEP_BYTES)
 
-/**
- * Compiles the WebAssembly CRC-32C, which uses `tables` for the final bytes. Throws if SIMD is unavailable. The work
- * area takes memory only as far as it is used.
- */
-export function makeFoldedCrc(tables: Int32Array, workAreaBytes: number): FoldedCrc {
+/** Compiles the WebAssembly CRC-32C, which uses `tables` for the final bytes. Throws if SIMD is unavailable. */
+export function makeFoldedCrc(tables: Int32Array): FoldedCrc {
   const functions = {
     foldNear: buildFold(near),
     tailNear: buildTail(near),
     foldFar: buildFold(far),
     tailFar: buildTail(far),
   }
-  // The last step of a pass may reach a little beyond its input.
-  const memoryBytes = farInWorkArea.dataAt + workAreaBytes + STEP_BYTES
-  const { memory, foldNear, tailNear, foldFar, tailFar } = instantiate(functions, memoryBytes)
+  const { memory, foldNear, tailNear, foldFar, tailFar } = instantiate(functions, MEMORY_BYTES)
   const bytes = new Uint8Array(memory.buffer)
-  const workArea = Buffer.from(memory.buffer, farInWorkArea.dataAt, workAreaBytes)
+  const workArea = Buffer.from(memory.buffer, farInWorkArea.dataAt, WORK_AREA_BYTES)
 
   /** Folds `length` bytes into a shorter input with the same checksum, stored at `to`. Returns the new length. */
   const reduce = (level: Level, fold: Fold, tail: Tail, length: number, to: number): number => {

@@ -13,9 +13,6 @@ const NATIVE_BYTES_MIN = 256
 /** From this size on, WebAssembly is faster than native code (test/bench/micro/crc32c.ts). */
 const FOLDED_BYTES_MIN = 4096
 
-/** Four times the bytes that default clients fetch from one partition. */
-const WORK_AREA_BYTES = 4 * 1024 * 1024
-
 const byTables: Crc32c = (buffer, start, end) => ~runCrc(tables, -1, buffer, start, end) >>> 0
 
 interface NativeCrc {
@@ -51,7 +48,7 @@ function makeNative(): Crc32c {
 let folded: FoldedCrc | undefined
 
 function makeWasm(): Crc32c {
-  const { run } = (folded ??= makeFoldedCrc(tables, WORK_AREA_BYTES))
+  const { run } = (folded ??= makeFoldedCrc(tables))
   return (buffer, start, end) => ~run(-1, buffer, start, end) >>> 0
 }
 

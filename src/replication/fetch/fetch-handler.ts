@@ -1,7 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { ColdRead } from '#storage/directory-io.js'
-import { LogFileRange } from '#storage/log/log-range.js'
 import { readLocation } from '#storage/log/reader.js'
 import { LogError } from '#storage/log-error.js'
 import { isStagingPartition } from '../../config/copy-writer.js'
@@ -19,7 +18,6 @@ import { noteRefusal } from '../partition/recent-refusals.js'
 import { absenceCode, type HostedTopic, type TopicIndex } from '../partition/topic-index.js'
 import type { FetchChecks } from '../permission-checks.js'
 import type { ReplicationConfig } from '../replication-config.js'
-import { CheckedRanges, spareBytesFor } from './checked-ranges.js'
 import { FetchOperation, type FetchOutcome } from './fetch-operation.js'
 import type { FetchPartition } from './fetch-partition.js'
 import { estimateBytes, FetchPass, startLoad } from './fetch-pass.js'
@@ -102,7 +100,6 @@ export class FetchHandler {
   readonly #throttle: LeaderThrottle
   readonly #ahead: ReadAhead
   readonly #fresh = new FreshRecords()
-  readonly #checkedRanges: CheckedRanges
   readonly #waitMsMax: Millis
   /**
    * A scratch ReadLocation in which `bytesReadable` locates records. That method must not use the ReadLocation of the
@@ -121,7 +118,6 @@ export class FetchHandler {
     this.#waitMsMax = options.config.consumerFetchWaitMsMax ?? -1
     this.#preferred = new PreferredReplicas(options)
     this.#throttle = new LeaderThrottle(options)
-    this.#checkedRanges = new CheckedRanges(options.clock)
     this.#ahead = new ReadAhead(options.clock, this.#onUnexpected)
   }
 
@@ -387,14 +383,12 @@ export class FetchHandler {
     }
     const partitions = errorCode === ErrorCode.NONE ? results : []
     const rangeBytesMin = sendsFiles(operation, partitions) ? RANGE_BYTES_MIN : Infinity
-    for (const asked of partitions) {
-      try {
-        this.#prepare(asked, operation.parameters, rangeBytesMin, buffers, now)
-      } catch (error) {
-        this.#withdraw(operation, asked, error)
+    if (isConsumer(operation.parameters.replicaId)) {
+      for (const asked of partitions) {
+        if (this.#needsOwnBuffer(asked, rangeBytesMin, now)) this.#readChecked(operation, asked, buffers, now)
       }
     }
-    const response = new FetchResponseWriter(this.#options.pool, head, partitions)
+    const response = new FetchResponseWriter(this.#options.pool, head, partitions, rangeBytesMin)
     this.#options.budget.take(response.bufferBytes)
     if (!this.#fill(operation, response, now)) {
       this.#release(response)
@@ -409,31 +403,27 @@ export class FetchHandler {
   }
 
   /**
-   * Decides how located records are sent: from their file, from a new entry of `buffers`, or inside the response. A
-   * consumer gets only whole, intact batches, so their check may have to come before the response is laid out. Small
-   * records that end with a whole batch are checked inside the response instead.
+   * Whether a consumer's records must be read before the response is laid out, because only their check tells how many
+   * bytes are sent. Small records that end with a whole batch are checked inside the response instead.
    */
-  #prepare(
-    asked: FetchPartition,
-    { replicaId }: FetchParameters,
-    rangeBytesMin: number,
-    buffers: Buffer[],
-    now: Millis,
-  ): void {
-    const { bytes: length, log, location } = asked
-    if (length === 0 || (asked.range ?? asked.checked ?? asked.load ?? asked.remote) !== null) return
-    const mustCheck = isConsumer(replicaId)
-    if (length >= rangeBytesMin && asked.isCommitted) {
-      const isTrusted = !mustCheck || this.#fresh.includes(log!, location!.firstBatchOffset, now)
-      asked.range = isTrusted ? new LogFileRange(log!, location!) : this.#checkedRanges.check(log!, location!)
-      asked.bytes = asked.range?.length ?? length
-      if (asked.range !== null) return
-    } else if (!mustCheck || (!asked.mayBeCut && length <= UNSPLIT_BYTES_MAX)) return
+  #needsOwnBuffer(asked: FetchPartition, rangeBytesMin: number, now: Millis): boolean {
+    const { bytes, log, location } = asked
+    if (bytes === 0 || asked.checked !== null || asked.load !== null || asked.remote !== null) return false
+    if (bytes >= rangeBytesMin) return !this.#fresh.includes(log!, location!.firstBatchOffset, now)
+    return asked.mayBeCut || bytes > UNSPLIT_BYTES_MAX
+  }
 
+  /** Reads a partition's records into a new entry of `buffers`, and keeps only their whole, intact batches. */
+  #readChecked(operation: FetchOperation, asked: FetchPartition, buffers: Buffer[], now: Millis): void {
+    const length = asked.bytes
     const target = this.loads.allocate(length)
     buffers.push(target)
-    asked.bytes = this.#readPiece({ partition: asked, from: 0, length, target, at: 0 }, true, now)
-    asked.checked = target.subarray(0, asked.bytes)
+    try {
+      asked.bytes = this.#readPiece({ partition: asked, from: 0, length, target, at: 0 }, true, now)
+      asked.checked = target.subarray(0, asked.bytes)
+    } catch (error) {
+      this.#withdraw(operation, asked, error)
+    }
   }
 
   /** Reads records from memory or the page cache. Returns how many of the bytes may be sent. */
@@ -523,12 +513,8 @@ export class FetchHandler {
   ): void {
     const isHuge = operation.reservation !== null || loads?.some(load => load.reservation !== null) === true
     const endHold = isHuge ? operation.channel.holdReservation?.() : undefined
-    const { results } = operation.outcome!
-    const spareBytes = response.hasRanges ? spareBytesFor(results) : 0
-    this.#options.budget.take(spareBytes)
     const release = (): void => {
       this.#release(response)
-      this.#options.budget.give(spareBytes)
       for (const buffer of buffers) this.loads.free(buffer)
       if (loads !== null) for (const load of loads) this.loads.giveBack(load)
       operation.releaseReservation()
@@ -537,14 +523,12 @@ export class FetchHandler {
     countTraffic(operation)
     this.#noteRefusals(operation)
     this.onTime?.(this.#options.clock.now() - operation.startedAt, operation.parameters.replicaId >= 0)
+    const { results } = operation.outcome!
     const isBehind = operation.parkedAt === -1 && totalBytes(results) >= CATCHING_UP_BYTES
     if (isBehind && operation.parameters.replicaId < 0 && operation.channel.expectRequest?.() === true) {
       if (!response.hasRanges) this.#readAhead(results, response.pieces)
     }
-    for (const asked of results) {
-      asked.checked = null
-      asked.range = null
-    }
+    for (const asked of results) asked.checked = null
     if (response.hasRanges) operation.channel.responses.sendFiles!(operation.response, response.parts(), release)
     else if (operation.response !== null) operation.response.send(response.frames(), release)
     else operation.channel.responses.send(response.frames(), release)

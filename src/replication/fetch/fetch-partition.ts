@@ -2,7 +2,6 @@ import type { DeletionNotes } from '#protocol/ottla/deletion-notes-tag.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { ReadLocation } from '#storage/log/log-types.js'
 import type { AbortedTransaction } from '#storage/segment/aborted-index.js'
-import type { FileRange } from '../../runtime/ports.js'
 import type { LeaderHint } from '../partition/leader-hint.js'
 import type { Partition } from '../partition/partition.js'
 import type { RemoteRead } from '../partition/remote-log.js'
@@ -59,8 +58,6 @@ export class FetchPartition implements WaitingFetch {
   load: RecordLoad | null = null
   /** The records, if they were read and checked before the response was laid out. Valid for one event loop turn. */
   checked: Buffer | null = null
-  /** The records, if they are sent from their file. Valid for one event loop turn. */
-  range: FileRange | null = null
   /** Whether the size limit may cut off the last batch at `location`. */
   mayBeCut = false
   /** The finished read that holds records from the remote storage. `remoteNextOffset` is the offset after them. */
@@ -130,7 +127,6 @@ export class FetchPartition implements WaitingFetch {
     this.bytes = 0
     this.load = null
     this.checked = null
-    this.range = null
     this.remote = null
     this.isLoading = false
     this.isCommitted = false

@@ -1,6 +1,7 @@
 import { DELETION_NOTES_BYTES, writeDeletionNotes } from '#protocol/ottla/deletion-notes-tag.js'
 import { writeInt16, writeInt32, writeInt64 } from '#protocol/records/batch.js'
 import { ZERO_UUID } from '#protocol/schema.js'
+import { LogFileRange } from '#storage/log/log-range.js'
 import { emptyList } from '../../base/lists.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
 import type { FileRange } from '../../runtime/ports.js'
@@ -63,7 +64,7 @@ export interface RecordPiece {
  *
  * `pieces` lists the gaps. The caller reads the records straight into them, so each record is copied only once. Large
  * ranges of records get no gap and are not copied at all. They are sent from the buffer that already holds them, or
- * from their file. `parts()` returns everything in sending order.
+ * from their file if they have at least `rangeBytesMin` bytes. `parts()` returns everything in sending order.
  */
 export class FetchResponseWriter {
   readonly chunks: Buffer[] = []
@@ -76,14 +77,21 @@ export class FetchResponseWriter {
   #at = 0
   #leftBytes: number
   readonly #ends: number[] = []
+  readonly #rangeBytesMin: number
   #loans: Loans | null
   /** Records that are sent from their own buffer or file, each with its insertion point in `chunks`. */
   readonly #inserts: { readonly records: Buffer | FileRange; readonly chunk: Buffer; readonly at: number }[] = []
 
-  constructor(pool: BufferPool, head: FetchResponseHead, partitions: readonly FetchPartition[]) {
+  constructor(
+    pool: BufferPool,
+    head: FetchResponseHead,
+    partitions: readonly FetchPartition[],
+    rangeBytesMin = Infinity,
+  ) {
     this.#pool = pool
+    this.#rangeBytesMin = rangeBytesMin
     this.#loans = borrow(partitions)
-    this.#leftBytes = bytesMax(partitions, head, this.#loans)
+    this.#leftBytes = bytesMax(partitions, head, rangeBytesMin, this.#loans)
     this.#chunk = this.#take(0)
     this.#write(head, partitions)
   }
@@ -236,11 +244,11 @@ export class FetchResponseWriter {
       for (const records of loan.slices) this.#inserts.push({ records, chunk: this.#chunk, at: this.#at })
       return
     }
-    if (isInserted(partition, null)) {
-      const { range, checked, load, bytes } = partition
-      const records = range ?? checked ?? load!.buffer!.subarray(0, bytes)
+    if (isInserted(partition, this.#rangeBytesMin, null)) {
+      const { checked, load, log, location, bytes } = partition
+      const records = checked ?? load?.buffer?.subarray(0, bytes) ?? new LogFileRange(log!, location!)
       this.#inserts.push({ records, chunk: this.#chunk, at: this.#at })
-      this.hasRanges ||= range !== null
+      this.hasRanges ||= load === null && checked === null
       return
     }
     if (partition.bytes <= UNSPLIT_BYTES_MAX) this.#need(partition.bytes)
@@ -322,14 +330,19 @@ function borrow(partitions: readonly FetchPartition[]): Loans | null {
   return loans
 }
 
-function isInserted(partition: FetchPartition, loans: Loans | null): boolean {
-  const { bytes, range, checked, load, remote } = partition
+function isInserted(partition: FetchPartition, rangeBytesMin: number, loans: Loans | null): boolean {
+  const { bytes, checked, load, remote } = partition
   if (remote !== null) return loans?.has(partition) === true
-  return range !== null || ((load !== null || checked !== null) && bytes >= LOADED_BYTES_MIN)
+  return load === null && checked === null ? partition.isCommitted && bytes >= rangeBytesMin : bytes >= LOADED_BYTES_MIN
 }
 
 /** Computes an upper bound for the buffer space that the response needs. */
-function bytesMax(partitions: readonly FetchPartition[], head: FetchResponseHead, loans: Loans | null): number {
+function bytesMax(
+  partitions: readonly FetchPartition[],
+  head: FetchResponseHead,
+  rangeBytesMin: number,
+  loans: Loans | null,
+): number {
   let bytes = FRAME_BYTES + VARINT_BYTES_MAX
   for (let i = 0; i < partitions.length; i++) {
     const partition = partitions[i]!
@@ -338,7 +351,7 @@ function bytesMax(partitions: readonly FetchPartition[], head: FetchResponseHead
     }
     bytes += PARTITION_BYTES + (partition.abortedTransactions?.length ?? 0) * ABORTED_BYTES
     if (partition.deletionNotes !== null) bytes += DELETION_NOTES_BYTES
-    if (!isInserted(partition, loans)) bytes += partition.bytes
+    if (!isInserted(partition, rangeBytesMin, loans)) bytes += partition.bytes
   }
   const endpoints = encodeHints(partitions, head.version)
   return endpoints === null ? bytes : bytes + endpoints.length + VARINT_BYTES_MAX

@@ -1,8 +1,8 @@
 import type { PartitionLog } from '#storage/log/log.js'
 import type { Millis } from '../../runtime/ports.js'
 
-/** Records in the page cache are trusted for at most this long after their append or their last check. */
-export const FRESH_MS: Millis = 500
+/** Records count as fresh for at most this long after their append. */
+const FRESH_MS: Millis = 500
 
 /** Where a log ended at some time. All later offsets were appended after that time. */
 interface EndMark {

@@ -12,8 +12,8 @@ export type Budget = readonly [work: Work, mode: 'default' | 'queued' | 'synced'
  * checksum of a batch of 4 KiB or more copies it once in memory, into WebAssembly. The budgets leave room for the probes
  * of the directory, of which a slow machine has more per request.
  *
- * A consumer's records are checked in a copy, unless they are fresh. Large ones then go from the file to the socket.
- * The kernel copies small ones twice, and their checksum copies them once more.
+ * A consumer's records are checked in a copy. So the kernel copies them twice too, and their checksum once more. Only
+ * large, fresh records go from the file to the socket.
  *
  * Only the mode `synced` syncs. There, the kernel copies a batch once more, into the journal, and 100 partitions share
  * one hand-over. A batch of up to 8 KiB gets there by two copies in memory, and a larger one by a read of its segment.
@@ -36,9 +36,9 @@ export const budgets: readonly Budget[] = [
   ['produce and tail fetch 1 MiB',       'default',    20,        0.8,       2100,       1900],
   ['refetch 8 x 16 KiB, start cached',   'default',    30,          1,        400,        230],
   ['refetch 8 x 16 KiB, all cached',     'default',    30,          1,        400,        230],
-  ['catch-up 8 x 256 KiB, all cached',   'default',    48,          1,       2300,        100],
-  ['catch-up 8 x 256 KiB, start cached', 'default',    55,          2,       2300,        100],
-  ['catch-up 8 x 256 KiB, cold',         'default',    80,          9,       2300,        100],
+  ['catch-up 8 x 256 KiB, all cached',   'default',    55,          1,       4400,       2900],
+  ['catch-up 8 x 256 KiB, start cached', 'default',    60,          2,       4400,       2900],
+  ['catch-up 8 x 256 KiB, cold',         'default',   100,          9,       4400,       2900],
   ['produce 16 KiB',                     'synced',     10,        1.8,         72,         45],
   ['produce 1 MiB',                      'synced',     35,         13,       2100,       1900],
   ['produce 100 x 2 KiB',                'synced',    150,         10,        660,       1000],

@@ -1,65 +1,62 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { buildBatch } from '#protocol/records/build.js'
-import { checkJointly, jointCheckArea } from '#protocol/records/joint-check.js'
-import { randomFor, type SeededRandom } from '../../support/random.js'
+import { loadFoldedCrc } from '#protocol/records/checksum/crc32c.js'
+import { haveValidCrcs } from '#protocol/records/joint-check.js'
+import { randomFor } from '../../support/random.js'
 
-function check(bytes: Buffer): number | null {
-  bytes.copy(jointCheckArea(bytes.length)!)
-  return checkJointly(bytes.length)
+const MAGIC_AT = 16
+
+const batchOf = (value: Buffer) => buildBatch({ records: [{ timestamp: 1, key: null, value }] })
+
+/** Checks the batches in the middle of a buffer, and asserts that the check leaves them unchanged. */
+function check(batches: readonly Buffer[]): boolean {
+  const buffer = Buffer.concat([Buffer.alloc(7, 'before'), ...batches, Buffer.alloc(70, 'after')])
+  const copy = Buffer.from(buffer)
+  const isValid = haveValidCrcs(buffer, 7, buffer.length - 70)
+  assert.ok(buffer.equals(copy))
+  return isValid
 }
 
-function randomBatches(random: SeededRandom, count: number, valueBytesMax: number): Buffer[] {
-  return Array.from({ length: count }, (_, baseOffset) =>
-    buildBatch({
-      baseOffset,
-      records: [{ timestamp: 1, key: null, value: random.bytes(random.below(valueBytesMax)) }],
-    }),
-  )
-}
-
-test('intact batches of any size pass, and one flipped bit behind the magic byte fails', t => {
+test('intact batches of any size pass, and one flipped bit from the magic byte on fails', t => {
   const random = randomFor(t)
+  const bytes = random.bytes(150_000)
   for (let round = 0; round < 200; round++) {
-    const batches = randomBatches(random, 1 + random.below(8), random.pick([10, 1000, 5000, 20_000]))
-    assert.notEqual(check(Buffer.concat(batches)), null)
+    const bytesMax = random.pick([10, 1000, 5000, 20_000, bytes.length])
+    const batches = Array.from({ length: 1 + random.below(12) }, () =>
+      batchOf(bytes.subarray(0, random.below(bytesMax))),
+    )
+    assert.equal(check(batches), true)
 
     const damaged = random.pick(batches)
-    damaged[16 + random.below(damaged.length - 16)]! ^= 1 << random.below(8)
-    assert.equal(check(Buffer.concat(batches)), null)
+    damaged[MAGIC_AT + random.below(damaged.length - MAGIC_AT)]! ^= 1 << random.below(8)
+    assert.equal(check(batches), false)
   }
 })
 
-test('every flipped bit fails the check or changes the fingerprint', t => {
-  const bytes = Buffer.concat(randomBatches(randomFor(t), 3, 20))
-  const fingerprint = check(bytes)
-  for (let bit = 0; bit < 8 * bytes.length; bit++) {
-    const damaged = Buffer.from(bytes)
+test('every flipped bit of a small batch between large ones fails', () => {
+  const [large, small] = [batchOf(Buffer.alloc(6000, 'large')), batchOf(Buffer.from('small'))]
+  for (let bit = 8 * MAGIC_AT; bit < 8 * small.length; bit++) {
+    const damaged = Buffer.from(small)
     damaged[bit >> 3]! ^= 1 << (bit % 8)
-    assert.notEqual(check(damaged), fingerprint, `bit ${bit}`)
+    assert.equal(check([large, damaged, large]), false, `bit ${bit}`)
   }
 })
 
 test('the same damage in two equal batches does not cancel out', () => {
-  const batch = buildBatch({ records: [{ timestamp: 1, key: null, value: Buffer.alloc(12_000) }] })
+  const batch = batchOf(Buffer.alloc(12_000))
   batch[5000] = 1
-  assert.equal(check(Buffer.concat([batch, batch])), null)
+  assert.equal(check([batch, batch]), false)
 })
 
-test('a batch that is cut off fails, although the area still has its rest', t => {
-  const bytes = Buffer.concat(randomBatches(randomFor(t), 2, 100))
-  bytes.copy(jointCheckArea(bytes.length)!)
-  assert.equal(checkJointly(bytes.length - 1), null)
-})
-
-test('the largest input that gets the area is checked to its last byte', () => {
-  const bytesMax = jointCheckArea(0)!.length - 4
-  const batchOf = (bytes: number) =>
-    buildBatch({ records: [{ timestamp: 1, key: null, value: Buffer.alloc(bytes, 7) }] })
-  const batch = batchOf(2 * bytesMax - batchOf(bytesMax).length)
-  assert.equal(batch.length, bytesMax)
-  assert.equal(jointCheckArea(bytesMax + 1), null)
-  assert.notEqual(check(batch), null)
-  batch[bytesMax - 1]! ^= 0x80
-  assert.equal(check(batch), null)
+test('batches that about fill the work area are checked to their last byte', () => {
+  const first = batchOf(Buffer.alloc(50_000, 7))
+  const overheadBytes = first.length - 50_000
+  const leftBytes = loadFoldedCrc()!.workArea.length - first.length - overheadBytes
+  for (let valueBytes = leftBytes - 6; valueBytes <= leftBytes + 1; valueBytes++) {
+    const second = batchOf(Buffer.alloc(valueBytes, 7))
+    assert.equal(check([first, second]), true)
+    second[second.length - 1]! ^= 0x80
+    assert.equal(check([first, second]), false)
+  }
 })

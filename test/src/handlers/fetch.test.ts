@@ -545,24 +545,21 @@ function takeFiles({ transport }: WireClient): number[] {
   return sizes
 }
 
-test("large slices of a consumer's response are sent from their files, and are checked unless they are fresh", async t => {
+test("large, fresh slices of a consumer's response are sent from their files, with the same bytes", async () => {
   const { broker, client, dial, clock } = await settingWithTopic(3)
   const batches = [140_000, 10, 50_000].map(bytes => batchOf(['x'.repeat(bytes)]))
   const produceAll = () => batches.map((batch, partition) => produceTo(client, batch, { partition }))
   const [direct, waiting] = [dial(), dial()]
   const [directSizes, waitingSizes] = [takeFiles(direct), takeFiles(waiting)]
-  const checks = t.mock.method(broker.replicas.partitionOf('t', 0).log, 'checkInFile').mock
-  const fetchDirectly = async (offset: number, version = 12) => {
+  const fetchDirectly = async (offset: number, version = 12): Promise<number[]> => {
     const wanted = batches.map((_, partition) => ({ partition, offset }))
-    checks.resetCalls()
     direct.send(Fetch, version, fetchRequest(wanted))
     await clock.settle()
     assert.deepEqual(answersOf(direct.receive(Fetch, version)), fetchFrom(client, wanted, { version }))
-    return { sizes: directSizes.splice(0), isChecked: checks.callCount() > 0 }
+    return directSizes.splice(0)
   }
-  const sizes = [batches[0]!.length, batches[2]!.length]
   produceAll()
-  assert.deepEqual(await fetchDirectly(0), { sizes, isChecked: true }, 'records of unknown age')
+  assert.deepEqual(await fetchDirectly(0), [], 'records of unknown age are checked')
 
   waiting.send(Fetch, 12, fetchRequest([{ offset: 1 }], { maxWaitMs: 500 }))
   produceAll()
@@ -570,31 +567,12 @@ test("large slices of a consumer's response are sent from their files, and are c
   assert.deepEqual(answersOf(waiting.receive(Fetch, 12)), fetchFrom(client, [{ offset: 1 }]))
   assert.deepEqual(waitingSizes, [batches[0]!.length])
   assert.equal(fetchFrom(waiting, [{ partition: 1 }]).length, 1, 'the connection continues')
-  for (const version of [4, 12]) assert.deepEqual(await fetchDirectly(1, version), { sizes, isChecked: false })
+  for (const version of [4, 12])
+    assert.deepEqual(await fetchDirectly(1, version), [batches[0]!.length, batches[2]!.length])
 
   await clock.advance(501)
-  assert.deepEqual(await fetchDirectly(1), { sizes, isChecked: true }, 'older records')
+  assert.deepEqual(await fetchDirectly(1), [], 'older records are checked')
   assert.equal(broker.budget.used, 0)
-})
-
-test('a large slice with a damaged batch is not sent from its file, and ends before that batch', async () => {
-  const { broker, client, clock } = await settingWithTopic(1)
-  const batch = batchOf(['x'.repeat(100_000)])
-  for (let count = 0; count < 3; count++) produceTo(client, batch)
-  const { file } = broker.replicas.partitionOf('t', 0).log.state.active
-  const readInto = file.readInto.bind(file)
-  const damagedAt = 3 * batch.length - 5
-  file.readInto = (target, at, length, position) => {
-    const count = readInto(target, at, length, position)
-    if (position <= damagedAt && damagedAt < position + count) target[at + damagedAt - position]! ^= 1
-    return count
-  }
-  const sizes = takeFiles(client)
-
-  client.send(Fetch, 12, fetchRequest([{ maxBytes: 3 * batch.length }]))
-  await clock.settle()
-  const { records } = answersOf(client.receive(Fetch, 12))[0]!
-  assert.deepEqual([batchesOf(records), records.length, sizes], [[1, 2], 2 * batch.length, []])
 })
 
 test('records are copied behind a response that has not been sent', async () => {

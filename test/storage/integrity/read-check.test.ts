@@ -12,20 +12,13 @@ import { BATCH_BYTES, corrupt, examineAll, filled, flip, open, reopen, suspectsO
 
 /** Reads like a consumer, from `offset` to the log end or the first error. */
 function consume(log: PartitionLog, offset: number, maxBytes: number): Buffer[] {
-  const copied = consumeBy(log, offset, maxBytes, false)
-  assert.deepEqual(consumeBy(log, offset, maxBytes, true), copied, 'the file serves the same batches as a copy')
-  return copied
-}
-
-function consumeBy(log: PartitionLog, offset: number, maxBytes: number, sendsFile: boolean): Buffer[] {
   const batches: Buffer[] = []
   const location = readLocation()
   try {
     while (log.locate(offset, maxBytes, log.logEndOffset, true, location)) {
       const buffer = Buffer.alloc(location.length)
       log.readInto(location, buffer, 0)
-      const inFile = sendsFile ? log.checkInFile(location) : null
-      batches.push(...splitByLength(buffer.subarray(0, inFile?.length ?? log.countIntactBytes(location, buffer, 0))))
+      batches.push(...splitByLength(buffer.subarray(0, log.countIntactBytes(location, buffer, 0))))
       offset = lastOffsetAt(batches.at(-1)!, 0) + 1
     }
   } catch (error) {
@@ -84,6 +77,13 @@ for (const [name, batches, later] of [
     }
   })
 }
+
+test('batches that are checked together are served up to a damaged one, which starts a repair', async () => {
+  const batches = [0, 1, 2, 3, 4, 5].map(baseOffset => batchOf({ values: ['x'.repeat(3000)], baseOffset }))
+  const made = await copied(batches, [threeAt(6)])
+  flip(made.disk, fileOf(0, '.log'), 5 * batches[0]!.length - 10, 1)
+  assert.deepEqual([consume(made.log, 0, 100_000), suspectsOf(made)], [batches.slice(0, 4), [0]])
+})
 
 test('a log with gaps is served whole with any size limit, but not a base offset that overlaps the next batch', async () => {
   const batches = [0, 10, 20, 30].map(offset => threeAt(offset))
