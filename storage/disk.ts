@@ -163,11 +163,6 @@ export interface File {
    * `isCached` now confirms them. If it does not, use `readIntoAsync`, which also reports any error of the device.
    */
   prefetch?(position: number, length: number): Promise<boolean>
-  /**
-   * Returns the position from which to `prefetch`, so that a sequential reader that has reached `position` need not
-   * wait for the device. Returns -1 if no prefetch is due.
-   */
-  findReadAhead?(position: number): number
   /** Advises the operating system to evict these bytes from the page cache. They must be synced already. */
   dropCached?(position: number, length: number): void
   /** Like `readInto`, but off the event loop. Use it for data that may have left the page cache. */

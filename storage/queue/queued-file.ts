@@ -42,7 +42,7 @@ export class QueuedFile implements File {
   sendCached(socket: number, position: number, length: number): number {
     const { stored } = this.#open
     const storedBytes = Math.min(length, stored.size - position)
-    return storedBytes > 0 ? stored.sendCached(socket, position, storedBytes) : 0
+    return storedBytes > 0 ? (stored.cachedFile?.sendCached?.(socket, position, storedBytes) ?? 0) : 0
   }
 
   async prefetch(position: number, length: number): Promise<boolean> {

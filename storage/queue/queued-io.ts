@@ -126,7 +126,6 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     return {
       write: this.#newShare('write', write),
       read: this.#newShare('read', read),
-      readAhead: new Limiter(Math.ceil(read / 2)),
       sync: this.#newShare('sync', sync),
       removal: this.#newShare('sync', removal),
     }

@@ -36,7 +36,6 @@ export class StoredFile {
   #users = 0
   #blocks: Block[] | null = null
   #truncations = 0
-  #isReadingAhead = false
   /**
    * Appends are grouped into periods of `RECENT_MS`. The current period began at time `#periodAt` and file position
    * `#periodFrom`. Bytes from position `#recentFrom` on are recent enough to be assumed cached.
@@ -204,31 +203,8 @@ export class StoredFile {
     const file = this.cachedFile
     if (file === null) return 0
     const count = file.readCached?.(target, offset, length, position) ?? -1
-    if (count > 0) this.#readAhead(position + count, length)
     if (count !== -1) return count
     return this.#isRecent(position) ? file.readInto(target, offset, length, position) : 0
-  }
-
-  /** Sends cached bytes of the written part to a socket. See `File.sendCached`. */
-  sendCached(socket: number, position: number, length: number): number {
-    const count = this.cachedFile?.sendCached?.(socket, position, length) ?? 0
-    if (count > 0) this.#readAhead(position + count, length)
-    return count
-  }
-
-  /** Lets the device work while a reader that is catching up takes the records before `position`. */
-  #readAhead(position: number, length: number): void {
-    const findStart = () => this.cachedFile?.findReadAhead?.(position) ?? -1
-    if (this.#isReadingAhead || findStart() < 0) return
-    this.#isReadingAhead = true
-    const prefetch = async (): Promise<void> => {
-      // The reader may have overtaken this task, or the file may have been closed.
-      const start = findStart()
-      // Ignore an error, because the reader's own read reports it.
-      if (start >= 0) await this.prefetch(start, length).catch(() => {})
-      this.#isReadingAhead = false
-    }
-    this.#lane.shares.readAhead.add({ run: prefetch })
   }
 
   /** Whether `readCached` would return this whole range. The range must be in the written part of the file. */

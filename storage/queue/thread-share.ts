@@ -44,8 +44,6 @@ export class ThreadShare {
 export interface ThreadShares {
   readonly write: ThreadShare
   readonly read: ThreadShare
-  /** Admits reads that nobody waits for yet to `read`, where they must leave threads for the others. */
-  readonly readAhead: Limiter
   readonly sync: ThreadShare
   readonly removal: ThreadShare
   /** Lets appends share one of the threads of `write`. */

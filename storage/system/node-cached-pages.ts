@@ -177,13 +177,6 @@ export class CachedPages {
     return isCached === true
   }
 
-  /** See `File.findReadAhead`. A reader counts as sequential from its second prefetch on. */
-  findReadAhead(size: number, position: number): number {
-    const range = this.#prefetched === null ? undefined : this.#prefetchedWith(position, position, uptimeMs())
-    if (range === undefined || range.position === range.origin || range.until >= size) return -1
-    return position >= (range.position + range.until) / 2 ? range.until : -1
-  }
-
   #prefetchedWith(position: number, end: number, now: number): Prefetched | undefined {
     return this.#prefetched?.find(({ from, until, at }) => from <= position && end <= until && now - at < PREFETCHED_MS)
   }

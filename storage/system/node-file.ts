@@ -127,10 +127,6 @@ export class NodeFile implements SystemFile, EvictableFile {
     return this.#holding(descriptor => this.#cached.prefetch(descriptor, this.size, position, length))
   }
 
-  findReadAhead(position: number): number {
-    return this.#cached.findReadAhead(this.size, position)
-  }
-
   dropCached(position: number, length: number): void {
     if (this.#descriptor !== NO_DESCRIPTOR) this.#cached.drop(this.#use(), position, length)
   }

@@ -389,31 +389,3 @@ test('in the mode queued, the event loop makes no call on a file of a network fi
   assert.deepEqual(await callsIn('adaptive', true), all)
   assert.deepEqual(await callsIn('queued', true), [])
 })
-
-test('read-ahead runs once per file, and leaves read threads for readers that are waiting', async () => {
-  const disk = new SimDisk('posix')
-  const open = disk.open.bind(disk)
-  const prefetches: string[] = []
-  disk.open = (path, options) => {
-    const file = open(path, options)
-    file.readCached = file.readInto.bind(file)
-    file.findReadAhead = position => position
-    file.prefetch = position => new Promise(() => prefetches.push(`${path} at ${position}`))
-    return file
-  }
-  const { io } = queueOn(disk, 'adaptive')
-  io.disk.makeDirectory('/data/a')
-  const files = Array.from({ length: 10 }, (_, index) => io.disk.open(`/data/a/${index}`, { create: true }))
-  for (const file of files) file.append([bytes('one two')])
-  await io.whenAllWritten()
-
-  for (const file of files) for (const position of [0, 3]) file.readCached!(Buffer.alloc(3), 0, 3, position)
-  const target = Buffer.alloc(3)
-  await files[9]!.readIntoAsync(target, 0, 3, 4)
-
-  assert.deepEqual(
-    prefetches,
-    [0, 1, 2, 3].map(index => `/data/a/${index} at 3`),
-  )
-  assert.equal(target.toString(), 'two')
-})

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { deferred } from '#storage/control-flow.js'
-import { Limiter } from '#storage/queue/limiter.js'
 import { ThreadShare } from '#storage/queue/thread-share.js'
 import { FolderLane, WriteQueue } from '#storage/queue/write-queue.js'
 
@@ -14,7 +13,7 @@ function rig() {
   const fill = (
     name: string,
     operations: number,
-    lane = new FolderLane({ write: share, read: share, readAhead: new Limiter(1), sync: share, removal: share }, false),
+    lane = new FolderLane({ write: share, read: share, sync: share, removal: share }, false),
   ) => {
     for (let count = 0; count < operations; count++)
       queue.add(lane, { kind: 'write', run: async () => order.push(name) })
@@ -47,10 +46,7 @@ test('appends do not starve a log that rolls', async () => {
 test('an append overtakes housekeeping, and every other operation waits for it', async () => {
   const ignore = () => {}
   const share = new ThreadShare(4, () => 0, ignore)
-  const lane = new FolderLane(
-    { write: share, read: share, readAhead: new Limiter(1), sync: share, removal: share },
-    false,
-  )
+  const lane = new FolderLane({ write: share, read: share, sync: share, removal: share }, false)
   const queue = new WriteQueue(ignore)
   const order: string[] = []
   const named = (name: string) => ({ kind: 'write' as const, run: async () => order.push(name) })

@@ -97,31 +97,6 @@ test('prefetches grow ahead of a sequential reader, and reads of what they cover
   assert.ok(prefetches >= 2 && prefetches <= 64, `${prefetches} prefetches for 128 reads`)
 })
 
-test('a sequential reader that follows `findReadAhead` waits for the device only at first', withDevice, async t => {
-  const disk = await SlowDisk.create(64)
-  const path = join(disk.path, 'file')
-  writeFileSync(path, content)
-  const file = nodeDisk().open(path)
-  t.after(() => {
-    file.close()
-    return disk.close()
-  })
-  await disk.evict()
-  const length = 65_536
-  let waits = 0
-  for (let at = 0; at < content.length; at += length) {
-    if (!file.isCached!(at, length)) {
-      await file.prefetch!(at, length)
-      waits++
-    }
-    const start = file.findReadAhead!(at + length)
-    if (waits < 2) assert.equal(start, -1, 'one prefetch does not show that the reader is sequential')
-    if (start >= 0) await file.prefetch!(start, length)
-  }
-  assert.equal(waits, 2)
-  assert.equal(file.findReadAhead!(content.length), -1)
-})
-
 test('a prefetch of a file that another program has shortened fails without an error', { skip }, async t => {
   const path = writtenIn(t, tmpdir())
   const file = nodeDisk().open(path)
