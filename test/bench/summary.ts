@@ -23,14 +23,15 @@ export const COMPARISON_HEADER = ['Work', 'Figure', 'Ottla', 'Kafka', 'Ratio']
 const HEADLINES = [
   ['Start of a broker', 'an empty broker', 'process start to first response, ms'],
   ['Memory of an idle broker', 'an empty broker', 'idle resident memory, MiB'],
+  ['Synced: one producer of 1 KiB', 'cloud volume: 1 x 1 KiB', 'throughput, requests/s'],
+  ['Synced: 100 producers of 1 KiB', 'cloud volume: 100 x 1 KiB', 'throughput, requests/s'],
   ['Pause when a leader is killed', '`kill -9` of a leader', 'longest gap, ms'],
-  ['CPU for 100 records/s, 3 nodes', 'librdkafka, 100 records/s', 'share of a core, %'],
   ['Produce 16 KiB batches', 'produce 16 KiB batches', 'throughput, MiB/s'],
   ['Produce 1 MiB batches', 'produce 1 MiB batches', 'throughput, MiB/s'],
-  ['Consume from the page cache', 'fetch 1 MiB at a time', 'throughput, MiB/s'],
-  ['Produce 64 KiB batches, 3 replicas', 'produce 64 KiB batches, RF 3', 'throughput, MiB/s'],
-  ['JSON events, 3 replicas, TLS', 'TLS traffic at full speed', 'throughput, 1,000 records/s'],
-  ['Consume from disk, per CPU second', 'catch-up, nothing cached', 'per CPU second, MiB'],
+  ['Produce to consume, median', 'tail fetch: produce to consume, 1,000 batches/s', 'p50, ms'],
+  ['Catch up from the page cache', 'catch-up, all cached', 'throughput, MiB/s'],
+  ['Catch up from disk', 'catch-up, nothing cached', 'throughput, MiB/s'],
+  ['Consume over TLS', 'fetch 1 MiB over TLS', 'throughput, MiB/s'],
   ['New connections with SCRAM', 'SCRAM authentications', 'connections, /s'],
 ] as const
 
