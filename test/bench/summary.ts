@@ -25,7 +25,6 @@ const HEADLINES = [
   ['Memory of an idle broker', 'an empty broker', 'idle resident memory, MiB'],
   ['Synced: one producer of 1 KiB', 'cloud volume: 1 x 1 KiB', 'throughput, requests/s'],
   ['Synced: 100 producers of 1 KiB', 'cloud volume: 100 x 1 KiB', 'throughput, requests/s'],
-  ['Pause when a leader is killed', '`kill -9` of a leader', 'longest gap, ms'],
   ['Produce 16 KiB batches', 'produce 16 KiB batches', 'throughput, MiB/s'],
   ['Produce 1 MiB batches', 'produce 1 MiB batches', 'throughput, MiB/s'],
   ['Produce to consume, median', 'tail fetch: produce to consume, 1,000 batches/s', 'p50, ms'],
