@@ -26,7 +26,8 @@ async function withEvictedProducer() {
   const clock = new VirtualClock()
   const producerLimit = new ProducerLimit({ countMax: 1, wallTime: () => clock.wallTime() })
   const { client } = await settingWithTopic(1, {}, { clock, producerLimit })
-  const batchAt = (producerId: number, baseSequence: number) => batchOf(['x'], { producerId, producerEpoch: 0, baseSequence })
+  const batchAt = (producerId: number, baseSequence: number) =>
+    batchOf(['x'], { producerId, producerEpoch: 0, baseSequence })
   for (const producerId of [1, 2]) produceTo(client, batchAt(producerId, 0))
   return async (baseSequence: number, version = 9) => {
     client.send(Produce, version, produceRequest(batchAt(1, baseSequence)))
