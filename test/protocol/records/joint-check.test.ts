@@ -60,3 +60,10 @@ test('batches that about fill the work area are checked to their last byte', () 
     assert.equal(check([first, second]), false)
   }
 })
+
+test('a damaged batch behind the range does not fail it', () => {
+  const intact = batchOf(Buffer.alloc(6000, 'intact'))
+  const damaged = batchOf(Buffer.from('damaged'))
+  damaged[damaged.length - 1]! ^= 1
+  assert.equal(haveValidCrcs(Buffer.concat([intact, intact, damaged]), 0, 2 * intact.length), true)
+})
