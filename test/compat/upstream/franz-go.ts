@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { describeEnd, run, runOrThrow } from '../../harness/process.js'
 import { compatDirectory } from '../broker.js'
 import { goCommand, installed } from '../cache.js'
-import { saslOptions, scramUser } from '../jaas.js'
+import { saslOptions, scramUser, unsignedTokensOption } from '../jaas.js'
 import type { Access } from '../node-group.js'
 import { readRecord, reasonLeftOut } from './record.js'
 import type { CaseResult, InstalledSuite, UpstreamContext, UpstreamSuite } from './suite.js'
@@ -35,7 +35,8 @@ const overrides = [
   'share.coordinator.state.topic.num.partitions=5',
   // As in the client's own CI: TestShareGroupETL releases some records more than five times.
   'group.share.delivery.count.limit=10',
-  ...saslOptions('SASL', { 'SCRAM-SHA-256': {} }),
+  ...saslOptions('SASL', { 'SCRAM-SHA-256': {}, OAUTHBEARER: { unsecuredLoginStringClaim_sub: 'tester' } }),
+  unsignedTokensOption('SASL'),
 ]
 const oneReplica = ['share.coordinator.state.topic.replication.factor=1', 'share.coordinator.state.topic.min.isr=1']
 
@@ -103,7 +104,7 @@ async function install(replicas: number, isWanted: (unit: string) => boolean): P
   return { version, units, run: runAll }
 }
 
-function versionOfModule(): string {
+export function versionOfModule(): string {
   const version = /franz-go (v\S+)/.exec(readFileSync(join(client, 'go.mod'), 'utf8'))?.[1]
   if (version === undefined) throw new Error(`clients/franz-go/go.mod does not contain ${moduleName}`)
   return version
@@ -118,13 +119,14 @@ async function runTests(
   const args = ['tool', 'test2json', '-t', join(directory, 'kgo.test'), '-test.v=test2json', '-test.count=1']
   args.push(`-test.timeout=${runMsMax / 1000 - 60}s`, `-test.run=${patternOf(context.units)}`)
   if (context.leftOut.length > 0) args.push(`-test.skip=${patternOf(context.leftOut)}`)
+  const sasl = context.nodes?.bootstrap('SASL')
   const reader = readEvents(context.report)
   const finished = await run(go, args, {
     cwd: join(directory, 'module', 'pkg', 'kgo'),
     env: {
       ...env,
       KGO_SEEDS: context.bootstrap.replaceAll('localhost', '127.0.0.1'),
-      ...(context.nodes && { KGO_TEST_SCRAM: 'tester:secret', KGO_TEST_SCRAM_SEEDS: context.nodes.bootstrap('SASL') }),
+      ...(sasl && { KGO_TEST_SCRAM: 'tester:secret', KGO_TEST_SCRAM_SEEDS: sasl, KGO_TEST_OAUTH_SEEDS: sasl }),
       KGO_TEST_RECORDS: process.env.KGO_TEST_RECORDS ?? String(records),
       KGO_LOG_LEVEL: 'none',
     },
