@@ -3,7 +3,7 @@ import { InvalidRecordError } from '#protocol/records/error.js'
 import type { RunBatchJob } from '#protocol/records/jobs.js'
 import { readRecord, recordKey } from '#protocol/records/record.js'
 import { recordTooLarge } from '#protocol/records/scanner.js'
-import { isDiskError } from '../disk.js'
+import { isDiskError, isMissing } from '../disk.js'
 import { txnIndexSuffix } from '../file-names.js'
 import type { PartitionLog } from '../log/log.js'
 import type { LogState } from '../log/log-state.js'
@@ -374,9 +374,14 @@ class Compaction {
 
   /** Runs a small read without blocking the event loop. `read` must be safe to retry. */
   #read<T>(segments: readonly Segment[], read: () => T): Promise<T> {
-    return this.#state.environment.io.read(() => {
+    const reading = this.#state.environment.io.read(() => {
       this.#expect(segments)
       return read()
+    })
+    return reading.catch(error => {
+      // A segment may be removed while its read waits for a descriptor. That is no disk failure.
+      if (isMissing(error)) this.#expect(segments)
+      throw error
     })
   }
 

@@ -110,7 +110,11 @@ async function findRecord(
   for (let nextOffset = -1; !isStale() && position < Math.min(segment.size, endPosition);) {
     const left = Math.min(segment.size, endPosition) - position
     const bytes = Buffer.allocUnsafe(Math.min(wantedBytes, left))
-    const length = await segment.file.readIntoAsync(bytes, 0, bytes.length, position)
+    const length = await segment.file.readIntoAsync(bytes, 0, bytes.length, position).catch(error => {
+      // A segment may be removed while its read waits for a descriptor.
+      if (isMissing(error) && isStale()) return 0
+      throw error
+    })
     // Check again after the wait. Reading would reopen the file of a removed segment, and leak its descriptor.
     if (isStale()) return null
     const firstSize = length < bytes.length ? 0 : completeSizeAt(bytes, 0, left)

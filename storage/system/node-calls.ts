@@ -5,6 +5,7 @@ import { afterDelay, type NamedCall, NodeCallWorker } from './node-call-worker.j
 import { loadLinuxCalls } from './node-linux-calls.js'
 import { patiently } from './node-patience.js'
 import { poolShares } from './node-pool-shares.js'
+import { restoreSpareDescriptors } from './node-spare-descriptors.js'
 
 export type FileSystemStats = Readonly<Record<'type' | 'blocks' | 'bavail' | 'bsize', number> & { frsize?: number }>
 
@@ -73,6 +74,7 @@ export function offLoopFor(path: string): typeof offLoop {
 }
 
 function enqueue<T>(name: keyof Calls, parameters: readonly unknown[], findLane: typeof laneOf): Promise<T> {
+  restoreSpareDescriptors()
   return new Promise((resolve, reject) => {
     lanes ??= new CallLanes({ poolShare: poolShares().files, later, startWorker }, isMemorySmall() ? 1 : undefined)
     lanes.run(new FileCall(name, parameters, resolve as (result: unknown) => void, reject), findLane)

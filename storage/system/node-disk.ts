@@ -16,7 +16,7 @@ import { addLanes, allowWorkers, offLoop, offLoopOnce } from './node-calls.js'
 import { DescriptorCloser, flagsOf, isWindows, writeFully } from './node-descriptors.js'
 import { findExposure } from './node-exposure.js'
 import { type FileTable, NodeFile } from './node-file.js'
-import { ignoreFixedTime, makeFolders, readWholeFile, removeTree, secondsOf } from './node-files.js'
+import { ignoreFixedTime, makeFolders, readWholeFile, removeTree, removeTreeNow, secondsOf } from './node-files.js'
 import { call, runNow, runOffLoop } from './node-jobs.js'
 import { readLimit } from './node-limits.js'
 import { loadFileLocks, lockFile } from './node-lock.js'
@@ -25,6 +25,7 @@ import { blockThread, patientlyNow, warnOnce } from './node-patience.js'
 import { NodeProbe } from './node-probe.js'
 import { Replacement } from './node-replacement.js'
 import { readSpace } from './node-space.js'
+import { keepSpareDescriptors } from './node-spare-descriptors.js'
 import { type LockedDirectory, nodeThreads } from './node-threads.js'
 import { OpenFiles } from './open-files.js'
 import { movedError, PathSteps } from './path-steps.js'
@@ -144,9 +145,7 @@ class NodeDisk implements Disk {
   }
 
   rename(from: string, to: string): void {
-    this.#table.steps.beforeChange(from)
-    this.#table.steps.beforeChange(to)
-    runNow(call('rename', from, to))
+    this.#table.steps.rename(from, to)
   }
 
   link(from: string, to: string): void {
@@ -169,7 +168,7 @@ class NodeDisk implements Disk {
 
   removeDirectory(path: string): void {
     this.#table.steps.beforeChange(path)
-    fs.rmSync(path, { recursive: true, force: true })
+    removeTreeNow(path)
   }
 
   removeDirectoryAsync(path: string): Promise<void> {
@@ -234,11 +233,13 @@ class NodeDisk implements Disk {
     if (lock === null) return null
     // A locked folder is an active log directory. Give it its own system call queues until it is unlocked.
     const removeLanes = addLanes(parentOf(path))
+    const releaseSpares = keepSpareDescriptors()
     const probe = new NodeProbe()
     this.#locks.set(parentOf(path), { descriptor: lock.descriptor, probe })
     return {
       release: () => {
         removeLanes()
+        releaseSpares()
         this.#locks.delete(parentOf(path))
         probe.close()
         lock.release()

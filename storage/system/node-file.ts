@@ -11,10 +11,10 @@ import {
   writeFully,
   writeOffLoop,
 } from './node-descriptors.js'
-import { call, runNow } from './node-jobs.js'
 import { loadLinuxCalls } from './node-linux-calls.js'
+import { restoreSpareDescriptors } from './node-spare-descriptors.js'
 import type { EvictableFile, OpenFiles } from './open-files.js'
-import type { PathSteps } from './path-steps.js'
+import { movedError, type PathSteps } from './path-steps.js'
 import type { SystemFile } from './windows-disk.js'
 
 const NO_DESCRIPTOR = -1
@@ -35,8 +35,10 @@ export class NodeFile implements SystemFile, EvictableFile {
   readonly #flags: number
   readonly #cached = new CachedPages()
   #descriptor = NO_DESCRIPTOR
-  /** The number of asynchronous operations in flight. The descriptor stays open until they finish. */
+  /** The number of asynchronous operations in flight, including those that wait for the file to reopen. */
   #busy = 0
+  /** How many of those operations use the descriptor. It stays open until they finish. */
+  #running = 0
   /** Set while a thread opens the descriptor again. */
   #reopening: Promise<void> | null = null
   /** The error from closing an evicted descriptor. On NFS it can mean a lost write, so the next sync throws it. */
@@ -226,9 +228,7 @@ export class NodeFile implements SystemFile, EvictableFile {
   }
 
   rename(to: string): void {
-    this.#table.steps.beforeChange(this.path)
-    this.#table.steps.beforeChange(to)
-    runNow(call('rename', this.path, to))
+    this.#table.steps.rename(this.path, to)
     this.path = to
   }
 
@@ -251,7 +251,8 @@ export class NodeFile implements SystemFile, EvictableFile {
   }
 
   tryEvict(isAtOnce = false): boolean {
-    if (this.#busy > 0) return false
+    // In a shortage, operations that have not begun must give way, because the descriptor may be a borrowed spare one.
+    if ((isAtOnce ? this.#running : this.#busy) > 0) return false
     if (this.#isUsed) {
       this.#isUsed = false
       return false
@@ -287,23 +288,45 @@ export class NodeFile implements SystemFile, EvictableFile {
   async #holding<T>(run: (descriptor: number) => Promise<T>): Promise<T> {
     if (this.#isClosed && this.#descriptor === NO_DESCRIPTOR) throw new Error(`${this.path} is closed`)
     this.#busy++
+    let isRunning = false
     try {
+      restoreSpareDescriptors()
       // On Windows, let `#use` reopen the file synchronously. An open in progress on a thread could block a rename.
-      if (this.#descriptor === NO_DESCRIPTOR && !isWindows) await (this.#reopening ??= this.#reopen())
+      while (this.#descriptor === NO_DESCRIPTOR && !isWindows) {
+        await (this.#reopening ??= this.#reopen())
+        restoreSpareDescriptors()
+      }
+      this.#running++
+      isRunning = true
       return await run(this.#use())
     } finally {
+      if (isRunning) this.#running--
       if (--this.#busy === 0 && this.#isClosed) await this.#releaseAsync()
     }
   }
 
+  /** Opens the file off the event loop. If it is renamed meanwhile, the caller may have to try again. */
   async #reopen(): Promise<void> {
-    const step = { path: this.path, beforeChange: () => this.#overtakeReopening() }
+    let change = 'none' as 'none' | 'renamed' | 'removed'
+    const step = {
+      path: this.path,
+      beforeChange: () => {
+        change = 'removed'
+        this.#overtakeReopening()
+      },
+      afterRename: (path: string) => {
+        change = 'renamed'
+        this.path = step.path = path
+      },
+    }
     try {
       const descriptor = await this.#table.steps.during(step, () => openOffLoop(this.path, this.#flags))
-      if (this.#descriptor === NO_DESCRIPTOR) this.#adopt(descriptor)
-      else await offLoop('close', descriptor)
+      if (this.#descriptor === NO_DESCRIPTOR && change === 'none') return this.#adopt(descriptor)
+      // After a change, the thread may have opened another file.
+      await offLoop('close', descriptor)
+      if (change === 'removed') throw movedError(this.path)
     } catch (error) {
-      if (this.#descriptor === NO_DESCRIPTOR) throw error
+      if (this.#descriptor === NO_DESCRIPTOR && change !== 'renamed') throw error
     } finally {
       this.#reopening = null
     }

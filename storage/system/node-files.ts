@@ -44,6 +44,17 @@ export function secondsOf(timeMs: number): number {
   return (timeMs + 0.001) / 1000
 }
 
+/** Removes a file or a folder tree. Node's recursive `rm` is not used, because it reports EMFILE without a code. */
+export function removeTreeNow(path: string): void {
+  try {
+    if (!fs.lstatSync(path).isDirectory()) return fs.unlinkSync(path)
+    for (const name of patientlyNow('readdir', () => fs.readdirSync(path))) removeTreeNow(`${path}/${name}`)
+    fs.rmdirSync(path)
+  } catch (error) {
+    if (!isMissing(error)) throw error
+  }
+}
+
 /**
  * Removes a file or a folder tree off the event loop, one system call at a time. Node's recursive `rm` is not used,
  * because it removes all files concurrently and fills the thread pool. It does not wait for a busy file: it removes all

@@ -6,6 +6,7 @@ import { MessageChannel } from 'node:worker_threads'
 import { hasCode } from '../disk.js'
 import { codeOf, kindOf, remedyFor } from '../file-errors.js'
 import { afterDelay } from './node-call-worker.js'
+import { lendSpareDescriptor } from './node-spare-descriptors.js'
 import { releaseIdleDescriptor } from './open-files.js'
 
 /** These calls may report the loss of an earlier write. They report it only once, so a second call would succeed. */
@@ -38,7 +39,7 @@ function pauseAfter(error: unknown, waitedMs: number, isBlocking: boolean): numb
   const kind = kindOf(error)
   if (kind !== 'shortage' && kind !== 'busy') throw error
   warnOnce(codeOf(error), `a file call must be repeated (${(error as Error).message}). ${remedyFor(error)}`)
-  if (hasCode(error, 'EMFILE', 'ENFILE') && releaseIdleDescriptor()) return 0
+  if (hasCode(error, 'EMFILE', 'ENFILE') && (releaseIdleDescriptor() || (isBlocking && lendSpareDescriptor()))) return 0
   if (waitedMs >= (isBlocking ? BLOCKING_MS_MAX : kind === 'busy' ? BUSY_MS_MAX : Infinity)) throw error
   return Math.min(waitedMs + 1, PAUSE_MS_MAX)
 }

@@ -1,8 +1,12 @@
+import { call, runNow } from './node-jobs.js'
+
 /** An asynchronous operation that accesses a file by path, and so can race with a rename. */
 export interface PathStep {
   readonly path: string
   /** Called before a synchronous call renames or removes `changed`, which is `path` or a folder above it. */
   beforeChange(changed: string): void
+  /** Called with the new path if that change was a rename of `path`, or of a folder above it. */
+  afterRename?(path: string): void
 }
 
 /** Creates the ENOENT error for a path that was renamed or removed, and may now lead to another file. */
@@ -27,8 +31,17 @@ export class PathSteps {
   }
 
   beforeChange(path: string): void {
-    for (const step of this.#steps) {
-      if (step.path === path || step.path.startsWith(`${path}/`)) step.beforeChange(path)
-    }
+    for (const step of this.#steps) if (isWithin(step, path)) step.beforeChange(path)
   }
+
+  rename(from: string, to: string): void {
+    this.beforeChange(from)
+    this.beforeChange(to)
+    runNow(call('rename', from, to))
+    for (const step of this.#steps) if (isWithin(step, from)) step.afterRename?.(to + step.path.slice(from.length))
+  }
+}
+
+function isWithin(step: PathStep, path: string): boolean {
+  return step.path === path || step.path.startsWith(`${path}/`)
 }

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { fileURLToPath } from 'node:url'
 import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { type CompressionType, loadCompression } from '#protocol/records/compression/compression.js'
@@ -19,11 +20,18 @@ const skip = process.platform !== 'linux' && 'only Linux reports its limits'
 const GIB = 1024 ** 3
 
 const under = (limit: string): string[] => ['sh', '-c', `ulimit ${limit} && exec "$@"`, 'sh']
+const programOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url))
 
-async function startUnder(t: TestContext, limit: string, overrides: Record<string, string> = {}) {
+async function startUnder(
+  t: TestContext,
+  limit: string,
+  overrides: Record<string, string> = {},
+  nodeFlags: string[] = [],
+) {
   const [port, data] = [await freePort(2), join(scratchFolder(t), 'data')]
   // Each thread's own arena of the C library would take 64 MiB of the limit, depending on the number of cores.
-  const node = await spawnBroker({ port, data, overrides, wrapper: under(limit), env: { MALLOC_ARENA_MAX: '2' } })
+  const env = { MALLOC_ARENA_MAX: '2' }
+  const node = await spawnBroker({ port, data, overrides, nodeFlags, wrapper: under(limit), env })
   t.after(() => node.kill())
   return { node, address: `127.0.0.1:${port}` }
 }
@@ -63,27 +71,46 @@ test('under ulimit -v, a node takes small and huge batches of each codec', { ski
   await node.stop()
 })
 
-for (const mode of ['adaptive', 'inline']) {
-  test(`${mode}: a node rolls segments while clients take all the descriptors that they can get`, { skip }, async t => {
-    const { node, address } = await startUnder(t, '-n 128', { 'log.dir.io.mode': mode, 'log.roll.ms': '1' })
-    await createLedTopic(address, 'events', 3)
-    const producer = await connectTo(node.port)
-    t.after(() => producer.close())
-    const sockets = Array.from({ length: 140 }, () =>
-      connect(node.port, '127.0.0.1')
-        .on('error', () => {})
-        .resume(),
-    )
-    t.after(() => sockets.map(socket => socket.destroy()))
-    await Promise.race(sockets.map(socket => once(socket, 'close').catch(() => {})))
+/** Lets clients take all the descriptors that they can get, and then produces to three partitions in each round. */
+async function rollInShortage(t: TestContext, overrides: Record<string, string>, rounds: number, flags?: string[]) {
+  const { node, address } = await startUnder(t, '-n 128', { ...overrides, 'log.roll.ms': '1' }, flags)
+  await createLedTopic(address, 'events', 3)
+  const producer = await connectTo(node.port)
+  t.after(() => producer.close())
+  const sockets = Array.from({ length: 140 }, () =>
+    connect(node.port, '127.0.0.1')
+      .on('error', () => {})
+      .resume(),
+  )
+  t.after(() => sockets.map(socket => socket.destroy()))
+  await Promise.race(sockets.map(socket => once(socket, 'close').catch(() => {})))
 
-    for (let round = 0; round < 15; round++) {
-      const { responses } = await producer.send(Produce, 11, requestOf([Buffer.from('value')], 'none', 3))
-      assert.deepEqual(
-        responses[0]!.partitionResponses.map(({ errorCode }) => errorCode),
-        [0, 0, 0],
-      )
-    }
-    await node.stop()
+  for (let round = 0; round < rounds; round++) {
+    const { responses } = await producer.send(Produce, 11, requestOf([Buffer.from('value')], 'none', 3))
+    assert.deepEqual(
+      responses[0]!.partitionResponses.map(({ errorCode }) => errorCode),
+      [0, 0, 0],
+    )
+  }
+  await node.stop()
+}
+
+for (const mode of ['adaptive', 'inline']) {
+  test(`${mode}: a node rolls segments while clients take all the descriptors that they can get`, { skip }, t =>
+    rollInShortage(t, { 'log.dir.io.mode': mode }, 15),
+  )
+}
+
+for (const mode of ['adaptive', 'inline', 'queued']) {
+  test(`${mode}: a node rolls segments while slow syncs hold the descriptors that clients have left`, { skip }, t => {
+    const overrides = { 'log.dir.io.mode': mode, 'log.flush.interval.messages': '1000000' }
+    return rollInShortage(t, overrides, 50, ['--require', programOf('lagging-syncs.cjs')])
+  })
+}
+
+for (const scenario of ['calls', 'rename', 'replace']) {
+  test(`pending syncs leave descriptors for synchronous calls: ${scenario}`, { skip }, t => {
+    const [shell, ...words] = [...under('-n 64'), process.execPath, programOf('held-descriptors.js')]
+    assert.equal(String(execFileSync(shell!, [...words, scratchFolder(t), scenario], { timeout: 60_000 })), 'done')
   })
 }
