@@ -196,10 +196,11 @@ export async function installBuildTools(): Promise<void> {
 
 async function install(isWanted: (unit: string) => boolean, isSecured = false): Promise<InstalledSuite> {
   await installBuildTools()
-  const directory = await installed('librdkafka-tests', { ...debian, recipe: 3 }, async partial => {
+  const directory = await installed('librdkafka-tests', { ...debian, recipe: 4 }, async partial => {
     await fetchSource(partial)
     const source = join(partial, `librdkafka-${upstreamVersion}`)
-    await build(source)
+    // Some tests need RapidJSON. GCC 15 and later reject an unused template in Debian's version of it.
+    await build(source, ['--CXXFLAGS=-Wno-template-body'])
     await compileProducer(join(source, 'tests', 'java'))
   })
   const source = join(directory, `librdkafka-${upstreamVersion}`)
