@@ -86,6 +86,8 @@ export class CompiledScripts {
     const run = this.#compile(name, path).runInThisContext()
     this.#modules.set(name, module)
     run(module.exports, require, module, path, this.#folder)
+    // V8 gives a prototype a fixed layout once it is in use. Only then can it inline calls from script to script.
+    Object.create(module.exports)
     return module.exports
   }
 
