@@ -105,7 +105,8 @@ export class JsonReader<N> {
         if (name === undefined) return undefined
         if (!this.#take(COLON)) return this.#expected('a colon')
         this.#peek()
-        const [start, size] = [this.at, members.size]
+        const { at: start } = this
+        const { size } = members
         if (this.#value(1) === undefined) return undefined
         if (members.set(name, this.#text.slice(start, this.at)).size === size) return this.#repeated(name)
       } while (this.#take(COMMA))
@@ -184,13 +185,9 @@ export class JsonReader<N> {
     const slot = this.#names++ % recentNames.length
     const recent = recentNames[slot]!
     const end = start + recent.length
-    if (codeAt(text, end) === QUOTE) {
-      let at = start
-      while (at < end && text.charCodeAt(at) === recent.charCodeAt(at - start)) at++
-      if (at === end) {
-        this.at = end + 1
-        return recent
-      }
+    if (codeAt(text, end) === QUOTE && text.slice(start, end) === recent) {
+      this.at = end + 1
+      return recent
     }
     const name = this.#string(true) as string | undefined
     const hasNoEscapes = name?.length === this.at - start - 1
