@@ -38,7 +38,8 @@ function isSimpleNumber(cell: string, mark: DecimalMark | undefined): boolean {
     if (code === 0x2e && mark === '.' && point === cell.length) point = at
     else if (code < 0x30 || code > 0x39) return false
   }
-  const [whole, fraction] = [point - start, cell.length - point - 1]
+  const whole = point - start
+  const fraction = cell.length - point - 1
   if (whole === 0 || (whole > 1 && cell[start] === '0')) return false
   return fraction < 0 ? whole <= DIGITS_MAX : whole <= 9 && fraction >= 1 && fraction <= 6
 }

@@ -145,7 +145,7 @@ class CsvReader {
       .map(row => new PieceEntry(row, read, this.#rows.isPlainData))
   }
 
-  #isBlank({ bytes }: Piece): boolean {
+  #isBlank({ bytes }: Pick<Piece, 'bytes'>): boolean {
     if (this.#isFenced && bytes.length === FENCE.length && bytes.toString() === FENCE) return true
     if (this.#keepsNullRows) return bytes.length === 0 && this.#names.length > 1
     // Fast path: a row with an ASCII letter or digit is not blank.
@@ -187,7 +187,7 @@ class CsvReader {
     return this.#rows.read(this.#hasEmptyText || !cells.includes('') ? cells : cells.map(cell => cell || null))
   }
 
-  #cellsOf({ bytes }: Piece): readonly Cell[] {
+  #cellsOf({ bytes }: Pick<Piece, 'bytes'>): readonly Cell[] {
     const cells = splitCells(utf8Text(bytes), this.#delimiter)
     if (typeof cells === 'string') throw new FormatError(cells)
     return this.#trimmed(cells)

@@ -13,7 +13,7 @@ export interface LayoutOptions {
   readonly headerLine?: number | undefined
 }
 
-export interface SampleRow extends Piece {
+export interface SampleRow extends Pick<Piece, 'bytes' | 'line'> {
   /** The cells of the row, or an empty list if its quotes are invalid. */
   readonly cells: readonly Cell[]
 }
@@ -40,7 +40,7 @@ export function detectLayout(sample: Buffer, isWhole: boolean, options: LayoutOp
       .map(row => {
         const cells = splitCells(row.bytes.toString(), delimiter)
         // Keep a copy of the cells, for the reason that `Piece` gives.
-        return { ...row, cells: typeof cells === 'string' ? [] : cells.slice() }
+        return { bytes: row.bytes, line: row.line, cells: typeof cells === 'string' ? [] : cells.slice() }
       })
     const rows = all.filter(({ cells }) => cells.length === 0 || !isBlank(cells))
     const at = options.headerLine === undefined ? headerIndex(rows) : 0
@@ -49,10 +49,11 @@ export function detectLayout(sample: Buffer, isWhole: boolean, options: LayoutOp
   }
   const given = options.delimiter ?? named
   if (given !== undefined) return layoutWith(given)
-  const [best, second] = DELIMITERS.map(layoutWith)
+  const [best, second] = DELIMITERS.filter(delimiter => delimiter === ',' || sample.includes(delimiter))
+    .map(layoutWith)
     .map(layout => ({ layout, score: rateLayout(layout) }))
     .sort((a, b) => b.score - a.score)
-  if (best!.score === 0 || best!.score > second!.score) return best!.layout
+  if (best!.score === 0 || best!.score > (second?.score ?? 0)) return best!.layout
   const names = [best!, second!].map(({ layout }) => JSON.stringify(layout.delimiter)).join(' or ')
   throw new FormatError(`the delimiter may be ${names}; name it with --delimiter`)
 }

@@ -81,7 +81,7 @@ function shortestText(kind: FloatKind, stored: number): string {
 
 /** Returns an error message if the text has an unpaired surrogate, which UTF-8 cannot encode. */
 export function unicodeProblem(text: string): string | undefined {
-  return /\p{Surrogate}/u.test(text) ? 'the text has half of a surrogate pair' : undefined
+  return text.isWellFormed() ? undefined : 'the text has half of a surrogate pair'
 }
 
 /** The magnitude of a number as `digits * 10 ** exponent`, without zeros at either end. Zero has no digits. */
