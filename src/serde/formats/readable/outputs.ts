@@ -31,12 +31,15 @@ export interface ValueOutput<T> {
   record(members: readonly Member[], values: readonly T[]): T
 }
 
+/** Smaller integers repeat often enough to gain from a cache. */
+const CACHED_INTEGER_END = 1000
 const NANOS_PER_UNIT: Readonly<Record<number, bigint>> = { 3: 1_000_000n, 6: 1000n, 9: 1n }
 
 export const JSON_OUTPUT: ValueOutput<string> = {
   constant: value => `${value}`,
-  integer: value => `${value}`,
-  float: value => (Object.is(value, -0) ? '-0' : Number.isFinite(value) ? `${value}` : `"${value}"`),
+  // A template would put each number into V8's cache of number strings, from where it reaches the old generation.
+  integer: value => (typeof value === 'bigint' || value < CACHED_INTEGER_END ? `${value}` : JSON.stringify(value)),
+  float: value => (Object.is(value, -0) ? '-0' : Number.isFinite(value) ? JSON.stringify(value) : `"${value}"`),
   string: quote,
   word: text => `"${text}"`,
   invalidUuid: text => `{"text":${JSON.stringify(text)}}`,

@@ -147,7 +147,11 @@ function firstDayOf(year: number, month: number): number {
   return DAY_MIN + 365 * year + leapDays + DAYS_BEFORE_MONTH[month - 1]!
 }
 
+/** The last result of `dateText`. Neighboring records mostly have the same day. */
+const recentDate = { days: 0, text: '1970-01-01' }
+
 function dateText(days: number): string | undefined {
+  if (days === recentDate.days) return recentDate.text
   if (days < DAY_MIN || days > DAY_MAX) return undefined
   // Estimate the year and then the month. Each estimate is exact or too small by one.
   let year = Math.max(Math.floor((days - DAY_MIN - 2) / 365.2425), 0)
@@ -157,7 +161,9 @@ function dateText(days: number): string | undefined {
   const day = days - firstDayOf(year, month) + 1
   const century = Math.floor(year / 100)
   const yearText = String.fromCharCode(tens(century), ones(century), tens(year), ones(year))
-  return yearText + String.fromCharCode(DASH, tens(month), ones(month), DASH, tens(day), ones(day))
+  recentDate.days = days
+  recentDate.text = yearText + String.fromCharCode(DASH, tens(month), ones(month), DASH, tens(day), ones(day))
+  return recentDate.text
 }
 
 function clockText(time: number): string {
