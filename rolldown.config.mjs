@@ -58,6 +58,8 @@ const isHot = matching(
   /dist\/protocol\/(reader|writer)\.js/,
   /dist\/storage\/(log|producers|queue|segment|system)\//,
   /dist\/src\/base\/json-reader\.js/,
+  /dist\/src\/serde\/(record-codec|files\/[\w-]+|formats\/(budget|json-text|avro\/(decode|encode|wire)))\.js/,
+  /dist\/src\/cli\/admin\/records\/import-progress\.js/,
   /dist\/src\/(copies|health|raft|repair|replication|server)\//,
   /dist\/src\/runtime\/([\w-]+|node\/(network|busy-poll))\.js/,
 )

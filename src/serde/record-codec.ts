@@ -8,7 +8,7 @@ import { OwnSchemaIds } from './registry/own-schema-ids.js'
 import { NO_REGISTRY } from './registry/registry-calls.js'
 import { type SearchedSchemas, searchRelatedSchemas } from './registry/related-schemas.js'
 import type { SchemaLookup } from './registry/schema-lookup.js'
-import type { Content, ContentInput, Decoding, Part, RecordBytes } from './types.js'
+import { type Content, type ContentInput, type Decoding, type Part, partIn, type RecordBytes } from './types.js'
 
 /** The largest key or value that is decoded with a schema. This bounds the time and memory for one record. */
 export const PARSED_BYTES_MAX = 4 * 1024 * 1024
@@ -89,11 +89,11 @@ export class RecordCodec {
   }
 
   choiceOf(part: Part): PartChoice {
-    return this.#choices[part]
+    return partIn(this.#choices, part)
   }
 
   decodingOf(part: Part): Decoding {
-    return this.#choices[part].decoding ?? 'auto'
+    return this.choiceOf(part).decoding ?? 'auto'
   }
 
   /** Loads a record's schemas. Returns undefined if they are cached. Errors show up as `problem` when decoding. */
@@ -113,20 +113,20 @@ export class RecordCodec {
   forgetFailures(): void {
     this.#lookup.renew()
     for (const part of ['key', 'value'] as const) {
-      const schemas = this.#schemas[part]
+      const schemas = partIn(this.#schemas, part)
       if (schemas.size > KEPT_SCHEMAS_MAX) schemas.clear()
       for (const [id, found] of schemas) if (typeof found === 'string') schemas.delete(id)
       this.#unknownIds[part] = 0
-      this.#ownIds[part].forgetFailure()
+      partIn(this.#ownIds, part).forgetFailure()
     }
   }
 
   /** Decodes the key or value to at most `length` characters, and sets `problem` on failure. Call `load` first. */
   content(record: RecordBytes, part: Part, length = Infinity): Content | null {
-    const bytes = record[part]
+    const bytes = partIn(record, part)
     if (bytes === null) return null
     const result = this.#withSchema(record, part, ({ schema, payload, schemaId }): Content => {
-      const { json, message } = schema.decode(payload, this.#choices[part].message)
+      const { json, message } = schema.decode(payload, this.choiceOf(part).message)
       return { format: schema.type, text: json, size: bytes.length, schemaId, message }
     })
     if (typeof result === 'object') return cut(result, length)
@@ -139,10 +139,10 @@ export class RecordCodec {
    * needs, so that the decoder may skip the others. Pass the same unchanged set for each record.
    */
   value(record: RecordBytes, part: Part, fields?: ReadonlySet<string>): Value | Undecodable {
-    const bytes = record[part]
+    const bytes = partIn(record, part)
     if (bytes === null) return null
     const result = this.#withSchema(record, part, ({ schema, payload }) => ({
-      value: schema.read(payload, fields, this.#choices[part].message),
+      value: schema.read(payload, fields, this.choiceOf(part).message),
     }))
     if (result === undefined) return plainValue(bufferOf(bytes), this.decodingOf(part), fields)
     return typeof result === 'object' ? result.value : new Undecodable(result)
@@ -150,21 +150,21 @@ export class RecordCodec {
 
   /** Returns a key or value as searchable text. Call `load` first. Much faster than `content` for schemaless data. */
   text(record: RecordBytes, part: Part): string | null {
-    const bytes = record[part]
+    const bytes = partIn(record, part)
     if (bytes === null) return null
-    const { message } = this.#choices[part]
+    const { message } = this.choiceOf(part)
     const result = this.#withSchema(record, part, ({ schema, payload }) => schema.decode(payload, message))
     return typeof result === 'object' ? result.json : plainText(bufferOf(bytes), this.decodingOf(part))
   }
 
   /** The subject of the topic's keys or values. */
   subjectOf(part: Part): string {
-    return this.#choices[part].subject ?? `${this.topic}-${part}`
+    return this.choiceOf(part).subject ?? `${this.topic}-${part}`
   }
 
   /** Returns the default schema for input without `subject` or `schemaId`, or null if the topic has none. */
   async schemaOf(part: Part): Promise<ParsedSchema | null> {
-    const { schema, subject } = this.#choices[part]
+    const { schema, subject } = this.choiceOf(part)
     if (schema !== undefined) return schema
     try {
       return (await this.#writer({}, part)).schema
@@ -188,12 +188,12 @@ export class RecordCodec {
 
   /** Returns the schema that `content` uses to decode the key or value. Call `load` first. */
   schemaIn(record: RecordBytes, part: Part): ParsedSchema | undefined {
-    return this.#choices[part].schema ?? this.writerOf(record, part)
+    return this.choiceOf(part).schema ?? this.writerOf(record, part)
   }
 
   /** Returns the registry's schema for the id of the key or value, if it has one. Call `load` first. */
   writerOf(record: RecordBytes, part: Part): ParsedSchema | undefined {
-    const found = this.#schemas[part].get(this.#idOf(record, part) ?? -1)
+    const found = partIn(this.#schemas, part).get(this.#idOf(record, part) ?? -1)
     return typeof found === 'string' ? undefined : found
   }
 
@@ -203,7 +203,7 @@ export class RecordCodec {
     part: Part,
     isEnough: (schema: ParsedSchema) => boolean,
   ): Promise<SearchedSchemas> {
-    if (this.#choices[part].schema !== undefined) return 'topic'
+    if (this.choiceOf(part).schema !== undefined) return 'topic'
     const [id, schema] = [this.#idOf(record, part)!, this.schemaIn(record, part)!]
     const use = { topic: this.topic, subject: this.subjectOf(part), id, schema }
     return searchRelatedSchemas(this.#lookup.fork(), use, isEnough)
@@ -211,15 +211,15 @@ export class RecordCodec {
 
   /** Returns the schema ids registered under the topic's subjects, newest first. */
   async ownIds(part: Part): Promise<number[]> {
-    const own = this.#ownIds[part]
+    const own = partIn(this.#ownIds, part)
     if (!own.isCurrent) await own.update()
     return [...own.ids].reverse()
   }
 
   /** Returns the schema with this id. Rejects with FormatError if the lookup fails. */
   async schemaById(id: SchemaId, part: Part): Promise<ParsedSchema> {
-    if (!this.#schemas[part].has(id)) await this.#find(id, part)
-    const found = this.#schemas[part].get(id)!
+    if (!partIn(this.#schemas, part).has(id)) await this.#find(id, part)
+    const found = partIn(this.#schemas, part).get(id)!
     if (typeof found === 'string') throw new FormatError(`schema ${id}: ${found}`)
     return found
   }
@@ -232,7 +232,7 @@ export class RecordCodec {
 
   /** Looks up the schema that `encode` would use for the input, so that many records need only one promise. */
   async encoderOf(input: SchemaChoice, part: Part): Promise<SchemaEncoder> {
-    const choice = this.#choices[part]
+    const choice = this.choiceOf(part)
     const { id, schema } =
       choice.schema === undefined
         ? await this.#writer(input, part)
@@ -257,28 +257,28 @@ export class RecordCodec {
     if (this.#lookup.failure !== null) return undefined
     const id = this.#idOf(record, part)
     if (id === null) return undefined
-    const own = this.#ownIds[part]
-    const isDoubtful = this.#unknownIds[part] >= UNKNOWN_IDS_MAX && !this.#schemas[part].has(id)
+    const own = partIn(this.#ownIds, part)
+    const isDoubtful = partIn(this.#unknownIds, part) >= UNKNOWN_IDS_MAX && !partIn(this.#schemas, part).has(id)
     if ((isDoubtful || this.#mayBeNumber(record, part)) && !own.ids.has(id as number)) {
       return own.isCurrent ? undefined : own.update().then(() => this.#load(record, part))
     }
-    return this.#schemas[part].has(id) ? undefined : this.#find(id, part)
+    return partIn(this.#schemas, part).has(id) ? undefined : this.#find(id, part)
   }
 
   async #find(id: SchemaId, part: Part): Promise<void> {
     const found = await this.#lookup.byId(id, this.subjectOf(part)).catch(reasonOf)
-    this.#schemas[part].set(id, found)
+    partIn(this.#schemas, part).set(id, found)
     if (typeof found === 'string') this.#unknownIds[part]++
   }
 
   /** Whether the bytes could be a plain long or double that only happens to start like a schema id prefix. */
   #mayBeNumber(record: RecordBytes, part: Part): boolean {
-    if (this.#choices[part].schema !== undefined) return false
-    return mayBeLong(record[part]!) && this.decodingOf(part) === 'auto' && !headerOf(record, part)
+    if (this.choiceOf(part).schema !== undefined) return false
+    return mayBeLong(partIn(record, part)!) && this.decodingOf(part) === 'auto' && !headerOf(record, part)
   }
 
   #idOf(record: RecordBytes, part: Part): SchemaId | null {
-    const bytes = record[part]
+    const bytes = partIn(record, part)
     const decoding = this.decodingOf(part)
     if (bytes === null || (decoding !== 'auto' && decoding !== 'schema')) return null
     const header = headerOf(record, part)
@@ -291,18 +291,18 @@ export class RecordCodec {
   #withSchema<T extends object>(record: RecordBytes, part: Part, use: (reading: Payload) => T): T | string | undefined {
     const decoding = this.decodingOf(part)
     if (decoding !== 'auto' && decoding !== 'schema') return undefined
-    const { schema } = this.#choices[part]
+    const { schema } = this.choiceOf(part)
     const result = schema ? this.#withFile(schema, record, part, use) : this.#withRegistry(record, part, use)
     if (typeof result === 'string') this.problem ??= result
     return result
   }
 
   #withRegistry<T>(record: RecordBytes, part: Part, use: (reading: Payload) => T): T | string | undefined {
-    const bytes = record[part]!
+    const bytes = partIn(record, part)!
     const isGuess = this.decodingOf(part) === 'auto'
     const id = this.#idOf(record, part)
     if (id === null) return isGuess ? undefined : 'It does not begin with a schema id.'
-    const own = this.#ownIds[part]
+    const own = partIn(this.#ownIds, part)
     if (this.#mayBeNumber(record, part) && !own.ids.has(id as number))
       return own.failure && `Schema ${id}: ${own.failure}`
     const header = headerOf(record, part)
@@ -320,14 +320,14 @@ export class RecordCodec {
   /** Returns the schema that `load` has found for an id, or the reason why there is none. */
   #loaded(id: SchemaId, part: Part): ParsedSchema | string {
     const reason =
-      this.#unknownIds[part] < UNKNOWN_IDS_MAX ? 'it was not looked up' : "the topic's subjects do not have it"
-    return this.#schemas[part].get(id) ?? this.#lookup.failure?.message ?? reason
+      partIn(this.#unknownIds, part) < UNKNOWN_IDS_MAX ? 'it was not looked up' : "the topic's subjects do not have it"
+    return partIn(this.#schemas, part).get(id) ?? this.#lookup.failure?.message ?? reason
   }
 
   #withFile<T>(schema: ParsedSchema, record: RecordBytes, part: Part, use: (reading: Payload) => T): T | string {
-    const bytes = record[part]!
+    const bytes = partIn(record, part)!
     if (bytes.length > PARSED_BYTES_MAX) return `More than ${PARSED_BYTES_MAX} bytes are not decoded.`
-    const { message } = this.#choices[part]
+    const { message } = this.choiceOf(part)
     const id = this.#idOf(record, part)
     const header = headerOf(record, part)
     let problem: string | undefined
@@ -357,7 +357,7 @@ export class RecordCodec {
     const writer = this.#loaded(id, part)
     if (typeof writer !== 'string') {
       if (writer.type !== reader.type) throw new FormatError(`it is ${writer.type}, but the file is ${reader.type}`)
-      return reader.resolve?.(writer, payload, this.#choices[part].message) ?? payload
+      return reader.resolve?.(writer, payload, this.choiceOf(part).message) ?? payload
     }
     if (writer !== NO_REGISTRY) throw new FormatError(writer)
     // JSON names its fields. Avro and Protobuf have only positions and numbers, so another version of the schema may

@@ -56,3 +56,8 @@ export interface PlacedRecord extends RecordBytes {
   /** Set if `timestamp` is rounded. */
   readonly exactTimestamp?: bigint | undefined
 }
+
+/** Like `pair[part]`, which takes V8 several times as long once it has seen both names at the same place. */
+export function partIn<T>(pair: Readonly<Record<Part, T>>, part: Part): T {
+  return part === 'key' ? pair.key : pair.value
+}

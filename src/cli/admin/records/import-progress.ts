@@ -2,12 +2,30 @@ import type { NewRecord } from '#protocol/records/build.js'
 import type { Producer } from '../../../kafka-client/producer.js'
 import type { InputEntry } from '../../../serde/files/entries.js'
 import { FormatError } from '../../../serde/formats/format.js'
+import type { RecordBytes } from '../../../serde/types.js'
 import { counted } from '../table.js'
 import { type InputPlace, placeText } from './import-options.js'
 
-/** A record with its position in the input. `index` is its number among the records sent by this import. */
-export interface ImportedRecord extends NewRecord, InputPlace {
+/** A record with its position in the input. It waits in a queue, so it is a class for the reason that `Piece` gives. */
+export class ImportedRecord implements NewRecord, InputPlace {
+  readonly key: Uint8Array | null
+  readonly value: Uint8Array | null
+  readonly headers: RecordBytes['headers']
+  readonly timestamp: number
+  readonly line: number
+  readonly item: number
+  /** The number of the record among those that this import sends. */
   readonly index: number
+
+  constructor({ key, value, headers }: RecordBytes, timestamp: number, { line, item, count }: ImportProgress) {
+    this.key = key
+    this.value = value
+    this.headers = headers
+    this.timestamp = timestamp
+    this.line = line
+    this.item = item
+    this.index = count
+  }
 }
 
 /** Tracks how far an import has read its input, and tells the user how to continue if it stops. */

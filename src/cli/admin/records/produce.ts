@@ -20,7 +20,7 @@ import { FormatError } from '../../../serde/formats/format.js'
 import { guessSchemaId } from '../../../serde/framing.js'
 import { RecordCodec } from '../../../serde/record-codec.js'
 import { SchemaCache, SchemaLookup } from '../../../serde/registry/schema-lookup.js'
-import type { Part, RecordBytes } from '../../../serde/types.js'
+import { type Part, partIn, type RecordBytes } from '../../../serde/types.js'
 import type { Pair } from '../../flag-values.js'
 import { isStoredFile, rereadable } from '../../standard-files.js'
 import { type AdminSession, interruptible } from '../session.js'
@@ -28,7 +28,7 @@ import { counted } from '../table.js'
 import { readAll } from '../terminal.js'
 import { type CodecFlags, openWritingCodec, wantsCodec } from './codec-options.js'
 import { chooseInputFormat, type ImportFlags } from './import-options.js'
-import { type ImportedRecord, ImportProgress, lineText } from './import-progress.js'
+import { ImportedRecord, ImportProgress, lineText } from './import-progress.js'
 import { writeTombstones } from './tombstones.js'
 
 interface ProduceOptions extends CodecFlags, ImportFlags {
@@ -322,7 +322,7 @@ function subjectApplies({ codec, encoder }: Import, part: Part): boolean {
 
 /** Returns the schema id of a key or value whose input has not named a schema. */
 function undecodedId(given: RecordInput, { key, value, headers }: RecordBytes, part: Part): number | undefined {
-  const input = given[part]
+  const input = partIn(given, part)
   const isUndecoded = isUnmarked(input) || (input as TextInput | null)?.format === 'base64'
   const id = isUndecoded && guessSchemaId({ key, value, headers, timestamp: given.timestamp ?? 0 }, part)
   return typeof id === 'number' ? id : undefined
@@ -353,8 +353,7 @@ function deliver(run: Import, given: RecordInput, { key, value, headers }: Recor
     if (refusal !== null) throw new FormatError(refusal)
   }
   if (run.cluster !== null && (given.schemaCluster ?? run.cluster) !== run.cluster) throw refuseLoss(FOREIGN_ID, 4)
-  const { line, item } = progress
-  const record = { key, value, headers, timestamp: timestamp ?? nowMs, line, item, index: progress.count }
+  const record = new ImportedRecord(incoming, timestamp ?? nowMs, progress)
   const partition = options.partition ?? incoming.partition ?? run.choosePartition(record)
   const isStored = run.storedBeforeMs === Infinity || (timestamp ?? Infinity) < run.storedBeforeMs
   const loss = options.allowExpiry ? null : warnings.explainLoss(incoming, partition, nowMs, isStored)

@@ -54,6 +54,7 @@ interface Attempt {
 }
 
 const SYMBOLS_SHOWN_MAX = 20
+const SCANNED_SYMBOLS_MAX = 8
 const PROBLEM_LENGTH_MAX = 300
 const NOT_NULL = expected('null')
 const NOT_EXACT = expected('a value that the type holds unchanged')
@@ -238,8 +239,10 @@ class AvroEncoder {
   }
 
   #symbol({ indexes, symbols, fullName }: EnumType, value: Json): Mismatch | undefined {
-    const index = typeof value === 'string' ? indexes.get(value) : undefined
-    if (index !== undefined) return wire.int(index)
+    // Hashing a new string takes longer than comparing it with a few symbols.
+    const isShort = symbols.length <= SCANNED_SYMBOLS_MAX
+    const index = typeof value !== 'string' ? -1 : isShort ? symbols.indexOf(value) : (indexes.get(value) ?? -1)
+    if (index >= 0) return wire.int(index)
     const shown = symbols.slice(0, SYMBOLS_SHOWN_MAX).join(', ') + (symbols.length > SYMBOLS_SHOWN_MAX ? ', ...' : '')
     const problem = this.#budget.text(`expected a symbol of ${fullName}: ${shown}`)
     return { path: '', problem, isUnfit: typeof value === 'string' }
