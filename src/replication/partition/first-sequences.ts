@@ -46,7 +46,8 @@ export interface FirstSequencesOptions {
  *
  * If a log has evicted producers, it no longer knows which sequence they must continue with, and an earlier batch may
  * be on its way to another broker. So we refuse an unknown producer's first batch there once, unless its sequence is 0.
- * The caller asks for that with `mayOvertake`.
+ * The caller asks for that with `mayOvertake`, except in a transaction. A reordered transaction fails instead of being
+ * committed, and our refusal would make it fail too: its verification guard rejects the later batches as out of order.
  */
 export class FirstSequences {
   readonly #options: FirstSequencesOptions

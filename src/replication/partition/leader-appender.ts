@@ -1,4 +1,4 @@
-import { producerId as producerIdAt } from '#protocol/records/batch.js'
+import { isTransactional, producerId as producerIdAt } from '#protocol/records/batch.js'
 import {
   type AppendContext,
   type AppendPolicy,
@@ -136,7 +136,8 @@ export class LeaderAppender {
     if (isConditional(producerIdAt(buffer, start))) this.#admit(buffer, start)
     const { log, topic, index } = this.#partition
     const { firstSequences } = this.#host
-    const mayOvertake = apiVersion >= OVERTAKING_VERSION_MIN && log.hasEvictedProducers
+    const mayOvertake =
+      apiVersion >= OVERTAKING_VERSION_MIN && log.hasEvictedProducers && !isTransactional(buffer, start)
     if ((firstSequences.size > 0 || mayOvertake) && log.beginsProducer(buffer, start))
       firstSequences.admit(topic, index, buffer, start, mayOvertake)
 

@@ -22,15 +22,17 @@ test('a Produce request with the retry of an evicted producer gets the offset of
 })
 
 /** Returns a function that sends a batch of producer 1, which the broker has evicted after its sequence 0. */
-async function withEvictedProducer() {
+async function withEvictedProducer(transactionalId: string | null = null) {
   const clock = new VirtualClock()
   const producerLimit = new ProducerLimit({ countMax: 1, wallTime: () => clock.wallTime() })
-  const { client } = await settingWithTopic(1, {}, { clock, producerLimit })
-  const batchAt = (producerId: number, baseSequence: number) =>
-    batchOf(['x'], { producerId, producerEpoch: 0, baseSequence })
+  const config = { transactionVerification: false }
+  const { client } = await settingWithTopic(1, {}, { clock, producerLimit, config })
+  const batchAt = (producerId: number, baseSequence: number, isTransactional = false) =>
+    batchOf(['x'], { producerId, producerEpoch: 0, baseSequence, isTransactional })
   for (const producerId of [1, 2]) produceTo(client, batchAt(producerId, 0))
   return async (baseSequence: number, version = 9) => {
-    client.send(Produce, version, produceRequest(batchAt(1, baseSequence)))
+    const records = batchAt(1, baseSequence, transactionalId !== null)
+    client.send(Produce, version, produceRequest(records, { transactionalId }))
     await clock.settle()
     return errorName(client.receive(Produce, version).responses[0]!.partitionResponses[0]!.errorCode)
   }
@@ -49,6 +51,11 @@ test('an evicted producer continues after one retry', async () => {
 test('an evicted producer continues at once with the Produce version of kafkajs', async () => {
   const send = await withEvictedProducer()
   assert.equal(await send(1, 7), 'NONE')
+})
+
+test('an evicted producer begins its next transaction at once', async () => {
+  const send = await withEvictedProducer('payments')
+  assert.deepEqual([await send(1), await send(2)], ['NONE', 'NONE'])
 })
 
 test('a partition frees its ended transactions as the high watermark passes them', async () => {
