@@ -5,7 +5,7 @@ import { SETTLE_MS } from '../mixed/mixed-cluster.js'
 import type { ToolCluster } from './checks.js'
 
 const TOPIC = 'moving'
-/** Bytes per second. Moving the 4 MB of a partition takes long enough to observe and cancel it. */
+/** Bytes per second. Moving the 16 MB of a partition leaves time to observe and cancel it, on a busy machine too. */
 const SLOW = '200000'
 const FAST = '100000000'
 
@@ -30,7 +30,7 @@ async function replicasOf({ cluster }: ToolCluster): Promise<number[][]> {
 async function generated(checks: ToolCluster): Promise<void> {
   const { cluster, tools } = checks
   await tools().succeed('topics', ['--create', '--topic', TOPIC, '--replica-assignment', '1,1'])
-  const perf = ['--topic', TOPIC, '--num-records', '4000', '--record-size', '2000', '--throughput', '-1']
+  const perf = ['--topic', TOPIC, '--num-records', '16000', '--record-size', '2000', '--throughput', '-1']
   await tools().succeed('producer-perf-test', [...perf, '--producer-props', 'acks=all'])
   const topics = tools().file('topics.json', JSON.stringify({ version: 1, topics: [{ topic: TOPIC }] }))
   const generate = ['--generate', '--topics-to-move-json-file', topics, '--broker-list', '2,3']
