@@ -1,6 +1,6 @@
 import { entryOf } from '../base/lists.js'
 import { isPause, type Steps } from '../base/slices.js'
-import { findCandidate, placeFor } from './candidates.js'
+import { findCandidate, keepsRacks, placeFor } from './candidates.js'
 import { evenCounts, SAMPLES, samplePosition, spreadGain } from './even-counts.js'
 import { isReassigned, type Placement, type PlannedNode, type PlannedPartition, willBeInSync } from './placement.js'
 
@@ -100,7 +100,7 @@ export function* swapLeaders(placement: Placement): Steps {
     if (shared !== null) return () => placement.lead(shared, to)
     const led = findCandidate(placement, { from, to, costMax: 1 }, 0, isLed)
     if (led === null) return null
-    const give = () => placement.move(led, from, to, placeFor(led, to)!)
+    const give = () => giveLeader(placement, led, from, to)
     if (from.count > to.count) return give
     const followed = findCandidate(
       placement,
@@ -125,4 +125,21 @@ export function* swapLeaders(placement: Placement): Steps {
       return step !== null
     },
   })
+}
+
+/**
+ * Moves a leader replica away, so that `to` has one more. If the plan takes another leader replica from `to` to a third
+ * node, that one stays instead, and the third node gets this one. That saves a copy.
+ */
+function giveLeader(placement: Placement, led: PlannedPartition, from: PlannedNode, to: PlannedNode): void {
+  const canTake = (node: PlannedNode) =>
+    node !== to && !led.nodes.includes(node) && keepsRacks(led, from, node) && placeFor(led, node) !== null
+  for (const third of placement.openNodes.filter(canTake)) {
+    const kept = findCandidate(placement, { from: third, to, costMax: -1 }, 0, ({ leader }) => leader === third)
+    if (kept === null) continue
+    placement.move(kept, third, to, placeFor(kept, to)!)
+    placement.move(led, from, third, placeFor(led, third)!)
+    return
+  }
+  placement.move(led, from, to, placeFor(led, to)!)
 }

@@ -13,10 +13,13 @@ import { racksOf, randomCluster, type Shape, spread, withSpace } from './cluster
 const BALANCE: Goal = { evens: 'all', relieves: true }
 const ROUNDS = Number(process.env.ROUNDS ?? 150)
 
+/** Seeds of rare clusters. With this one, a new node needs leaders from nodes that have no replica to spare. */
+const RARE_SEEDS = [350_652_739]
+
 function property(name: string, check: (random: SeededRandom) => void): void {
   test(name, () => {
     const first = testSeed()
-    for (let seed = first; seed < first + ROUNDS; seed++) {
+    for (const seed of [...Array.from({ length: ROUNDS }, (_, round) => first + round), ...RARE_SEEDS]) {
       try {
         check(new SeededRandom(seed))
       } catch (error) {
