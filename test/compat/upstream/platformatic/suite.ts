@@ -17,6 +17,8 @@ const PORTS = { FIXED: [9011, 9012, 9013], SASL: [9002, 9022, 9023] }
 /** The tests expect another cluster at the first port, and create SCRAM users through the second one. */
 const OTHER_PORTS = [9001, 19002]
 const REGISTRY_PORT = 8004
+/** This file runs after the others, because it briefly gives all clients a quota of 1,000 bytes per second. */
+const RUNS_ALONE = 'test/clients/admin/admin.test.ts'
 
 /** The tests of @platformatic/kafka. Like those of kafkajs, they need a checkout. */
 export const platformaticTests: UpstreamSuite = {
@@ -64,7 +66,13 @@ async function install(directory: string | undefined): Promise<InstalledSuite | 
     const own = process.env.COMPAT_REGISTRY === undefined ? await startBroker({ registry: true }) : undefined
     const registry = process.env.COMPAT_REGISTRY ?? new URL(own!.registryUrl!).host
     const runOne = (file: string) => runFile(node, directory, file, registry, context)
-    await inParallel(context.units, context.jobs, runOne).finally(() => own?.close())
+    try {
+      const together = context.units.filter(file => file !== RUNS_ALONE)
+      await inParallel(together, context.jobs, runOne)
+      if (context.units.includes(RUNS_ALONE)) await runOne(RUNS_ALONE)
+    } finally {
+      await own?.close()
+    }
   }
   return { version, units, run: runFiles }
 }
