@@ -32,6 +32,7 @@ const HEADLINES = [
   ['Catch up from disk', 'catch-up, nothing cached', 'throughput, MiB/s'],
   ['Consume over TLS', 'fetch 1 MiB over TLS', 'throughput, MiB/s'],
   ['New connections with SCRAM', 'SCRAM authentications', 'connections, /s'],
+  ['Pause when a leader is killed', '`kill -9` of a leader', 'longest gap, ms'],
 ] as const
 
 /** A row that compares Ottla with Kafka, as RESULTS.md has it. */

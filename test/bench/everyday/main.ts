@@ -57,12 +57,8 @@ export async function everydayBench(args: readonly string[]): Promise<void> {
     }
   }
   for (const cluster of clusters) await discard(cluster)
-  publishRows(
-    'everyday',
-    rows,
-    `${describeRounds(rounds)} of ${seconds} s, after ${warm} s of warm-up for Kafka`,
-    only === '',
-  )
+  const method = `${describeRounds(rounds)} of ${seconds} s, after ${warm} s of warm-up for Kafka`
+  publishRows(null, rows, method, only === '')
 }
 
 async function connect(cluster: Cluster, library: Library, load: string): Promise<Side> {
