@@ -13,7 +13,7 @@ import type { HostedReplicas } from './hosted-replicas.js'
  * How many logs of a directory are handled in the background at once. Each takes a dozen disk operations, one after the
  * other, and on a busy node each of them lasts a round of the event loop. One at a time would fall behind producers.
  */
-const LOGS_AT_ONCE_MAX = 16
+const LOGS_AT_ONCE_MAX = 32
 /** A short backlog is handled one by one, because removing several large files together slows down appends. */
 const WAITING_PER_RUNNING = 16
 
@@ -21,6 +21,8 @@ const WAITING_PER_RUNNING = 16
 interface Backlog {
   readonly waiting: Set<Partition>
   readonly running: Set<Partition>
+  /** The most logs that have waited at once. It sets the pace, so that a long backlog does not slow down as it ends. */
+  peak: number
 }
 
 /**
@@ -90,16 +92,17 @@ export class LogRetention {
   }
 
   #postpone(partition: Partition, directory: LogDirectory): void {
-    const backlog = this.#backlogs.get(directory) ?? { waiting: new Set(), running: new Set() }
+    const backlog = this.#backlogs.get(directory) ?? { waiting: new Set(), running: new Set(), peak: 0 }
     this.#backlogs.set(directory, backlog)
     backlog.waiting.add(partition)
+    backlog.peak = Math.max(backlog.peak, backlog.waiting.size)
     this.#startPostponed(directory, backlog)
   }
 
   #startPostponed(directory: LogDirectory, backlog: Backlog): void {
     const { waiting, running } = backlog
     for (const partition of waiting) {
-      if (running.size >= Math.min(LOGS_AT_ONCE_MAX, waiting.size / WAITING_PER_RUNNING)) return
+      if (running.size >= Math.min(LOGS_AT_ONCE_MAX, backlog.peak / WAITING_PER_RUNNING)) return
       // A log that was postponed again while it is being handled gets another turn afterwards.
       if (running.has(partition)) continue
       waiting.delete(partition)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { deferred } from '#storage/control-flow.js'
+import { type Deferred, deferred } from '#storage/control-flow.js'
 import { batchOf, produceTo, replicaSetting } from '../../handlers/replica-support.js'
 import { ALL, DamagedCluster } from '../../repair/support.js'
 
@@ -44,33 +44,42 @@ test('segments that expire while retention writes the integrity record make no a
   assert.equal(storing.mock.callCount(), 0)
 })
 
-test('the more logs wait for their disk, the more are handled at once, but none twice', async () => {
+/** Returns logs whose records have expired, in a directory whose queue is full. Each wait for room is in `waits`. */
+async function backlogOf(count: number) {
   const { broker, client, clock } = await replicaSetting()
-  broker.createTopic('t', 300)
-  const partitions = Array.from({ length: 300 }, (_, index) => broker.replicas.partitionOf('t', index)!)
+  broker.createTopic('t', count)
+  const partitions = Array.from({ length: count }, (_, index) => broker.replicas.partitionOf('t', index)!)
   for (const partition of partitions) {
     produceTo(client, batchOf(['a']), { partition: partition.index })
     partition.updateConfig({ ...partition.config, retentionBytes: 0 })
   }
-  const { io } = partitions[0]!.log
-  const room = deferred()
-  let waits = 0
-  const whenRoom = (): Promise<void> => {
-    waits++
-    return room.promise
-  }
-  Object.assign(io, { isFull: true, whenRoom })
+  const waits: Deferred[] = []
+  const whenRoom = (): Promise<void> => waits[waits.push(deferred()) - 1]!.promise
+  Object.assign(partitions[0]!.log.io, { isFull: true, whenRoom })
+
+  /** Returns how many logs are being handled. */
   const enforce = async (some: typeof partitions): Promise<number> => {
     for (const partition of some) broker.replicas.retention.enforce(partition)
     await clock.advance(1)
-    return waits
+    return waits.length
   }
-  assert.equal(await enforce([partitions[0]!, ...partitions.slice(0, 16)]), 1)
-  assert.equal(await enforce(partitions.slice(0, 17)), 2)
-  assert.equal(await enforce(partitions), 16)
+  return { partitions, waits, enforce }
+}
 
-  Object.assign(io, { isFull: false })
-  room.resolve()
-  await clock.advance(1)
+test('the more logs wait for their disk, the more are handled at once, but none twice', async () => {
+  const { partitions, enforce } = await backlogOf(600)
+  assert.equal(await enforce([partitions[0]!, ...partitions.slice(0, 16)]), 1)
+  assert.equal(await enforce(partitions.slice(0, 18)), 2)
+  assert.equal(await enforce(partitions), 32)
+})
+
+test('a backlog of retention keeps its pace until every log is done', async () => {
+  const { partitions, waits, enforce } = await backlogOf(160)
+  const logsAtOnce: number[] = []
+  for (await enforce(partitions); waits.length > 0; await enforce([])) {
+    logsAtOnce.push(waits.length)
+    for (const wait of waits.splice(0)) wait.resolve()
+  }
+  assert.deepEqual(logsAtOnce, Array(16).fill(10))
   assert.deepEqual(new Set(partitions.map(({ log }) => log.logStartOffset)), new Set([1]))
 })
