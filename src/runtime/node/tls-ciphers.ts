@@ -8,12 +8,14 @@ import type { TlsSettings } from '../ports.js'
 
 /** BoringSSL, the library of Bun, always offers these suites with TLS 1.3. */
 const BUN_SUITES = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256']
+const isDeno = process.versions.deno !== undefined
 
 /** The options that limit the cipher suites. Throws if this runtime would ignore the limit. */
 export function buildCipherOptions({ cipherSuites, maxVersion }: TlsSettings): tls.SecureContextOptions {
-  if (cipherSuites.length === 0) return {}
+  // Like Java, leave out the key exchange RSA by default, because it has no forward secrecy. Deno does not have it.
+  if (cipherSuites.length === 0) return isDeno ? {} : { ciphers: `${tls.DEFAULT_CIPHERS}:!kRSA` }
   const ciphers = buildCipherList(cipherSuites)
-  if (process.versions.deno !== undefined) {
+  if (isDeno) {
     throw new Error('Deno cannot limit the cipher suites; remove ssl.cipher.suites, or run Ottla on Node.js')
   }
   if (process.versions.bun === undefined) return { ciphers, dhparam: 'auto' }

@@ -12,13 +12,16 @@ import javax.net.ssl.*;
 
 /**
  * Judges chains with the default trust manager, as Kafka does. That manager takes the host name and the allowed
- * algorithms from a handshake in progress. So this program makes one handshake with the first chain, and judges all
+ * algorithms from a handshake in progress. So this program makes a handshake with the first chain, and judges all
  * chains when that handshake asks for a verdict.
+ *
+ * A peer chooses between Kafka's two default protocols, so a chain counts as refused only if both refuse it. They
+ * differ in signatures with SHA-224, which only TLS 1.2 allows.
  */
 public class Chains extends X509ExtendedTrustManager {
   static final ObjectMapper JSON = new ObjectMapper();
   static final List<JsonNode> inputs = new ArrayList<>();
-  static final Map<Integer, String> results = new TreeMap<>();
+  static final Map<Integer, JsonNode> results = new TreeMap<>();
 
   public static void main(String[] args) throws Exception {
     var reader = new BufferedReader(new InputStreamReader(System.in));
@@ -29,9 +32,14 @@ public class Chains extends X509ExtendedTrustManager {
     store.setKeyEntry("own", key, new char[0], parse(first.get("sent")));
     var keys = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
     keys.init(store, new char[0]);
-    var context = SSLContext.getInstance("TLSv1.3");
+    for (var protocol : List.of("TLSv1.3", "TLSv1.2")) shakeHands(protocol, keys, first.get("host").asText());
+    results.values().forEach(System.out::println);
+  }
+
+  static void shakeHands(String protocol, KeyManagerFactory keys, String host) throws Exception {
+    var context = SSLContext.getInstance(protocol);
     context.init(keys.getKeyManagers(), new TrustManager[] {new Chains()}, null);
-    SSLEngine client = context.createSSLEngine(first.get("host").asText(), 1), server = context.createSSLEngine();
+    SSLEngine client = context.createSSLEngine(host, 1), server = context.createSSLEngine();
     client.setUseClientMode(true);
     var parameters = client.getSSLParameters();
     parameters.setEndpointIdentificationAlgorithm("https");
@@ -43,7 +51,6 @@ public class Chains extends X509ExtendedTrustManager {
       step(client, down, up);
       step(server, up, down);
     }
-    results.values().forEach(System.out::println);
   }
 
   static void step(SSLEngine engine, ByteBuffer in, ByteBuffer out) throws SSLException {
@@ -56,10 +63,11 @@ public class Chains extends X509ExtendedTrustManager {
   static void judgeAll(String role, String authType, SSLEngine engine) {
     for (int at = 0; at < inputs.size(); at++) {
       var input = inputs.get(at);
-      if (!input.get("role").asText().equals(role)) continue;
+      var earlier = results.get(at);
+      if (!input.get("role").asText().equals(role) || (earlier != null && earlier.get("refusal").isNull())) continue;
       String refusal = judge(input, "sent", authType, engine);
       boolean acceptsPath = refusal == null || judge(input, "path", authType, engine) == null;
-      results.put(at, JSON.createObjectNode().put("refusal", refusal).put("acceptsPath", acceptsPath).toString());
+      results.put(at, JSON.createObjectNode().put("refusal", refusal).put("acceptsPath", acceptsPath));
     }
   }
 

@@ -21,9 +21,9 @@ export const explained: readonly ExplainedDifference[] = [
     reason: "A trusted certificate of version 1 issues others only if it is a root, because it may be a client's.",
   },
   {
-    name: /DNS:a\.\*\.test/,
-    ottla: FAILS,
-    reason: 'Only the first label may have a wildcard, as in Java 25. Java 17 allows one in every label.',
+    name: /: the key exchange RSA with keyUsage=keyEncipherment, on request$/,
+    ottla: WORKS,
+    reason: '`ssl.cipher.suites` turns on the key exchange RSA. Java also needs a change of `java.security`.',
   },
   {
     name: /: a JCEKS key store$/,

@@ -70,9 +70,14 @@ export function optionSetups(pki: Pki): TlsSetup[] {
     ]),
     server('client certificates without a trust store', { ...own, 'ssl.client.auth': 'required' }),
     client('a private authority without a trust store', {}),
-    ...rsaExchange(pki, root).map(([name, peer]) => client(name, trustStoreOptions([root]), peer)),
+    ...rsaExchange(pki, root).flatMap(([name, peer]) => [
+      client(name, trustStoreOptions([root]), peer),
+      client(`${name}, on request`, { ...trustStoreOptions([root]), 'ssl.cipher.suites': RSA_EXCHANGE }, peer),
+    ]),
   ]
 }
+
+const RSA_EXCHANGE = 'TLS_RSA_WITH_AES_128_GCM_SHA256'
 
 function rsaExchange(pki: Pki, issuer: Issued): [string, TlsSetup['peer']][] {
   const key = rsaKey(2048)
