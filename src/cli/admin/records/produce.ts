@@ -78,6 +78,8 @@ interface Sink {
 
 /** A dry run lists this many invalid records, and counts the others. */
 const LISTED_PROBLEMS_MAX = 20
+/** A file is read in chunks of this size. Each chunk may cause a request, so smaller ones take more CPU time. */
+const CHUNK_BYTES = 512 * 1024
 export const REMEDIES = {
   newTimestamps: '--new-timestamps',
   repartition: '--repartition',
@@ -258,7 +260,7 @@ function inputOf({
   reread,
 }: Import): Readable & { readonly isTTY?: boolean } {
   if (reread !== null) return reread()
-  if (file !== undefined && file !== '-') return createReadStream(file)
+  if (file !== undefined && file !== '-') return createReadStream(file, { highWaterMark: CHUNK_BYTES })
   if (terminal.stdio.stdin.isTTY) terminal.note('Type the records. Ctrl-D ends the input.')
   return terminal.stdio.stdin
 }
@@ -274,6 +276,8 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
   const checkedParts = PARTS.filter(part => run.cluster !== null && subjectApplies(run, part))
   const subjects = checkedParts.map(part => ({ part, ids: new Set<number>() }))
   for await (const entries of options.raw ? rawEntries(input, encoder) : readEntries(input, run.reading)) {
+    // These records have arrived together, so one reading of the clock serves them all.
+    const nowMs = Date.now()
     for (const entry of entries) {
       if (sink.skipsPlainData && entry.isPlainData) return
       try {
@@ -288,7 +292,8 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
         const headers = given.headers.length === 0 ? added : given.headers.concat(added)
         const encoding = encoder.encode({ key: key ?? given.key, value: given.value, headers })
         const encoded = encoding instanceof Promise ? await encoding : encoding
-        for (const { part, ids } of given.schemaCluster === undefined ? subjects : []) {
+        for (let at = 0; at < subjects.length && given.schemaCluster === undefined; at++) {
+          const { part, ids } = subjects[at]!
           const id = undecodedId(given, encoded, part)
           if (id !== undefined && !ids.has(id) && (await expectOwnId(run, id, part))) ids.add(id)
         }
@@ -296,7 +301,7 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
           mayMeanDeletion = false
           run.reading.note(`an empty value does not delete its key. ${TOMBSTONE_HINT}`)
         }
-        deliver(run, given, encoded, sink)
+        deliver(run, given, encoded, sink, nowMs)
       } catch (error) {
         if (!(error instanceof FormatError)) throw error
         // If the registry is down, stop the import instead of reporting this record as invalid.
@@ -341,9 +346,14 @@ async function expectOwnId({ codec }: Import, id: number, part: Part): Promise<b
 }
 
 /** Gives an encoded record its partition and time, checks it, and passes it to the sink. Throws FormatError. */
-function deliver(run: Import, given: RecordInput, { key, value, headers }: RecordBytes, sink: Sink): void {
+function deliver(
+  run: Import,
+  given: RecordInput,
+  { key, value, headers }: RecordBytes,
+  sink: Sink,
+  nowMs: number,
+): void {
   const { options, progress, rules, warnings } = run
-  const nowMs = Date.now()
   const timestamp = options.newTimestamps ? null : (given.timestamp ?? null)
   const incoming = { key, value, headers, timestamp, partition: keptPartition(run, given) }
   // Only a dry run refuses in the broker's place. A real import lets the broker decide, whose clock may differ.
