@@ -1,6 +1,6 @@
 /** Encodes and decodes schemaless keys, values and headers. JSON is kept as text, so numbers keep their digits. */
 
-import { isUtf8 } from 'node:buffer'
+import { Buffer, isUtf8 } from 'node:buffer'
 import { unicodeProblem } from './formats/exact-values.js'
 import { FormatError } from './formats/format.js'
 import { parseJsonValue } from './formats/json-values.js'
@@ -10,6 +10,7 @@ import type { Content, Decoding, PlainFormat } from './types.js'
 
 /** Text that is longer than this, or truncated, is not parsed. It counts as JSON if it starts like JSON. */
 const CHECKED_LENGTH_MAX = 256 * 1024
+const SHORT_TEXT_LENGTH_MAX = 40
 const JSON_START = /^\s*("|\{\s*"|\[\s*([[{"]|[\w.+-]+\s*,))/
 const CONTAINER_START = /^\s*[[{]/
 /** Control characters that indicate binary data. White space is excluded, and so is ESC (used in colored logs). */
@@ -136,6 +137,8 @@ function jsonValue(text: string, fields?: ReadonlySet<string>): Value | Undecoda
 
 /** Encodes text in a format without a schema. Throws FormatError if the text does not fit the format. */
 export function plainBytes(text: string, format: PlainFormat): Buffer {
+  const ascii = format === 'text' ? shortAscii(text) : undefined
+  if (ascii !== undefined) return ascii
   if (format !== 'text' && isNumberFormat(format)) return numberBytes(text, format)
   if (format === 'bytes' || format === 'hex' || format === 'base64') {
     return parseBinary(text.replace(/\s+/g, ''), format === 'base64' ? format : 'hex')
@@ -150,6 +153,18 @@ export function plainBytes(text: string, format: PlainFormat): Buffer {
   const unicode = unicodeProblem(text)
   if (unicode !== undefined) throw new FormatError(unicode)
   return Buffer.from(format === 'json' ? text.replace(/^\ufeff/, '') : text)
+}
+
+/** The fast path for most keys. For such short texts, a loop is faster than the call of Buffer's native code. */
+function shortAscii(text: string): Buffer | undefined {
+  if (text.length > SHORT_TEXT_LENGTH_MAX) return undefined
+  const bytes = Buffer.allocUnsafe(text.length)
+  for (let at = 0; at < text.length; at++) {
+    const code = text.charCodeAt(at)
+    if (code > 0x7f) return undefined
+    bytes[at] = code
+  }
+  return bytes
 }
 
 /** Returns the syntax error of a JSON text, or null if the text is valid. */
