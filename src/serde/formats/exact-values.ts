@@ -5,8 +5,6 @@ import { isReadableNumber, type Json, JsonNumber, textOf } from './json-text.js'
 
 /** The most digits that `toExponential` prints. */
 const FLOAT_DIGITS_MAX = 101
-/** The usual numbers, which need not be printed to be checked. A double keeps any 15 digits. */
-const FITS_DOUBLE = /^-?[\d.]{1,15}$/
 const PLAIN_FRACTION = /\.\d*[1-9]$/
 export const NON_FINITE: readonly Json[] = ['NaN', 'Infinity', '-Infinity']
 
@@ -40,7 +38,7 @@ type FloatKind = 'float' | 'double'
  * serializer. An integer must stay exact, because it is often an id. Underflow to zero and overflow are errors.
  */
 export function floatProblem(number: JsonNumber, kind: FloatKind): string | undefined {
-  if (kind === 'double' && FITS_DOUBLE.test(number.text)) return undefined
+  if (kind === 'double' && number.shortValue !== undefined) return undefined
   const stored = storedAs(kind, number)
   if (!Number.isFinite(stored)) return `the number is too large for a ${kind}`
   if (stored !== 0 && PLAIN_FRACTION.test(number.text)) return undefined
@@ -50,7 +48,7 @@ export function floatProblem(number: JsonNumber, kind: FloatKind): string | unde
 
 /** Whether the number prints with the same digits after being stored. In a float, 0.1 does; 1234567.89 does not. */
 export function keepsDigits(number: JsonNumber, kind: FloatKind): boolean {
-  if (kind === 'double' && FITS_DOUBLE.test(number.text)) return true
+  if (kind === 'double' && number.shortValue !== undefined) return true
   const stored = storedAs(kind, number)
   if (!Number.isFinite(stored)) return false
   const shortest = shortestText(kind, stored)

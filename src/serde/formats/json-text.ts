@@ -12,7 +12,28 @@ export class JsonNumber {
   }
 
   get value(): number {
-    return Number(this.text)
+    return this.shortValue ?? Number(this.text)
+  }
+
+  /**
+   * The value of a usual number, which has no exponent and at most 15 digits. A double keeps any such digits. They and
+   * the power of ten are both exact, so one division rounds correctly.
+   */
+  get shortValue(): number | undefined {
+    const { text } = this
+    const start = text.startsWith('-') ? 1 : 0
+    if (text.length > start + SHORT_LENGTH_MAX) return undefined
+    let digits = 0
+    let power = 0
+    for (let at = start; at < text.length; at++) {
+      const digit = text.charCodeAt(at) - 0x30
+      if (digit >= 0 && digit <= 9) {
+        digits = 10 * digits + digit
+        power *= 10
+      } else if (text[at] === '.') power = 1
+      else return undefined
+    }
+    return (start === 0 ? digits : -digits) / (power || 1)
   }
 
   /** Whether the number's text has neither a fraction nor an exponent. */
@@ -35,6 +56,7 @@ export type JsonSyntax = Pick<JsonRules<never>, 'comments' | 'trailingText' | 'u
 
 const READABLE_NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d{1,9})?$/
 export const NUMBER_LENGTH_MAX = 1000
+const SHORT_LENGTH_MAX = 15
 const EXCERPT_LENGTH_MAX = 500
 
 /** Whether the parser accepts the length and the exponent of this number. */
