@@ -237,8 +237,10 @@ export class RecordCodec {
       choice.schema === undefined
         ? await this.#writer(input, part)
         : { id: input.schemaId ?? choice.schemaId, schema: choice.schema }
+    const prefix = id !== undefined && schema.writesPrefix ? framed(id, new Uint8Array()) : undefined
     return (text, message = choice.message) => {
-      const payload = schema.encode(text[0] === '\ufeff' ? text.slice(1) : text, message)
+      const payload = schema.encode(text[0] === '\ufeff' ? text.slice(1) : text, message, prefix)
+      if (prefix !== undefined) return payload
       return id === undefined ? payload.subarray(schema.indexesOf?.(message).length ?? 0) : framed(id, payload)
     }
   }

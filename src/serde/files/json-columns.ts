@@ -1,5 +1,6 @@
 /** Takes a record's key and timestamp from fields of its JSON value, as the CSV import takes them from columns. */
 import { compact, unquote } from '../../base/json-scanner.js'
+import { memberPattern } from '../formats/flat-objects.js'
 import { FormatError, unlessInvalid } from '../formats/format.js'
 import { describeMissing, findName, hasField } from './column-names.js'
 import type { ColumnOptions } from './csv-columns.js'
@@ -39,6 +40,34 @@ export function recordWithColumns(
   const isRefused = lacking.some(Boolean) && !unlessInvalid(() => schema.encode(text, message))
   const rest = isRefused ? joinObject([...members].filter(([name]) => !lacking.includes(name))) : text
   return { key, value: { kind: 'json', text: rest }, headers: NO_HEADERS, timestamp }
+}
+
+/**
+ * Wraps `split`, which checks a JSON object and returns its members, with a fast path for objects that have the names
+ * of an earlier one. The fast path returns only what `recordWithColumns` needs, in a map that the next call reuses.
+ */
+export function columnSplitter(options: ColumnOptions, split: (text: string) => Map<string, string> | undefined) {
+  const columns = [options.keyColumn, options.timestampColumn].filter(name => name !== undefined)
+  const found = new Map<string, string>()
+  let wanted: string[] = []
+  let pattern: RegExp | undefined
+  let misses = 0
+  return (text: string): ReadonlyMap<string, string> | undefined => {
+    const match = pattern?.exec(text)
+    if (match) {
+      for (let at = 0; at < wanted.length; at++) found.set(wanted[at]!, match[at + 1]!)
+      return found
+    }
+    const members = split(text)
+    // Compile ever more rarely, because the lines may have no common names.
+    if (members === undefined || !Number.isInteger(Math.log2(++misses))) return members
+    const [names, used] = [[...members.keys()], columns.map(name => unlessInvalid(() => memberName(members, name)))]
+    const needsAll = used.includes(undefined) || options.schemaOf('value').schema !== null
+    wanted = needsAll ? names : names.filter(name => used.includes(name))
+    pattern = memberPattern(names, wanted)
+    found.clear()
+    return members
+  }
 }
 
 function splitColumns(text: string): ReadonlyMap<string, string> {

@@ -18,7 +18,7 @@ import {
   PieceEntry,
   TOO_LARGE,
 } from './entries.js'
-import { recordWithColumns } from './json-columns.js'
+import { columnSplitter, recordWithColumns } from './json-columns.js'
 import { isJson, splitObject } from './json-parts.js'
 import { isExportedRecord, parseRecord } from './json-record.js'
 import { JsonSplitter, type OpensLists } from './json-splitter.js'
@@ -116,11 +116,12 @@ function valueReader(options: JsonOptions): (piece: Piece) => RecordInput {
   const hasColumns = (options.keyColumn ?? options.timestampColumn) !== undefined
   const hasSchema = options.schemaOf('value').schema !== null
   const isVerbatim = options.isVerbatim('value')
+  const splitColumns = columnSplitter(options, membersOf)
   return piece => {
     // Keep a single-line, top-level value unchanged. Strip the white space from multi-line values and list items.
     const isLine = piece.line === piece.lastLine && !piece.isInList
     const text = utf8Text(piece.bytes)
-    const members = hasColumns && isLine ? membersOf(text) : undefined
+    const members = hasColumns && isLine ? splitColumns(text) : undefined
     // A schema parses the value to encode it, so a line with a whole object need not be parsed here too.
     const isParsedLater = isLine && !hasColumns && hasSchema && text.endsWith('}')
     if (!isParsedLater && members === undefined) checked(text, piece)

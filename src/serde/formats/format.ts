@@ -98,7 +98,9 @@ export interface ParsedSchema {
    */
   resolve?(writer: ParsedSchema, payload: Uint8Array, message?: string): Uint8Array
   /** The reverse of `decode`. `message` selects a Protobuf message; the default is the first one. */
-  encode(json: string, message?: string): Uint8Array
+  encode(json: string, message?: string, prefix?: Uint8Array): Uint8Array
+  /** Whether `encode` writes its `prefix` before the payload, which saves a copy. Other formats ignore the prefix. */
+  readonly writesPrefix?: boolean
   /** Returns the type of the field at a path of names, or undefined if the schema does not specify it. */
   fieldType(path: readonly string[], message?: string): FieldType | undefined
   /** Lists the texts that `read` can return at a path, such as the symbols of an enum. */

@@ -1,4 +1,5 @@
 import { Budget } from '../budget.js'
+import { flatParser } from '../flat-objects.js'
 import { DIFFERENT_TYPE, type Format, type ParsedSchema, type ParseOptions, type TagChange } from '../format.js'
 import { changeTags, tagsAt } from '../inline-tags.js'
 import { JSON_OUTPUT, VALUE_OUTPUT } from '../readable/outputs.js'
@@ -31,6 +32,7 @@ function parse(source: string, options: ParseOptions = {}): ParsedAvro {
     if (!selections.has(fields)) selections.set(fields, selectFields(layout, fields))
     return selections.get(fields)
   }
+  let parseFlat: ReturnType<typeof flatParser> | undefined
   return {
     type: 'AVRO',
     root,
@@ -51,7 +53,11 @@ function parse(source: string, options: ParseOptions = {}): ParsedAvro {
     decode: payload => ({ json: decodeAvro(layout, payload, JSON_OUTPUT) }),
     read: (payload, fields) => decodeAvro(layout, payload, VALUE_OUTPUT, fields && select(fields)),
     resolve: (writer, payload) => resolveAvro(layout, (writer as ParsedAvro).layout, payload),
-    encode: json => encodeAvro(layout, json),
+    encode: (json, _message, prefix) => {
+      if (root.kind === 'record') parseFlat ??= flatParser([...root.fields.keys()])
+      return encodeAvro(layout, json, parseFlat?.(json), prefix)
+    },
+    writesPrefix: true,
     allowedTexts: path => avroAllowedTexts(layout, path),
     fieldType: path => avroFieldType(layout, path),
     template: () => avroTemplate(layout),

@@ -53,6 +53,8 @@ interface Attempt {
   readonly wrapper?: string
 }
 
+const PLUS = 0x2b
+const MINUS = 0x2d
 const SYMBOLS_SHOWN_MAX = 20
 const SCANNED_SYMBOLS_MAX = 8
 const PROBLEM_LENGTH_MAX = 300
@@ -61,11 +63,20 @@ const NOT_EXACT = expected('a value that the type holds unchanged')
 /** The output buffer. All payloads can share it, because encoding is synchronous. */
 const wire = new WireWriter()
 
-export function encodeAvro(layout: AvroLayout, json: string): Uint8Array {
-  const value = parseJson(json, { uniqueKeys: true })
+/** Encodes JSON. `values` are those of a record's fields, if a `flatParser` has already found them in the JSON. */
+export function encodeAvro(
+  layout: AvroLayout,
+  json: string,
+  values?: readonly Json[],
+  prefix?: Uint8Array,
+): Uint8Array {
   try {
-    const mismatch = new AvroEncoder().payload(layout, value)
-    if (mismatch === undefined) return wire.take(0)
+    if (prefix !== undefined) wire.fixed(prefix)
+    const encoder = new AvroEncoder()
+    const mismatch = values
+      ? encoder.fields(layout, values)
+      : encoder.payload(layout, parseJson(json, { uniqueKeys: true }))
+    if (mismatch === undefined) return wire.finish()
     throw new FormatError(`The value does not match the schema at ${mismatch.path || '/'}: ${mismatch.problem}`)
   } finally {
     wire.clear()
@@ -75,7 +86,7 @@ export function encodeAvro(layout: AvroLayout, json: string): Uint8Array {
 /** Encodes a field's default. Returns undefined if the default does not fit the type. */
 export function encodeDefault(layout: AvroLayout, value: Json, budget: Budget): Uint8Array | undefined {
   try {
-    return new AvroEncoder(budget, true).payload(layout, value) === undefined ? wire.take(0) : undefined
+    return new AvroEncoder(budget, true).payload(layout, value) === undefined ? wire.finish() : undefined
   } finally {
     wire.clear()
   }
@@ -95,6 +106,16 @@ class AvroEncoder {
   payload(layout: AvroLayout, value: Json): Mismatch | undefined {
     // Like Confluent's serializers, write a top-level "bytes" value without a length prefix.
     return layout.kind === 'bytes' ? this.#binary(layout, value, false) : this.#value(layout, value)
+  }
+
+  /** Encodes a record from the values of all its fields, in the schema's order. */
+  fields({ members }: AvroLayout, values: readonly Json[]): Mismatch | undefined {
+    this.#budget.spend(1 + values.length)
+    for (let at = 0; at < values.length; at++) {
+      const mismatch = this.#value(members[at]!.layout, values[at] as Json)
+      if (mismatch !== undefined) return inside(members[at]!.name, mismatch)
+    }
+    return undefined
   }
 
   get #isStrict(): boolean {
@@ -189,8 +210,12 @@ class AvroEncoder {
     this.#budget.spend(members.length / 4 + (numberLengthOf(value) * members.length) / 32)
     const start = wire.at
     const outerPass = this.#pass
+    // Most unions are optional fields. Unless the value may be a wrapper, their branches are simply tried in order.
+    const isInOrder = layout.isOptional && !(value instanceof Map)
+    const attempts = isInOrder ? undefined : listAttempts(layout, value, outerPass, this.#isInDefault)
     let best: Mismatch | undefined
-    for (const { index, content, pass, wrapper } of listAttempts(layout, value, outerPass, this.#isInDefault)) {
+    for (let at = 0; at < (attempts ?? members).length; at++) {
+      const { index, content, pass, wrapper } = attempts?.[at] ?? { index: at, content: value, pass: outerPass }
       wire.at = start
       wire.int(index)
       this.#pass = pass
@@ -228,7 +253,7 @@ class AvroEncoder {
   }
 
   #float(kind: 'float' | 'double', value: Json): Mismatch | undefined {
-    if (NON_FINITE.includes(value) && !this.#isExact) return wire[kind](Number(value))
+    if (typeof value === 'string' && NON_FINITE.includes(value) && !this.#isExact) return wire[kind](Number(value))
     const number = this.#isStrict && typeof value === 'string' ? undefined : numberOf(value)
     if (number === undefined) return expected('a number')
     this.#budget.spend(number.text.length / 32)
@@ -308,7 +333,8 @@ function bigDecimal(value: Json): Buffer | string | undefined {
 
 /** Parses an integer, accepting only plain digits: 1.23457E+18 may be a rounded id, and 1.000 may mean 1000. */
 function parseInteger(text: string): Long | undefined {
-  const start = text[0] === '-' || text[0] === '+' ? 1 : 0
+  const sign = text === '' ? 0 : text.charCodeAt(0)
+  const start = sign === MINUS || sign === PLUS ? 1 : 0
   if (text.length === start || text.length > start + 30) return undefined
   let magnitude = 0
   for (let at = start; at < text.length; at++) {
@@ -316,7 +342,7 @@ function parseInteger(text: string): Long | undefined {
     if (digit < 0 || digit > 9) return undefined
     magnitude = 10 * magnitude + digit
   }
-  return text.length >= 16 ? BigInt(text) : text[0] === '-' ? -magnitude : magnitude
+  return text.length >= 16 ? BigInt(text) : sign === MINUS ? -magnitude : magnitude
 }
 
 function fits(count: Long, bits: 32 | 64): boolean {

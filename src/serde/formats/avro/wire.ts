@@ -3,7 +3,7 @@
  * Floating-point numbers are little-endian.
  */
 
-import { isUtf8 } from 'node:buffer'
+import { Buffer, isUtf8 } from 'node:buffer'
 import { FormatError } from '../format.js'
 import type { Long } from '../readable/times.js'
 
@@ -11,7 +11,9 @@ import type { Long } from '../readable/times.js'
 const SLICED_BYTES_MAX = 1024
 /** Strings up to this length are handled by loops in JavaScript, and longer ones by Buffer's native code. */
 const SHORT_STRING_BYTES_MAX = 64
-const CAPACITY_BYTES = 4096
+const CAPACITY_BYTES = 8192
+/** A writer gets a new buffer if it has less room than this for the next payload. */
+const ROOM_BYTES_MIN = 512
 const CONVERSION = new DataView(new ArrayBuffer(8))
 
 export class WireReader {
@@ -116,6 +118,8 @@ export class WireWriter {
   /** The offset of the next byte. Set it back to discard bytes. */
   at = 0
   #bytes = Buffer.allocUnsafeSlow(CAPACITY_BYTES)
+  /** The start of the current payload. The bytes before it belong to the callers of `finish`. */
+  #start = 0
 
   int(value: number): undefined {
     this.#varint((value << 1) ^ (value >> 31), 0)
@@ -192,21 +196,34 @@ export class WireWriter {
     return taken
   }
 
+  /** Returns the payload. Small payloads are not copied, but share a buffer, as those of `Buffer.allocUnsafe` do. */
+  finish(): Buffer {
+    if (this.#bytes.length > CAPACITY_BYTES) return this.take(this.#start)
+    const payload = this.#bytes.subarray(this.#start, this.at)
+    this.#start = this.at
+    return payload
+  }
+
   /** Prepares for the next payload, and releases the memory that a large one needed. */
   clear(): void {
-    this.at = 0
-    if (this.#bytes.length > CAPACITY_BYTES) this.#bytes = Buffer.allocUnsafeSlow(CAPACITY_BYTES)
+    if (this.#bytes.length > CAPACITY_BYTES || this.#start > CAPACITY_BYTES - ROOM_BYTES_MIN) {
+      this.#bytes = Buffer.allocUnsafeSlow(CAPACITY_BYTES)
+      this.#start = 0
+    }
+    this.at = this.#start
   }
 
   #varint(low: number, high: number): void {
     this.#reserve(10)
     const bytes = this.#bytes
+    let { at } = this
     while (high !== 0 || low >>> 7 !== 0) {
-      bytes[this.at++] = low | 0x80
+      bytes[at++] = low | 0x80
       low = (low >>> 7) | (high << 25)
       high >>>= 7
     }
-    bytes[this.at++] = low
+    bytes[at] = low
+    this.at = at + 1
   }
 
   #reserve(size: number): void {
