@@ -11,7 +11,14 @@ import type { Note } from './entries.js'
 import { isJson } from './json-parts.js'
 
 /** Converts a cell to JSON, or returns undefined to omit the field. Throws FormatError. */
-export type CellReader = (cell: Cell) => string | undefined
+export interface CellReader {
+  (cell: Cell): string | undefined
+  /** A pattern for cells that the reader returns unchanged and without a note, or PLAIN_TEXT. */
+  readonly plain?: string
+}
+
+/** Stands for the pattern of text that the reader only puts into quotes. That pattern depends on the delimiter. */
+export const PLAIN_TEXT = 'text'
 
 /** Longer integers stay text, because many consumers read JSON numbers as doubles and would round them. */
 const DIGITS_MAX = 15
@@ -30,18 +37,13 @@ const ID_WITH_EXPONENT = /^-?\d+[eE]\d|E\+0?1[5-9]$/
 export const NUMERIC: readonly unknown[] = ['integer', 'decimal', 'float']
 
 /** The fast path for most numbers: those that are valid JSON as they are, without an exponent or too many digits. */
+const SIMPLE_INTEGER = `-?(?:0|[1-9]\\d{0,${DIGITS_MAX - 1}})`
+const SIMPLE_NUMBER = `${SIMPLE_INTEGER}|-?(?:0|[1-9]\\d{0,8})\\.\\d{1,6}`
+const WHOLE_INTEGER = new RegExp(`^${SIMPLE_INTEGER}$`)
+const WHOLE_NUMBER = new RegExp(`^(?:${SIMPLE_NUMBER})$`)
+
 function isSimpleNumber(cell: string, mark: DecimalMark | undefined): boolean {
-  const start = cell[0] === '-' ? 1 : 0
-  let point = cell.length
-  for (let at = start; at < cell.length; at++) {
-    const code = cell.charCodeAt(at)
-    if (code === 0x2e && mark === '.' && point === cell.length) point = at
-    else if (code < 0x30 || code > 0x39) return false
-  }
-  const whole = point - start
-  const fraction = cell.length - point - 1
-  if (whole === 0 || (whole > 1 && cell[start] === '0')) return false
-  return fraction < 0 ? whole <= DIGITS_MAX : whole <= 9 && fraction >= 1 && fraction <= 6
+  return (mark === '.' ? WHOLE_NUMBER : WHOLE_INTEGER).test(cell)
 }
 
 /** Whether the cell can become a JSON number without losing anything. 007, +49, 1e5 and long ids cannot. */
@@ -58,11 +60,10 @@ function isPlainNumber(cell: string, mark: DecimalMark): boolean {
  * some cell clearly has a fraction, because they could be IP addresses or phone numbers.
  */
 export function areNumbers(cells: readonly string[]): boolean {
-  const hasFraction = cells.some(cell => provenMark(cell) !== undefined)
-  const isNumber = (cell: string) =>
-    (hasFraction || /^[\u2212-]?\d+([.,]\d+)?(e.+)?$/i.test(cell)) &&
-    (isPlainNumber(cell, '.') || isPlainNumber(cell, ','))
-  return cells.length > 0 && cells.every(cell => isSimpleNumber(cell, '.') || isNumber(cell))
+  const others = cells.filter(cell => !isSimpleNumber(cell, '.'))
+  if (cells.length === 0 || !others.every(cell => isPlainNumber(cell, '.') || isPlainNumber(cell, ','))) return false
+  const isUngrouped = (cell: string) => /^[\u2212-]?\d+([.,]\d+)?(e.+)?$/i.test(cell)
+  return others.every(isUngrouped) || cells.some(cell => provenMark(cell) !== undefined)
 }
 
 /** Whether a person would take the cell for a number, as with nan, $5 and 12%. */
@@ -104,7 +105,7 @@ export function untypedReader(
   const reason = hasNumbers || hasBooleans ? undefined : explainText(sample)
   if (reason !== undefined) noteOnce(`is read as text, because ${reason}; a schema or --text-columns sets its type`)
   const emptyForms = new Set<Cell>()
-  return given => {
+  const read: CellReader = given => {
     if (!given) {
       if (hasNumbers || hasBooleans) return 'null'
       if (hasNulls) return JSON.stringify(given)
@@ -127,6 +128,9 @@ export function untypedReader(
     }
     return quote(given)
   }
+  if (hasNumbers) return Object.assign(read, { plain: mark === '.' ? SIMPLE_NUMBER : SIMPLE_INTEGER })
+  // If the sample is empty, any cell may need a note. So only empty cells are plain then.
+  return Object.assign(read, { plain: hasBooleans ? 'true|false' : sample.length === 0 ? '' : PLAIN_TEXT })
 }
 
 /** Creates a cell reader for a column typed by the schema. Invalid cells stay text, so the encoder reports them. */

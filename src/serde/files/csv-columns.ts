@@ -1,5 +1,5 @@
 /** Converts CSV rows to records. Columns are either value fields (`amount`) or record paths (`key`, `value.amount`). */
-import { groupBy } from '../../base/lists.js'
+import { entryOf, groupBy } from '../../base/lists.js'
 import { listed, shown } from '../../base/place.js'
 import { shellWord } from '../../runtime/text.js'
 import { parseFieldPath } from '../fields.js'
@@ -13,6 +13,7 @@ import { type DecimalMark, provenMark, refuseRounded } from './csv-numbers.js'
 import type { Cell } from './csv-splitter.js'
 import type { InputEntry, Note } from './entries.js'
 import { isJson } from './json-parts.js'
+import { type RowCopier, rowCopier } from './plain-rows.js'
 import { errorIn, inField, NO_HEADERS, type PartInput, parseColumnTime, type RecordInput } from './record-input.js'
 
 export interface ColumnOptions extends DateOptions {
@@ -63,6 +64,8 @@ type Row = readonly Cell[]
 
 export interface RowReader extends Pick<InputEntry, 'isPlainData'> {
   read(cells: Row): RecordInput
+  /** The fast path for the value, if a record has nothing else and each column is one of its top-level fields. */
+  readonly copy?: RowCopier | undefined
 }
 
 /**
@@ -107,7 +110,9 @@ export function rowReader(table: Table, given: ColumnOptions): RowReader {
 
   const plain = (cells: Row) => (paths === undefined ? cells : cells.map(unprotected))
   const rows = table.rows.map(plain)
-  const sampleOf = ({ index }: { index: number }) => rows.map(cells => cells[index]?.trim() ?? '').filter(Boolean)
+  const samples = new Map<number, string[]>()
+  const sampleOf = ({ index }: { index: number }) =>
+    entryOf(samples, index, () => rows.map(cells => cells[index]?.trim() ?? '').filter(Boolean))
   const keys = keyColumn === undefined || options.schemaOf('key').schema ? [] : sampleOf({ index: wholes.key! })
   if (keys.length > 0 && keys.every(key => /^\d+\.0$/.test(key))) {
     options.note(`keys are text, so ${shown(keys[0]!)} keeps its .0. If the keys are integers, save them without it`)
@@ -119,7 +124,9 @@ export function rowReader(table: Table, given: ColumnOptions): RowReader {
     ...dated.map(column => ({ kind: column.type!.time!, sample: sampleOf(column) })),
     ...(time === undefined ? [] : [{ kind: 'record-time' as const, sample: sampleOf({ index: time }) }]),
   ])
-  const readerOf = (column: Column) => cellReader(column, sampleOf(column), { mark, dates, hasPaths: !!paths }, options)
+  const readers = new Map<Column, CellReader>()
+  const readerOf = (column: Column) =>
+    entryOf(readers, column, () => cellReader(column, sampleOf(column), { mark, dates, hasPaths: !!paths }, options))
   const partReader = (part: Part): ((cells: Row) => PartInput) => {
     const own = fields.filter(({ root }) => root === part)
     if (own.length === 0) return cells => wholePart(names, cells, wholes[part])
@@ -145,7 +152,11 @@ export function rowReader(table: Table, given: ColumnOptions): RowReader {
       partition: number(cells, partition, cellPartition),
     }
   }
-  return { read, isPlainData: time === undefined && headers.length === 0 }
+  const isFlat = fields.length === names.length && fields.every(({ steps }) => steps.length === 1)
+  const isOnlyValue = paths === undefined && (keyColumn ?? timestampColumn) === undefined
+  const members = isFlat && isOnlyValue ? fields.map(column => [column.steps[0]!, readerOf(column)] as const) : null
+  const copy = members === null ? undefined : rowCopier(members, table.delimiter)
+  return { read, copy, isPlainData: time === undefined && headers.length === 0 }
 }
 
 function cellReader(

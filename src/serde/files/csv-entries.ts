@@ -1,6 +1,7 @@
 /** Reads CSV input with a header row: either an Ottla export or an arbitrary table. */
 import { listed, shown } from '../../base/place.js'
 import { FormatError } from '../formats/format.js'
+import type { Part } from '../types.js'
 import { type ColumnOptions, OTHER_HEADER, type RowReader, refuseColumnOptions, rowReader } from './csv-columns.js'
 import { type CsvLayout, detectLayout, isBlank, type LayoutOptions, quotesEmptyText } from './csv-layout.js'
 import { type Cell, CsvSplitter, splitCells } from './csv-splitter.js'
@@ -19,11 +20,13 @@ import {
   TOO_LARGE,
 } from './entries.js'
 import { isExportedCsv, parseExportedRow } from './exported-csv.js'
-import { inField, type RecordInput } from './record-input.js'
+import type { RowCopier } from './plain-rows.js'
+import { inField, NO_HEADERS, type RecordInput } from './record-input.js'
 
 export interface CsvOptions extends LayoutOptions, ColumnOptions {
   /** Whether the user has explicitly chosen CSV. If not, input that looks like JSON is rejected. */
   readonly isChosen?: boolean
+  readonly isVerbatim: (part: Part) => boolean
 }
 
 /** The delimiter, the header and the types of the columns are chosen from this much of the input. */
@@ -83,6 +86,7 @@ class CsvReader {
   /** Whether a space follows each delimiter, as in "a, b". */
   readonly #isSpaced: boolean
   readonly #rows: RowReader
+  readonly #copy: RowCopier | undefined
   readonly #note: Note
   readonly #isExport: boolean
   /** Whether `""` is empty text. Otherwise it is a missing value, like an empty cell without quotes. */
@@ -112,7 +116,7 @@ class CsvReader {
     this.#headerLine = header.line
     const filled = header.cells.slice(1).filter(cell => cell)
     this.#isSpaced = filled.length > 0 && filled.every(cell => cell![0] === ' ')
-    const names = inField(`line ${header.line}`, () => readNames(this.#cellsOf(header), options))
+    const names = inField(`line ${header.line}`, () => readNames(this.#cellsOf(utf8Text(header.bytes)), options))
     this.#names = names
     this.#isFenced = titles.some(({ cells }) => cells[0]?.startsWith(FENCE))
     this.#needsNames = names.includes('') && options.columns === undefined
@@ -136,6 +140,7 @@ class CsvReader {
       const sample = data.map(({ cells }) => this.#trimmed(cells)).filter(cells => !this.#isHeader(cells))
       this.#rows = rowReader({ delimiter, names, rows: sample }, options)
     }
+    this.#copy = options.isVerbatim('value') && !this.#isSpaced && !this.#needsNames ? this.#rows.copy : undefined
   }
 
   entriesOf(rows: readonly Piece[]): InputEntry[] {
@@ -164,7 +169,11 @@ class CsvReader {
 
   #read(row: Piece): RecordInput {
     const names = this.#names
-    const cells = this.#cellsOf(row)
+    const text = utf8Text(row.bytes)
+    const value = this.#copy !== undefined && this.#isOrdinary(text) ? this.#copy(row.bytes, text) : undefined
+    if (value !== undefined) return { key: null, value, headers: NO_HEADERS }
+
+    const cells = this.#cellsOf(text)
     if (this.#isHeader(cells)) throw new FormatError('the header appears again')
     if (cells.length < names.length || cells.some((cell, at) => at >= names.length && cell?.trim())) {
       const own = cells.length === 1 ? '1 cell' : `${cells.length} cells`
@@ -187,8 +196,15 @@ class CsvReader {
     return this.#rows.read(this.#hasEmptyText || !cells.includes('') ? cells : cells.map(cell => cell || null))
   }
 
-  #cellsOf({ bytes }: Pick<Piece, 'bytes'>): readonly Cell[] {
-    const cells = splitCells(utf8Text(bytes), this.#delimiter)
+  /** Whether a row without quotes is certainly neither the header nor a row of totals. */
+  #isOrdinary(text: string): boolean {
+    const end = text.indexOf(this.#delimiter)
+    const first = end < 0 ? text : text.slice(0, end)
+    return first.trim() !== this.#names[0] && !TOTAL.test(first)
+  }
+
+  #cellsOf(text: string): readonly Cell[] {
+    const cells = splitCells(text, this.#delimiter)
     if (typeof cells === 'string') throw new FormatError(cells)
     return this.#trimmed(cells)
   }
