@@ -6,7 +6,7 @@ import type { Check } from './world.js'
 
 const RUNS = 150
 
-/** The model has no HTTP, so a unit test must find this one. */
+/** A mutant that a unit test must find, because the model has no HTTP, or only one seed in thousands shows it. */
 interface TestedMutant {
   readonly name: string
   /** A path below dist, and a part of the name of a test. */
@@ -297,8 +297,7 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
   },
   {
     name: 'prunes the last backup of an unreadable group',
-    breaks: 'last copy',
-    seed: 4574,
+    test: ['test/src/tools/backup/last-copies.test.js', 'a saved group that an ACL begins to hide'],
     edits: [{ file: 'src/tools/backup/coverage.js', find: 'mayLackGroup(old.id)', put: 'false' }],
   },
   {

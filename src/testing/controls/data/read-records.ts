@@ -7,6 +7,7 @@ import { counted } from '../../../runtime/text.js'
 import type { RecordDecoder } from '../schemas/record-decoder.js'
 import { existingTopic } from './create-topics.js'
 import type { RecordMetadata, TopicRecord } from './data-types.js'
+import { waitForEndingTransactions } from './ending-transactions.js'
 import { RawJson } from './json-input.js'
 import { NotYet, type Operation } from './operation.js'
 import { PartitionReader } from './partition-reader.js'
@@ -71,6 +72,10 @@ export class RecordCollector {
     return this.#operation.image.topics.byName(this.#query.topic) === undefined
   }
 
+  get #isBlocked(): boolean {
+    return [...this.#partitions.values()].some(({ reader }) => reader.isBlocked)
+  }
+
   async #attempt(): Promise<void> {
     const operation = this.#operation
     const { count, partition, fromOffset, uncommitted } = this.#query
@@ -85,6 +90,15 @@ export class RecordCollector {
       if (this.#partitions.has(each.index) || each.index !== (partition ?? each.index)) continue
       this.#partitions.set(each.index, { reader: new PartitionReader(each, fromOffset, uncommitted), records: [] })
     }
+    await this.#readNew()
+    if (this.#isBlocked) {
+      await waitForEndingTransactions(operation)
+      await this.#readNew()
+    }
+    if (this.#count < count) throw new NotYet(`${this.#count} of ${counted(count, 'record')} arrived`)
+  }
+
+  async #readNew(): Promise<void> {
     await mapConcurrently([...this.#partitions], async ([index, { reader, records }]) => {
       for await (const batch of reader.read()) {
         for (const record of batch) {
@@ -93,7 +107,6 @@ export class RecordCollector {
         }
       }
     })
-    if (this.#count < count) throw new NotYet(`${this.#count} of ${counted(count, 'record')} arrived`)
   }
 
   #take(partition: number, record: StoredRecord): AnyRecord {
@@ -142,9 +155,8 @@ export class RecordCollector {
     }
     const lines = [...this.#lines]
     if (this.#count > lines.length) lines.push(`and ${this.#count - lines.length} more`)
-    if ([...this.#partitions.values()].some(({ reader }) => reader.isBlocked)) {
+    if (this.#isBlocked)
       lines.push('An open transaction holds back more records. The option uncommitted includes them.')
-    }
     return [...lines, ...(this.#decoder?.notes ?? [])].map(line => `\n  ${line}`).join('')
   }
 }

@@ -1,8 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setTimeout as pause } from 'node:timers/promises'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
+import { createMarkerSender } from '#src/coordinator/transaction/marker-sender.js'
+import { createNodeClock } from '#src/runtime/node/clock.js'
 import { startProducer } from '../../../../support/transactional-producer.js'
 import { numbered, ownNodes, PATIENT, valuesOf } from './own-nodes.js'
+
+type MarkerSender = ReturnType<typeof createMarkerSender>
 
 test('count waits for the topic and its records, and hides no surplus record', async t => {
   const kafka = await ownNodes(t, 1)
@@ -68,6 +73,20 @@ test('records of aborted and open transactions come only on request', async t =>
   assert.deepEqual(valuesOf(await kafka.records('t')), ['committed'])
   assert.deepEqual(valuesOf(await kafka.records('t', { uncommitted: true })), ['aborted', 'committed', 'open'])
   await assert.rejects(kafka.records('t', { count: 2, timeout: 0 }), /An open transaction holds back more records/)
+})
+
+test('records has a transaction whose commit has returned, although its markers are late', async t => {
+  const kafka = await ownNodes(t, 1)
+  await kafka.createTopics(['t'])
+  const senders: MarkerSender = Object.getPrototypeOf(createMarkerSender({ clock: createNodeClock() } as never))
+  const { send } = senders
+  t.mock.method(senders, 'send', function (this: MarkerSender, ...order: Parameters<typeof send>) {
+    return pause(100).then(() => send.apply(this, order))
+  })
+  const producer = await startProducer(kafka.addresses, 'id', 2)
+  await producer.send('t', 0, ['committed'])
+  await producer.end(true)
+  assert.deepEqual(valuesOf(await kafka.records('t', PATIENT)), ['committed'])
 })
 
 test('a wait ends in real time under fake timers, with its signal, and when the broker stops', async t => {
