@@ -125,7 +125,9 @@ export const SECTIONS: Readonly<Record<string, (site: Site, run: Run) => Promise
 async function startKafka(machine: Machine, properties: string): Promise<void> {
   const java = "java -Xmx300M -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp '/opt/kafka/*'"
   await machine.shell('mkdir /etc/kafka; rm /etc/ottla/server.properties')
-  await machine.write('/etc/kafka/server.properties', properties.replace('/var/lib/ottla/data', '/var/lib/kafka'))
+  // Unlike Ottla, Kafka replicates nothing by default.
+  const replicated = `${properties}\ndefault.replication.factor=3\nmin.insync.replicas=2\n`
+  await machine.write('/etc/kafka/server.properties', replicated.replace('/var/lib/ottla/data', '/var/lib/kafka'))
   const unit = `[Service]\nExecStart=${java} kafka.Kafka /etc/kafka/server.properties\n[Install]\nWantedBy=multi-user.target\n`
   await machine.write('/etc/systemd/system/kafka.service', unit)
   await machine.shell(

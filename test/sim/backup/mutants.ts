@@ -297,7 +297,7 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
   },
   {
     name: 'prunes the last backup of an unreadable group',
-    test: ['test/src/tools/backup/last-copies.test.js', 'a saved group that an ACL begins to hide'],
+    test: ['test/src/tools/backup/coverage.test.js', 'a group is lacking if a problem names it'],
     edits: [{ file: 'src/tools/backup/coverage.js', find: 'mayLackGroup(old.id)', put: 'false' }],
   },
   {
