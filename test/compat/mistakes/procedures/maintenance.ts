@@ -122,7 +122,13 @@ export const maintenanceProcedures: readonly Procedure[] = [
       }
       await operator.start(3)
     },
-    lastResort: electUnclean,
+    // The new disk is only a folder here, so the node takes it for a missing mount, and waits for this decision.
+    async lastResort(operator) {
+      await operator.site.stop(3)
+      await operator.ottla('format --ignore-formatted', operator.site.node(3).file)
+      await operator.start(3)
+      await electUnclean(operator)
+    },
   }),
 
   procedure({
