@@ -86,7 +86,9 @@ function tlsFinding(target: Resolved, visit: Visit, probed: Probed, { stage, err
   if (stage !== 'tls') return null
   return newError('tls-failed', {
     problem: `${at}: ${error.message}.`,
-    fix: 'The log of the broker has its reason. If it needs no client certificate, allow more in the client:',
+    fix:
+      'The log of the broker has its reason. If it has only cipher suites named TLS_RSA_*, list one in the ' +
+      "client's ssl.cipher.suites. Otherwise, if it needs no client certificate, allow more in the client:",
     settings: { 'ssl.protocol': 'TLSv1.3', 'ssl.enabled.protocols': 'TLSv1.2,TLSv1.3', 'ssl.cipher.suites': '' },
   })
 }
