@@ -67,7 +67,8 @@ export interface Import {
 
 /** The destination of imported records. */
 interface Sink {
-  add(record: ImportedRecord, partition: number): void
+  /** Takes a record. `isDoubtful` means that the broker will probably refuse it. */
+  add(record: ImportedRecord, partition: number, isDoubtful: boolean): Promise<void> | void
   /** Handles an invalid record. It may throw to end the import. */
   refuse(message: string, error: FormatError): void
   /** Whether to stop at plain data, because the sink looks only for what such data cannot have. */
@@ -201,8 +202,18 @@ async function write(run: Import): Promise<void> {
   const producer = await Producer.open(session.client, topic, options.compression)
   const input = inputOf(run)
   const summary = () => `Wrote ${counted(producer.acknowledged, 'record')} to ${topic.name}.`
+  // A refusal fails the record's whole batch, while other partitions go on. So a doubtful record is sent alone, and the
+  // import can continue at its line without repeats. If the broker accepts it, we stop trusting our doubts.
+  let trustsDoubts = true
+  const sendAlone = async (record: ImportedRecord, partition: number): Promise<void> => {
+    await producer.flush()
+    producer.add(record, partition)
+    await producer.flush()
+    trustsDoubts = false
+  }
   const sink: Sink = {
-    add: (record, partition) => producer.add(record, partition),
+    add: (record, partition, isDoubtful) =>
+      isDoubtful && trustsDoubts ? sendAlone(record, partition) : producer.add(record, partition),
     refuse: (message, error) => {
       throw new Failure(message, error.cause instanceof Failure ? error.cause.status : undefined)
     },
@@ -301,7 +312,8 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
           mayMeanDeletion = false
           run.reading.note(`an empty value does not delete its key. ${TOMBSTONE_HINT}`)
         }
-        deliver(run, given, encoded, sink, nowMs)
+        const sending = deliver(run, given, encoded, sink, nowMs)
+        if (sending !== undefined) await sending
       } catch (error) {
         if (!(error instanceof FormatError)) throw error
         // If the registry is down, stop the import instead of reporting this record as invalid.
@@ -352,16 +364,14 @@ function deliver(
   { key, value, headers }: RecordBytes,
   sink: Sink,
   nowMs: number,
-): void {
+): Promise<void> | void {
   const { options, progress, rules, warnings } = run
   const timestamp = options.newTimestamps ? null : (given.timestamp ?? null)
   const incoming = { key, value, headers, timestamp, partition: keptPartition(run, given) }
+  const excess = rules !== null && options.compression === 'none' ? findExcess(incoming, rules) : null
+  const refusal = warnings.explainRefusal(incoming, nowMs) ?? (excess && `the record ${excess}`)
   // Only a dry run refuses in the broker's place. A real import lets the broker decide, whose clock may differ.
-  if (options.dryRun && rules !== null) {
-    const excess = options.compression === 'none' ? findExcess(incoming, rules) : null
-    const refusal = warnings.explainRefusal(incoming, nowMs) ?? (excess && `the record ${excess}`)
-    if (refusal !== null) throw new FormatError(refusal)
-  }
+  if (options.dryRun && refusal !== null) throw new FormatError(refusal)
   if (run.cluster !== null && (given.schemaCluster ?? run.cluster) !== run.cluster) throw refuseLoss(FOREIGN_ID, 4)
   const record = new ImportedRecord(incoming, timestamp ?? nowMs, progress)
   const partition = options.partition ?? incoming.partition ?? run.choosePartition(record)
@@ -370,7 +380,7 @@ function deliver(
   if (loss !== null) throw refuseLoss(loss)
   progress.count++
   warnings.add(incoming, partition, nowMs)
-  sink.add(record, partition)
+  return sink.add(record, partition, refusal !== null)
 }
 
 /** Refuses a record that the broker would accept, but that consumers would not get as it was meant. */

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
 import { PassThrough, Readable } from 'node:stream'
 import { after, test } from 'node:test'
 import { compressionTypes } from '#protocol/records/compression/compression.js'
@@ -142,13 +143,27 @@ test('after a refusal of one partition, the message counts the later records tha
   await ok('topics create halves --partitions 2 -c max.message.bytes=1000')
   const input = [
     [0, 'a'],
-    [1, 'x'.repeat(2000)],
+    [1, randomBytes(2000).toString('hex')],
     [0, 'b'],
   ]
     .map(([partition, value]) => JSON.stringify({ partition, value }))
     .join('\n')
-  await fails('produce halves --json', 1, /--start-line 2, which repeats 1 later record/, { input })
+  await fails('produce halves --json --compression gzip', 1, /--start-line 2, which repeats 1 later record/, { input })
 })
+
+for (const [name, record] of Object.entries({
+  large: { key: 'k', value: 'x'.repeat(2000) },
+  keyless: { value: 'x' },
+  future: { key: 'k', value: 'x', timestamp: Date.now() + 30 * 86_400_000 },
+})) {
+  test(`an import stops exactly at a ${name} record that the broker refuses`, async () => {
+    await ok(`topics create ${name} --partitions 3 -c max.message.bytes=1000 -c cleanup.policy=compact`)
+    const good = (from: number) => Array.from({ length: 9 }, (_, at) => ({ key: `k${from + at}`, value: 'x' }))
+    const input = [...good(0), record, ...good(10)].map(one => JSON.stringify(one)).join('\n')
+    const { stdout } = await fails(`produce ${name} --json`, 1, /Continue with --start-line 10\.$/m, { input })
+    assert.equal(JSON.parse(stdout).records, 9)
+  })
+}
 
 test('a dry run names all invalid lines and writes nothing', async () => {
   await ok('topics create dry')
