@@ -57,6 +57,6 @@ async function expectKafkaRefused({ source: kafka, target }: ClusterPair): Promi
   const listTopics = async () => (await kcat(['-b', kafka.bootstrap, '-L'])).match(/topic ".*"/g)
   const { code, stderr } = await attempt(kafka, `mirror ${target.allAddresses}`)
   assert.equal(code, 1, stderr)
-  assert.match(stderr, /Ottla/)
+  assert.match(stderr, /cannot take records with their offsets: it runs Apache Kafka/)
   assert.deepEqual(await listTopics(), [`topic "${TOPIC}"`])
 }
