@@ -70,6 +70,8 @@ export async function checks({ bootstrap, check, client, ottla }: ConsoleSuite):
     await tab.audit('group-next-deleted')
     await tab.click('Open offset 2')
     await tab.see('second payment')
+    // The Health page would warn of the deleted records in later checks.
+    await groupOffsets(client, group).write([{ topic: ledger, partition: 0, offset: 2 }])
   })
 
   await check('a reset applies its preview, and a group is deleted by keyboard', async tab => {
