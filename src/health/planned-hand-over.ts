@@ -221,15 +221,15 @@ export class PlannedHandOver {
     const succession = successionOf(partition)!
     succession.holdWrites('shutdown')
 
-    // The controller elects the first in-sync replica. Without one, it may elect an eligible or an unclean leader.
+    // The controller elects an in-sync replica. Without one, it may elect an eligible or an unclean leader.
     const others = replicas.filter(id => this.#couldLead(id))
     const inSync = others.filter(id => leader.isr.mayHave(id))
     const lacking = (inSync.length > 0 ? inSync : others).filter(id => !succession.hasAll(partition, id))
     if (lacking.length === 0) return true
     if (heldMs < ALL_FOLLOWERS_MS || leader.isr.pending !== null || lacking.length >= inSync.length) return false
-    if (!lacking.includes(inSync[0]!)) return true
 
-    // A slow follower must not win over one that has everything. It rejoins the ISR under the new leader.
+    // A slow follower must not win over one that has everything. Its place among the replicas does not rule that out,
+    // because a reassignment may reorder them before the election. It rejoins the ISR under the new leader.
     this.#parts.dropFollowers(partition, lacking)
     return false
   }

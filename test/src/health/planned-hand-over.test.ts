@@ -133,6 +133,13 @@ test('a shutdown passes over a slow follower if another one has all records', as
   assert.deepEqual(leading(), { leader: 3, records: 2 })
 })
 
+test('a shutdown drops a slow follower even if it is last, so that no reassignment can get it elected', async t => {
+  const { cluster, acceptWithout, stop, leading } = await begin(t)
+  await acceptWithout([3])
+  assert.ok((await stop(2)) < 1000)
+  assert.deepEqual([leading(), cluster.partition('t').isr], [{ leader: 1, records: 2 }, [1]])
+})
+
 test('slow followers do not block a shutdown, and the records that they lack are set aside', async t => {
   const { cluster, acceptWithout, stop, leading, setAsideOn } = await begin(t)
   await acceptWithout([1, 3])
