@@ -6,6 +6,7 @@ import { AlterPartitionReassignments } from '#protocol/messages/alter-partition-
 import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { PLANNED_MOVES_TAG } from '#protocol/ottla/planned-moves-tag.js'
+import { PlannedHandOver } from '#src/health/planned-hand-over.js'
 import { HAND_OVER_FEATURE } from '#src/metadata/registration/hand-over-feature.js'
 import { batchOf, produceRequest } from '../handlers/replica-support.js'
 import { StallingCluster } from './stalling-cluster.js'
@@ -133,11 +134,18 @@ test('a shutdown passes over a slow follower if another one has all records', as
   assert.deepEqual(leading(), { leader: 3, records: 2 })
 })
 
-test('a shutdown drops a slow follower even if it is last, so that no reassignment can get it elected', async t => {
+test('a shutdown passes over a slow follower that a reassignment puts first just before the election', async t => {
   const { cluster, acceptWithout, stop, leading } = await begin(t)
   await acceptWithout([3])
-  assert.ok((await stop(2)) < 1000)
-  assert.deepEqual([leading(), cluster.partition('t').isr], [{ leader: 1, records: 2 }, [1]])
+  const { drain } = PlannedHandOver.prototype
+  const topics = [{ name: 't', partitions: [{ partitionIndex: 0, replicas: [3, 1, 2] }] }]
+  t.mock.method(PlannedHandOver.prototype, 'drain', async function (this: PlannedHandOver) {
+    await drain.call(this)
+    await cluster.nodes[0].broker.callController(AlterPartitionReassignments, { timeoutMs: 30_000, topics })
+  })
+  await stop(2)
+  assert.deepEqual([cluster.partition('t').replicas, leading()], [[3, 1, 2], { leader: 1, records: 2 }])
+  t.mock.restoreAll()
 })
 
 test('slow followers do not block a shutdown, and the records that they lack are set aside', async t => {
