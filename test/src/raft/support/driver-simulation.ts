@@ -56,6 +56,8 @@ export class DriverSimulation {
   /** The kinds of events of this seed. Some are left out, others are frequent. */
   readonly #habits: readonly Happening[]
   #syncDelayMax: number
+  /** When the syncs that have begun will have ended. */
+  #syncsEndAt = 0
   /** Probability that an fdatasync takes seconds. */
   readonly #stuckness: number
   /** The next fdatasync of this node is slow. */
@@ -133,6 +135,8 @@ export class DriverSimulation {
     if (!this.#isAtRest) this.#fail('somebody does not have everything')
     const kept = new Set(this.#ledger.names)
     for (const name of this.#acknowledged) assert(kept.has(name), `${name} was acknowledged and is gone`)
+    // A sync from the time of the faults may still hold back the responses to a probe, which consists of pre-votes.
+    await this.#clock.advance(Math.max(0, this.#syncsEndAt + this.#patience - this.#clock.now()))
     // A node may still join the voters, and the leader checks its address with a pre-vote. So look again after that.
     let joinsLeft = this.#hosts.length
     do {
@@ -216,6 +220,7 @@ export class DriverSimulation {
       waitForDevice: () => {
         const isStuck = !this.#isHealing && (this.#stuck?.disk === disk || this.#random.next() < this.#stuckness)
         const delay = this.#random.below(isStuck ? 20 * this.#patience : this.#syncDelayMax)
+        this.#syncsEndAt = Math.max(this.#syncsEndAt, clock.now() + delay)
         return new Promise(resolve => clock.at(clock.now() + delay, resolve))
       },
       wallTime: () => clock.wallTime(),
