@@ -43,8 +43,8 @@ export async function examineSegment(
 ): Promise<DigestedRange[]> {
   // A segment is 'outdated' if its batches are valid but differ from the other replicas'. Do not scan it: the scan
   // would find nothing wrong, and would clear `segment.damage`.
-  const isOutdated = (): boolean => segment.damage[0]?.kind === 'outdated'
-  if (isOutdated()) return []
+  const knownDamage = segment.damage
+  if (knownDamage[0]?.kind === 'outdated') return []
   const reading = new SegmentReading(log.state, segment, pace)
   const files = await measureFiles(reading)
   segment.noteFileSearch(files.logBytes < 0 && reading.size > 0)
@@ -71,8 +71,8 @@ export async function examineSegment(
   if (damage.length === 0) damage.push(...(await checkDerived(reading, files, indexes, aborts, onRebuilt)))
   else if (files.logBytes >= 0 && [indexSuffix, timeIndexSuffix].some(suffix => files.indexBytes.get(suffix) === -1))
     await reading.attempt(() => segment.indexes.rebuildOffLoop(indexSuffix))
-  // The segment may have been marked as outdated during the scan.
-  if (isOutdated()) return []
+  // A finding during this scan is newer than the bytes that we have read, so our result must not replace it.
+  if (segment.damage !== knownDamage && segment.needsRewrite) return []
   if (damage.length > 0) {
     new LogRepair(log).markDamaged(
       segment,

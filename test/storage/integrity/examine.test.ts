@@ -316,6 +316,19 @@ test('a segment that is marked as outdated during its examination stays so', asy
   assert.deepEqual([ranges, damageOf(log)], [[], ['outdated 4-8']])
 })
 
+test('a slow examination does not clear damage that another one has found in bytes that it had read', async () => {
+  const { log, disk } = await filled()
+  const segment = log.state.segments[1]!
+  let hasFlipped = false
+  await examineSegment(log, segment, async bytes => {
+    if (hasFlipped || bytes !== segment.size) return
+    hasFlipped = true
+    flip(disk, LOG, BATCH_BYTES - 2)
+    await examineSegment(log, segment)
+  })
+  assert.deepEqual(damageOf(log), ['batches 4-5'])
+})
+
 test('a truncation while the epoch history is rebuilt ends the examination', async () => {
   const { log } = await filled()
   log.state.epochs.restore([[5, 0]])
