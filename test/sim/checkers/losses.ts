@@ -111,6 +111,7 @@ export class LossChecker {
       const committed = this.committedLog(name)
       committed.destroyedFrom = Math.min(committed.destroyedFrom, survivingEnd)
       this.#world.note('sim', `no copy of ${name} is left from offset ${survivingEnd} on`)
+      if (fault === 'power') this.#world.damage.lostUnsynced(nodeId, name)
     }
   }
 

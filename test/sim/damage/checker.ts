@@ -318,6 +318,14 @@ export class DamageChecker {
     if (partition !== undefined) this.#harm(nodeId, partition)
   }
 
+  /**
+   * Notes that a power failure has destroyed the last copy of committed records that were not synced. If their node
+   * reports them as damaged, that is no false alarm.
+   */
+  lostUnsynced(nodeId: number, partition: string): void {
+    this.#harm(nodeId, partition)
+  }
+
   #harm(nodeId: number, partition: string): void {
     const key = `${nodeId} ${partition}`
     this.#harmed.set(key, (this.#harmed.get(key) ?? 0) + 1)
