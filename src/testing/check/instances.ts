@@ -3,6 +3,7 @@ import { shown } from '../../base/place.js'
 import { poll } from '../../base/retry.js'
 import { ProcessTree } from '../../runtime/node/process-tree.js'
 import { startTimer } from '../../runtime/node/real-time.js'
+import type { ServerConnection } from '../../server/connection.js'
 import type { CheckPlan } from './check-plan.js'
 import { type CheckTarget, NotShown } from './check-target.js'
 import type { ClientWatch } from './client-watch.js'
@@ -89,7 +90,7 @@ export class Instances {
   async expire(): Promise<void> {
     const { connections, producers } = this.#watch
     const [plan, target] = [this.#plan, this.#target]
-    const isGone = (group: string) => [...(connections.get(group) ?? [])].every(({ closed }) => closed)
+    const isGone = (group: string) => [...(connections.get(group) ?? [])].every(hasLeft)
     if (this.running.length === 0 && !(await poll(DISCONNECT_MS_MAX, 5, () => isGone(plan.group)))) {
       throw new NotShown(
         'a member of the group is still connected after the command was killed. Stop other consumers of the ' +
@@ -99,8 +100,8 @@ export class Instances {
     // The killed consumer may also have joined other groups, for example for retries, so wait briefly for their
     // connections to close. A group that stays connected belongs to the user's test, and is left alone.
     await poll(OTHER_GROUPS_MS_MAX, 5, () => [...connections.keys()].every(isGone))
-    for (const [transactionalId, { closed }] of producers) {
-      if (!closed && this.running.length > 0) continue
+    for (const [transactionalId, connection] of producers) {
+      if (!hasLeft(connection) && this.running.length > 0) continue
       producers.delete(transactionalId)
       await target.inside.fence(transactionalId)
     }
@@ -109,4 +110,9 @@ export class Instances {
       await target.kafka.evict(group, { timeout: '30s' })
     }
   }
+}
+
+/** The broker keeps the connection of a dead client until it has answered, and a JoinGroup may wait for minutes. */
+function hasLeft({ closed, isClosedByClient }: ServerConnection): boolean {
+  return closed || isClosedByClient
 }
