@@ -41,7 +41,7 @@ function cluster(first: readonly (number | null)[], second: readonly number[], i
     coverage: new Coverage(),
     plan: { isFlushed, topics: [], tiered: null },
     truth: { image: { topics: { partition: () => ({ replicas }) }, cluster: { broker: () => broker } } },
-    damage: { keptEnd: () => Infinity, damagedTailOf: () => Infinity },
+    damage: { lostUnsynced: () => {}, keptEnd: () => Infinity, damagedTailOf: () => Infinity },
     note: () => {},
     excuseLoss: (_name: string, offset: number) => excused.push(offset),
   } as unknown as World)
