@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { examineSegment, rebuildEpochs } from '#storage/integrity/examine.js'
 import { LogRepair } from '#storage/integrity/log-repair.js'
 import { prepareUpload } from '#storage/integrity/upload.js'
+import { wholeDamage } from '#storage/segment/damage.js'
 import { digestBatch } from '#storage/segment/digest.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { batchOfSize, fileOf, folder, follow, inTransaction } from '../log/support.js'
@@ -326,6 +327,16 @@ test('a slow examination does not clear damage that another one has found in byt
     flip(disk, LOG, BATCH_BYTES - 2)
     await examineSegment(log, segment)
   })
+  assert.deepEqual(damageOf(log), ['batches 4-5'])
+})
+
+test('an examination records damaged batches although another one has found a wrong index meanwhile', async () => {
+  const { log, disk } = await filled()
+  const segment = log.state.segments[1]!
+  flip(disk, LOG, BATCH_BYTES - 2)
+  await examineSegment(log, segment, async () =>
+    new LogRepair(log).markDamaged(segment, 'examine', wholeDamage(segment, 8, 'derived', 'test')),
+  )
   assert.deepEqual(damageOf(log), ['batches 4-5'])
 })
 
